@@ -164,7 +164,7 @@ export const nodeLimits = {
 	recorderSegmentBytes: 8 * KIB * KIB,
 	/** Maximum frame size. The largest event, a view of 3,000 partitions and 1,000 mpool messages, takes 2 MB. */
 	recorderFrameBytes: 16 * KIB * KIB,
-	/** Steps are flushed at this size or age, which bounds what a crash loses. */
+	/** Steps are flushed at this size or age, which bounds what a crash loses. Ticks without output wait for the next step. */
 	recorderBatchBytes: 64 * KIB,
 	recorderFlushMs: 200,
 	/** Write buffer for a slow disk, large enough for a state snapshot. Recording pauses when it is full. */

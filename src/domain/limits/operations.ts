@@ -65,8 +65,8 @@ export const operationLimits = {
 	/** The shortest and longest pause between two verdicts. Within these, it is a quarter of an epoch. */
 	verdictMinMs: 500,
 	verdictMaxMs: 2_000,
-	/** While nothing is wrong, verdicts and the rehearsal pause this long per miner, up to a quarter of an epoch. */
-	calmMsPerMiner: 200,
+	/** While nothing is wrong, verdicts and the rehearsal pause this long per miner, up to half an epoch. */
+	calmMsPerMiner: 400,
 	/** A miner is not called safe if its state on chain was last read this long ago. */
 	verdictStaleEpochs: 20,
 	/** A verdict must be unknown for both of these to raise `verdict-unknown`: 20 minutes on mainnet. */

@@ -85,8 +85,10 @@ export class Recorder {
 		const step = run();
 		this.#guard((segment) => {
 			segment.writer.outcome(step);
+			const isIdle = event.type === 'tick' && step.persist.length + step.after.length === 0;
 			if (segment.writer.waiting >= limits.recorderBatchBytes) this.#flush(segment);
-			else this.#cancelFlush ??= this.#ports.clock.after(limits.recorderFlushMs, () => this.#guard(this.#flush));
+			else if (!isIdle)
+				this.#cancelFlush ??= this.#ports.clock.after(limits.recorderFlushMs, () => this.#guard(this.#flush));
 		});
 		return step;
 	}

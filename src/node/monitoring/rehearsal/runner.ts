@@ -1,4 +1,5 @@
 /** Runs the steps that are due, raises the alarms of confirmed failures, and publishes the evidence. */
+
 import { minerAddress } from '../../../codec/address.ts';
 import type { CoreReader } from '../../../core/reader.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -6,6 +7,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { calmPauseMs } from '../calm-pause.ts';
 import { EVIDENCE, type Outcome } from './evidence.ts';
 import type { Problem, Step, StepResult, StepSource } from './step.ts';
 
@@ -50,9 +52,8 @@ export class RehearsalRunner {
 	start(): void {
 		const { tasks, core } = this.#ports;
 		const pauseMs = (): number => {
-			const calmMs = this.#isCalm ? this.#ports.miners().length * limits.calmMsPerMiner : 0;
-			const maxMs = Math.max(limits.rehearsalTickMaxMs, calmMs);
-			return Math.max(limits.rehearsalTickMinMs, Math.min(core.shortEpochMs() / 4, maxMs));
+			const calmMs = this.#isCalm ? calmPauseMs(this.#ports.miners().length, core.shortEpochMs()) : 0;
+			return Math.max(calmMs, limits.rehearsalTickMinMs, Math.min(core.shortEpochMs() / 4, limits.rehearsalTickMaxMs));
 		};
 		tasks.every('rehearsal', pauseMs, () => this.tick());
 	}

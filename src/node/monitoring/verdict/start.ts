@@ -2,6 +2,7 @@
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { delaysFor } from '../alerts/delays.ts';
+import { calmPauseMs } from '../calm-pause.ts';
 import { type Monitors, situations } from '../planning/start.ts';
 import type { Verdicts } from './api.ts';
 import { Judge } from './judge.ts';
@@ -29,7 +30,7 @@ export function startVerdicts(
 	node.tasks.every('verdict', pauseMs, () => {
 		if (clock.now() < calmUntilMs && monitors.alerts.report().incidents.length === 0) return;
 		const verdicts = judge.decide();
-		const calmMs = Math.min(core.shortEpochMs() / 4, verdicts.length * limits.calmMsPerMiner);
+		const calmMs = calmPauseMs(verdicts.length, core.shortEpochMs());
 		calmUntilMs = verdicts.some(({ state }) => state === 'unknown') ? 0 : clock.now() + calmMs;
 	});
 	node.control.routes.get('/verdicts', (context) => context.json({ verdicts: judge.decide() }));
