@@ -11,7 +11,7 @@ export interface Sealed {
 	readonly raw: Uint8Array;
 }
 
-/** One in this many envelopes is decoded, to check the round trip. */
+/** Envelopes are decoded to check the round trip. Of the many heartbeat records, only one in this many is. */
 const READ_EVERY = 16;
 const LEAN_READ_EVERY = 256;
 const FULL_RECORD = new Uint8Array(4_096);
@@ -22,9 +22,10 @@ const sealed = new WeakMap<Envelope, Sealed>();
 export function sealOwn(node: Pick<SimNode, 'index' | 'world'>, envelope: Envelope): Sealed {
 	const known = sealed.get(envelope);
 	if (known !== undefined) return known;
-	const isRead = envelope.sequence % (node.world.plan.isLean ? LEAN_READ_EVERY : READ_EVERY) === 0;
+	const { isLean } = node.world.plan;
+	const isRead = envelope.kind !== 'rec' || envelope.sequence % (isLean ? LEAN_READ_EVERY : READ_EVERY) === 0;
 	// Records are never stored, and a receiver uses only the size of their bytes.
-	const isSkipped = node.world.plan.isLean && envelope.kind === 'rec' && !isRead;
+	const isSkipped = isLean && !isRead;
 	const raw = isSkipped ? FULL_RECORD : sealEnvelope(envelope, () => envelopeSignature(node.index));
 	if (isRead && !isDeepStrictEqual(decodeEnvelope(raw).envelope, envelope)) {
 		throw new Error(`an envelope of kind ${envelope.kind} does not say what its sender said`);

@@ -108,8 +108,9 @@ export function publishTombstones(
 	reason: Tombstone['reason'],
 	works: readonly WorkId[],
 ): void {
-	for (let i = 0; i < works.length; i += limits.announcementItems) {
-		const body = { challenge: pickChallenge(challenge), reason, works: works.slice(i, i + limits.announcementItems) };
+	const ordered = works.toSorted();
+	for (let i = 0; i < ordered.length; i += limits.announcementItems) {
+		const body = { challenge: pickChallenge(challenge), reason, works: ordered.slice(i, i + limits.announcementItems) };
 		applyTombstone(state, usage, { envelope: publish(state, { kind: 'tomb', body }), raw: null });
 	}
 }

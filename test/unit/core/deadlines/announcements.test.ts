@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { decodePayload, encodePayload } from '../../../../src/codec/envelope.ts';
 import { workItem } from '../../../../src/codec/work-id.ts';
 import type { ChainView } from '../../../../src/core/api.ts';
 import { isCancelled } from '../../../../src/core/deadlines/quorum.ts';
@@ -202,6 +203,18 @@ test('a retracted partition is announced again when it returns to the local view
 	]);
 	const work = bench.state.partitions.get(workItem('corenet', there, dueOf(0)).id);
 	assert.equal(work?.tombstones.size, 0);
+});
+
+test('a reorg retracts all partitions of a deadline in a statement that peers can decode', () => {
+	const bench = new CoreBench({ self: ['chain'], other: ['prover'] });
+	const due = Array.from({ length: 8 }, (_, index) => dueOf(index));
+	bench.give({ type: 'head', epoch: epoch(165) });
+	const effects = [challengeOf(), challengeOf({ randomness: hex32('1c'.repeat(32)) })].flatMap((challenge) => [
+		...bench.give({ type: 'chain-view', view: viewOf(challenge, due) }),
+		...bench.second(),
+	]);
+	const [tomb] = published(effects, 'tomb');
+	assert.equal(decodePayload(encodePayload(tomb)).body.works.length, due.length);
 });
 
 test('a single announcer is accepted after a wait, even if the other chain node keeps reporting lower epochs', () => {
