@@ -57,7 +57,10 @@ async function settle(batch: readonly Waiting[], send: Send): Promise<void> {
 	} catch (error) {
 		// The other errors are those of the connection, which each request would meet too.
 		const isOfBatch = isPosterError(error, 'query-unknown', 'query-too-long', 'batch-refused');
-		for (const { resolve, reject } of batch) isOfBatch ? resolve(null) : reject(error);
+		for (const { resolve, reject } of batch) {
+			if (isOfBatch) resolve(null);
+			else reject(error);
+		}
 	}
 }
 
