@@ -126,6 +126,7 @@ const silence = { id: incident.id, kind: 'mute', reason: '', by: 'a', untilWallM
 const TABLE = {
 	'alert-silence': [MEMBERS, () => silence],
 	attempts: [MEMBERS, () => 1000],
+	batch: [MEMBERS, () => []],
 	clock: [MEMBERS, () => null],
 	history: [MEMBERS, () => 0],
 	'history-blocks': [MEMBERS, () => 0],
@@ -225,6 +226,19 @@ test("only the miner's nodes and the operator's node see its storage paths", asy
 	for (const from of MEMBERS) {
 		const { summary } = await ask(from, 'miner', { miner, fresh: true });
 		assert.deepEqual([summary.live, summary.paths.length > 0], [8, MINER_NODES.includes(from)], from);
+	}
+});
+
+test('a batch gives no member more than its single queries would', async () => {
+	const inventory = encodeCbor(['inventory', { miner, run: '', since: 0 }]);
+	for (const from of MEMBERS.filter((name) => name !== 'operator')) {
+		let reply = null;
+		await until('the answer is in time', async () => {
+			[reply] = await ask(from, 'batch', [inventory]);
+			return reply !== null;
+		});
+		const [first] = decodeCbor(reply, limits.queryResponseBytes, 'response');
+		assert.equal(first === 'inventory-refused', !MINER_NODES.includes(from), from);
 	}
 });
 
