@@ -1,13 +1,23 @@
 /** Finds a port for a server that must know its address before it listens. */
+import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
+
+/** Below the ephemeral ports, which any connection or other listener could take before the server starts or restarts. */
+const [FIRST, END] = [12_000, 32_000];
+const given = new Set<number>();
 
 export async function freePort(): Promise<number> {
-	const server = createServer();
-	server.listen(0, '127.0.0.1');
-	await once(server, 'listening');
-	const { port } = server.address() as AddressInfo;
-	server.close();
-	await once(server, 'close');
+	const port = randomInt(FIRST, END);
+	if (given.has(port)) return freePort();
+	given.add(port);
+	const server = createServer().listen(port, '127.0.0.1');
+	try {
+		await once(server, 'listening');
+	} catch (error) {
+		if ((error as NodeJS.ErrnoException).code === 'EADDRINUSE') return freePort();
+		throw error;
+	}
+	await once(server.close(), 'close');
 	return port;
 }
