@@ -7,7 +7,7 @@ export const healthLimits = {
 	healthPollMaxMs: 15_000,
 	/** Timeout of a poll. The previous answer applies meanwhile. */
 	healthAskMs: 5_000,
-	/** The speeds of a miner's paths are fetched with every poll. Each path beyond this number adds `speedMsPerPath` to the pause. */
+	/** Every poll fetches the read speeds of a miner with at most `timedPaths` paths. Each further path adds `speedMsPerPath` between two fetches. */
 	timedPaths: 32,
 	speedMsPerPath: 1_000,
 	/** Requests that a report has open at once, one for each miner or deadline. */

@@ -64,7 +64,7 @@ async function settle(batch: readonly Waiting[], send: Send): Promise<void> {
 	}
 }
 
-/** Leaves out the answers that are late, fail or do not fit, so that one miner cannot hold up the others. */
+/** Leaves out the answers that are late, fail or do not fit, so that one miner delays the others only briefly. */
 export async function answerBatch(answers: readonly Promise<Uint8Array>[]): Promise<Answer[]> {
 	const late = AbortSignal.timeout(limits.batchAnswerMs);
 	let room = limits.queryResponseBytes / 2;
