@@ -1,7 +1,5 @@
-/** Access to the recorded exchanges in lotus-rpc/. Each is one JSON file as the recorder wrote it. */
+/** Access to the recorded exchanges in lotus-rpc/ and venus-rpc/. Each is one JSON file as the recorder wrote it. */
 import { readdirSync, readFileSync } from 'node:fs';
-
-const folder = new URL('./lotus-rpc/', import.meta.url);
 
 /** One HTTP exchange, one WebSocket session (`frames`) or a file of exact parameters. */
 export interface Recording {
@@ -29,14 +27,19 @@ export interface RecordedFrame {
 	readonly frame: unknown;
 }
 
-export const recordings: readonly Recording[] = readdirSync(folder)
-	.filter((file) => file.endsWith('.json'))
-	.sort()
-	.map((file) => ({ file, ...JSON.parse(readFileSync(new URL(file, folder), 'utf8')) }));
+export function readRecordings(name: 'lotus-rpc' | 'venus-rpc'): readonly Recording[] {
+	const folder = new URL(`./${name}/`, import.meta.url);
+	return readdirSync(folder)
+		.filter((file) => file.endsWith('.json'))
+		.sort()
+		.map((file) => ({ file, ...JSON.parse(readFileSync(new URL(file, folder), 'utf8')) }));
+}
+
+export const recordings = readRecordings('lotus-rpc');
 
 /** The recording whose file starts with this number, e.g. `'052'`. */
-export function recording(number: string): Recording {
-	const found = recordings.find(({ file }) => file.startsWith(`${number}-`));
+export function recording(number: string, among = recordings): Recording {
+	const found = among.find(({ file }) => file.startsWith(`${number}-`));
 	if (found === undefined) throw new Error(`no recording ${number}`);
 	return found;
 }
