@@ -10,10 +10,10 @@ import { withoutSender } from '../../../src/domain/roster.ts';
 import { alertReceiver } from '../../support/fakes/alert-receiver.ts';
 import { epochsOf, MeshBench, PATIENCE_MS, prepareStandInKey } from '../../support/mesh-bench.ts';
 import { FAST, type SlowMount, slowMount, WITHOUT_FUSE } from '../../support/slow-mount.ts';
-import { LinkProxy } from '../chaos/link-proxy.ts';
 import { quietPort } from '../interop/faults/quiet-port.ts';
 import { type Caller, startCaller } from './callers.ts';
 import { type Layout, MINER, SECOND_MINER } from './layouts.ts';
+import { LinkProxy } from './link-proxy.ts';
 import { Machine, mountSmallDisk, WITHOUT_MODES } from './machine.ts';
 import { command } from './operator.ts';
 
@@ -54,7 +54,7 @@ export class Rig {
 		this.bench = bench;
 		this.#hook = hook;
 		const nodes = () => new Map(this.running.map(({ name, process }) => [process.pid as number, name]));
-		this.links = new LinkProxy({ nodes, random: () => 0 });
+		this.links = new LinkProxy(nodes);
 	}
 
 	/** Starts the nodes and the chain. Disposing of `stack` removes everything, but keeps the logs until `bench.finish`. */
@@ -154,7 +154,7 @@ export class Rig {
 
 	/** Drops all packets between the two until the returned function is called. */
 	firewall(a: string, b: string): () => void {
-		const rules = [this.links.impair(a, b, { blocked: true }), this.links.impair(b, a, { blocked: true })];
+		const rules = [this.links.block(a, b), this.links.block(b, a)];
 		return () => {
 			for (const remove of rules) remove();
 		};

@@ -1,7 +1,6 @@
 /** Storage paths, spools and homes that fail, fill up or lose their permissions. */
-import { chmod, mkdir, readFile, rename, rm, rmdir, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, open, readFile, rename, rm, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fill } from '../../chaos/injectors.ts';
 import { LEAN, LONG_EPOCHS, MINER } from '../layouts.ts';
 import { run } from '../machine.ts';
 import type { Rig } from '../rig.ts';
@@ -15,6 +14,16 @@ const PATH = { layout: LEAN, codes: ['storage-unavailable'], names: ({ disk }) =
 const NAS = { ...PATH, needs: 'fuse', names: ({ nas }) => ['storage-1', nas] } as const;
 const SECTOR = { ...PATH, codes: ['sectors-at-risk'] };
 const SPOOL = { layout: LEAN, codes: ['spool-unusable'], names: (rig) => ['prover-1', spoolOf(rig)] };
+
+/** Writes until the disk is full. */
+async function fill(path: string): Promise<void> {
+	await using file = await open(path, 'w');
+	try {
+		for (;;) await file.write(Buffer.alloc(64 * 1024));
+	} catch (error) {
+		if ((error as NodeJS.ErrnoException).code !== 'ENOSPC') throw error;
+	}
+}
 
 function filled(folder: (rig: Rig) => string): Fault['inject'] {
 	return async (rig) => {

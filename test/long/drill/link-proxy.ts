@@ -1,28 +1,11 @@
 /**
  * A loopback proxy for all links of a mesh. Each node announces only its proxy port. The proxy identifies the dialer by
- * the socket's owner, so it can delay, stall, reset or block each direction of each link. Messages are reordered only
- * across links, because TCP keeps the order within one.
+ * the socket's owner, so it can reset each link, or block either of its directions.
  */
 import { once } from 'node:events';
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { type AddressInfo, connect, createServer, type Server, type Socket } from 'node:net';
 
-/** Applies to one direction of a link. Impairments add up. */
-export interface Impairment {
-	readonly delayMs?: number;
-	/** Maximum extra delay, drawn per chunk. */
-	readonly jitterMs?: number;
-	/** Holds back all traffic without an error. */
-	readonly blocked?: boolean;
-}
-
-interface LinkState {
-	readonly delayMs: number;
-	readonly jitterMs: number;
-	readonly blocked: boolean;
-}
-
-const CLEAR: LinkState = { delayMs: 0, jitterMs: 0, blocked: false };
 /** Bytes buffered per direction before backpressure applies. */
 const PIPE_BYTES = 1024 * 1024;
 
@@ -33,27 +16,15 @@ interface Connection {
 	readonly pipes: readonly Pipe[];
 }
 
-export interface LinkProxyOptions {
-	/** Maps process IDs to node names. */
-	readonly nodes: () => ReadonlyMap<number, string>;
-	/** From 0 to 1. */
-	readonly random: () => number;
-}
-
 export class LinkProxy {
-	readonly #options: LinkProxyOptions;
+	readonly #nodes: () => ReadonlyMap<number, string>;
 	readonly #servers = new Map<string, Server>();
-	readonly #impairments = new Map<string, Set<Impairment>>();
+	readonly #blocks = new Set<{ readonly from: string; readonly to: string }>();
 	readonly #connections = new Set<Connection>();
-	#bytes = 0;
 
-	constructor(options: LinkProxyOptions) {
-		this.#options = options;
-	}
-
-	/** Total bytes forwarded. */
-	get bytes(): number {
-		return this.#bytes;
+	/** `nodes` maps process IDs to node names. */
+	constructor(nodes: () => ReadonlyMap<number, string>) {
+		this.#nodes = nodes;
 	}
 
 	/** Starts proxying to a node's port. Returns the proxy's port. */
@@ -70,13 +41,12 @@ export class LinkProxy {
 		return (server.address() as AddressInfo).port;
 	}
 
-	/** Lasts until the returned function is called. */
-	impair(from: string, to: string, impairment: Impairment): () => void {
-		const all = this.#impairments.get(`${from}>${to}`) ?? new Set();
-		this.#impairments.set(`${from}>${to}`, all);
-		all.add(impairment);
+	/** Holds back one direction's traffic without an error, until the returned function is called. */
+	block(from: string, to: string): () => void {
+		const block = { from, to };
+		this.#blocks.add(block);
 		return () => {
-			all.delete(impairment);
+			this.#blocks.delete(block);
 			this.#wake();
 		};
 	}
@@ -94,14 +64,8 @@ export class LinkProxy {
 		await Promise.all([...this.#servers.values()].map((server) => once(server, 'close')));
 	}
 
-	#state(from: string, to: string): LinkState {
-		let { delayMs, jitterMs, blocked } = CLEAR;
-		for (const impairment of this.#impairments.get(`${from}>${to}`) ?? []) {
-			delayMs += impairment.delayMs ?? 0;
-			jitterMs += impairment.jitterMs ?? 0;
-			blocked ||= impairment.blocked ?? false;
-		}
-		return { delayMs, jitterMs, blocked };
+	#blocksDirection(from: string, to: string): boolean {
+		return [...this.#blocks].some((block) => block.from === from && block.to === to);
 	}
 
 	#wake(): void {
@@ -114,25 +78,21 @@ export class LinkProxy {
 	}
 
 	#isBlocked({ from, to }: Connection): boolean {
-		return this.#state(from, to).blocked || this.#state(to, from).blocked;
+		return this.#blocksDirection(from, to) || this.#blocksDirection(to, from);
 	}
 
 	#serve(client: Socket, to: string, port: number): void {
-		const from = ownerOf(client, this.#options.nodes()) ?? '?';
+		const from = ownerOf(client, this.#nodes()) ?? '?';
 		const waiting: Connection = { from, to, sockets: [client], pipes: [] };
 		if (this.#isBlocked(waiting)) {
 			this.#watch(waiting);
 			return;
 		}
 		const server = connect({ port, host: '127.0.0.1', allowHalfOpen: true, noDelay: true });
-		const there = new Pipe(client, server, this.#options.random, () => this.#state(from, to), this.#count);
-		const back = new Pipe(server, client, this.#options.random, () => this.#state(to, from), this.#count);
+		const there = new Pipe(client, server, () => this.#blocksDirection(from, to));
+		const back = new Pipe(server, client, () => this.#blocksDirection(to, from));
 		this.#watch({ from, to, sockets: [client, server], pipes: [there, back] });
 	}
-
-	readonly #count = (bytes: number): void => {
-		this.#bytes += bytes;
-	};
 
 	#watch(connection: Connection): void {
 		this.#connections.add(connection);
@@ -155,72 +115,49 @@ function reset(socket: Socket): void {
 	else socket.resetAndDestroy();
 }
 
-type Chunk = { readonly at: number; readonly bytes: Buffer | 'end' | 'reset' };
+type Chunk = Buffer | 'end' | 'reset';
 
 /** One direction of a connection. */
 class Pipe {
 	readonly #source: Socket;
 	readonly #target: Socket;
-	readonly #random: () => number;
-	readonly #state: () => LinkState;
-	readonly #count: (bytes: number) => void;
+	readonly #isBlocked: () => boolean;
 	readonly #chunks: Chunk[] = [];
 	#held = 0;
-	#lastAt = 0;
-	#timer: NodeJS.Timeout | undefined;
 
-	constructor(
-		source: Socket,
-		target: Socket,
-		random: () => number,
-		state: () => LinkState,
-		count: (bytes: number) => void,
-	) {
+	constructor(source: Socket, target: Socket, isBlocked: () => boolean) {
 		this.#source = source;
 		this.#target = target;
-		this.#random = random;
-		this.#state = state;
-		this.#count = count;
+		this.#isBlocked = isBlocked;
 		source.on('data', (bytes: Buffer) => this.#take(bytes));
 		source.once('end', () => this.#take('end'));
 		source.on('error', () => this.#take('reset'));
 		target.on('drain', () => this.wake());
 	}
 
-	/** Delivers the queued chunks that are due. */
+	/** Delivers the queued chunks. */
 	wake(): void {
-		clearTimeout(this.#timer);
-		this.#timer = undefined;
-		if (this.#state().blocked) return;
-		const now = performance.now();
-		for (let chunk = this.#chunks[0]; chunk !== undefined; chunk = this.#chunks[0]) {
-			if (chunk.at > now) {
-				this.#timer = setTimeout(() => this.wake(), chunk.at - now);
-				return;
-			}
-			if (this.#target.writableNeedDrain) return;
-			this.#chunks.shift();
-			this.#deliver(chunk.bytes);
+		while (!this.#isBlocked() && !this.#target.writableNeedDrain) {
+			const chunk = this.#chunks.shift();
+			if (chunk === undefined) return;
+			this.#deliver(chunk);
 		}
 	}
 
-	#take(bytes: Chunk['bytes']): void {
-		const { delayMs, jitterMs } = this.#state();
-		this.#lastAt = Math.max(this.#lastAt, performance.now() + delayMs + this.#random() * jitterMs);
-		this.#chunks.push({ at: this.#lastAt, bytes });
+	#take(bytes: Chunk): void {
+		this.#chunks.push(bytes);
 		if (bytes instanceof Buffer) {
 			this.#held += bytes.length;
 			if (this.#held > PIPE_BYTES) this.#source.pause();
 		}
-		if (this.#timer === undefined) this.wake();
+		this.wake();
 	}
 
-	#deliver(bytes: Chunk['bytes']): void {
+	#deliver(bytes: Chunk): void {
 		if (this.#target.destroyed) return;
 		if (bytes === 'end') this.#target.end();
 		else if (bytes === 'reset') reset(this.#target);
 		else {
-			this.#count(bytes.length);
 			this.#held -= bytes.length;
 			if (this.#held <= PIPE_BYTES) this.#source.resume();
 			this.#target.write(bytes);

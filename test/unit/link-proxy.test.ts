@@ -3,12 +3,12 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
-import { LinkProxy } from '../../long/chaos/link-proxy.ts';
-import { until } from '../../support/until.ts';
+import { LinkProxy } from '../long/drill/link-proxy.ts';
+import { until } from '../support/until.ts';
 
 /** A client `a` and a server `b`, both of this process, and the proxy between them. */
 async function linked(t: TestContext) {
-	const proxy = new LinkProxy({ nodes: () => new Map([[process.pid, 'a']]), random: () => 0 });
+	const proxy = new LinkProxy(() => new Map([[process.pid, 'a']]));
 	const server = createServer({ allowHalfOpen: true });
 	server.listen(0, '127.0.0.1');
 	await once(server, 'listening');
@@ -32,7 +32,7 @@ test('a half-closed connection is cut too, and the proxy closes', {
 	const { proxy, client, there } = await linked(t);
 	there.write('x');
 	await once(client, 'data');
-	const unblock = proxy.impair('b', 'a', { blocked: true });
+	const unblock = proxy.block('b', 'a');
 	there.end();
 	await once(there, 'finish');
 	for (let turns = 0; turns < 10; turns++) await turn();
