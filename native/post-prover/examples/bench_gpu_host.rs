@@ -1,4 +1,4 @@
-//! Measures the host's side of a GPU proof: `npm run bench -- prover gpu-host`. It needs Linux.
+//! Measures the host's side of a GPU proof: `npm run bench -- gpu-host`. It needs Linux.
 //!
 //! The real prover runs on random sectors of the 32 GiB shape, with two stand-ins. The device sleeps for an assumed time and
 //! computes nothing. The parameter file is sparse: its reads return one repeated block of random coordinates from the page cache,

@@ -1,6 +1,6 @@
 //! Compares our MSMs with those of blst and gnark-crypto. They take turns on the same random terms, each with all cores.
 //!
-//! `npm run bench:msm -- [--g1 LOG_TERMS] [--g2 LOG_TERMS] [--repetitions N] [--json]`. Ratios are relative to the faster peer.
+//! `npm run bench -- msm [--g1 LOG_TERMS] [--g2 LOG_TERMS] [--repetitions N] [--json]`. Ratios are relative to the faster peer.
 
 mod stopwatch;
 

@@ -10,6 +10,7 @@ import { openStore } from '../../../src/adapters/level/store.ts';
 import { createMetrics } from '../../../src/adapters/observe/metrics.ts';
 import { createState, step } from '../../../src/core/poster.ts';
 import { CoreReader } from '../../../src/core/reader.ts';
+import { parseConfig } from '../../../src/node/base/config/config.ts';
 import { ControlServer } from '../../../src/node/base/control/server.ts';
 import { homePaths } from '../../../src/node/base/home/home.ts';
 import { Queries } from '../../../src/node/base/messaging/queries.ts';
@@ -71,10 +72,11 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 	}));
 	const summaries = [minerWith(1000, Array(48).fill(PARTITIONS))];
 	const ignore = () => undefined;
+	const config = parseConfig('', homePaths(home).config);
 	const node = {
 		home: { paths: homePaths(home) },
-		config: { metrics: {}, dashboard: {}, alerts: { memberDownMs: 0 }, rehearsal: { enabled: true } },
-		settings: { current: { rehearsal: { enabled: true } } },
+		config,
+		settings: { current: config },
 		metrics: createMetrics(),
 		clock,
 		log,

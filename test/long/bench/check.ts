@@ -1,6 +1,6 @@
 /**
  * Times the Merkle check of a 32 GiB partition, which is nearly all the cost of gathering it.
- * `npm run bench:check -- --baseline WORKER` alternates with another build of the worker. The output is JSON.
+ * `npm run bench -- check --baseline WORKER` alternates with another build of the worker. The output is JSON.
  */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';

@@ -1,14 +1,18 @@
 /**
  * Times the report commands as whole processes against a busy node.
  *
- * Usage: node test/long/bench/commands.ts [MAIN], where MAIN is the CLI's entry point, such as dist/cli/main.js.
+ * Usage: npm run bench -- commands [--runs N] [MAIN], where MAIN is the CLI's entry point, such as dist/cli/main.js.
  */
 import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
+import { parseArgs, promisify } from 'node:util';
 import { CLI_MAIN } from '../../support/cli.ts';
 import { startBusyNode } from './busy-node.ts';
 
-const RUNS = 3;
+const { values, positionals } = parseArgs({
+	allowPositionals: true,
+	options: { runs: { type: 'string', default: '3' } },
+});
+const RUNS = Number(values.runs);
 const COMMANDS = [
 	'version',
 	'nodes',
@@ -28,7 +32,7 @@ const { home } = await startBusyNode(stack);
 const REPORT_CPU = 'data:text/javascript,process.on("exit",()=>console.error(JSON.stringify(process.cpuUsage())))';
 const cpuMs = ({ user, system }: NodeJS.CpuUsage) => Math.round((user + system) / 1000);
 for (const command of COMMANDS) {
-	const line = ['--import', REPORT_CPU, process.argv[2] ?? CLI_MAIN, ...command.split(' ')];
+	const line = ['--import', REPORT_CPU, positionals[0] ?? CLI_MAIN, ...command.split(' ')];
 	if (command !== 'version') line.push('--home', home);
 	const runs = [];
 	for (let i = 0; i < RUNS; i++) {

@@ -1,8 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 import { launchBrowser, screenshot } from '../../support/browser.ts';
 import { startBusyNode } from './busy-node.ts';
 
-const [LOADS, OPEN_MS] = [3, 30_000];
+const { values } = parseArgs({ options: { 'open-seconds': { type: 'string', default: '30' } } });
+const [LOADS, OPEN_MS] = [3, 1000 * Number(values['open-seconds'])];
 
 await using stack = new AsyncDisposableStack();
 const { dashboard } = await startBusyNode(stack);

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:flood [-- TEXT…]`: a roster member floods a node from a separate CPU. Prints one JSON line per kind of
+ * `npm run bench -- flood [TEXT…]`: a roster member floods a node from a separate CPU. Prints one JSON line per kind of
  * flood: the time until disconnect and ban, the victim's extra CPU time while the flood continues, and its memory
  * growth. TEXT selects kinds by name.
  */
@@ -206,7 +206,8 @@ async function main(wanted: readonly string[]): Promise<void> {
 			targets: TARGETS,
 			missed: failed,
 		});
-		if (failed.length > 0) process.exitCode = 1;
+		// The other targets depend on the machine's speed.
+		if (outcomes.length === 0 || outcomes.some(({ bannedMs }) => bannedMs === null)) process.exitCode = 1;
 	} finally {
 		await honest.end();
 		await rm(root, { recursive: true, force: true });

@@ -1,5 +1,5 @@
 /**
- * `node --expose-gc test/long/bench/holdings.ts SECTORS NODES`: what holdings cost the core of one storage node when a miner's
+ * `npm run bench -- holdings [SECTORS NODES]`: what holdings cost the core of one storage node when a miner's
  * sectors are spread at random over NODES nodes. Times are CPU milliseconds, without signatures, sockets or disk.
  */
 import { decodeEnvelope } from '../../../src/codec/envelope.ts';

@@ -1,41 +1,57 @@
-/** `npm run bench -- NAME [OPTION…]`: runs one benchmark. Without a name, it lists them. */
-import { spawnSync } from 'node:child_process';
-import { join } from 'node:path';
+/**
+ * `npm run bench -- NAME [OPTION…]`: runs one benchmark. Without a name, it lists them.
+ * `npm run bench -- --short [NAME]` runs the short forms, which only show that each benchmark still works.
+ */
+import { type Need, runStages, type Stage } from '../../../scripts/stages.ts';
 
-const RUST = '../../../scripts/bench-prover.ts';
-/** The subject of each benchmark, then its file and arguments. */
-const BENCHMARKS = new Map<string, readonly [string, string, ...string[]]>([
-	['prover', ['a whole proof, compared with bellperson', RUST]],
-	['msm', ['multi-scalar multiplication, compared with blst and gnark-crypto', RUST, 'msm']],
-	['ifma', ['the instruction counts of the IFMA arithmetic', 'ifma.ts']],
-	['winning', ['a 32 GiB WinningPoSt, compared with rust-fil-proofs, and through a mesh', 'winning.ts']],
-	['check', ['checking vanilla proofs', 'check.ts']],
-	['verify', ['verifying a proof', 'verify.ts']],
-	['storage', ['indexing 1.3 million sectors', 'storage.ts']],
-	['read', ['vanilla proofs from slow storage, compared with release 0.2 and rust-fil-proofs', 'read.ts']],
-	['repair', ['rebuilding tree files, compared with rust-fil-proofs', 'repair.ts']],
-	['precheck', ['the CPU time of the pre-check', 'precheck.ts']],
-	['streams', ['transferring the vanilla proofs of a partition', 'streams.ts']],
-	['flood', ['a node that a member floods', 'flood.ts']],
-	['requests', ['requested proofs through the Curio adapter', 'requests.ts']],
-	['recovery', ['checking and declaring 100,000 faulty sectors', 'recovery.ts']],
-	['rehearsal', ['the continuous rehearsal with 50 members', 'rehearsal.ts']],
-	['fleet', ['the full node calls and CPU time of 40 miners, compared with release 0.5', 'fleet.ts']],
-	['recorder', ['the flight recorder', 'recorder.ts']],
-	['dashboard', ['the dashboard', 'dashboard.ts']],
-	['commands', ['the report commands', 'commands.ts']],
-]);
+const GO: Need = { probe: 'command -v go', what: 'Go' };
+const OBJDUMP: Need = { probe: 'command -v objdump && test "$(uname -m)" = x86_64', what: 'objdump on x86-64' };
 
-const [name, ...options] = process.argv.slice(2);
-const benchmark = BENCHMARKS.get(name ?? '');
-if (benchmark === undefined) {
-	const list = [...BENCHMARKS].map(([known, [subject]]) => `  ${known.padEnd(10)} ${subject}\n`).join('');
-	const isUnknown = name !== undefined && name !== '--help';
-	if (isUnknown) process.stderr.write(`There is no benchmark "${name}".\n`);
-	process.stdout.write(`npm run bench -- NAME [options]\n${list}`);
-	process.exitCode = isUnknown ? 2 : 0;
+const own = (file: string, ...flags: readonly string[]): string =>
+	['node', ...flags, `test/long/bench/${file}.ts`].join(' ');
+const RUST = 'node scripts/bench-prover.ts';
+
+type Benchmark = readonly [subject: string, command: string, shortOptions: string, needs?: Need];
+
+// biome-ignore format: one row per benchmark
+const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
+	prover: ['a whole proof, compared with bellperson', RUST, '--sectors 2 --repetitions 1'],
+	'gpu-host': ["the host's side of a GPU proof", `${RUST} gpu-host`, '--sectors 8'],
+	msm: ['MSMs, compared with blst and gnark-crypto', `${RUST} msm`, '--g1 12 --g2 10 --repetitions 1', GO],
+	ifma: ['the instruction counts of the IFMA arithmetic', own('ifma'), '', OBJDUMP],
+	winning: ['a 32 GiB WinningPoSt, compared with rust-fil-proofs, and through a mesh', own('winning'), '--mesh-only --requests 1'],
+	check: ['checking vanilla proofs', own('check'), '--sectors 50 --repetitions 1'],
+	verify: ['verifying a proof', own('verify'), '--count 20'],
+	storage: ['indexing 1.3 million sectors', own('storage'), '--sectors 10000'],
+	holdings: ["the core's record of who holds 1.3 million sectors", own('holdings', '--expose-gc'), '100000 4'],
+	health: ['watching 1.3 million scattered sectors', own('health'), ''],
+	read: ['vanilla proofs from slow storage, compared with release 0.2 and rust-fil-proofs', own('read'), '--only nas --max-sectors 2'],
+	repair: ['rebuilding tree files, compared with rust-fil-proofs', own('repair'), '4'],
+	precheck: ['the CPU time of the pre-check', own('precheck'), '6'],
+	streams: ['transferring the vanilla proofs of a partition', own('streams'), '--repetitions 1'],
+	flood: ['a node that a member floods', own('flood'), "'forged signatures'"],
+	requests: ['requested proofs through the Curio adapter', own('requests'), '--runs 1'],
+	adapters: ['the Lotus and Damocles adapters at full size', own('adapters'), ''],
+	recovery: ['checking and declaring 100,000 faulty sectors', own('recovery'), '--sectors 5000'],
+	rehearsal: ['the continuous rehearsal with 50 members', own('rehearsal'), '--members 5'],
+	fleet: ['the full node calls and CPU time of 40 miners, compared with release 0.5', own('fleet'), '--miners 4 --epochs 2 --epoch-ms 2000'],
+	recorder: ['the flight recorder', own('recorder'), '--minutes 1 --turns 1'],
+	dashboard: ['the dashboard', own('dashboard'), '--open-seconds 3'],
+	commands: ['the report commands', own('commands'), '--runs 1'],
+};
+
+const isShort = process.argv[2] === '--short';
+const args = process.argv.slice(isShort ? 3 : 2);
+const [name = '--help'] = args;
+if (Object.hasOwn(BENCHMARKS, name) || (isShort && args.length === 0)) {
+	const stages = Object.entries(BENCHMARKS).map(([known, [, command, options, needs]]): [string, Stage] => [
+		known,
+		{ command: isShort ? `${command} ${options}` : command, needs },
+	]);
+	runStages(Object.fromEntries(stages), args);
 } else {
-	const [, file, ...args] = benchmark;
-	const command = [join(import.meta.dirname, file), ...args, ...options];
-	process.exitCode = spawnSync(process.execPath, command, { stdio: 'inherit' }).status ?? 1;
+	const list = Object.entries(BENCHMARKS).map(([known, [subject]]) => `  ${known.padEnd(10)} ${subject}\n`);
+	if (name !== '--help') process.stderr.write(`There is no benchmark "${name}".\n`);
+	process.stdout.write(`npm run bench -- [--short] NAME [options]\n${list.join('')}`);
+	process.exitCode = name === '--help' ? 0 : 2;
 }

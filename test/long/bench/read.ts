@@ -1,7 +1,8 @@
 /**
- * `npm run bench -- read [--released WORKER] [--library PROGRAM] [--only nas|disk]`: vanilla proofs of 32 GiB sectors
- * behind a slow mount with a cold cache. It compares this worker with that of release 0.2 and with rust-fil-proofs at its
- * best thread count. The first run builds both references; the options name ready ones. The last line is JSON.
+ * `npm run bench -- read [--released WORKER] [--library PROGRAM] [--only nas|disk] [--max-sectors N]`:
+ * vanilla proofs of 32 GiB sectors behind a slow mount with a cold cache. It compares this worker with that of release 0.2
+ * and with rust-fil-proofs at its best thread count. The first run builds both references; the options name ready ones.
+ * The last line is JSON.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -37,7 +38,8 @@ interface Load {
 }
 
 const text = { type: 'string' } as const;
-const { values: options } = parseArgs({ options: { released: text, library: text, only: text } });
+const { values: options } = parseArgs({ options: { released: text, library: text, only: text, 'max-sectors': text } });
+const capped = (sectors: number): number => Math.min(sectors, Number(options['max-sectors'] ?? sectors));
 const scratch = await mkdtemp(join(tmpdir(), 'poster-bench-read-'));
 const storage = (rows: number): string => join(scratch, `rows-${rows}`);
 
@@ -95,9 +97,9 @@ async function timeLibrary(program: string, profile: Profile, runs: readonly (re
 	let best = { threads: 0, wallMs: Number.POSITIVE_INFINITY };
 	for (const [threads, sectors] of runs) {
 		await using mount = await slowMount(storage(2), profile);
-		const args = [mount.path, ZERO_COMM_R, RANDOMNESS, '0', String(sectors), String(threads)];
+		const args = [mount.path, ZERO_COMM_R, RANDOMNESS, '0', String(capped(sectors)), String(threads)];
 		const { stdout } = await promisify(execFile)(program, args, { cwd: scratch });
-		const wallMs = (JSON.parse(stdout) as { wallMs: number }).wallMs / sectors;
+		const wallMs = (JSON.parse(stdout) as { wallMs: number }).wallMs / capped(sectors);
 		console.log(`  library with ${threads} threads: ${wallMs.toFixed(1)} ms`);
 		if (wallMs < best.wallMs) best = { threads, wallMs };
 	}
@@ -113,11 +115,14 @@ const aim = (name: string, value: number, target: number): void => {
 try {
 	const [worker, released] = [await ensureNative(), options.released ?? (await releasedWorker())];
 	const library = options.library ?? libraryProgram();
-	const numbers = (count: number): number[] => zeroManifest(count).map(({ number }) => number);
+	const numbers = (count: number): number[] => zeroManifest(capped(count)).map(({ number }) => number);
 	await writeZeroSectors(storage(2), MINER, numbers(500), 2);
 	for (const rows of [1, 3]) await writeZeroSectors(storage(rows), MINER, numbers(100), rows);
 	const compare = async (name: string, load: Load, sectors: number, releasedSectors: number) => {
-		const [now, before] = [await timeWorker(worker, load, sectors), await timeWorker(released, load, releasedSectors)];
+		const [now, before] = [
+			await timeWorker(worker, load, capped(sectors)),
+			await timeWorker(released, load, capped(releasedSectors)),
+		];
 		const wallRatio = Number((now.wallMs / before.wallMs).toPrecision(3));
 		console.log(`${name}: ${wallRatio} of release 0.2's wall time`);
 		console.table({ 'this worker': rounded(now), 'release 0.2': rounded(before) });

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:recorder -- [--minutes M] [--members N] [--partitions P]`: the cost of one prover's flight recorder.
+ * `npm run bench -- recorder [--minutes M] [--members N] [--partitions P]`: the cost of one prover's flight recorder.
  * The core processes typical mesh traffic in virtual time, alternately with and without recording to disk. Prints bytes
  * and CPU milliseconds per hour as JSON.
  */

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:recovery`: one node process checks and declares 100,000 faulty sectors of one deadline. They have every
+ * `npm run bench -- recovery`: one node process checks and declares 100,000 faulty sectors of one deadline. They have every
  * second number, and are links to one sealed 2 KiB sector. The challenge reads are faked unless `--read` is given,
  * because they run in the worker and take over half an hour.
  */
@@ -7,19 +7,23 @@ import assert from 'node:assert/strict';
 import { linkSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { parseArgs } from 'node:util';
 import { bitfieldFromJson } from '../../../src/codec/rle-plus.ts';
 import { epochsOf, MeshBench } from '../../support/mesh-bench.ts';
 import { until } from '../../support/until.ts';
 
-const READS = process.argv.includes('--read');
+const { values } = parseArgs({
+	options: { read: { type: 'boolean' }, sectors: { type: 'string', default: '100000' } },
+});
+const READS = values.read;
 const MINER = 1100;
-const SECTORS = 100_000;
+const SECTORS = Number(values.sectors);
 const DEADLINE = 6;
 const EPOCH_MS = READS ? 30_000 : 1_000;
 /** ext4 allows 65,000 links to one inode. */
 const LINKS_PER_INODE = 50_000;
 
-test('100,000 faulty sectors are declared', async (t) => {
+test(`${SECTORS} faulty sectors are declared`, async (t) => {
 	const numbers = Array.from({ length: SECTORS }, (_, i) => 2 * i + 2);
 	const bench = await MeshBench.start(t, [{ id: MINER, deadlines: { [DEADLINE]: [0] } }], EPOCH_MS, {
 		startEpoch: epochsOf(1).open,

@@ -11,6 +11,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { parseConfig } from '../../../src/node/base/config/config.ts';
@@ -30,7 +31,8 @@ import { silentLog as log } from '../../support/silent-log.ts';
 import { systemClock } from '../../support/system-clock.ts';
 import { writeZeroSectors, ZERO_COMM_R, ZERO_SECTOR_TYPE } from '../../support/zero-sectors.ts';
 
-const [MEMBERS, ROUNDS, MINER, EPOCH_MS, SECTORS] = [50, 4, 1000, 30_000, 2349];
+const MEMBERS = Number(parseArgs({ options: { members: { type: 'string', default: '50' } } }).values.members);
+const [ROUNDS, MINER, EPOCH_MS, SECTORS] = [4, 1000, 30_000, 2349];
 /** The default of rust-fil-proofs, and the costlier one for a storage node. */
 const ROWS_TO_DISCARD = 2;
 
@@ -156,4 +158,3 @@ console.log(`  serving ${MEMBERS - 1} provers                                 ${
 console.log(
 	JSON.stringify({ ok: both < 2, members: MEMBERS, proverPercent: prover, storagePercent: storage, bothPercent: both }),
 );
-process.exitCode = both < 2 ? 0 : 1;

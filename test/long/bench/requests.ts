@@ -1,5 +1,5 @@
 /**
- * `npm run bench:requests [-- --runs N --params DIR]`: sends full 32 GiB partitions through the Curio adapter of one
+ * `npm run bench -- requests [--runs N --params DIR]`: sends full 32 GiB partitions through the Curio adapter of one
  * node to a prover on another. Everything is real except the SNARK, which the trapdoor prover makes in 10 s.
  */
 import { execFileSync } from 'node:child_process';

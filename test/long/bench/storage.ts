@@ -1,6 +1,6 @@
 /**
- * `npm run bench:storage [-- DIR]`: the sector index of one storage node with 130,000 and with 1.3 million sectors spread
- * over four paths. The sector files are kept in DIR for the next run. The last line is JSON.
+ * `npm run bench -- storage [--sectors N] [DIR]`: the sector index of one storage node with 1.3 million sectors
+ * on four paths, and with a tenth of them. The sector files are kept in DIR for the next run. The last line is JSON.
  */
 import '../../../src/node/base/runtime/young-generation.ts';
 import assert from 'node:assert/strict';
@@ -8,6 +8,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
 import { SectorIndex } from '../../../src/adapters/native/sector-index.ts';
 import { NativeVanillaSource } from '../../../src/adapters/native/vanilla-source.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
@@ -101,11 +102,16 @@ async function measureBlocks(): Promise<Record<string, number>> {
 	});
 }
 
+const { values, positionals } = parseArgs({
+	allowPositionals: true,
+	options: { sectors: { type: 'string', default: '1300000' } },
+});
 await ensureNative();
 const scratch = mkdtempSync(join(tmpdir(), 'poster-bench-'));
 try {
-	const small = await measureIndex(process.argv[2] ?? scratch, scratch, 130_000);
-	const large = await measureIndex(process.argv[2] ?? scratch, scratch, 1_300_000);
+	const [farms = scratch] = positionals;
+	const small = await measureIndex(farms, scratch, Math.ceil(Number(values.sectors) / 10));
+	const large = await measureIndex(farms, scratch, Number(values.sectors));
 	const rows = Object.entries(small).map(([name, value]) => {
 		const grown = large[name] ?? Number.NaN;
 		return [name, rounded({ small: value, large: grown, ratio: grown / value })];

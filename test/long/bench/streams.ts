@@ -1,5 +1,5 @@
 /**
- * `npm run bench:streams`: sends one partition of vanilla proofs (58.6 MB) between two processes over plain HTTP and over
+ * `npm run bench -- streams`: sends one partition of vanilla proofs (58.6 MB) between two processes over plain HTTP and over
  * the mesh, alternately. CPU time covers the sender, the receiver and the check worker, and depends less on other load than
  * wall time does. The last line is JSON.
  */
@@ -12,6 +12,7 @@ import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
+import { parseArgs } from 'node:util';
 import { NativeChecker } from '../../../src/adapters/native/checker.ts';
 import type { BulkReader } from '../../../src/ports/streams.ts';
 import { nativeChild } from '../../support/native-fixtures.ts';
@@ -27,7 +28,6 @@ export const FRAME_BYTES = 24_947;
 export const FRAME_KINDS = 16;
 const TOTAL_BYTES = FRAMES * FRAME_BYTES;
 const WARM_UPS = 2;
-const REPETITIONS = 9;
 const MB = 1e6;
 
 export type ServerMessage =
@@ -35,6 +35,7 @@ export type ServerMessage =
 	| { readonly kind: 'rss'; readonly bytes: number };
 
 async function main(): Promise<void> {
+	const { values } = parseArgs({ options: { repetitions: { type: 'string', default: '9' } } });
 	const { createNode, idOf } = await import('../../support/libp2p-nodes.ts');
 	const client = await createNode(1, { dht: false });
 	const serverId = await idOf(2);
@@ -72,7 +73,7 @@ async function main(): Promise<void> {
 			'structural check': () => structural(client, serverId, checker, join(folder, 'structural')),
 		};
 		const samples: Record<string, Sample[]> = {};
-		for (let round = -WARM_UPS; round < REPETITIONS; round++) {
+		for (let round = -WARM_UPS; round < Number(values.repetitions); round++) {
 			for (const [name, transfer] of Object.entries(transfers)) {
 				const taken = await sample(pids, transfer);
 				if (round >= 0) samples[name] = [...(samples[name] ?? []), taken];

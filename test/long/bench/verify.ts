@@ -1,5 +1,5 @@
 /**
- * `npm run bench:verify -- [--count N]`: the latency of verifying a 2 KiB WindowPoSt proof in a resident worker.
+ * `npm run bench -- verify [--count N]`: the latency of verifying a 2 KiB WindowPoSt proof in a resident worker.
  * Verifies recorded proofs and forgeries alternately, N times each, and prints one JSON object per kind.
  */
 import assert from 'node:assert/strict';

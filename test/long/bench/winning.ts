@@ -1,5 +1,5 @@
 /**
- * `npm run bench:winning -- [--json] [--mesh-only] [--requests N]`: a 32 GiB WinningPoSt, compared with rust-fil-proofs, and
+ * `npm run bench -- winning [--json] [--mesh-only] [--requests N]`: a 32 GiB WinningPoSt, compared with rust-fil-proofs, and
  * the time that a mesh adds to it. The overhead is the median of the requests' elapsed times less their SNARKs'.
  * It needs an idle machine, because a request fails after 25 s.
  */

@@ -1,4 +1,4 @@
-//! Compares bellperson, our resident prover and our streaming prover, taking turns in one process. Run it with `npm run bench:prover`.
+//! Compares bellperson, our resident prover and our streaming prover, taking turns in one process. Run it with `npm run bench -- prover`.
 //!
 //! The circuits are WindowPoSt partitions with `--sectors` sectors of `--shape 2KiB`, `32GiB` or `64GiB`. Each sector's paths belong
 //! to one tree of random values. Parameters come from the test setup and are cached in `POSTER_TEST_PARAMS`; `--prepare` stops there.

@@ -1,4 +1,4 @@
-// Times one MSM of gnark-crypto for `npm run bench:msm`.
+// Times one MSM of gnark-crypto for `npm run bench -- msm`.
 //
 // Usage: gnark-msm G1|G2 FILE. The file holds the points and then the scalars, as Montgomery words.
 // The output is [[wall ms, CPU ms], the sum's words in hex].
