@@ -27,7 +27,7 @@ const SUBJECTS = [
 const HEAD = `# Limits
 
 These limits are fixed. For the settings that an operator can change, see [Configuration](config.md).
-\`npm run docs:limits\` generates this page from \`src/domain/limits/\`.
+\`npm run docs\` generates this page from \`src/domain/limits/\`.
 `;
 
 interface Group {

@@ -12,7 +12,7 @@ See [Monitoring](monitoring.md#prometheus) for scraping, and [Alarms](alarms.md)
 Counters reset on restart and are absent until their first increment. A label that peers control keeps at most 2,000 values, and
 further values count as \`other\`.
 
-\`npm run docs:metrics\` generates this page from \`src/ports/metric-catalogue.ts\`.
+\`npm run docs\` generates this page from \`src/ports/metric-catalogue.ts\`.
 `;
 const PROCESS = `## Process
 

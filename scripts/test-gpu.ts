@@ -1,9 +1,9 @@
 /**
- * Runs the GPU worker's kernels on the CPU: `npm run test:gpu -- [--json] [--backend opencl|cuda]`. The back end is that
+ * Runs the GPU worker's kernels on the CPU: `npm run gate -- gpu [--json] [--backend opencl|cuda]`. The back end is that
  * of the node in test/gpu/node.test.ts. The CUDA tests always run.
  */
 import { spawnSync } from 'node:child_process';
-import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
@@ -15,9 +15,6 @@ const run = mkdtempSync(join(tmpdir(), 'poster-gpu-'));
 
 function runTests(): boolean {
 	if (backend !== 'opencl' && backend !== 'cuda') throw new Error('--backend is opencl or cuda');
-	if (!existsSync('/etc/OpenCL/vendors/pocl.icd')) {
-		throw new Error('PoCL is missing. On Debian or Ubuntu: apt-get install pocl-opencl-icd ocl-icd-opencl-dev');
-	}
 	buildEmulation();
 	const args = ['--test', '--test-force-exit', '--test-timeout=900000', '--test-concurrency=2', 'test/gpu/*.test.ts'];
 	const env = { ...process.env, POSTER_GPU_RUN: run, POSTER_GPU_BACKEND: backend };

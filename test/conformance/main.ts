@@ -1,8 +1,8 @@
-/** `npm run conformance`: compares our encodings and chain rules with Filecoin's published libraries. */
+/** `npm run gate -- conformance`: compares our encodings and chain rules with Filecoin's published libraries. */
 import { parseArgs } from 'node:util';
 import { KINDS, runConformance } from './run.ts';
 
-const USAGE = `Usage: npm run conformance -- [--seed N] [--cases N] [--kind NAME] [--case N] [--json]
+const USAGE = `Usage: npm run gate -- conformance [--seed N] [--cases N] [--kind NAME] [--case N] [--json]
   --seed N     seed of the cases (default 1)
   --cases N    cases of all kinds together (default 10000)
   --kind NAME  run only this kind: ${Object.keys(KINDS).join(', ')}
@@ -59,7 +59,7 @@ const shown = (text: string): string =>
 	options.only !== undefined || text.length <= SHOWN_CHARACTERS ? text : `${text.slice(0, SHOWN_CHARACTERS)}…`;
 for (const { kind, number, error, request } of examples) {
 	console.error(`\nMismatch in ${kind}: ${shown(error)}\nLast request: ${shown(request)}`);
-	console.error(`Repeat it with: npm run conformance -- --seed ${options.seed} --kind ${kind} --case ${number}`);
+	console.error(`Repeat it with: npm run gate -- conformance --seed ${options.seed} --kind ${kind} --case ${number}`);
 }
 console.log(options.json ? JSON.stringify(report) : `${report.cases} cases, ${report.mismatches} mismatches`);
 process.exitCode = report.ok ? 0 : 1;

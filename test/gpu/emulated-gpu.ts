@@ -1,4 +1,4 @@
-/** One emulated GPU with a node's workers on it. `npm run test:gpu` builds what it needs. */
+/** One emulated GPU with a node's workers on it. `npm run gate -- gpu` builds what it needs. */
 import assert from 'node:assert/strict';
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,7 +21,7 @@ import { BUILD, LIBRARIES, WORKER } from './build.ts';
 const WINDOW_2KIB = 10;
 const never = new AbortController().signal;
 const { POSTER_GPU_RUN: RUN = '' } = process.env;
-assert.ok(RUN, 'run these tests with `npm run test:gpu`');
+assert.ok(RUN, 'run these tests with `npm run gate -- gpu`');
 const native = await ensureNative();
 const parameters = await prepareParameters(native, () => undefined);
 

@@ -1,4 +1,4 @@
-/** `npm run test:arm64`: cross-builds the worker, and proves with it under qemu-user. The host's worker verifies the proof. */
+/** `npm run gate -- arm64`: cross-builds the worker, and proves with it under qemu-user. The host's worker verifies the proof. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -16,17 +16,15 @@ import { systemClock } from '../support/system-clock.ts';
 import { UNOPTIMIZED } from '../support/unoptimized.ts';
 
 const TRIPLE = 'aarch64-unknown-linux-gnu';
-const NEEDS = `apt-get install qemu-user gcc-aarch64-linux-gnu libc6-dev-arm64-cross && rustup target add ${TRIPLE}`;
 const WINDOW_2KIB = 10;
 const never = new AbortController().signal;
 
 /** Returns the command that runs the worker. */
 function crossBuild(): readonly string[] {
-	assert.equal(spawnSync('qemu-aarch64', ['--version']).status, 0, `qemu-user is missing. Run: ${NEEDS}`);
 	const linker = ['--config', `target.${TRIPLE}.linker="aarch64-linux-gnu-gcc"`];
 	const args = ['build', '--release', '--locked', '-p', 'poster-native', '--target', TRIPLE, ...linker, ...UNOPTIMIZED];
 	const { status } = spawnSync('cargo', args, { ...IN_WORKSPACE, stdio: ['ignore', 2, 2] });
-	assert.equal(status, 0, `The cross-build failed. It needs: ${NEEDS}`);
+	assert.equal(status, 0, 'The cross-build failed.');
 	return ['qemu-aarch64', '-L', '/usr/aarch64-linux-gnu', join(TARGET, TRIPLE, 'release/poster-native')];
 }
 

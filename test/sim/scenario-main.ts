@@ -1,8 +1,8 @@
-/** `npm run sim:scenarios`: runs the scenarios and fails if any bound is exceeded. */
+/** `npm run gate -- scenarios`: runs the scenarios and fails if any bound is exceeded. */
 import { parseArgs } from 'node:util';
 import { type Answer, type Bound, SCENARIOS } from './scenarios.ts';
 
-const USAGE = `npm run sim:scenarios -- [--seeds K] [--first-seed S] [NAME ...]
+const USAGE = `npm run gate -- scenarios [--seeds K] [--first-seed S] [NAME ...]
   one JSON object for each; exit code 1 when a bound is not kept
 ${Object.entries(SCENARIOS)
 	.map(([name, { about, seeds }]) => `  ${name}: ${about} (${seeds} seeds)`)

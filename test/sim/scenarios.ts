@@ -1,6 +1,6 @@
 /**
- * Targeted plans for cases that random seeds rarely produce. Each measures a figure against a bound. See `npm run
- * sim:scenarios -- --help`.
+ * Targeted plans for cases that random seeds rarely produce. Each measures a figure against a bound. See
+ * `npm run gate -- scenarios --help`.
  */
 import type { Bitfield } from '../../src/domain/bitfield.ts';
 import type { Role } from '../../src/domain/roster.ts';

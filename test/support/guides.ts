@@ -20,7 +20,7 @@ const NEEDS = {
 	'the end of the trial': /^rm -r /,
 	'a GPU': /^poster-node .*--gpus all/,
 	'the published parameters': /^poster-node (params (fetch|verify)|bench prove --size 32GiB)/,
-	'a release build, which test:install makes': /^npm ci && npm run release$/,
+	'a release build, which the install stage of the gate makes': /^npm ci && npm run release$/,
 };
 
 export const needOf = (command: string) => Object.entries(NEEDS).find(([, pattern]) => pattern.test(command))?.[0];

@@ -5,7 +5,7 @@
 //! points are packed into the six words that blst uses, with x reduced (but for a chance of 2^-33) and y below 2p.
 //!
 //! Vector code must be inlined into a function that enables the instructions, or each intrinsic becomes a call. A closure is a function
-//! of its own, so this code uses loops. `npm run test:native` checks the binary.
+//! of its own, so this code uses loops. `npm test -- native` checks the binary.
 
 #[cfg(target_arch = "x86_64")]
 mod eight;

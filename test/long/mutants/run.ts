@@ -1,5 +1,5 @@
 /**
- * `npm run sim:mutants [NAME …]`: checks that the tests detect broken invariants. Each patch in this folder breaks one
+ * `npm run gate -- mutants [NAME …]`: checks that the tests detect broken invariants. Each patch in this folder breaks one
  * in a copy of the sources. Its tests must pass without the patch, and one must fail with it.
  *
  * A patch is made with `git diff -U1` and starts with this header:

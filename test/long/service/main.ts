@@ -1,7 +1,7 @@
 /**
  * Runs the static unit and generated units from the release archive, under a real systemd (machine.sh). Needs root.
  *
- *     npm run test:service -- [--json] [--archive FILE] [--keep]
+ *     npm run gate -- service [--json] [--archive FILE] [--keep]
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';

@@ -4,6 +4,8 @@ import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import type { Command } from 'commander';
+import { STAGES as GATE } from '../../../scripts/gate.ts';
+import { STAGES as TESTS } from '../../../scripts/test.ts';
 import { program } from '../../../src/cli/program.ts';
 
 const repository = join(import.meta.dirname, '../../..');
@@ -116,12 +118,27 @@ test('mentioned npm scripts exist', () => {
 	}
 });
 
+test('mentioned stages exist, and the page on testing lists every stage', () => {
+	for (const [command, stages, heading] of [
+		['npm test', TESTS, 'The tests'],
+		['npm run gate', GATE, 'The gate'],
+	] as const) {
+		for (const page of withCommands) {
+			for (const [, name = ''] of read(page).matchAll(new RegExp(`${command} -- ([a-z][\\w-]*)`, 'g')))
+				assert.ok(name in stages, `${page}: ${command} -- ${name}`);
+		}
+		const table = read('docs/testing.md').split(`## ${heading}\n\n`)[1]?.split('\n\n')[0] ?? '';
+		const listed = table.split('\n').flatMap((row) => row.split('|')[1]?.match(/(?<=`)[\w-]+(?=`)/g) ?? []);
+		assert.deepEqual(listed, Object.keys(stages));
+	}
+});
+
 test('mentioned npm script options exist', () => {
 	const { scripts } = JSON.parse(read('package.json')) as { readonly scripts: Record<string, string> };
 	const wrong: string[] = [];
 	for (const page of withCommands) {
 		for (const [, name = '', words = ''] of read(page).matchAll(/npm run ([\w:-]+) -- ([^`\n#]*)/g)) {
-			const script = scripts[name] ?? '';
+			const script = (name === 'gate' ? GATE[words.split(' ')[0] ?? '']?.command : scripts[name]) ?? '';
 			const command = /^node src\/cli\/main\.ts ?(.*)$/.exec(script)?.[1];
 			const options = words.match(/(?<![\w-])--[a-z][\w-]*/g) ?? [];
 			if (command !== undefined) {
@@ -130,8 +147,8 @@ test('mentioned npm script options exist', () => {
 				continue;
 			}
 			const folder = dirname(/\bnode (?:--\S+ )*([\w./-]+\.ts)/.exec(script)?.[1] ?? '');
-			// The prover benchmark passes its options on to a Rust program.
-			const isProver = name === 'bench:prover' || (name === 'bench' && words.startsWith('prover'));
+			// These benchmarks pass their options on to a Rust program.
+			const isProver = name === 'bench' && /^(prover|gpu-host)/.test(words);
 			const files = isProver ? 'native/post-prover/examples/**/*.rs' : `${folder}/*.ts`;
 			const sources = globSync(files, { cwd: repository }).map(read).join('\n');
 			for (const option of options) {

@@ -13,5 +13,5 @@ test('docs/limits.md is up to date and lists every limit', async () => {
 		[],
 	);
 	const written = await readFile(join(import.meta.dirname, '../../../docs/limits.md'), 'utf8');
-	assert.equal(written, page, 'run npm run docs:limits');
+	assert.equal(written, page, 'run npm run docs');
 });

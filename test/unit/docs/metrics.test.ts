@@ -40,7 +40,7 @@ function rulesOf(name: string): string[] {
 test('docs/metrics.md is up to date and lists every metric', () => {
 	const page = metricsPage();
 	for (const name of Object.keys(METRICS)) assert.ok(page.includes(`| \`${name}\` |`), `${name} is not listed`);
-	assert.equal(read('docs/metrics.md'), page, 'run npm run docs:metrics');
+	assert.equal(read('docs/metrics.md'), page, 'run npm run docs');
 });
 
 test('every metric in the catalogue is used in the source', () => {

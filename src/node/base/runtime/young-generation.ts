@@ -3,7 +3,7 @@
  *
  * A buffer's memory is outside the heap and is freed when its handle is collected. A large young generation is
  * collected rarely, so streamed buffers accumulate and force a full collection every 50 ms. A small one halves the CPU
- * time of a transfer on both sides (`npm run bench:streams`).
+ * time of a transfer on both sides (`npm run bench -- streams`).
  */
 import { setFlagsFromString } from 'node:v8';
 

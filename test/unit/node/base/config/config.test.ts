@@ -216,7 +216,7 @@ test('every example and default of the reference is valid', () => {
 
 test('docs/config.md is up to date', async () => {
 	const page = await readFile(join(repository, 'docs/config.md'), 'utf8');
-	assert.ok(page.includes(configReference()), 'run npm run docs:config');
+	assert.ok(page.includes(configReference()), 'run npm run docs');
 });
 
 test('every example config in bootstrap/ is valid', async () => {

@@ -1,4 +1,4 @@
-/** The reduced forms of `npm run rehearsal -- --lose-disk` and `--fleet`: the same nodes and steps, with small partitions. */
+/** The short forms of `npm run rehearsal`, `--lose-disk` and `--fleet`: the same nodes and steps, with small partitions. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 
-const MAIN = join(import.meta.dirname, '../long/rehearsal/main.ts');
+const MAIN = join(import.meta.dirname, 'rehearsal/main.ts');
 
 async function rehearse(t, options) {
 	const child = spawn(process.execPath, [MAIN, ...options.split(' '), '--dir', tmpdir(), '--json'], {
@@ -18,6 +18,18 @@ async function rehearse(t, options) {
 	assert.equal(code, 0, stdout);
 	return JSON.parse(stdout.trimEnd().split('\n').at(-1) ?? '');
 }
+
+test('every sector is proven although a storage node is killed', async (t) => {
+	const report = await rehearse(t, '--sectors 1000 --partition-sectors 24 --skip-benchmarks');
+	assert.partialDeepStrictEqual(report, {
+		ok: true,
+		provenSectors: 96,
+		skipped: 0,
+		missed: 0,
+		disputes: { survived: 4 },
+	});
+	assert.notEqual(report.killedAtSectors, null);
+});
 
 test('the sectors of a lost disk are skipped, and their power returns with the disk', async (t) => {
 	const { ok, skipped, recovered, provenSectors, missed, powerBytes, messages } = await rehearse(

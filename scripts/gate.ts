@@ -1,0 +1,55 @@
+/** `npm run gate [-- NAME [OPTION…]] [--json]`: every harness that `npm test` omits, and each benchmark in a short form. */
+import { spawnSync } from 'node:child_process';
+import { type Need, REPOSITORY, runStages, type Stages, tests } from './stages.ts';
+
+const PROMETHEUS: Need = {
+	probe: 'command -v prometheus && command -v promtool && command -v prometheus-alertmanager',
+	what: 'the Debian packages prometheus and prometheus-alertmanager',
+};
+const SYSTEMD: Need = {
+	probe: 'test -x /lib/systemd/systemd && findmnt -t cgroup2 && unshare --pid --mount --net --cgroup --fork true',
+	what: 'systemd, cgroup v2, and root with the right to create namespaces',
+};
+const ARM64: Need = {
+	probe: `command -v qemu-aarch64 && command -v aarch64-linux-gnu-gcc &&
+		test -d "$(rustc --print target-libdir --target aarch64-unknown-linux-gnu)"`,
+	what: 'the Debian packages qemu-user, gcc-aarch64-linux-gnu and libc6-dev-arm64-cross, and `rustup target add aarch64-unknown-linux-gnu`',
+};
+const POCL: Need = {
+	probe: 'test -e /etc/OpenCL/vendors/pocl.icd && command -v g++',
+	what: 'the Debian packages g++, pocl-opencl-icd and ocl-icd-opencl-dev',
+};
+
+export const STAGES: Stages = {
+	sim: { command: 'npm run sim -- --seeds 100 --jobs 2 --against 0.5' },
+	fees: { command: 'npm run sim -- --seeds 100 --jobs 2 --fees --recoveries' },
+	attached: { command: 'npm run sim -- --seeds 100 --jobs 2 --attached' },
+	scenarios: { command: 'node --max-semi-space-size=32 test/sim/scenario-main.ts' },
+	whole: { command: 'npm run sim -- --whole --seeds 60' },
+	mutants: { command: 'node test/long/mutants/run.ts' },
+	drill: { command: 'npm run drill --' },
+	conformance: { command: 'node test/conformance/main.ts' },
+	'conformance-control': tests('test/conformance/control.test.ts'),
+	interop: { command: 'npm run interop -- --faults kill empty-mount --epochs-left 8' },
+	rehearsal: tests('test/long/rehearsal.check.ts'),
+	bench: { command: 'npm run bench -- --short' },
+	prometheus: { ...tests('test/long/prometheus.check.ts'), needs: PROMETHEUS },
+	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD },
+	install: tests('test/long/install.check.ts'),
+	arm64: { ...tests('test/long/arm64.check.ts'), needs: ARM64 },
+	gpu: { command: 'node scripts/test-gpu.ts', needs: POCL },
+};
+
+/** When one of these runs alone, it gets `--json`, and its own line of JSON comes last. */
+const WITH_OWN_JSON = ['conformance', 'service', 'gpu'];
+
+if (import.meta.main) {
+	const wantsJson = process.argv.includes('--json');
+	const args = process.argv.slice(2).filter((word) => word !== '--json');
+	const passesJson = wantsJson && WITH_OWN_JSON.includes(args[0] ?? '');
+	const git = spawnSync('git', ['rev-parse', 'HEAD'], { cwd: REPOSITORY, encoding: 'utf8' });
+	const stages = runStages(STAGES, passesJson ? [...args, '--json'] : args);
+	const hasPrinted = passesJson && Object.values(stages).every(({ reason }) => reason === undefined);
+	const commit = git.status === 0 ? git.stdout.trim() : null;
+	if (wantsJson && !hasPrinted) console.log(JSON.stringify({ ok: process.exitCode === 0, commit, stages }));
+}

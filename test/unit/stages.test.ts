@@ -1,0 +1,78 @@
+/** The runner of `npm test` and `npm run gate`. */
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { STAGES } from '../../scripts/gate.ts';
+import { type Outcomes, REPOSITORY, type Stages } from '../../scripts/stages.ts';
+
+const SAMPLE: Stages = {
+	failing: { command: 'false' },
+	unmet: { command: 'echo ran', needs: { probe: 'false', what: 'a tool' } },
+	passing: { command: "printf '[%s]'", files: 'test/*.ts', needs: { probe: 'true', what: 'nothing' } },
+};
+
+function node(...args: readonly string[]) {
+	const { status, stdout, stderr } = spawnSync(process.execPath, args, { cwd: REPOSITORY, encoding: 'utf8' });
+	return { status, stdout, stderr, lastLine: stdout.trimEnd().split('\n').at(-1) ?? '' };
+}
+
+function runSample(...args: readonly string[]) {
+	const call = `runStages(${JSON.stringify(SAMPLE)}, ${JSON.stringify(args)})`;
+	return node('-e', `import { runStages } from './scripts/stages.ts'; console.log('\\n' + JSON.stringify(${call}))`);
+}
+
+test('later stages run after a failure, and a stage that cannot run says why and does not pass', () => {
+	const { status, stdout, lastLine } = runSample();
+	const outcomes: Outcomes = JSON.parse(lastLine);
+	assert.partialDeepStrictEqual(outcomes, {
+		failing: { ok: false },
+		unmet: { ok: false, reason: 'It needs a tool.' },
+		passing: { ok: true },
+	});
+	assert.match(
+		stdout,
+		/^FAILED .* failing\nNOT RUN .* unmet\. It needs a tool\.\npassed .* passing\nFAILED .* total$/m,
+	);
+	assert.doesNotMatch(stdout, /ran/);
+	assert.equal(status, 1);
+	assert.equal(runSample('unmet').status, 1);
+});
+
+test('a named stage runs alone, and gets its arguments unchanged before its files', () => {
+	const { status, stdout, lastLine } = runSample('passing', '--name', 'a $b');
+	assert.equal(stdout.split('\n')[0], '[--name][a $b][test/*.ts]');
+	assert.deepEqual([status, Object.keys(JSON.parse(lastLine))], [0, ['passing']]);
+});
+
+test('an unknown name runs nothing and lists the stages', () => {
+	const { status, stdout, stderr } = runSample('other');
+	assert.deepEqual([status, stderr], [2, 'There is no stage "other".\n']);
+	assert.match(stdout, /^[^\n]*: failing, unmet, passing\n$/);
+});
+
+test("the gate's JSON reports the outcome of its stages", () => {
+	for (const [word, ok] of [
+		['--help', true],
+		['no-such-scenario', false],
+	] as const) {
+		const { status, lastLine } = node('scripts/gate.ts', 'scenarios', word, '--json');
+		const report = JSON.parse(lastLine);
+		assert.deepEqual(Object.keys(report), ['ok', 'commit', 'stages']);
+		assert.deepEqual([status === 0, report.ok, report.stages.scenarios.ok], [ok, ok, ok]);
+	}
+});
+
+test('every harness in test/long is a stage of the gate', () => {
+	const { scripts } = JSON.parse(readFileSync(join(REPOSITORY, 'package.json'), 'utf8'));
+	const commands = Object.values(STAGES).map(({ command, files }) =>
+		(files ?? command).replace(/^npm run (\S+)/, (_, name) => scripts[name]),
+	);
+	const harnesses = globSync('test/long/*', { cwd: REPOSITORY });
+	assert.ok(harnesses.length > 0);
+	assert.deepEqual(
+		harnesses.filter((path) => !commands.some((command) => command.includes(path))),
+		[],
+	);
+});
