@@ -1,15 +1,17 @@
 /**
  * `npm run gate -- mutants [NAME …]`: checks that the tests detect broken invariants. Each patch in this folder breaks one
- * in a copy of the sources. Its tests must pass without the patch, and one must fail with it.
+ * in a copy of the sources. Its tests must pass without the patch, and one must fail with it. Each core has a copy.
  *
  * A patch is made with `git diff -U1` and starts with this header:
  *     Breaks: the bug, in one sentence
  *     Catch: story NAME | unit FILE [TEST NAME …] | sim ARGUMENT …      one or more lines, cheapest first
  */
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
 import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { availableParallelism, tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
@@ -33,8 +35,7 @@ interface Run {
 }
 
 function readMutant(path: string): Mutant {
-	const text = readFileSync(path, 'utf8');
-	const header = text.slice(0, text.indexOf('diff --git'));
+	const [header = ''] = readFileSync(path, 'utf8').split('diff --git');
 	const values = (key: string): readonly string[] =>
 		[...header.matchAll(new RegExp(`^${key}: (.+)$`, 'gm'))].map(([, value]) => value as string);
 	const [breaks] = values('Breaks');
@@ -52,16 +53,22 @@ function argumentsOf(catcher: string): readonly string[] {
 	throw new Error(`no catcher is called ${kind}`);
 }
 
-function run(folder: string, catcher: string): Run {
-	const { status, stdout, stderr, error } = spawnSync(process.execPath, argumentsOf(catcher), {
+async function run(folder: string, catcher: string): Promise<Run> {
+	const child = spawn(process.execPath, argumentsOf(catcher), {
 		cwd: folder,
-		encoding: 'utf8',
 		timeout: COMMAND_MS,
-		maxBuffer: 1 << 28,
-		env: { ...process.env, NODE_TEST_CONTEXT: '' },
+		killSignal: 'SIGKILL',
+		stdio: ['ignore', 'pipe', 'pipe'],
+		// Node checks each cached file against its source, so a patched file is compiled again.
+		env: { ...process.env, NODE_TEST_CONTEXT: '', NODE_COMPILE_CACHE: join(folder, 'compile-cache') },
 	});
+	const [stdout, stderr, [status, signal]] = await Promise.all([
+		text(child.stdout),
+		text(child.stderr),
+		once(child, 'close'),
+	]);
 	const told = `${stdout}${stderr}`;
-	if (error !== undefined) return { failed: false, why: String(error), useless: true };
+	if (signal !== null) return { failed: false, why: `ended by ${signal}`, useless: true };
 	const isProgram = !/SyntaxError|ReferenceError|ERR_MODULE_NOT_FOUND/.test(told);
 	const nothingRan = /^(?:ℹ|#) (?:pass 0|tests 0)$/m.test(told) && status === 0;
 	const line = /^\s*(?:error: |Error: |AssertionError[^:]*: |line \d+: )(.*)$/m.exec(told)?.[0].trim() ?? '';
@@ -76,13 +83,13 @@ function patch(folder: string, mutant: Mutant, back: boolean): string | null {
 }
 
 /** Returns null if the mutant was caught, or else the problem. */
-function judge(folder: string, mutant: Mutant): string | null {
+async function judge(folder: string, mutant: Mutant): Promise<string | null> {
 	const since = performance.now();
 	const refusal = patch(folder, mutant, false);
 	if (refusal !== null) return `${mutant.path} no longer applies; regenerate it: ${refusal}`;
 	let fault: string | null = 'no test failed';
 	for (const catcher of mutant.catchers) {
-		const { failed, why, useless } = run(folder, catcher);
+		const { failed, why, useless } = await run(folder, catcher);
 		if (useless) fault = `"${catcher}" is inconclusive: ${why}`;
 		if (useless || !failed) continue;
 		const seconds = ((performance.now() - since) / 1_000).toFixed(1);
@@ -95,33 +102,40 @@ function judge(folder: string, mutant: Mutant): string | null {
 	return fault;
 }
 
-function main(names: readonly string[]): void {
-	const mutants = readdirSync(HERE)
-		.filter((file) => file.endsWith('.patch'))
-		.map((file) => readMutant(join(HERE, file)))
-		.filter(({ name }) => names.length === 0 || names.includes(name));
+/** Takes mutants from the queue until it is empty, and judges them in a copy of the sources. Returns the problems. */
+async function judgeAll(queue: Mutant[], controls: Map<string, Promise<Run>>): Promise<string[]> {
 	const folder = mkdtempSync(join(tmpdir(), 'poster-mutants-'));
+	const control = async (catcher: string): Promise<string[]> => {
+		if (!controls.has(catcher)) controls.set(catcher, run(folder, catcher));
+		const { failed, useless, why } = await controls.get(catcher);
+		return failed || useless ? [`"${catcher}" fails on the unbroken sources: ${why}`] : [];
+	};
 	try {
 		for (const part of ['src', 'test']) cpSync(join(ROOT, part), join(folder, part), { recursive: true });
 		cpSync(join(ROOT, 'package.json'), join(folder, 'package.json'));
 		symlinkSync(join(ROOT, 'node_modules'), join(folder, 'node_modules'));
 		const failures: string[] = [];
-		for (const catcher of new Set(mutants.flatMap(({ catchers }) => catchers))) {
-			const { failed, useless, why } = run(folder, catcher);
-			if (failed || useless) failures.push(`"${catcher}" fails on the unbroken sources: ${why}`);
-		}
-		for (const mutant of failures.length > 0 ? [] : mutants) {
-			const fault = judge(folder, mutant);
+		for (let mutant = queue.shift(); mutant !== undefined; mutant = queue.shift()) {
+			const [broken] = (await Array.fromAsync(mutant.catchers, control)).flat();
+			const fault = broken ?? (await judge(folder, mutant));
 			if (fault === null) continue;
 			failures.push(`${mutant.name}: ${fault}`);
 			console.log(`MISSED  ${mutant.name.padEnd(34)} ${mutant.breaks}`);
 		}
-		for (const failure of failures) console.error(failure);
-		console.log(`${mutants.length} seeded bugs, ${failures.length} failures`);
-		if (failures.length > 0 || mutants.length === 0) process.exitCode = 1;
+		return failures;
 	} finally {
 		rmSync(folder, { recursive: true, force: true });
 	}
 }
 
-main(process.argv.slice(2));
+const names = process.argv.slice(2);
+const mutants = readdirSync(HERE)
+	.filter((file) => file.endsWith('.patch'))
+	.map((file) => readMutant(join(HERE, file)))
+	.filter(({ name }) => names.length === 0 || names.includes(name));
+const [queue, controls] = [[...mutants], new Map<string, Promise<Run>>()];
+const copies = Math.min(availableParallelism(), mutants.length);
+const failures = (await Promise.all(Array.from({ length: copies }, () => judgeAll(queue, controls)))).flat();
+for (const failure of failures) console.error(failure);
+console.log(`${mutants.length} seeded bugs, ${failures.length} failures`);
+if (failures.length > 0 || mutants.length === 0) process.exitCode = 1;

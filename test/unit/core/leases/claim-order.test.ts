@@ -87,6 +87,25 @@ test('if the best-ranked free prover does not take over, the next one does', () 
 	assert.ok(waited !== null && waited >= limits.rankStepMs - limits.tickMs, `${waited}`);
 });
 
+test('the turns for a partition that a peer will retry begin after its pause', () => {
+	const [first, second] = [0, 1].map((rank) => {
+		const bench = new ClaimBench({ others: 2, roles: ['storage'] });
+		const item = bench.itemOfRank(rank);
+		const holder = bench.namesByRank(item)[2];
+		bench.give({ type: 'holdings', miner: item.miner, sectors: Bitfield.of([0, 1, 2, 3]) });
+		bench.beacon(holder, [leaseOf(item, { phase: 'gather' })]);
+		bench.announce(item);
+		bench.second();
+		return bench.msUntil('takeover', 120_000, () => {
+			for (const name of bench.others) {
+				bench.beacon(name, [], { ended: name === holder ? [{ work: item.id, reason: 'incomplete' }] : [] });
+			}
+		});
+	});
+	assert.ok(first > limits.gatherPauseMs, `${first}`);
+	assert.ok(second - first >= limits.rankStepMs - limits.tickMs, `${first}, ${second}`);
+});
+
 test('terms never decrease, even after a release', () => {
 	const bench = new ClaimBench({ others: 1 });
 	const item = bench.itemOfRank(0);
