@@ -1,4 +1,4 @@
-/** Nodes of each earlier release prove a deadline with current nodes. All use the current native worker. */
+/** Nodes of every earlier release prove a deadline in one mesh with current nodes. All use the current native worker. */
 import assert from 'node:assert/strict';
 import { linkSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,55 +7,69 @@ import { openStore } from '../../src/adapters/level/store.ts';
 import type { MemberPlan } from '../../src/cli/demo/mesh-homes.ts';
 import { actorId } from '../../src/domain/ids.ts';
 import { CLI_MAIN } from '../support/cli.ts';
-import { MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
+import { epochsOf, MeshBench, PATIENCE_MS, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { RELEASED_SOURCES, releasedSource } from '../support/released-source.ts';
 
-/** Each prover serves one miner, so both must read from storage nodes of both versions. */
-const [OLD_PROVER_MINER, NEW_PROVER_MINER] = [1100, 1101];
-const MINERS = [OLD_PROVER_MINER, NEW_PROVER_MINER];
+/**
+ * Each release has a prover, and a server with the other roles. The prover serves one miner, whose sector 0 is on that
+ * server and whose sector 1 is on the current storage node.
+ */
+const RELEASES = [...RELEASED_SOURCES, releasedSource('0.5'), releasedSource('0.6')].map((source, i) => ({
+	...source,
+	miner: 1101 + i,
+	prover: `prover-${source.version}`,
+	server: `server-${source.version}`,
+}));
+/** Only the current prover serves this miner. Each release's server has one of its sectors, and the last is current. */
+const NEW_MINER = 1100;
+const NEW_SECTORS = [...RELEASES.keys(), RELEASES.length];
 const DEADLINE = 1;
+const MINERS = [
+	{ id: NEW_MINER, deadlines: { [DEADLINE]: NEW_SECTORS } },
+	...RELEASES.map(({ miner }) => ({ id: miner, deadlines: { [DEADLINE]: [0, 1] } })),
+];
+const partitionsOf = ({ deadlines }) => Math.ceil(deadlines[DEADLINE].length / 2);
+const PARTITIONS = MINERS.reduce((sum, miner) => sum + partitionsOf(miner), 0);
 
-for (const release of [...RELEASED_SOURCES, releasedSource('0.5')]) {
-	test(`a mesh of release ${release.version} nodes and current nodes`, { skip: release.skip }, (t) => run(t, release));
-}
-
-async function run(t, { version, extract }) {
-	const bench = await MeshBench.startWithStandIn(
-		t,
-		MINERS.map((id) => ({ id, deadlines: { [DEADLINE]: [0, 1] } })),
-	);
+test('a mesh of current nodes and nodes of every release', {
+	skip: RELEASES.find(({ skip }) => skip)?.skip,
+}, async (t) => {
+	const bench = await MeshBench.startWithStandIn(t, MINERS);
 	const { cluster } = bench;
-	const oldMain = join(extract(join(bench.folder, 'release')), 'cli/main.ts');
+	const mains = new Map<string, string>();
+	for (const { version, extract, prover, server } of RELEASES) {
+		const main = join(extract(join(bench.folder, version)), 'cli/main.ts');
+		mains.set(prover, main).set(server, main);
+	}
 	await bench.createMesh(bench.mesh(await members(bench)));
 	const names: string[] = [];
-	const start = async (name: string) => {
-		const node = cluster.node(name);
-		const main = name.startsWith('old') ? oldMain : CLI_MAIN;
-		const peers = names
-			.flatMap((other) => cluster.node(other).addresses)
-			.flatMap((address) => ['--bootstrap', address]);
-		const command = [process.execPath, main, 'start', '--json', '--home', node.home.paths.root, ...peers] as const;
-		await node.runs(await cluster.processes.start(name, command, { ...process.env, POSTER_NATIVE: bench.native }));
-		names.push(name);
-	};
-	for (const name of ['old-storage', 'old-prover', 'new-storage']) await start(name);
-	await cluster.untilConnected(names, PATIENCE_MS);
-	await bench.metricAtLeast('new-storage', 'poster_directory_provided_total', 1);
-	// Pages wait for the first epoch, so they are gossiped while the old nodes are connected.
-	await start('old-chain');
-	await cluster.untilConnected(names, PATIENCE_MS);
-	// This node missed that gossip and depends on anti-entropy.
-	await start('new-prover');
-	await start('new-chain');
-	await cluster.untilConnected(names, PATIENCE_MS);
-	await bench.closed('old-chain', DEADLINE, MINERS.length);
-
-	await bench.rule(t, 'provers of both versions prove every sector', async () => {
-		for (const miner of MINERS) {
-			await bench.assertProven(miner, DEADLINE, 1);
-			assert.deepEqual(await bench.faults(miner), []);
+	const start = async (...added: readonly string[]) => {
+		const peers = names.flatMap((name) => cluster.node(name).addresses).flatMap((address) => ['--bootstrap', address]);
+		for (const name of added) {
+			const node = cluster.node(name);
+			const main = mains.get(name) ?? CLI_MAIN;
+			const command = [process.execPath, main, 'start', '--json', '--home', node.home.paths.root, ...peers] as const;
+			await node.runs(await cluster.processes.start(name, command, { ...process.env, POSTER_NATIVE: bench.native }));
+			peers.push('--bootstrap', String(node.addresses[0]));
+			names.push(name);
 		}
-	});
+		await cluster.untilConnected(names, PATIENCE_MS);
+	};
+	await start(...RELEASES.map(({ prover }) => prover), 'new-storage');
+	await bench.metricAtLeast('new-storage', 'poster_directory_provided_total', 1);
+	// Pages wait for the first epoch, so they are gossiped while the old provers are connected.
+	await start(...RELEASES.map(({ server }) => server));
+	// These nodes missed that gossip and depend on anti-entropy.
+	await start('new-prover', 'new-chain');
+	await bench.confirmed('new-chain', DEADLINE, PARTITIONS);
+	for (const { server } of RELEASES) {
+		await bench.waitFor(`${server} has confirmed the deadline`, async () => {
+			const { claims } = await cluster.node(server).claims();
+			return claims.filter(({ kind, phase }) => kind === 'post' && phase === 'done').length === PARTITIONS;
+		});
+	}
+	await bench.mineTo(epochsOf(DEADLINE).close + SETTLE_EPOCHS);
+
 	await bench.rule(t, 'no node refuses a statement or penalizes a peer', async () => {
 		for (const name of names) {
 			// Not `died`: release 0.1 sends no keep-alive, so its idle event stream ends after five minutes.
@@ -66,43 +80,44 @@ async function run(t, { version, extract }) {
 			}
 		}
 	});
+	await Promise.all(names.map((name) => cluster.node(name).stop()));
+	await bench.rule(t, 'provers of every version prove every sector', async () => {
+		for (const miner of MINERS) {
+			await bench.assertProven(miner.id, DEADLINE, partitionsOf(miner));
+			assert.deepEqual(await bench.faults(miner.id), []);
+		}
+	});
 	await bench.rule(
 		t,
 		'nodes after release 0.1 get pages, and all nodes get the holdings that fit in a HOLD',
 		async () => {
 			const author = cluster.node('new-storage').home.identity.id;
-			const storedBy = async (name: string) => {
-				const node = cluster.node(name);
-				await node.stop();
-				const store = await openStore(node.home.paths.store, node.home.identity.id);
+			const storedBy = async (name: string, miner: number) => {
+				const { paths, identity } = cluster.node(name).home;
+				const store = await openStore(paths.store, identity.id);
 				const keys = await Array.fromAsync(store.entries(''), ([key]) => key);
 				await store.close();
-				return [`h/${author}/${OLD_PROVER_MINER}`, `ext/${author}/holdings/${NEW_PROVER_MINER}/0`].map((key) =>
-					keys.includes(key),
-				);
+				return [`h/${author}/${miner}`, `ext/${author}/holdings/${NEW_MINER}/0`].map((key) => keys.includes(key));
 			};
-			assert.deepEqual(await storedBy('new-prover'), [true, true]);
-			assert.deepEqual(await storedBy('old-prover'), [true, version !== '0.1']);
+			for (const { prover, miner, version } of RELEASES) {
+				assert.deepEqual(await storedBy('new-prover', miner), [true, true]);
+				assert.deepEqual(await storedBy(prover, miner), [true, version !== '0.1'], prover);
+			}
 		},
 	);
 	bench.finish();
-}
+});
 
 /** Links 40,000 more sector numbers to one real sector. They encode to 35 KB, which is too large for a HOLD. */
 function addScatteredSectors(storage: string, real: number) {
 	for (const kind of ['sealed', 'cache']) {
-		const path = (sector: number) => join(storage, kind, `s-t0${NEW_PROVER_MINER}-${sector}`);
-		symlinkSync(path(real), path(3));
-		for (let i = 2; i <= 40_000; i++) linkSync(path(3), path(3 * i));
+		const path = (i: number) => join(storage, kind, `s-t0${NEW_MINER}-${real + 3 * i}`);
+		symlinkSync(path(0), path(1));
+		for (let i = 2; i <= 40_000; i++) linkSync(path(1), path(i));
 	}
 }
 
 async function members(bench: MeshBench): Promise<MemberPlan[]> {
-	const storage = async (name: string, sector: number): Promise<MemberPlan> => {
-		const path = await bench.storage(name, Object.fromEntries(MINERS.map((miner) => [miner, [sector]])));
-		if (name === 'new-storage') addScatteredSectors(path, sector);
-		return { name, example: 'storage', roles: ['storage'], config: { storage: { paths: [path] } } };
-	};
 	const prover = (name: string, miner: number): MemberPlan => ({
 		name,
 		example: 'prover',
@@ -112,14 +127,20 @@ async function members(bench: MeshBench): Promise<MemberPlan[]> {
 		config: bench.standInConfig(),
 	});
 	const { chain, submitter } = bench.chainConfig();
-	// The example lists `wallets`, which releases 0.1 and 0.2 do not know.
-	const oldChain = { chain, submitter: { ...submitter, wallets: null } };
+	const servers = RELEASES.map(async ({ server, miner }, i): Promise<MemberPlan> => {
+		const paths = [await bench.storage(server, { [miner]: [0], [NEW_MINER]: [i] })];
+		// The example lists `wallets`, which releases 0.1 and 0.2 do not know.
+		const config = { chain, submitter: { ...submitter, wallets: null }, storage: { paths } };
+		return { name: server, example: 'chain-submitter', roles: ['chain', 'submitter', 'storage'], config };
+	});
+	const holdings = { ...Object.fromEntries(RELEASES.map(({ miner }) => [miner, [1]])), [NEW_MINER]: [RELEASES.length] };
+	const path = await bench.storage('new-storage', holdings);
+	addScatteredSectors(path, RELEASES.length);
 	return [
-		{ name: 'old-chain', example: 'chain-submitter', roles: ['chain', 'submitter'], config: oldChain },
-		{ name: 'new-chain', example: 'chain-submitter', roles: ['chain', 'submitter'], config: bench.chainConfig() },
-		await storage('old-storage', 0),
-		await storage('new-storage', 1),
-		prover('old-prover', OLD_PROVER_MINER),
-		prover('new-prover', NEW_PROVER_MINER),
+		{ name: 'new-chain', example: 'chain-submitter', roles: ['chain', 'submitter'], config: { chain, submitter } },
+		{ name: 'new-storage', example: 'storage', roles: ['storage'], config: { storage: { paths: [path] } } },
+		prover('new-prover', NEW_MINER),
+		...RELEASES.map((release) => prover(release.prover, release.miner)),
+		...(await Promise.all(servers)),
 	];
 }
