@@ -1,15 +1,19 @@
 /** Starts the home that each release wrote, and checks the routes and the `--json` output against all releases. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { rm, writeFile } from 'node:fs/promises';
+import { hash } from 'node:crypto';
+import { copyFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
+import { openStore } from '../../src/adapters/level/store.ts';
 import type { ClusterNode } from '../../src/cli/demo/cluster-node.ts';
 import { ownCommand } from '../../src/cli/demo/processes.ts';
-import { CLI_MAIN, cli, NOTHING_TO_DISCOVER } from '../support/cli.ts';
+import { openHome } from '../../src/node/base/home/home.ts';
+import { VanishedSectors } from '../../src/node/operations/repair/vanished-sectors.ts';
+import { CLI_MAIN, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { alertReceiver } from '../support/fakes/alert-receiver.ts';
 import { SENDER } from '../support/founder.ts';
-import { assertReleasedJson, LATEST_RELEASE, RELEASES } from '../support/release.ts';
+import { assertReleasedJson, LATEST_RELEASE, RELEASES, type Release } from '../support/release.ts';
 import { eventually, unpackHome } from '../support/stored-home.ts';
 
 const TEST_KEYS = join(import.meta.dirname, '../vectors/native/params');
@@ -21,7 +25,11 @@ const CHECKED_ELSEWHERE = ['demo', 'bench prove', 'bans lift'];
 const NEW_CHAIN_ALARMS = ['submission-stuck', 'sectors-faulty'];
 const STOPPING_ROUTES = ['POST /stop', 'POST /drain'];
 
-const STORED = [...RELEASES.map((release) => [release, 'home'] as const), [LATEST_RELEASE, 'backup'] as const];
+const STORED = RELEASES.flatMap((release) =>
+	(['home', 'backup'] as const)
+		.filter((source) => source === 'home' || source in release.read('home'))
+		.map((source) => [release, source] as const),
+);
 
 for (const [release, source] of STORED) {
 	test(`the stored ${source} of ${release.name}`, async (t) => {
@@ -56,6 +64,18 @@ for (const [release, source] of STORED) {
 			assert.partialDeepStrictEqual(rows, stored.history);
 		});
 
+		await keeps('blocks', 'blocks', async () => {
+			assert.deepEqual((await onHome('blocks')).rows, stored.blocks);
+		});
+
+		await keeps('senders', 'sender keys', async () => {
+			const miners = stored.senders.map(({ miner }) => miner).join();
+			assert.partialDeepStrictEqual(
+				(await onHome('roster miner senders', '--miner', miners)).miners,
+				stored.senders.map((sender) => ({ ...sender, created: false })),
+			);
+		});
+
 		await keeps('modes', 'modes', async () => {
 			assert.partialDeepStrictEqual((await onHome('mode')).miners, stored.modes);
 		});
@@ -68,7 +88,10 @@ for (const [release, source] of STORED) {
 			const claim = async () => (await node.claims()).claims.find(({ work }) => work === stored.work);
 			await eventually('the stored proof is verified', async () => Boolean((await claim())?.result));
 			assert.equal((await claim())?.result?.proveMs, stored.proveMs);
-			assert.equal((await claim())?.submission?.cid, stored.messageCid ?? stored.history[0].message);
+			assert.equal(
+				(await claim())?.submission?.cid,
+				stored.messageCid ?? stored.history.find(({ work }) => work === stored.work).message,
+			);
 		});
 
 		await keeps('messageCid', 'signed messages, and pushes them to a chain that lacks them', async () => {
@@ -79,16 +102,27 @@ for (const [release, source] of STORED) {
 			assert.deepEqual(await pending(), cids);
 		});
 
-		await t.test('raises no alarm about its data', async () => {
-			const { alarms } = await onHome('status');
-			assert.deepEqual(
-				alarms.filter(({ code }) => !NEW_CHAIN_ALARMS.includes(code)),
-				[],
-			);
+		await t.test('raises no alarm about its data, other than for its stored losses', async () => {
+			const { history = [], blocks = [], senders = [] } = stored;
+			const losses = [
+				...blocks
+					.filter(({ outcome }) => outcome === 'lost')
+					.map(({ miner, epoch }) => `block-lost ${miner} epoch ${epoch}`),
+				...history.filter(({ outcome }) => outcome === 'missed').map(({ work }) => `deadline-missed ${work}`),
+			];
+			// The new devnet has not funded the stored sender keys.
+			const unfunded = senders.map(({ miner }) => `sender-refused ${miner}`);
+			const raised = async () =>
+				(await onHome('status')).alarms
+					.filter(({ code }) => !NEW_CHAIN_ALARMS.includes(code))
+					.map(({ code, subject }) => `${code} ${subject}`)
+					.filter((alarm) => !unfunded.includes(alarm));
+			await eventually('the losses are raised', async () => (await raised()).length >= losses.length);
+			assert.deepEqual(new Set(await raised()), new Set(losses));
 		});
 
 		await t.test('proves its sectors again', async () => {
-			assert.equal((await onHome('compute', '--deadline', '0')).state, 'done');
+			assert.equal((await onHome('compute', ...firstDeadline(release))).state, 'done');
 		});
 
 		await t.test('signs a roster change with its last operator key', async () => {
@@ -111,10 +145,12 @@ for (const [release, source] of STORED) {
 }
 
 test('the interface of every release', async (t) => {
-	const { stored, folder, cluster, node, editConfig, start, outputs, record, run, onHome } = await unpackHome(
+	const { stored, folder, cluster, node, editConfig, start, outputs, record, cli, run, onHome } = await unpackHome(
 		t,
 		LATEST_RELEASE,
 	);
+	const deadline = firstDeadline(LATEST_RELEASE);
+	const miner = ['--miner', 'f01000'];
 	const { root, recorder } = node.home.paths;
 	const receiver = await alertReceiver(t);
 	const held = join(folder, 'held');
@@ -139,28 +175,33 @@ test('the interface of every release', async (t) => {
 	await t.test('the reports succeed', async () => {
 		await eventually('an incident begins', async () => (await node.status()).meshAlarms.length > 0);
 		for (const name of ['status', 'nodes', 'history', 'deadlines', 'faults', 'dashboard', 'mode']) await onHome(name);
+		for (const name of ['blocks', 'config show', 'service', 'sectors forget']) await onHome(name);
 		for (const name of ['alerts show', 'alerts test', 'bans show', 'roster show']) await onHome(name);
 		for (const name of ['sectors', 'sectors --no-holder', 'sectors --one-holder']) await onHome(name);
 		await onHome('roster operator list');
 		await onHome('roster miner show', 'f01000');
-		await onHome('sectors give-up');
+		await onHome('sectors give-up', ...miner);
 		await onHome('reload');
 		await onHome('alerts mute', '--code', 'member-down', '--for', '2h');
 		await onHome('backup', join(folder, 'backup'));
 		await onHome('sectors --lose', 'all-in-one');
-		await onHome('sectors NUMBER', '0');
-		await onHome('deadlines INDEX', '0');
-		await onHome('check', '--deadline', '0');
+		await onHome('sectors NUMBER', '0', ...miner);
+		await onHome('deadlines INDEX', '2', ...miner);
+		await onHome('check', ...deadline);
+		await onHome('check MINERS', '--miner', 'all', '--deadline', '2');
 		await onHome('plan', '--add', '2KiB');
 		await onHome('maintenance', 'all-in-one', '--minutes', '10');
 		// The damaged sectors may fail a check, which sets the exit code.
 		record('doctor', JSON.parse((await cli('doctor', '--home', root, '--json')).stdout));
-		record('sectors repair', JSON.parse((await cli('sectors', 'repair', '0', '1', '--home', root, '--json')).stdout));
+		record(
+			'sectors repair',
+			JSON.parse((await cli('sectors', 'repair', '0', '1', ...miner, '--home', root, '--json')).stdout),
+		);
 	});
 
 	await t.test('a dry run is shown, reset, removed and completed', async () => {
 		await writeFile(held, '');
-		await node.control.post('/compute', { deadline: 3, includeFaulty: true });
+		await node.control.post('/compute', { miner: 1000, deadline: 5, includeFaulty: true });
 		const dryRun = async () => (await node.claims()).claims.find(({ kind }) => kind === 'dry');
 		await eventually('the dry run is claimed', async () => Boolean((await dryRun())?.holders.length));
 		await onHome('claims', '--detail');
@@ -168,14 +209,19 @@ test('the interface of every release', async (t) => {
 		await onHome('claims reset', work);
 		await onHome('claims remove', work);
 		await rm(held);
-		await onHome('compute', '--deadline', '0');
-		await onHome('status');
+		await onHome('compute', ...deadline);
+		await eventually('a verdict changes the severity of an incident', async () =>
+			(await onHome('status')).meshAlarms.some((incident) => 'raisedSeverity' in incident),
+		);
+		await onHome('alerts show');
 		await eventually('the path has a read speed', async () => 'speed' in (await onHome('sectors')).miners[0].paths[0]);
 		await onHome('deadlines');
 	});
 
 	await t.test('every gauge that a release exported while running has a value', async () => {
-		const text = await node.control.text('/metrics');
+		const metrics = () => node.control.text('/metrics');
+		await eventually('the loop delay is measured', async () => /^poster_loop_delay/m.test(await metrics()));
+		const text = await metrics();
 		for (const release of RELEASES) {
 			const gauges = Object.entries<{ type: string; seenLive: boolean }>(release.read('metrics'))
 				.filter(([, { type, seenLive }]) => type === 'gauge' && seenLive)
@@ -185,9 +231,10 @@ test('the interface of every release', async (t) => {
 	});
 
 	await t.test('the mode changes, and a recovery is reported', async () => {
-		await onHome('mode', 'active');
+		await onHome('mode', 'f01000', 'active');
+		await onHome('mode MINERS', 'f01002,f01003', 'watch');
 		await cluster.chain.call('Devnet.Mine', [2, 0]);
-		await onHome('recover', '3');
+		await onHome('recover', '3', ...miner);
 	});
 
 	await t.test('the roster changes', async () => {
@@ -200,12 +247,17 @@ test('the interface of every release', async (t) => {
 		await onHome('roster add', '--id', id, '--name', 'joined', '--roles', 'prover');
 		await onHome('roster set', 'joined', '--slots', '2');
 		await onHome('roster remove', 'joined');
-		await onHome('roster miner add', 'f01001', '--sender', SENDER);
-		await onHome('roster miner sender', 'f01001', SENDER);
-		await onHome('roster miner remove', 'f01001');
+		// The worker's key is ready to send, so it enters the roster.
+		await copyFile(join(folder, 'devnet/key-f01002'), join(root, 'keys/f01002.key'));
+		await onHome('roster miner senders', '--miner', 'all');
+		await onHome('roster miner add', 'f01004', '--sender', SENDER);
+		await onHome('roster miner sender', 'f01004', SENDER);
+		await onHome('roster miner remove', 'f01004');
+		await onHome('roster miner remove', 'f01003');
+		await onHome('roster miner import', '--miner', 'f01003');
 		await onHome('roster operator add', 'third', '--out', join(folder, 'third.key'));
 		await onHome('roster rotate-key');
-		assert.equal((await node.status()).rosterVersion, stored.roster.version + 8);
+		assert.equal((await node.status()).rosterVersion, stored.roster.version + 11);
 	});
 
 	await t.test('every route is served', async () => {
@@ -222,6 +274,40 @@ test('the interface of every release', async (t) => {
 		for (const release of RELEASES) release.assertKept('routes', release.read('routes'), served);
 	});
 
+	await t.test('the stored storage node keeps its vanished sector, its index and its saved flags', async () => {
+		const { id, flags, sectors } = stored.storageNode;
+		const [recorded, unpacked] = [stored.root, folder].map((root) => join(root, stored.storageNode.folder));
+		const storage = cluster.add('storage', await openHome(join(unpacked, 'home')));
+		const { paths } = storage.home;
+
+		const store = await openStore(paths.store, id);
+		const vanished = new VanishedSectors(store);
+		await vanished.load();
+		await store.close();
+		assert.deepEqual(
+			vanished.list().map((entry) => [entry.miner, entry.path, ...entry.sectors]),
+			[[1000, join(recorded, 'disk-a'), 1]],
+		);
+
+		// The worker names an index after the absolute path of its disk.
+		const indexOf = (...disk: string[]) =>
+			join(paths.root, 'sector-index', `${hash('blake2b512', join(...disk)).slice(0, 16)}.json`);
+		for (const disk of ['disk-a', 'disk-b']) await rename(indexOf(recorded, disk), indexOf(unpacked, disk));
+		// The other member is not in the archive, and its port may be in use.
+		for (const file of ['addresses.txt', 'known-addresses.txt']) await rm(join(paths.root, file));
+		// The other flags keep their recorded paths. The node must recognize them as saved, and follow its config.
+		const repeated = flags.with(flags.indexOf('--invite') + 1, join(unpacked, 'invite'));
+		const command = ownCommand('start', '--json', '--home', paths.root, ...repeated);
+		await storage.runs(await cluster.processes.start('storage', command, { ...process.env, ...NOTHING_TO_DISCOVER }));
+		await eventually('the sectors are scanned', async () => (await storage.status()).sectors !== null);
+		assert.partialDeepStrictEqual(await run('status', '--home', paths.root), { id, sectors });
+		await eventually(
+			'the node has a verdict',
+			async () => (await run('status', '--home', paths.root)).verdicts?.length > 0,
+		);
+		await storage.stop();
+	});
+
 	await t.test('the other commands succeed', async () => {
 		await stopBy(() => onHome('stop --drain'));
 		await start();
@@ -230,6 +316,8 @@ test('the interface of every release', async (t) => {
 		await run('replay', recorder);
 		await onHome('roster network', 'renamed');
 		await run('init', '--home', join(folder, 'new'), '--miner', 'f01000', '--sender', SENDER);
+		const fullNode = ['--full-node', cluster.chain.started.url, '--test-parameters', join(folder, 'test-params')];
+		await run('init', '--home', join(folder, 'attached'), '--attach', 'curio', ...miner, ...fullNode);
 		await run('version');
 		const params = (...args: string[]) => {
 			const command = [CLI_MAIN, 'params', ...args, '--home', root, '--dir', join(folder, 'keys'), '--json'];
@@ -249,6 +337,12 @@ test('the interface of every release', async (t) => {
 		);
 	}
 });
+
+/** The options that select a deadline with sectors. */
+function firstDeadline(release: Release): string[] {
+	const [{ id, sectors }] = release.read('genesis').miners;
+	return ['--miner', `f0${id}`, '--deadline', String(sectors[0].deadline)];
+}
 
 /** Sends the request without a body. Any answer but `control-not-found` comes from the route's handler. */
 async function isServed(node: ClusterNode, route: string) {

@@ -1,6 +1,6 @@
 /** The recorded interfaces of the releases. Later versions may add to them and may not remove from them. */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 /** The entries of these maps depend on what happened during a run. */
@@ -13,6 +13,10 @@ class Release {
 	constructor(version: string) {
 		this.name = `release ${version}`;
 		this.dir = join(import.meta.dirname, `../vectors/release-${version}`);
+	}
+
+	has(file: string): boolean {
+		return existsSync(join(this.dir, `${file}.json`));
 	}
 
 	read(file: string) {
@@ -28,8 +32,8 @@ class Release {
 
 export type { Release };
 
-export const LATEST_RELEASE = new Release('0.5');
-export const RELEASES = [new Release('0.1'), new Release('0.2'), LATEST_RELEASE];
+export const LATEST_RELEASE = new Release('0.6');
+export const RELEASES = [new Release('0.1'), new Release('0.2'), new Release('0.5'), LATEST_RELEASE];
 
 /** Every key that the command printed in a release must appear in at least one of the outputs. */
 export function assertReleasedJson(command: string, ...outputs: readonly unknown[]): void {

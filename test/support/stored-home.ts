@@ -1,6 +1,7 @@
 /** Runs the home that a release stored, on a paused devnet with the recorded genesis. */
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, fork } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,12 +9,13 @@ import type { TestContext } from 'node:test';
 import { Cluster } from '../../src/cli/demo/cluster.ts';
 import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation.ts';
 import { openHome } from '../../src/node/base/home/home.ts';
-import { cli } from './cli.ts';
+import { type CliResult, NOTHING_TO_DISCOVER } from './cli.ts';
 import { PATIENCE_MS } from './mesh-bench.ts';
 import type { Release } from './release.ts';
 import { until } from './until.ts';
 
 const SHIFTED_CLOCK = import.meta.resolve('./fakes/shifted-clock.ts');
+const RESIDENT_CLI = join(import.meta.dirname, 'fakes/resident-cli.ts');
 /** The values of home.json that a backup does not hold. */
 const NOT_IN_BACKUP = ['work', 'invitation', 'mute', 'dashboardToken'];
 
@@ -23,6 +25,7 @@ export const eventually = (what: string, holds: () => Promise<boolean>) => until
 export async function unpackHome(t: TestContext, release: Release, source: 'home' | 'backup' = 'home') {
 	const stored = release.read('home');
 	if (stored.wallMs !== undefined) setChildClocks(t, stored.wallMs);
+	const cli = residentCli(t);
 	const native = await prepareNative(() => undefined);
 	const testParameters = await prepareParameters(native, () => undefined);
 	const folder = await mkdtemp(join(tmpdir(), 'poster-release-'));
@@ -47,7 +50,7 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 		writeFile(node.home.paths.config, edit(await readFile(node.home.paths.config, 'utf8')));
 	// Only the ports change: the recorded ones may be in use.
 	const { port } = new URL(cluster.chain.started.url);
-	await editConfig((text) => text.replace(/2350[123]/g, '0').replace('23500', port));
+	await editConfig((text) => text.replace(/2350[1-4]/g, '0').replace('23500', port));
 
 	/** The JSON lines of every command that `run` ran. */
 	const outputs: Record<string, unknown[]> = {};
@@ -74,7 +77,20 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 			return sectors !== null && chain === 'following';
 		});
 	};
-	return { stored, folder, cluster, node, editConfig, start, outputs, record, run, onHome };
+	return { stored, folder, cluster, node, editConfig, start, outputs, record, cli, run, onHome };
+}
+
+/** Runs one command at a time in a single process, because loading the CLI costs more than most commands. */
+function residentCli(t: TestContext) {
+	const child = fork(RESIDENT_CLI, { execArgv: [], env: { ...process.env, ...NOTHING_TO_DISCOVER } });
+	const exited = new AbortController();
+	child.once('exit', (code) => exited.abort(new Error(`the CLI exited with ${code}`)));
+	t.after(() => child.kill('SIGKILL'));
+	return async (...args: readonly string[]): Promise<CliResult> => {
+		child.send(args);
+		const [result] = await once(child, 'message', { signal: exited.signal });
+		return result;
+	};
 }
 
 /** History and invitations expire, so the processes of this test run at the time of the recording. */

@@ -1,28 +1,30 @@
-/** The codes of the latest release still exist. Scripts and alert rules match on them. */
+/** The codes of each release still exist. Scripts and alert rules match on them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EXIT, exitCodeOf } from '../../../src/cli/exit.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
 import { DOUBTS } from '../../../src/node/monitoring/path/checks.ts';
-import { LATEST_RELEASE as release } from '../../support/release.ts';
+import { RELEASES } from '../../support/release.ts';
 import { alarmCodes, literalsIn, sourceOf, unionOf } from './source.ts';
 
-const codes = release.read('codes');
+for (const release of RELEASES.filter((one) => one.has('codes'))) {
+	const codes = release.read('codes');
 
-test(`the alarms, verdict causes, reasons and decisions of ${release.name} exist`, () => {
-	release.assertKept('alarms', codes.alarms, alarmCodes());
-	release.assertKept('verdict causes', codes.verdictCauses, ['cause', ...DOUBTS]);
-	release.assertKept('reasons not to claim', codes.whyNotUs, unionOf('WaitReason'));
-	release.assertKept('reasons not to send', codes.whyNoMessage, literalsIn(sourceOf('src/core/**/*.ts')));
-	release.assertKept('decisions', codes.decisions, unionOf('DecisionName'));
-});
+	test(`the alarms, verdict causes, reasons and decisions of ${release.name} exist`, () => {
+		release.assertKept('alarms', codes.alarms, alarmCodes());
+		release.assertKept('verdict causes', codes.verdictCauses, ['cause', ...DOUBTS]);
+		release.assertKept('reasons not to claim', codes.whyNotUs, unionOf('WaitReason'));
+		release.assertKept('reasons not to send', codes.whyNoMessage, literalsIn(sourceOf('src/core/**/*.ts')));
+		release.assertKept('decisions', codes.decisions, unionOf('DecisionName'));
+	});
 
-test(`the documented errors of ${release.name} exist and keep their exit codes`, () => {
-	const errors = Object.keys(codes.errors);
-	release.assertKept('errors', errors, literalsIn(sourceOf('src/**/*.ts')));
-	assert.partialDeepStrictEqual(EXIT, codes.exit);
-	assert.deepEqual(
-		Object.fromEntries(errors.map((code) => [code, exitCodeOf(new PosterError(code, ''))])),
-		codes.errors,
-	);
-});
+	test(`the documented errors of ${release.name} exist and keep their exit codes`, () => {
+		const errors = Object.keys(codes.errors);
+		release.assertKept('errors', errors, literalsIn(sourceOf('src/**/*.ts')));
+		assert.partialDeepStrictEqual(EXIT, codes.exit);
+		assert.deepEqual(
+			Object.fromEntries(errors.map((code) => [code, exitCodeOf(new PosterError(code, ''))])),
+			codes.errors,
+		);
+	});
+}
