@@ -23,12 +23,22 @@ import { messageFee } from '../../src/node/proving/chain/message-fee.ts';
 import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
 import { AMPLE_BALANCE, RECOVERY_AHEAD } from './fee-plan.ts';
 import { estimatePremium, gasUsed, LEAST_PREMIUM, PREMIUM } from './gas.ts';
-import { challengeEpoch, closeEpoch, firstSector, openEpoch, type Plan, partitionsDue } from './plan.ts';
+import {
+	challengeEpoch,
+	closeEpoch,
+	firstSector,
+	LOOKBACK,
+	openEpoch,
+	type Plan,
+	partitionsDue,
+	WINDOW,
+} from './plan.ts';
 import { Pool, reservedBy } from './pool.ts';
 import { max, type Price, pricesOf } from './prices.ts';
 import { Block, type Receipt, type Tipset } from './tipset.ts';
 
 const PROOF_TYPE = 10;
+const PERIOD_DEADLINES = 48;
 const FIRST_MINER = 1000;
 export const EXIT_REFUSED = 16;
 export const EXIT_OUT_OF_GAS = 7;
@@ -361,7 +371,8 @@ export class SimChain {
 		this.#shown.set(tip, bySender);
 		const known = bySender.get(sender);
 		if (known !== undefined) return known;
-		const views = (this.#bySender.get(sender) ?? []).flatMap((slot): readonly ChallengeView[] => {
+		const slots = this.#bySender.get(sender) ?? [];
+		const planned = slots.flatMap((slot): readonly ChallengeView[] => {
 			const due = slot.challenge < tip.height && tip.height < slot.close;
 			const challenge = due ? this.challengeOf(slot, tip) : null;
 			if (challenge === null) return [];
@@ -370,6 +381,9 @@ export class SimChain {
 			const posted = slot.open <= tip.height ? before : null;
 			return [{ challenge, due: slot.due, posted, recovering: slot.recovering, newSectors: this.newSectors }];
 		});
+		const views = [...emptyDeadlines(slots, tip.height), ...planned].sort(
+			(a, b) => a.challenge.open - b.challenge.open,
+		);
 		bySender.set(sender, views);
 		return views;
 	}
@@ -394,6 +408,31 @@ export class SimChain {
 	get skippedSectors(): number {
 		return this.landed.reduce((sum, { message, exitCode }) => sum + (exitCode === 0 ? skipsOf(message).size : 0), 0);
 	}
+}
+
+/** A real view lists each deadline from its challenge to its close. These are the ones before and after a miner's slots. */
+function emptyDeadlines(slots: readonly Slot[], height: number): readonly ChallengeView[] {
+	const [first] = slots;
+	if (first === undefined) return [];
+	const current = Math.floor((height - first.open) / WINDOW);
+	return [current, current + 1].flatMap((position): readonly ChallengeView[] => {
+		const open = first.open + position * WINDOW;
+		if (slots[position] !== undefined || open - LOOKBACK >= height) return [];
+		const periods = Math.floor(position / PERIOD_DEADLINES);
+		const challenge: Challenge = {
+			kind: 'post',
+			nonce: 0,
+			miner: first.miner,
+			periodStart: epoch(first.periodStart + periods * PERIOD_DEADLINES * WINDOW),
+			deadline: deadlineIndex(position - periods * PERIOD_DEADLINES),
+			challenge: epoch(open - LOOKBACK),
+			open: epoch(open),
+			close: epoch(open + WINDOW),
+			randomness: hex32('00'.repeat(32)),
+			proofType: PROOF_TYPE,
+		};
+		return [{ challenge, due: [], posted: open <= height ? Bitfield.empty : null }];
+	});
 }
 
 export function nameOf({ miner, deadline }: Slot, partition: number): string {

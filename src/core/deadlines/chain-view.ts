@@ -27,8 +27,7 @@ export function onChainLost(state: Uses<'chain'>): void {
 export function applyChainView(state: DeadlinesContext, usage: Usage, view: ChainView): void {
 	state.chain.reachable = true;
 	state.chain.views.set(view.miner, view);
-	// Each head brings a view of every miner. Those with nothing due share the next tick's run of the rules.
-	if (view.challenges.length > 0) state.dirty = true;
+	state.dirty = true;
 	if (view.sender.pool !== null) noteMinerRead(state, view.miner);
 	for (const seen of view.challenges) {
 		const items = itemsOf(state, seen.challenge, seen.due);
