@@ -5,7 +5,7 @@ import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
 import { skipsOf } from './chain.ts';
 import { FAULT_CLASSES, type Fault } from './faults.ts';
 import { judgeFees } from './fee-oracle.ts';
-import { AMPLE_BALANCE, type FeePlan } from './fee-plan.ts';
+import { AMPLE_BALANCE, type FeePlan, lateFilesOf } from './fee-plan.ts';
 import { closeEpoch, dealSectors, drawPlan, openEpoch, type Plan } from './plan.ts';
 import { pricesOf } from './prices.ts';
 import { Random } from './random.ts';
@@ -33,35 +33,61 @@ function avoidable(fees: Partial<FeePlan>, ...faults: readonly Fault[]): number 
 	return judgeFees(world, world.chain.slots).missed.length;
 }
 
-/** What each seed exercises, and how many sectors its proofs skip and recover. */
-const SEEDS: readonly (readonly [seed: number, about: string, skipped: number, recovered: number])[] = [
-	[1, 'full nodes that do not relay', 10, 0],
-	[4, 'a limit that is too low for a recovery', 0, 0],
-	[12, 'competing premiums', 0, 0],
-	[14, 'a verified proof', 0, 2],
-	[35, 'prices that rise after the declaration', 25, 0],
-	[45, 'full blocks that leave no room to hold a proof', 23, 0],
-	[101, 'late files in a full partition', 0, 12],
-	[303, 'a verified proof that must leave its nonce', 0, 2],
-	[532, 'running out of gas at the limit', 0, 0],
-	[1_062, 'a held proof while the base fee climbs', 300, 0],
-	[3_198, 'late files that make the proof payable', 0, 0],
-	[4_700_116, 'a fallback just below the base fee, ahead of a plain proof that pays', 2, 12],
+/** The sectors of a finished run, by what the plan and the chain say about them. */
+function sectorsOf({ plan, chain }: World) {
+	const accepted = chain.landed.filter(({ exitCode }) => exitCode === 0);
+	const posted = unionOf(chain.slots.flatMap((slot) => slot.partitions.filter((_, p) => chain.isPosted(slot, p))));
+	const skipped = unionOf(accepted.map(({ message }) => skipsOf(message)));
+	const declared = unionOf(chain.slots.map(({ recovering }) => recovering));
+	const { lost, faulty } = plan.fees;
+	return { posted, skipped, declared, lost, faulty, late: lateFilesOf(plan).sectors, proven: posted.subtract(skipped) };
+}
+
+type Rule = (sectors: ReturnType<typeof sectorsOf>) => boolean;
+const includes = (all: Bitfield, some: Bitfield): boolean => some.size > 0 && some.subtract(all).size === 0;
+
+const RULES = {
+	'only the lost sectors are skipped': ({ skipped, lost }) => includes(skipped, lost) && skipped.equals(lost),
+	'the late sectors are skipped': ({ skipped, late }) => includes(skipped, late),
+	'the late sectors are proven': ({ proven, late }) => includes(proven, late),
+	'no recovery is declared': ({ declared, faulty }) => faulty.size > 0 && declared.size === 0,
+	'every recovery is declared': ({ declared, faulty }) => includes(declared, faulty),
+	'every faulty sector recovers': ({ declared, proven, faulty }) => includes(declared.intersect(proven), faulty),
+	'a fallback skips recovering sectors': ({ declared, skipped }) => includes(declared, skipped),
+	'no sector is skipped': ({ posted, skipped }) => posted.size > 0 && skipped.size === 0,
+} satisfies Record<string, Rule>;
+
+/** What each seed exercises, and what must follow from that. */
+const SEEDS: readonly (readonly [seed: number, about: string, ...rules: (keyof typeof RULES)[]])[] = [
+	[1, 'full nodes that do not relay', 'only the lost sectors are skipped'],
+	[4, 'a limit that is too low for a recovery', 'no recovery is declared'],
+	[12, 'competing premiums', 'no sector is skipped'],
+	[14, 'a verified proof', 'every faulty sector recovers'],
+	[35, 'prices that rise after the declaration', 'every recovery is declared', 'a fallback skips recovering sectors'],
+	[45, 'full blocks that leave no room to hold a proof', 'the late sectors are skipped'],
+	[101, 'late files in a full partition', 'the late sectors are proven', 'every faulty sector recovers'],
+	[303, 'a verified proof that must leave its nonce', 'every recovery is declared', 'no sector is skipped'],
+	[532, 'running out of gas at the limit', 'no sector is skipped'],
+	[1_062, 'a held proof while the base fee climbs', 'only the lost sectors are skipped'],
+	[3_198, 'late files that make the proof payable', 'the late sectors are proven'],
+	[
+		4_700_116,
+		'a fallback just below the base fee, ahead of a plain proof that pays',
+		'a fallback skips recovering sectors',
+	],
 ];
 
-for (const [seed, about, skipped, recovered] of SEEDS) {
+for (const [seed, about, ...rules] of SEEDS) {
 	test(`seed ${seed} with fees and recoveries loses no power avoidably: ${about}`, () => {
 		const world = new World(
 			drawPlan({ seed, nodes: null, kind: 'short', classes: FAULT_CLASSES, fees: true, recoveries: true }),
 		);
 		const { missed, violations, fees } = runWorld(world).outcome;
 		assert.deepEqual([...missed, ...violations, ...fees.avoidable], []);
-		const { slots, landed, skippedSectors } = world.chain;
-		const recovering = landed.reduce(
-			(rest, { message, exitCode }) => (exitCode === 0 ? rest.subtract(skipsOf(message)) : rest),
-			unionOf(slots.map((slot) => slot.recovering)),
-		);
-		assert.deepEqual([skippedSectors, recovering.size], [skipped, recovered]);
+		const sectors = sectorsOf(world);
+		const { skipped, lost, late, declared } = sectors;
+		assert.deepEqual([...skipped.subtract(unionOf([lost, late, declared]))], [], 'no healthy sector is skipped');
+		for (const rule of rules) assert.ok(RULES[rule](sectors), rule);
 	});
 }
 

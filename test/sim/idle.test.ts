@@ -4,8 +4,11 @@ import { FAULT_CLASSES, type FaultClass } from './faults.ts';
 import { drawPlan } from './plan.ts';
 import { World } from './world.ts';
 
+/** The cost of a run grows with the square of the nodes, and the rules are the same at any size. */
+const NODES = 5;
+
 function runOf(seed: number, classes: readonly FaultClass[], restless: boolean) {
-	const world = new World(drawPlan({ seed, nodes: null, kind: 'short', classes }), { trace: true, restless });
+	const world = new World(drawPlan({ seed, nodes: NODES, kind: 'short', classes }), { trace: true, restless });
 	world.run();
 	return { trace: world.trace.lines, violations: world.watch.violations };
 }

@@ -35,7 +35,7 @@ class Recorders {
 	readonly #closing: Promise<void>[] = [];
 
 	constructor(seed: number, { core = coreVersion(), fromMs = 0, change = (made: Step): Step => made } = {}) {
-		this.world = new World(drawPlan({ seed, nodes: 7, kind: 'short', classes: FAULT_CLASSES }), { trace: true });
+		this.world = new World(drawPlan({ seed, nodes: 4, kind: 'short', classes: FAULT_CLASSES }), { trace: true });
 		this.#core = core;
 		this.#fromMs = fromMs;
 		this.#change = change;
