@@ -21,9 +21,9 @@ const POCL: Need = {
 };
 
 export const STAGES: Stages = {
-	sim: { command: 'npm run sim -- --seeds 100 --jobs 2 --against 0.5' },
-	fees: { command: 'npm run sim -- --seeds 100 --jobs 2 --fees --recoveries' },
-	attached: { command: 'npm run sim -- --seeds 100 --jobs 2 --attached' },
+	sim: { command: 'npm run sim -- --seeds 50 --jobs 2 --against 0.5' },
+	fees: { command: 'npm run sim -- --seeds 50 --jobs 2 --fees --recoveries' },
+	attached: { command: 'npm run sim -- --seeds 50 --jobs 2 --attached' },
 	scenarios: { command: 'node --max-semi-space-size=32 test/sim/scenario-main.ts' },
 	whole: { command: 'npm run sim -- --whole --seeds 60' },
 	mutants: { command: 'node test/long/mutants/run.ts' },

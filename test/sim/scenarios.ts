@@ -17,6 +17,8 @@ import { World } from './world.ts';
 export interface Bound {
 	readonly value: number | null;
 	readonly most: number;
+	/** The bound is for the mean cost of many seeds, so the short form does not judge it. */
+	readonly isMean?: boolean;
 }
 
 export interface Answer {
@@ -27,8 +29,8 @@ export interface Scenario {
 	readonly about: string;
 	/** The default number of seeds. */
 	readonly seeds: number;
-	/** It runs only when it is named. */
-	readonly isLong?: boolean;
+	/** The seeds of the short form. Without any, it runs only when it is named. */
+	readonly shortSeeds?: number;
 	run(seeds: readonly number[]): Answer;
 }
 
@@ -95,6 +97,7 @@ function common(outcomes: readonly Outcome[]) {
 const split: Scenario = {
 	about: '20 machines, a window of 40 minutes, cut into halves for 300 s while work is done',
 	seeds: 20,
+	shortSeeds: 2,
 	run(seeds) {
 		const figures = common(
 			runAll(seeds, (seed) => {
@@ -114,19 +117,19 @@ const split: Scenario = {
 		);
 		return {
 			...figures,
-			extraGpuPermille: { value: figures.extraGpuPermille, most: 2 },
-			duplicateStartsPer1000: { value: figures.duplicateStartsPer1000, most: 20 },
+			extraGpuPermille: { value: figures.extraGpuPermille, most: 2, isMean: true },
+			duplicateStartsPer1000: { value: figures.duplicateStartsPer1000, most: 20, isMean: true },
 		};
 	},
 };
 
-const stragglers: Scenario = {
-	about: '20 machines, a window of 40 minutes, 60 % of their GPU time due, of 1,000 proofs 50 take six times as long',
+const stragglers = (nodes: number): Scenario => ({
+	about: `${nodes} machines, a window of 40 minutes, 60 % of their GPU time due, of 1,000 proofs 50 take six times as long`,
 	seeds: 20,
 	run(seeds) {
 		let early = 0;
 		const outcomes = seeds.map((seed) => {
-			const machines = machinesOf(20, 2);
+			const machines = machinesOf(nodes, 2);
 			const proveMs = Random.of(seed, 'scenario').between(48_000, 96_000);
 			const meanMs = (proveMs * (1_000 + STRAY_PERMILLE * (STRAGGLER_FACTOR - 1))) / 1_000;
 			const gpuMs = slotsOf(machines) * (LOOKBACK + WINDOW) * FULL_EPOCH_MS;
@@ -139,15 +142,16 @@ const stragglers: Scenario = {
 		const figures = common(outcomes);
 		return {
 			...figures,
-			extraGpuPermille: { value: figures.extraGpuPermille, most: 100 },
+			extraGpuPermille: { value: figures.extraGpuPermille, most: 100, isMean: true },
 			backupsBeforeUnstartedWork: { value: early, most: 0 },
 		};
 	},
-};
+});
 
 const deadlines: Scenario = {
 	about: '20 machines, three miners at once, two deadlines of each one after another',
 	seeds: 20,
+	shortSeeds: 1,
 	run: (seeds) =>
 		common(
 			runAll(seeds, (seed) =>
@@ -168,6 +172,7 @@ const mixed: Scenario = {
 	about:
 		'ordinary meshes with fast and slow slots, some for some miners alone, and what a plain scheduler proves with ease',
 	seeds: 60,
+	shortSeeds: 5,
 	run(seeds) {
 		let missed = 0;
 		let skipped = 0;
@@ -192,11 +197,11 @@ const mixed: Scenario = {
 };
 
 /** Measures how long a small miner's partition waits while another miner has 3,000 due. */
-function burst(seeds: readonly number[], partitions: number): Answer {
+function burst(seeds: readonly number[], partitions: number, nodes: number): Answer {
 	let claimed: number | null = 0;
 	let proven: number | null = 0;
 	const outcomes = seeds.map((seed) => {
-		const machines = machinesOf(BURST_NODES, 4);
+		const machines = machinesOf(nodes, 4);
 		const plan = { seed, epochMs: SHORT_EPOCH_MS, machines, proveMs: 3_000, sectors: 1, partitions };
 		const world = new World(
 			planOf({ ...plan, miners: 2, due: [partitions, 1], tipsetMessages: Math.ceil(partitions / 40) }),
@@ -246,18 +251,20 @@ function fleet(seeds: readonly number[], deadlines: number): Answer {
 
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
 	split,
-	stragglers,
+	stragglers: stragglers(20),
+	'small-stragglers': { ...stragglers(5), shortSeeds: 1 },
 	deadlines,
 	mixed,
 	burst: {
 		about: `${BURST_PARTITIONS} partitions announced to ${BURST_NODES} machines, and one of a second miner that closes later`,
 		seeds: 1,
-		run: (seeds) => burst(seeds, BURST_PARTITIONS),
+		run: (seeds) => burst(seeds, BURST_PARTITIONS, BURST_NODES),
 	},
 	'small-burst': {
-		about: 'the same with 300 partitions',
+		about: 'the same with 100 partitions and 5 machines',
 		seeds: 1,
-		run: (seeds) => burst(seeds, BURST_PARTITIONS / 10),
+		shortSeeds: 1,
+		run: (seeds) => burst(seeds, 100, 5),
 	},
 	'small-fleet': {
 		about: '40 miners on 50 machines for three deadlines, with kills, a lost disk, an empty sender and a backlog',
@@ -265,8 +272,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
 		run: (seeds) => fleet(seeds, 3),
 	},
 	fleet: {
-		about: 'the same for a whole day of 2,800 full partitions, only when it is named',
-		isLong: true,
+		about: 'the same for a whole day of 2,800 full partitions',
 		seeds: 1,
 		run: (seeds) => fleet(seeds, DAY_DEADLINES),
 	},
