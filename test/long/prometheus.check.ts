@@ -9,8 +9,10 @@ import { METRICS } from '../../src/ports/metric-catalogue.ts';
 import { cli } from '../support/cli.ts';
 import { alertReceiver } from '../support/fakes/alert-receiver.ts';
 import { freePort } from '../support/free-port.ts';
-import { MeshBench } from '../support/mesh-bench.ts';
+import { MeshBench, prepareStandInKey } from '../support/mesh-bench.ts';
 
+/** A node waits some epochs before it notifies of a path without sectors. */
+const EPOCH_MS = 1_000;
 const RULES = ['alerts', 'alerts-mesh'].map((name) => resolve(import.meta.dirname, `../../bootstrap/${name}.yaml`));
 
 test('promtool accepts the rules and every metric in the catalogue', async () => {
@@ -25,7 +27,8 @@ test('promtool accepts the rules and every metric in the catalogue', async () =>
 });
 
 test('an alarm fires and resolves in Alertmanager, both directly and through Prometheus', async (t) => {
-	const bench = await MeshBench.start(t, [{ id: 1100, deadlines: { 1: [0, 1] } }]);
+	const miners = [{ id: 1100, deadlines: { 1: [0, 1] } }];
+	const bench = await MeshBench.start(t, miners, EPOCH_MS, { prepareKeys: prepareStandInKey });
 	const { cluster, folder } = bench;
 	const hook = await alertReceiver(t);
 	const [node, prometheus, alertmanager] = await Promise.all(

@@ -27,7 +27,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 	health: ['watching 1.3 million scattered sectors', own('health'), ''],
 	read: ['vanilla proofs from slow storage, compared with release 0.2 and rust-fil-proofs', own('read'), '--only nas --max-sectors 2'],
 	repair: ['rebuilding tree files, compared with rust-fil-proofs', own('repair'), '4'],
-	precheck: ['the CPU time of the pre-check', own('precheck'), '6'],
+	precheck: ['the CPU time of the pre-check', own('precheck'), '15'],
 	streams: ['transferring the vanilla proofs of a partition', own('streams'), '--repetitions 1'],
 	flood: ['a node that a member floods', own('flood'), "'forged signatures'"],
 	requests: ['requested proofs through the Curio adapter', own('requests'), '--runs 1'],

@@ -2,6 +2,7 @@
  * `npm run bench -- precheck [SECONDS]`: the CPU time of the pre-check at its default rate, in all processes of a chain
  * node and a storage node with 32 GiB sectors. The full node is not counted. The last line is JSON.
  */
+import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -101,3 +102,4 @@ const result = rounded({
 console.table(result);
 console.log(`Target: the pre-check adds at most 20 % of a core to the idle nodes, at ${RATE} sectors per minute.`);
 console.log(JSON.stringify({ ok: idle.bad === 0 && busy.checked > 0, ...result }));
+assert.equal(idle.bad, 0, 'the pre-check found healthy sectors unreadable');
