@@ -4,7 +4,7 @@ import type { IncomingMessage } from 'node:http';
 import type { HttpBindings } from '@hono/node-server';
 import { Hono } from 'hono';
 import { limits } from '../domain/limits.ts';
-import { type Listener, type ListenerLimits, listen } from './listener.ts';
+import type { Http, Listener, ListenerLimits } from '../ports/http.ts';
 import { errorText } from './ports.ts';
 
 export type Reply = { readonly status: number } & (
@@ -27,7 +27,12 @@ const ADAPTER_LIMITS: ListenerLimits = {
 };
 
 /** `option` is the config key of the address. Rejects `port-in-use`, `config-invalid`. */
-export function serveHttp(option: string, address: string, handle: Handler): Promise<Listener> {
+export function serveHttp(
+	{ listen }: Pick<Http, 'listen'>,
+	option: string,
+	address: string,
+	handle: Handler,
+): Promise<Listener> {
 	const app = new Hono().all('*', async (context) => {
 		const { incoming, outgoing } = context.env as HttpBindings;
 		const left = new AbortController();

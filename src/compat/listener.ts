@@ -1,22 +1,14 @@
 /** The HTTP listener of the control API, the dashboard, the metrics and the adapters. */
 import { once } from 'node:events';
-import { createServer, type ServerOptions } from 'node:http';
+import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { getRequestListener } from '@hono/node-server';
 import type { Hono } from 'hono';
+import { createClock } from '../adapters/observe/clock.ts';
 import { limits } from '../domain/limits.ts';
+import type { Listener, ListenerLimits } from '../ports/http.ts';
 import { listenError, parseListen } from './listen.ts';
 import { OpenCalls } from './open-calls.ts';
-
-export interface Listener extends AsyncDisposable {
-	/** The bound IP address. */
-	readonly host: string;
-	readonly port: number;
-	/** Idempotent. Lets POST requests finish briefly, then drops them: Lotus tries another worker after a connection error. */
-	close(): Promise<void>;
-}
-
-export type ListenerLimits = ServerOptions & { readonly maxConnections: number };
 
 const CONTROL_LIMITS: ListenerLimits = {
 	connectionsCheckingInterval: 5_000,
@@ -27,7 +19,7 @@ const CONTROL_LIMITS: ListenerLimits = {
 	maxConnections: limits.controlConnections,
 };
 
-/** `option` is the config key that holds the address. Rejects `port-in-use`, `config-invalid`. */
+/** Implements `Http.listen`. */
 export async function listen(
 	app: Pick<Hono, 'fetch'>,
 	option: string,
@@ -48,7 +40,7 @@ export async function listen(
 	const { address: host, port } = server.address() as AddressInfo;
 	const close = async (): Promise<void> => {
 		const closed = new Promise((resolve) => server.close(resolve));
-		await posts.finish();
+		await posts.finish(createClock());
 		server.closeAllConnections();
 		await closed;
 	};

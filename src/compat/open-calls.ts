@@ -1,5 +1,6 @@
 /** The calls whose answers an adapter still has to deliver. */
 import { limits } from '../domain/limits.ts';
+import type { Clock } from '../ports/clock.ts';
 
 export class OpenCalls {
 	readonly #calls = new Set<Promise<unknown>>();
@@ -11,10 +12,10 @@ export class OpenCalls {
 	}
 
 	/** Waits for the calls, at most for `limits.compatCloseMs`. */
-	async finish(): Promise<void> {
+	async finish(clock: Clock): Promise<void> {
 		const late = Promise.withResolvers<void>();
-		const timer = setTimeout(late.resolve, limits.compatCloseMs);
+		const cancel = clock.after(limits.compatCloseMs, late.resolve);
 		await Promise.race([Promise.allSettled(this.#calls), late.promise]);
-		clearTimeout(timer);
+		cancel();
 	}
 }

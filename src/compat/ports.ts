@@ -3,6 +3,7 @@ import { isPosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import { safeText } from '../domain/safe-text.ts';
 import type { Clock } from '../ports/clock.ts';
+import type { Http } from '../ports/http.ts';
 import type { Log } from '../ports/log.ts';
 import type { ProofService } from '../ports/proof-service.ts';
 import type { Adapter, AdapterList } from './adapter-list.ts';
@@ -11,6 +12,7 @@ export interface CompatPorts {
 	readonly service: ProofService;
 	readonly clock: Clock;
 	readonly log: Log;
+	readonly http: Pick<Http, 'post' | 'listen'>;
 	readonly tasks: { every(name: string, pauseMs: () => number, task: () => Promise<void>, until: AbortSignal): void };
 	readonly adapters: AdapterList;
 }

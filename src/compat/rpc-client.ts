@@ -1,17 +1,10 @@
 /** Calls a go-jsonrpc server: lotus-miner, Curio or a Damocles manager. */
 import type { z } from 'zod';
-import {
-	bearer,
-	METHOD_NOT_FOUND,
-	type Post,
-	type Posted,
-	parseRpcMessage,
-	post,
-	rpcCall,
-} from '../adapters/chain/json-rpc.ts';
+import { bearer, METHOD_NOT_FOUND, parseRpcMessage, post, rpcCall } from '../adapters/chain/json-rpc.ts';
 import { PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import { safeText } from '../domain/safe-text.ts';
+import type { Http, Post, Posted } from '../ports/http.ts';
 import { errorText } from './ports.ts';
 
 export interface RpcTarget {
@@ -20,6 +13,8 @@ export interface RpcTarget {
 	readonly label: string;
 	readonly token?: string | undefined;
 }
+
+type Poster = Pick<Http, 'post'>;
 
 const WRONG_SERVER = {
 	Filecoin: "Check that this is the miner's API (MINER_API_INFO, usually port 2345) and not the full node's.",
@@ -30,11 +25,13 @@ export class RpcClient {
 	readonly label: string;
 	/** This machine's address in the last call. */
 	localAddress: string | undefined;
+	readonly http: Poster;
 	readonly #target: RpcTarget;
 	readonly #namespace: keyof typeof WRONG_SERVER;
 
-	constructor(target: RpcTarget, namespace: keyof typeof WRONG_SERVER = 'Filecoin') {
+	constructor(target: RpcTarget, http: Poster = { post }, namespace: keyof typeof WRONG_SERVER = 'Filecoin') {
 		this.label = target.label;
+		this.http = http;
 		this.#target = target;
 		this.#namespace = namespace;
 	}
@@ -52,7 +49,7 @@ export class RpcClient {
 	/** Returns the response undecoded. */
 	async send(method: string, params: readonly unknown[], signal: AbortSignal, maxBytes?: number): Promise<string> {
 		const json = rpcCall(`${this.#namespace}.${method}`, params);
-		const posted = await postJson({ url: this.#target.href, headers: this.headers, json, maxBytes }, signal);
+		const posted = await postJson({ url: this.#target.href, headers: this.headers, json, maxBytes }, signal, this.http);
 		this.localAddress = posted.localAddress;
 		if (posted.status === 401 || posted.status === 403) throw this.#badToken('refused the token');
 		return posted.body.toString();
@@ -85,17 +82,16 @@ export class RpcClient {
 
 /** Rejects with `adapter-unreachable` or the signal's reason. */
 export async function postJson(
-	options: Omit<Post, 'maxBytes'> & { readonly maxBytes?: number | undefined; readonly timeoutMs?: number },
+	options: Omit<Post, 'maxBytes'> & { readonly maxBytes?: number | undefined },
 	signal: AbortSignal,
+	http: Poster = { post },
 ): Promise<Posted> {
 	const { maxBytes = limits.compatMessageBytes, timeoutMs = limits.compatCallMs } = options;
-	const timeout = AbortSignal.timeout(timeoutMs);
 	try {
-		return await post({ ...options, maxBytes }, AbortSignal.any([signal, timeout]));
+		return await http.post({ ...options, maxBytes, timeoutMs }, signal);
 	} catch (error) {
 		signal.throwIfAborted();
-		const reason = timeout.aborted ? `no response in ${timeoutMs / 1000} s` : errorText(error);
-		throw new PosterError('adapter-unreachable', `cannot reach ${new URL(options.url).origin}: ${reason}`, {
+		throw new PosterError('adapter-unreachable', `cannot reach ${new URL(options.url).origin}: ${errorText(error)}`, {
 			advice: 'Check that the program is running and listens on this address.',
 		});
 	}

@@ -83,7 +83,33 @@ const EPOCH_MS = { min: 50, max: 30_000, default: 1_000 } as const;
 
 /** Rejects `devnet-options`, `devnet-genesis`, `devnet-listen`. */
 export async function startDevnet(options: DevnetOptions, ports: DevnetPorts): Promise<Devnet> {
-	const { host = '127.0.0.1', port = 0, fullNodes = 1, seed = SEED, networkName = SEED, startEpoch = 0 } = options;
+	const { node, ticker, gate, tokens, servers, genesis } = createChain(options, ports);
+	const { host = '127.0.0.1', port = 0 } = options;
+	const closeServers = () => Promise.all(servers.map((server) => server.close()));
+	const urls = await listen(servers, host, port).catch(async (error: unknown) => {
+		await closeServers();
+		throw error;
+	});
+	const devnet: Devnet = {
+		url: urls[0] as string,
+		urls,
+		tokens: await makeTokens(tokens),
+		node,
+		workers: exportWorkers(genesis),
+		faucet: genesis.faucet.address,
+		async close() {
+			gate.thaw();
+			await Promise.all([ticker.pause(), closeServers()]);
+		},
+	};
+	if (options.dataDir !== undefined) await writeSecrets(options.dataDir, devnet);
+	if (options.running ?? true) ticker.resume();
+	return devnet;
+}
+
+/** Builds a paused chain whose servers do not listen. Throws `devnet-options`, `devnet-genesis`. */
+export function createChain(options: DevnetOptions, ports: DevnetPorts): ChainParts & { readonly genesis: Genesis } {
+	const { port = 0, fullNodes = 1, seed = SEED, networkName = SEED, startEpoch = 0 } = options;
 	const { epochMs = EPOCH_MS.default, genesisTimestamp = GENESIS_TIMESTAMP } = options;
 	const policy = { ...REAL_POLICY, ...options.policy };
 	checkPolicy(policy);
@@ -110,26 +136,7 @@ export async function startDevnet(options: DevnetOptions, ports: DevnetPorts): P
 		const paths = methodPaths({ node, ticker, gate, tokens, servers }, i);
 		servers.push(new RpcServer({ ...ports, node, gate, tokens, paths }));
 	}
-	const closeServers = () => Promise.all(servers.map((server) => server.close()));
-	const urls = await listen(servers, host, port).catch(async (error: unknown) => {
-		await closeServers();
-		throw error;
-	});
-	const devnet: Devnet = {
-		url: urls[0] as string,
-		urls,
-		tokens: await makeTokens(tokens),
-		node,
-		workers: exportWorkers(genesis),
-		faucet: genesis.faucet.address,
-		async close() {
-			gate.thaw();
-			await Promise.all([ticker.pause(), closeServers()]);
-		},
-	};
-	if (options.dataDir !== undefined) await writeSecrets(options.dataDir, devnet);
-	if (options.running ?? true) ticker.resume();
-	return devnet;
+	return { node, ticker, gate, tokens, servers, genesis };
 }
 
 /** URLs in the order of the servers. */

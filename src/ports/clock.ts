@@ -10,4 +10,6 @@ export interface Clock {
 	sleep(ms: number, signal?: AbortSignal): Promise<void>;
 	/** Calls `run` once after `ms`; the returned function cancels it. */
 	after(ms: number, run: () => void): () => void;
+	/** Resolves once other pending work has had a turn. Long computations call it between their steps. */
+	nextTurn(): Promise<void>;
 }

@@ -72,7 +72,7 @@ async function setUp(t, { miners = 1 } = {}) {
 			core: { self, nameOf: String, epoch: () => state.seenEpoch ?? chain.head.height, longEpochMs: () => EPOCH_MS },
 			alarms: new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined }),
 			tasks: { every: (_name, _ms, task) => jobs.push(task), guard: (_name, listener) => listener },
-			queries: new Queries(streams, self, roster),
+			queries: new Queries({ streams, clock: systemClock }, self, roster),
 		};
 		const list = () =>
 			peers.map((peer) => ({

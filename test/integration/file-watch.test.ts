@@ -13,6 +13,7 @@ import { VanishedSectors } from '../../src/node/operations/repair/vanished-secto
 import { ManualClock } from '../support/manual-clock.ts';
 import { ensureNative, ensureSectors, nativeChild } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { host } from '../support/system-host.ts';
 
 const [MINER, EPOCH_MS] = [1001, 30_000];
 const attempt = { signal: new AbortController().signal, timeoutMs: 60_000 };
@@ -42,7 +43,8 @@ async function world(t) {
 		holdingsOf: () => mesh.atPeer,
 	};
 	const ports = {
-		...{ clock, core, source, own: new OwnSectors(source) },
+		...host,
+		...{ clock, core, source, own: new OwnSectors(source, host.random) },
 		roster: () => ({ peers: [{ id: 'self', miners: [] }], miners: [{ miner: MINER }] }),
 		replicas: (minerId, one) => listReplicas({ worker, storage: [one], minerId, timeoutMs: 30_000 }),
 	};
@@ -110,7 +112,7 @@ test('damaged files raise an alarm, also if no sector is left to show the sector
 	assert.deepEqual(await w.problems(), []);
 	for (const sector of [0, 1, 2, 3]) await rm(w.file('cache', sector, 'sc-02-data-tree-r-last.dat'));
 	assert.match((await w.problems())[0].facts.reason, /^4 sectors .*tree-r-last/);
-	assert.match((await new OwnSectors(w.source).read(MINER, 0, attempt.signal)).damage, /tree-r-last/);
+	assert.match((await new OwnSectors(w.source, host.random).read(MINER, 0, attempt.signal)).damage, /tree-r-last/);
 });
 
 test('a miner with a chain node is left to it', async (t) => {
@@ -127,11 +129,12 @@ test('a sector whose p_aux differs from the saved copy is not offered to a prove
 	await writeFile(w.file('cache', 2, 'p_aux'), Buffer.from(saved[2]).fill(1, 0, 8));
 	const handlers = [];
 	const node = {
+		...host,
 		core: { holdingsOf: () => Bitfield.of([0, 1, 2, 3]) },
 		queries: { handle: (_, run) => handlers.push(run) },
 	};
 	const offered = async (get) => {
-		serveStoredSectors(node, new OwnSectors(w.source), { get });
+		serveStoredSectors(node, new OwnSectors(w.source, host.random), { get });
 		const { sectors } = await handlers.pop()({ miner: MINER, proofTypes: [10] }, 'peer', attempt.signal);
 		return sectors.map(({ number }) => number);
 	};

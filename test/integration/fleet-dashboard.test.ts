@@ -9,6 +9,7 @@ import { launchBrowser, needsBrowser, openPage, screenshot } from '../support/br
 import { fleetSituation } from '../support/fleet-situation.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { host } from '../support/system-host.ts';
 
 test('the fleet table puts attention first, sorts, and leads to each miner', needsBrowser, async (t) => {
 	const folder = await mkdtemp(join(tmpdir(), 'poster-dashboard-'));
@@ -20,6 +21,7 @@ test('the fleet table puts attention first, sorts, and leads to each miner', nee
 	raise('chain-1', 'low-balance', 'f01020', { reason: 'It pays for 2 days.', sender: 'f3sender' });
 	settle();
 	await using dashboard = await serveDashboard({
+		...host,
 		file: join(folder, 'dashboard.json'),
 		clock: systemClock,
 		log: silentLog,

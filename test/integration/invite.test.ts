@@ -27,6 +27,7 @@ import { cli, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { SENDER } from '../support/founder.ts';
 import { createNode, MESH_KEY } from '../support/libp2p-nodes.ts';
 import { silentLog as log } from '../support/silent-log.ts';
+import { systemClock } from '../support/system-clock.ts';
 import { until } from '../support/until.ts';
 
 Object.assign(process.env, NOTHING_TO_DISCOVER);
@@ -198,8 +199,9 @@ test('a new member fetches a published key from the mesh and refuses a damaged o
 	const published = await readFile(new URL(`../vectors/native/params/${file.name}`, import.meta.url));
 	await mkdir(served);
 	serveParams(host.streams, served);
-	new Queries(host.streams, host.id, () => keeper.current.roster).handle(PARAMETER_LIST, () =>
-		listParameters({ params: served }),
+	new Queries({ streams: host.streams, clock: systemClock }, host.id, () => keeper.current.roster).handle(
+		PARAMETER_LIST,
+		() => listParameters({ params: served }),
 	);
 	const fetchKey = () => fetchOnStart({ home: own, config, bootstrap: host.mesh.addresses(), signal }, [file], ignore);
 	await writeFile(join(served, file.name), published.toReversed());

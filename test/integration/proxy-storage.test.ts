@@ -23,6 +23,7 @@ import { ManualClock } from '../support/manual-clock.ts';
 import { nativeChild } from '../support/native-fixtures.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { host } from '../support/system-host.ts';
 import { until } from '../support/until.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'poster-proxy-'));
@@ -148,6 +149,7 @@ test('the route returns the recorded bytes and refuses bad callers and requests'
 	const secret = Buffer.alloc(32, 1);
 	const verifiers = [secretVerifier(secret), minerVerifier(new RpcClient(miner.target))];
 	const listener = await serveHttp(
+		host.http,
 		'listen',
 		'127.0.0.1:0',
 		vanillaRoute({ read: readLeaves, verifiers, miners: () => [MINER] }),
@@ -192,7 +194,7 @@ test("a miner's token goes only to that miner and reads only its sectors", async
 	};
 	const verifiers = [other, own].map(({ target }) => minerVerifier(new RpcClient(target)));
 	const route = vanillaRoute({ read: readLeaves, verifiers, miners: () => [7, MINER] });
-	const listener = await serveHttp('listen', '127.0.0.1:0', route);
+	const listener = await serveHttp(host.http, 'listen', '127.0.0.1:0', route);
 	t.after(() => listener.close());
 	const status = async (token) =>
 		(await post(`http://127.0.0.1:${listener.port}/remote/vanilla/single`, token, SUCCESS.request.json)).status;

@@ -101,7 +101,12 @@ after(async () => {
 
 const idOf = (name) => homes.get(name)?.identity.id ?? name;
 const clientOf = (name, call = (_peer, _protocol, bytes) => answer(idOf(name), bytes, signal)) =>
-	new Queries({ onCall: () => undefined, call }, idOf(name), () => roster, homes.get(name));
+	new Queries(
+		{ streams: { onCall: () => undefined, call }, clock: systemClock },
+		idOf(name),
+		() => roster,
+		homes.get(name),
+	);
 const ask = (from, name, request) => clientOf(from).ask(home.identity.id, served.get(name), request);
 
 const MEMBERS = [...homes.keys()].filter((name) => name !== 'node');

@@ -17,6 +17,7 @@ import { memoryMetrics } from '../support/memory-metrics.ts';
 import { ensureNative, ensureParams, nativeChild } from '../support/native-fixtures.ts';
 import { silentLog as log } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
+import { host } from '../support/system-host.ts';
 import { until } from '../support/until.ts';
 
 const attempt = { signal: new AbortController().signal, timeoutMs: 1_000 };
@@ -25,6 +26,7 @@ async function partsOf(t: TestContext) {
 	const root = await mkdtemp(join(tmpdir(), 'poster-steps-'));
 	t.after(() => rm(root, { recursive: true, force: true }));
 	return {
+		...host,
 		root,
 		log,
 		clock: new ManualClock(),

@@ -6,6 +6,7 @@ import { limits } from '../../src/domain/limits.ts';
 import { MINER } from './lotus-recordings.ts';
 import { ManualClock } from './manual-clock.ts';
 import { memoryLog } from './memory-log.ts';
+import { host } from './system-host.ts';
 import { strictTasks } from './tasks.ts';
 import { until } from './until.ts';
 
@@ -28,6 +29,7 @@ export function compatPorts() {
 			holds: () => true,
 			miners: () => [MINER],
 		},
+		...host,
 		clock,
 		tasks: strictTasks(clock),
 		log: memoryLog(),

@@ -37,12 +37,17 @@ export async function callProve(address: string, request: Uint8Array, signal?: A
 	const call = client.makeUnaryRequest(
 		'/cuzk.v1.ProvingEngine/Prove',
 		(bytes) => bytes,
-		(bytes) => root.lookupType('Response').decode(bytes).result,
+		(bytes) => bytes,
 		request,
 		(error, value) => (error ? reject(error) : resolve(value)),
 	);
 	signal?.addEventListener('abort', () => call.cancel());
-	const { status, proof, errorMessage } = await promise.finally(() => client.close());
+	return proofIn(await promise.finally(() => client.close()));
+}
+
+/** Throws the message of a result that is not COMPLETED. */
+export function proofIn(response: Uint8Array): Uint8Array {
+	const { status, proof, errorMessage } = root.lookupType('Response').decode(response).result;
 	if (status !== 1) throw new Error(`status ${status}: ${errorMessage}`);
 	return proof;
 }

@@ -19,6 +19,8 @@ import { recordedAlarms } from './alarms.ts';
 import { MemoryStore } from './fakes/memory-store.ts';
 import { ManualClock } from './manual-clock.ts';
 import { memoryMetrics } from './memory-metrics.ts';
+import { systemClock } from './system-clock.ts';
+import { host } from './system-host.ts';
 
 export const MINER = actorId(1000);
 export const EPOCH_MS = 30_000;
@@ -117,8 +119,9 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 			epochMs: () => EPOCH_MS,
 		};
 		return {
+			...host,
 			streams,
-			queries: new Queries(streams, self, () => ({ peers })),
+			queries: new Queries({ streams, clock: systemClock }, self, () => ({ peers })),
 			members,
 			cursors: cursorsOf(name),
 			alarms: recordedAlarms().alarms,
@@ -161,6 +164,7 @@ export function healthWorld(deadlines: Record<number, readonly PartitionState[]>
 			};
 			const sectors = new SectorHealth(
 				{
+					...host,
 					reader: { check: ({ randomness }, { number }) => disk.read(number, randomness) },
 					source: { folderOf: () => 0 },
 					clock,

@@ -1,4 +1,5 @@
 /** A manually advanced clock, for testing timeouts independently of machine speed. */
+import { setImmediate } from 'node:timers/promises';
 import { monoMs } from '../../src/domain/ids.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 
@@ -29,6 +30,10 @@ export class ManualClock implements Clock {
 		const timer = { at: this.#nowMs + ms, run };
 		this.#timers.add(timer);
 		return () => this.#timers.delete(timer);
+	}
+
+	nextTurn(): Promise<void> {
+		return setImmediate();
 	}
 
 	get timers(): number {

@@ -24,7 +24,7 @@ export class CallPriority {
 			return await call();
 		} finally {
 			// The answer often leads straight to the next proving call.
-			if (--this.#proving === 0) setImmediate(() => this.#resume());
+			if (--this.#proving === 0) void this.#clock.nextTurn().then(() => this.#resume());
 		}
 	}
 

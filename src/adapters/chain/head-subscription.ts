@@ -59,12 +59,7 @@ class Subscription {
 		this.#clock = clock;
 		this.#endpoint = endpoint;
 		this.#silenceMs = silenceMs;
-		this.#socket = new WebSocket(endpoint.href.replace(/^http/, 'ws'), {
-			headers: endpoint.headers,
-			maxPayload: limits.headFrameBytes,
-			handshakeTimeout: limits.chainCallMs,
-			perMessageDeflate: false,
-		});
+		this.#socket = endpoint.openSocket();
 		this.#listen();
 	}
 

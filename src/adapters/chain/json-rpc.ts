@@ -3,6 +3,7 @@ import { type IncomingMessage, request as plainRequest } from 'node:http';
 import { request as secureRequest } from 'node:https';
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
+import { type Post, type Posted, ResponseTooLarge, ResponseTooLate } from '../../ports/http.ts';
 
 /** Each HTTP request and each WebSocket carries one call. */
 export const CALL_ID = 1;
@@ -20,23 +21,6 @@ const MESSAGE = z
 	})
 	.partial();
 
-export interface Post {
-	readonly url: string;
-	readonly headers: Readonly<Record<string, string>>;
-	readonly json: unknown;
-	readonly maxBytes: number;
-}
-
-export interface Posted {
-	readonly status: number;
-	readonly type: string;
-	readonly body: Buffer<ArrayBuffer>;
-	/** This machine's address on the route to the server. */
-	readonly localAddress: string | undefined;
-}
-
-export class ResponseTooLarge extends Error {}
-
 /** go-jsonrpc requires the exact parameter count, so callers pass null for optional parameters. */
 export function rpcCall(method: string, params: readonly unknown[]): object {
 	return { jsonrpc: '2.0', id: CALL_ID, method, params };
@@ -52,10 +36,19 @@ export function bearer(token: string | undefined): Record<string, string> {
 }
 
 /**
- * Rejects with `ResponseTooLarge` or the socket's error. It follows no redirect, which could leak the token. It avoids
+ * Implements `Http.post`. It follows no redirect, which could leak the token. It avoids
  * `fetch`, which gives up on a response after five minutes, sooner than a proof may finish.
  */
 export async function post(options: Post, signal: AbortSignal): Promise<Posted> {
+	const { timeoutMs } = options;
+	if (timeoutMs === undefined) return exchange(options, signal);
+	const late = AbortSignal.timeout(timeoutMs);
+	return exchange(options, AbortSignal.any([signal, late])).catch((error: unknown) => {
+		throw late.aborted ? new ResponseTooLate(timeoutMs) : error;
+	});
+}
+
+async function exchange(options: Post, signal: AbortSignal): Promise<Posted> {
 	const response = await send(options, signal);
 	const { localAddress } = response.socket;
 	const chunks: Buffer[] = [];

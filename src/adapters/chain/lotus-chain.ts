@@ -2,6 +2,7 @@
  * The chain port over the Lotus JSON-RPC API, which Forest and Venus also implement. State is always read at an
  * explicit tipset, because the head can move between two calls.
  */
+import { WebSocket } from 'ws';
 import { addressBytes, minerAddress, parseAddress } from '../../codec/address.ts';
 import { encodeCbor, equalBytes } from '../../codec/cbor.ts';
 import {
@@ -54,10 +55,11 @@ import {
 import { Failover } from './failover.ts';
 import { ForkChoice } from './fork-choice.ts';
 import { followHeads } from './heads.ts';
+import { post } from './json-rpc.ts';
 import { searchMessage } from './message-search.ts';
 import { MethodCheck, WINDOWED_POST_CHALLENGE_SEED } from './methods.ts';
 import { permissionsOf } from './permissions.ts';
-import { type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
+import { type ChainHttp, type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
 import type { StateSource } from './state-cache.ts';
 
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
@@ -78,7 +80,12 @@ export interface LotusChainComponents {
 	readonly clock: Clock;
 	readonly log: Log;
 	readonly metrics: Metrics;
+	/** @default SOCKETS */
+	readonly http?: ChainHttp;
 }
+
+/** The machine's own network. */
+export const SOCKETS: ChainHttp = { post, openSocket: (url, options) => new WebSocket(url, options) };
 
 export interface LotusChainOptions {
 	/** In order of preference. */
@@ -111,9 +118,9 @@ export class LotusChain implements StateSource {
 		components: LotusChainComponents,
 		{ endpoints, network, timeoutMs = limits.chainCallMs }: LotusChainOptions,
 	) {
-		const { clock, log, metrics } = components;
+		const { clock, log, metrics, http = SOCKETS } = components;
 		this.#components = components;
-		this.#open = (options) => new RpcEndpoint({ clock, metrics, reader: this.#reader }, options, timeoutMs);
+		this.#open = (options) => new RpcEndpoint({ clock, metrics, http, reader: this.#reader }, options, timeoutMs);
 		this.#failover = new Failover(endpoints.map(this.#open), (endpoint) => this.#check(endpoint, network), {
 			clock,
 			log,

@@ -4,12 +4,13 @@ import { raceSignal } from 'race-signal';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { type Http, ResponseTooLarge } from '../../ports/http.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import type { BulkDecoder } from './bulk-decoder.ts';
 import { parseApiInfo } from './endpoint-url.ts';
 import { badResponse, badStatus, rateLimited, rpcError, timedOut, unreachable } from './errors.ts';
-import { bearer, parseRpcMessage, post, ResponseTooLarge, rpcCall } from './json-rpc.ts';
+import { bearer, parseRpcMessage, rpcCall } from './json-rpc.ts';
 import { type BulkResponse, decodeResponse } from './responses.ts';
 
 export interface EndpointOptions {
@@ -23,9 +24,12 @@ export interface EndpointOptions {
 	readonly readToken?: () => Promise<string>;
 }
 
+export type ChainHttp = Pick<Http, 'post' | 'openSocket'>;
+
 export interface RpcComponents {
 	readonly clock: Clock;
 	readonly metrics: Metrics;
+	readonly http: ChainHttp;
 	readonly reader: BulkDecoder;
 }
 
@@ -69,6 +73,15 @@ export class RpcEndpoint {
 	/** A Sophon gateway forwards a request to Venus only if it names this namespace (sophon-gateway `proxy/mod.go`). */
 	get headers(): Record<string, string> {
 		return { ...bearer(this.#token), 'x-venus-api-namespace': 'v1.FullNode' };
+	}
+
+	openSocket(): ReturnType<Http['openSocket']> {
+		return this.#components.http.openSocket(this.href.replace(/^http/, 'ws'), {
+			headers: this.headers,
+			maxPayload: limits.headFrameBytes,
+			handshakeTimeout: limits.chainCallMs,
+			perMessageDeflate: false,
+		});
 	}
 
 	/** Rejects with the errors of the chain port, or with the signal's reason. */
@@ -137,7 +150,7 @@ export class RpcEndpoint {
 	async #exchange<T>({ method, params, read }: RpcRequest<T>, signal: AbortSignal): Promise<T> {
 		const maxBytes = typeof read === 'function' ? limits.chainAnswerBytes : limits.chainBulkBytes;
 		const request = { url: this.href, headers: this.headers, json: rpcCall(`Filecoin.${method}`, params), maxBytes };
-		const { status, type, body } = await post(request, signal).catch((error: Error) => {
+		const { status, type, body } = await this.#components.http.post(request, signal).catch((error: Error) => {
 			signal.throwIfAborted();
 			throw error instanceof ResponseTooLarge ? badResponse(method, error.message) : unreachable(this.url, error);
 		});

@@ -2,7 +2,7 @@
  * Ed25519 keys of nodes and operators. They use libp2p's formats, so one key serves both envelopes and transport.
  * node:crypto verifies in 64 us, six times faster than the JavaScript curve.
  */
-import { createPrivateKey, createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
+import { createPrivateKey, createPublicKey, type KeyObject, randomBytes, sign, verify } from 'node:crypto';
 import { base58btc } from 'multiformats/bases/base58';
 import { PosterError } from '../../domain/errors.ts';
 import type { NodeId } from '../../domain/ids.ts';
@@ -63,10 +63,8 @@ export class Ed25519Identity implements Identity {
 		this.id = peerIdOf(this.#publicKey);
 	}
 
-	static generate(): Ed25519Identity {
-		const { privateKey } = generateKeyPairSync('ed25519');
-		const pkcs8 = privateKey.export({ format: 'der', type: 'pkcs8' });
-		return new Ed25519Identity(pkcs8.subarray(PKCS8_HEAD.length));
+	static generate(seed: Uint8Array = randomBytes(KEY_BYTES)): Ed25519Identity {
+		return new Ed25519Identity(seed);
 	}
 
 	/** Reads the private key protobuf of libp2p (68 bytes); throws `key-bad` for any other bytes. */

@@ -1,5 +1,5 @@
 /** Implements `Clock` with the system clocks. */
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { monoMs } from '../../domain/ids.ts';
 import type { Clock } from '../../ports/clock.ts';
 
@@ -20,5 +20,6 @@ export function createClock(): Clock {
 			const timer = setTimeout(run, ms);
 			return () => clearTimeout(timer);
 		},
+		nextTurn: () => setImmediate(),
 	};
 }

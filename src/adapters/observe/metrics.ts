@@ -34,13 +34,14 @@ interface Family<T extends Metric> {
 	readonly series: Set<string>;
 }
 
-class PrometheusMetrics implements NodeMetrics {
+/** Without the metrics of the process. */
+export class PrometheusMetrics implements NodeMetrics {
 	readonly registry: Registry;
 	readonly #counters = new Map<string, Family<Counter>>();
 	readonly #gauges = new Map<string, Family<Gauge>>();
 	readonly #histograms = new Map<string, Family<Histogram>>();
 
-	constructor(registry: Registry) {
+	constructor(registry: Registry = new Registry()) {
 		this.registry = registry;
 	}
 

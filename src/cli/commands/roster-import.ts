@@ -53,7 +53,8 @@ export async function rosterMinerImport(options: ImportOptions, paths: readonly 
 		evolve: (roster) => inOneVersion(roster, added.map(withoutSender), withMiner),
 		// With a mode of its own, a miner does not become active when it gets a sender.
 		async prepare({ roster }, { node, operator }) {
-			if (node === undefined && roster.peers.length === 1) return addModes(home.paths, operator, added, mode);
+			if (node === undefined && roster.peers.length === 1)
+				return addModes(home.paths, operator, added, mode, Date.now());
 			await mapAtOnce(addresses, limits.minersPerCommand, (address) => setMode(options, address, { mode }));
 		},
 	};

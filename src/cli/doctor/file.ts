@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { createMetrics } from '../../adapters/observe/metrics.ts';
+import { systemRandom } from '../../adapters/observe/random.ts';
 import { expected } from '../../domain/errors.ts';
 import { type Config, checkNetwork, type LoadedConfig, loadWithOrigins } from '../../node/base/config/config.ts';
 import { overridesOf } from '../../node/base/config/origins.ts';
@@ -93,7 +94,7 @@ async function* examineWith(
 	if (running === undefined) yield* run('node', checkPorts(config));
 	yield* run('service', checkService(node, file));
 	yield* run('roles', checkRoles(node));
-	const ports = { clock: createClock(), log, metrics: createMetrics() };
+	const ports = { clock: createClock(), random: systemRandom, log, metrics: createMetrics() };
 	const chain = stack.use(new ChainChecks(node, ports));
 	yield* chain.all();
 	yield* run('storage', checkPaths(config.storage?.paths ?? [], running !== undefined));

@@ -1,42 +1,21 @@
-/** Acts as Curio's cuzk daemon. Curio calls only `Prove`, with ready vanilla proofs (lib/ffi/cuzk_funcs.go). */
+/** Acts as Curio's cuzk daemon. It serves `Prove` over gRPC, which is the only method that Curio calls. */
 import { subscribe } from 'node:diagnostics_channel';
 import type { ServerHttp2Stream } from 'node:http2';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import * as grpc from '@grpc/grpc-js';
-import { toHex } from '../../codec/hex.ts';
-import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
-import { actorId, hex32 } from '../../domain/ids.ts';
+import { createClock } from '../../adapters/observe/clock.ts';
+import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { proofShape } from '../../domain/proof.ts';
-import type { Clock } from '../../ports/clock.ts';
-import type { Log } from '../../ports/log.ts';
-import type { ProofService } from '../../ports/proof-service.ts';
-import { Semaphore } from '../../ports/semaphore.ts';
 import { allowList, hostPort, listenError, parseListen } from '../listen.ts';
 import { OpenCalls } from '../open-calls.ts';
-import {
-	decodeProveRequest,
-	encodeProveResponse,
-	PROOF_KINDS,
-	PROVE_PATH,
-	type ProveRequest,
-	type ProveResult,
-	STATUS,
-} from './messages.ts';
-
-export interface CurioPorts {
-	readonly service: ProofService;
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly onRequest?: () => void;
-}
+import { encodeProveResponse, PROVE_PATH, type ProveResult } from './messages.ts';
+import { type CurioPorts, curioProver } from './prove.ts';
 
 export interface CurioServer extends AsyncDisposable {
 	readonly address: string;
 }
 
-const RANDOMNESS_BYTES = 32;
 const WINDOW_BYTES = 4 * 1024 * 1024;
 
 // With HTTP/2's default window of 64 KiB, a partition needs about a thousand round trips. The gRPC library has no server
@@ -62,9 +41,8 @@ export async function startCurioServer(
 		'grpc.enable_channelz': 0,
 		interceptors: [onlyFrom(allowList(allow))],
 	});
-	const room = new Semaphore(limits.curioPartitions);
+	const prove = curioProver(ports);
 	const handle: grpc.handleUnaryCall<Buffer, ProveResult> = (call, respond) => {
-		ports.onRequest?.();
 		const left = new AbortController();
 		call.once('cancelled', () =>
 			left.abort(new PosterError('request-cancelled', 'the caller left', { advice: 'No action is needed.' })),
@@ -72,7 +50,7 @@ export async function startCurioServer(
 		// The library emits this event at the end of every call, and releases its two copies of the message afterwards.
 		if (call.request.length >= limits.curioCollectBytes)
 			call.once('cancelled', () => ports.clock.after(0, collectGarbage));
-		answer(ports, room, call.request, left.signal).then(
+		prove(call.request, left.signal).then(
 			(result) => respond(null, result),
 			(error: unknown) => {
 				ports.log.error({ error }, 'unexpected error in a cuzk call');
@@ -92,7 +70,7 @@ export async function startCurioServer(
 	const close = async (): Promise<void> => {
 		const calls = new OpenCalls();
 		calls.add(new Promise((resolve) => server.tryShutdown(resolve)));
-		await calls.finish();
+		await calls.finish(createClock());
 		server.forceShutdown();
 	};
 	return { address, [Symbol.asyncDispose]: close };
@@ -118,63 +96,4 @@ function onlyFrom(isAllowed: (address: string | undefined) => boolean): grpc.Ser
 					},
 				}),
 		});
-}
-
-/** Every refusal is FAILED, the only status whose message Curio logs (lib/cuzk/client.go). */
-async function answer(
-	{ service, clock }: CurioPorts,
-	room: Semaphore,
-	message: Buffer,
-	signal: AbortSignal,
-): Promise<ProveResult> {
-	const startedMs = clock.now();
-	let jobId = '';
-	try {
-		const request = decodeProveRequest(message);
-		jobId = request.requestId;
-		const proof = await prove(service, room, request, signal);
-		return { jobId, status: STATUS.completed, proof, totalMs: clock.now() - startedMs };
-	} catch (error) {
-		if (!isPosterError(error)) throw error;
-		const errorMessage = `poster-node: ${error.message} (${error.code}). ${error.advice ?? ''}`.trim();
-		return { jobId, status: STATUS.failed, errorMessage, totalMs: clock.now() - startedMs };
-	}
-}
-
-async function prove(
-	service: ProofService,
-	room: Semaphore,
-	request: ProveRequest,
-	signal: AbortSignal,
-): Promise<Uint8Array> {
-	const { proofKind, registeredProof: proofType, sectorSize, minerId, randomness, vanillaProofs: vanilla } = request;
-	const kind = PROOF_KINDS[proofKind] ?? proofKind;
-	if (kind !== 'WINDOW_POST_PARTITION' && kind !== 'WINNING_POST') {
-		throw new PosterError(
-			'request-unsupported',
-			`proof kind ${kind} is not supported, only WindowPoSt and WinningPoSt`,
-			{
-				advice: 'Set Cuzk.Address only on Curio machines that run no PoRep, Snap or proof market tasks.',
-			},
-		);
-	}
-	if (sectorSize !== 0 && sectorSize !== proofShape(proofType).sectorSize) {
-		throw new PosterError('request-invalid', `sector_size ${sectorSize} does not match registered_proof ${proofType}`, {
-			advice: 'registered_proof must be a RegisteredPoStProof as go-state-types numbers it.',
-		});
-	}
-	// One extra byte is enough for the service to refuse a longer value.
-	const seed = hex32(toHex(randomness.subarray(0, RANDOMNESS_BYTES + 1)));
-	const wanted = { source: 'curio', proofType, miner: actorId(minerId), randomness: seed, vanilla };
-	if (kind === 'WINNING_POST') return service.proveWinning(wanted, signal);
-	// Curio gives up a partition after five errors, so a call waits unless it would take the streams that a block needs.
-	if (limits.curioPartitions + room.queued >= limits.curioWindowCalls) {
-		throw new PosterError('request-too-many', `${limits.curioWindowCalls} WindowPoSt calls are already open`, {
-			advice: 'Divide the Curio machines among several nodes with [curio].',
-		});
-	}
-	const release = await room.acquire(signal);
-	const { proof } = await service.proveWindow(wanted, signal).finally(release);
-	assert(proof !== null, 'ready vanilla proofs are never skipped');
-	return proof;
 }

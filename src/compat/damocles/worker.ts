@@ -40,7 +40,7 @@ export class DamoclesWorker {
 
 	constructor(ports: CompatPorts, manager: RpcTarget, name: string) {
 		this.#ports = ports;
-		this.#rpc = new RpcClient(manager, 'Venus');
+		this.#rpc = new RpcClient(manager, ports.http, 'Venus');
 		this.#name = `poster-node-${name}`;
 		this.#adapter = ports.adapters.add('damocles', `damocles/${new URL(manager.label).host}`, ['window']);
 		poll(ports, this.#adapter, () => this.#allocate(), this.#closing.signal);
@@ -49,7 +49,7 @@ export class DamoclesWorker {
 	/** The manager reassigns the unfinished jobs when their heartbeats stop. */
 	async close(): Promise<void> {
 		this.#closing.abort();
-		await this.#runs.finish();
+		await this.#runs.finish(this.#ports.clock);
 		this.#closed.abort();
 	}
 

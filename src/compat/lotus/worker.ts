@@ -5,10 +5,10 @@
 
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
+import type { Listener } from '../../ports/http.ts';
 import { type Handler, NOT_FOUND, serveHttp } from '../http.ts';
 import { parseRequest } from '../input.ts';
 import { hostPort } from '../listen.ts';
-import type { Listener } from '../listener.ts';
 import { type CompatPorts, errorText, poll } from '../ports.ts';
 import { RpcClient, type RpcTarget } from '../rpc-client.ts';
 import { type CheckVanilla, RemoteReader } from '../storage/remote-reader.ts';
@@ -42,14 +42,14 @@ const RPC_PATH = /^(?:(\/\d+\/\w+)\/([\da-f-]{36}))?\/rpc\/v0$/;
 /** Rejects `port-in-use`, `config-invalid`. A miner that is down only raises an alarm. */
 export async function startLotusWorker(ports: CompatPorts, options: LotusWorkerOptions): Promise<Listener> {
 	const workers = options.miners.flatMap((target, index) => {
-		const rpc = new RpcClient(target);
+		const rpc = new RpcClient(target, ports.http);
 		const reader = new RemoteReader(rpc, options.check, ports.clock);
 		return options.kinds.map((kind): Worker => {
 			const registration = new Registration(ports, rpc, kind);
 			return { path: `/${index}/${kind}`, registration, methods: methodsOf(ports, registration, reader, options.name) };
 		});
 	});
-	const listener = await serveHttp('lotus_worker.listen', options.listen, handlerOf(workers));
+	const listener = await serveHttp(ports.http, 'lotus_worker.listen', options.listen, handlerOf(workers));
 	const isWildcard = ['0.0.0.0', '::'].includes(listener.host);
 	const stopping = new AbortController();
 	const { signal } = stopping;

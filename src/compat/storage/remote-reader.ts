@@ -90,7 +90,7 @@ export class RemoteReader {
 			const json = { Miner: miner, Sector: encodeSector(challenge, sector), ProofType: proofType };
 			const maxBytes = proofShape(proofType).vanillaBytes;
 			const post = { url: `${url}/vanilla/single`, headers: this.#index.headers, json, maxBytes };
-			const { status, body } = await postJson(post, signal);
+			const { status, body } = await postJson(post, signal, this.#index.http);
 			if (![200, 404, 500].includes(status))
 				return markDown(status === 401 ? 'the token was refused' : `HTTP ${status}`);
 			this.#down.delete(url);

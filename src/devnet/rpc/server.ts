@@ -2,10 +2,10 @@
  * Serves HTTP and WebSocket on `/rpc/v1` and `/rpc/v0`. The token is in the Authorization header or in `?token=`. An
  * invalid token gets an empty 401. A request without a token has read permission.
  */
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
+import { createServer, type IncomingMessage, type Server, type ServerResponse, STATUS_CODES } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { WebSocketServer } from 'ws';
+import { type WebSocket, WebSocketServer } from 'ws';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -16,7 +16,7 @@ import { RpcError } from '../rpc-error.ts';
 import type { Tokens } from './auth.ts';
 import { Dispatcher } from './dispatch.ts';
 import type { MethodTable } from './method.ts';
-import { RpcSocket, type SocketPorts } from './socket.ts';
+import { RpcSocket } from './socket.ts';
 
 export interface ServerParts {
 	readonly node: FullNode;
@@ -28,6 +28,15 @@ export interface ServerParts {
 	readonly paths: Readonly<Record<string, MethodTable>>;
 }
 
+/** The parts of a request's head that the server reads. */
+export type RequestHead = Pick<IncomingMessage, 'url' | 'headers'>;
+
+export interface Answer {
+	readonly status: number;
+	readonly body: string;
+}
+
+const NOT_FOUND: Answer = { status: 404, body: '404 page not found\n' };
 const READ_ONLY = ['read'];
 /** Matches Lotus. */
 const PING_INTERVAL_MS = 5_000;
@@ -54,7 +63,7 @@ export class RpcServer {
 		this.#http.maxConnections = limits.devnetSockets;
 		// Like Lotus, never close idle connections: a close can race with the client's next request.
 		this.#http.keepAliveTimeout = 0;
-		this.#http.on('upgrade', (request, socket, head) => void this.#upgrade(request, socket, head));
+		this.#http.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));
 	}
 
 	/** Resolves to the port; rejects `devnet-listen`. */
@@ -86,55 +95,60 @@ export class RpcServer {
 		await promise;
 	}
 
+	/** Answers an HTTP request. `read` gives undefined for a body that exceeds the size limit. */
+	async answer(request: RequestHead, read: () => Promise<string | undefined>, signal: AbortSignal): Promise<Answer> {
+		const target = this.#target(request);
+		if ('status' in target) return target;
+		const text = await read();
+		if (text === undefined) return { status: 413, body: '' };
+		// Control methods must pass while the API is frozen.
+		await this.#parts.gate.pass(/"method"\s*:\s*"(Devnet\.)/.exec(text)?.[1]);
+		const { status, body } = await target.dispatcher.body(text, { permissions: target.permissions, signal });
+		return { status, body: body === undefined ? '' : JSON.stringify(body) };
+	}
+
+	/** Answers the request for a WebSocket with a refusal, or with the function that serves the open socket. */
+	accept(request: RequestHead): Answer | ((client: WebSocket) => void) {
+		const target = this.#target(request);
+		if ('status' in target) return target;
+		return (client) => void new RpcSocket(client, target.permissions, { ...this.#parts, ...target });
+	}
+
 	async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-		const { log, gate } = this.#parts;
 		const gone = new AbortController();
 		response.on('close', () => gone.abort());
 		try {
-			const target = await this.#target(request);
-			if (target === undefined) return end(response, 404, '404 page not found\n', 'text/plain');
-			if (target.permissions === undefined) return end(response, 401, '');
-			const body = await readBody(request);
-			if (body === undefined) return end(response, 413, '');
-			// Control methods must pass while the API is frozen.
-			await gate.pass(/"method"\s*:\s*"(Devnet\.)/.exec(body)?.[1]);
-			const caller = { permissions: target.permissions, signal: gone.signal };
-			const answer = await target.dispatcher.body(body, caller);
-			end(response, answer.status, answer.body === undefined ? '' : JSON.stringify(answer.body));
+			const answer = await this.answer(request, () => readBody(request), gone.signal);
+			const type = answer === NOT_FOUND ? 'text/plain' : 'application/json';
+			response.writeHead(answer.status, answer.body === '' ? {} : { 'Content-Type': type }).end(answer.body);
 		} catch (error) {
-			log.debug({ error }, 'request aborted');
+			this.#parts.log.debug({ error }, 'request aborted');
 			response.destroy();
 		}
 	}
 
-	async #upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): Promise<void> {
+	#upgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void {
 		// The HTTP server has removed its error listener, and the client may reset the connection.
 		socket.on('error', () => socket.destroy());
-		const target = await this.#target(request);
-		const refused = target === undefined ? '404 Not Found' : target.permissions === undefined ? '401 Unauthorized' : '';
-		if (target?.permissions === undefined) {
-			socket.end(`HTTP/1.1 ${refused}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`);
-			return;
-		}
-		const { dispatcher, permissions } = target;
-		const { node, gate, log } = this.#parts;
-		const ports: SocketPorts = { node, gate, dispatcher, log };
-		this.#sockets.handleUpgrade(request, socket, head, (client) => {
-			new RpcSocket(client, permissions, ports);
-		});
+		const serve = this.accept(request);
+		if (typeof serve === 'function') this.#sockets.handleUpgrade(request, socket, head, serve);
+		else
+			socket.end(
+				`HTTP/1.1 ${serve.status} ${STATUS_CODES[serve.status]}\r\nContent-Length: 0\r\nConnection: close\r\n\r\n`,
+			);
 	}
 
-	/** Returns undefined for an unknown path. `permissions` is undefined for an invalid token. */
-	async #target(
-		request: IncomingMessage,
-	): Promise<{ readonly dispatcher: Dispatcher; readonly permissions: ReadonlySet<string> | undefined } | undefined> {
+	/** Returns the refusal of an unknown path or an invalid token. */
+	#target(
+		request: RequestHead,
+	): Answer | { readonly dispatcher: Dispatcher; readonly permissions: ReadonlySet<string> } {
 		const [path, query] = (request.url ?? '').split('?', 2);
 		const dispatcher = this.#dispatchers.get(path ?? '');
-		if (dispatcher === undefined) return undefined;
+		if (dispatcher === undefined) return NOT_FOUND;
 		const { authorization } = request.headers;
 		const token = authorization?.replace(/^Bearer /, '') ?? new URLSearchParams(query).get('token');
-		const allowed = token === null ? READ_ONLY : await this.#parts.tokens.verify(token);
-		return { dispatcher, permissions: allowed === undefined ? undefined : new Set(allowed) };
+		const allowed = token === null ? READ_ONLY : this.#parts.tokens.verify(token);
+		return allowed === undefined ? { status: 401, body: '' } : { dispatcher, permissions: new Set(allowed) };
 	}
 
 	#schedulePing(): void {
@@ -156,9 +170,4 @@ async function readBody(request: IncomingMessage): Promise<string | undefined> {
 		chunks.push(chunk);
 	}
 	return Buffer.concat(chunks).toString();
-}
-
-function end(response: ServerResponse, status: number, body: string, type = 'application/json'): void {
-	response.writeHead(status, body === '' ? {} : { 'Content-Type': type });
-	response.end(body);
 }

@@ -4,9 +4,11 @@ import type { Event } from '../../core/api.ts';
 import type { CoreReader } from '../../core/reader.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
+import type { Http } from '../../ports/http.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Mesh } from '../../ports/mesh.ts';
 import type { Metrics } from '../../ports/metrics.ts';
+import type { Random } from '../../ports/random.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Streams } from '../../ports/streams.ts';
 import type { LiveConfig } from './config/live-config.ts';
@@ -24,6 +26,8 @@ export interface NodeBase extends Pick<StartOptions, 'home' | 'config' | 'versio
 	/** The config in force, which a reload changes. `config` stays the config of the start. */
 	readonly settings: LiveConfig;
 	readonly clock: Clock;
+	readonly random: Random;
+	readonly http: Http;
 	readonly log: Log;
 	readonly metrics: Metrics;
 	readonly store: Store;

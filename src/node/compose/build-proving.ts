@@ -59,7 +59,7 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 	const manifests = new ManifestExchange({ streams, manifestStore, log }, { enqueue });
 	const prober = new Prober(node, enqueue);
 	const sync = new SyncExchange(
-		{ streams, identity, log },
+		{ streams, identity, clock, log },
 		{
 			enqueue,
 			take: (relay, raw, ageMs) => inbound.takePulled(relay, raw, ageMs),

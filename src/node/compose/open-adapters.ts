@@ -24,10 +24,10 @@ export async function openAdapters(
 	service: ProofService,
 	local: Storage | undefined,
 ): Promise<void> {
-	const { home, clock, log, core, tasks, stack, workers, settings } = node;
+	const { home, clock, log, http, core, tasks, stack, workers, settings } = node;
 	const { lotusWorker, remoteVanilla, curio, winning } = node.config;
 	const name = node.roster().peers.find(({ id }) => id === core.self)?.name ?? core.self.slice(-8);
-	const ports: CompatPorts = { service, clock, log, tasks, adapters };
+	const ports: CompatPorts = { service, clock, log, http, tasks, adapters };
 	followProxy(settings, workers.source);
 	const curioSecret = await followCurioSecret(settings);
 	if (lotusWorker !== undefined) {
@@ -60,21 +60,19 @@ export async function openAdapters(
 		);
 		const verifiers: VerifyToken[] = [
 			...(curioSecret ? [(token: string, signal: AbortSignal) => secretVerifier(curioSecret())(token, signal)] : []),
-			...miners.map((miner) => minerVerifier(new RpcClient(miner))),
+			...miners.map((miner) => minerVerifier(new RpcClient(miner, http))),
 		];
 		const route = vanillaRoute({
 			read: (challenge, sector) => local.vanilla.readLeaves(challenge, sector),
 			verifiers,
 			miners: () => service.miners(),
 		});
-		const listener = await serveHttp('remote_vanilla.listen', remoteVanilla.listen, route);
+		const listener = await serveHttp(http, 'remote_vanilla.listen', remoteVanilla.listen, route);
 		stack.defer(() => listener.close());
 		log.info({ host: listener.host, port: listener.port }, 'serving /remote/vanilla/single');
 	}
 	if (curio !== undefined) {
-		// Other nodes do not load the gRPC library.
-		const { startCurioServer } = await import('../../compat/curio/server.ts');
 		const adapter = adapters.add('curio', `curio/${curio.listen}`, winning ? ['window', 'winning'] : ['window']);
-		stack.use(await startCurioServer({ ...ports, onRequest: () => adapters.requested(adapter) }, curio));
+		stack.use(await node.serveCurio({ ...ports, onRequest: () => adapters.requested(adapter) }, curio));
 	}
 }

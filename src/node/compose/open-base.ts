@@ -82,10 +82,10 @@ export async function openBase(
 	const roster = (): Roster => keeper.current.roster;
 	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));
 	const values = new SharedValues(core, tasks, enqueue);
-	const queries = new Queries(streams, self, roster, home);
+	const queries = new Queries({ streams, clock }, self, roster, home);
 	const file = settingsFile(home.paths, log);
 	const operator = await OperatorCommands.open({ ...services, ...home, file, core, tasks, values, queries, roster });
-	const control = new ControlServer(log);
+	const control = new ControlServer(log, services.http);
 	const shared = { roster, core, enqueue, hub, alarms, tasks, times, values, queries, operator, control, stack };
 	const own = { home, config, settings: new LiveConfig(config), version };
 	return { ...services, ...shared, ...own, mesh, streams, inbound, keeper, loop, aside, fatal };

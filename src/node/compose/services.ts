@@ -1,13 +1,20 @@
 /** Opens and checks a node's external resources: store, workers, full node and network. */
 import { join } from 'node:path';
+import { SOCKETS } from '../../adapters/chain/lotus-chain.ts';
 import { createLibp2pMesh } from '../../adapters/libp2p/create-mesh.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { createLog, type NodeLog } from '../../adapters/observe/log.ts';
+import { monitorLoop } from '../../adapters/observe/loop-delay.ts';
 import { createMetrics, type NodeMetrics } from '../../adapters/observe/metrics.ts';
+import { systemRandom } from '../../adapters/observe/random.ts';
 import { meshKeyOf } from '../../codec/mesh-key.ts';
+import type { startCurioServer } from '../../compat/curio/server.ts';
+import { listen } from '../../compat/listener.ts';
 import type { PosterError } from '../../domain/errors.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
+import type { Http } from '../../ports/http.ts';
+import type { Random } from '../../ports/random.ts';
 import type { Store } from '../../ports/store.ts';
 import type { StartOptions } from '../base/config/start-options.ts';
 import { addressFile } from '../base/home/address-file.ts';
@@ -34,7 +41,23 @@ interface OpenedNetwork {
 	readonly cloned: Promise<PosterError>;
 }
 
-export interface Services extends Telemetry, OpenedWorkers, OpenedFullNode, OpenedNetwork {
+/** What a node gets from its process and its machine. */
+interface Host {
+	readonly random: Random;
+	readonly http: Http;
+	readonly serveCurio: typeof startCurioServer;
+	readonly monitorLoop: typeof monitorLoop;
+}
+
+const HOST: Host = {
+	random: systemRandom,
+	http: { ...SOCKETS, fetch, listen },
+	// Other nodes do not load the gRPC library.
+	serveCurio: async (...args) => (await import('../../compat/curio/server.ts')).startCurioServer(...args),
+	monitorLoop,
+};
+
+export interface Services extends Host, Telemetry, OpenedWorkers, OpenedFullNode, OpenedNetwork {
 	readonly store: Store;
 	readonly manifestStore: ManifestStore;
 	readonly quarantine: Quarantine;
@@ -58,11 +81,11 @@ export async function openServices(options: StartOptions, stack: AsyncDisposable
 	const quarantine = await Quarantine.load(join(home.paths.root, 'quarantine.json'));
 	const opened = await openWorkers(options, roster, telemetry, stack);
 	const { verifier } = opened.workers;
-	const fullNode = await openFullNode(options, roster, { ...telemetry, verifier }, stack);
+	const fullNode = await openFullNode(options, roster, { ...HOST, ...telemetry, verifier }, stack);
 	const network = await openNetwork(options, roster, telemetry, stack);
 	const proofTimes = await ProofTimes.load(store, log);
 	const manifestStore = new ManifestStore(store);
-	return { ...telemetry, ...opened, ...fullNode, ...network, store, manifestStore, quarantine, proofTimes };
+	return { ...HOST, ...telemetry, ...opened, ...fullNode, ...network, store, manifestStore, quarantine, proofTimes };
 }
 
 async function openNetwork(

@@ -148,12 +148,12 @@ export async function runNode(
 	startBackup(node);
 	const claims = startClaims(node, monitors, requests);
 	await startDashboard(node, { ...monitors, blocks }, claims);
-	await startStatus(node, { ...monitors, metrics, loop, proofTimes, follower });
+	await startStatus(node, { ...monitors, metrics, monitorLoop: services.monitorLoop, loop, proofTimes, follower });
 	const finishAndStop = startStop(node, requests, stop);
 	startDoctor(node, health);
 	startReload(node, options.configSource);
 	membershipRoutes(node);
-	eventRoute(node.control, node.hub);
+	eventRoute(node.control, node);
 
 	// The tasks end before the components that they use.
 	stack.use(node.tasks);

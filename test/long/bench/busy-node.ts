@@ -30,6 +30,8 @@ import { MemoryStreams } from '../../support/fakes/memory-streams.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { historyRow, minerWith } from '../../support/operations.ts';
 import { silentLog as log } from '../../support/silent-log.ts';
+import { systemClock } from '../../support/system-clock.ts';
+import { host } from '../../support/system-host.ts';
 import { strictTasks } from '../../support/tasks.ts';
 import { until } from '../../support/until.ts';
 
@@ -58,7 +60,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 	);
 	const queries = roster.peers.map(({ id }, index) => {
 		const own = mesh.items.filter((_, i) => i % MEMBERS === index);
-		const served = new Queries(streams.get(id) as MemoryStreams, id, () => roster);
+		const served = new Queries({ streams: streams.get(id) as MemoryStreams, clock: systemClock }, id, () => roster);
 		served.handle(ATTEMPTS, () =>
 			own.map((item) => ({ work: item.id, term: 1, ageMs: 9, elapsedMs: 9, state: 'running', error: null })),
 		);
@@ -74,6 +76,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 	const ignore = () => undefined;
 	const config = parseConfig('', homePaths(home).config);
 	const node = {
+		...host,
 		home: { paths: homePaths(home) },
 		config,
 		settings: { current: config },
@@ -91,7 +94,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		alarms: { list: () => [], replace: ignore },
 		tasks: stack.use(strictTasks(clock)),
 		operator: { handle: ignore },
-		control: new ControlServer(log),
+		control: new ControlServer(log, host.http),
 	};
 	const loadStart = performance.now();
 	const members = new MemberDirectory(node);

@@ -6,6 +6,7 @@ import { pullVanilla } from '../../../src/node/proving/gather/vanilla-stream.ts'
 import { VanillaServer } from '../../../src/node/proving/storage/vanilla-server.ts';
 import { createNode } from '../../support/libp2p-nodes.ts';
 import { systemClock } from '../../support/system-clock.ts';
+import { host } from '../../support/system-host.ts';
 import { ZERO_SECTOR_TYPE, ZeroSectorSource, zeroManifest } from '../../support/zero-sectors.ts';
 
 const [id, address, count] = process.argv.slice(2);
@@ -20,7 +21,7 @@ for (const node of nodes) {
 
 async function fetchRound({ miner, sectors }): Promise<void> {
 	for (const { streams } of nodes) {
-		const challenge = { proofType: ZERO_SECTOR_TYPE, miner: actorId(miner), randomness: randomChallenge() };
+		const challenge = { proofType: ZERO_SECTOR_TYPE, miner: actorId(miner), randomness: randomChallenge(host.random) };
 		const request = { ...challenge, sectors: zeroManifest(sectors) };
 		const records = await Array.fromAsync(pullVanilla(streams, measured, request, new AbortController().signal));
 		assert.equal(records.flat().filter((record) => 'proof' in record).length, sectors);

@@ -29,6 +29,7 @@ import { ManualClock } from '../../support/manual-clock.ts';
 import { ensureNative } from '../../support/native-fixtures.ts';
 import { silentLog as log } from '../../support/silent-log.ts';
 import { systemClock } from '../../support/system-clock.ts';
+import { host } from '../../support/system-host.ts';
 import { writeZeroSectors, ZERO_COMM_R, ZERO_SECTOR_TYPE } from '../../support/zero-sectors.ts';
 
 const MEMBERS = Number(parseArgs({ options: { members: { type: 'string', default: '50' } } }).values.members);
@@ -67,7 +68,7 @@ const peers = fork(script, [node.id, node.mesh.addresses()[0], String(MEMBERS - 
 stack.defer(() => peers.disconnect());
 const [others] = await once(peers, 'message');
 node.mesh.setMembers(others);
-const ports = { ...node, log, clock: systemClock, checker: workers.checker, source: workers.source };
+const ports = { ...host, ...node, log, clock: systemClock, checker: workers.checker, source: workers.source };
 const vanilla = new VanillaServer(ports, { cacheBytes: 0, emit: () => undefined });
 vanilla.serveOn(node.streams);
 stack.defer(() => vanilla.stop());

@@ -6,6 +6,7 @@ import { measureCoverage } from '../../../src/node/monitoring/health/coverage.ts
 import { faultAlarm, riskAlarm } from '../../../src/node/monitoring/health/sector-alarms.ts';
 import { summarize } from '../../../src/node/monitoring/health/summary.ts';
 import { partition } from '../../support/health-world.ts';
+import { systemClock } from '../../support/system-clock.ts';
 import { EPOCH_MS, SECTORS } from './checks.ts';
 import { Damage } from './faults.ts';
 import { MINERS, pathOf } from './meshes.ts';
@@ -63,7 +64,8 @@ async function measure(states, miner: number, hasMissed: boolean) {
 			})),
 			runs: () => Uint16Array.of(0, SECTORS - 1, MINERS.indexOf(miner)),
 		}));
-	const coverageOf = (disks) => measureCoverage(state, Object.assign(copies, { inventories: inventoriesOf(disks) }));
+	const coverageOf = (disks) =>
+		measureCoverage(systemClock, state, Object.assign(copies, { inventories: inventoriesOf(disks) }));
 	await coverageOf(states[0]);
 	const coverage = await coverageOf(states[1]);
 	const situation = { summary: summarize(state, coverage, {}), copies, lotusPaths: [], epochMs: EPOCH_MS };

@@ -13,6 +13,7 @@ import { paramsRoute } from '../../../src/node/proving/params/route.ts';
 import { requestRoutes } from '../../../src/node/proving/requests/routes.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { silentLog } from '../silent-log.ts';
+import { host } from '../system-host.ts';
 import { viewOf } from '../views.ts';
 
 const CHUNK = 65_000;
@@ -20,6 +21,7 @@ const CHUNK = 65_000;
 const ignore = () => undefined;
 
 export class FakeControlSource {
+	readonly clock = new ManualClock();
 	readonly asked = [];
 	readonly cancelled: string[] = [];
 	/** How many items each view had. */
@@ -136,7 +138,7 @@ export async function serveFakeControl(
 	file: string,
 	{ address = '127.0.0.1:0', log = silentLog } = {},
 ) {
-	const control = new ControlServer(log);
+	const control = new ControlServer(log, host.http);
 	const roster = () => source.current.roster;
 	const stack = new AsyncDisposableStack();
 	const core = {
@@ -148,9 +150,10 @@ export async function serveFakeControl(
 		ownSectorCount: () => null,
 	};
 	const node = {
+		...host,
 		config: { prover: {}, metrics: {} },
 		version: '0.0.0',
-		clock: new ManualClock(),
+		clock: source.clock,
 		log,
 		metrics: { gauge: ignore, text: async () => 'poster_x 1\n' },
 		mesh: source,
@@ -178,7 +181,7 @@ export async function serveFakeControl(
 	startClaims(node, monitors, {});
 	startStop(node, { drain: ignore, openCalls: () => 0 }, () => source.stops++);
 	membershipRoutes(node);
-	eventRoute(control, source);
+	eventRoute(control, { hub: source, clock: source.clock });
 	computeRoutes(control, source);
 	requestRoutes(control, source, true);
 	paramsRoute(control, { roster, pull: (...request) => source.params(...request) });

@@ -5,6 +5,14 @@ import { dispatch, jsonServer } from './json-server.ts';
 const TYPE_NAMES = { 0: 'StackedDrgWinning2KiBV1', 10: 'StackedDrgWindow2KiBV1_2', 13: 'StackedDrgWindow32GiBV1_2' };
 const bytes = (hex: string) => [...Buffer.from(hex, 'hex')];
 
+/** `DefaultWorkerProverConfig` in modules/config.go. */
+const JOB_MAX_TRY = 2;
+const HEARTBEAT_TIMEOUT_MS = 15_000;
+/** `RetryFailedJobsInterval` in dep/prover.go. */
+export const SWEEP_MS = 10_000;
+
+export const isFinal = ({ state, error, tries }) => state === 'finished' && (error === '' || tries >= JOB_MAX_TRY);
+
 export function extProverTask({ miner, proofType, randomness, sectors }) {
 	const replicas = sectors.map(({ number, commR }) => ({
 		sector_id: number,
@@ -15,7 +23,7 @@ export function extProverTask({ miner, proofType, randomness, sectors }) {
 	return { miner_id: miner, proof_type: TYPE_NAMES[proofType], replicas, seed: bytes(randomness) };
 }
 
-export async function fakeDamoclesManager() {
+export async function fakeDamoclesManager({ serve = jsonServer, now = () => performance.now() } = {}) {
 	const jobs = new Map();
 	let count = 0;
 	const find = (id: string) => jobs.get(id) ?? assert.fail('key not found');
@@ -28,9 +36,7 @@ export async function fakeDamoclesManager() {
 						state === 'ready' && allows(AllowedMiners, Input.MinerId) && allows(AllowedProofTypes, Input.ProofType),
 				)
 				.slice(0, most)
-				.map((job) =>
-					Object.assign(job, { state: 'running', worker, tries: job.tries + 1, heartbeatMs: performance.now() }),
-				)
+				.map((job) => Object.assign(job, { state: 'running', worker, tries: job.tries + 1, heartbeatMs: now() }))
 				.map(({ Id, Input }) => ({ Id, Input })),
 		// A heartbeat also takes back a job that waits for its next try, and that does not count as a try.
 		WdPoStHeartbeatJobs: (ids, worker) => {
@@ -41,7 +47,7 @@ export async function fakeDamoclesManager() {
 					state: 'running',
 					worker,
 					heartbeats: job.heartbeats + 1,
-					heartbeatMs: performance.now(),
+					heartbeatMs: now(),
 				});
 		},
 		WdPoStResetJob: (id) => {
@@ -49,7 +55,7 @@ export async function fakeDamoclesManager() {
 		},
 		WdPoStFinishJob: (id, output, error) => void Object.assign(find(id), { state: 'finished', output, error }),
 	};
-	const server = await jsonServer((body, { url }) =>
+	const server = await serve((body, { url }) =>
 		url === '/rpc/v0' ? dispatch('Venus', methods, body) : { status: 404, text: '' },
 	);
 	const add = ({ miner, proofType, randomness, sectors }) => {
@@ -65,5 +71,14 @@ export async function fakeDamoclesManager() {
 		jobs.set(job.Id, job);
 		return job;
 	};
-	return { ...server, target: { href: `${server.url}/rpc/v0`, label: server.url }, methods, jobs, add };
+	/** `MakeJobsDie`, then `RetryFailedJobs`. Returns the jobs that are offered again. */
+	const sweep = () => {
+		for (const job of jobs.values()) {
+			if (job.state === 'running' && now() - job.heartbeatMs > HEARTBEAT_TIMEOUT_MS)
+				Object.assign(job, { state: 'finished', error: 'heartbeat timeout' });
+		}
+		const failed = [...jobs.values()].filter((job) => job.state === 'finished' && !isFinal(job));
+		return failed.map((job) => Object.assign(job, { state: 'ready' }));
+	};
+	return { ...server, sweep, target: { href: `${server.url}/rpc/v0`, label: server.url }, methods, jobs, add };
 }

@@ -2,28 +2,34 @@
  * Hash-based fake proofs. A vanilla proof is a hash of the sector and challenge, repeated to the real length. A SNARK
  * is a hash of its statement. Changing any bit makes either invalid.
  */
-import { createHash } from 'node:crypto';
+import { createHash, hash } from 'node:crypto';
 import { hex32 } from '../../../src/domain/ids.ts';
 import type { CommittedSector } from '../../../src/domain/manifest.ts';
 import { PROOF_BYTES, proofShape } from '../../../src/domain/proof.ts';
 import type { SectorChallenge } from '../../../src/domain/vanilla.ts';
 import type { PostStatement } from '../../../src/ports/verifier.ts';
 
-function stretched(text: string, bytes: number): Uint8Array {
-	const hash = createHash('sha256').update(text).digest();
-	const out = new Uint8Array(bytes);
-	for (let at = 0; at < bytes; at += hash.length) out.set(hash.subarray(0, bytes - at), at);
-	return out;
+function stretched(text: string, bytes: number): Buffer {
+	return Buffer.alloc(bytes, hash('sha256', text, 'buffer'));
 }
 
+/** Like a real one, it starts with the sector number and CommR, and ends with the sector's `p_aux`. */
 export function fakeVanilla({ proofType, miner, randomness }: SectorChallenge, sector: CommittedSector): Uint8Array {
 	const { vanillaBytes } = proofShape(proofType);
-	return stretched(`vanilla ${proofType} ${miner} ${randomness} ${sector.number} ${sector.commR}`, vanillaBytes);
+	const proof = stretched(`vanilla ${proofType} ${miner} ${randomness} ${sector.number} ${sector.commR}`, vanillaBytes);
+	proof.writeBigUInt64LE(BigInt(sector.number));
+	proof.write(sector.commR, 8, 'hex');
+	proof.set(fakePAux(sector.commR), vanillaBytes - 64);
+	return new Uint8Array(proof.buffer, proof.byteOffset, vanillaBytes);
+}
+
+export function fakePAux(commR: string): Buffer {
+	return stretched(`p_aux ${commR}`, 64);
 }
 
 export function fakeProof({ proofType, randomness, sectors }: PostStatement): Uint8Array {
 	const listed = sectors.map(({ number, commR }) => `${number}:${commR}`).join(' ');
-	return stretched(`proof ${proofType} ${randomness} ${listed}`, PROOF_BYTES);
+	return new Uint8Array(stretched(`proof ${proofType} ${randomness} ${listed}`, PROOF_BYTES));
 }
 
 /** Returns the real worker's error for an invalid sector list or randomness, if any. */

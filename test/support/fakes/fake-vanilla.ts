@@ -7,6 +7,7 @@ import type { ActorId, SectorNumber } from '../../../src/domain/ids.ts';
 import type { CommittedSector } from '../../../src/domain/manifest.ts';
 import { proofShape } from '../../../src/domain/proof.ts';
 import type { SectorFailure, VanillaRequest } from '../../../src/domain/vanilla.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
 import type {
 	CheckVerdict,
 	Holdings,
@@ -16,6 +17,7 @@ import type {
 	VanillaResult,
 	VanillaSource,
 } from '../../../src/ports/vanilla.ts';
+import { systemClock } from '../system-clock.ts';
 import { fakeVanilla, wrongStatement } from './fake-proofs.ts';
 
 export class FakeVanillaSource implements VanillaSource {
@@ -102,6 +104,11 @@ export class FakeChecker implements VanillaChecker {
 	checking = 0;
 	mostChecking = 0;
 	#gate: PromiseWithResolvers<void> | undefined;
+	readonly #clock: Clock;
+
+	constructor(clock: Clock = systemClock) {
+		this.#clock = clock;
+	}
 
 	hold(): void {
 		this.#gate ??= Promise.withResolvers<void>();
@@ -121,6 +128,7 @@ export class FakeChecker implements VanillaChecker {
 		}
 		const session: SpoolSession = new FakeSession(request, path, {
 			check: () => this.#check(),
+			nextTurn: () => this.#clock.nextTurn(),
 			over: () => this.sessions.delete(session),
 		});
 		this.sessions.add(session);
@@ -148,6 +156,8 @@ export class FakeChecker implements VanillaChecker {
 
 interface SessionOwner {
 	check(): Promise<() => void>;
+	/** Yields, as the wait for a real worker's response would. */
+	nextTurn(): Promise<void>;
 	over(): void;
 }
 
@@ -203,12 +213,12 @@ class FakeSession implements SpoolSession {
 
 	async finish(): Promise<void> {
 		if (!this.#open) throw new PosterError('check-unavailable', 'the session is over');
-		await nextTurn();
+		await this.#owner.nextTurn();
 		this.#close();
 	}
 
 	async drop(): Promise<void> {
-		await nextTurn();
+		await this.#owner.nextTurn();
 		if (this.#open) this.#close();
 		rmSync(this.spool.path, { force: true });
 	}
@@ -218,11 +228,6 @@ class FakeSession implements SpoolSession {
 		closeSync(this.#file);
 		this.#owner.over();
 	}
-}
-
-/** Yields to the event loop, as a real worker's response would. */
-function nextTurn(): Promise<void> {
-	return new Promise((resolve) => setImmediate(resolve));
 }
 
 function refused(code: string): CheckVerdict {

@@ -27,7 +27,7 @@ export async function callWorker(url: string, method: string, params: unknown[] 
 	return result;
 }
 
-export async function fakeLotusMiner() {
+export async function fakeLotusMiner({ serve = jsonServer, call = callWorker } = {}) {
 	const methods = {
 		Session: () => miner.session,
 		ActorAddress: () => 'f01002',
@@ -37,12 +37,12 @@ export async function fakeLotusMiner() {
 			return JSON.parse(Buffer.from(token.split('.')[1], 'base64url').toString()).Allow;
 		},
 		WorkerConnect: async (url) => {
-			assert.equal((await callWorker(url, 'Version')) >> 8, 0x0107);
-			const session = await callWorker(url, 'Session');
+			assert.equal((await call(url, 'Version')) >> 8, 0x0107);
+			const session = await call(url, 'Session');
 			assert.doesNotMatch(session, /^[0-]+$/);
 			assert.ok(!miner.workers.has(session));
-			const info = await callWorker(url, 'Info');
-			const kind = 'post/v0/windowproof' in (await callWorker(url, 'TaskTypes')) ? 'window' : 'winning';
+			const info = await call(url, 'Info');
+			const kind = 'post/v0/windowproof' in (await call(url, 'TaskTypes')) ? 'window' : 'winning';
 			miner.workers.set(session, { url, session, info, kind, enabled: true });
 		},
 		StorageList: () => miner.index,
@@ -54,7 +54,7 @@ export async function fakeLotusMiner() {
 				)
 				.map(() => ({ BaseURLs: miner.machines })),
 	};
-	const server = await jsonServer((body, { url, headers }) => {
+	const server = await serve((body, { url, headers }) => {
 		if (headers.authorization !== `Bearer ${miner.token}`) return { status: 401, text: '' };
 		if (url === '/remote/vanilla/single') return miner.vanilla(body);
 		return url === '/rpc/v0' ? dispatch('Filecoin', methods, body) : { status: 404, text: '' };
@@ -85,7 +85,7 @@ export async function fakeLotusMiner() {
 		/** One round of `poStScheduler.watch`. */
 		heartbeat: async () => {
 			for (const worker of miner.workers.values()) {
-				const session = await callWorker(worker.url, 'Session').catch(() => undefined);
+				const session = await call(worker.url, 'Session').catch(() => undefined);
 				worker.enabled = session !== undefined;
 				if (worker.enabled && session !== worker.session) miner.workers.delete(worker.session);
 			}

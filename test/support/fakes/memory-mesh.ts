@@ -2,25 +2,36 @@
  * In-memory Mesh, Streams and Directory ports. Nodes connect if they list each other as members. Delivery takes at
  * least one event loop turn, and stopped nodes receive nothing.
  */
-import { createHash } from 'node:crypto';
+import { hash } from 'node:crypto';
+import { type MeshKey, meshKeyId } from '../../../src/codec/mesh-key.ts';
 import { assert, PosterError } from '../../../src/domain/errors.ts';
 import type { ActorId, NodeId } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
 import type { Directory } from '../../../src/ports/directory.ts';
 import type { Ban, DisconnectCause, Mesh, MeshHandlers, MeshMember } from '../../../src/ports/mesh.ts';
+import { systemClock } from '../system-clock.ts';
 import { MemoryStreams } from './memory-streams.ts';
 
 /** The delay before disconnected members reconnect. */
 const RECONNECT_MS = 20;
+/** The average wait for the next ping, and its timeout. */
+const SILENCE_MS = limits.pingIntervalMs / 2 + limits.pingTimeoutMs;
 
 export class MemoryNetwork {
 	readonly #nodes = new Map<NodeId, MemoryNode>();
-	/** Pairs that cannot reach each other, `a b` with a < b. */
-	readonly #cut = new Set<string>();
+	/** The number of rules that drop a pair's packets, by `a b` with a < b. */
+	readonly #silent = new Map<string, number>();
+	readonly clock: Clock;
 
-	node(id: NodeId): MemoryNode {
-		assert(!this.#nodes.has(id), 'one node for each id');
-		const node = new MemoryNode(this, id);
+	constructor(clock: Clock = systemClock) {
+		this.clock = clock;
+	}
+
+	/** A node replaces an earlier one with its id. `clock` is that of its process. */
+	node(id: NodeId, clock: Clock = this.clock): MemoryNode {
+		this.#nodes.get(id)?.kill();
+		const node = new MemoryNode(this, id, clock);
 		this.#nodes.set(id, node);
 		return node;
 	}
@@ -29,19 +40,34 @@ export class MemoryNetwork {
 		return this.#nodes.get(id);
 	}
 
-	/** Cuts or restores a link. Both nodes see a cut as a connection reset. */
-	setReachable(a: NodeId, b: NodeId, reachable: boolean): void {
-		if (reachable) this.#cut.delete(pair(a, b));
-		else this.#cut.add(pair(a, b));
-		if (reachable) this.reconcile();
-		else this.unlink(a, b, 'reset');
+	/**
+	 * Drops the packets between two nodes until the returned function is called. Their connection lasts until a ping times
+	 * out, and returns with a later dial.
+	 */
+	silence(a: NodeId, b: NodeId): () => void {
+		const count = (change: number) => this.#silent.set(pair(a, b), (this.#silent.get(pair(a, b)) ?? 0) + change);
+		count(1);
+		this.clock.after(SILENCE_MS, () => this.isSilent(a, b) && this.unlink(a, b, 'reset'));
+		return () => {
+			count(-1);
+			this.clock.after(limits.redialLastMs / 2, () => this.reconcile());
+		};
+	}
+
+	isSilent(a: NodeId, b: NodeId): boolean {
+		return this.#silent.size > 0 && (this.#silent.get(pair(a, b)) ?? 0) > 0;
+	}
+
+	reconcileSoon(): void {
+		void this.clock.nextTurn().then(() => this.reconcile());
 	}
 
 	/** Connects every pair that may be connected and is not. */
 	reconcile(): void {
 		for (const a of this.#nodes.values()) {
 			for (const b of this.#nodes.values()) {
-				if (a.id < b.id && !this.#cut.has(pair(a.id, b.id)) && a.accepts(b.id) && b.accepts(a.id)) link(a, b);
+				if (a.id < b.id && !this.isSilent(a.id, b.id) && a.accepts(b.id) && b.accepts(a.id) && a.sharesKey(b))
+					link(a, b);
 			}
 		}
 	}
@@ -73,12 +99,32 @@ export class MemoryNode {
 	#handlers: MeshHandlers | undefined;
 	#seen = new Set<string>();
 	#running = false;
+	#keyIds = [''];
+	readonly clock: Clock;
+	/** Two nodes connect only if they have a mesh key in common. */
+	readonly keys = {
+		use: (keys: readonly MeshKey[]): void => {
+			const before = this.#keyIds.join();
+			this.#keyIds = keys.map(meshKeyId);
+			if (this.#keyIds.join() !== before) this.#network.reconcileSoon();
+		},
+		isRefusedBy: (peer: NodeId): boolean => {
+			const other = this.#network.get(peer);
+			return other?.accepts(this.id) === true && !this.peers.has(peer) && !this.sharesKey(other);
+		},
+	};
 
-	constructor(network: MemoryNetwork, id: NodeId) {
+	constructor(network: MemoryNetwork, id: NodeId, clock: Clock) {
+		this.clock = clock;
 		this.id = id;
 		this.#network = network;
 		this.mesh = new MemoryMesh(this);
-		this.streams = new MemoryStreams(id, (peer) => (this.peers.has(peer) ? network.get(peer)?.streams : undefined));
+		this.streams = new MemoryStreams(
+			id,
+			(peer) => (this.peers.has(peer) ? network.get(peer)?.streams : undefined),
+			clock,
+		);
+		this.streams.isSilent = (peer) => network.isSilent(id, peer);
 		this.directory = new MemoryDirectory(network, this);
 	}
 
@@ -95,7 +141,11 @@ export class MemoryNode {
 		assert(this.#handlers === undefined, 'the mesh starts once');
 		this.#handlers = handlers;
 		this.#running = true;
-		setImmediate(() => this.#network.reconcile());
+		this.#network.reconcileSoon();
+	}
+
+	sharesKey(other: MemoryNode): boolean {
+		return this.#keyIds.some((id) => other.#keyIds.includes(id));
 	}
 
 	accepts(peer: NodeId): boolean {
@@ -105,38 +155,45 @@ export class MemoryNode {
 	setMembers(members: readonly MeshMember[]): void {
 		this.#members = new Set(members.map(({ id }) => id));
 		for (const peer of this.peers) if (!this.#members.has(peer)) this.#network.unlink(this.id, peer, 'closed');
-		setImmediate(() => this.#network.reconcile());
+		this.#network.reconcileSoon();
 	}
 
 	hangUp(peer: NodeId): void {
 		this.#network.unlink(this.id, peer, 'closed');
-		setTimeout(() => this.#network.reconcile(), RECONNECT_MS);
+		this.#network.clock.after(RECONNECT_MS, () => this.#network.reconcile());
 	}
 
 	publish(bytes: Uint8Array): void {
 		if (bytes.byteLength > limits.gossipBytes) {
 			throw new PosterError('mesh-too-long', 'a gossip message is longer than allowed');
 		}
-		const copy = Uint8Array.from(bytes);
-		if (this.#isNew(copy)) this.#flood(copy, undefined);
+		const id = hash('sha256', bytes);
+		if (this.#seen.has(id)) return;
+		this.#seen.add(id);
+		this.#flood(id, Uint8Array.from(bytes));
 	}
 
-	#flood(bytes: Uint8Array, except: NodeId | undefined): void {
-		for (const peer of this.peers) {
-			if (peer !== except) setImmediate(() => this.#network.get(peer)?.receive(this.id, bytes));
-		}
+	#flood(id: string, bytes: Uint8Array): void {
+		const lacking = [...this.peers]
+			.map((peer) => this.#network.get(peer) as MemoryNode)
+			.filter((to) => !to.#seen.has(id));
+		if (lacking.length === 0) return;
+		void this.#network.clock.nextTurn().then(() => {
+			const reached = lacking.filter((to) => to.#takes(this.id, id));
+			for (const to of reached) if (to.#handlers?.gossip(this.id, bytes) === 'accept') to.#flood(id, bytes);
+		});
 	}
 
-	receive(relay: NodeId, bytes: Uint8Array): void {
-		if (!this.peers.has(relay) || !this.#isNew(bytes)) return;
-		if (this.#handlers?.gossip(relay, bytes) === 'accept') this.#flood(bytes, relay);
-	}
-
-	#isNew(bytes: Uint8Array): boolean {
-		const id = createHash('sha256').update(bytes).digest('hex');
-		if (this.#seen.has(id)) return false;
+	#takes(relay: NodeId, id: string): boolean {
+		if (!this.peers.has(relay) || this.#network.isSilent(this.id, relay) || this.#seen.has(id)) return false;
 		this.#seen.add(id);
 		return true;
+	}
+
+	async probe(peer: NodeId, timeoutMs: number): Promise<boolean> {
+		const isSilent = this.#network.isSilent(this.id, peer);
+		await (isSilent ? this.clock.sleep(timeoutMs) : this.clock.nextTurn());
+		return !isSilent && this.peers.has(peer);
 	}
 
 	found(peer: NodeId): void {
@@ -194,9 +251,8 @@ class MemoryMesh implements Mesh {
 		this.#node.setMembers(members);
 	}
 
-	async probe(peer: NodeId, _timeoutMs: number): Promise<boolean> {
-		await new Promise((resolve) => setImmediate(resolve));
-		return this.#node.peers.has(peer);
+	probe(peer: NodeId, timeoutMs: number): Promise<boolean> {
+		return this.#node.probe(peer, timeoutMs);
 	}
 
 	async hangUp(peer: NodeId): Promise<void> {

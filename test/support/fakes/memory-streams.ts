@@ -3,7 +3,9 @@ import { StreamSlots } from '../../../src/adapters/libp2p/streams/stream-slots.t
 import { assert, PosterError } from '../../../src/domain/errors.ts';
 import type { NodeId } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
+import type { Clock } from '../../../src/ports/clock.ts';
 import type { BulkReader, BulkWriter, CallOptions, Streams } from '../../../src/ports/streams.ts';
+import { systemClock } from '../system-clock.ts';
 
 type Call = (peer: NodeId, request: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>;
 type Pull = (peer: NodeId, request: Uint8Array, writer: BulkWriter, signal: AbortSignal) => Promise<void>;
@@ -13,9 +15,16 @@ type Served =
 	| { readonly kind: 'call'; readonly maxRequestBytes: number; readonly handler: Call }
 	| { readonly kind: 'pull'; readonly maxRequestBytes: number; readonly handler: Pull };
 
+const RETRANSMIT_MS = 1_000;
+/** The reason of every exchange that ended well. Building an error for each would be slow. */
+const OVER = reset('over');
+
 export class MemoryStreams implements Streams {
 	readonly #self: NodeId;
 	readonly #reach: (peer: NodeId) => MemoryStreams | undefined;
+	readonly #clock: Clock;
+	/** The peers whose packets are dropped. */
+	isSilent: (peer: NodeId) => boolean = () => false;
 	readonly served = new Map<string, Served>();
 	readonly slots = new StreamSlots({
 		slots: limits.bulkStreams,
@@ -26,7 +35,8 @@ export class MemoryStreams implements Streams {
 	/** Open exchanges by peer, on the asking and on the serving node. */
 	readonly open = new Set<{ readonly peer: NodeId; readonly end: AbortController }>();
 
-	constructor(self: NodeId, reach: (peer: NodeId) => MemoryStreams | undefined) {
+	constructor(self: NodeId, reach: (peer: NodeId) => MemoryStreams | undefined, clock: Clock = systemClock) {
+		this.#clock = clock;
 		this.#self = self;
 		this.#reach = reach;
 	}
@@ -50,8 +60,9 @@ export class MemoryStreams implements Streams {
 			return this.call(peer, fallback.protocol, fallback.request, rest);
 		}
 		const end = this.#begin(peer, options.signal);
-		const timer = setTimeout(() => end.abort(timeout()), options.timeoutMs);
+		const cancel = this.#clock.after(options.timeoutMs, () => end.abort(timeout()));
 		try {
+			if (this.isSilent(peer)) await this.#whileSilent(peer, end.signal);
 			const served = this.#handlerOf(peer, protocol, request, 'call', end.signal);
 			const answer = await orEnd(served.handler(this.#self, Uint8Array.from(request), end.signal), end.signal);
 			if (answer.byteLength > options.maxResponseBytes) throw tooLong();
@@ -59,16 +70,17 @@ export class MemoryStreams implements Streams {
 		} catch (error) {
 			throw failed(end, error);
 		} finally {
-			clearTimeout(timer);
-			end.abort(reset('over'));
+			cancel();
+			end.abort(OVER);
 		}
 	}
 
 	async pull(peer: NodeId, protocol: string, request: Uint8Array, options: CallOptions): Promise<BulkReader> {
 		const end = this.#begin(peer, options.signal);
 		try {
+			if (this.isSilent(peer)) await this.#whileSilent(peer, end.signal);
 			const served = this.#handlerOf(peer, protocol, request, 'pull', end.signal);
-			const pipe = new Pipe(end, options);
+			const pipe = new Pipe(end, options, this.#clock);
 			const slots = this.#reach(peer)?.slots;
 			assert(slots !== undefined, 'reached above');
 			void serve(served.handler, this.#self, Uint8Array.from(request), pipe, slots);
@@ -76,6 +88,10 @@ export class MemoryStreams implements Streams {
 		} catch (error) {
 			throw failed(end, error);
 		}
+	}
+
+	async #whileSilent(peer: NodeId, signal: AbortSignal): Promise<void> {
+		while (this.isSilent(peer) && this.#reach(peer) !== undefined) await this.#clock.sleep(RETRANSMIT_MS, signal);
 	}
 
 	#begin(peer: NodeId, outer: AbortSignal | undefined): AbortController {
@@ -131,13 +147,15 @@ class Pipe implements BulkReader, BulkWriter {
 	readonly signal: AbortSignal;
 	readonly #end: AbortController;
 	readonly #options: CallOptions;
+	readonly #clock: Clock;
 	readonly #frames: Uint8Array[] = [];
 	#bytes = 0;
 	#received = 0;
 	#finished = false;
 	#changed = Promise.withResolvers<void>();
 
-	constructor(end: AbortController, options: CallOptions) {
+	constructor(end: AbortController, options: CallOptions, clock: Clock) {
+		this.#clock = clock;
 		this.#end = end;
 		this.signal = end.signal;
 		this.#options = options;
@@ -150,11 +168,11 @@ class Pipe implements BulkReader, BulkWriter {
 		this.#frames.push(Uint8Array.from(frame));
 		this.#bytes += frame.byteLength;
 		this.#notify();
-		await new Promise((resolve) => setImmediate(resolve));
+		await this.#clock.nextTurn();
 	}
 
 	async read(): Promise<Uint8Array | undefined> {
-		const timer = setTimeout(() => this.#end.abort(timeout()), this.#options.timeoutMs);
+		const cancel = this.#clock.after(this.#options.timeoutMs, () => this.#end.abort(timeout()));
 		try {
 			while (this.#frames.length === 0 && !this.#finished) await orEnd(this.#changed.promise, this.signal);
 			if (this.#frames.length > 0) this.signal.throwIfAborted();
@@ -162,14 +180,14 @@ class Pipe implements BulkReader, BulkWriter {
 		} catch (error) {
 			throw failed(this.#end, error);
 		} finally {
-			clearTimeout(timer);
+			cancel();
 		}
 	}
 
 	#take(): Uint8Array | undefined {
 		const frame = this.#frames.shift();
 		if (frame === undefined) {
-			this.#end.abort(reset('over'));
+			this.#end.abort(OVER);
 			return undefined;
 		}
 		this.#bytes -= frame.byteLength;

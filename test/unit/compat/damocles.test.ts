@@ -27,7 +27,11 @@ async function setUp(t, slots = 2) {
 		Object.assign(job, { state: job.state === 'ready' ? 'running' : job.state, heartbeats: job.heartbeats + 1 });
 	};
 	const worker = new DamoclesWorker(ports, manager.target, 'a');
-	t.after(() => worker.close());
+	t.after(() => {
+		const closed = worker.close();
+		ports.clock.advance(limits.compatCloseMs);
+		return closed;
+	});
 	t.after(manager.close);
 	const finished = (job) => ports.runUntil('the job is finished', () => job.state === 'finished');
 	const requested = (count) => ports.runUntil('the proofs are requested', () => ports.calls.length === count);

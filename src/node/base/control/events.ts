@@ -1,10 +1,14 @@
 /** `GET /events` sends server-sent events. A client that falls behind is disconnected, which bounds memory. */
 import { stream } from 'hono/streaming';
 import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import type { EventHub } from '../runtime/event-hub.ts';
 import { type ControlServer, errorBody } from './server.ts';
 
-export function eventRoute({ routes, closing }: ControlServer, hub: Pick<EventHub, 'subscribe'>): void {
+export function eventRoute(
+	{ routes, closing }: ControlServer,
+	{ hub, clock }: { readonly hub: Pick<EventHub, 'subscribe'>; readonly clock: Clock },
+): void {
 	const open = new Set<() => void>();
 	closing.addEventListener('abort', () => {
 		for (const end of open) end();
@@ -27,11 +31,15 @@ export function eventRoute({ routes, closing }: ControlServer, hub: Pick<EventHu
 			open.add(end);
 			output.onAbort(end);
 			const unsubscribe = hub.subscribe((event) => send(`event: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`));
-			const keepAlive = setInterval(() => send(': keep-alive\n\n'), limits.controlKeepAliveMs);
+			const keepAlive = (): void => {
+				send(': keep-alive\n\n');
+				cancel = clock.after(limits.controlKeepAliveMs, keepAlive);
+			};
+			let cancel = clock.after(limits.controlKeepAliveMs, keepAlive);
 			// Flush the headers so that the client knows that it is subscribed.
 			send(': open\n\n');
 			await ended;
-			clearInterval(keepAlive);
+			cancel();
 			unsubscribe();
 			open.delete(end);
 		});

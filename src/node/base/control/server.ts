@@ -6,8 +6,8 @@
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { type Context, Hono, type MiddlewareHandler } from 'hono';
-import { listen } from '../../../compat/listener.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { Http } from '../../../ports/http.ts';
 import type { Log } from '../../../ports/log.ts';
 import { writeFileAtomic } from '../home/files.ts';
 
@@ -33,10 +33,12 @@ export class ControlServer {
 	/** Aborts when the server closes. */
 	readonly closing: AbortSignal = this.#closing.signal;
 	readonly #log: Log;
+	readonly #http: Pick<Http, 'listen'>;
 	readonly #statuses: Record<string, ErrorStatus> = { 'control-request': 400, 'control-body': 413 };
 
-	constructor(log: Log) {
+	constructor(log: Log, http: Pick<Http, 'listen'>) {
 		this.#log = log;
+		this.#http = http;
 	}
 
 	/** Sets the HTTP status of error codes. The default is 503 for `store-…` and `chain-…`, and otherwise 409. */
@@ -58,7 +60,7 @@ export class ControlServer {
 			.route('/', this.publicRoutes)
 			.use(checkToken(token))
 			.route('/', this.routes);
-		const listener = await listen(app, 'control.address', address).catch(explainAddress);
+		const listener = await this.#http.listen(app, 'control.address', address).catch(explainAddress);
 		const host = address.slice(0, address.lastIndexOf(':'));
 		for (const name of [host, '127.0.0.1', 'localhost', '[::1]']) hosts.add(`${name}:${listener.port}`);
 		const url = `http://${host}:${listener.port}`;

@@ -2,7 +2,6 @@
  * The transport for anti-entropy: peers exchange digests and then pull what differs. The core builds the requests and
  * responses.
  */
-import { setImmediate } from 'node:timers/promises';
 import { sealEnvelope } from '../../../codec/envelope.ts';
 import {
 	decodeDigest,
@@ -16,6 +15,7 @@ import type { EffectOf, Event } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { CallOptions, Streams } from '../../../ports/streams.ts';
@@ -31,6 +31,7 @@ export const PULL_PROTOCOL_V1 = '/poster/pull/1';
 const TURN_BYTES = 8 * 1024;
 
 export interface SyncPorts {
+	readonly clock: Clock;
 	readonly streams: Streams;
 	readonly identity: Identity;
 	readonly log: Log;
@@ -113,7 +114,7 @@ export class SyncExchange {
 				taken += raw.length;
 				if (taken < TURN_BYTES) continue;
 				taken = 0;
-				await setImmediate();
+				await this.#ports.clock.nextTurn();
 			}
 			if (answer.roster !== null) await this.#options.offerRoster(answer.roster);
 		}

@@ -2,11 +2,10 @@
  * A fleet asks a peer the same query for every miner, and a stream costs far more than such an answer. So the requests
  * that closely follow another one share a call.
  */
-import { setTimeout as sleep } from 'node:timers/promises';
-import { raceSignal } from 'race-signal';
 import { z } from 'zod';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import { bytes, list } from './bounds.ts';
 
 /** An encoded response, or null if its request must be sent by itself. */
@@ -28,6 +27,11 @@ interface Waiting extends PromiseWithResolvers<Answer> {
 export class Batches {
 	/** The requests that have arrived since the last one was sent. */
 	readonly #waiting = new Map<string, Waiting[]>();
+	readonly #clock: Clock;
+
+	constructor(clock: Clock) {
+		this.#clock = clock;
+	}
 
 	/** Requests with the same key may share a call of `send`. The first one does not wait. */
 	join(key: string, request: Uint8Array, send: Send): Promise<Answer> {
@@ -44,7 +48,7 @@ export class Batches {
 	async #collect(key: string, send: Send): Promise<void> {
 		const waiting: Waiting[] = [];
 		this.#waiting.set(key, waiting);
-		await sleep(limits.batchCollectMs);
+		await this.#clock.sleep(limits.batchCollectMs);
 		this.#waiting.delete(key);
 		while (waiting.length > 0) void settle(waiting.splice(0, limits.batchQueries), send);
 	}
@@ -65,12 +69,15 @@ async function settle(batch: readonly Waiting[], send: Send): Promise<void> {
 }
 
 /** Leaves out the answers that are late, fail or do not fit, so that one miner delays the others only briefly. */
-export async function answerBatch(answers: readonly Promise<Uint8Array>[]): Promise<Answer[]> {
-	const late = AbortSignal.timeout(limits.batchAnswerMs);
+export async function answerBatch(clock: Clock, answers: readonly Promise<Uint8Array>[]): Promise<Answer[]> {
+	const late = Promise.withResolvers<null>();
+	const cancel = clock.after(limits.batchAnswerMs, () => late.resolve(null));
 	let room = limits.queryResponseBytes / 2;
-	const take = (answer: Uint8Array): Answer => {
-		room -= answer.length;
+	const take = (answer: Answer): Answer => {
+		room -= answer?.length ?? 0;
 		return room >= 0 ? answer : null;
 	};
-	return Promise.all(answers.map((answer) => raceSignal(answer, late).then(take, () => null)));
+	return Promise.all(answers.map((answer) => Promise.race([answer, late.promise]).then(take, () => null))).finally(
+		cancel,
+	);
 }

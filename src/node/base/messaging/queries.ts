@@ -10,12 +10,14 @@ import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { actorId, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isGranted, ROLES, type Role, type Roster, type RosterPeer } from '../../../domain/roster.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import type { Home } from '../home/home.ts';
 import { readSigningKey } from '../home/operator-key-file.ts';
 import { operatorKeys } from '../home/operator-keys.ts';
 import { asRequest } from '../runtime/as-request.ts';
+import { withTimeout } from '../runtime/with-timeout.ts';
 import { answerBatch, BATCH, Batches } from './batches.ts';
 import { bytes as bytesField, text } from './bounds.ts';
 
@@ -61,21 +63,34 @@ export interface AskOptions {
 
 export class Queries {
 	readonly #streams: Streams;
+	readonly #clock: Clock;
 	readonly #self: NodeId;
 	readonly #roster: () => Pick<Roster, 'peers' | 'keyChanges'>;
 	readonly #home: Home | undefined;
 	readonly #handlers = new Map<string, Handler<unknown, unknown>>();
 	readonly #turns = new Map<string, Semaphore>();
-	readonly #batches = new Batches();
+	readonly #batches: Batches;
 
 	/** Without a home, the node neither presents nor accepts the operator's grant. */
-	constructor(streams: Streams, self: NodeId, roster: () => Pick<Roster, 'peers' | 'keyChanges'>, home?: Home) {
+	constructor(
+		{ streams, clock }: { readonly streams: Streams; readonly clock: Clock },
+		self: NodeId,
+		roster: () => Pick<Roster, 'peers' | 'keyChanges'>,
+		home?: Home,
+	) {
 		this.#streams = streams;
+		this.#clock = clock;
+		this.#batches = new Batches(clock);
 		this.#self = self;
 		this.#roster = roster;
 		this.#home = home;
 		streams.onCall(QUERY_PROTOCOL, limits.queryBytes, (peer, bytes, signal) => this.#answer(peer, bytes, signal));
-		this.handle(BATCH, (requests, peer, signal) => answerBatch(requests.map((one) => this.#answer(peer, one, signal))));
+		this.handle(BATCH, (requests, peer, signal) =>
+			answerBatch(
+				clock,
+				requests.map((one) => this.#answer(peer, one, signal)),
+			),
+		);
 	}
 
 	handle<Request, Response>(query: Query<Request, Response>, handler: Handler<Request, Response>): void {
@@ -115,7 +130,7 @@ export class Queries {
 			});
 		}
 		const response = await (peer === this.#self
-			? this.#answer(peer, bytes, AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)]))
+			? withTimeout(this.#clock, { signal, timeoutMs }, (late) => this.#answer(peer, bytes, late), 'stream-timeout')
 			: this.#call(peer, query, bytes, { signal, timeoutMs }));
 		const fields = valid(query.name, Reply.safeParse(decodeCbor(response, limits.queryResponseBytes, 'response')));
 		if (fields.length === 1) return valid(query.name, query.response.safeParse(fields[0]));

@@ -2,7 +2,6 @@
  * The flight recorder keeps the core's events of the last hour, so that every decision can be replayed. It writes in
  * the background. If the disk fails or is slow, recording pauses and later resumes from a new snapshot.
  */
-import { setImmediate } from 'node:timers/promises';
 import type { Event, Step } from '../../../core/api.ts';
 import { nameOf } from '../../../core/membership/index.ts';
 import type { State } from '../../../core/poster.ts';
@@ -115,7 +114,7 @@ export class Recorder {
 			let sliceMs = startedMs;
 			for (const _ of segment.writer.begin(this.#state)) {
 				if (clock.now() - sliceMs < limits.recorderSliceMs) continue;
-				await setImmediate();
+				await clock.nextTurn();
 				sliceMs = clock.now();
 			}
 		} catch (error) {

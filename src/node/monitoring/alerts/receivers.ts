@@ -2,8 +2,12 @@
 import { hash } from 'node:crypto';
 import { unescape as unescapeUrl } from 'node:querystring';
 import { z } from 'zod';
+import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { registerSecret } from '../../../domain/safe-text.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Http } from '../../../ports/http.ts';
+import { withTimeout } from '../../base/runtime/with-timeout.ts';
 import { headline } from './incident.ts';
 import { bodyLines, type Notification } from './notification.ts';
 import { formatOf, timestamp, type WebhookRequest } from './webhook-formats.ts';
@@ -34,7 +38,8 @@ export interface Receiver {
 
 export interface ReceiverOptions {
 	readonly network: string;
-	readonly wallMs: () => number;
+	readonly clock: Clock;
+	readonly http: Pick<Http, 'fetch'>;
 	readonly signal: AbortSignal;
 }
 
@@ -62,7 +67,7 @@ export function httpReceiver(kind: ReceiverKind, address: string, options: Recei
 	const post = (body: object, query: WebhookRequest['query'] = {}): Promise<string | null> => {
 		const target = new URL(url);
 		for (const [name, value] of Object.entries(query)) target.searchParams.set(name, value);
-		return request(target, { method: 'POST', headers, body: JSON.stringify(body) }, options.signal);
+		return request(target, { method: 'POST', headers, body: JSON.stringify(body) }, options);
 	};
 	const { requires, requests } = formatOf(url);
 	// The fragment holds what the service takes outside the URL. `fetch` never sends it.
@@ -70,10 +75,10 @@ export function httpReceiver(kind: ReceiverKind, address: string, options: Recei
 	for (const secret of fragment.values()) registerSecret(secret);
 	const settings = new URLSearchParams([...fragment, ...url.searchParams]);
 	const send: Receiver['send'] = async (notifications) => {
-		if (kind === 'heartbeat') return request(url, { headers }, options.signal);
+		if (kind === 'heartbeat') return request(url, { headers }, options);
 		if (kind === 'alertmanager') return post(notifications.map((one) => alertmanagerAlert(one, options)));
 		if (requires !== undefined && !settings.get(requires[0])) return `its URL must end with ${requires[1]}`;
-		const context = { network: options.network, wallMs: options.wallMs(), settings };
+		const context = { network: options.network, wallMs: options.clock.wallMs(), settings };
 		for (const { body, query } of notifications.flatMap((one) => requests(one, context))) {
 			const failure = await post(body, query);
 			if (failure !== null) return failure;
@@ -85,16 +90,19 @@ export function httpReceiver(kind: ReceiverKind, address: string, options: Recei
 }
 
 /** Returns only a status or an error code, because a response or an error message may quote the URL. */
-async function request(url: URL, init: RequestInit, stopping: AbortSignal): Promise<string | null> {
-	const timeout = AbortSignal.timeout(limits.alertRequestMs);
-	try {
+async function request(url: URL, init: RequestInit, { clock, http, signal }: ReceiverOptions): Promise<string | null> {
+	const exchange = async (late: AbortSignal): Promise<string | null> => {
 		// A followed redirect would turn the POST into a GET and lose the notification.
-		const response = await fetch(url, { ...init, redirect: 'manual', signal: AbortSignal.any([stopping, timeout]) });
+		const response = await http.fetch(url, { ...init, redirect: 'manual', signal: late });
 		if (response.ok && init.method === 'POST') return refusalIn(await shortBody(response));
 		await response.body?.cancel();
 		return response.ok ? null : `the receiver answered HTTP ${response.status}`;
+	};
+	try {
+		return await withTimeout(clock, { signal, timeoutMs: limits.alertRequestMs }, exchange, 'alert-timeout');
 	} catch (error) {
-		if (timeout.aborted) return `the receiver did not answer within ${limits.alertRequestMs / 1000} s`;
+		if (isPosterError(error, 'alert-timeout'))
+			return `the receiver did not answer within ${limits.alertRequestMs / 1000} s`;
 		const code = (error as { cause?: { code?: string } }).cause?.code;
 		return `the connection failed${code === undefined ? '' : ` (${code})`}`;
 	}
@@ -131,10 +139,10 @@ async function shortBody({ body }: Response): Promise<string> {
 }
 
 /** https://prometheus.io/docs/alerting/latest/alerts_api. The labels identify the alert, so none names the sender. */
-function alertmanagerAlert(notification: Notification, { network, wallMs }: ReceiverOptions): object {
+function alertmanagerAlert(notification: Notification, { network, clock }: ReceiverOptions): object {
 	const { status, incident, grownTo } = notification;
 	const { code, subject, severity, scope, nodes, fix, sinceWallMs } = incident;
-	const now = wallMs();
+	const now = clock.wallMs();
 	return {
 		labels: {
 			alertname: code,

@@ -18,6 +18,7 @@ export function startAlerts(
 	node: Needs<
 		| 'settings'
 		| 'clock'
+		| 'http'
 		| 'log'
 		| 'metrics'
 		| 'roster'
@@ -35,10 +36,10 @@ export function startAlerts(
 	const { settings, clock, core, tasks, control } = node;
 	const { self, network } = core.config;
 	const config = settings.current.alerts;
-	const http = { network, wallMs: () => clock.wallMs(), signal: tasks.signal };
+	const options = { network, clock, http: node.http, signal: tasks.signal };
 	const receiversOf = (section: typeof config): Receiver[] =>
 		(['webhook', 'alertmanager', 'heartbeat'] as const).flatMap((kind) =>
-			httpReceivers(kind, [section[kind] ?? []].flat(), http),
+			httpReceivers(kind, [section[kind] ?? []].flat(), options),
 		);
 	const relay = new StallRelay(node, () => alerts.notified());
 	const delays = (): Delays => delaysFor(core.shortEpochMs(), settings.current.alerts.memberDownMs);

@@ -1,11 +1,11 @@
 /** Challenges sectors on every storage node that lists them. Each node's worker verifies its proofs against comm_r. */
-import { randomBytes } from 'node:crypto';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type Hex32, hex32 } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { proofShape } from '../../../domain/proof.ts';
 import type { SectorChallenge, VanillaRequest } from '../../../domain/vanilla.ts';
+import type { Random } from '../../../ports/random.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import type { ResponseOf } from '../../base/messaging/fields.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
@@ -26,8 +26,8 @@ export interface CheckerPorts {
 type Answer = ResponseOf<typeof CHECK>;
 
 /** The last byte is zero, which makes the value a field element. */
-export function randomChallenge(): Hex32 {
-	return hex32(`${randomBytes(31).toString('hex')}00`);
+export function randomChallenge(random: Random): Hex32 {
+	return hex32(`${random.bytes(31).toString('hex')}00`);
 }
 
 /** Checks at most one partition's worth of sectors. */

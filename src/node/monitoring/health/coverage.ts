@@ -1,8 +1,8 @@
 /** Compares a miner's live sectors with their copies. Yields to the event loop after each page of sector numbers. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import { forEachRun, pageOf, pageRange } from '../../proving/storage/pages.ts';
 import type { Coverage, MinerState, MinerSummary, PathSummary } from './api.ts';
@@ -26,15 +26,16 @@ export interface CoverageReport {
 /** `node` and `storage` are as in `PageCopies`. */
 type Visit = (sector: number, deadline: number, node: number, storage: number, partition: PartitionState) => void;
 
-let lastTurn: Promise<void> = Promise.resolve();
+const lastTurns = new WeakMap<Clock, Promise<void>>();
 
 /** A storage node's outage has every miner measured again. In shared turns, a fleet would block the event loop for seconds. */
-function ownTurn(): Promise<void> {
-	lastTurn = lastTurn.then(() => nextTurn());
-	return lastTurn;
+function ownTurn(clock: Clock): Promise<void> {
+	const turn = Promise.resolve(lastTurns.get(clock)).then(() => clock.nextTurn());
+	lastTurns.set(clock, turn);
+	return turn;
 }
 
-export async function measureCoverage(state: MinerState, copies: Copies): Promise<CoverageReport> {
+export async function measureCoverage(clock: Clock, state: MinerState, copies: Copies): Promise<CoverageReport> {
 	const { inventories } = copies;
 	const tallies = state.deadlines.map(() => ({ noHolder: 0, oneHolder: 0, atRisk: 0, sole: inventories.map(() => 0) }));
 	const risks = new Map<Place | null, Risk>();
@@ -52,7 +53,7 @@ export async function measureCoverage(state: MinerState, copies: Copies): Promis
 		risk.deadlines.add(deadline);
 		risks.set(place, risk);
 	};
-	const pages = await forEachLive(state, copies, (sector, deadline, node, storage, { faulty, recovering }) => {
+	const pages = await forEachLive(clock, state, copies, (sector, deadline, node, storage, { faulty, recovering }) => {
 		const tally = tallies[deadline] as (typeof tallies)[number];
 		if (node !== NONE) {
 			if (storage !== SEVERAL) tally.oneHolder++;
@@ -71,11 +72,15 @@ export async function measureCoverage(state: MinerState, copies: Copies): Promis
 			inventories.flatMap(({ member }, i) => (sole[i] ? [[member.name, sole[i]] as const] : [])),
 		),
 	}));
-	return { deadlines, paths: await countPaths(copies, pages), risks: [...risks.values()] };
+	return { deadlines, paths: await countPaths(clock, copies, pages), risks: [...risks.values()] };
 }
 
 /** The paths that have sectors of the miner, and the broken ones that have nobody's and so may have its own. */
-async function countPaths({ inventories }: Copies, pages: readonly number[]): Promise<readonly PathSummary[]> {
+async function countPaths(
+	clock: Clock,
+	{ inventories }: Copies,
+	pages: readonly number[],
+): Promise<readonly PathSummary[]> {
 	const all: PathSummary[] = [];
 	for (const inventory of inventories) {
 		const counts = new Uint32Array(inventory.paths.length);
@@ -89,13 +94,14 @@ async function countPaths({ inventories }: Copies, pages: readonly number[]): Pr
 			const isShown = sectors > 0 || (problem !== null && !inUse) || (path === null && counts.length === 1);
 			if (isShown) all.push({ ...(copyAt(inventory, index) as Copy), sectors });
 		});
-		await ownTurn();
+		await ownTurn(clock);
 	}
 	return all;
 }
 
 /** The counts come from the summary, so the search ends when the list is full. */
 export async function selectSectors(
+	clock: Clock,
 	{ state, summary }: { readonly state: MinerState; readonly summary: MinerSummary },
 	copies: Copies,
 	{ filter, deadline: only, countsOnly }: Omit<RequestOf<typeof SELECT>, 'miner'>,
@@ -113,7 +119,7 @@ export async function selectSectors(
 	const visit: Visit = (sector, deadline, node, storage) => {
 		if (matches(node, storage) && room-- > 0) rows[deadline]?.sectors.push(sector);
 	};
-	await forEachLive({ ...state, deadlines }, copies, visit, () => room <= 0);
+	await forEachLive(clock, { ...state, deadlines }, copies, visit, () => room <= 0);
 	for (const { sectors } of rows) sectors.sort((a, b) => a - b);
 	return rows.filter(({ count }) => count > 0);
 }
@@ -136,6 +142,7 @@ export function locateSector({ deadlines }: MinerState, copies: Copies, sector: 
 
 /** Returns the pages that have live sectors. */
 async function forEachLive(
+	clock: Clock,
 	{ deadlines }: MinerState,
 	copies: Copies,
 	visit: Visit,
@@ -152,7 +159,7 @@ async function forEachLive(
 	}
 	for (const [page, partitions] of [...byPage].sort(([a], [b]) => a - b)) {
 		if (isDone?.()) break;
-		await ownTurn();
+		await ownTurn(clock);
 		const { node, storage } = copies.page(page);
 		const range = pageRange(page);
 		for (const [deadline, partition] of partitions) {

@@ -36,7 +36,7 @@ export class LocalMiners {
 			return sectors.map((sector) => locateSector(state, this.#watch(miner).copies, sector));
 		});
 		queries.handle(SELECT, async ({ miner, ...request }) =>
-			selectSectors(await this.#latest(miner), this.#watch(miner).copies, request),
+			selectSectors(ports.clock, await this.#latest(miner), this.#watch(miner).copies, request),
 		);
 	}
 

@@ -22,12 +22,13 @@ const LOTUS_PATHS: ValueType<string[]> = {
 /** Only a node with [lotus_worker] can ask a miner. Returns the paths that any member has learned. */
 export function shareLotusPaths({
 	settings,
+	http,
 	log,
 	tasks,
 	values,
-}: Needs<'settings' | 'log' | 'tasks' | 'values'>): (miner: ActorId) => readonly string[] {
+}: Needs<'settings' | 'http' | 'log' | 'tasks' | 'values'>): (miner: ActorId) => readonly string[] {
 	for (const target of lotusWorkerMiners(settings)) {
-		const rpc = new RpcClient(target);
+		const rpc = new RpcClient(target, http);
 		let omitted = 0;
 		const publish = async (signal: AbortSignal): Promise<void> => {
 			const miner = parseMiner(await rpc.call('ActorAddress', [], z.string(), signal));

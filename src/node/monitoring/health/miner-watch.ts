@@ -62,7 +62,8 @@ export class MinerWatch {
 			const changed = state.deadlines.some(
 				({ partitions }, i) => partitions !== this.report?.state.deadlines[i]?.partitions,
 			);
-			if (this.#coverage === undefined || moved || changed) this.#coverage = await measureCoverage(state, this.copies);
+			if (this.#coverage === undefined || moved || changed)
+				this.#coverage = await measureCoverage(this.#ports.clock, state, this.copies);
 			const kept = speeds || moved || changed ? undefined : this.report?.summary.paths;
 			const paths = kept ?? this.copies.withSpeeds(this.#coverage.paths);
 			const precheck = cursors.coverage(state);

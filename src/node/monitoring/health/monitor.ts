@@ -14,7 +14,7 @@ import { HEALTH_ALARMS } from './sector-alarms.ts';
 import { type MinerAnswer, restoreKnown } from './summary-lists.ts';
 import { COMMITMENTS, MINER } from './wire.ts';
 
-export interface MonitorPorts extends CheckerPorts, Needs<'alarms' | 'metrics'> {}
+export interface MonitorPorts extends CheckerPorts, Needs<'alarms' | 'metrics' | 'random'> {}
 
 const SECTOR_STATES = [
 	['live', 'live'],
@@ -46,7 +46,7 @@ export class HealthMonitor implements Health {
 	}
 
 	async check(miner: ActorId, sectors: Bitfield, options: CheckOptions): Promise<CheckResult> {
-		const { signal, randomness = randomChallenge() } = options;
+		const { signal, randomness = randomChallenge(this.ports.random) } = options;
 		const good: Bitfield[] = [];
 		const problems: SectorProblem[] = [];
 		const numbers = sectors[Symbol.iterator]();

@@ -38,6 +38,8 @@ export function startHealth(
 	node: Needs<
 		| 'settings'
 		| 'clock'
+		| 'random'
+		| 'http'
 		| 'log'
 		| 'metrics'
 		| 'store'
@@ -59,7 +61,8 @@ export function startHealth(
 	const health = new HealthMonitor({ ...node, members }, local);
 	const damage = new DamageStore(node.store);
 	const sectors =
-		storage && new SectorHealth({ reader: storage.vanilla, source: storage.source, clock, damage }, queries);
+		storage &&
+		new SectorHealth({ reader: storage.vanilla, source: storage.source, clock, random: node.random, damage }, queries);
 	settings.follow(['precheck']);
 	const precheck =
 		local &&

@@ -75,14 +75,14 @@ export class OutcomeObserver {
 	}
 
 	/** Adds the step times of new proofs. Only their provers know them. */
-	async addTimes(fetch: (prover: NodeId, work: WorkId) => Promise<StepMs>): Promise<void> {
+	async addTimes(ask: (prover: NodeId, work: WorkId) => Promise<StepMs>): Promise<void> {
 		const byProver = Map.groupBy(this.#untimed.values(), ({ prover }) => prover);
 		for (const { row } of this.#untimed.values()) this.#history.add(row);
 		this.#untimed.clear();
 		await Promise.all(
 			byProver.values().map(async (proofs) => {
 				for (const { row, prover } of proofs) {
-					const stepMs = await fetch(prover, row.work as WorkId);
+					const stepMs = await ask(prover, row.work as WorkId);
 					if (stepMs.prove !== undefined) this.#history.add({ ...row, stepMs: { ...stepMs } });
 				}
 			}),

@@ -1,6 +1,5 @@
 /** Keeps the history up to date in the background, and serves it. */
 import { ReadableStream as NodeStream } from 'node:stream/web';
-import { setImmediate as yieldToLoop } from 'node:timers/promises';
 import type { Context } from 'hono';
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
@@ -9,6 +8,7 @@ import { expected, PosterError } from '../../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import { queryAmount, queryMiner, readQuery } from '../../base/control/body.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { fetchStepTimes, type StepMs } from '../../base/runtime/step-times.ts';
@@ -105,7 +105,7 @@ export function startHistory(
 		const filter = readQuery(context, HistoryQuery);
 		await load();
 		if (filter.miner !== undefined) requireKnownMiner(history, minerIds(roster()).map(minerAddress), filter.miner);
-		return jsonBody(context, { ...history.report(filter), events: events.list(filter) });
+		return jsonBody(context, node.clock, { ...history.report(filter), events: events.list(filter) });
 	});
 	return history;
 }
@@ -120,18 +120,22 @@ function requireKnownMiner(history: History, miners: readonly string[], wanted: 
 
 export function jsonBody<Report extends { readonly rows: readonly object[] }>(
 	context: Context,
+	clock: Clock,
 	report: Report,
 ): Response {
-	const body = NodeStream.from(jsonChunks(report)) as ReadableStream;
+	const body = NodeStream.from(jsonChunks(clock, report)) as ReadableStream;
 	return context.body(body, 200, { 'content-type': 'application/json' });
 }
 
 /** Serializing the whole history at once would delay heartbeats. */
-async function* jsonChunks({ rows, ...rest }: { readonly rows: readonly object[] }): AsyncGenerator<Uint8Array> {
+async function* jsonChunks(
+	clock: Clock,
+	{ rows, ...rest }: { readonly rows: readonly object[] },
+): AsyncGenerator<Uint8Array> {
 	yield Buffer.from(`${JSON.stringify(rest).slice(0, -1)},"rows":[`);
 	for (let i = 0; i < rows.length; i += limits.historyPage) {
 		yield Buffer.from((i === 0 ? '' : ',') + JSON.stringify(rows.slice(i, i + limits.historyPage)).slice(1, -1));
-		await yieldToLoop();
+		await clock.nextTurn();
 	}
 	yield Buffer.from(']}');
 }

@@ -1,6 +1,7 @@
 /** Raises `clock-skew` on a node whose wall clock differs from those of the other members. */
 import { limits } from '../../../domain/limits.ts';
 import { coarseDuration } from '../../../domain/text.ts';
+import { shuffled } from '../../../ports/random.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import type { MemberDirectory } from './members.ts';
@@ -12,17 +13,13 @@ export interface ClockOffset {
 }
 
 export function watchClocks(
-	{ core, alarms, tasks }: Needs<'core' | 'alarms' | 'tasks'>,
+	{ random, core, alarms, tasks }: Needs<'random' | 'core' | 'alarms' | 'tasks'>,
 	members: Pick<MemberDirectory, 'clockOffsetMs'>,
 ): void {
 	const pauseMs = (): number => limits.clockCheckEpochs * core.shortEpochMs();
 	tasks.every('clocks', pauseMs, async () => {
-		const peers = core
-			.members()
-			.filter(({ self, isConnected }) => !self && isConnected)
-			.map((member) => ({ ...member, order: Math.random() }))
-			.sort((a, b) => a.order - b.order)
-			.slice(0, limits.clockPeers);
+		const connected = core.members().filter(({ self, isConnected }) => !self && isConnected);
+		const peers = shuffled(random, connected).slice(0, limits.clockPeers);
 		const answers = await Promise.all(
 			peers.map(async ({ id, name }) => ({ name, ms: await members.clockOffsetMs(id) })),
 		);

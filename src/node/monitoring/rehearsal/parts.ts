@@ -15,11 +15,13 @@ import type { HealthMonitor } from '../health/monitor.ts';
 import type { Problem } from './step.ts';
 
 /** What a step may use if `doctor` is to run it on a stopped node too. */
-export interface LocalParts extends Needs<'home' | 'config' | 'clock' | 'log' | 'roster'>, Omit<ProofKeys, 'keysHash'> {
+export interface LocalParts
+	extends Needs<'home' | 'config' | 'clock' | 'random' | 'log' | 'roster'>,
+		Omit<ProofKeys, 'keysHash'> {
 	readonly core: Pick<CoreReader, 'self' | 'nameOf' | 'hasRole'>;
 	readonly settings: Pick<LiveConfig, 'current'>;
 	readonly health: { summaries(): readonly Pick<MinerSummary, 'minerId' | 'proofType'>[] };
-	readonly workers: Pick<Workers, 'verifier' | 'sample' | 'slots'>;
+	readonly workers: Pick<Workers, 'verifier' | 'sample' | 'slots' | 'usableMemory'>;
 	readonly winningTypes: WinningTypes | undefined;
 	/** The keys that the verifier accepted at the start. */
 	readonly keys: readonly VerifyingKey[];

@@ -6,7 +6,6 @@ import {
 	parameterDisk,
 	readSpeed,
 	type Shortage,
-	usableMemory,
 } from '../../proving/workers/shortages.ts';
 import { DiskCheck } from './disk-check.ts';
 import { type LocalParts, ownProblem } from './parts.ts';
@@ -22,11 +21,11 @@ export function resourceSteps(parts: LocalParts): StepSource {
 		step: 'resources',
 		target: 'memory',
 		miners: [],
-		run: async () => problems('memory', memoryShortage(workload, await usableMemory())),
+		run: async () => problems('memory', memoryShortage(workload, await parts.workers.usableMemory())),
 	};
 	const disk = parameterDisk(workload);
 	if (disk === undefined) return () => [memory];
-	const check = new DiskCheck(clock, () => readSpeed(disk.path, clock));
+	const check = new DiskCheck(clock, () => readSpeed(disk.path, parts));
 	const speed: Step = {
 		step: 'resources',
 		target: disk.path,

@@ -1,11 +1,11 @@
 /** Finds sectors of each storage node, with their commitments, for a prover to fetch. */
-import { randomInt } from 'node:crypto';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { type ActorId, deadlineIndex, hex32, type NodeId, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { CommittedSector } from '../../../domain/manifest.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
+import type { Random } from '../../../ports/random.ts';
 import type { ManifestStore } from '../../proving/chain/manifest-store.ts';
 import { COMMITMENTS, PARTITIONS } from '../health/wire.ts';
 import { proofTypeOfMiner, type StepParts } from './parts.ts';
@@ -71,10 +71,17 @@ export class SectorPools {
 	async #fromChain(peer: NodeId, miner: ActorId, signal: AbortSignal): Promise<SectorPool | undefined> {
 		const { health } = this.#parts;
 		const summary = health.summaries().find(({ minerId }) => minerId === miner);
-		for (const { index } of rotated(summary?.deadlines.filter(({ duePartitions }) => duePartitions > 0) ?? [])) {
+		for (const { index } of rotated(
+			this.#parts.random,
+			summary?.deadlines.filter(({ duePartitions }) => duePartitions > 0) ?? [],
+		)) {
 			signal.throwIfAborted();
-			for (const partition of rotated(await this.#partitionsOf(miner, index, signal))) {
-				const sectors = randomSectors(this.#held(peer, miner, partition), limits.rehearsalPoolSectors);
+			for (const partition of rotated(this.#parts.random, await this.#partitionsOf(miner, index, signal))) {
+				const sectors = randomSectors(
+					this.#parts.random,
+					this.#held(peer, miner, partition),
+					limits.rehearsalPoolSectors,
+				);
 				if (sectors.size === 0) continue;
 				const found = await health.ask(COMMITMENTS, { miner, sectors }, { signal });
 				const committed = found.sectors.map(({ number, commR }) => ({ number, commR }));
@@ -100,9 +107,16 @@ export class SectorPools {
 	/** The jobs that an outside system requested also name sectors of storage nodes before release 0.4. */
 	async #fromJobs(peer: NodeId, miner: ActorId): Promise<SectorPool | undefined> {
 		const { core, manifestStore } = this.#parts;
-		for (const { item } of rotated(core.partitions().filter(({ item }) => item.miner === miner))) {
+		for (const { item } of rotated(
+			this.#parts.random,
+			core.partitions().filter(({ item }) => item.miner === miner),
+		)) {
 			const manifest = (await manifestStore.get(item.sectorRoot)) ?? [];
-			const chosen = randomSectors(this.#held(peer, miner, numbersOf(manifest)), limits.rehearsalPoolSectors);
+			const chosen = randomSectors(
+				this.#parts.random,
+				this.#held(peer, miner, numbersOf(manifest)),
+				limits.rehearsalPoolSectors,
+			);
 			if (chosen.size > 0)
 				return { proofType: item.proofType, sectors: manifest.filter(({ number }) => chosen.has(number)) };
 		}
@@ -133,7 +147,7 @@ export function numbersOf(sectors: readonly CommittedSector[]): Bitfield {
 }
 
 /** All items, starting at a random one. */
-function rotated<T>(items: readonly T[]): readonly T[] {
-	const first = randomInt(Math.max(1, items.length));
+function rotated<T>(random: Random, items: readonly T[]): readonly T[] {
+	const first = random.below(Math.max(1, items.length));
 	return [...items.slice(first), ...items.slice(0, first)];
 }

@@ -129,20 +129,20 @@ export class StorageStep {
 	}
 
 	async #request(holder: Holder, signal: AbortSignal): Promise<VanillaRequest> {
-		const { core, settings, pools, proofTypes } = this.#parts;
+		const { core, settings, random, pools, proofTypes } = this.#parts;
 		const { member, miners, passes, damaged } = holder;
 		const repeated = damaged && pools.stillHeld(member.id, damaged.miner, damaged);
 		if (repeated !== undefined) return repeated;
 		const miner = miners[passes % miners.length] as ActorId;
 		const pool = await pools.of(member.id, miner, signal);
-		const challenge = { miner, randomness: randomChallenge() };
+		const challenge = { miner, randomness: randomChallenge(random) };
 		if (pool === undefined) {
 			const proofType = proofTypeOfMiner(this.#parts, miner) ?? (proofTypes[0] as number);
 			return { ...challenge, proofType, sectors: [ABSENT_SECTOR] };
 		}
 		const share = Math.max(1, Math.floor(limits.rehearsalSectorsPerNode / core.members('prover').length));
 		const wanted = Math.min(settings.current.rehearsal.sectors, share, proofShape(pool.proofType).partitionSectors);
-		const chosen = randomSectors(numbersOf(pool.sectors), wanted);
+		const chosen = randomSectors(random, numbersOf(pool.sectors), wanted);
 		return {
 			...challenge,
 			proofType: pool.proofType,

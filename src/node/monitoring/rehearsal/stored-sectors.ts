@@ -1,10 +1,10 @@
 /** Without a chain node, a prover learns the commitments of a few sectors from the storage node that holds them. */
-import { randomInt } from 'node:crypto';
 import { z } from 'zod';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { hex32 } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isWindowProofType } from '../../../domain/proof.ts';
+import type { Random } from '../../../ports/random.ts';
 import { count, list, sectorId, u53 } from '../../base/messaging/bounds.ts';
 import { MINER_NODES, type Query } from '../../base/messaging/queries.ts';
 
@@ -27,10 +27,10 @@ export const STORED_SECTORS: Query<z.infer<typeof Request>, z.infer<typeof Respo
 };
 
 /** At most `wanted` of the sectors. */
-export function randomSectors(sectors: Bitfield, wanted: number): Bitfield {
+export function randomSectors(random: Random, sectors: Bitfield, wanted: number): Bitfield {
 	if (sectors.size <= wanted) return sectors;
 	const positions = new Set<number>();
-	while (positions.size < wanted) positions.add(randomInt(sectors.size));
+	while (positions.size < wanted) positions.add(random.below(sectors.size));
 	return Bitfield.of([...positions].map((position) => sectorAt(sectors, position)));
 }
 

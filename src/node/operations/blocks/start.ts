@@ -104,7 +104,7 @@ export function startBlocks(
 		const filter = readQuery(context, BlocksQuery);
 		await loaded;
 		const found = report(filter);
-		if (filter.miner === undefined || found.miners.length > 0) return jsonBody(context, found);
+		if (filter.miner === undefined || found.miners.length > 0) return jsonBody(context, node.clock, found);
 		throw new PosterError('miner-unknown', `the roster has no miner ${filter.miner}`, {
 			advice: `Its miners are: ${miners().join(', ')}`,
 		});

@@ -1,5 +1,4 @@
 /** Serves `compute`. A chain node also prepares and announces the dry runs of the other members. */
-import { randomInt } from 'node:crypto';
 import type { Context } from 'hono';
 import { z } from 'zod';
 import { challengeKey } from '../../../codec/work-id.ts';
@@ -32,7 +31,9 @@ const ComputeBody = z.strictObject({
 
 /** `chain` is undefined without a full node. */
 export function startCompute(
-	node: Needs<'clock' | 'log' | 'streams' | 'roster' | 'core' | 'enqueue' | 'times' | 'queries' | 'control' | 'stack'>,
+	node: Needs<
+		'clock' | 'random' | 'log' | 'streams' | 'roster' | 'core' | 'enqueue' | 'times' | 'queries' | 'control' | 'stack'
+	>,
 	health: HealthMonitor,
 	chain: { readonly client: Chain; readonly partitions: DuePartitions } | undefined,
 ): void {
@@ -42,7 +43,7 @@ export function startCompute(
 		dryRuns: dryRunClient(node, health),
 		checkDeadline: (check) => checkDeadline(health, check),
 		hasFullNode: chain !== undefined,
-		nonce: () => randomInt(1, 2 ** 32),
+		nonce: () => 1 + node.random.below(2 ** 32 - 1),
 	});
 	node.stack.defer(() => runs.stop());
 	computeRoutes(node.control, runs);

@@ -1,9 +1,8 @@
 /** Serves `status`, the metrics and the other reports about this node itself. */
 
-import { monitorLoop } from '../../../adapters/observe/loop-delay.ts';
+import type { monitorLoop } from '../../../adapters/observe/loop-delay.ts';
 import type { NodeMetrics } from '../../../adapters/observe/metrics.ts';
 import { minerAddress } from '../../../codec/address.ts';
-import { listen } from '../../../compat/listener.ts';
 import { ownRoles } from '../../base/config/roles.ts';
 import { unnamedMiners } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -22,6 +21,7 @@ import { noItems, statusReport } from './views.ts';
 export interface StatusParts extends Pick<Monitors, 'members' | 'health' | 'alerts' | 'modes'> {
 	readonly verdicts: Verdicts;
 	readonly metrics: NodeMetrics;
+	readonly monitorLoop: typeof monitorLoop;
 	readonly loop: Pick<Loop, 'stalledMs'>;
 	readonly proofTimes: Pick<ProofTimes, 'all'>;
 	/** Undefined without a full node. */
@@ -34,6 +34,7 @@ export async function startStatus(
 		| 'version'
 		| 'clock'
 		| 'log'
+		| 'http'
 		| 'mesh'
 		| 'roster'
 		| 'core'
@@ -43,7 +44,7 @@ export async function startStatus(
 		| 'tasks'
 		| 'stack'
 	>,
-	{ members, health, alerts, modes, verdicts, metrics, loop, proofTimes, follower }: StatusParts,
+	{ members, health, alerts, modes, verdicts, metrics, monitorLoop, loop, proofTimes, follower }: StatusParts,
 ): Promise<void> {
 	const { config, clock, roster, core, alarms, stack } = node;
 	const { routes, publicRoutes } = node.control;
@@ -88,5 +89,5 @@ export async function startStatus(
 	});
 	const { address } = config.metrics;
 	if (address !== undefined)
-		await keepListening(node, 'metrics-listener', () => listen(publicRoutes, 'metrics.address', address));
+		await keepListening(node, 'metrics-listener', () => node.http.listen(publicRoutes, 'metrics.address', address));
 }

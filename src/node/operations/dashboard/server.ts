@@ -9,7 +9,6 @@ import { Hono } from 'hono';
 import { bearerAuth } from 'hono/bearer-auth';
 import { z } from 'zod';
 import { hostPort, parseListen } from '../../../compat/listen.ts';
-import { listen } from '../../../compat/listener.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, actorId, type DeadlineIndex, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -25,7 +24,7 @@ import { blockTrendOf } from './block-trend.ts';
 import { type Reports, snapshotOf } from './snapshot.ts';
 import { trendOf } from './trend.ts';
 
-export interface DashboardOptions extends Needs<'clock' | 'log'> {
+export interface DashboardOptions extends Needs<'clock' | 'log' | 'http'> {
 	/** Undefined for the loopback port of the previous run, or else a free one. */
 	readonly address: string | undefined;
 	/** Keeps the token and the port, so that an open page and a tunnel survive a restart. */
@@ -49,6 +48,7 @@ const SavedAccess = z.object({ token: z.hex().length(32), port: z.int().min(1).m
 /** Rejects `port-in-use` and `config-invalid` for a configured address. */
 export async function serveDashboard(options: DashboardOptions): Promise<Dashboard> {
 	const { address, file, log } = options;
+	const { listen } = options.http;
 	// A missing, damaged or exposed file is replaced with a new token.
 	const saved = await readSecretFile(file, limits.keyFileBytes)
 		.then((bytes) => SavedAccess.parse(JSON.parse(String(bytes))))

@@ -19,7 +19,9 @@ import type { Reports } from './snapshot.ts';
 
 /** Returns the page's URL, unless its address cannot be bound yet. */
 export async function startDashboard(
-	node: Needs<'home' | 'config' | 'clock' | 'log' | 'roster' | 'core' | 'values' | 'tasks' | 'control' | 'stack'>,
+	node: Needs<
+		'home' | 'config' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'values' | 'tasks' | 'control' | 'stack'
+	>,
 	monitors: Monitors & { readonly health: HealthMonitor; readonly verdicts: Verdicts; readonly blocks: Blocks },
 	claims: (all: boolean) => ClaimsReport,
 ): Promise<string | undefined> {
@@ -38,6 +40,7 @@ export async function startDashboard(
 		file: join(node.home.paths.root, 'dashboard.json'),
 		clock,
 		log,
+		http: node.http,
 		reports: () => ({
 			claims: claims(false),
 			nodes: members.report().nodes,

@@ -1,5 +1,5 @@
 /** Serves the checks of `doctor` that depend on the settings. Only the node knows its flags, variables and mounts. */
-import { createMetrics } from '../../../adapters/observe/metrics.ts';
+import { PrometheusMetrics } from '../../../adapters/observe/metrics.ts';
 import type { Log } from '../../../ports/log.ts';
 import { ownRoles } from '../../base/config/roles.ts';
 import { servedMiners } from '../../base/config/served-miners.ts';
@@ -18,7 +18,7 @@ export interface DoctorReport {
 	readonly head: { readonly timestamp: number } | undefined;
 }
 
-type DoctorParts = Needs<'home' | 'settings' | 'roster' | 'clock' | 'control'> & StartedWorkers;
+type DoctorParts = Needs<'home' | 'settings' | 'roster' | 'clock' | 'http' | 'control'> & StartedWorkers;
 type Summaries = { summaries(): readonly Pick<MinerSummary, 'minerId' | 'proofType'>[] };
 
 const ignore = (): void => undefined;
@@ -40,7 +40,12 @@ async function examine(node: DoctorParts, health: Summaries): Promise<DoctorRepo
 	const miners = servedMiners(roster, home.identity.id);
 	const running = { status: ownRoles(config, roster, home.identity.id) };
 	const examined: ExaminedNode = { home, config, roster, miners, running };
-	await using chain = new ChainChecks(examined, { clock, log: SILENT, metrics: createMetrics() });
+	await using chain = new ChainChecks(examined, {
+		clock,
+		http: node.http,
+		log: SILENT,
+		metrics: new PrometheusMetrics(),
+	});
 	const checks = await Promise.all([
 		Array.fromAsync(run('roles', checkRoles(examined))),
 		Array.fromAsync(chain.all()),

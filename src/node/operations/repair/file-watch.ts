@@ -19,7 +19,7 @@ import { randomSectors } from '../../monitoring/rehearsal/stored-sectors.ts';
 import type { OwnSectors } from './own-sectors.ts';
 import type { Vanished, VanishedSectors } from './vanished-sectors.ts';
 
-export interface FileWatchPorts extends Needs<'clock' | 'core' | 'roster'> {
+export interface FileWatchPorts extends Needs<'clock' | 'random' | 'core' | 'roster'> {
 	readonly source: Pick<VanillaSource, 'folderOf'>;
 	/** Undefined without local paths. */
 	readonly own: Pick<OwnSectors, 'read'> | undefined;
@@ -118,11 +118,11 @@ export class FileWatch {
 	}
 
 	async #sample(miner: ActorId, signal: AbortSignal): Promise<readonly Loss[]> {
-		const { own, source } = this.#ports;
+		const { own, source, random } = this.#ports;
 		const { pages, paths } = this.#scans.get(miner) as Holdings;
 		const held = heldIn(pages);
 		const damaged = new Map([...(this.#damaged.get(miner) ?? [])].filter(([sector]) => held.has(sector)));
-		const fresh = randomSectors(held, damaged.size < limits.sectorsNamed ? limits.rehearsalStoredSectors : 0);
+		const fresh = randomSectors(random, held, damaged.size < limits.sectorsNamed ? limits.rehearsalStoredSectors : 0);
 		for (const sector of fresh.union(Bitfield.of(damaged.keys()))) {
 			const read = await own?.read(miner, sector, signal).catch(expected);
 			if (read === undefined || read instanceof Error) continue;

@@ -5,6 +5,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { CommittedSector } from '../../../domain/manifest.ts';
 import { WINDOW_TYPES } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
+import type { Random } from '../../../ports/random.ts';
 import type { VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { randomChallenge } from '../../monitoring/health/checker.ts';
@@ -23,11 +24,13 @@ export type Reading =
 
 export class OwnSectors {
 	readonly #source: Pick<VanillaSource, 'generate'>;
+	readonly #random: Random;
 	/** A vanilla proof shows a miner's type. Until then, every type is tried. */
 	readonly #types = new Map<ActorId, PoStProofType>();
 
-	constructor(source: Pick<VanillaSource, 'generate'>) {
+	constructor(source: Pick<VanillaSource, 'generate'>, random: Random) {
 		this.#source = source;
+		this.#random = random;
 	}
 
 	/** Rejects with `vanilla-unavailable`. */
@@ -36,7 +39,7 @@ export class OwnSectors {
 		const generate = (proofType: PoStProofType, commR: Hex32): Promise<VanillaResult[]> =>
 			Array.fromAsync(
 				this.#source.generate(
-					{ miner, proofType, randomness: randomChallenge(), sectors: [{ number, commR }] },
+					{ miner, proofType, randomness: randomChallenge(this.#random), sectors: [{ number, commR }] },
 					signal,
 				),
 			);
@@ -76,7 +79,7 @@ function damageIn(results: readonly VanillaResult[]): Reading {
  * file equals that copy, so that only a commitment from the chain or a caller can change a copy.
  */
 export function serveStoredSectors(
-	{ core, queries }: Needs<'core' | 'queries'>,
+	{ random, core, queries }: Needs<'random' | 'core' | 'queries'>,
 	own: OwnSectors,
 	copies: Pick<PAuxStore, 'get'>,
 ): void {
@@ -85,7 +88,7 @@ export function serveStoredSectors(
 		const held = core.holdingsOf(core.self, miner)?.intersect(ALL_SECTORS) ?? Bitfield.empty;
 		const sectors: CommittedSector[] = [];
 		let proofType: PoStProofType | undefined;
-		for (const number of randomSectors(held, limits.rehearsalStoredSectors)) {
+		for (const number of randomSectors(random, held, limits.rehearsalStoredSectors)) {
 			const read = await own.read(miner, number, signal);
 			if (read === undefined || 'damage' in read || !request.proofTypes.includes(read.proofType)) continue;
 			if ((await copies.get(miner, number))?.equals(read.pAux) === false) continue;

@@ -1,14 +1,15 @@
 /** Copies each sector's `p_aux` when the sector first appears, and corrects the copy from its vanilla proofs. */
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { PAuxFiles } from '../../../adapters/native/repair.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import { P_AUX_BYTES, type PAuxStore } from './p-aux-store.ts';
 import { forEachPath, outageOf, pathsOf } from './storage-paths.ts';
 
 export interface KeeperPorts {
+	readonly clock: Clock;
 	readonly store: PAuxStore;
 	readonly source: Pick<VanillaSource, 'folderOf'>;
 	readonly configuredPaths: () => readonly string[];
@@ -80,7 +81,7 @@ export class PAuxKeeper {
 			if (this.#settled.has(held)) continue;
 			const kept = await this.#ports.store.kept(miner, page);
 			const missing = held.subtract(kept).subtract(this.#failed.get(`${miner}/${page}`) ?? Bitfield.empty);
-			await nextTurn();
+			await this.#ports.clock.nextTurn();
 			if (missing.size > 0) return [page, this.#newestOnFewPaths(miner, missing)];
 			this.#settled.add(held);
 		}

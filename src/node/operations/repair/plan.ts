@@ -119,7 +119,7 @@ async function damagedHere(
 	const own = ports.members.storage(miner).filter(({ id }) => id === ports.members.self);
 	const { problems } = await checkBatch(
 		{ ...ports, members: { ...ports.members, storage: () => own } },
-		{ miner, proofType: commitments.proofType, randomness: randomChallenge() },
+		{ miner, proofType: commitments.proofType, randomness: randomChallenge(ports.random) },
 		commitments,
 		{ signal },
 	);

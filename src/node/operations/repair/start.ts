@@ -2,7 +2,6 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { listReplicas, readPAuxFiles } from '../../../adapters/native/repair.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -12,11 +11,13 @@ import { minerIds } from '../../../domain/roster.ts';
 import type { Holdings } from '../../../ports/vanilla.ts';
 import { readJson } from '../../base/control/body.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { withTimeout } from '../../base/runtime/with-timeout.ts';
 import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
 import { chooseMiner } from '../../monitoring/health/reports.ts';
 import type { StepSource } from '../../monitoring/rehearsal/step.ts';
 import type { Storage } from '../../proving/storage/start.ts';
 import { nativeCommand } from '../../proving/workers/native-command.ts';
+import type { Workers } from '../../proving/workers/workers.ts';
 import { FileWatch, type FileWatchPorts } from './file-watch.ts';
 import { OwnSectors, serveStoredSectors } from './own-sectors.ts';
 import { type KeeperPorts, PAuxKeeper } from './p-aux-keeper.ts';
@@ -33,8 +34,19 @@ const PlanBody = MinerBody.extend({
 });
 
 type Node = Needs<
-	'home' | 'config' | 'settings' | 'clock' | 'log' | 'roster' | 'core' | 'tasks' | 'control' | 'store' | 'queries'
->;
+	| 'home'
+	| 'config'
+	| 'settings'
+	| 'clock'
+	| 'random'
+	| 'log'
+	| 'roster'
+	| 'core'
+	| 'tasks'
+	| 'control'
+	| 'store'
+	| 'queries'
+> & { readonly workers: Pick<Workers, 'files'> };
 
 /** The response to `POST /sectors/forget`. */
 export interface ForgetReport {
@@ -78,32 +90,42 @@ export async function startRepair(
 }
 
 async function watchFiles(node: Node, { source }: Storage, { store, worker }: Shared): Promise<FileWatch> {
-	const own = new OwnSectors(source);
+	const own = new OwnSectors(source, node.random);
 	serveStoredSectors(node, own, store);
 	const vanished = new VanishedSectors(node.store);
 	await vanished.load();
 	const replicas: FileWatchPorts['replicas'] = async (miner, path, signal) => {
 		const search = { worker, storage: [path], minerId: miner, timeoutMs: limits.repairLookupMs };
-		const found = await listReplicas(search, signal).catch(expected);
+		const found = await node.workers.files.listReplicas(search, signal).catch(expected);
 		return found instanceof Bitfield ? found : undefined;
 	};
 	return new FileWatch({ ...node, source, own: worker.length > 0 ? own : undefined, vanished, replicas });
 }
 
-function keepCopies({ settings, clock, log, core, tasks }: Node, { source, vanilla }: Storage, shared: Shared): void {
+function keepCopies(
+	{ settings, clock, log, core, tasks, workers }: Node,
+	{ source, vanilla }: Storage,
+	shared: Shared,
+): void {
 	const { store, worker, scans } = shared;
 	const read: KeeperPorts['read'] = async (miner, storage, sectors) => {
 		const search = { worker, storage, minerId: miner, timeoutMs: limits.repairLookupMs };
-		const round = AbortSignal.timeout(limits.pAuxRoundMs);
+		const round = { signal: tasks.signal, timeoutMs: limits.pAuxRoundMs };
 		try {
-			return await readPAuxFiles(search, sectors, AbortSignal.any([tasks.signal, round]));
+			return await withTimeout(clock, round, (signal) => workers.files.readPAuxFiles(search, sectors, signal));
 		} catch (error) {
 			if (!isPosterError(error, 'repair-worker')) throw error;
 			log.warn({ error, miner }, 'cannot copy p_aux files; each copy waits for a vanilla proof of its sector');
 			return { files: new Map() };
 		}
 	};
-	const keeper = new PAuxKeeper({ store, source, configuredPaths: () => settings.current.storage?.paths ?? [], read });
+	const keeper = new PAuxKeeper({
+		clock,
+		store,
+		source,
+		configuredPaths: () => settings.current.storage?.paths ?? [],
+		read,
+	});
 	vanilla.onProof((miner, sector, proof) => keeper.proven(miner, sector, proof));
 	tasks.every('p-aux/proven', limits.pAuxPollMs, () => keeper.saveProven());
 	let retriedAt = clock.now();

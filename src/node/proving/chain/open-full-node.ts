@@ -2,23 +2,18 @@
 
 import { raceSignal } from 'race-signal';
 import { missingPermission } from '../../../adapters/chain/errors.ts';
-import { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
+import { LotusChain, type LotusChainComponents } from '../../../adapters/chain/lotus-chain.ts';
 import type { EndpointOptions } from '../../../adapters/chain/rpc-endpoint.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { hasSender, type Roster } from '../../../domain/roster.ts';
-import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
-import type { Metrics } from '../../../ports/metrics.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { StartOptions } from '../../base/config/start-options.ts';
 import { readToken } from '../../base/config/token-file.ts';
 import { requiredPermission, Wallets } from './wallets.ts';
 
-export interface FullNodePorts {
-	readonly clock: Clock;
-	readonly log: Log;
-	readonly metrics: Metrics;
+export interface FullNodePorts extends LotusChainComponents {
 	readonly verifier: Verifier;
 }
 

@@ -4,6 +4,7 @@ import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { WorkItem } from '../../../domain/work.ts';
+import type { Random } from '../../../ports/random.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import type { Spool } from '../../../ports/vanilla.ts';
 import type { StepTimes } from '../../base/runtime/step-times.ts';
@@ -13,6 +14,7 @@ import { spoolOf } from './spool-folder.ts';
 import { type GatherEvent, type GatherPorts, WorkGather } from './work-gather.ts';
 
 export interface GathererPorts extends GatherPorts {
+	readonly random: Random;
 	readonly manifestStore: ManifestStore;
 	readonly times: StepTimes;
 }

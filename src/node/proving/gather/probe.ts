@@ -1,5 +1,4 @@
 /** Fetches a few sectors from one holder through the streams, check worker and spool that a partition uses. */
-import { randomBytes } from 'node:crypto';
 import { raceSignal } from 'race-signal';
 import type { SectorFault } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -7,6 +6,7 @@ import { expected, type PosterError } from '../../../domain/errors.ts';
 import { type NodeId, workIdOf } from '../../../domain/ids.ts';
 import type { VanillaRequest } from '../../../domain/vanilla.ts';
 import type { Log } from '../../../ports/log.ts';
+import type { Random } from '../../../ports/random.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import type { VanillaChecker } from '../../../ports/vanilla.ts';
 import { type GatherPorts, type LocalVanilla, WorkGather } from './work-gather.ts';
@@ -30,7 +30,11 @@ export interface ProbeResult {
 	readonly waitedFor: 'checker' | 'holder' | null;
 }
 
-export async function runProbe(ports: GatherPorts, self: NodeId, probe: Probe): Promise<ProbeResult> {
+export async function runProbe(
+	ports: GatherPorts & { readonly random: Random },
+	self: NodeId,
+	probe: Probe,
+): Promise<ProbeResult> {
 	const { peer, request, local = ports.local, signal } = probe;
 	const ended = Promise.withResolvers<void>();
 	const checker = new WatchedChecker(ports.checker);
@@ -48,7 +52,7 @@ export async function runProbe(ports: GatherPorts, self: NodeId, probe: Probe): 
 			fatal: ended.reject,
 		},
 		{
-			work: { ...request, id: workIdOf(randomBytes(32).toString('hex')) },
+			work: { ...request, id: workIdOf(ports.random.bytes(32).toString('hex')) },
 			manifest: Promise.resolve(request.sectors.map((sector) => ({ updated: false, ...sector }))),
 			before: undefined,
 			self,

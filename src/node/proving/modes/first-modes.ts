@@ -20,8 +20,9 @@ export async function addModes(
 	operator: Identity,
 	miners: readonly ActorId[],
 	mode: 'watch' | 'shadow',
+	wallMs: number,
 ): Promise<void> {
 	const sign = (miner: ActorId): Uint8Array =>
-		signCommand(operator, MODE, { subject: minerAddress(miner), value: { mode }, version: Date.now() });
+		signCommand(operator, MODE, { subject: minerAddress(miner), value: { mode }, version: wallMs });
 	await writeSettings(paths, [...((await readSettings(paths)) ?? []), ...miners.map(sign)]);
 }

@@ -25,7 +25,7 @@ export async function findMemberSources(
 	files: readonly ParameterFile[],
 	signal: AbortSignal,
 ): Promise<MemberSources> {
-	const queries = new Queries(streams, mesh.self, () => ({ peers: members }));
+	const queries = new Queries({ streams, clock }, mesh.self, () => ({ peers: members }));
 	const lists = new Map<NodeId, readonly ListedFile[]>();
 	const ask = async (peer: NodeId): Promise<void> => {
 		try {

@@ -1,12 +1,12 @@
 /** Scans the local storage, reports changed holdings to the core and the DHT, and raises the storage alarms. */
 
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { raceSignal } from 'race-signal';
 import type { EventOf } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import type { Directory } from '../../../ports/directory.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -113,11 +113,11 @@ export class HoldingsWatch {
 	async #report(miner: ActorId, pages: Pages): Promise<void> {
 		const { directory, log } = this.#ports;
 		const before = this.#reported.get(miner);
-		const added = await difference(pages, before ?? new Map());
-		const removed = await difference(before ?? new Map(), pages);
+		const added = await difference(this.#ports.clock, pages, before ?? new Map());
+		const removed = await difference(this.#ports.clock, before ?? new Map(), pages);
 		this.#reported.set(miner, pages);
 		if (before !== undefined && added.size + removed.size === 0) return;
-		directory.provide(miner, await blocksOf(pages));
+		directory.provide(miner, await blocksOf(this.#ports.clock, pages));
 		const sectors = pages.values().reduce((sum, { size }) => sum + size, 0);
 		log.info({ miner, sectors }, 'sectors on this machine');
 		if (removed.size > 0) {
@@ -130,26 +130,26 @@ export class HoldingsWatch {
 }
 
 /** The sectors of `pages` that `others` lacks. */
-async function difference(pages: Pages, others: Pages): Promise<Bitfield> {
+async function difference(clock: Clock, pages: Pages, others: Pages): Promise<Bitfield> {
 	const parts: Bitfield[] = [];
 	for (const [page, sectors] of [...pages].sort(([a], [b]) => a - b)) {
 		const other = others.get(page) ?? Bitfield.empty;
 		if (sectors === other) continue;
 		parts.push(sectors.subtract(other));
-		await nextTurn();
+		await clock.nextTurn();
 	}
 	return Bitfield.concat(parts);
 }
 
 /** The DHT blocks that contain at least one of the sectors. */
-async function blocksOf(pages: Pages): Promise<readonly number[]> {
+async function blocksOf(clock: Clock, pages: Pages): Promise<readonly number[]> {
 	const blocks = new Set<number>();
 	for (const { bounds } of pages.values()) {
 		for (let i = 0, block = 0; i < bounds.length; i += 2) {
 			block = Math.max(block, Math.floor((bounds[i] as number) / limits.directoryBlockSectors));
 			while (block * limits.directoryBlockSectors < (bounds[i + 1] as number)) blocks.add(block++);
 		}
-		await nextTurn();
+		await clock.nextTurn();
 	}
 	return [...blocks];
 }

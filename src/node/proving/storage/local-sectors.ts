@@ -1,5 +1,4 @@
 /** The storage node's side: reports which path holds which sector, checks sectors, and remembers those that failed. */
-import { randomUUID } from 'node:crypto';
 import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
@@ -10,6 +9,7 @@ import type { CommittedSector } from '../../../domain/manifest.ts';
 import { safeText } from '../../../domain/safe-text.ts';
 import type { SectorChallenge } from '../../../domain/vanilla.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { Random } from '../../../ports/random.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
@@ -21,6 +21,7 @@ import { CHECK, type FailedCheck, INVENTORY } from './sector-queries.ts';
 import type { VanillaServer } from './vanilla-server.ts';
 
 export interface LocalPorts {
+	readonly random: Random;
 	readonly reader: Pick<VanillaServer, 'check'>;
 	readonly source: Pick<VanillaSource, 'folderOf'>;
 	readonly clock: Clock;
@@ -44,7 +45,7 @@ interface Stored {
 
 export class SectorHealth {
 	readonly #ports: LocalPorts;
-	readonly #run = randomUUID();
+	readonly #run: string;
 	readonly #miners = new Map<ActorId, Stored>();
 	/** Checks whose outcome has not been sent yet. One that misses its response goes into a later one. */
 	readonly #unanswered = new Map<string, Promise<Failure | null>>();
@@ -54,6 +55,7 @@ export class SectorHealth {
 
 	constructor(ports: LocalPorts, queries: Queries) {
 		this.#ports = ports;
+		this.#run = ports.random.bytes(16).toString('hex');
 		queries.handle(INVENTORY, (request) => this.#inventory(request));
 		queries.handle(CHECK, (request) => this.#check(request));
 	}

@@ -10,6 +10,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { CommittedSector } from '../../../domain/manifest.ts';
 import { isWindowProofType } from '../../../domain/proof.ts';
 import type { SectorChallenge } from '../../../domain/vanilla.ts';
+import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { ReadFailure, VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';
 import { type Folder, ReadLimiter } from './read-scheduling.ts';
@@ -29,6 +30,7 @@ export interface SectorRead {
 export type ProofListener = (miner: ActorId, sector: SectorNumber, proof: Uint8Array) => void;
 
 export interface ReadQueuePorts {
+	readonly clock: Clock;
 	readonly source: VanillaSource;
 	readonly log: Log;
 }
@@ -50,6 +52,7 @@ const QUEUE_FULL: ReadOutcome = { failure: 'unavailable', detail: 'the read queu
 
 export class ReadQueue {
 	readonly #source: VanillaSource;
+	readonly #clock: Clock;
 	readonly #log: Log;
 	readonly #limiter = new ReadLimiter();
 	readonly #runningChecks = new ReadLimiter(limits.checksPerPath);
@@ -68,7 +71,8 @@ export class ReadQueue {
 	/** Called for every proof that the source returns. */
 	onProof: ProofListener | undefined;
 
-	constructor({ source, log }: ReadQueuePorts) {
+	constructor({ source, clock, log }: ReadQueuePorts) {
+		this.#clock = clock;
 		this.#source = source;
 		this.#log = log;
 	}
@@ -132,7 +136,7 @@ export class ReadQueue {
 	#pumpSoon(): void {
 		if (this.#pumpsSoon) return;
 		this.#pumpsSoon = true;
-		setImmediate(() => {
+		void this.#clock.nextTurn().then(() => {
 			this.#pumpsSoon = false;
 			this.#pump();
 		});

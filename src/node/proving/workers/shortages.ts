@@ -9,6 +9,7 @@ import type { PoStProofType } from '../../../domain/proof.ts';
 import { bytesText, coarseDuration } from '../../../domain/text.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { Random } from '../../../ports/random.ts';
 import { largestOwnType, leastBytes, pointBytes, type Workload } from './resources.ts';
 
 export interface Shortage {
@@ -56,14 +57,17 @@ export function parameterDisk(workload: Workload): ParameterDisk | undefined {
  * Reads from random places as a proof does, through the page cache, and returns bytes per second. Returns undefined for an
  * unreadable file, which the check of the parameters reports.
  */
-export async function readSpeed(path: string, clock: Pick<Clock, 'now'>): Promise<number | undefined> {
+export async function readSpeed(
+	path: string,
+	{ clock, random }: { readonly clock: Pick<Clock, 'now'>; readonly random: Random },
+): Promise<number | undefined> {
 	const length = limits.paramsSampleBytes / SAMPLE_PLACES;
 	try {
 		const last = Math.max(0, (await mounts.stat(path)).size - length);
 		const startMs = clock.now();
 		let bytes = 0;
 		for (let place = 0; place < SAMPLE_PLACES && clock.now() - startMs < limits.paramsSampleMs; place++) {
-			bytes += await mounts.readAndDiscard(path, Math.floor(Math.random() * last), length);
+			bytes += await mounts.readAndDiscard(path, random.below(last + 1), length);
 		}
 		return bytes === 0 ? undefined : (1000 * bytes) / Math.max(1, clock.now() - startMs);
 	} catch {

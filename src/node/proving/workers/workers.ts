@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { NativeChecker } from '../../../adapters/native/checker.ts';
 import { NativeChild, type NativeComponents } from '../../../adapters/native/native-child.ts';
 import { NativeProverSlot } from '../../../adapters/native/prover.ts';
+import { listReplicas, readPAuxFiles } from '../../../adapters/native/repair.ts';
 import { makeSample } from '../../../adapters/native/sample.ts';
 import { NativeVerifier } from '../../../adapters/native/verifier.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
@@ -16,6 +17,7 @@ import { openSource } from '../storage/open-source.ts';
 import { keyArguments, type NativeCommands, ownProvers, proverArguments } from './builtin-provers.ts';
 import { externalSlots, type OpenChild } from './external-provers.ts';
 import { probeProvers, requireProvers } from './require-provers.ts';
+import { usableMemory } from './shortages.ts';
 
 export interface Workers {
 	readonly verifier: Verifier;
@@ -31,6 +33,8 @@ export interface Workers {
 	readonly checker: VanillaChecker | undefined;
 	/** Undefined without the storage role. */
 	readonly source: VanillaSource | undefined;
+	/** Short-lived workers that read the files of sectors without proving them. */
+	readonly files: { readonly listReplicas: typeof listReplicas; readonly readPAuxFiles: typeof readPAuxFiles };
 	/** The sectors on this machine's own storage paths, without proxy storage. */
 	readonly local?: LocalSource | undefined;
 	/**
@@ -40,6 +44,7 @@ export interface Workers {
 	 */
 	requireProvers(): Promise<void>;
 	readonly probes: ReturnType<typeof probeProvers>;
+	readonly usableMemory: typeof usableMemory;
 	/** Applies to all later proofs in built-in slots. */
 	setMemoryMode(mode: MemoryMode): void;
 	close(): Promise<void>;
@@ -88,11 +93,13 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 		checker,
 		source,
 		local: source,
+		files: { listReplicas, readPAuxFiles },
 		requireProvers: () => {
 			const isProverOnly = storage === undefined && chain === undefined;
 			return requireProvers({ own, external: external.flat(), winning: requiredWinning, isProverOnly }, components);
 		},
 		probes: probeProvers({ own, external: external.flat() }),
+		usableMemory,
 		setMemoryMode: (mode) => {
 			for (const { config: slot, first, natives } of own) {
 				if (slot.worker !== undefined) continue;

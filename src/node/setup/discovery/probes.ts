@@ -2,6 +2,7 @@
 import { BulkDecoder } from '../../../adapters/chain/bulk-decoder.ts';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { isUnreachable } from '../../../adapters/chain/errors.ts';
+import { SOCKETS } from '../../../adapters/chain/lotus-chain.ts';
 import { permissionsOf } from '../../../adapters/chain/permissions.ts';
 import { RpcEndpoint } from '../../../adapters/chain/rpc-endpoint.ts';
 import { existingPaths, probeStorage } from '../../../adapters/native/probe-storage.ts';
@@ -25,7 +26,7 @@ export type Call = <T>(method: string, params: readonly unknown[], read: (result
 
 async function open({ url, tokenFile }: Endpoint, version: 'v0' | 'v1'): Promise<RpcEndpoint> {
 	const token = tokenFile && (await readToken(tokenFile));
-	const components = { clock: createClock(), metrics: createMetrics(), reader: new BulkDecoder() };
+	const components = { clock: createClock(), metrics: createMetrics(), http: SOCKETS, reader: new BulkDecoder() };
 	return new RpcEndpoint(components, { url, version, ...(token && { token }) }, limits.discoveryMs);
 }
 

@@ -8,6 +8,7 @@ import type { MeshKey } from '../../../codec/mesh-key.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { shuffled } from '../../../ports/random.ts';
 import { readJson } from '../../base/control/body.ts';
 import { restoredFile } from '../../base/home/restored.ts';
 import { bytes, count, list } from '../../base/messaging/bounds.ts';
@@ -37,7 +38,18 @@ const NewKeyRequest = z.object({ graceMs: z.int().min(0).max(limits.keyGraceMost
 
 export interface RotationParts
 	extends Needs<
-		'home' | 'clock' | 'log' | 'roster' | 'core' | 'mesh' | 'queries' | 'values' | 'tasks' | 'alarms' | 'control'
+		| 'home'
+		| 'clock'
+		| 'random'
+		| 'log'
+		| 'roster'
+		| 'core'
+		| 'mesh'
+		| 'queries'
+		| 'values'
+		| 'tasks'
+		| 'alarms'
+		| 'control'
 	> {
 	readonly keeper: { onChange(listener: () => void): void };
 	readonly net: { readonly keys: { use(keys: readonly MeshKey[]): void; isRefusedBy(peer: NodeId): boolean } };
@@ -114,14 +126,14 @@ class Rotation {
 
 	/** Asks a few members for the missing keys. An older key serves only to meet a member that is behind, so it can wait. */
 	async fetch(signal: AbortSignal): Promise<void> {
-		const { mesh, queries, clock } = this.#node;
+		const { mesh, queries, clock, random } = this.#node;
 		const keyring = this.#keyring;
 		const peers = mesh.peers();
 		if (peers.length === 0 || keyring.missing().length === 0) return;
 		if (keyring.current() !== undefined && clock.now() < this.#fetchOlderAt) return;
 		this.#fetchOlderAt = clock.now() + limits.olderKeyPollMs;
 		const holders = this.#holders();
-		const turns = peers.map((peer) => ({ peer, turn: Math.random() - Number(holders.has(peer)) }));
+		const turns = shuffled(random, peers).map((peer) => ({ peer, turn: -Number(holders.has(peer)) }));
 		const ask = async ({ peer }: { readonly peer: NodeId }): Promise<void> => {
 			const keys = await queries.ask(peer, MESH_KEYS, null, { signal, timeoutMs: limits.keyAnswerMs }).catch(expected);
 			if (keys instanceof Error) return;

@@ -5,17 +5,12 @@
 import { EventEmitter, once } from 'node:events';
 import { open } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fakeDamoclesManager } from '../../../support/fakes/damocles-manager.ts';
+import { fakeDamoclesManager, isFinal, SWEEP_MS } from '../../../support/fakes/damocles-manager.ts';
 import { openExtProver } from '../damocles.ts';
 import { type Caller, type Duty, without } from './caller.ts';
 
 /** Proving starts ten epochs after the challenge (`DefaultChallengeConfidence` in modules/poster/poster.go). */
 const EPOCHS = 70;
-/** `DefaultWorkerProverConfig` in modules/config.go. */
-const JOB_MAX_TRY = 2;
-const HEARTBEAT_TIMEOUT_MS = 15_000;
-/** `RetryFailedJobsInterval` in dep/prover.go. */
-const SWEEP_MS = 10_000;
 
 /** `generatePoStForPartitionBatch` in modules/poster/runner.go. It gives up on an error, and repeats after faults. */
 async function runBatch(duty: Duty, ask): Promise<void> {
@@ -48,17 +43,9 @@ export function extProverCaller({ stack }): Caller {
 export async function workerProverCaller({ stack, note }): Promise<Caller> {
 	const manager = await fakeDamoclesManager();
 	stack.defer(manager.close);
-	const isFinal = ({ state, error, tries }) => state === 'finished' && (error === '' || tries >= JOB_MAX_TRY);
 	const sweeps = new EventEmitter();
-	// `MakeJobsDie`, then `RetryFailedJobs`.
 	const sweep = () => {
-		for (const job of manager.jobs.values()) {
-			if (job.state === 'running' && performance.now() - job.heartbeatMs > HEARTBEAT_TIMEOUT_MS)
-				Object.assign(job, { state: 'finished', error: 'heartbeat timeout' });
-			if (job.state !== 'finished' || isFinal(job)) continue;
-			note(`${job.Id} is offered again, with ${job.tries} tries used: ${job.error}`);
-			job.state = 'ready';
-		}
+		for (const job of manager.sweep()) note(`${job.Id} is offered again, with ${job.tries} tries used: ${job.error}`);
 		sweeps.emit('swept');
 	};
 	stack.use(setInterval(sweep, SWEEP_MS));
@@ -71,7 +58,7 @@ export async function workerProverCaller({ stack, note }): Promise<Caller> {
 				const job = manager.add(wanted);
 				// `runNotifyJobDone`
 				while (!isFinal(job)) await sleep(3_000, undefined, { signal: duty.signal });
-				if (job.error !== '') throw new Error(`the last of ${JOB_MAX_TRY} tries failed: ${job.error}`);
+				if (job.error !== '') throw new Error(`the last of ${job.tries} tries failed: ${job.error}`);
 				return job.output;
 			}),
 	};

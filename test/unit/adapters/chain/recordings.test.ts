@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { BulkDecoder } from '../../../../src/adapters/chain/bulk-decoder.ts';
-import { LotusChain } from '../../../../src/adapters/chain/lotus-chain.ts';
+import { LotusChain, SOCKETS } from '../../../../src/adapters/chain/lotus-chain.ts';
 import { RpcEndpoint } from '../../../../src/adapters/chain/rpc-endpoint.ts';
 import { messageFromJson, signedMessageFromJson } from '../../../../src/codec/lotus-json.ts';
 import { signedMessageCid } from '../../../../src/codec/message.ts';
@@ -27,7 +27,7 @@ let current: Recording | undefined;
 const node = await scriptedNode({ call: (request) => replay(request, current) });
 const chain = new LotusChain(components, { endpoints: [{ url: node.url, token: 'token' }] });
 const reader = new BulkDecoder();
-const endpoint = new RpcEndpoint({ ...components, reader }, { url: node.url, token: 'token' }, 10_000);
+const endpoint = new RpcEndpoint({ ...components, http: SOCKETS, reader }, { url: node.url, token: 'token' }, 10_000);
 after(async () => {
 	await chain.close();
 	await reader.close();

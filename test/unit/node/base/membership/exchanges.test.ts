@@ -61,7 +61,7 @@ function exchange(node: MemoryNode, answer?: (event: Event, sync: SyncExchange) 
 	const rosters: Uint8Array[] = [];
 	const identity = Ed25519Identity.generate();
 	const sync: SyncExchange = new SyncExchange(
-		{ streams: node.streams, identity, log: memoryLog() },
+		{ streams: node.streams, identity, clock: systemClock, log: memoryLog() },
 		{
 			enqueue: (event) => {
 				events.push(event);
@@ -210,7 +210,8 @@ test('a probe succeeds if any member reaches the peer, and fails otherwise', asy
 	await until('all are connected', () => nodes.every(({ peers }) => peers.size === 2));
 	const events: Event[] = [];
 	const prober = new Prober({ ...a, clock: systemClock }, (event) => events.push(event));
-	network.setReachable(a.id, c.id, false);
+	network.silence(a.id, c.id);
+	network.unlink(a.id, c.id, 'reset');
 	await prober.probe({ type: 'probe', peer: c.id, via: [b.id], timeoutMs: 60_000 });
 	c.kill();
 	await prober.probe({ type: 'probe', peer: c.id, via: [b.id], timeoutMs: 60_000 });

@@ -14,6 +14,7 @@ import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { member } from '../../../../support/operations.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
+import { systemClock } from '../../../../support/system-clock.ts';
 
 const operator = Ed25519Identity.generate();
 const MODE = { name: 'mode', schema: z.string(), durable: true };
@@ -48,7 +49,7 @@ function mesh() {
 			clock,
 			log: silentLog,
 			values: { list: () => published as never, publish: (_type, _subject, value) => void published.push({ value }) },
-			queries: new Queries(streams, identity.id, () => ({ peers })),
+			queries: new Queries({ streams, clock: systemClock }, identity.id, () => ({ peers })),
 			roster: () => rosters[name],
 		});
 		const applied: string[] = [];

@@ -11,10 +11,13 @@ import { BATCH } from '../../../../../src/node/base/messaging/batches.ts';
 import { sectorId, text } from '../../../../../src/node/base/messaging/bounds.ts';
 import { MINER_NODES, Queries } from '../../../../../src/node/base/messaging/queries.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
+import { systemClock } from '../../../../support/system-clock.ts';
 
 const GREET = { name: 'greet', callers: 'members', request: z.string(), response: z.string() };
 const streams = new Map(['a', 'b'].map((id) => [id, new MemoryStreams(id, (peer) => streams.get(peer))]));
-const [a, b] = [...streams].map(([id, own]) => new Queries(own, id, () => ({ peers: [{ id: 'a' }, { id: 'b' }] })));
+const [a, b] = [...streams].map(
+	([id, own]) => new Queries({ streams: own, clock: systemClock }, id, () => ({ peers: [{ id: 'a' }, { id: 'b' }] })),
+);
 b.handle(GREET, (word, peer) => {
 	if (word === '') throw new PosterError('no-word', 'the word is empty', { advice: 'Say hello.' });
 	return `${word} ${peer}`;
@@ -96,7 +99,7 @@ test('the operator key authorizes its own node while the key is there, and no ot
 	const peers = homes.map(({ identity }) => ({ id: identity.id, roles: ['bootstrap'], miners: [] }));
 	const wires = new Map(peers.map(({ id }) => [id, new MemoryStreams(id, (peer) => wires.get(peer))]));
 	const [operator, server, other] = peers.map(
-		({ id }, i) => new Queries(wires.get(id), id, () => ({ peers }), homes[i]),
+		({ id }, i) => new Queries({ streams: wires.get(id), clock: systemClock }, id, () => ({ peers }), homes[i]),
 	);
 	const request = z.looseObject({ miner: z.int() });
 	const ECHO = { name: 'echo', callers: MINER_NODES, request, response: request };

@@ -6,8 +6,15 @@ import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alerts/incident.ts';
 import { httpReceiver, httpReceivers } from '../../../../../src/node/monitoring/alerts/receivers.ts';
 import { alertReceiver } from '../../../../support/fakes/alert-receiver.ts';
+import { systemClock } from '../../../../support/system-clock.ts';
+import { host } from '../../../../support/system-host.ts';
 
-const options = { network: 'testing', wallMs: () => 5000, signal: new AbortController().signal };
+const options = {
+	network: 'testing',
+	...host,
+	clock: { ...systemClock, wallMs: () => 5000 },
+	signal: new AbortController().signal,
+};
 const alarm = {
 	code: 'storage-unavailable',
 	subject: '/mnt/1',

@@ -5,8 +5,15 @@ import { incidentsOf } from '../../../../../src/node/monitoring/alerts/incident.
 import { httpReceiver } from '../../../../../src/node/monitoring/alerts/receivers.ts';
 import { alertReceiver } from '../../../../support/fakes/alert-receiver.ts';
 import { jsonServer } from '../../../../support/fakes/json-server.ts';
+import { systemClock } from '../../../../support/system-clock.ts';
+import { host } from '../../../../support/system-host.ts';
 
-const options = { network: 'testing', wallMs: () => 5000, signal: new AbortController().signal };
+const options = {
+	network: 'testing',
+	...host,
+	clock: { ...systemClock, wallMs: () => 5000 },
+	signal: new AbortController().signal,
+};
 const PATHS = {
 	pagerDuty: '/v2/enqueue#routing_key=R0UTINGKEY',
 	telegram: '/bot123456:AB-c_d/sendMessage?chat_id=-1001',

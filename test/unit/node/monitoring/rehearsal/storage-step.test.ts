@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { badSectors, StorageStep } from '../../../../../src/node/monitoring/rehearsal/storage-step.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
+import { host } from '../../../../support/system-host.ts';
 
 test('nobody is told to restore or remove sectors that only gave no answer', () => {
 	const adviceFor = (code) => badSectors('disks', 1000, [{ sector: 7, code }]).facts.advice;
@@ -18,6 +19,7 @@ test('a round fetches the configured sectors, but no more than a partition holds
 	const fetchedOf = async (proofType) => {
 		let fetched = 0;
 		const step = new StorageStep({
+			...host,
 			clock: new ManualClock(),
 			settings: { current: { rehearsal: { sectors: 3, intervalEpochs: 6 } } },
 			proofTypes: [proofType],

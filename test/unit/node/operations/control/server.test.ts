@@ -367,15 +367,14 @@ test('an idle event stream sends a comment at least once a minute, and stops whe
 	timeout: 60_000,
 }, async (t) => {
 	const { call, source } = await running(t);
-	t.mock.timers.enable({ apis: ['setInterval'] });
 	const reader = (await call('/events')).body?.pipeThrough(new TextDecoderStream()).getReader();
 	assert.ok(reader);
 	assert.equal((await reader.read()).value, ': open\n\n');
 	for (let minute = 0; minute < 30; minute++) {
-		t.mock.timers.tick(60_000);
+		source.clock.advance(60_000);
 		assert.match((await reader.read()).value ?? '', /^(: keep-alive\n\n)+$/);
 	}
 	await reader.cancel();
 	await until('the client is unsubscribed', () => source.listeners === 0);
-	assert.doesNotThrow(() => t.mock.timers.tick(60_000), 'nothing is written to the closed stream');
+	assert.doesNotThrow(() => source.clock.advance(60_000), 'nothing is written to the closed stream');
 });

@@ -11,11 +11,13 @@ import { serveDashboard } from '../../../../../src/node/operations/dashboard/ser
 import { trendOf } from '../../../../../src/node/operations/dashboard/trend.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
+import { host } from '../../../../support/system-host.ts';
 
 async function optionsFor(t) {
 	const folder = await mkdtemp(join(tmpdir(), 'poster-dashboard-'));
 	t.after(() => rm(folder, { recursive: true }));
 	return {
+		...host,
 		file: join(folder, 'dashboard.json'),
 		clock: new ManualClock(),
 		log: silentLog,

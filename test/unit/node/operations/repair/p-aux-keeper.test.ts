@@ -8,6 +8,7 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { PAuxKeeper } from '../../../../../src/node/operations/repair/p-aux-keeper.ts';
 import { PAuxStore } from '../../../../../src/node/operations/repair/p-aux-store.ts';
+import { systemClock } from '../../../../support/system-clock.ts';
 
 const MINER = 1000;
 const VECTORS = join(import.meta.dirname, '../../../../vectors/native');
@@ -29,6 +30,7 @@ async function world(t, paths = ['/even', '/odd']) {
 		restart() {
 			self.store = new PAuxStore(folder);
 			self.keeper = new PAuxKeeper({
+				clock: systemClock,
 				store: self.store,
 				source: { folderOf: (_, sector) => sector % paths.length },
 				configuredPaths: () => paths,

@@ -8,6 +8,7 @@ import { type ReadOutcome, ReadQueue } from '../../../../../src/node/proving/sto
 import { MINER } from '../../../../support/core.ts';
 import { FakeVanillaSource } from '../../../../support/fakes/fake-vanilla.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
+import { systemClock } from '../../../../support/system-clock.ts';
 import { until } from '../../../../support/until.ts';
 import { fakeManifest, workOf } from '../../../../support/work-items.ts';
 
@@ -15,7 +16,7 @@ import { fakeManifest, workOf } from '../../../../support/work-items.ts';
 function setUp(sectors: number) {
 	const manifest = fakeManifest(...Array.from({ length: sectors }, (_, i) => i));
 	const source = new FakeVanillaSource(MINER, manifest);
-	const queue = new ReadQueue({ source, log: memoryLog() });
+	const queue = new ReadQueue({ source, clock: systemClock, log: memoryLog() });
 	const opened = new Set<SectorNumber>();
 	const { proofType, miner, randomness } = workOf(manifest);
 	const challenge = { proofType, miner, randomness };

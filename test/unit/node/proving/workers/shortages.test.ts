@@ -9,6 +9,7 @@ import { test } from 'node:test';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { resourceSteps } from '../../../../../src/node/monitoring/rehearsal/resources-step.ts';
 import { memoryShortage, parameterDisk, usableMemory } from '../../../../../src/node/proving/workers/shortages.ts';
+import { host } from '../../../../support/system-host.ts';
 
 const GB = 1e9;
 const onLinux = { skip: process.platform !== 'linux' };
@@ -42,7 +43,7 @@ async function withParameters(t) {
 function rehearse(wanted, stepMs: number) {
 	let now = 0;
 	const clock = { now: () => (now += stepMs), after: () => () => undefined };
-	const steps = resourceSteps({ ...wanted, clock, core: { nameOf: () => 'a' } })();
+	const steps = resourceSteps({ ...host, ...wanted, clock, workers: { usableMemory }, core: { nameOf: () => 'a' } })();
 	return Promise.all(steps.map((step) => step.run({ signal: new AbortController().signal, timeoutMs: 1 })));
 }
 

@@ -14,6 +14,7 @@ import { keyAlarms } from '../../../../../src/node/setup/rotation/report.ts';
 import { startRotation } from '../../../../../src/node/setup/rotation/start.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { silentLog as log } from '../../../../support/silent-log.ts';
+import { host } from '../../../../support/system-host.ts';
 
 const HOUR_MS = 3_600_000;
 const { signal } = new AbortController();
@@ -104,6 +105,7 @@ for (const graceMs of [10_000, HOUR_MS]) {
 			{ id: 'away', name: 'away', self: false, isUp: false },
 		];
 		await startRotation({
+			...host,
 			...{ home, clock, log, roster: () => roster, keeper: { onChange: ignore }, queries: { handle: ignore } },
 			core: { self: 'op', members: () => members },
 			mesh: { peers: () => [] },
