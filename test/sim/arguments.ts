@@ -1,10 +1,12 @@
 /** The command line of the simulator. */
+import { availableParallelism } from 'node:os';
 import { parseArgs } from 'node:util';
 import { COMPARABLE, type Comparable } from './against.ts';
 import { FAULT_CLASSES, type FaultClass } from './faults.ts';
 import { KINDS, type Kind } from './plan.ts';
 
 export const USAGE = `npm run sim -- [options]
+  --whole            run whole nodes instead of the core; it takes --seeds, --first-seed, --jobs, --trace and --json
   --nodes N          machines of each mesh, 1 to 1000 (default: 2 to 20, drawn from the seed)
   --seeds K          how many seeds (default 100)
   --first-seed S     the first of them (default 1)
@@ -15,11 +17,12 @@ export const USAGE = `npm run sim -- [options]
   --fees             also draw real partition sizes, gas, prices, limits and balances (default: 2 to 8 machines)
   --against RELEASE  fail on an excused miss that this release (${COMPARABLE.join(', ')}) does not have on the same seed
   --only LIST        with one seed: indexes of the faults to keep
-  --jobs J           processes (default 1)
+  --jobs J           processes (default 1, or with --whole one per core)
   --trace            with one seed: print everything that was decided
   --json             print the JSON object alone`;
 
 export interface Arguments {
+	readonly whole: boolean;
 	readonly nodes: number | null;
 	readonly seeds: number;
 	readonly firstSeed: number;
@@ -46,6 +49,7 @@ export function readArguments(argv: readonly string[]): Arguments {
 	const { values } = parseArgs({
 		args: [...argv],
 		options: {
+			whole: { type: 'boolean', default: false },
 			nodes: { type: 'string' },
 			seeds: { type: 'string', default: '100' },
 			'first-seed': { type: 'string', default: '1' },
@@ -53,7 +57,7 @@ export function readArguments(argv: readonly string[]): Arguments {
 			faults: { type: 'string', default: 'all' },
 			only: { type: 'string' },
 			against: { type: 'string' },
-			jobs: { type: 'string', default: '1' },
+			jobs: { type: 'string' },
 			recoveries: { type: 'boolean', default: false },
 			attached: { type: 'boolean', default: false },
 			fees: { type: 'boolean', default: false },
@@ -71,7 +75,11 @@ export function readArguments(argv: readonly string[]): Arguments {
 		throw new Error(`--against is one of ${COMPARABLE.join(', ')}, not ${values.against}`);
 	if (values.fees && (values.attached || against !== null))
 		throw new Error('--fees works with neither --attached nor --against');
+	const foreign = argv.find((word) => /^--(nodes|kind|faults|only|against|recoveries|attached|fees)\b/.test(word));
+	if (values.whole && foreign !== undefined)
+		throw new Error(`--whole draws everything from the seed, and takes no ${foreign}`);
 	return {
+		whole: values.whole,
 		nodes: values.nodes === undefined ? null : integer('--nodes', values.nodes, 1, NODES_MOST),
 		seeds,
 		firstSeed: integer('--first-seed', values['first-seed'], 0, SEED_MOST),
@@ -79,7 +87,7 @@ export function readArguments(argv: readonly string[]): Arguments {
 		classes: classesOf(values.faults),
 		faults: values.faults,
 		only: only === undefined ? null : listOf(only).map((part) => integer('--only', part, 0, SEED_MOST)),
-		jobs: integer('--jobs', values.jobs, 1, JOBS_MOST),
+		jobs: integer('--jobs', values.jobs ?? `${values.whole ? availableParallelism() : 1}`, 1, JOBS_MOST),
 		recoveries: values.recoveries,
 		attached: values.attached,
 		fees: values.fees,

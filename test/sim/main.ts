@@ -21,6 +21,11 @@ async function main(argv: readonly string[]): Promise<void> {
 	}
 	const given = readArguments(argv);
 	const say = given.json ? console.error : console.log;
+	if (given.whole) {
+		const { runCampaign } = await import('./whole/campaign.ts');
+		process.exitCode = (await runCampaign(given, say)) ? 0 : 1;
+		return;
+	}
 	const report = new Report();
 	const begun = performance.now();
 	const used = process.cpuUsage();

@@ -1,0 +1,69 @@
+/** `npm run sim -- --whole`: plays many seeds in child processes, and prints what the oracle finds. */
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import type { Arguments } from '../arguments.ts';
+import { KNOWN_FAILURES } from './known-failures.ts';
+import { range } from './layout.ts';
+import { RULES } from './oracle.ts';
+import { describeFaults, describeLayout, drawPlan } from './plan.ts';
+import type { Played } from './play.ts';
+
+type Options = Pick<Arguments, 'seeds' | 'firstSeed' | 'jobs' | 'trace'>;
+
+/** Resolves with whether every finding is a known one. The last line is the summary as JSON. */
+export async function runCampaign(options: Options, say: (line: string) => void): Promise<boolean> {
+	const plans = range(options.seeds, options.firstSeed).map(drawPlan);
+	const counts = Object.fromEntries(RULES.map((rule) => [rule, 0]));
+	let isOk = true;
+	await playAll(
+		plans.map(({ seed }) => seed),
+		options,
+		(seed, { findings, trace }) => {
+			const plan = plans[seed - options.firstSeed];
+			for (const line of trace) say(line);
+			const known = findings.map((finding) => KNOWN_FAILURES.find((failure) => failure.matches(finding, plan)));
+			if (findings.length > 0) say(`seed ${seed}: ${describeFaults(plan)}\n  in: ${describeLayout(plan.layout)}`);
+			for (const [index, { rule, detail }] of findings.entries())
+				say(`  ${known[index] ? `known (${known[index].what})` : 'NEW'} ${rule}: ${detail}`);
+			if (known.includes(undefined)) say(`  repeat: npm run sim -- --whole --seeds 1 --first-seed ${seed} --trace`);
+			for (const rule of new Set(findings.map((finding) => finding.rule))) counts[rule]++;
+			const gone = KNOWN_FAILURES.filter((failure) => failure.seed === seed && !known.includes(failure));
+			for (const { what } of gone) say(`seed ${seed} no longer shows "${what}": update known-failures.ts`);
+			isOk &&= !known.includes(undefined) && gone.length === 0;
+		},
+	);
+	const layouts = new Set(plans.map(({ layout }) => describeLayout(layout))).size;
+	const faultKinds = new Set(plans.flatMap(({ faults }) => faults.map(({ kind }) => kind))).size;
+	console.log(JSON.stringify({ seeds: plans.length, layouts, faultKinds, ...counts }));
+	return isOk;
+}
+
+/** Each child has one I/O thread, so that its file operations end in a fixed order. */
+export async function playAll(
+	seeds: readonly number[],
+	{ jobs, trace }: Pick<Options, 'jobs' | 'trace'>,
+	take: (seed: number, played: Played) => void,
+): Promise<void> {
+	const queue = seeds.values();
+	const work = async (): Promise<void> => {
+		const child = fork(import.meta.filename, { env: { ...process.env, UV_THREADPOOL_SIZE: '1' } });
+		const exited = once(child, 'exit');
+		for (const seed of queue) {
+			child.send({ seed, trace });
+			const [played] = await Promise.race([once(child, 'message'), exited]);
+			if (played?.digest === undefined) throw new Error(`seed ${seed} crashed the simulator`);
+			take(seed, played);
+		}
+		child.kill();
+	};
+	await Promise.all(range(Math.min(jobs, seeds.length)).map(work));
+}
+
+if (import.meta.main) {
+	const player = import('./play.ts');
+	process.on('message', ({ seed, trace }) => {
+		void player
+			.then(({ play }) => play(drawPlan(seed)))
+			.then((played) => process.send({ ...played, trace: trace ? played.trace : [] }));
+	});
+}

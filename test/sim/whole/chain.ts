@@ -1,0 +1,209 @@
+/** The embedded chain behind several full nodes, each on a host of its own. */
+
+import { activeSectors } from '../../../src/devnet/actor/state.ts';
+import { postChallenge } from '../../../src/devnet/chain/randomness.ts';
+import { deadlineInfo, nextNotElapsed } from '../../../src/devnet/deadlines.ts';
+import { createChain } from '../../../src/devnet/devnet.ts';
+import { exportedKey, type Key } from '../../../src/devnet/keys.ts';
+import type { Answer, RpcServer } from '../../../src/devnet/rpc/server.ts';
+import type { DeadlineInfo } from '../../../src/domain/chain.ts';
+import type { Log } from '../../../src/ports/log.ts';
+import { TagVerifier, tagProof } from '../../support/fakes/tag-verifier.ts';
+import { commROf, SEAL_TYPE, WINDOW_TYPE } from './fakes/disk.ts';
+import { ProcessClock, START_WALL_MS, type VirtualTime } from './fakes/time.ts';
+import type { Server, Web } from './fakes/web.ts';
+import type { Layout, MinerLayout } from './layout.ts';
+
+export const NETWORK = 'simulation';
+const PORT = 1234;
+const PING_MS = 5_000;
+const NEVER = new AbortController().signal;
+
+export class SimChain {
+	readonly parts: ReturnType<typeof createChain>;
+	/** Those of the mesh, and a last one for the caller. */
+	readonly fullNodes: readonly FullNodeHost[];
+	#adminToken = '';
+
+	constructor(layout: Layout & { epochMs: number }, time: VirtualTime, web: Web, log: Log) {
+		const { epochMs, startEpoch, policy } = layout;
+		const count = 2 + Math.max(0, ...layout.machines.flatMap(({ fullNodes = [] }) => fullNodes));
+		const options = { networkName: NETWORK, epochMs, startEpoch, policy, genesisTimestamp: START_WALL_MS / 1000 };
+		this.parts = createChain(
+			{ ...options, fullNodes: count, miners: layout.miners.map(genesisMiner) },
+			{ clock: new ProcessClock(time), log, verifier: new TagVerifier() },
+		);
+		this.fullNodes = this.parts.servers.map((server, index) => new FullNodeHost(this, server, index, time, web));
+	}
+
+	async start(): Promise<void> {
+		this.#adminToken = await this.parts.tokens.upTo('admin');
+		for (const fullNode of this.fullNodes) fullNode.start();
+		this.parts.ticker.resume();
+	}
+
+	get height(): number {
+		return this.parts.node.chain.head.height;
+	}
+
+	get seed(): string {
+		return this.parts.node.options.seed;
+	}
+
+	/** Calls a `Filecoin.…` or `Devnet.…` method as the administrator, on a full node that no fault touches. */
+	async call(method: string, ...params: readonly unknown[]) {
+		const head = { url: '/rpc/v1', headers: { authorization: `Bearer ${this.#adminToken}` } };
+		const text = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params });
+		const { body } = await this.parts.servers.at(-1).answer(head, async () => text, NEVER);
+		const { result, error } = JSON.parse(body);
+		if (error) throw new Error(`${method}: ${error.message}`);
+		return result;
+	}
+
+	/** A token that no other machine has. */
+	async newToken(permission: 'read' | 'sign'): Promise<string> {
+		const { tokens } = this.parts;
+		// The next token differs from all earlier ones once a token has been revoked.
+		tokens.revoke(await tokens.make([]));
+		return tokens.upTo(permission);
+	}
+
+	/** The control address from which the mesh sends. */
+	senderOf(miner: number): string {
+		return this.#senderKey(miner).address;
+	}
+
+	/** The content of its key file. */
+	exportSender(miner: number): string {
+		return exportedKey(this.#senderKey(miner));
+	}
+
+	/** The address from which the caller sends. */
+	workerOf(miner: number): string {
+		return this.parts.genesis.workers.get(miner).address;
+	}
+
+	/** The miner actor's state at the head. */
+	miner(id: number) {
+		return this.parts.node.chain.head.after.miners.get(id);
+	}
+
+	/** The epochs of the deadline's next occurrence that has not closed. */
+	deadline(miner: number, index: number): DeadlineInfo {
+		const { policy } = this.parts.node.options;
+		return nextNotElapsed(policy, deadlineInfo(policy, this.miner(miner).periodStart, index, this.height));
+	}
+
+	faults(miner: number): number[] {
+		return this.miner(miner).deadlines.flatMap(({ partitions }) => partitions.flatMap(({ faults }) => [...faults]));
+	}
+
+	/** Whether every partition of the open deadline has a proof on chain. The chain accepts most proofs unverified. */
+	hasLanded(miner: number, index: number): boolean {
+		const { partitions, posted, proofs } = this.miner(miner).deadlines[index];
+		const randomness = postChallenge(this.seed, miner, this.deadline(miner, index).challenge);
+		const isValid = ({ partitions: [partition], proof }): boolean => {
+			const sectors = [...activeSectors(partitions[partition])].map((number) => ({
+				number,
+				commR: commROf(miner, number),
+			}));
+			return Buffer.from(proof).equals(tagProof({ proofType: WINDOW_TYPE, miner, randomness, sectors }));
+		};
+		return posted.size === partitions.length && proofs.every(isValid);
+	}
+
+	#senderKey(miner: number): Key {
+		const { world, keys } = this.parts.genesis;
+		const { key } = world.accounts.get(world.miners.get(miner).control[0]);
+		return keys.find(({ address }) => address === key);
+	}
+}
+
+function genesisMiner({ id, deadlines, periodOffset = 0, partitionSectors }: MinerLayout) {
+	const sectors = Object.entries(deadlines).flatMap(([deadline, numbers]) =>
+		numbers.map((number) => ({ number, commR: commROf(id, number), sealProof: SEAL_TYPE, deadline: Number(deadline) })),
+	);
+	return { id, proofType: WINDOW_TYPE, periodOffset, partitionSectors, sectors, controlKeys: [{ type: 'secp256k1' }] };
+}
+
+/** One Lotus daemon. */
+export class FullNodeHost {
+	readonly host: string;
+	readonly url: string;
+	readonly server: RpcServer;
+	readonly index: number;
+	clock: ProcessClock;
+	/** While this is set, the node has no peers: its head stays, and it relays no message. */
+	#stalledHead: Answer | undefined;
+	readonly #parts: { readonly chain: SimChain; readonly time: VirtualTime; readonly web: Web };
+
+	constructor(chain: SimChain, server: RpcServer, index: number, time: VirtualTime, web: Web) {
+		this.#parts = { chain, time, web };
+		this.server = server;
+		this.index = index;
+		this.host = `lotus-${index + 1}.invalid`;
+		this.url = `ws://${this.host}:${PORT}/rpc/v1`;
+	}
+
+	start(): void {
+		this.clock = new ProcessClock(this.#parts.time);
+		this.#parts.web.bind(this, `0.0.0.0:${PORT}`, this.#served());
+	}
+
+	kill(): void {
+		this.clock.kill();
+	}
+
+	/** The returned function lets it sync again. */
+	async stall(): Promise<() => void> {
+		const { chain } = this.#parts;
+		const result = await chain.call('Filecoin.ChainHead');
+		this.#stalledHead = { status: 200, body: JSON.stringify({ jsonrpc: '2.0', id: 1, result }) };
+		chain.parts.node.setRelaying(this.index, false);
+		return () => {
+			this.#stalledHead = undefined;
+			chain.parts.node.setRelaying(this.index, true);
+			// A new subscription starts at the current head.
+			this.kill();
+			this.start();
+		};
+	}
+
+	#served(): Server {
+		const { server, clock } = this;
+		return {
+			answer: async (request, signal) => {
+				const text = request.body.toString();
+				const answer = await server.answer(request, async () => text, signal);
+				const isHead = answer.status === 200 && text.includes('"Filecoin.ChainHead"');
+				return { type: 'application/json', ...((isHead && this.#stalledHead) || answer) };
+			},
+			accept: (request) => {
+				const serve = server.accept(request);
+				if (typeof serve !== 'function') return serve;
+				return (socket) => {
+					const send = socket.send.bind(socket);
+					socket.send = (text) => {
+						const frame = this.#stalledHead === undefined ? text : this.#whileStalled(text);
+						if (frame !== undefined) send(frame);
+					};
+					const ping = (): void => {
+						socket.ping();
+						if (!socket.isClosed) clock.after(PING_MS, ping);
+					};
+					ping();
+					serve(socket as never);
+				};
+			},
+		};
+	}
+
+	/** A stalled node reports its old head to a new subscriber, and no change after that. */
+	#whileStalled(text: string): string | undefined {
+		const frame = JSON.parse(text);
+		if (frame.method !== 'xrpc.ch.val') return text;
+		const [channel, [{ Type }]] = frame.params;
+		const current = [{ Type, Val: JSON.parse(this.#stalledHead.body).result }];
+		return Type === 'current' ? JSON.stringify({ ...frame, params: [channel, current] }) : undefined;
+	}
+}

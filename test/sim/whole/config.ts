@@ -1,0 +1,50 @@
+/** The config that an operator would write for a machine of the layout. */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { stringify } from 'smol-toml';
+import { serves, submits } from './layout.ts';
+import type { Machine } from './machine.ts';
+import { webhookOf } from './receivers.ts';
+import type { World } from './world.ts';
+
+export const keyFileOf = ({ home }: Machine, miner: number): string => join(home.paths.root, `key-f0${miner}`);
+
+/** Also writes the token file and the key files. */
+export async function writeConfig(world: World, machine: Machine): Promise<void> {
+	const { layout, chain, callers } = world;
+	const { roles, slots = 1, fullNodes = [0], hasKeyFiles, receivers = [], hasAdapter, config } = machine.layout;
+	const has = (role: string): boolean => roles.includes(role);
+	const [first, ...fallback] = fullNodes.map((index) => ({
+		url: chain.fullNodes[index].url,
+		token_file: machine.tokenFile,
+	}));
+	const signed = layout.miners.filter(
+		(miner) => submits(miner) && !miner.isUnlisted && serves(machine.layout, miner.id),
+	);
+	const walletOf = (miner: number): string => {
+		if (!hasKeyFiles) return 'node';
+		writeFileSync(keyFileOf(machine, miner), chain.exportSender(miner), { mode: 0o600 });
+		return keyFileOf(machine, miner);
+	};
+	if (has('chain')) await machine.installToken(has('submitter') && !hasKeyFiles ? 'sign' : 'read');
+	const sections = {
+		epoch_ms: layout.epochMs,
+		proofs: { test_parameters: machine.hardware.params },
+		// No process is ever started.
+		native: { worker: ['poster-native'] },
+		alerts: { webhook: receivers.map(webhookOf) },
+		...(has('chain') && { chain: { ...first, fallback } }),
+		...(has('submitter') && {
+			submitter: { max_fee_fil: '5', miners: signed.map(({ id }) => ({ miner: `f0${id}`, wallet: walletOf(id) })) },
+		}),
+		...(has('storage') && { storage: { paths: machine.disks.map(({ path }) => path) } }),
+		...(has('prover') && { prover: { slots } }),
+		...(layout.hasWinning && (has('storage') || has('prover') || hasAdapter) && { winning: {} }),
+		...(hasAdapter && callers[0].adapterConfig(callers)),
+	};
+	const merged = Object.entries({ ...sections, ...config }).map(([name, section]) => [
+		name,
+		typeof section === 'object' ? { ...sections[name], ...section } : section,
+	]);
+	writeFileSync(machine.home.paths.config, stringify(Object.fromEntries(merged)));
+}

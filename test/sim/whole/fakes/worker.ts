@@ -1,0 +1,254 @@
+/** The native worker of one machine. Its proofs are hashes that take virtual time, and it reads real parameter files. */
+import { hash } from 'node:crypto';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Bitfield } from '../../../../src/domain/bitfield.ts';
+import { PosterError } from '../../../../src/domain/errors.ts';
+import { parameterFiles } from '../../../../src/domain/parameters.ts';
+import { proofShape } from '../../../../src/domain/proof.ts';
+import type { Config } from '../../../../src/node/base/config/config.ts';
+import { LocalSource } from '../../../../src/node/proving/storage/local-source.ts';
+import { slotNames } from '../../../../src/node/proving/workers/builtin-provers.ts';
+import type { Workers } from '../../../../src/node/proving/workers/workers.ts';
+import type { Clock } from '../../../../src/ports/clock.ts';
+import type { Log } from '../../../../src/ports/log.ts';
+import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../../src/ports/prover.ts';
+import { fakePAux, fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
+import { FakeChecker } from '../../../support/fakes/fake-vanilla.ts';
+import { TagVerifier, tagProof } from '../../../support/fakes/tag-verifier.ts';
+import { madeKey, madeParameters } from '../../../support/parameter-file.ts';
+import { commROf, Disk, DiskSource, type SectorIndex, WINDOW_TYPE, WINNING_TYPE } from './disk.ts';
+
+export type WorkerMode = 'vanilla' | 'check' | 'prove' | 'verify';
+
+const GB = 1e9;
+const STEPS = 10;
+const WINNING_MS = 2_000;
+const RESTART_MS = 5_000;
+/** The content of each parameter file, by name. */
+const PARAMETERS = new Map(
+	parameterFiles([WINDOW_TYPE, WINNING_TYPE], true).map(({ name, proofType, part }) => [
+		name,
+		(part === 'key' ? madeKey(`${proofType}`) : madeParameters(`${proofType}`, 128)).bytes,
+	]),
+);
+
+/** What a machine gives its workers. It outlasts their processes, and faults change it. */
+export class Hardware {
+	readonly #folder: string;
+	/** The parameter folder. */
+	readonly params: string;
+	readonly index: SectorIndex = new Map();
+	/** The workers that cannot allocate memory. */
+	readonly starved = new Set<WorkerMode>();
+	proofs: 'valid' | 'invalid' | 'endless' = 'valid';
+	proveMs: number;
+	winningMs = WINNING_MS;
+	freeBytes = 256 * GB;
+	isSpoolFull = false;
+	/** The statements of the proofs that its slots have finished, including samples. */
+	readonly proven: ProofJob['statement'][] = [];
+
+	constructor(folder: string, proveMs: number) {
+		this.#folder = folder;
+		this.params = join(folder, 'params');
+		this.proveMs = proveMs;
+		mkdirSync(this.params, { recursive: true });
+		this.fetchParameters();
+	}
+
+	/** Does what `poster-node params fetch` does. */
+	fetchParameters(): void {
+		for (const [name, bytes] of PARAMETERS) {
+			if (!this.#isIntact(name)) writeFileSync(join(this.params, name), bytes);
+		}
+	}
+
+	fileOf(proofType: number, part: 'key' | 'parameters'): string {
+		return join(this.params, parameterFiles([proofType], true).find((file) => file.part === part).name);
+	}
+
+	hasParameters(proofType: number): boolean {
+		return parameterFiles([proofType], true).every(({ name }) => this.#isIntact(name));
+	}
+
+	#isIntact(name: string): boolean {
+		const path = join(this.params, name);
+		return existsSync(path) && readFileSync(path).equals(PARAMETERS.get(name));
+	}
+
+	/** The error of a worker that cannot run, if any. */
+	failureOf(mode: WorkerMode): PosterError | undefined {
+		if (!this.starved.has(mode)) return undefined;
+		return new PosterError('native-exited', 'the native worker exited with SIGABRT', { meta: { signal: 'SIGABRT' } });
+	}
+
+	/** The workers that the config asks for. `disks` are those that the machine can mount. */
+	workers(config: Config, disks: readonly Disk[], { clock, log }: { clock: Clock; log: Log }): Workers {
+		const { storage, prover, submitter, winning, lotusWorker } = config;
+		const diskAt = (path: string): Disk =>
+			disks.find((disk) => disk.path === path) ?? Object.assign(new Disk(path), { outage: 'unmounted' });
+		const requireWorker = (): void => {
+			if (this.starved.has('vanilla')) throw this.failureOf('vanilla');
+		};
+		const open = (paths) => new DiskSource({ clock, index: this.index, requireWorker }, paths.map(diskAt));
+		const source = storage?.paths.length ? new LocalSource({ open, clock, log }, [...storage.paths]) : undefined;
+		const names = (prover?.slots ?? []).flatMap((slot, index) => slotNames(config, slot, index));
+		let samples = 0;
+		return {
+			verifier: new KeyedVerifier(this),
+			slots: names.map((name) => new TimedSlot(name, this, clock)),
+			winning: prover && winning && new TimedSlot('winning', this, clock),
+			builtIn: new Map(),
+			sample: async (proofType) => sampleAt(join(this.#folder, `sample-${samples++}`), proofType),
+			checker: [prover, submitter, winning, lotusWorker].some(Boolean) ? new SpoolChecker(this, clock) : undefined,
+			source,
+			local: source,
+			files: {
+				listReplicas: async ({ storage: [path], minerId }) => {
+					const disk = diskAt(path);
+					if (disk.outage !== undefined) return { code: 'hung', reason: `${path} cannot be listed`, path };
+					return Bitfield.of(disk.sectors(minerId, 'no-replica'));
+				},
+				readPAuxFiles: async ({ storage: paths, minerId }, sectors) => {
+					const readable = sectors.filter((one) => paths.some((path) => !diskAt(path).failureOf(minerId, one)));
+					return { files: new Map(readable.map((sector) => [sector, fakePAux(commROf(minerId, sector))])) };
+				},
+			},
+			requireProvers: async () => undefined,
+			probes: new Map(),
+			usableMemory: async () => this.freeBytes,
+			setMemoryMode: () => undefined,
+			close: async () => source?.close(),
+		};
+	}
+}
+
+function sampleAt(path: string, proofType: number): ProofJob {
+	const sector = { number: 1, commR: commROf(0, 1) };
+	const statement = { proofType, miner: 0, randomness: commROf(0, 0), sectors: [sector] } as ProofJob['statement'];
+	writeFileSync(path, fakeVanilla(statement, statement.sectors[0]));
+	return { statement, spool: { path, slotOf: () => 0 } };
+}
+
+/** It loads the keys when it starts, and keeps them. */
+class KeyedVerifier extends TagVerifier {
+	readonly #hardware: Hardware;
+	readonly #keys;
+
+	constructor(hardware: Hardware) {
+		super();
+		this.#hardware = hardware;
+		this.#keys = parameterFiles([WINDOW_TYPE, WINNING_TYPE], false).flatMap(({ name, proofType }) => {
+			const path = join(hardware.params, name);
+			return existsSync(path) ? { name, proofType, sha256: hash('sha256', readFileSync(path)), published: false } : [];
+		});
+	}
+
+	override async verifyPost(statement, proof, signal) {
+		await this.keys();
+		return super.verifyPost(statement, proof, signal);
+	}
+
+	override async verifySignature(...signed: Parameters<TagVerifier['verifySignature']>) {
+		await this.keys();
+		return super.verifySignature(...signed);
+	}
+
+	override async keys() {
+		const cause = this.#hardware.failureOf('verify');
+		if (cause)
+			throw new PosterError('verifier-unavailable', `the verifier is unavailable: ${cause.message}`, { cause });
+		await super.keys();
+		return this.#keys;
+	}
+}
+
+class SpoolChecker extends FakeChecker {
+	readonly #hardware: Hardware;
+
+	constructor(hardware: Hardware, clock: Clock) {
+		super(clock);
+		this.#hardware = hardware;
+	}
+
+	override async begin(request, path: string, createsFolder = true) {
+		const cause = this.#hardware.failureOf('check');
+		if (cause) throw new PosterError('check-unavailable', 'the check worker did not respond', { cause });
+		if (this.#hardware.isSpoolFull) throw new PosterError('spool-io', `${path}: No space left on device (os error 28)`);
+		const folder = join(path, '..');
+		if (createsFolder && !existsSync(folder)) mkdirSync(folder, { recursive: true });
+		return super.begin(request, path);
+	}
+}
+
+export class TimedSlot implements ProverSlot {
+	readonly name: string;
+	readonly #hardware: Hardware;
+	readonly #clock: Clock;
+	#isBusy = false;
+	#isClosed = false;
+
+	constructor(name: string, hardware: Hardware, clock: Clock) {
+		this.name = name;
+		this.#hardware = hardware;
+		this.#clock = clock;
+	}
+
+	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
+		const cause = this.#hardware.failureOf('prove');
+		if (this.#isClosed || this.#isBusy || cause)
+			throw new PosterError('prover-unavailable', `slot ${this.name} has no worker`, { cause });
+		this.#isBusy = true;
+		try {
+			signal.throwIfAborted();
+			return await this.#prove(job, onPhase, signal);
+		} catch (error) {
+			throw signal.aborted ? new PosterError('prover-cancelled', 'the proof was cancelled') : error;
+		} finally {
+			this.#isBusy = false;
+		}
+	}
+
+	async #prove({ statement, spool }: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal) {
+		const hardware = this.#hardware;
+		const refusal = (code: string, reason: string) => new PosterError('prover-failed', reason, { meta: { code } });
+		const { kind, vanillaBytes } = proofShape(statement.proofType);
+		if (!hardware.hasParameters(statement.proofType)) throw refusal('bad-params', 'the parameter file is unusable');
+		if (!existsSync(spool.path)) throw refusal('spool', `${spool.path} does not exist`);
+		const bytes = readFileSync(spool.path);
+		for (const sector of statement.sectors) {
+			const at = spool.slotOf(sector.number) * vanillaBytes;
+			if (!bytes.subarray(at, at + vanillaBytes).equals(fakeVanilla(statement, sector)))
+				throw refusal('bad-vanilla', `the spool lacks sector ${sector.number}`);
+		}
+		const startMs = this.#clock.now();
+		onPhase({ phase: 'prove', state: 'start' });
+		for (let step = 0; step < STEPS; ) {
+			await this.#clock.sleep((kind === 'window' ? hardware.proveMs : hardware.winningMs) / STEPS, signal);
+			const cause = hardware.failureOf('prove');
+			if (cause) throw new PosterError('prover-crashed', 'the worker died during a proof', { cause });
+			if (hardware.proofs !== 'endless')
+				onPhase({ phase: 'prove', state: 'progress', permille: (1000 * ++step) / STEPS });
+		}
+		const ms = this.#clock.now() - startMs;
+		onPhase({ phase: 'prove', state: 'end', ms });
+		hardware.proven.push(statement);
+		const proof = tagProof(statement).map((byte) => (hardware.proofs === 'valid' ? byte : ~byte));
+		return { proof, phaseMs: { prove: ms }, device: 'cpu' };
+	}
+
+	/** A worker that cannot start is tried again and again. */
+	watch(changed: (inService: boolean, why?: unknown) => void): void {
+		const look = (wasInService: boolean): void => {
+			const why = this.#hardware.failureOf('prove');
+			if (wasInService === (why !== undefined)) changed(why === undefined, why);
+			if (!this.#isClosed) this.#clock.after(RESTART_MS, () => look(why === undefined));
+		};
+		look(true);
+	}
+
+	async close(): Promise<void> {
+		this.#isClosed = true;
+	}
+}

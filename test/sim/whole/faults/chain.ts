@@ -1,0 +1,122 @@
+/** Full nodes, tokens, wallets and the chain itself. */
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import type { FullNodeHost } from '../chain.ts';
+import { keyFileOf } from '../config.ts';
+import { type Layout, serves, submits } from '../layout.ts';
+import type { Machine } from '../machine.ts';
+import type { World } from '../world.ts';
+import { type FaultKind, type FaultKinds, minerOf, type Repair, withRole } from './fault.ts';
+
+const FIL = 10n ** 18n;
+
+const onFullNode = (inject: (fullNode: FullNodeHost) => Repair | Promise<Repair>): FaultKind => ({
+	places: ({ machines }) => [
+		...new Set(
+			machines
+				.filter(({ roles }) => roles.includes('chain'))
+				.flatMap(({ fullNodes = [0] }) => fullNodes.map((index) => `lotus-${index + 1}`)),
+		),
+	],
+	inject: (world, name) => inject(world.chain.fullNodes.find(({ host }) => host.startsWith(`${name}.`))),
+});
+
+const needsSigning = ({ roles, hasKeyFiles }: Machine['layout']): boolean =>
+	roles.includes('submitter') && !hasKeyFiles;
+
+const badToken = (spoil: (machine: Machine, world: World) => unknown): FaultKind => ({
+	places: withRole('chain'),
+	async inject(world, name) {
+		const machine = world.machine(name);
+		await spoil(machine, world);
+		return () => machine.installToken(needsSigning(machine.layout) ? 'sign' : 'read');
+	},
+});
+
+const senders = ({ miners }: Layout): string[] => miners.filter(submits).map(({ id }) => `f0${id}`);
+
+/** The repair sends 1,000 FIL. */
+export async function empty({ chain }: World, address: string): Promise<Repair> {
+	await chain.call('Devnet.SetBalance', address, '0');
+	return () => chain.call('Devnet.SetBalance', address, `${1000n * FIL}`);
+}
+
+export const CHAIN_FAULTS: FaultKinds = {
+	'full-node-killed': onFullNode((fullNode) => {
+		fullNode.kill();
+		return () => fullNode.start();
+	}),
+	'full-node-hangs': onFullNode(({ clock }) => clock.suspend()),
+	'full-node-stalled': onFullNode((fullNode) => fullNode.stall()),
+	'token-revoked': badToken(({ tokenFile }, { chain }) => chain.parts.tokens.revoke(readFileSync(tokenFile, 'utf8'))),
+	// A node keeps its token until it restarts.
+	'token-emptied': { ...badToken(({ tokenFile }) => writeFileSync(tokenFile, '')), isLatent: true },
+	'token-read-only': {
+		...badToken((machine) => machine.installToken('read')),
+		places: ({ machines }) => machines.filter(needsSigning).map(({ name }) => name),
+		isLatent: true,
+	},
+	'sender-empty': { places: senders, inject: (world, miner) => empty(world, world.chain.senderOf(minerOf(miner))) },
+	'sender-dismissed': {
+		places: senders,
+		async inject({ chain }, address) {
+			const miner = minerOf(address);
+			const control = (list: string[]) => chain.call('Devnet.SetAddresses', address, chain.workerOf(miner), list);
+			await control([]);
+			return () => control([chain.senderOf(miner)]);
+		},
+	},
+	'wallet-key-deleted': {
+		places: (layout) => (layout.machines.some(needsSigning) ? senders(layout) : []),
+		async inject({ chain }, address) {
+			const hold = (isHeld: boolean) => chain.call('Devnet.SetKeyHeld', chain.senderOf(minerOf(address)), isHeld);
+			await hold(false);
+			return () => hold(true);
+		},
+	},
+	'key-file-deleted': {
+		places: (layout) =>
+			layout.machines.flatMap((machine) =>
+				senders(layout)
+					.filter(
+						(miner) => machine.hasKeyFiles && machine.roles.includes('submitter') && serves(machine, minerOf(miner)),
+					)
+					.map((miner) => `${machine.name} ${miner}`),
+			),
+		isLatent: true,
+		inject(world, name, address) {
+			const file = keyFileOf(world.machine(name), minerOf(address));
+			rmSync(file);
+			return () => writeFileSync(file, world.chain.exportSender(minerOf(address)), { mode: 0o600 });
+		},
+	},
+	// The limit of 5 FIL pays for no proof at this price.
+	'base-fee-spike': {
+		places: (layout) => (senders(layout).length > 0 ? ['chain'] : []),
+		async inject({ chain }) {
+			await chain.call('Devnet.SetBaseFee', `${FIL / 1_000_000n}`);
+			return () => chain.call('Devnet.SetBaseFee', '100');
+		},
+	},
+	// It stops blocks and recoveries.
+	'fee-debt': {
+		places: (layout) => (withRole('chain')(layout).length > 0 ? layout.miners.map(({ id }) => `f0${id}`) : []),
+		isLatent: true,
+		async inject({ chain }, miner) {
+			const { balance } = chain.miner(minerOf(miner));
+			await chain.call('Devnet.SetBalance', miner, '0');
+			await chain.call('Devnet.SetFeeDebt', miner, `${FIL}`);
+			return async () => {
+				await chain.call('Devnet.SetBalance', miner, `${balance}`);
+				await chain.call('Devnet.SetFeeDebt', miner, '0');
+			};
+		},
+	},
+	reorg: {
+		places: () => ['chain'],
+		isRoutine: true,
+		async inject({ chain }) {
+			await chain.call('Devnet.Reorg', 3, 3);
+			return () => undefined;
+		},
+	},
+};

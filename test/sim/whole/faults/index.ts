@@ -1,0 +1,19 @@
+/** Every kind of fault. The seeds draw from them, and the drill picks some. */
+import { CALLER_FAULTS } from './callers.ts';
+import { CHAIN_FAULTS } from './chain.ts';
+import { DISK_FAULTS } from './disks.ts';
+import type { FaultKinds } from './fault.ts';
+import { MACHINE_FAULTS } from './machines.ts';
+import { NETWORK_FAULTS } from './network.ts';
+import { ROSTER_FAULTS } from './roster.ts';
+import { WORKER_FAULTS } from './workers.ts';
+
+export const FAULTS: FaultKinds = {
+	...MACHINE_FAULTS,
+	...WORKER_FAULTS,
+	...NETWORK_FAULTS,
+	...DISK_FAULTS,
+	...CHAIN_FAULTS,
+	...ROSTER_FAULTS,
+	...CALLER_FAULTS,
+};

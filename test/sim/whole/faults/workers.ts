@@ -1,0 +1,43 @@
+/** Workers, memory, spools and parameter files that fail. */
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import type { Role } from '../../../../src/domain/roster.ts';
+import { WINDOW_TYPE } from '../fakes/disk.ts';
+import type { Hardware, WorkerMode } from '../fakes/worker.ts';
+import { type FaultKind, type FaultKinds, type Repair, set, withRole } from './fault.ts';
+
+const onHardware = (roles: readonly Role[], inject: (hardware: Hardware) => Repair): FaultKind => ({
+	places: withRole(...roles),
+	inject: (world, name) => inject(world.machine(name).hardware),
+});
+
+const onProver = (inject: (hardware: Hardware) => Repair): FaultKind => onHardware(['prover'], inject);
+
+const outOfMemory = (mode: WorkerMode, ...roles: Role[]): FaultKind =>
+	onHardware(roles, ({ starved }) => {
+		starved.add(mode);
+		return () => starved.delete(mode);
+	});
+
+function spoil(part: 'key' | 'parameters', change: (file: string) => void) {
+	return (hardware: Hardware): Repair => {
+		change(hardware.fileOf(WINDOW_TYPE, part));
+		return () => hardware.fetchParameters();
+	};
+}
+
+export const WORKER_FAULTS: FaultKinds = {
+	'prover-out-of-memory': outOfMemory('prove', 'prover'),
+	'checker-out-of-memory': outOfMemory('check', 'prover'),
+	'verifier-out-of-memory': outOfMemory('verify', 'prover', 'submitter'),
+	'reader-out-of-memory': outOfMemory('vanilla', 'storage'),
+	'prover-hangs': onProver((hardware) => set(hardware, 'proofs', 'endless')),
+	'proofs-invalid': { ...onProver((hardware) => set(hardware, 'proofs', 'invalid')), lingers: true },
+	'memory-short': { ...onProver((hardware) => set(hardware, 'freeBytes', 1e9)), isLatent: true },
+	'spool-full': onProver((hardware) => set(hardware, 'isSpoolFull', true)),
+	'params-deleted': onProver(spoil('parameters', rmSync)),
+	'params-damaged': onProver(
+		spoil('parameters', (file) => writeFileSync(file, readFileSync(file).fill(0, 9000, 9100))),
+	),
+	// A running verifier keeps its key.
+	'key-deleted': { ...onHardware(['prover', 'submitter'], spoil('key', rmSync)), isLatent: true },
+};

@@ -1,0 +1,68 @@
+/** What a provider has: miners, machines, disks, full nodes and perhaps another proving system. */
+import type { ConfigChanges } from '../../../src/cli/demo/example-config.ts';
+import type { Policy } from '../../../src/devnet/policy.ts';
+import type { Role } from '../../../src/domain/roster.ts';
+
+export const CALLER_KINDS = ['lotus', 'curio', 'damocles', 'ext-prover'] as const;
+export type CallerKind = (typeof CALLER_KINDS)[number];
+export type Mode = 'active' | 'standby' | 'shadow' | 'watch';
+
+export interface MinerLayout {
+	readonly id: number;
+	/** A miner has a sender in the roster if the mesh may submit for it. Default: active. */
+	readonly mode?: Mode;
+	/** Sector numbers by deadline. */
+	readonly deadlines: Readonly<Record<number, readonly number[]>>;
+	/** Default 0. */
+	readonly periodOffset?: number;
+	/** Default 2,349. */
+	readonly partitionSectors?: number;
+	/** It is on the chain, but not in the roster. */
+	readonly isUnlisted?: boolean;
+}
+
+export interface MachineLayout {
+	readonly name: string;
+	readonly roles: readonly Role[];
+	readonly site?: string;
+	/** Default: all. */
+	readonly miners?: readonly number[];
+	/** Default 1 for a prover. */
+	readonly slots?: number;
+	/** Sector numbers by path and miner. */
+	readonly disks?: Readonly<Record<string, Readonly<Record<number, readonly number[]>>>>;
+	/** The full nodes of a chain node by index, in order of preference. Default: the first. */
+	readonly fullNodes?: readonly number[];
+	/** A submitter signs with key files instead of its full node's wallet. */
+	readonly hasKeyFiles?: boolean;
+	/** The webhooks that it notifies, by name. */
+	readonly receivers?: readonly string[];
+	/** It runs the caller's adapter. */
+	readonly hasAdapter?: boolean;
+	/** Applied to the config that follows from the other fields. */
+	readonly config?: ConfigChanges;
+}
+
+export interface Layout {
+	/** The first machine holds the operator key. */
+	readonly machines: readonly MachineLayout[];
+	readonly miners: readonly MinerLayout[];
+	/** The system that makes the blocks, and proves the miners that are not active. */
+	readonly caller?: CallerKind;
+	/** The mesh makes WinningPoSt. */
+	readonly hasWinning?: boolean;
+	readonly startEpoch: number;
+	/** Default 30,000. */
+	readonly epochMs?: number;
+	/** The time of one WindowPoSt. Default: two epochs. */
+	readonly proveMs?: number;
+	readonly policy?: Partial<Policy>;
+}
+
+export const submits = ({ mode = 'active' }: MinerLayout): boolean => mode === 'active' || mode === 'standby';
+
+export const serves = ({ miners }: MachineLayout, miner: number): boolean => miners?.includes(miner) ?? true;
+
+export const sectorsOf = ({ deadlines }: MinerLayout): number[] => Object.values(deadlines).flat();
+
+export const range = (count: number, first = 0): number[] => Array.from({ length: count }, (_, index) => first + index);

@@ -1,0 +1,167 @@
+/** Draws a provider and its faults from a seed. */
+import type { Role } from '../../../src/domain/roster.ts';
+import { Random } from '../random.ts';
+import { FAULTS } from './faults/index.ts';
+import { CALLER_KINDS, type Layout, type MachineLayout, type MinerLayout, range, serves, submits } from './layout.ts';
+
+export interface PlannedFault {
+	readonly kind: string;
+	readonly place: string;
+	readonly epoch: number;
+}
+
+export interface Plan {
+	readonly seed: number;
+	readonly layout: Layout;
+	/** One or two, in order. */
+	readonly faults: readonly PlannedFault[];
+}
+
+/** The index of every miner's next deadline. Its challenge follows the verdicts. */
+export const DUE = 1;
+/** From the last fault to the verdicts. */
+export const VERDICT_EPOCHS = 20;
+/** From the start to the first fault. */
+export const START_EPOCHS = 10;
+const CHALLENGE = 2880 + DUE * 60 - 20;
+const LATER = 24;
+const EPOCH_MS = 6_000;
+const FULL_PARTITION = 2_349;
+
+export function drawPlan(seed: number): Plan {
+	const random = Random.of(seed, 'whole');
+	const kinds = Object.keys(FAULTS);
+	const last = CHALLENGE - 1 - VERDICT_EPOCHS;
+	const gap = random.chance(400) ? random.pick([0, 3, 10]) : undefined;
+	const first = last - (gap ?? 0);
+	// Consecutive seeds take the kinds in turn, so that a short campaign has them all.
+	const kind = kinds[seed % kinds.length];
+	let layout: Layout;
+	do layout = drawLayout(random, first - START_EPOCHS);
+	while (FAULTS[kind].places(layout).length === 0);
+	const faults = [{ kind, place: random.pick(FAULTS[kind].places(layout)), epoch: first }];
+	const taken = faults[0].place.split(' ');
+	while (gap !== undefined && faults.length < 2) {
+		const other = random.pick(kinds);
+		const free = FAULTS[other].places(layout).filter((place) => !place.split(' ').some((word) => taken.includes(word)));
+		if (free.length > 0) faults.push({ kind: other, place: random.pick(free), epoch: last });
+	}
+	return { seed, layout, faults };
+}
+
+function drawLayout(random: Random, startEpoch: number): Layout {
+	const caller = random.chance(400) ? random.pick(CALLER_KINDS) : undefined;
+	const hasChain = caller === undefined || random.chance(850);
+	const count = random.chance(30) ? random.pick([12, 40]) : random.pick([1, 1, 2, 2, 2, 3, 5]);
+	const modes = caller === undefined ? [...Array(11).fill('active'), 'standby'] : ATTACHED_MODES;
+	const miners = range(count, 1000).map((id, index) => {
+		const size = index === 0 && random.chance(40) ? FULL_PARTITION : 6;
+		const halves = size === 6 && count <= 3 && random.chance(300) ? { partitionSectors: 3 } : {};
+		const deadlines = { [DUE]: range(size), [LATER]: range(6, size) };
+		return { id, mode: hasChain ? random.pick(modes) : 'shadow', deadlines, ...halves };
+	});
+	const machines = withDuties(random, drawMachines(random, miners, hasChain), caller !== undefined);
+	const hasWinning = caller !== undefined && caller !== 'damocles' && random.chance(600);
+	return { machines, miners, caller, hasWinning, startEpoch, epochMs: EPOCH_MS };
+}
+
+const ATTACHED_MODES = ['watch', 'watch', 'watch', 'watch', 'shadow', 'standby', 'active'] as const;
+
+/** Every miner gets each role that it needs. Some roles then share a machine. */
+function drawMachines(random: Random, miners: readonly MinerLayout[], hasChain: boolean): MachineLayout[] {
+	const ids = miners.map(({ id }) => id);
+	/** The last of several machines may serve only some miners. */
+	const group = (role: Role, count: number): MachineLayout[] =>
+		range(count, 1).map((number) => {
+			const isDedicated = count > 1 && number === count && ids.length > 1 && random.chance(400);
+			const some = isDedicated && { miners: random.some(ids, Math.floor(ids.length / 2)) };
+			return { name: `${role}-${number}`, roles: [role], ...some };
+		});
+	const hasFallback = random.chance(300);
+	const chain = group('chain', hasChain ? random.pick([1, 1, 2]) : 0).map((machine, index) => ({
+		...machine,
+		roles: miners.some((one) => submits(one) && serves(machine, one.id)) ? ['chain', 'submitter'] : ['chain'],
+		fullNodes: hasFallback ? [index, 1 - index] : [index],
+		hasKeyFiles: random.chance(400),
+	}));
+	// One prover alone can finish the deadline early.
+	const slots = Math.max(random.pick([1, 1, 2]), Math.ceil(miners.length / 5));
+	const provers = group('prover', random.pick([1, 1, 2])).map((machine) => ({ ...machine, slots }));
+	const storage = withDisks(random, group('storage', random.pick([1, 2, 2, 2, 3])), miners);
+	const relays = random.chance(500) ? [{ name: 'relay-1', roles: ['bootstrap'] }] : [];
+	const machines = [...chain, ...storage, ...provers, ...relays] as MachineLayout[];
+	for (let merges = random.pick([0, 0, 1, 1, 2]); merges > 0; merges--) {
+		const [a, b] = random.some(machines, 2);
+		if (
+			b === undefined ||
+			a.miners ||
+			b.miners ||
+			b.roles.some((role) => role === 'bootstrap' || a.roles.includes(role))
+		)
+			continue;
+		machines[machines.indexOf(a)] = { ...b, ...a, roles: [...a.roles, ...b.roles] };
+		machines.splice(machines.indexOf(b), 1);
+	}
+	return machines;
+}
+
+/** Sectors are spread over the miner's storage nodes, once or twice. The miners share a disk, or each has its own. */
+function withDisks(random: Random, storage: readonly MachineLayout[], miners: readonly MinerLayout[]): MachineLayout[] {
+	const [copies, isShared] = [random.pick([1, 2]), random.chance(400)];
+	return storage.map((machine) => {
+		const disks = {};
+		for (const { id, deadlines } of miners.filter((miner) => serves(machine, miner.id))) {
+			const holders = storage.filter((one) => serves(one, id));
+			const sectors = Object.values(deadlines).flatMap((all) =>
+				all.filter((_, at) => range(copies, at).some((turn) => holders[turn % holders.length] === machine)),
+			);
+			const path = `/mnt/${machine.name}/${isShared ? 'all' : `f0${id}`}`;
+			disks[path] = { ...disks[path], [id]: sectors };
+		}
+		return { ...machine, disks };
+	});
+}
+
+/** Adds the sites, the receivers and the adapter. */
+function withDuties(random: Random, machines: readonly MachineLayout[], hasCaller: boolean): MachineLayout[] {
+	const remote = random.chance(300) ? random.some(machines.slice(1), random.between(1, 3)) : [];
+	const notifiers = {
+		ops: random.some(machines, random.between(1, 3)),
+		team: random.some(machines, random.pick([0, 0, 1])),
+	};
+	const adapter = random.pick(machines.filter(({ roles, miners }) => !miners && !roles.includes('bootstrap')));
+	return machines.map((machine) => ({
+		...machine,
+		site: remote.includes(machine) ? 'remote' : 'main',
+		receivers: Object.keys(notifiers).filter((receiver) => notifiers[receiver].includes(machine)),
+		hasAdapter: hasCaller && machine === adapter,
+	}));
+}
+
+/** Two plans with the same text have the same layout. */
+export function describeLayout({ machines, miners, caller, hasWinning }: Layout): string {
+	const modes = Object.entries(Object.groupBy(miners, ({ mode }) => mode)).map(
+		([mode, all]) => `${all.length} ${mode}`,
+	);
+	const holders = machines.flatMap(({ disks = {} }) => Object.values(disks).filter((disk) => disk[1000]?.includes(0)));
+	const parts = machines.map(({ name, roles, site, miners: served, disks, receivers, hasAdapter }) => {
+		const words = [
+			...roles.filter((role) => !name.startsWith(role)),
+			...(site === 'main' ? [] : [site]),
+			...(served ? [`for ${served.map((id) => `f0${id}`).slice(0, 3)}`] : []),
+			...(Object.keys(disks ?? {}).length > 1 ? ['disk per miner'] : []),
+			...(hasAdapter ? ['adapter'] : []),
+			...receivers.map((receiver) => `notifies ${receiver}`),
+		];
+		return words.length === 0 ? name : `${name} (${words.join(', ')})`;
+	});
+	const traits = [
+		holders.length > 1 ? 'mirrored' : 'single copies',
+		caller ?? 'no caller',
+		...(hasWinning ? ['blocks'] : []),
+	];
+	return [modes.join(' + '), ...traits, ...parts].join('; ');
+}
+
+export const describeFaults = ({ faults }: Plan): string =>
+	faults.map(({ kind, place, epoch }) => `${kind} (${place}) at ${epoch}`).join(', then ');

@@ -1,0 +1,37 @@
+/** The operator's webhooks, which all live on one host outside the mesh. */
+import type { Severity } from '../../../src/domain/alarms.ts';
+import { ProcessClock, type VirtualTime } from './fakes/time.ts';
+import type { Web } from './fakes/web.ts';
+
+export const RECEIVER_HOST = 'pager.invalid';
+
+export const webhookOf = (receiver: string): string => `http://${RECEIVER_HOST}/${receiver}`;
+
+/** The body of a webhook request, with its receiver and the epoch of its arrival. */
+export interface Notification {
+	readonly receiver: string;
+	readonly epoch: number;
+	readonly status: 'firing' | 'resolved';
+	readonly id: string;
+	readonly code: string;
+	readonly severity: Severity;
+	readonly fix: string;
+	readonly text: string;
+}
+
+export class Receivers {
+	readonly notifications: Notification[] = [];
+	/** Any other status refuses the notification. */
+	status = 200;
+
+	constructor(time: VirtualTime, web: Web, epoch: () => number) {
+		web.bind({ host: RECEIVER_HOST, clock: new ProcessClock(time) }, '0.0.0.0:80', {
+			answer: ({ url, body }) => {
+				const { status } = this;
+				if (status === 200 && body.length > 0)
+					this.notifications.push({ ...JSON.parse(body.toString()), receiver: url.slice(1), epoch: epoch() });
+				return { status, body: '{}' };
+			},
+		});
+	}
+}
