@@ -87,7 +87,7 @@ function residentCli(t: TestContext) {
 	child.once('exit', (code) => exited.abort(new Error(`the CLI exited with ${code}`)));
 	t.after(() => child.kill('SIGKILL'));
 	return async (...args: readonly string[]): Promise<CliResult> => {
-		child.send(args);
+		child.send({ args, env: { ...process.env, ...NOTHING_TO_DISCOVER } });
 		const [result] = await once(child, 'message', { signal: exited.signal });
 		return result;
 	};

@@ -1,54 +1,56 @@
-/** Lets the real command line talk to a simulated node. Virtual time passes only while the command waits for the node. */
-import { EventEmitter, once } from 'node:events';
+/**
+ * Lets the real command line talk to a simulated node. Virtual time passes only while the node has a request of the
+ * command, so the result does not depend on the machine's speed. The command itself reads the real wall clock.
+ * A simulated node holds no lock, so `stop --drain` returns as soon as the drain has begun.
+ */
+import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
-import { setImmediate } from 'node:timers/promises';
-import { type CliResult, cli } from '../../support/cli.ts';
-import type { VirtualTime } from './fakes/time.ts';
+import { type CliResult, residentCli } from '../../support/cli.ts';
 import type { Machine } from './machine.ts';
+import type { World } from './world.ts';
 
-/** Each request takes this long, so that a command that polls sees the mesh change. */
-const REQUEST_MS = 100;
+const REQUEST_MS = 20;
+/** A command that polls sleeps in real time. So each repeat of a request waits an epoch longer, up to this limit. */
+const POLL_EPOCHS = 4;
 
-export async function runCommand(machine: Machine, time: VirtualTime, words: readonly string[]): Promise<CliResult> {
+export async function runCommand(machine: Machine, world: World, words: readonly string[]): Promise<CliResult> {
 	const { root, control } = machine.home.paths;
-	const command = () => cli(...words, ...(words.includes('--home') ? [] : ['--home', root]));
+	const command = () => residentCli(...words, ...(words.includes('--home') ? [] : ['--home', root]));
 	if (!machine.isRunning) return command();
-	const changes = new EventEmitter();
-	const open = { requests: 0, streams: 0, hasPosted: false };
+	const seen: string[] = [];
 	const forward = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
 		const left = new AbortController();
 		response.once('close', () => left.abort());
+		const { method, url } = request;
 		const content = await buffer(request);
-		open.requests++;
-		changes.emit('change');
-		const sent = machine.send(request.method, request.url, content, left.signal);
-		const { status, type, body } = await sent.finally(() => open.requests--);
-		open.hasPosted ||= request.method === 'POST';
+		const key = `${method} ${url} ${content.toString('hex')}`;
+		// Every connection starts with /status.
+		const repeats = url === '/status' ? 0 : seen.filter((other) => other === key).length;
+		seen.push(key);
+		await world.time.run(REQUEST_MS + Math.min(repeats, POLL_EPOCHS) * world.layout.epochMs);
+		const { status, type, body } = await world.time.during(machine.send(method, url, content, left.signal));
 		response.writeHead(status, { 'content-type': type });
 		if (!(body instanceof ReadableStream)) return void response.end(body);
-		open.streams++;
-		changes.emit('change');
+		response.flushHeaders();
 		const sink = new WritableStream({ write: (chunk) => void response.write(chunk) });
-		await body.pipeTo(sink, { signal: left.signal }).finally(() => open.streams--);
-		response.end();
+		const end = (): void => void response.end();
+		body.pipeTo(sink, { signal: left.signal }).then(end, end);
 	};
-	const server = createServer((request, response) => void forward(request, response).catch(() => response.destroy()));
+	// Only one wait can run the clock, so the requests take turns.
+	let queue = Promise.resolve();
+	const server = createServer((request, response) => {
+		queue = queue.then(() => forward(request, response)).catch(() => void response.destroy());
+	});
 	await once(server.listen(0, '127.0.0.1'), 'listening');
 	const original = readFileSync(control, 'utf8');
 	writeFileSync(control, JSON.stringify({ ...JSON.parse(original), url: `http://127.0.0.1:${server.address().port}` }));
-	let result: CliResult | undefined;
-	const ended = command().then((outcome) => {
-		result = outcome;
-	});
-	while (result === undefined) {
-		// A command that has subscribed to events and then asked for something waits for its result.
-		const isWaiting = open.requests > 0 || (open.streams > 0 && open.hasPosted);
-		if (isWaiting) await time.run(REQUEST_MS).then(() => setImmediate());
-		else await Promise.race([ended, once(changes, 'change')]);
+	try {
+		return await command();
+	} finally {
+		server.close().closeAllConnections();
+		await queue;
+		if (machine.isRunning) writeFileSync(control, original);
 	}
-	server.close().closeAllConnections();
-	if (machine.isRunning) writeFileSync(control, original);
-	return result;
 }

@@ -27,7 +27,7 @@ import { Disk } from './fakes/disk.ts';
 import { ProcessClock } from './fakes/time.ts';
 import type { Process, WebResponse } from './fakes/web.ts';
 import { Hardware } from './fakes/worker.ts';
-import type { MachineLayout } from './layout.ts';
+import { type MachineLayout, permissionFor } from './layout.ts';
 import type { World } from './world.ts';
 
 /** One run of `poster-node start`. */
@@ -157,7 +157,7 @@ export class Machine {
 	}
 
 	/** Does what `lotus auth create-token --perm PERMISSION > TOKEN_FILE` does. */
-	async installToken(permission: 'read' | 'sign'): Promise<void> {
+	async installToken(permission: 'read' | 'write' | 'sign' = permissionFor(this.layout)): Promise<void> {
 		writeFileSync(this.tokenFile, await this.#world.chain.newToken(permission), { mode: 0o600 });
 	}
 
@@ -187,9 +187,9 @@ export class Machine {
 		return this.request('POST', path, content);
 	}
 
-	/** Runs the real `poster-node` command in this machine's home. It costs a process, so prefer `get` and `post`. */
+	/** Runs the real `poster-node` command in this machine's home. See command.ts for how time passes. */
 	cli(...words: readonly string[]): Promise<CliResult> {
-		return runCommand(this, this.#world.time, words);
+		return runCommand(this, this.#world, words);
 	}
 
 	async #open(run: Run): Promise<RunningNode> {
