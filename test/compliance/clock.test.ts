@@ -1,4 +1,5 @@
 import { createClock } from '../../src/adapters/observe/clock.ts';
+import { ProcessClock, VirtualTime } from '../sim/whole/fakes/time.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { clockCompliance } from './clock.ts';
 
@@ -10,4 +11,9 @@ clockCompliance('system', () => {
 clockCompliance('manual', () => {
 	const clock = new ManualClock();
 	return { clock, pass: async (ms) => clock.advance(ms) };
+});
+
+clockCompliance('virtual', () => {
+	const time = new VirtualTime();
+	return { clock: new ProcessClock(time), pass: (ms) => time.run(ms) };
 });

@@ -45,6 +45,14 @@ export function clockCompliance(name: string, open: () => ClockHarness): void {
 		assert.deepEqual(ran, []);
 	});
 
+	rule('the next turn comes after the callbacks of promises', async ({ clock, pass }) => {
+		const ran: string[] = [];
+		const turn = clock.nextTurn().then(() => ran.push('turn'));
+		await Promise.resolve().then(() => ran.push('promise'));
+		await Promise.all([pass(0), turn]);
+		assert.deepEqual(ran, ['promise', 'turn']);
+	});
+
 	rule('a sleep ends after its time', async ({ clock, pass }) => {
 		const abort = new AbortController();
 		const slept = Promise.all([clock.sleep(0), clock.sleep(STEP_MS, abort.signal)]);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { cp, mkdtemp, rm, truncate, writeFile } from 'node:fs/promises';
+import { cp, mkdir, mkdtemp, rename, rm, truncate, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -16,6 +16,7 @@ import { actorId, hex32 } from '../../src/domain/ids.ts';
 import type { VanillaRequest } from '../../src/domain/vanilla.ts';
 import type { ProofJob } from '../../src/ports/prover.ts';
 import { proverCompliance } from '../compliance/prover.ts';
+import { storageFaultCompliance } from '../compliance/storage-faults.ts';
 import { vanillaCompliance } from '../compliance/vanilla.ts';
 import { verifierCompliance } from '../compliance/verifier.ts';
 import type { LoneJob } from '../support/lone-prover.ts';
@@ -77,6 +78,21 @@ vanillaCompliance('native', async () => ({
 	request,
 	path: spoolPath(),
 }));
+
+storageFaultCompliance('native', async () => {
+	const dir = join(root, `storage-${paths++}`);
+	await cp(sealed.dir, dir, { recursive: true });
+	const [replica, cache] = ['sealed', 'cache'].map((kind) => join(dir, kind, 's-t01000-1'));
+	const harms = {
+		unmounted: () => rename(dir, `${dir}.away`).then(() => mkdir(dir)),
+		'no-replica': () => rm(replica),
+		'no-cache': () => rm(cache, { recursive: true }),
+		truncated: () => truncate(replica, 100),
+		corrupt: () => writeFile(replica, Buffer.alloc(2048)),
+	};
+	const one = { ...request, sectors: request.sectors.slice(0, 1) };
+	return { source: await openSource(dir), request: one, harm: (kind) => harms[kind]() };
+});
 
 test('a benchmark sample verifies, and an unknown proof type has no sample', async (t) => {
 	const { slot } = await openSlot();

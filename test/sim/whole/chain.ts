@@ -61,7 +61,7 @@ export class SimChain {
 	}
 
 	/** A token that no other machine has. */
-	async newToken(permission: 'read' | 'sign'): Promise<string> {
+	async newToken(permission: 'read' | 'write' | 'sign'): Promise<string> {
 		const { tokens } = this.parts;
 		// The next token differs from all earlier ones once a token has been revoked.
 		tokens.revoke(await tokens.make([]));

@@ -26,7 +26,7 @@ export async function writeConfig(world: World, machine: Machine): Promise<void>
 		writeFileSync(keyFileOf(machine, miner), chain.exportSender(miner), { mode: 0o600 });
 		return keyFileOf(machine, miner);
 	};
-	if (has('chain')) await machine.installToken(has('submitter') && !hasKeyFiles ? 'sign' : 'read');
+	if (has('chain')) await machine.installToken();
 	const sections = {
 		epoch_ms: layout.epochMs,
 		proofs: { test_parameters: machine.hardware.params },

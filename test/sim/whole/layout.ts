@@ -66,3 +66,9 @@ export const serves = ({ miners }: MachineLayout, miner: number): boolean => min
 export const sectorsOf = ({ deadlines }: MinerLayout): number[] => Object.values(deadlines).flat();
 
 export const range = (count: number, first = 0): number[] => Array.from({ length: count }, (_, index) => first + index);
+
+/** What the token of a chain node must allow. */
+export function permissionFor({ roles, hasKeyFiles }: MachineLayout): 'read' | 'write' | 'sign' {
+	if (!roles.includes('submitter')) return 'read';
+	return hasKeyFiles ? 'write' : 'sign';
+}

@@ -46,10 +46,10 @@ async function judge(plan: Plan, trace: string[]): Promise<Finding[]> {
 		const isCounted = findings.some(({ rule }) => rule === 'extraNotifications');
 		return [...findings, ...left, ...(isCounted ? [] : judgeCount(plan, broken.notifications, harm.sides))];
 	};
-	if (harm.lostPower.length + harm.lostBlocks.length === 0) return judgeRepair(world, repair);
+	if (harm.lostPower.length + harm.lostBlocks.length === 0) return await judgeRepair(world, repair);
 	// Lost power takes a day to return. So the same faults strike again, and this time the repair comes before the challenge.
 	const again = await start();
-	return judgeRepair(again, await inject(again, plan));
+	return await judgeRepair(again, await inject(again, plan));
 }
 
 /** Returns when the verdicts are due. */

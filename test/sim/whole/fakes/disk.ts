@@ -19,6 +19,7 @@ import { fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
 export type Outage = 'unmounted' | 'denied' | 'stale' | 'hung';
 export type Damage = 'no-replica' | 'no-cache' | 'corrupt' | 'truncated' | 'denied';
 
+const NO_FILES = 'no replica or no cache in any folder';
 const READ_MS = 10;
 /** A sector takes about this many reads in a row. */
 const READS = 10;
@@ -94,15 +95,15 @@ export class Disk {
 		const name = `s-t0${miner}-${sector}`;
 		const [replica, pAux] = [`${this.path}/sealed/${name}`, `${this.path}/cache/${name}/p_aux`];
 		const files = this.#files.get(miner);
-		if (!files?.has(sector)) return { failure: 'missing', detail: `no storage path has ${name}` };
+		if (!files?.has(sector)) return { failure: 'missing', detail: NO_FILES };
 		if (this.outage === 'denied') return { failure: 'unreadable', detail: `${pAux}: Permission denied (os error 13)` };
 		if (this.outage !== undefined) return { failure: 'unavailable', detail: this.path + OUTAGES[this.outage] };
 		const failures: Record<Damage, ReadFailure> = {
-			'no-replica': { failure: 'missing', detail: `${replica}: No such file or directory (os error 2)` },
-			'no-cache': { failure: 'missing', detail: `${pAux}: No such file or directory (os error 2)` },
+			'no-replica': { failure: 'missing', detail: NO_FILES },
+			'no-cache': { failure: 'missing', detail: NO_FILES },
 			corrupt: {
 				failure: 'failed',
-				detail: `generate_single_vanilla_proof: vanilla_proof failed: ${replica} is invalid`,
+				detail: `${replica}: the replica or its tree is corrupt`,
 			},
 			truncated: { failure: 'short', detail: `${replica} is shorter than the sector` },
 			denied: { failure: 'unreadable', detail: `${replica}: Permission denied (os error 13)` },

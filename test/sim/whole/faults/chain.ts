@@ -28,7 +28,7 @@ const badToken = (spoil: (machine: Machine, world: World) => unknown): FaultKind
 	async inject(world, name) {
 		const machine = world.machine(name);
 		await spoil(machine, world);
-		return () => machine.installToken(needsSigning(machine.layout) ? 'sign' : 'read');
+		return () => machine.installToken();
 	},
 });
 

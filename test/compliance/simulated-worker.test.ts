@@ -1,0 +1,51 @@
+/** Runs the real worker's compliance tests (test/integration/native.test.ts) on the worker of the whole-node simulator. */
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after } from 'node:test';
+import { commROf, Disk, WINDOW_TYPE } from '../sim/whole/fakes/disk.ts';
+import { Hardware } from '../sim/whole/fakes/worker.ts';
+import { tagProof } from '../support/fakes/tag-verifier.ts';
+import { blsSigned, secpSigned } from '../support/signatures.ts';
+import { silentLog } from '../support/silent-log.ts';
+import { hurried } from '../support/system-clock.ts';
+import { proverCompliance } from './prover.ts';
+import { storageFaultCompliance } from './storage-faults.ts';
+import { vanillaCompliance } from './vanilla.ts';
+import { verifierCompliance } from './verifier.ts';
+
+const root = await mkdtemp(join(tmpdir(), 'poster-simulated-'));
+after(() => rm(root, { recursive: true, force: true }));
+const miner = 1000;
+const sectors = [4, 5].map((number) => ({ number, commR: commROf(miner, number) }));
+const request = { proofType: WINDOW_TYPE, miner, randomness: `${'5b'.repeat(31)}1b`, sectors };
+let machines = 0;
+
+function open() {
+	const folder = join(root, String(machines++));
+	const disk = new Disk('/mnt/a', { [miner]: [4, 5] });
+	const config = { storage: { paths: [disk.path] }, prover: { slots: [{ kind: 'cpu' }] }, proofs: {} };
+	const workers = new Hardware(folder, 10).workers(config, [disk], { clock: hurried(1), log: silentLog });
+	return { ...workers, disk, request, path: join(folder, 'spool') };
+}
+
+vanillaCompliance('simulated', async () => open());
+
+storageFaultCompliance('simulated', async () => {
+	const { source, disk } = open();
+	const harm = (kind) => (kind === 'unmounted' ? Object.assign(disk, { outage: kind }) : disk.write(miner, [4], kind));
+	return { source, request: { ...request, sectors: sectors.slice(0, 1) }, harm };
+});
+
+proverCompliance('simulated', async () => {
+	const { slots, verifier, sample } = open();
+	return { slot: slots[0], verifier, job: await sample(WINDOW_TYPE) };
+});
+
+const message = new TextEncoder().encode('a message');
+verifierCompliance('simulated', async () => ({
+	verifier: open().verifier,
+	statement: request,
+	proof: tagProof(request),
+	signatures: [secpSigned(message), blsSigned(message)],
+}));
