@@ -119,9 +119,15 @@ export class SimChain {
 	}
 }
 
-function genesisMiner({ id, deadlines, periodOffset = 0, partitionSectors }: MinerLayout) {
+function genesisMiner({ id, deadlines, periodOffset = 0, partitionSectors, activations = {} }: MinerLayout) {
 	const sectors = Object.entries(deadlines).flatMap(([deadline, numbers]) =>
-		numbers.map((number) => ({ number, commR: commROf(id, number), sealProof: SEAL_TYPE, deadline: Number(deadline) })),
+		numbers.map((number) => ({
+			number,
+			commR: commROf(id, number),
+			sealProof: SEAL_TYPE,
+			deadline: Number(deadline),
+			replicaEpoch: activations[number],
+		})),
 	);
 	return { id, proofType: WINDOW_TYPE, periodOffset, partitionSectors, sectors, controlKeys: [{ type: 'secp256k1' }] };
 }

@@ -17,6 +17,8 @@ export interface MinerLayout {
 	readonly periodOffset?: number;
 	/** Default 2,349. */
 	readonly partitionSectors?: number;
+	/** The activation epochs of young sectors, by sector number. */
+	readonly activations?: Readonly<Record<number, number>>;
 	/** It is on the chain, but not in the roster. */
 	readonly isUnlisted?: boolean;
 }

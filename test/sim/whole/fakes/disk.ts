@@ -17,7 +17,7 @@ import type {
 import { fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
 
 export type Outage = 'unmounted' | 'denied' | 'stale' | 'hung';
-export type Damage = 'no-replica' | 'no-cache' | 'corrupt' | 'truncated' | 'denied';
+export type Damage = 'no-replica' | 'no-cache' | 'corrupt' | 'truncated' | 'arriving' | 'denied';
 
 const NO_FILES = 'no replica or no cache in any folder';
 const READ_MS = 10;
@@ -106,6 +106,7 @@ export class Disk {
 				detail: `${replica}: the replica or its tree is corrupt`,
 			},
 			truncated: { failure: 'short', detail: `${replica} is shorter than the sector` },
+			arriving: { failure: 'short', detail: `${replica} is shorter than the sector`, arriving: replica },
 			denied: { failure: 'unreadable', detail: `${replica}: Permission denied (os error 13)` },
 		};
 		return failures[files.get(sector) as Damage];

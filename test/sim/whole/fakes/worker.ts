@@ -46,6 +46,10 @@ export class Hardware {
 	winningMs = WINNING_MS;
 	freeBytes = 256 * GB;
 	isSpoolFull = false;
+	/** If set, the GPU slots have this speed and these faults instead of the machine's. */
+	gpu: Hardware | undefined;
+	/** The path of the worker's program while it is not executable. The prove worker has died and cannot start again. */
+	forbiddenProgram: string | undefined;
 	/** The statements of the proofs that its slots have finished, including samples. */
 	readonly proven: ProofJob['statement'][] = [];
 
@@ -79,6 +83,11 @@ export class Hardware {
 
 	/** The error of a worker that cannot run, if any. */
 	failureOf(mode: WorkerMode): PosterError | undefined {
+		const path = this.forbiddenProgram;
+		if (mode === 'prove' && path !== undefined) {
+			const cause = Object.assign(new Error(`spawn ${path} EACCES`), { code: 'EACCES', syscall: 'spawn', path });
+			return new PosterError('native-missing', `${path} could not be started`, { cause });
+		}
 		if (!this.starved.has(mode)) return undefined;
 		return new PosterError('native-exited', 'the native worker exited with SIGABRT', { meta: { signal: 'SIGABRT' } });
 	}
@@ -97,7 +106,7 @@ export class Hardware {
 		let samples = 0;
 		return {
 			verifier: new KeyedVerifier(this),
-			slots: names.map((name) => new TimedSlot(name, this, clock)),
+			slots: names.map((name) => new TimedSlot(name, (name.startsWith('gpu') && this.gpu) || this, clock)),
 			winning: prover && winning && new TimedSlot('winning', this, clock),
 			builtIn: new Map(),
 			sample: async (proofType) => sampleAt(join(this.#folder, `sample-${samples++}`), proofType),
