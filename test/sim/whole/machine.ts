@@ -113,6 +113,11 @@ export class Machine {
 		await this.#world.time.during(node.ended);
 	}
 
+	/** Sends SIGTERM, and does not wait. */
+	terminate(): void {
+		this.#run.end.abort();
+	}
+
 	async restart(): Promise<void> {
 		await this.stop();
 		await this.start();
