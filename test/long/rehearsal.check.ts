@@ -2,15 +2,32 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 
 const MAIN = join(import.meta.dirname, 'rehearsal/main.ts');
 
-async function rehearse(t, options) {
-	const child = spawn(process.execPath, [MAIN, ...options.split(' '), '--dir', tmpdir(), '--json'], {
+/** What each report must say about the small fleet, by node and command. */
+const FLEET_REPORTS: Readonly<Record<string, RegExp>> = {
+	'chain-1-status': /12 miners: 192 live sectors.*\nMode +6 active, 3 standby, 2 shadow, 1 watch/,
+	'chain-1-doctor': /^ok +coverage +all live sectors of 12 miners are stored$/m,
+	'chain-1-plan': /Tightest deadlines \(10 of 24\)/,
+	'chain-1-deadlines': /^f01000 +1 +1 +- +8 +0 +0 +0 /m,
+	'chain-1-sectors': /^storage-1 +8 +0 +192 +192 /m,
+	'chain-1-sectors-lose-storage-1': /12 miners: 192 sectors \(6 TiB\) lost if storage-1 dies/,
+	'chain-1-faults': /12 miners: 192 live sectors \(6 TiB\), no faults/,
+	'chain-1-alerts': /No running node sends notifications/,
+	'chain-1-nodes': /^chain-1 .* chain,submitter .*\nprover-1 .*\nprover-2 .*\nstorage-1 /m,
+	'chain-1-maintenance-storage-1-minutes-10': /Only it serves 192 sectors/,
+	'storage-1-status': /^Sectors +192 on this machine$/m,
+	'storage-1-doctor': /^ok +storage +8 paths are readable$/m,
+};
+
+async function rehearse(t: TestContext, options: string, folder = tmpdir()) {
+	const child = spawn(process.execPath, [MAIN, ...options.split(' '), '--dir', folder, '--json'], {
 		stdio: ['ignore', 'pipe', 'inherit'],
 		signal: t.signal,
 	});
@@ -45,9 +62,11 @@ test('the sectors of a lost disk are skipped, and their power returns with the d
 });
 
 test('an active and a standby miner of a fleet land their proofs although a prover is killed', async (t) => {
+	const folder = mkdtempSync(join(tmpdir(), 'poster-fleet-'));
 	const report = await rehearse(
 		t,
-		'--fleet --miners 12 --sectors 192 --paths 8 --partitions 2 --partition-sectors 8 --rows-to-discard 2 --idle-seconds 2',
+		'--fleet --miners 12 --sectors 192 --paths 8 --partitions 2 --partition-sectors 8 --rows-to-discard 2 --idle-seconds 2 --keep',
+		folder,
 	);
 	assert.partialDeepStrictEqual(report, {
 		ok: true,
@@ -61,6 +80,8 @@ test('an active and a standby miner of a fleet land their proofs although a prov
 	assert.ok(report.proofsStarted > 2, 'the partition of the killed prover is proven again');
 	assert.ok(report.idleCallsPerEpoch > 0);
 	assert.equal(report.targets.find(({ name }) => name.startsWith('non-prover')).met, true);
-	for (const name of ['status', 'doctor', 'plan', 'deadlines', 'sectors'])
-		assert.ok(report.reports.find(({ command }) => command === name).lines > 0, name);
+	const saved = globSync(join(folder, '*/reports/*.txt'));
+	assert.deepEqual(saved.map((path) => basename(path, '.txt')).toSorted(), Object.keys(FLEET_REPORTS).toSorted());
+	for (const path of saved) assert.match(readFileSync(path, 'utf8'), FLEET_REPORTS[basename(path, '.txt')], path);
+	rmSync(folder, { recursive: true });
 });
