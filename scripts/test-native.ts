@@ -1,7 +1,7 @@
 /**
  * Runs the Rust tests, with a scalar model in place of the IFMA instructions. It first checks the release binary for
  * intrinsics that were not inlined. It also checks that tests and the binary enable the same crate features, because a
- * difference makes cargo build all dependent crates twice.
+ * difference makes cargo build all dependent crates twice. Arguments go to the tests: `--ignored` runs the long ones.
  */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
@@ -36,4 +36,15 @@ const others = [...features(['--package', 'poster-native', '--edges', 'normal,bu
 );
 assert.deepEqual(others, [], 'tests build these with other features than the binary: name them in native/Cargo.toml');
 
-run('cargo', 'test', '--release', '--locked', '--features', 'poster-native/ifma-model');
+// `--tests` leaves out the examples, which Clippy checks.
+run(
+	'cargo',
+	'test',
+	'--release',
+	'--locked',
+	'--tests',
+	'--features',
+	'poster-native/ifma-model',
+	'--',
+	...process.argv.slice(2),
+);

@@ -1,17 +1,29 @@
-/** Runs the in-process tests in one shard per core. Exits with 1 if any shard fails. */
+/**
+ * `node scripts/test-unit.ts [PATTERN…]` runs in-process tests in one shard per core. The files of a shard share one
+ * process, so they load and optimize the sources only once. Exits with 1 if any shard fails.
+ */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
 
-const KINDS = ['unit', 'stories', 'compliance'];
+const UNIT_FILES = ['unit', 'stories', 'compliance'].map((kind) => `test/${kind}/**/*.test.ts`);
+/** The CLI's cache. Without it, each fake worker spends most of its time on stripping types. */
+const COMPILE_CACHE = join(import.meta.dirname, '../node_modules/.cache/poster-node');
 /** Only a hung test reaches this timeout. */
 const HUNG_MS = 300_000;
 
 async function run(shard: number, shards: number): Promise<boolean> {
-	const files = KINDS.map((kind) => `test/${kind}/**/*.test.ts`);
-	const options = ['--test-isolation=none', '--test-force-exit', `--test-timeout=${HUNG_MS}`];
+	const files = process.argv.length > 2 ? process.argv.slice(2) : UNIT_FILES;
+	const options = [
+		'--max-semi-space-size=32',
+		'--test-isolation=none',
+		'--test-force-exit',
+		`--test-timeout=${HUNG_MS}`,
+	];
 	const child = spawn(process.execPath, ['--test', ...options, `--test-shard=${shard}/${shards}`, ...files], {
 		stdio: 'inherit',
+		env: { NODE_COMPILE_CACHE: COMPILE_CACHE, ...process.env },
 	});
 	const [code] = await once(child, 'exit');
 	return code === 0;

@@ -8,21 +8,25 @@ use common::kernels::{prove_on_faulty, prove_on_reference};
 use common::{comparable, mapped, shape, Sample};
 use post_prover::{Arithmetic, Circuit, Options, Padding, Prover, Randomisers};
 
-/// Circuits below this many constraints are also tested with multiples, which are slow to compute.
-const WITH_MULTIPLES: usize = 6_000;
-
 /// With a real setup, the proofs must be equal and verify.
 fn is_bit_equal(sample: &Sample) {
-    let proof = same_proof(sample, &sample.parameters());
+    let proof = same_proof(sample, &sample.parameters(), &[]);
     assert!(sample.verifies(&proof));
 }
 
 /// With arbitrary points, the proofs must still be equal.
 fn is_bit_equal_without_setup(sample: &Sample) {
-    same_proof(sample, &sample.points_without_setup());
+    same_proof(sample, &sample.points_without_setup(), &[]);
 }
 
-fn same_proof(sample: &Sample, path: &Path) -> Vec<u8> {
+/// Some multiples and all of them give the same proof. They are slow to compute.
+fn is_bit_equal_with_multiples(sample: &Sample) {
+    let path = sample.parameters();
+    let limits = [3 * path.metadata().unwrap().len(), u64::MAX];
+    assert!(sample.verifies(&same_proof(sample, &path, &limits)));
+}
+
+fn same_proof(sample: &Sample, path: &Path, multiples: &[u64]) -> Vec<u8> {
     let expected = sample.stock(&mapped(path.to_path_buf()), comparable().s);
     let streaming = Options {
         chunk_bytes: 3 * 96 * sample.circuit.block_aux(),
@@ -42,9 +46,7 @@ fn same_proof(sample: &Sample, path: &Path) -> Vec<u8> {
         },
         resident(0),
     ];
-    if sample.circuit.rows() < WITH_MULTIPLES {
-        all.extend([3 * path.metadata().unwrap().len(), u64::MAX].map(resident));
-    }
+    all.extend(multiples.iter().copied().map(resident));
     for options in all {
         let prover = Prover::open(path, sample.circuit, options).unwrap();
         assert!(prover.multiples_bytes() <= options.multiples_bytes);
@@ -132,13 +134,14 @@ fn rerandomized_proofs_verify_and_share_no_point() {
 }
 
 #[test]
+#[ignore = "25 CPU seconds"]
 fn full_32_gib_paths_in_chunks_of_several_sectors() {
     is_bit_equal_without_setup(&window(5, 1, shape(9, true, false), 4));
 }
 
 #[test]
 fn base_trees_padded() {
-    is_bit_equal(&window(3, 2, shape(1, false, false), 1));
+    is_bit_equal_with_multiples(&window(3, 2, shape(1, false, false), 1));
 }
 
 #[test]
@@ -191,6 +194,15 @@ fn winning_merges_the_hashes_that_its_blocks_share() {
 }
 
 #[test]
+#[ignore = "50 CPU seconds"]
+fn multiples_in_every_tree_shape() {
+    is_bit_equal_with_multiples(&window(2, 2, shape(2, false, false), 2));
+    is_bit_equal_with_multiples(&window(2, 1, shape(2, true, false), 2));
+    is_bit_equal_with_multiples(&window(2, 1, shape(2, true, true), 2));
+}
+
+#[test]
+#[ignore = "over 30 CPU seconds; the worker's self-test also compares a 2 KiB partition"]
 fn partitions_of_2_kib() {
     is_bit_equal(&window(2, 10, shape(2, false, false), 2));
     is_bit_equal(&window(2, 10, shape(2, false, false), 1));
