@@ -40,6 +40,7 @@ interface Run extends Process {
 }
 
 const VERSION = programVersion();
+const NO_DHT = { provide: () => undefined, find: async () => [] };
 const NO_DELAY = { p50Ms: 0, p99Ms: 0, maxMs: 0 };
 
 export class Machine {
@@ -226,7 +227,12 @@ export class Machine {
 			keys: verifies(config) ? await verifier.keys() : [],
 			winningTypes: config.winning && (await readWinningTypes(config, verifier, log)),
 			...(await openFullNode(options, (await loadRoster(home)).roster, { ...ports, verifier }, stack)),
-			net: { ...member, serveGuests: async () => undefined, stop: () => member.stop() },
+			net: {
+				...member,
+				...(!config.network.dht && { directory: NO_DHT }),
+				serveGuests: async () => undefined,
+				stop: () => member.stop(),
+			},
 			cloned: new Promise(() => undefined),
 			store,
 			manifestStore: new ManifestStore(store),
