@@ -239,7 +239,10 @@ export class DiskSource implements VanillaSource {
 			assert(!this.#isClosed, 'the source is open');
 			this.#parts.requireWorker();
 		} catch (cause) {
-			throw new PosterError('vanilla-unavailable', 'the vanilla worker did not respond', { cause });
+			throw new PosterError('vanilla-unavailable', 'the vanilla worker did not respond', {
+				cause,
+				advice: cause.advice,
+			});
 		}
 	}
 }

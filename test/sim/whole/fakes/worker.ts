@@ -86,10 +86,15 @@ export class Hardware {
 		const path = this.forbiddenProgram;
 		if (mode === 'prove' && path !== undefined) {
 			const cause = Object.assign(new Error(`spawn ${path} EACCES`), { code: 'EACCES', syscall: 'spawn', path });
-			return new PosterError('native-missing', `${path} could not be started`, { cause });
+			const advice = 'Check that the file exists and is executable (chmod +x).';
+			return new PosterError('native-spawn', `${path} could not be started`, { cause, advice });
 		}
 		if (!this.starved.has(mode)) return undefined;
-		return new PosterError('native-exited', 'the native worker exited with SIGABRT', { meta: { signal: 'SIGABRT' } });
+		// The real worker says this under `ulimit -d`.
+		return new PosterError('native-fatal', 'the computing threads cannot be started', {
+			advice: 'raise the limits of processes and memory (ulimit -u and -v, TasksMax of a systemd unit)',
+			meta: { code: 'threads' },
+		});
 	}
 
 	/** The workers that the config asks for. `disks` are those that the machine can mount. */
@@ -244,7 +249,7 @@ export class TimedSlot implements ProverSlot {
 		onPhase({ phase: 'prove', state: 'end', ms });
 		hardware.proven.push(statement);
 		const proof = tagProof(statement).map((byte) => (hardware.proofs === 'valid' ? byte : ~byte));
-		return { proof, phaseMs: { prove: ms }, device: 'cpu' };
+		return { proof, phaseMs: { prove: ms }, device: 'cpu', engine: 'own', isSelected: true } as const;
 	}
 
 	/** A worker that cannot start is tried again and again. */
