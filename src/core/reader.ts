@@ -47,7 +47,7 @@ export interface HeldProof {
 
 export interface MemberView extends RosterPeer {
 	readonly self: boolean;
-	/** Heartbeats arrive, and no probe or closed connection contradicts them. */
+	/** Heartbeats arrive or a probe was answered, and no later probe or closed connection contradicts that. */
 	readonly isUp: boolean;
 	/** A stream can be opened to the member. */
 	readonly isReachable: boolean;
@@ -331,7 +331,9 @@ function memberView(state: State, entry: RosterPeer): MemberView {
 	const isGone = peer?.dead === true || (silentMs ?? 0) > limits.rankMs;
 	// A member without a connection to this node is up if others still relay its heartbeats.
 	const isRelayed = peer !== undefined && peer.recordAt > peer.disconnectedAt + limits.lastHeartbeatMs;
-	const isUp = self || (!isGone && (isReachable || isRelayed));
+	// An idle member's next heartbeat is far off, but the probe that follows a reset reaches it through others at once.
+	const hasAnswered = peer !== undefined && peer.aliveAt >= Math.max(0, peer.disconnectedAt);
+	const isUp = self || (!isGone && (isReachable || isRelayed || hasAnswered));
 	const epoch = peer?.mark?.epoch ?? -1;
 	return { ...entry, self, isUp, isReachable, isConnected: peer?.connected ?? false, silentMs, record, epoch };
 }

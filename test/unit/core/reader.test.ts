@@ -25,6 +25,18 @@ test('a member is down as soon as its connection ends, and up again if others re
 	assert.equal(isUp(), true);
 });
 
+for (const alive of [true, false]) {
+	test(`after a reset, a member is ${alive ? 'up as soon as it answers' : 'down if it fails'} the probe`, () => {
+		const { bench, peer, heartbeat, isUp } = setUp();
+		bench.give({ type: 'connected', peer });
+		heartbeat();
+		bench.give({ type: 'disconnected', peer, cause: 'reset' });
+		assert.equal(isUp(), false);
+		bench.give({ type: 'probed', peer, alive });
+		assert.equal(isUp(), alive);
+	});
+}
+
 test('a frozen member is down although it keeps its connection', () => {
 	const { bench, peer, heartbeat, isUp } = setUp();
 	bench.give({ type: 'connected', peer });
