@@ -1,13 +1,13 @@
 /** The drill's judgement must be able to fail. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkCommands, Operator } from '../long/drill/operator.ts';
-import { summarize } from '../long/drill/run.ts';
-import { namesCause } from '../long/drill/trial.ts';
+import { checkCommands, Operator } from '../sim/drill/operator.ts';
+import { summarize } from '../sim/drill/run.ts';
+import { namesCause } from '../sim/drill/trial.ts';
 
 test('a notification names a cause only with its code and all its names', () => {
 	const sent = { status: 'firing', code: 'spool-unusable', text: '/spool on prover-1 is full' };
-	const names = (change) => namesCause({ codes: ['spool-unusable'] }, ['prover-1', /full/], { ...sent, ...change });
+	const names = (change) => namesCause(['spool-unusable'], ['prover-1', /full/], { ...sent, ...change });
 	assert.equal(names({}), true);
 	for (const change of [{ status: 'resolved' }, { code: 'slot-fails' }, { text: '/spool on prover-2 is full' }]) {
 		assert.equal(names(change), false);
@@ -21,21 +21,25 @@ test('a fix fails with a placeholder or a command that the CLI refuses', () => {
 	assert.throws(() => checkCommands('Run `poster-node roster remove`.'), /refuses/);
 });
 
-test('the operator restarts a node only if the fix says so', async () => {
-	const restarted = [];
-	const rig = { restart: (name) => restarted.push(name) };
-	await assert.rejects(new Operator(rig, 'Replace the file.').restarts('a'), /does not say/);
-	await new Operator(rig, 'Replace the file and restart.').restarts('b');
-	assert.deepEqual(restarted, ['b']);
+test('the operator takes a step only if the fix says so', async () => {
+	const steps = [];
+	const operator = new Operator(undefined, 'Replace the file.');
+	await assert.rejects(
+		operator.told(/restart/, () => steps.push('restart')),
+		/does not say/,
+	);
+	await assert.rejects(operator.runs('reload', 'a'), /has no command/);
+	await operator.told(/Replace/, () => steps.push('replace'));
+	assert.deepEqual(steps, ['replace']);
 });
 
-test('a skipped case never counts as passed', () => {
-	const skipped = { case: 'spool-full', isFault: true, ok: false, skipped: 'no tmpfs' };
-	const passed = { case: 'firewall', isFault: true, ok: true, namedInTime: true, cleared: true, notifications: [''] };
-	assert.equal(summarize([skipped]).ok, false);
-	assert.deepEqual(summarize([skipped, passed]), {
-		...{ ok: true, faults: 1, attached: 0, namedInTime: 1, cleared: 1, notifications: 1, falseAlarms: 0 },
-		skipped: [{ case: 'spool-full', reason: 'no tmpfs' }],
+test('a run is ok only if it has cases, and all of them pass', () => {
+	const outcome = { namedInTime: true, cleared: true, notifications: [''], falseAlarms: 0 };
+	const passed = { case: 'firewall', isFault: true, ok: true, ...outcome };
+	const failed = { ...passed, isAttached: true, ok: false, cleared: false, notifications: ['', ''], falseAlarms: 1 };
+	assert.deepEqual([summarize([]).ok, summarize([passed]).ok], [false, true]);
+	assert.deepEqual(summarize([passed, failed]), {
+		...{ ok: false, faults: 2, attached: 1, namedInTime: 2, cleared: 1, notifications: 3, falseAlarms: 1 },
+		skipped: [],
 	});
-	assert.equal(summarize([skipped, passed].map((row) => ({ ...row, isAttached: true }))).attached, 1);
 });

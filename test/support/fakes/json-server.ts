@@ -14,8 +14,7 @@ export async function jsonServer(handle) {
 	const server = createServer((request, response) => void respond(request, response).catch(() => response.destroy()));
 	await once(server.listen(0, '127.0.0.1'), 'listening');
 	const { port } = server.address();
-	const reopen = () => once(server.listen(port, '127.0.0.1'), 'listening');
-	return { port, url: `http://127.0.0.1:${port}`, close: () => server.close().closeAllConnections(), reopen };
+	return { port, url: `http://127.0.0.1:${port}`, close: () => server.close().closeAllConnections() };
 }
 
 /** Like go-jsonrpc, it requires the exact number of parameters. */

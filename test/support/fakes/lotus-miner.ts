@@ -61,7 +61,6 @@ export async function fakeLotusMiner({ serve = jsonServer, call = callWorker } =
 	});
 	const miner = {
 		close: server.close,
-		reopen: server.reopen,
 		token: ADMIN_TOKEN,
 		methods,
 		apiInfo: `${ADMIN_TOKEN}:/ip4/127.0.0.1/tcp/${server.port}/http`,

@@ -92,7 +92,7 @@ async function proveBlock(scheduler: PostScheduler, duty: Duty, note): Promise<v
 	await duty.accept(duty.wanted, Buffer.from(ProofBytes, 'base64'));
 }
 
-export function paramsOf(wanted, ...partition: number[]) {
+function paramsOf(wanted, ...partition: number[]) {
 	const sectors = wanted.sectors.map((sector) => encodeSector(wanted, sector));
 	const randomness = Buffer.from(wanted.randomness, 'hex').toString('base64');
 	return [wanted.proofType, wanted.miner, sectors, ...partition, randomness];

@@ -1,18 +1,17 @@
 /** An operator who does only what a notification says. */
 import assert from 'node:assert/strict';
-import { cli } from '../../support/cli.ts';
 import { parseOnly } from '../../support/parse-only.ts';
-import type { Rig } from './rig.ts';
+import type { World } from '../whole/world.ts';
 
 /** Runs `poster-node` on a node's machine. It must succeed. */
-export async function command(rig: Rig, node: string, ...words: readonly string[]): Promise<string> {
-	const { code, stdout, stderr } = await cli(...words, ...(words.includes('--home') ? [] : ['--home', rig.home(node)]));
+export async function command(world: World, node: string, ...words: readonly string[]): Promise<string> {
+	const { code, stdout, stderr } = await world.machine(node).cli(...words);
 	assert.equal(code, 0, `\`poster-node ${words.join(' ')}\` failed on ${node}: ${stderr}`);
 	return stdout;
 }
 
 /** The arguments of each `poster-node` command in the text. */
-export function printedCommands(fix: string): string[][] {
+function printedCommands(fix: string): string[][] {
 	return [...fix.matchAll(/`poster-node ([^`]+)`/g)].map(([, words]) => words.split(' '));
 }
 
@@ -28,11 +27,11 @@ export function checkCommands(fix: string): void {
 }
 
 export class Operator {
-	readonly #rig: Rig;
+	readonly #world: World;
 	readonly #fix: string;
 
-	constructor(rig: Rig, fix: string) {
-		this.#rig = rig;
+	constructor(world: World, fix: string) {
+		this.#world = world;
 		this.#fix = fix;
 	}
 
@@ -47,10 +46,6 @@ export class Operator {
 	async runs(start: string, node: string): Promise<void> {
 		const words = printedCommands(this.#fix).find((printed) => printed.join(' ').startsWith(start));
 		assert.ok(words, `the fix has no command \`poster-node ${start}\``);
-		await command(this.#rig, node, ...words);
-	}
-
-	restarts(node: string): Promise<void> {
-		return this.told(/restart/i, () => this.#rig.restart(node));
+		await command(this.#world, node, ...words);
 	}
 }

@@ -1,0 +1,19 @@
+/** Every case of the drill, by name. The longest come first, so that the processes finish together. */
+import type { Case } from '../case.ts';
+import { ATTACHED_FAULTS } from './attached.ts';
+import { CHAIN_FAULTS } from './chain.ts';
+import { DISK_FAULTS } from './disks.ts';
+import { MACHINE_FAULTS } from './machines.ts';
+import { NETWORK_FAULTS } from './network.ts';
+import { ROSTER_FAULTS } from './roster.ts';
+import { ROUTINES } from './routines.ts';
+
+export const CASES: Readonly<Record<string, Case>> = {
+	...ROUTINES,
+	...NETWORK_FAULTS,
+	...MACHINE_FAULTS,
+	...DISK_FAULTS,
+	...CHAIN_FAULTS,
+	...ROSTER_FAULTS,
+	...ATTACHED_FAULTS,
+};

@@ -1,0 +1,20 @@
+/** Some cases of `npm run drill`. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runDrill, summarize } from './run.ts';
+
+const NAMES = [
+	'firewall',
+	'prover-out-of-memory',
+	'disk-unmounted',
+	'sender-empty',
+	'prover-without-slots',
+	'lotus-miner-gone',
+];
+
+test('one notification names each cause in time, its fix works, and the alarm clears', async () => {
+	const rows = await runDrill(NAMES, 1);
+	const counts = { faults: 6, attached: 1, namedInTime: 6, cleared: 6, notifications: 6, falseAlarms: 0 };
+	const failed = rows.filter(({ ok }) => !ok);
+	assert.deepEqual(summarize(rows), { ok: true, ...counts, skipped: [] }, JSON.stringify(failed, null, 2));
+});

@@ -1,0 +1,32 @@
+/** `npm run drill` */
+import { availableParallelism } from 'node:os';
+import { Argument, Command } from 'commander';
+import { CASES } from './cases/index.ts';
+import { type Row, runDrill, summarize } from './run.ts';
+
+const program = new Command('npm run drill --')
+	.description('Breaks simulated meshes in one way at a time, and checks what the operator is told.')
+	.addArgument(new Argument('[case...]', 'run only these cases').choices(Object.keys(CASES)))
+	.option('--jobs <count>', 'processes that run side by side', Number, availableParallelism())
+	.option('--json', 'print one JSON line per case, then the totals')
+	.parse();
+const { jobs, json } = program.opts();
+if (!Number.isInteger(jobs) || jobs < 1) program.error('error: --jobs must be a whole number above 0.');
+const names = Object.keys(CASES).filter((name) => program.args.length === 0 || program.args.includes(name));
+
+function describe(row: Row): string {
+	const times = row.isFault ? `named after ${row.namedEpochs} epochs, cleared after ${row.clearedEpochs}` : 'silent';
+	if (row.ok) return `ok   ${row.case}: ${times}`;
+	const details = [...row.problems, ...row.notifications, `Logs: ${row.logs}`];
+	return [`FAIL ${row.case}`, ...details].join('\n').replaceAll('\n', '\n     ');
+}
+
+const print = (value: object, text: string) => process.stdout.write(`${json ? JSON.stringify(value) : text}\n`);
+const totals = summarize(await runDrill(names, jobs, (row) => print(row, describe(row))));
+const { faults, attached, namedInTime, cleared, notifications, falseAlarms } = totals;
+print(
+	totals,
+	`\nFaults: ${faults}, attached: ${attached}, named in time: ${namedInTime}, cleared: ${cleared}\n` +
+		`Notifications: ${notifications}, false alarms: ${falseAlarms}`,
+);
+process.exitCode = totals.ok ? 0 : 1;

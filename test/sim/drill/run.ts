@@ -1,0 +1,76 @@
+/** Runs each case in a world of its own, and spreads the cases over child processes. */
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { inspect } from 'node:util';
+import { World } from '../whole/world.ts';
+import { CASES } from './cases/index.ts';
+import { LEAN } from './layouts.ts';
+import { type Outcome, Trial } from './trial.ts';
+
+export interface Row extends Outcome {
+	readonly case: string;
+	readonly isFault: boolean;
+	readonly isAttached: boolean;
+	readonly ok: boolean;
+	/** The file with the logs of a failed case. */
+	readonly logs?: string;
+}
+
+/** Each child has one I/O thread, so that its file operations end in a fixed order. */
+export async function runDrill(names: readonly string[], jobs: number, report?: (row: Row) => void): Promise<Row[]> {
+	const queue = names.values();
+	const rows: Row[] = [];
+	const work = async (): Promise<void> => {
+		const child = fork(import.meta.filename, { env: { ...process.env, UV_THREADPOOL_SIZE: '1' } });
+		const exited = once(child, 'exit');
+		for (const name of queue) {
+			child.send(name);
+			const [row] = await Promise.race([once(child, 'message'), exited]);
+			if (row?.case !== name) throw new Error(`${name} crashed the simulator`);
+			rows.push(row);
+			report?.(row);
+		}
+		child.kill();
+	};
+	await Promise.all(names.slice(0, jobs).map(work));
+	return rows;
+}
+
+/** A run without a case is not ok. Every machine can stage every case, so `skipped` is empty. */
+export function summarize(rows: readonly Row[]) {
+	const faults = rows.filter(({ isFault }) => isFault);
+	return {
+		ok: rows.length > 0 && rows.every(({ ok }) => ok),
+		faults: faults.length,
+		attached: rows.filter(({ isAttached }) => isAttached).length,
+		namedInTime: faults.filter(({ namedInTime }) => namedInTime).length,
+		cleared: faults.filter(({ cleared }) => cleared).length,
+		notifications: rows.reduce((sum, { notifications }) => sum + notifications.length, 0),
+		falseAlarms: rows.reduce((sum, { falseAlarms }) => sum + falseAlarms, 0),
+		skipped: [],
+	};
+}
+
+async function runCase(name: string): Promise<Row> {
+	const each = CASES[name];
+	using world = await World.start(each.layout ?? LEAN);
+	const outcome = await new Trial(world).run(each);
+	const ok = outcome.problems.length === 0;
+	const row = { case: name, isFault: 'inject' in each, isAttached: world.callers.length > 0, ok, ...outcome };
+	return ok ? row : { ...row, logs: saveLogs(name, world) };
+}
+
+function saveLogs(name: string, { logs }: World): string {
+	const file = join(mkdtempSync(join(tmpdir(), 'poster-drill-')), `${name}.log`);
+	const lines = logs.map(
+		({ epoch, source, message, facts }) =>
+			`${epoch} ${source}: ${message} ${inspect(facts, { breakLength: Infinity })}\n`,
+	);
+	writeFileSync(file, lines.join(''));
+	return file;
+}
+
+if (import.meta.main) process.on('message', (name: string) => void runCase(name).then((row) => process.send(row)));
