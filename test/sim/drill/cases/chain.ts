@@ -65,7 +65,9 @@ export const CHAIN_FAULTS: Record<string, Fault> = {
 		async inject(world) {
 			const repair = await NETWORK_FAULTS['full-node-unreachable'].inject(world);
 			return async (operator) => {
-				await world.skipTo(world.chain.deadline(minerOf(MINER), 1).close + 10);
+				const { chain } = world;
+				// The node reads the miss from the tipsets after the close, so these must not be null rounds.
+				await chain.call('Devnet.Mine', chain.deadline(minerOf(MINER), 1).close + 10 - chain.height, 0);
 				await repair(operator);
 			};
 		},

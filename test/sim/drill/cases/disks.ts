@@ -30,16 +30,20 @@ export const DISK_FAULTS: Record<string, Fault> = {
 		codes: ['store-stalled'],
 		names: (world) => ['chain-1', world.machine('chain-1').home.paths.root],
 		async inject(world) {
-			const { home, store } = world.machine('chain-1');
 			// A directory in the place of the test file refuses the write, even for root.
-			const obstacle = join(home.paths.root, 'write-test');
+			const obstacle = join(world.machine('chain-1').home.paths.root, 'write-test');
 			mkdirSync(obstacle);
+			return (operator) => operator.told(/free|space/i, () => rmSync(obstacle, { recursive: true }));
+		},
+	},
+	// The node cannot publish its alarm, so another member must relay it.
+	'store-hangs': {
+		codes: ['store-stalled'],
+		names: ['chain-1'],
+		async inject(world) {
+			const { store } = world.machine('chain-1');
 			store.hold();
-			return (operator) =>
-				operator.told(/free|space/i, () => {
-					rmSync(obstacle, { recursive: true });
-					store.release();
-				});
+			return (operator) => operator.told(/disk/i, () => store.release());
 		},
 	},
 };
