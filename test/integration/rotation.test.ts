@@ -1,28 +1,21 @@
-/** Rotations of the mesh key among real nodes on loopback, in one process. */
+/** Rotated mesh keys in the libp2p handshake, in invitations and in a real home. test/sim/nodes has the protocol. */
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
-import { cp, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { after, test } from 'node:test';
 import { joinMesh, rejoinMesh } from '../../src/cli/commands/join.ts';
 import { connectControl } from '../../src/cli/control-client.ts';
-import { editRoster } from '../../src/cli/roster-edit.ts';
-import { loadConfig } from '../../src/node/base/config/config.ts';
-import { openHome } from '../../src/node/base/home/home.ts';
-import { readSigningKey } from '../../src/node/base/home/operator-key-file.ts';
-import { writeInvite } from '../../src/node/base/membership/invite.ts';
-import { withoutPeer } from '../../src/node/base/membership/roster-changes.ts';
-import { loadRoster, saveRoster, signRoster, supersedes } from '../../src/node/base/membership/roster-file.ts';
-import { startNode } from '../../src/node/compose/start-node.ts';
-import { createInvitation } from '../../src/node/setup/join/invitations.ts';
-import { encodeTicket } from '../../src/node/setup/join/ticket.ts';
+import { homePaths, openHome } from '../../src/node/base/home/home.ts';
 import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
+import { found, succeeds } from '../support/founder.ts';
 import { createNode, MESH_KEY, stopAll, withNodes } from '../support/libp2p-nodes.ts';
-import { relayHomes } from '../support/rotating-mesh.ts';
+import { nodeProcess } from '../support/node-process.ts';
 import { until } from '../support/until.ts';
 
 Object.assign(process.env, NOTHING_TO_DISCOVER);
-const HOUR_MS = 3_600_000;
+const root = await mkdtemp(join(tmpdir(), 'poster-rotation-'));
+after(() => rm(root, { recursive: true }));
 const { signal } = new AbortController();
 const K0 = { meshKey: MESH_KEY };
 const keyOf = (keyGeneration, fill) => ({ meshKey: new Uint8Array(32).fill(fill), keyGeneration });
@@ -81,149 +74,70 @@ test('an open connection outlives its key, and a refused key counts as a failed 
 	}
 });
 
-async function runningMesh(t, names) {
-	const mesh = await relayHomes(names, { log_level: 'error' });
-	const running = new Map();
-	const start = async (name) => {
-		const home = await openHome(mesh.home(name));
-		const stopping = new AbortController();
-		const options = { bootstrap: mesh.others(name), version: '0.5.0', signal: stopping.signal };
-		const { ended } = await startNode({ home, config: await loadConfig(home.paths.config), ...options });
-		running.set(name, () => {
-			stopping.abort();
-			return ended;
-		});
+test('a mesh of two processes rotates its key', async (t) => {
+	const at = (name) => join(root, name);
+	let printed = '';
+	const run = async (...words) => {
+		printed += await succeeds('roster', ...words, '--home', at('op'));
 	};
-	const stop = (...some) => Promise.all(some.map((name) => running.get(name)()));
-	t.after(async () => {
-		await stop(...running.keys());
-		await rm(mesh.root, { recursive: true, force: true });
-	});
-	await Promise.all(names.map(start));
-	await mesh.acquainted(names[0]);
-	const newKey = async (name, graceMs) => (await connectControl(mesh.home(name))).post('/mesh-key', { graceMs });
-	const edit = (evolve) => editRoster({ home: mesh.home(names[0]) }, { what: '', evolve });
-	const rotate = async (graceMs) => {
-		const meshKey = await newKey(names[0], graceMs);
-		await edit((roster) => ({ ...roster, version: roster.version + 1, meshKey }));
-		return meshKey;
-	};
-	const uses = (generation, ...some) =>
-		mesh.soon(`${some.join()} use generation ${generation}`, async () => {
-			const homes = await Promise.all(some.map((name) => openHome(mesh.home(name))));
+	const manual = (file) => run('invite', '--out', at(file)).then(() => at(file));
+	const invite = (name, file = `${name}.txt`) =>
+		run('invite', '--name', name, '--roles', 'bootstrap', '--out', at(file)).then(() => at(file));
+	const joinAs = (name, invitation) => joinMesh({ home: at(name) }, invitation, signal);
+	const restartWith = (name, invitation) => rejoinMesh({ home: at(name) }, invitation, signal);
+	const soon = (what, holds) => until(what, holds, undefined, 50);
+	const uses = (generation, ...names) =>
+		soon(`${names.join()} use generation ${generation}`, async () => {
+			const homes = await Promise.all(names.map((name) => openHome(at(name))));
 			return homes.every((home) => home.keyGeneration === generation && home.meshKey.equals(homes[0].meshKey));
 		});
-	/** Signs a rotation that only this node's home has, as if the node had been killed right after saving it. */
-	const rotateUnheard = async (name, graceMs) => {
-		const meshKey = await newKey(name, graceMs);
-		await stop(name);
-		const home = await openHome(mesh.home(name));
-		const before = await loadRoster(home);
-		const operator = await readSigningKey(mesh.homes.get(names[0]), {});
-		const next = signRoster({ ...before.roster, version: before.roster.version + 1, meshKey }, operator, before);
-		await saveRoster(home, next);
-		return next;
+	const start = async (name) => {
+		await writeFile(homePaths(at(name)).config, 'log_level = "debug"\n[network]\nlisten = ["/ip4/127.0.0.1/tcp/0"]\n');
+		const node = nodeProcess(t, at(name));
+		await node.started;
+		return node;
 	};
-	return { ...mesh, start, stop, newKey, edit, rotate, rotateUnheard, uses };
-}
+	await found(at('op'), '--name', 'op');
+	const nodes = [await start('op')];
+	await joinAs('b', await invite('b'));
+	nodes.push(await start('b'));
+	const control = await connectControl(at('op'));
+	await soon('the releases are known', async () => (await control.get('/nodes')).nodes.every(({ version }) => version));
 
-test('rotations', { concurrency: true }, async (t) => {
-	await Promise.all([
-		t.test('an offline member catches up over two rotations from any member, and a removed one does not', async (t) => {
-			const mesh = await runningMesh(t, ['op', 'b', 'away', 'removed']);
-			const first = await readFile(mesh.homes.get('removed').paths.meshKey);
-			// A command that is interrupted before it signs changes nothing.
-			await mesh.newKey('op', HOUR_MS);
-			await mesh.stop('away');
-			await mesh.edit((roster) => withoutPeer(roster, 'removed'));
-			const one = await mesh.rotate(HOUR_MS);
-			await mesh.uses(1, 'op', 'b');
-			const two = await mesh.rotate(2 * HOUR_MS);
-			assert.deepEqual(two.older, [...one.older, { id: one.id, endsMs: two.graceEndsMs }]);
-			await mesh.uses(2, 'op', 'b');
-			await mesh.stop('op');
-			// The removed member is still in the roster of the one that was away.
-			await mesh.start('away');
-			await mesh.uses(2, 'b', 'away');
-			await mesh.connected('removed', 0);
-			const { paths } = mesh.homes.get('removed');
-			assert.deepEqual([await readFile(paths.meshKey), existsSync(paths.keyring)], [first, false]);
-		}),
+	await t.test('old invitations are refused, and new ones carry the key', async () => {
+		const unused = await invite('unused');
+		const refusal = { code: 'invite-revoked', message: /older than the current mesh key/, advice: /roster invite/ };
+		await run('rotate-key', '--grace', '1h');
+		await assert.rejects(joinAs('unused', unused), refusal);
+		await uses(1, 'op', 'b');
+		const used = await invite('one-step');
+		await joinAs('one-step', used);
+		await joinAs('by-hand', await manual('new.json'));
+		await uses(1, 'op', 'one-step', 'by-hand');
 
-		t.test('a node that stopped with the only copy completes the rotation after the grace period', async (t) => {
-			const mesh = await runningMesh(t, ['op', 'b']);
-			await mesh.rotateUnheard('op', 0);
-			await mesh.start('op');
-			await mesh.uses(1, 'op', 'b');
-		}),
+		await run('remove', 'one-step');
+		await run('rotate-key', '--grace', '0');
+		await uses(2, 'op', 'b');
+		await assert.rejects(joinAs('unused', unused), { ...refusal, message: /another mesh key/ });
+		await assert.rejects(restartWith('one-step', await manual('removed.json')), { code: 'not-in-roster' });
+		await restartWith('one-step', await invite('readmitted'));
+		// A service repeats the invitation of its first start.
+		await restartWith('one-step', used);
+		await uses(2, 'op', 'one-step');
+	});
 
-		t.test('two concurrent rotations end with the key of the roster that wins', async (t) => {
-			const mesh = await runningMesh(t, ['op', 'b']);
-			const [ours, theirs] = [await mesh.rotateUnheard('op', HOUR_MS), await mesh.rotateUnheard('b', HOUR_MS)];
-			await Promise.all([mesh.start('op'), mesh.start('b')]);
-			await mesh.uses(1, 'op', 'b');
-			const winner = supersedes(ours, theirs) ? ours : theirs;
-			for (const name of ['op', 'b'])
-				assert.deepEqual((await mesh.get(name, '/mesh-key')).meshKey, winner.roster.meshKey);
-		}),
-
-		t.test('old invitations are refused, new ones carry the key, and a restored home comes back', async (t) => {
-			const mesh = await runningMesh(t, ['op', 'b']);
-			const op = mesh.homes.get('op');
-			const invite = async (name) => {
-				const member = { name, site: 'main', weight: 1, roles: ['bootstrap'], miners: [] };
-				const terms = { member, expiresWallMs: Date.now() + HOUR_MS, addresses: [mesh.address('op')] };
-				return encodeTicket(await createInvitation(op, (await loadRoster(op)).roster, terms, Date.now()));
-			};
-			const manual = async (name) => {
-				await writeInvite(join(mesh.root, name), op, await loadRoster(op), [mesh.address('op')]);
-				return join(mesh.root, name);
-			};
-			const joinAs = (name, invitation) => joinMesh({ home: mesh.home(name) }, invitation, signal);
-			const restartWith = (name, invitation) => rejoinMesh({ home: mesh.home(name) }, invitation, signal);
-			const [unused, oldFile] = [await invite('unused'), await manual('old.json')];
-			await mesh.stop('b');
-			await cp(mesh.home('b'), mesh.home('backup'), { recursive: true });
-			await mesh.start('b');
-
-			const refusal = { code: 'invite-revoked', message: /older than the current mesh key/, advice: /roster invite/ };
-			await mesh.rotate(HOUR_MS);
-			await assert.rejects(joinAs('unused', unused), refusal);
-			await mesh.uses(1, 'op', 'b');
-			const used = await invite('one-step');
-			await joinAs('one-step', used);
-			await joinAs('by-hand', await manual('new.json'));
-			await mesh.uses(1, 'op', 'one-step', 'by-hand');
-
-			await mesh.edit((roster) => withoutPeer(roster, 'one-step'));
-			await mesh.rotate(0);
-			await mesh.uses(2, 'op', 'b');
-			await assert.rejects(joinAs('unused', unused), { ...refusal, message: /another mesh key/ });
-			await assert.rejects(restartWith('one-step', await manual('removed.json')), { code: 'not-in-roster' });
-			await restartWith('one-step', await invite('readmitted'));
-			await mesh.uses(2, 'op', 'one-step');
-
-			await mesh.stop('b');
-			await rm(mesh.home('b'), { recursive: true });
-			await cp(mesh.home('backup'), mesh.home('b'), { recursive: true });
-			await mesh.start('b');
-			for (const name of ['b', 'op']) await mesh.alarm(name, 'b', /restored from an older backup/);
-			await mesh.stop('b');
-			await restartWith('b', await manual('back.json'));
-			// A service repeats the invitation of its first start.
-			await restartWith('b', oldFile);
-			await restartWith('one-step', used);
-			await mesh.start('b');
-			await mesh.connected('b', 1);
-			await mesh.uses(2, 'op', 'b', 'one-step');
-
-			// A copy of mesh.key is the other way back.
-			await mesh.stop('b');
-			await rm(mesh.home('b'), { recursive: true });
-			await cp(mesh.home('backup'), mesh.home('b'), { recursive: true });
-			await cp(op.paths.meshKey, mesh.homes.get('b').paths.meshKey);
-			await mesh.start('b');
-			await mesh.soon('b has the roster', async () => (await mesh.get('b', '/mesh-key')).meshKey?.generation === 2);
-		}),
-	]);
+	await t.test('the key is in no output, and in no file but the two key files', async () => {
+		await Promise.all(nodes.map(({ stop }) => stop()));
+		const { meshKey } = await openHome(at('op'));
+		const forms = [meshKey, ...['hex', 'base64', 'base64url'].map((encoding) => meshKey.toString(encoding))];
+		const reveals = (content) => forms.some((form) => Buffer.from(content).includes(form));
+		assert.equal([printed, ...nodes.map(({ output }) => output)].some(reveals), false);
+		for (const name of ['op', 'b']) {
+			const holding = [];
+			for (const entry of await readdir(at(name), { recursive: true, withFileTypes: true })) {
+				if (entry.isFile() && reveals(await readFile(join(entry.parentPath, entry.name)))) holding.push(entry.name);
+			}
+			assert.deepEqual(holding.sort(), ['mesh.key', 'mesh.keyring']);
+		}
+	});
 });

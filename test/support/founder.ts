@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { homePaths } from '../../src/node/base/home/home.ts';
-import { cli } from './cli.ts';
+import { residentCli } from './cli.ts';
 
 /** An arbitrary key address that never signs. */
 export const SENDER = 'f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq';
 
 /** Runs a command, asserts success and returns its output. */
 export async function succeeds(...args: readonly string[]): Promise<string> {
-	const { code, stdout, stderr } = await cli(...args);
+	const { code, stdout, stderr } = await residentCli(...args);
 	assert.equal(code, 0, `${args.join(' ')}: ${stdout} ${stderr}`);
 	return stdout;
 }

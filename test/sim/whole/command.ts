@@ -13,7 +13,7 @@ import type { World } from './world.ts';
 
 const REQUEST_MS = 20;
 /** A command that polls sleeps in real time. So each repeat of a request waits an epoch longer, up to this limit. */
-const POLL_EPOCHS = 4;
+const POLL_MS = 30_000;
 
 export async function runCommand(machine: Machine, world: World, words: readonly string[]): Promise<CliResult> {
 	const { root, control } = machine.home.paths;
@@ -29,7 +29,7 @@ export async function runCommand(machine: Machine, world: World, words: readonly
 		// Every connection starts with /status.
 		const repeats = url === '/status' ? 0 : seen.filter((other) => other === key).length;
 		seen.push(key);
-		await world.time.run(REQUEST_MS + Math.min(repeats, POLL_EPOCHS) * world.layout.epochMs);
+		await world.time.run(REQUEST_MS + Math.min(repeats * world.layout.epochMs, POLL_MS));
 		const { status, type, body } = await world.time.during(machine.send(method, url, content, left.signal));
 		response.writeHead(status, { 'content-type': type });
 		if (!(body instanceof ReadableStream)) return void response.end(body);

@@ -25,6 +25,7 @@ type Sent = Omit<WebRequest, 'url'> & { readonly timeoutMs?: number };
 export interface WebResponse {
 	readonly status: number;
 	readonly type?: string;
+	readonly headers?: Readonly<Record<string, string>>;
 	/** A stream stands for a response that goes on. */
 	readonly body: Uint8Array | string | ReadableStream;
 }
@@ -208,7 +209,8 @@ async function answerWith(app, { method, url, headers, body }: WebRequest, signa
 	});
 	const type = response.headers.get('content-type') ?? '';
 	const isEndless = type === 'text/event-stream' && response.body !== null;
-	return { status: response.status, type, body: isEndless ? response.body : await response.bytes() };
+	const head = { status: response.status, type, headers: Object.fromEntries(response.headers) };
+	return { ...head, body: isEndless ? response.body : await response.bytes() };
 }
 
 /** One end of a WebSocket, with the members of the `ws` package that the node and the embedded chain use. */

@@ -1,10 +1,11 @@
+/** `sectors repair` with real sectors, the real worker and a running mesh. */
 import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { PAuxStore } from '../../src/node/operations/repair/p-aux-store.ts';
-import { cli } from '../support/cli.ts';
+import { residentCli as cli } from '../support/cli.ts';
 import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
 
 const MINER = 1100;

@@ -1,10 +1,10 @@
-/** The mount with one machine's parameters and key files hangs. That machine also submits. */
+/** The mount with a node's verifying key and key files hangs. Its external prover has parameters of its own. */
 import assert from 'node:assert/strict';
 import { chmod, cp, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { limits } from '../../src/domain/limits.ts';
-import { epochsOf, MeshBench, PATIENCE_MS, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
+import { epochsOf, MeshBench, prepareStandInKey, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { FAST, slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';
 
 const MINER = 1000;
@@ -14,7 +14,9 @@ const EPOCH_MS = Math.floor(limits.rehearsalPatienceMs / limits.rehearsalPatienc
 const IO_THREADS = 4;
 
 test('a hung mount stops neither the store nor the submitter', { skip: WITHOUT_FUSE }, async (t) => {
-	const bench = await MeshBench.start(t, [{ id: MINER, deadlines: { 1: [0, 1] } }], EPOCH_MS);
+	const bench = await MeshBench.start(t, [{ id: MINER, deadlines: { 1: [0, 1] } }], EPOCH_MS, {
+		prepareKeys: prepareStandInKey,
+	});
 	const { cluster } = bench;
 	const { open, close } = epochsOf(1);
 	const source = join(bench.folder, 'source');
@@ -32,7 +34,7 @@ test('a hung mount stops neither the store nor the submitter', { skip: WITHOUT_F
 		chain: bench.chainConfig().chain,
 		submitter: { wallets: wallets.map((wallet) => join(mount.path, wallet)) },
 		proofs: { test_parameters: params },
-		prover: { slots: 1 },
+		...bench.standInConfig(),
 		storage: { paths: [await bench.storage('disk', { [MINER]: [0, 1] })] },
 	};
 	await bench.createMesh(
@@ -44,13 +46,10 @@ test('a hung mount stops neither the store nor the submitter', { skip: WITHOUT_F
 				slots: 1,
 				config,
 			},
-			{ name: 'other', example: 'prover', roles: ['prover'], slots: 1, config: { prover: { slots: 1 } } },
 		]),
 	);
 	await cluster.startNodes(['main'], []);
 	const alarms = async () => (await cluster.node('main').status()).alarms;
-	await cluster.startNodes(['other'], cluster.node('main').addresses);
-	await cluster.untilConnected(['main', 'other'], PATIENCE_MS);
 	await bench.waitFor(
 		'a verdict',
 		async () => (await bench.metric('main', 'poster_miner_verdict', /safe|at-risk/)) > 0,
@@ -66,17 +65,13 @@ test('a hung mount stops neither the store nor the submitter', { skip: WITHOUT_F
 		]);
 	});
 
-	await bench.rule(
-		t,
-		'another prover proves, and the submitter verifies, stores, signs and lands the proof',
-		async () => {
-			await bench.confirmed('main', 1, 1);
-			await bench.mineTo(close + SETTLE_EPOCHS);
-			assert.deepEqual(await bench.faults(MINER), []);
-			assert.ok(mount.hung() > 0, 'the mount still hangs');
-			assert.ok(!bench.events.some(({ type, facts }) => type === 'alarm' && facts['code'] === 'store-stalled'));
-		},
-	);
+	await bench.rule(t, 'the submitter verifies, stores, signs and lands a proof', async () => {
+		await bench.confirmed('main', 1, 1);
+		await bench.mineTo(close + SETTLE_EPOCHS);
+		assert.deepEqual(await bench.faults(MINER), []);
+		assert.ok(mount.hung() > 0, 'the mount still hangs');
+		assert.ok(!bench.events.some(({ type, facts }) => type === 'alarm' && facts['code'] === 'store-stalled'));
+	});
 
 	await bench.rule(t, 'the alarms clear when the mount returns', async () => {
 		mount.resume();

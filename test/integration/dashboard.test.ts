@@ -1,0 +1,174 @@
+/** The dashboard in a real browser, served by a simulated mesh that loses a disk and a prover. */
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { type TestContext, test } from 'node:test';
+import { alarmsOf, claimsOf, epochsOf, TIMING, untilLanded } from '../sim/nodes/deadline-steps.ts';
+import { ProcessClock } from '../sim/whole/fakes/time.ts';
+import type { Machine } from '../sim/whole/machine.ts';
+import { World } from '../sim/whole/world.ts';
+import { launchBrowser, needsBrowser, openPage, screenshot } from '../support/browser.ts';
+
+const MINER = 1100;
+const MARKUP = '<img src=x onerror=alert(1)>';
+
+/** Serves a machine's dashboard on a real port. Virtual time stands still between the changes of `act`. */
+async function tunnel(t: TestContext, world: World, machine: Machine) {
+	const target = new URL((await machine.get('/dashboard')).url);
+	const from = { host: machine.host, clock: new ProcessClock(world.time) };
+	let queue: Promise<unknown> = Promise.resolve();
+	const inTurn = <T>(step: () => Promise<T>): Promise<T> => {
+		const result = queue.then(step);
+		queue = result.catch(() => undefined);
+		return result;
+	};
+	const server = createServer(({ method, url, headers }, response) => {
+		const request = { method, headers: headers as never, body: Buffer.alloc(0) };
+		inTurn(() => world.time.during(world.web.send(from, new URL(url, target), request))).then(
+			({ status, headers: sent, body }) => response.writeHead(status, sent).end(body),
+			() => response.destroy(),
+		);
+	});
+	await once(server.listen(0, '127.0.0.1'), 'listening');
+	t.after(() => server.close().closeAllConnections());
+	// The last epoch lets the node's cached snapshot expire.
+	const act = <T>(change: () => Promise<T>) =>
+		inTurn(async () => {
+			const result = await change();
+			await world.epochs(1);
+			return result;
+		});
+	return { url: `http://127.0.0.1:${server.address().port}/${target.hash}`, act };
+}
+
+test('the dashboard follows a mesh', needsBrowser, async (t) => {
+	const disks = { '/mnt/disk-1': { [MINER]: [0, 1, 2, 3, 4] }, [`/mnt/${MARKUP}`]: { [MINER]: [5] } };
+	using world = await World.create({
+		...TIMING,
+		proveMs: 6 * TIMING.epochMs,
+		miners: [{ id: MINER, deadlines: { 3: [0, 1], 7: [2, 3], 9: [4, 5] } }],
+		machines: [
+			{ name: 'viewer', roles: ['bootstrap'] },
+			{ name: 'main', roles: ['chain', 'submitter', 'storage'], disks },
+			{ name: 'prover-1', roles: ['prover'] },
+			{ name: 'prover-2', roles: ['prover'] },
+		],
+	});
+	const [viewer, main] = world.machines;
+	await viewer.start();
+	const { url, act } = await tunnel(t, world, viewer);
+	await using browser = await launchBrowser();
+	const { page, problems } = await openPage(browser, url);
+	const section = (name) => page.getByRole('region', { name, exact: true });
+	const verdict = (name) => page.getByRole('heading', { level: 1, name }).waitFor();
+	const reached = (state) =>
+		world.until(state, async () => (await viewer.get('/verdicts')).verdicts[0].state === state);
+	const fitsPhone = async (name) => {
+		await page.setViewportSize({ width: 375, height: 700 });
+		assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), 375);
+		await screenshot(page, name);
+		await page.setViewportSize({ width: 1280, height: 800 });
+	};
+
+	await t.test('a lone node explains its empty sections', async () => {
+		await section('Deadlines').getByText('when a chain node has read').waitFor();
+		await section('History').getByText('No proof').waitFor();
+		await screenshot(page, 'empty');
+	});
+
+	await t.test('the page says when its node is gone, and reconnects after a restart', async () => {
+		await act(() => viewer.stop());
+		await verdict('Disconnected from viewer');
+		await screenshot(page, 'disconnected');
+		await act(async () => {
+			for (const machine of world.machines) await machine.start();
+			await world.until('the miner is read', async () => (await viewer.get('/miners')).miners.length > 0);
+		});
+		await page.getByText('Live', { exact: true }).waitFor();
+		// The slots' first proofs are still running.
+		await verdict('Your power is not confirmed safe');
+	});
+
+	await t.test("the page shows the verdict, the power and the sender's days", async () => {
+		await act(() => reached('safe'));
+		await verdict('Your power is safe');
+		await section('Miners')
+			.getByText(/Sender pays for(over a year|[\d.]+ days)/)
+			.waitFor();
+		assert.match(await section('Miners').textContent(), /f01100 safe.*oldest evidence.*Quality-adjusted192 GiB/);
+		await screenshot(page, 'safe');
+	});
+
+	await t.test('a takeover is visible', async () => {
+		const victim = await act(async () => {
+			await world.skipTo(epochsOf(3).open);
+			const holder = async () => (await claimsOf(viewer))[0]?.holders.find(({ phase }) => phase === 'prove');
+			const { name } = await world.until('a prover holds the lease', holder);
+			world.machine(name).kill();
+			await world.until('the takeover', async () => ![undefined, name].includes((await holder())?.name));
+			return name;
+		});
+		await section('Open partitions').getByText(`took over from ${victim}`).waitFor();
+		await screenshot(page, 'takeover');
+	});
+
+	await t.test('the page plots the history, and works by keyboard, in the dark and on a phone', async () => {
+		await act(async () => {
+			await untilLanded(world, [MINER], 3);
+			await world.until('the history', async () => (await viewer.get('/history')).totals.landed === 1);
+		});
+		await page.reload();
+		await section('History').locator('canvas').nth(1).waitFor();
+		await verdict('Your power is safe for now');
+		await screenshot(page, 'light');
+		const background = () => page.evaluate(() => getComputedStyle(document.body).backgroundColor);
+		const light = await background();
+		await page.keyboard.press('Tab');
+		await page.keyboard.press('Enter');
+		assert.notEqual(await background(), light);
+		assert.equal(await page.getByRole('toolbar').getByRole('button').count(), 48);
+		await page.getByRole('button', { name: /^Deadline 6 / }).press('ArrowRight');
+		await section('Deadlines')
+			.getByText(/Deadline 7 .* 2 sectors/)
+			.waitFor();
+		await screenshot(page, 'dark');
+		await fitsPhone('phone');
+	});
+
+	await t.test("another node's alarm shows as text, with its consequences and its ack", async () => {
+		await act(async () => {
+			main.disks[1].outage = 'unmounted';
+			await reached('at-risk');
+			await world.until('the sector is at risk', async () => (await alarmsOf(main, 'sectors-at-risk')).length > 0);
+			await world.epochs(1);
+			assert.equal((await viewer.cli('alerts', 'ack', '--all')).code, 0);
+		});
+		await verdict('Your power is at risk');
+		await page.getByRole('heading', { name: MARKUP }).waitFor();
+		assert.equal(await page.locator('img').count(), 0);
+		await section('Alarms')
+			.getByText(/^acknowledged for/)
+			.first()
+			.waitFor();
+		await section('Miners').getByText('32 GiB at stake').waitFor();
+		await section('Alarms')
+			.getByText(/^\d consequences?$/)
+			.click();
+		await section('Alarms').getByText('Sectors cannot be proven').waitFor();
+	});
+
+	await t.test('a click on a deadline shows its partitions and bad sectors, also on a phone', async () => {
+		await page.getByRole('button', { name: /^Deadline 9 / }).click();
+		const rows = (name) => section('Deadline 9 of f01100').getByRole('group', { name }).locator('tbody tr');
+		await rows('Partitions').getByText('1 bad sector').waitFor();
+		assert.match(await rows('Bad sectors').textContent(), /^50active/);
+		await screenshot(page, 'at-risk');
+		await fitsPhone('at-risk-phone');
+	});
+
+	await t.test('a link without the token shows no data', async () => {
+		await page.goto(new URL(url).origin);
+		await verdict('This link has no valid token');
+	});
+	assert.deepEqual(problems, []);
+});
