@@ -81,8 +81,8 @@ export function windowRequest(miner: number, numbers: readonly number[], randomn
 	return { miner, proofType: WINDOW_TYPE, randomness, sectors };
 }
 
-/** Submits partition 0 from the worker address, as another system would. The chain accepts it unverified. */
-export async function pushPost({ chain }: World, miner: number, deadline: number): Promise<void> {
+/** Submits partition 0 as another system would, and returns the CID. The chain accepts the proof unverified. */
+export async function pushPost({ chain }: World, miner: number, deadline: number, From = chain.workerOf(miner)) {
 	const commitEpoch = epochsOf(deadline).challenge;
 	const { Cids } = await chain.call('Filecoin.ChainHead');
 	const ticket = await chain.call(
@@ -97,7 +97,7 @@ export async function pushPost({ chain }: World, miner: number, deadline: number
 	const { method, params } = encodeMinerCall({ kind: 'submit-post', params: { deadline, ...post, ...commit } });
 	const noGas = { Version: 0, Nonce: 0, Value: '0', GasLimit: 0, GasFeeCap: '0', GasPremium: '0' };
 	const call = { To: `f0${miner}`, Method: method, Params: Buffer.from(params).toString('base64') };
-	await chain.call('Filecoin.MpoolPushMessage', { ...noGas, ...call, From: chain.workerOf(miner) }, null);
+	return (await chain.call('Filecoin.MpoolPushMessage', { ...noGas, ...call, From }, null)).CID;
 }
 
 /** Collects the machine's events, including the decisions that it logs only at debug level. */
