@@ -266,19 +266,6 @@ export class MeshBench {
 		return this.events.find(fits) as SeenEvent;
 	}
 
-	/** Work id of a partition, once the node knows it. */
-	async workOf(node: string, miner: number, deadline: number, partition: number): Promise<string> {
-		let work: string | undefined;
-		await this.waitFor(`work of f0${miner}/${deadline}/${partition}`, async () => {
-			const { claims } = await this.cluster.node(node).claims();
-			work = claims.find(
-				(row) => row.miner === `f0${miner}` && row.deadline === deadline && row.partition === partition,
-			)?.work;
-			return work !== undefined;
-		});
-		return work as string;
-	}
-
 	/** Does nothing if the chain is already there. */
 	async mineTo(epoch: number): Promise<void> {
 		const { chain } = this.cluster;

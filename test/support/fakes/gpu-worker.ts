@@ -2,24 +2,16 @@
  * A fake CUDA build of `poster-native prove` with one device. It prepares the next job while one runs.
  * The spool name selects the outcome: `quick` finishes immediately, `held` runs until cancelled, `dies` exits silently,
  * and `leaves` stops using the GPU. Proofs are all zeros. No job reaches the device while the worker is paused.
- *
- * With `--condition FILE`, the file's content selects the outcome instead. `works` forges a valid proof for the test key in
- * `--params`, and `dies` also fails every start.
  */
-import { readFileSync } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename } from 'node:path';
 import { FrameDecoder, type FrameHeader, frameHead, type NativeFrame } from '../../../src/adapters/native/frame.ts';
-import { parameterFiles } from '../../../src/domain/parameters.ts';
 
 const EXIT_FALLBACK = 3;
 const NO_BODY = new Uint8Array(0);
 const waiting: FrameHeader[] = [];
 let running: FrameHeader | undefined;
 let isPaused = false;
-const bodies = new WeakMap<FrameHeader, Uint8Array>();
 const { pid, argv } = process;
-const option = (name: string) => argv[argv.indexOf(name) + 1];
-const condition = () => (argv.includes('--condition') ? readFileSync(option('--condition'), 'utf8') : undefined);
 
 function say(header: FrameHeader, body: Uint8Array = NO_BODY, sent?: () => void): void {
 	process.stdout.write(Buffer.concat([frameHead(header, body.length), body]), sent);
@@ -35,10 +27,7 @@ function toDevice(): void {
 	if (running === undefined) return;
 	const { job, spool } = running;
 	phase(running, 'prove', 'start');
-	switch (condition() ?? basename(String(spool))) {
-		case 'works':
-			void forge(running);
-			break;
+	switch (basename(String(spool))) {
 		case 'dies':
 			process.kill(process.pid, 'SIGKILL');
 			break;
@@ -53,17 +42,6 @@ function toDevice(): void {
 	}
 }
 
-async function forge(header: FrameHeader): Promise<void> {
-	const [{ statementOf }, { forgeProof }] = await Promise.all([
-		import('./prover-protocol.ts'),
-		import('./trapdoor.ts'),
-	]);
-	const statement = statementOf({ header, body: bodies.get(header) });
-	const [{ name }] = parameterFiles([statement.proofType], false);
-	const key = readFileSync(join(option('--params'), name));
-	finish(header, await forgeProof(statement, key, 0, new AbortController().signal));
-}
-
 function finish(header: FrameHeader, proof: Uint8Array): void {
 	const { job, stock } = header;
 	phase(header, 'prove', 'end');
@@ -72,7 +50,7 @@ function finish(header: FrameHeader, proof: Uint8Array): void {
 	toDevice();
 }
 
-function take({ header, body }: NativeFrame): void {
+function take({ header }: NativeFrame): void {
 	if (header['type'] === 'pause' || header['type'] === 'resume') {
 		isPaused = header['type'] === 'pause';
 		toDevice();
@@ -81,7 +59,6 @@ function take({ header, body }: NativeFrame): void {
 	if (header['type'] === 'prove') {
 		phase(header, 'synthesis', 'start');
 		phase(header, 'synthesis', 'end');
-		bodies.set(header, body);
 		waiting.push(header);
 		toDevice();
 		return;
@@ -94,7 +71,6 @@ function take({ header, body }: NativeFrame): void {
 	});
 }
 
-if (condition() === 'dies') process.exit(1);
 say({ type: 'ready', mode: 'prove', pid, gpus: ['a GPU'], engine: 'auto', pauses: true, args: argv.slice(2) });
 const decoder = new FrameDecoder();
 process.stdin.on('data', (chunk: Buffer) => {
