@@ -1,5 +1,5 @@
 /** The cost of watching 1.3 million sectors, scattered over 48 deadlines and 20 storage nodes with 10 paths each. */
-import { healthWorld, partition } from '../../support/health-world.ts';
+import { holder, localMiners, partition } from '../../support/local-miners.ts';
 
 const SECTORS = 1_300_000;
 const every = (step: number, first: number) =>
@@ -9,13 +9,23 @@ const deadlines = Array.from({ length: 48 }, (_, index) =>
 		partition(sectors),
 	),
 );
-const world = healthWorld(deadlines);
-for (let node = 0; node < 20; node++) {
-	world.storage(
+const holders = Array.from({ length: 20 }, (_, node) =>
+	holder(
 		`s${node}`,
 		...Array.from({ length: 10 }, (_, path) => ({ path: `/${path}`, sectors: every(200, path * 20 + node) })),
-	);
+	),
+);
+// One answer per turn of the event loop, because each storage node would have its own.
+let turn: Promise<unknown> = Promise.resolve();
+for (const one of holders) {
+	const { ask } = one;
+	one.ask = async (query, request) => {
+		turn = turn.then(() => new Promise(setImmediate));
+		await turn;
+		return ask(query, request);
+	};
 }
+const miners = localMiners(deadlines, holders);
 
 function cpuMs() {
 	const { user, system } = process.threadCpuUsage();
@@ -31,21 +41,21 @@ async function measure(what: string, epochs: number) {
 		sampler = setImmediate(sample);
 	};
 	let sampler = setImmediate(sample);
-	world.script.partitionCalls = 0;
-	await world.pass(epochs);
+	miners.inputs.partitionCalls = 0;
+	await miners.pass(epochs);
 	await new Promise(setImmediate);
 	clearImmediate(sampler);
 	const row = {
 		what,
 		cpuMsPerEpoch: Math.round((last - before) / epochs),
 		longestTurnCpuMs: Math.round(longest),
-		partitionCallsPerEpoch: world.script.partitionCalls / epochs,
-		atRisk: world.onProver.summaries()[0]?.atRisk,
+		partitionCallsPerEpoch: miners.inputs.partitionCalls / epochs,
+		atRisk: miners.report().summary.atRisk,
 	};
 	process.stdout.write(`${JSON.stringify(row)}\n`);
 }
 
 await measure('start', 1);
 await measure('no change', 20);
-Object.assign(world.stores.get('s0') ?? {}, { reachable: false });
+holders[0].reachable = false;
 await measure('a storage node goes down', 1);

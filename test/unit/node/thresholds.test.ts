@@ -9,7 +9,7 @@ import { DamageStore } from '../../../src/node/proving/storage/damage-store.ts';
 import { PrefetchPlan } from '../../../src/node/proving/storage/prefetch-plan.ts';
 import { ReadLimiter } from '../../../src/node/proving/storage/read-scheduling.ts';
 import { MemoryStore } from '../../support/fakes/memory-store.ts';
-import { healthWorld, MINER } from '../../support/health-world.ts';
+import { checkOn, holder, MINER } from '../../support/local-miners.ts';
 import { fakeManifest, workOf } from '../../support/work-items.ts';
 import { ZERO_SECTOR_TYPE, zeroManifest } from '../../support/zero-sectors.ts';
 
@@ -46,9 +46,7 @@ test('one path reads 32 sectors at once, and each further path gets a read until
 
 test('a check searches the disks for 16 unlisted sectors, and calls the others missing', async () => {
 	for (const count of [limits.checkSearches, limits.checkSearches + 1]) {
-		const world = healthWorld({});
-		world.storage('s1', { path: '/a', sectors: [100] }).disk.read = async () => ({ proof: new Uint8Array() });
-		const { good, bad } = await world.onChain.check(MINER, Bitfield.of(range(count)), world);
+		const { good, bad } = await checkOn([holder('s1', { path: '/a', sectors: [100] })], range(count));
 		assert.deepEqual([good.size, bad.size], [limits.checkSearches, count - limits.checkSearches]);
 	}
 });

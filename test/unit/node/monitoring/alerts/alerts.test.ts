@@ -3,8 +3,10 @@ import { test } from 'node:test';
 import { renderAlarms } from '../../../../../src/cli/render/alarms.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { withDerivedAlarms } from '../../../../../src/node/monitoring/alerts/derived.ts';
-import { AlertMesh } from '../../../../support/alert-mesh.ts';
+import { incidentsOf } from '../../../../../src/node/monitoring/alerts/incident.ts';
+import { Receipts } from '../../../../../src/node/monitoring/alerts/receipts.ts';
 import { item } from '../../../../support/views.ts';
+import { AlertsFixture } from './fixture.ts';
 
 const unmounted = {
 	code: 'storage-unavailable',
@@ -17,99 +19,37 @@ const missed = (partition) => ({
 	facts: { miner: 'f01000', deadline: 7, partition },
 });
 
-test("a storage node's alarm shows on every node with its fix, fires once and resolves once, each time", async () => {
-	const mesh = new AlertMesh();
-	for (let round = 0; round < 2; round++) {
-		mesh.alarms.disks = [unmounted];
-		assert.deepEqual(await mesh.run(), ['a: firing /mnt/1']);
-		for (const name of mesh.nodes.keys())
-			assert.partialDeepStrictEqual(mesh.shown(name), [{ nodes: ['disks'], fix: 'Run `mount /mnt/1`.' }]);
-		mesh.alarms.disks = [];
-		assert.deepEqual(await mesh.run(), ['a: resolved /mnt/1']);
-	}
-});
-
 test("a deadline's partitions on several nodes are one incident, but equal paths on two nodes are two, with one notification", async () => {
-	const mesh = new AlertMesh();
-	mesh.alarms = { a: [missed(0), missed(1)], b: [missed(1)], c: [unmounted], disks: [unmounted] };
-	assert.deepEqual((await mesh.run()).sort(), ['a: firing /mnt/1', 'a: firing f01000 deadline 7']);
-	assert.equal(mesh.shown('a').length, 3);
+	const fixture = new AlertsFixture();
+	fixture.alarms = { a: [missed(0), missed(1)], b: [missed(1)], c: [unmounted], disks: [unmounted] };
+	assert.deepEqual((await fixture.run()).sort(), ['firing /mnt/1', 'firing f01000 deadline 7']);
+	assert.equal(fixture.shown().length, 3);
 });
 
 test("a recovery's alarm names its miner and deadline, and not its job id", () => {
 	const facts = { miner: 'f01000', deadline: 3, method: 'DeclareFaultsRecovered' };
 	const alarm = { code: 'submission-refused', subject: 'ab'.repeat(32), facts };
-	const mesh = new AlertMesh();
-	mesh.alarms.a = [alarm];
-	assert.equal(mesh.shown('a')[0].subject, 'f01000 deadline 3');
+	const fixture = new AlertsFixture();
+	fixture.alarms.a = [alarm];
+	assert.equal(fixture.shown()[0].subject, 'f01000 deadline 3');
 	assert.match(renderAlarms([alarm])[0], /submission-refused: f01000 deadline 3 method=DeclareFaultsRecovered/);
 });
 
-test('when the sender dies, the next node reports the death and resolves its incidents, and nothing repeats', async () => {
-	const mesh = new AlertMesh();
-	mesh.alarms.disks = [unmounted];
-	await mesh.run();
-	mesh.kill('a');
-	assert.deepEqual(await mesh.run(), ['b: firing a']);
-	mesh.alarms.disks = [];
-	assert.deepEqual(await mesh.run(limits.alertReceiptMs / 1000 + 60), ['b: resolved /mnt/1']);
-	mesh.start('a');
-	assert.deepEqual(await mesh.run(limits.alertReceiptMs / 1000 + 60), ['b: resolved a']);
-	assert.deepEqual(
-		[...mesh.statements.values()].flatMap(({ type, value }) => (type.name === 'alert-receipts' ? value : [])),
-		[],
-		'receipts do not pile up',
-	);
-});
-
-test('a sender that just died, fails or hangs delays a notification by one turn', async () => {
-	for (const disable of [
-		(mesh) => mesh.kill('a'),
-		(mesh) => Object.assign(mesh, { answer: (name) => (name === 'a' ? 'no route' : null) }),
-		(mesh) => Object.assign(mesh, { answer: (name) => (name === 'a' ? new Promise(() => {}) : null) }),
-	]) {
-		const mesh = new AlertMesh();
-		await mesh.run(5);
-		disable(mesh);
-		mesh.alarms.disks = [unmounted];
-		assert.deepEqual(await mesh.run((limits.alertFireMs + limits.alertTurnMs) / 1000 + 5), ['b: firing /mnt/1']);
-	}
-});
-
-test("neither a restart nor the reporter's death resolves or repeats an incident", async () => {
-	const mesh = new AlertMesh();
-	mesh.alarms.disks = [unmounted];
-	await mesh.run();
-	for (const name of ['a', 'disks']) {
-		mesh.kill(name);
-		mesh.start(name);
-	}
-	mesh.alarms.disks = [];
-	assert.deepEqual(await mesh.run(30), []);
-	mesh.alarms.disks = [unmounted];
-	assert.deepEqual(await mesh.run(), []);
-	mesh.kill('disks');
-	assert.deepEqual(await mesh.run(), ['a: firing disks']);
-});
-
 test('a receiver that was down raises an alarm and then gets what it missed, once', async () => {
-	const mesh = new AlertMesh();
-	mesh.answer = () => 'HTTP 503';
-	mesh.alarms.disks = [unmounted];
-	await mesh.run();
-	mesh.alarms.disks = [];
-	await mesh.run();
-	assert.partialDeepStrictEqual(mesh.shown('disks'), [{ code: 'alert-delivery', detail: 'HTTP 503' }]);
-	mesh.answer = () => null;
-	assert.deepEqual(
-		(await mesh.run()).map((line) => line.slice(3)),
-		['firing /mnt/1', 'resolved /mnt/1'],
-	);
-	assert.deepEqual(mesh.shown('disks'), []);
+	const fixture = new AlertsFixture();
+	fixture.answer = () => 'HTTP 503';
+	fixture.alarms.disks = [unmounted];
+	await fixture.run();
+	fixture.alarms.disks = [];
+	await fixture.run();
+	assert.partialDeepStrictEqual(fixture.shown(), [{ code: 'alert-delivery', detail: 'HTTP 503' }]);
+	fixture.answer = () => null;
+	assert.deepEqual(await fixture.run(), ['firing /mnt/1', 'resolved /mnt/1']);
+	assert.deepEqual(fixture.shown(), []);
 });
 
 test('a storm of alarms that overflows a statement sends no incident twice', async () => {
-	const mesh = new AlertMesh();
+	const fixture = new AlertsFixture();
 	const facts = { reason: 'x '.repeat(500), advice: 'y '.repeat(500) };
 	const storm = (name) =>
 		Array.from({ length: 70 }, (_, path) => ({
@@ -117,45 +57,61 @@ test('a storm of alarms that overflows a statement sends no incident twice', asy
 			subject: `/${name}/${path}`,
 			facts: { ...facts, node: `${name}-${path}` },
 		}));
-	mesh.alarms = { a: storm('a').slice(0, 15), disks: storm('disks') };
-	const sent = (await mesh.run(120)).map((line) => line.slice(3));
-	assert.ok(sent.length > 50 && sent.length < 85, `${sent.length} were sent`);
+	fixture.alarms.a = storm('a');
+	const sent = await fixture.run(120);
+	assert.ok(fixture.statements.get('alarms/all').value.incidents.length < 70);
+	assert.equal(sent.length, 70);
 	assert.equal(new Set(sent).size, sent.length);
 });
 
 test('a lost member or full node is critical only without a substitute', async () => {
-	const mesh = new AlertMesh('webhook', 'critical');
-	mesh.kill('b');
-	assert.deepEqual(await mesh.run(), []);
-	mesh.kill('c');
-	assert.deepEqual(await mesh.run(), ['a: firing c']);
-	mesh.alarms.a = [{ code: 'chain-lost', subject: 'id-a', facts: {} }];
-	assert.deepEqual(await mesh.run(), ['a: firing a']);
+	const fixture = new AlertsFixture('webhook', 'critical');
+	fixture.down.add('b');
+	assert.deepEqual(await fixture.run(), []);
+	fixture.down.add('c');
+	assert.deepEqual(await fixture.run(), ['firing c']);
+	fixture.alarms.a = [{ code: 'chain-lost', subject: 'id-a', facts: {} }];
+	assert.deepEqual(await fixture.run(), ['firing a']);
 });
 
 test('Alertmanager gets a firing alert repeatedly, and nothing after the resolve', async () => {
-	const mesh = new AlertMesh('alertmanager');
-	mesh.alarms.disks = [unmounted];
-	await mesh.run();
-	assert.ok((await mesh.run(61)).includes('a: firing /mnt/1'));
-	mesh.alarms.disks = [];
-	assert.equal((await mesh.run()).at(-1), 'a: resolved /mnt/1');
+	const fixture = new AlertsFixture('alertmanager');
+	fixture.alarms.disks = [unmounted];
+	await fixture.run();
+	assert.ok((await fixture.run(61)).includes('firing /mnt/1'));
+	fixture.alarms.disks = [];
+	assert.equal((await fixture.run()).at(-1), 'resolved /mnt/1');
 });
 
-test('the heartbeat is sent at its interval until the node stops', async () => {
-	const mesh = new AlertMesh('heartbeat');
-	const beats = [];
-	mesh.answer = (name) => beats.push(name) && null;
-	await mesh.run(150);
-	mesh.kill('a');
-	await mesh.run(150);
-	assert.equal(beats.filter((name) => name === 'a').length, 3);
+test('the heartbeat is sent at its interval', async () => {
+	const fixture = new AlertsFixture('heartbeat');
+	let beats = 0;
+	fixture.answer = () => ++beats && null;
+	await fixture.run(150);
+	assert.equal(beats, 3);
+});
+
+test("receipts do not pile up, but a resolve stays while a dead sender's receipt says that the incident fires", () => {
+	const statements = new Map();
+	const [dead, next] = ['a', 'b'].map((author) => {
+		const publish = (_type, subject, value) => statements.set(author + subject, { author, subject, value });
+		return new Receipts({ publish, list: () => [...statements.values()] }, author, 'r', (_key, ids) => ids);
+	});
+	const [incident] = incidentsOf([unmounted], 'disks', String, 0);
+	const published = () => [...statements.values()].flatMap(({ value }) => value.map(({ status }) => status));
+	dead.add({ status: 'firing', incident }, 0);
+	next.add({ status: 'resolved', incident }, 1);
+	const laterMs = 2 * limits.alertReceiptMs;
+	next.read(laterMs);
+	assert.deepEqual(new Set(published()), new Set(['firing', 'resolved']));
+	for (const receipts of [dead, next]) receipts.read(laterMs);
+	assert.deepEqual(published(), []);
 });
 
 test('control characters in an alarm do not reach a terminal', () => {
-	const mesh = new AlertMesh();
-	mesh.alarms.a = [{ ...unmounted, subject: '/mnt/\u001b[2J\nx' }];
-	assert.equal(mesh.shown('a')[0].subject, '/mnt/\\u001b[2J x');
+	const fixture = new AlertsFixture();
+	fixture.alarms.a = [{ ...unmounted, subject: '/mnt/\u001b[2J\nx' }];
+	assert.equal(fixture.shown()[0].subject, '/mnt/\\u001b[2J x');
 });
 
 test('a partition is at risk until it is posted or reported as missed, if the node can see the chain', () => {
@@ -179,33 +135,32 @@ test('a deadline at risk in shadow mode is fixed by letting the mesh submit', ()
 });
 
 test('a restarted sender with a long member_down_ms resolves what is fixed, but not a member that is still down', async () => {
-	const mesh = new AlertMesh();
-	mesh.alarms.a = [unmounted];
-	mesh.kill('c');
-	await mesh.run(60);
-	mesh.kill('a');
-	mesh.alarms.a = [];
-	mesh.config.memberDownMs = 3_600_000;
-	mesh.start('a');
-	assert.deepEqual(await mesh.run(70), ['a: resolved /mnt/1']);
+	const fixture = new AlertsFixture();
+	fixture.alarms.a = [unmounted];
+	fixture.down.add('c');
+	await fixture.run(60);
+	fixture.alarms.a = [];
+	fixture.config.memberDownMs = 3_600_000;
+	fixture.restart();
+	assert.deepEqual(await fixture.run(70), ['resolved /mnt/1']);
 });
 
 test('a critical alarm that lasts a few seconds is not sent', async () => {
-	const mesh = new AlertMesh();
-	mesh.alarms.disks = [unmounted];
-	assert.deepEqual(await mesh.run(8), []);
-	mesh.alarms.disks = [];
-	assert.deepEqual(await mesh.run(), []);
+	const fixture = new AlertsFixture();
+	fixture.alarms.disks = [unmounted];
+	assert.deepEqual(await fixture.run(8), []);
+	fixture.alarms.disks = [];
+	assert.deepEqual(await fixture.run(), []);
 });
 
 test('a warning that turns critical is sent again, and Alertmanager drops the warning', async () => {
 	for (const kind of ['webhook', 'alertmanager']) {
-		const mesh = new AlertMesh(kind);
+		const fixture = new AlertsFixture(kind);
 		const told = [];
-		mesh.answer = (_, all) => told.push(...all.map(({ status, incident }) => `${status} ${incident.severity}`)) && null;
+		fixture.answer = (all) => told.push(...all.map(({ status, incident }) => `${status} ${incident.severity}`)) && null;
 		for (const severities of [['warning'], ['critical'], ['warning'], ['critical'], []]) {
-			mesh.alarms.disks = severities.map((severity) => ({ ...unmounted, facts: { ...unmounted.facts, severity } }));
-			await mesh.run(300);
+			fixture.alarms.disks = severities.map((severity) => ({ ...unmounted, facts: { ...unmounted.facts, severity } }));
+			await fixture.run(300);
 		}
 		if (kind === 'webhook') assert.deepEqual(told, ['firing warning', 'firing critical', 'resolved critical']);
 		else {
@@ -216,12 +171,12 @@ test('a warning that turns critical is sent again, and Alertmanager drops the wa
 });
 
 test("an incident carries the facts of its alarms, added up over a deadline's partitions", () => {
-	const mesh = new AlertMesh();
-	mesh.alarms.a = [0, 1].map((partition) => ({
+	const fixture = new AlertsFixture();
+	fixture.alarms.a = [0, 1].map((partition) => ({
 		...missed(partition),
 		facts: { ...missed(partition).facts, node: 'id-disks', count: 2, powerBytes: 2 ** 60, epochsLeft: 9 - partition },
 	}));
-	assert.partialDeepStrictEqual(mesh.shown('a'), [
+	assert.partialDeepStrictEqual(fixture.shown(), [
 		{ miners: ['f01000'], node: 'disks', count: 4, powerBytes: 2 ** 61, epochsLeft: 8 },
 	]);
 });

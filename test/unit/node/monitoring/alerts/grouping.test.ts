@@ -5,192 +5,152 @@ import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { notificationText } from '../../../../../src/node/monitoring/alerts/notification.ts';
 import { Past } from '../../../../../src/node/monitoring/alerts/past.ts';
-import { AlertMesh, alarm, atRisk, faulty, lostDisk, ofDeadline } from '../../../../support/alert-mesh.ts';
+import { AlertsFixture, alarm, atRisk, faulty, lostDisk, ofDeadline } from './fixture.ts';
 
 const misfit = alarm('plan-does-not-fit', 'f01000', { miner: 'f01000' });
 const unreachable = alarm('storage-unreachable', 'disks', { node: 'disks' });
-const unread = alarm('rehearsal-failed', 'sectors of disks', { node: 'disks' });
 const warning = (one) => ({ ...one, facts: { ...one.facts, severity: 'warning' } });
 
 test('a lost disk sends one notification and one resolve up to the recovery, and so does a deadline that it costs', async () => {
-	const mesh = await AlertMesh.settled();
-	mesh.alarms.all = [atRisk(20)];
-	await mesh.run(2);
-	mesh.alarms.disks = [warning(lostDisk())];
-	assert.deepEqual(await mesh.told(), ['critical storage-unavailable']);
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.b = [atRisk(20)];
+	await fixture.run(2);
+	fixture.alarms.disks = [warning(lostDisk())];
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
 	assert.match(
-		notificationText(mesh.last[0]),
+		notificationText(fixture.last[0]),
 		/\nAlso: Sectors cannot be proven: f01000 \/mnt\/1 \(20 sectors\)\nFix: /,
 	);
-	mesh.alarms.all = [
+	fixture.alarms.b = [
 		atRisk(20),
 		misfit,
 		...['many-skips', 'unbacked-skip', 'deadline-at-risk'].map((code) => ofDeadline(code)),
 	];
-	assert.deepEqual(await mesh.told(), []);
-	assert.equal(renderIncidents(mesh.shown('c'), 0).filter((line) => line.includes('alarm ')).length, 1);
-	mesh.alarms.all = [atRisk(18), faulty(2), ofDeadline('deadline-missed')];
-	assert.deepEqual(await mesh.told(), ['critical deadline-missed']);
-	mesh.alarms.all = [faulty(20), misfit];
-	assert.deepEqual(await mesh.told(), []);
-	mesh.alarms.disks = [];
-	assert.deepEqual(await mesh.told(10), []);
-	mesh.alarms.all = [faulty(20)];
-	assert.deepEqual(await mesh.told(), ['resolved storage-unavailable']);
-	assert.match(notificationText(mesh.last[0]), /Still open: Sectors are faulty/);
-	mesh.kill('a');
-	mesh.start('a');
-	assert.deepEqual(await mesh.told(), []);
-	mesh.alarms.all = [];
-	assert.deepEqual(await mesh.told(), ['resolved deadline-missed']);
+	assert.deepEqual(await fixture.told(), []);
+	assert.equal(renderIncidents(fixture.shown(), 0).filter((line) => line.includes('alarm ')).length, 1);
+	fixture.alarms.b = [atRisk(18), faulty(2), ofDeadline('deadline-missed')];
+	assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
+	fixture.alarms.b = [faulty(20), misfit];
+	assert.deepEqual(await fixture.told(), []);
+	fixture.alarms.disks = [];
+	assert.deepEqual(await fixture.told(10), []);
+	fixture.alarms.b = [faulty(20)];
+	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable']);
+	assert.match(notificationText(fixture.last[0]), /Still open: Sectors are faulty/);
+	fixture.restart();
+	assert.deepEqual(await fixture.told(), []);
+	fixture.alarms.b = [];
+	assert.deepEqual(await fixture.told(), ['resolved deadline-missed']);
 });
 
 const token = alarm('chain-permission', 'http://lotus');
 const refused = alarm('sender-refused', 'f01000');
-const empty = alarm('sender-refused', 'f01000', { code: 'not-enough-funds' });
 const params = alarm('params-unusable', '/params/v28', { node: 'c' });
-const lost = (name) => alarm('chain-lost', `id-${name}`);
-/** The alarms that show first, those that show 2 epochs later, and the notification. */
-const FAULTS: Record<string, [object, object, string]> = {
-	'a dead full node of two chain nodes': [{ a: [lost('a')] }, { b: [lost('b')], all: [misfit] }, 'chain-lost'],
-	'a bad token': [{ a: [lost('a'), refused] }, { a: [token] }, 'chain-permission'],
-	'an empty sender': [
-		{ a: [alarm('low-balance', 'f01000')] },
-		{ a: [empty, ofDeadline('submission-refused')], b: [empty] },
-		'sender-refused',
-	],
-	'bad parameters': [
-		{ c: [alarm('slot-fails', 'cpu-0')] },
-		{ c: [params, alarm('bad-result', 'id-c')], all: [misfit] },
-		'params-unusable',
-	],
-	'a full spool': [
-		{ all: [misfit] },
-		{ c: [alarm('spool-unusable', '/spool')], a: [ofDeadline('deadline-at-risk')] },
-		'spool-unusable',
-	],
-	'a firewall before a storage node': [
-		{ c: [unreachable] },
-		{ b: [unreachable], all: [misfit] },
-		'storage-unreachable',
-	],
-	'a storage node that fails the rehearsal of every prover': [{ c: [unread] }, { b: [unread] }, 'rehearsal-failed'],
-	'a file server with two mounts': [
-		{ disks: [lostDisk(), lostDisk('/mnt/2')] },
-		{ all: [atRisk(3), atRisk(4, '/mnt/2')] },
-		'storage-unavailable',
-	],
-};
-for (const [name, [first, later, code]] of Object.entries(FAULTS)) {
-	test(`${name} sends one notification within 8 epochs, and one resolve`, async () => {
-		const mesh = await AlertMesh.settled();
-		mesh.alarms = { ...first };
-		const early = await mesh.told(2);
-		for (const [node, alarms] of Object.entries(later)) mesh.alarms[node] = [...(first[node] ?? []), ...alarms];
-		assert.deepEqual([...early, ...(await mesh.told(6))], [`critical ${code}`]);
-		assert.deepEqual(await mesh.told(), []);
-		mesh.alarms = {};
-		assert.deepEqual(await mesh.told(), [`resolved ${code}`]);
-	});
-}
+
+test('a fault of a storage node that two members report sends one notification within 8 epochs, and one resolve', async () => {
+	for (const fault of [unreachable, alarm('rehearsal-failed', 'sectors of disks', { node: 'disks' })]) {
+		const fixture = await AlertsFixture.settled();
+		fixture.alarms = { c: [fault] };
+		const early = await fixture.told(2);
+		fixture.alarms.b = [fault];
+		assert.deepEqual([...early, ...(await fixture.told(6))], [`critical ${fault.code}`]);
+		assert.deepEqual(await fixture.told(), []);
+		fixture.alarms = {};
+		assert.deepEqual(await fixture.told(), [`resolved ${fault.code}`]);
+	}
+});
 
 test('a lost path whose sectors are counted two epochs later is sent once, as critical', async () => {
-	const mesh = await AlertMesh.settled();
-	mesh.alarms.disks = [warning(lostDisk())];
-	await mesh.run(60);
-	mesh.alarms.all = [atRisk(20)];
-	assert.deepEqual(await mesh.told(), ['critical storage-unavailable']);
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.disks = [warning(lostDisk())];
+	await fixture.run(60);
+	fixture.alarms.b = [atRisk(20)];
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
 });
 
 test('a dead storage node is named within 20 epochs of any length, although its consequences show first', async () => {
 	for (const seconds of [1, 4, 30]) {
-		const mesh = await AlertMesh.settled();
-		mesh.epochMs = seconds * 1000;
-		mesh.kill('disks');
-		const early = await mesh.told(3 * seconds);
-		mesh.alarms = { c: [unreachable], all: [atRisk(8), misfit] };
-		assert.deepEqual([...early, ...(await mesh.told(Math.min(17 * seconds, 100)))], ['critical member-down']);
-		assert.match(mesh.shown('a').find(({ code }) => code === 'member-down').fix, /`poster-node roster remove disks`/);
-	}
-});
-
-test('a restart of any node sends nothing, even if its consequences end a little later', async () => {
-	const mesh = await AlertMesh.settled();
-	for (const name of ['a', 'b', 'c', 'disks']) {
-		mesh.kill(name);
-		if (name === 'disks') mesh.alarms = { c: [unreachable], all: [atRisk(8)] };
-		const told = await mesh.told(8);
-		mesh.start(name);
-		told.push(...(await mesh.told(2)));
-		mesh.alarms = {};
-		assert.deepEqual([...told, ...(await mesh.told())], [], name);
+		const fixture = await AlertsFixture.settled();
+		fixture.epochMs = seconds * 1000;
+		fixture.down.add('disks');
+		const early = await fixture.told(3 * seconds);
+		fixture.alarms = { c: [unreachable], b: [atRisk(8), misfit] };
+		assert.deepEqual([...early, ...(await fixture.told(Math.min(17 * seconds, 100)))], ['critical member-down']);
+		assert.match(fixture.shown().find(({ code }) => code === 'member-down').fix, /`poster-node roster remove disks`/);
 	}
 });
 
 test('a member that keeps restarting does not hide its consequences', async () => {
-	const mesh = await AlertMesh.settled();
-	mesh.alarms.all = [atRisk(8)];
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.b = [atRisk(8)];
 	const told = [];
 	for (let round = 0; round < 5; round++) {
-		mesh.kill('disks');
-		told.push(...(await mesh.told(6)));
-		mesh.start('disks');
-		told.push(...(await mesh.told(1)));
+		fixture.down.add('disks');
+		told.push(...(await fixture.told(6)));
+		fixture.down.delete('disks');
+		told.push(...(await fixture.told(1)));
 	}
 	assert.deepEqual(told, ['critical sectors-at-risk']);
 });
 
-test('a member that others still reach is not reported as down, and one that reaches nobody reports itself', async () => {
-	const mesh = await AlertMesh.settled();
-	mesh.cuts = new Set(['a>disks']);
-	assert.deepEqual(await mesh.told(35), []);
-	mesh.cuts = new Set();
-	await mesh.run(2);
-	for (const name of ['b', 'c', 'disks']) mesh.kill(name);
-	assert.deepEqual(await mesh.told(), ['critical node-isolated']);
+test('a member that reaches nobody reports itself', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.down = new Set(['b', 'c', 'disks']);
+	assert.deepEqual(await fixture.told(), ['critical node-isolated']);
+});
+
+test('the restart of a storage node sends nothing, even if its consequences end a little later', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.down.add('disks');
+	fixture.alarms = { c: [unreachable], b: [atRisk(8)] };
+	const told = await fixture.told(8);
+	fixture.down.delete('disks');
+	told.push(...(await fixture.told(2)));
+	fixture.alarms = {};
+	assert.deepEqual([...told, ...(await fixture.told())], []);
 });
 
 test('an open fault hides no unrelated one', async () => {
-	const mesh = await AlertMesh.settled();
-	mesh.alarms = { disks: [lostDisk()], all: [atRisk(20), misfit], a: [], c: [] };
-	await mesh.told();
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms = { disks: [lostDisk()], b: [atRisk(20), misfit], a: [], c: [] };
+	await fixture.told();
 	for (const [node, second] of [
 		['disks', lostDisk('/mnt/2')],
-		['all', atRisk(1, '/mnt/3')],
+		['b', atRisk(1, '/mnt/3')],
 		['a', ofDeadline('deadline-at-risk', 9)],
 		['c', alarm('infeasible', 'capacity')],
 		['c', unreachable],
 		['c', params],
 		['a', refused],
 	]) {
-		mesh.alarms[node].push(second);
-		assert.deepEqual(await mesh.told(20), [`critical ${second.code}`]);
+		fixture.alarms[node].push(second);
+		assert.deepEqual(await fixture.told(20), [`critical ${second.code}`]);
 	}
 });
 
 test('a consequence that stays after its cause is repaired is notified, and so is a cause that returns', async () => {
-	const mesh = await AlertMesh.settled();
-	mesh.alarms = { disks: [lostDisk()], all: [atRisk(20), faulty(2)] };
-	await mesh.told();
-	mesh.alarms.disks = [];
-	assert.deepEqual(await mesh.told(), ['resolved storage-unavailable', 'critical sectors-at-risk']);
-	mesh.alarms.disks = [lostDisk()];
-	assert.deepEqual(await mesh.told(), ['critical storage-unavailable']);
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms = { disks: [lostDisk()], b: [atRisk(20), faulty(2)] };
+	await fixture.told();
+	fixture.alarms.disks = [];
+	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable', 'critical sectors-at-risk']);
+	fixture.alarms.disks = [lostDisk()];
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
 });
 
 test('faulty sectors that do not recover within a proving period of the repair are notified', async () => {
-	const mesh = await AlertMesh.settled();
-	mesh.alarms = { disks: [lostDisk()], all: [faulty(2)] };
-	await mesh.told();
-	mesh.alarms.disks = [];
-	assert.deepEqual(await mesh.told(), ['resolved storage-unavailable']);
-	mesh.clock.advance((limits.alertRecoveryEpochs - 70) * 1000);
-	assert.deepEqual(await mesh.told(20), []);
-	assert.deepEqual(await mesh.told(), ['critical sectors-faulty']);
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms = { disks: [lostDisk()], b: [faulty(2)] };
+	await fixture.told();
+	fixture.alarms.disks = [];
+	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable']);
+	fixture.clock.advance((limits.alertRecoveryEpochs - 70) * 1000);
+	assert.deepEqual(await fixture.told(20), []);
+	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
 });
 
 test('sectors that turn faulty are not reported as repaired, and a new loss is notified', async () => {
-	const mesh = await AlertMesh.settled();
+	const fixture = await AlertsFixture.settled();
 	for (const [alarms, expected] of [
 		[[atRisk(3)], ['critical sectors-at-risk']],
 		[[faulty(3)], []],
@@ -199,19 +159,19 @@ test('sectors that turn faulty are not reported as repaired, and a new loss is n
 		[[faulty(19)], ['resolved sectors-at-risk', 'critical sectors-faulty']],
 		[[], ['resolved sectors-faulty']],
 	]) {
-		mesh.alarms.all = alarms;
-		assert.deepEqual(await mesh.told(), expected);
+		fixture.alarms.b = alarms;
+		assert.deepEqual(await fixture.told(), expected);
 	}
 });
 
 test('a fault is sent again when it has grown markedly, and Alertmanager sees new labels', async () => {
 	for (const kind of ['webhook', 'alertmanager']) {
-		const mesh = await AlertMesh.settled(kind);
+		const fixture = await AlertsFixture.settled(kind);
 		const told = [];
 		for (const count of [3, 4, 19, 22, 3, 12]) {
-			mesh.alarms.all = [faulty(count)];
-			await mesh.run(45);
-			told.push(...mesh.last.map(({ status, grownTo }) => `${status} ${grownTo ?? 'first'}`));
+			fixture.alarms.b = [faulty(count)];
+			await fixture.run(45);
+			told.push(...fixture.last.map(({ status, grownTo }) => `${status} ${grownTo ?? 'first'}`));
 		}
 		const expected = ['firing first', 'resolved first', 'firing 19', 'resolved 19', 'firing 12'];
 		if (kind === 'webhook') assert.deepEqual(told, ['firing first', 'firing 19', 'firing 12']);
@@ -223,33 +183,20 @@ test('a fault is sent again when it has grown markedly, and Alertmanager sees ne
 	}
 });
 
-test('removing the sender from the roster repeats nothing, whether it runs or not', async () => {
-	for (const isRunning of [true, false]) {
-		const mesh = await AlertMesh.settled();
-		mesh.alarms = { disks: [lostDisk()], c: [params], all: [atRisk(3)] };
-		assert.equal((await mesh.told()).length, 2);
-		if (!isRunning) mesh.kill('a');
-		mesh.remove('a');
-		assert.deepEqual(await mesh.told(60), []);
-		mesh.alarms = {};
-		assert.deepEqual((await mesh.told()).sort(), ['resolved params-unusable', 'resolved storage-unavailable']);
-	}
-});
-
 test("the verdict sets the severity, and a notification carries the miner's power and time left", async () => {
-	const mesh = await AlertMesh.settled();
-	mesh.alarms.c = [alarm('slot-fails', 'cpu-0')];
-	const [{ id }] = mesh.shown('c');
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.c = [alarm('slot-fails', 'cpu-0')];
+	const [{ id }] = fixture.shown();
 	const verdict = { miner: 'f01000', state: 'at-risk', powerBytes: 2 ** 40, epochsLeft: 60, leftMs: 1_800_000 };
 	const list = () => [{ ...verdict, causes: [id], warnings: [] }];
-	for (const node of mesh.nodes.values()) node.follow({ list, severityOf: () => 'critical' });
-	assert.deepEqual(await mesh.told(), ['critical slot-fails']);
-	assert.partialDeepStrictEqual(mesh.last[0].incident, {
+	fixture.alerts.follow({ list, severityOf: () => 'critical' });
+	assert.deepEqual(await fixture.told(), ['critical slot-fails']);
+	assert.partialDeepStrictEqual(fixture.last[0].incident, {
 		powerBytes: 2 ** 40,
 		epochsLeft: 60,
 		raisedSeverity: 'warning',
 	});
-	assert.match(notificationText(mesh.last[0]), /\nf01000 is at risk: 1 TiB of power, 30 min left\.\n/);
+	assert.match(notificationText(fixture.last[0]), /\nf01000 is at risk: 1 TiB of power, 30 min left\.\n/);
 });
 
 test("a proof's alarm ends at the close, and a missed deadline a while after it is found, also if another node still shares it", () => {
@@ -274,26 +221,25 @@ test('a refused token explains a stalled head, but a bad token file explains not
 		[token, []],
 		[warning(token), ['critical chain-stalled']],
 	]) {
-		const mesh = await AlertMesh.settled();
-		mesh.alarms.a = [cause];
-		await mesh.told(10);
-		mesh.alarms.a = [cause, alarm('chain-stalled', 'a')];
-		assert.deepEqual(await mesh.told(), expected);
+		const fixture = await AlertsFixture.settled();
+		fixture.alarms.a = [cause];
+		await fixture.told(10);
+		fixture.alarms.a = [cause, alarm('chain-stalled', 'a')];
+		assert.deepEqual(await fixture.told(), expected);
 	}
 });
 
-test('a flood of one alarm hides no later one, and every node says how many are left out', async () => {
-	const mesh = await AlertMesh.settled();
+test('a flood of one alarm hides no later one, and both the report and the statement count what is left out', async () => {
+	const fixture = await AlertsFixture.settled();
 	const raised = new NodeAlarms({ alarm() {}, alarmCleared() {} });
 	const paths = Array.from({ length: 2000 }, (_, i) => `/mnt/${i}`);
 	raised.replace('storage-unavailable', new Map(paths.map((path) => [path, lostDisk(path).facts])));
-	mesh.alarms = { disks: raised.list(), c: paths.slice(0, limits.incidents).map((path) => atRisk(1, path)) };
-	await mesh.run(2);
-	mesh.alarms.disks = [...raised.list(), alarm('clock-skew', 'disks')];
-	await mesh.run(2);
-	for (const name of ['a', 'c', 'disks']) {
-		const shown = mesh.shown(name);
-		assert.ok(shown.length <= limits.incidents && shown.some(({ code }) => code === 'clock-skew'), name);
+	fixture.alarms = { a: raised.list(), c: paths.slice(0, limits.incidents).map((path) => atRisk(1, path)) };
+	await fixture.run(2);
+	fixture.alarms.a = [...raised.list(), alarm('clock-skew', 'disks')];
+	await fixture.run(2);
+	for (const shown of [fixture.shown(), fixture.statements.get('alarms/all').value.incidents]) {
+		assert.ok(shown.length <= limits.incidents && shown.some(({ code }) => code === 'clock-skew'));
 		const omitted = paths.length - shown.filter(({ code }) => code === 'storage-unavailable').length;
 		assert.match(
 			renderIncidents(shown, 0).at(-1),

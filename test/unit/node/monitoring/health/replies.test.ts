@@ -6,20 +6,20 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { Inventory } from '../../../../../src/node/monitoring/health/inventory.ts';
+import { HealthMonitor } from '../../../../../src/node/monitoring/health/monitor.ts';
 import { fetchChanges, HISTORY_CHANGES } from '../../../../../src/node/monitoring/history/replication.ts';
 import { CHECK } from '../../../../../src/node/proving/storage/sector-queries.ts';
-import { healthWorld, MINER, partition } from '../../../../support/health-world.ts';
+import { checkOn, holder, MINER, ownQueries } from '../../../../support/local-miners.ts';
 import { historyRow } from '../../../../support/operations.ts';
 
 const { signal } = new AbortController();
 
 function checkWith(handler) {
-	const world = healthWorld({ 3: [partition([1, 2])] });
-	world.stores.set('odd', { reachable: true, listed: Bitfield.of([1]) });
-	world.member('odd').queries.handle({ ...CHECK, response: z.any() }, handler);
-	const { disk } = world.storage('store', { path: '/a', sectors: [2] });
-	disk.read = async () => ({ failure: 'short', detail: 'cut' });
-	return world.onProver.check(MINER, Bitfield.of([1, 2]), { signal });
+	const { handle, ask } = ownQueries();
+	handle({ ...CHECK, response: z.any() }, handler);
+	const store = holder('store', { path: '/a', sectors: [2] });
+	store.read = async () => ({ failure: 'short', detail: 'cut' });
+	return checkOn([{ id: 'odd', name: 'odd', reachable: true, listed: Bitfield.of([1]), ask }, store], [1, 2]);
 }
 
 test('a check keeps only the verdicts that it asked the node for', async () => {
@@ -69,12 +69,11 @@ test('a verdict for the largest integer makes only that node unavailable', async
 });
 
 test('without an answer from a chain node, the advice depends on whether the roster has one', async () => {
-	const { onProver } = healthWorld({});
 	for (const [hasChain, advice] of [
 		[true, /a chain node is up/],
 		[false, /no chain node .*#without-a-full-node/],
 	]) {
-		Object.assign(onProver.ports.members, { chain: () => [], hasChain: () => hasChain });
-		await assert.rejects(onProver.refresh(MINER), { code: 'chain-no-node', advice });
+		const monitor = new HealthMonitor({ members: { chain: () => [], hasChain: () => hasChain } });
+		await assert.rejects(monitor.refresh(MINER), { code: 'chain-no-node', advice });
 	}
 });
