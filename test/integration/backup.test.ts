@@ -10,7 +10,7 @@ import { homePaths, openHome } from '../../src/node/base/home/home.ts';
 import { requireCaughtUp } from '../../src/node/base/home/restored.ts';
 import { restoreHome } from '../../src/node/operations/backup/restore.ts';
 import { startBackup } from '../../src/node/operations/backup/start.ts';
-import { cli } from '../support/cli.ts';
+import { residentCli as cli } from '../support/cli.ts';
 import { found, succeeds } from '../support/founder.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-backup-test-'));

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { BenchResult } from '../../src/node/proving/prover/bench-prove.ts';
-import { cli } from '../support/cli.ts';
+import { residentCli as cli } from '../support/cli.ts';
 import { ensureParams } from '../support/native-fixtures.ts';
 import { assertReleasedJson } from '../support/release.ts';
 

@@ -13,7 +13,7 @@ import { homePaths, openHome } from '../../src/node/base/home/home.ts';
 import { readSigningKey } from '../../src/node/base/home/operator-key-file.ts';
 import { withMiner } from '../../src/node/base/membership/roster-changes.ts';
 import { loadRoster, signRoster } from '../../src/node/base/membership/roster-file.ts';
-import { CLI_MAIN, cli } from '../support/cli.ts';
+import { CLI_MAIN, residentCli as cli } from '../support/cli.ts';
 import { FakeControlSource, serveFakeControl } from '../support/fakes/control-source.ts';
 import { found, SENDER } from '../support/founder.ts';
 import { assertReleasedJson } from '../support/release.ts';

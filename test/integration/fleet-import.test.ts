@@ -9,7 +9,7 @@ import { after, test } from 'node:test';
 import { findControl } from '../../src/cli/control-client.ts';
 import { DevnetClient } from '../../src/cli/demo/devnet-client.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
-import { CLI_MAIN, cli } from '../support/cli.ts';
+import { CLI_MAIN, residentCli as cli } from '../support/cli.ts';
 import { TagVerifier } from '../support/fakes/tag-verifier.ts';
 import { succeeds } from '../support/founder.ts';
 import { memoryLog } from '../support/memory-log.ts';

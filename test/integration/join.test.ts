@@ -8,7 +8,7 @@ import { after, test } from 'node:test';
 import { secpAddress } from '../../src/codec/address.ts';
 import { homePaths } from '../../src/node/base/home/home.ts';
 import type { StatusReport } from '../../src/node/operations/control/api.ts';
-import { CLI_MAIN, cli } from '../support/cli.ts';
+import { CLI_MAIN, cli, residentCli } from '../support/cli.ts';
 import { configured, found, succeeds } from '../support/founder.ts';
 import { until } from '../support/until.ts';
 
@@ -57,7 +57,7 @@ test('an invited node waits, is added and is removed, and both nodes shut down g
 	await configured(first);
 	const operator = await started(first);
 
-	const again = await cli('start', '--home', first);
+	const again = await residentCli('start', '--home', first);
 	assert.equal(again.code, 1);
 	assert.match(again.stderr, new RegExp(`process ${operator.pid} uses this home`));
 
@@ -118,12 +118,12 @@ test("a restored operator key works only from a member's home", async () => {
 	await succeeds('roster', 'invite', '--home', member, '--out', invite);
 	await succeeds('init', '--home', outside, '--join', invite);
 	await writeFile(homePaths(outside).operatorKey, backup, { mode: 0o600 });
-	const unheard = await cli('roster', 'remove', 'op', '--home', outside);
+	const unheard = await residentCli('roster', 'remove', 'op', '--home', outside);
 	assert.equal(unheard.code, 3);
 	assert.match(unheard.stderr, /is not in roster version.*\n.*the home of a machine that stays a member/);
 
 	await writeFile(homePaths(member).operatorKey, backup, { mode: 0o600 });
-	const last = await cli('roster', 'remove', 'p1', '--home', member);
+	const last = await residentCli('roster', 'remove', 'p1', '--home', member);
 	assert.match(last.stderr, /this node cannot remove itself/);
 	await succeeds('roster', 'remove', 'op', '--home', member);
 	await joined(next, member, 'p2');
@@ -155,7 +155,7 @@ test('a running mesh can add a miner and change its sender and network', async (
 	const other = await joined(second, first, 'p1');
 	await succeeds('roster', 'miner', 'add', 'f02000', '--sender', spare, '--home', first);
 	await succeeds('roster', 'miner', 'sender', 'f02000', next, '--home', first);
-	const asked = await cli('roster', 'miner', 'sender', 'f09', next, '--home', first);
+	const asked = await residentCli('roster', 'miner', 'sender', 'f09', next, '--home', first);
 	assert.equal(asked.code, 3);
 	assert.match(asked.stderr, /no miner f09\n {2}Known miners: f01000, f02000/);
 	await until('the other node follows both changes', async () => (await status(second)).rosterVersion === 4);

@@ -14,7 +14,7 @@ import { createHome, homePaths, openHome } from '../../src/node/base/home/home.t
 import { readSigningKey } from '../../src/node/base/home/operator-key-file.ts';
 import { withPeer } from '../../src/node/base/membership/roster-changes.ts';
 import { loadRoster, saveRoster, signRoster } from '../../src/node/base/membership/roster-file.ts';
-import { CLI_MAIN, cli, NOTHING_TO_DISCOVER } from '../support/cli.ts';
+import { CLI_MAIN, residentCli as cli, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { configured, found, succeeds } from '../support/founder.ts';
 import { releasedSource } from '../support/released-source.ts';
 import { peerOf } from '../support/roster-edits.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { parameterFiles } from '../../src/domain/parameters.ts';
-import { cli } from '../support/cli.ts';
+import { residentCli as cli } from '../support/cli.ts';
 import { FileServer } from '../support/fakes/file-server.ts';
 import { ensureParams } from '../support/native-fixtures.ts';
 

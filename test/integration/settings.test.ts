@@ -9,7 +9,7 @@ import { after, test } from 'node:test';
 import { openStore } from '../../src/adapters/level/store.ts';
 import { homePaths, openHome } from '../../src/node/base/home/home.ts';
 import { ProofTimes } from '../../src/node/proving/prover/proof-times.ts';
-import { CLI_MAIN, cliWith, NOTHING_TO_DISCOVER } from '../support/cli.ts';
+import { CLI_MAIN, residentCliWith as cliWith, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { jsonServer } from '../support/fakes/json-server.ts';
 import { configured, found, succeeds } from '../support/founder.ts';
 import { ensureNative, ensureParams } from '../support/native-fixtures.ts';
