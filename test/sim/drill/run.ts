@@ -1,14 +1,8 @@
-/** Runs each case in a world of its own, and spreads the cases over child processes. */
+/** Spreads the cases over child processes, and sums up their results. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtempSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { inspect } from 'node:util';
-import { World } from '../whole/world.ts';
-import { CASES } from './cases/index.ts';
-import { LEAN } from './layouts.ts';
-import { type Outcome, Trial } from './trial.ts';
+import type { Outcome } from './trial.ts';
 
 export interface Row extends Outcome {
 	readonly case: string;
@@ -24,7 +18,7 @@ export async function runDrill(names: readonly string[], jobs: number, report?: 
 	const queue = names.values();
 	const rows: Row[] = [];
 	const work = async (): Promise<void> => {
-		const child = fork(import.meta.filename, { env: { ...process.env, UV_THREADPOOL_SIZE: '1' } });
+		const child = fork(join(import.meta.dirname, 'child.ts'), { env: { ...process.env, UV_THREADPOOL_SIZE: '1' } });
 		const exited = once(child, 'exit');
 		for (const name of queue) {
 			child.send(name);
@@ -53,24 +47,3 @@ export function summarize(rows: readonly Row[]) {
 		skipped: [],
 	};
 }
-
-async function runCase(name: string): Promise<Row> {
-	const each = CASES[name];
-	using world = await World.start(each.layout ?? LEAN);
-	const outcome = await new Trial(world).run(each);
-	const ok = outcome.problems.length === 0;
-	const row = { case: name, isFault: 'inject' in each, isAttached: world.callers.length > 0, ok, ...outcome };
-	return ok ? row : { ...row, logs: saveLogs(name, world) };
-}
-
-function saveLogs(name: string, { logs }: World): string {
-	const file = join(mkdtempSync(join(tmpdir(), 'poster-drill-')), `${name}.log`);
-	const lines = logs.map(
-		({ epoch, source, message, facts }) =>
-			`${epoch} ${source}: ${message} ${inspect(facts, { breakLength: Infinity })}\n`,
-	);
-	writeFileSync(file, lines.join(''));
-	return file;
-}
-
-if (import.meta.main) process.on('message', (name: string) => void runCase(name).then((row) => process.send(row)));
