@@ -68,6 +68,23 @@ test('a mirror keeps the miner safe while a firewall separates the prover from o
 	);
 });
 
+test('a relay, which sees no storage paths, knows that a prover is cut off from both copies', async () => {
+	const relay = { name: 'relay', roles: ['bootstrap'] } as const;
+	using world = await startHealthy([CHAIN, PROVER, storage('a'), storage('b'), relay]);
+	await inject(world, 'storage-subnet-firewall prover a b');
+	await world.epochs(NOTICE_EPOCHS);
+	assert.deepEqual(await statesOf(world), ['at-risk']);
+});
+
+test("one miner's lost disk leaves the other miner of its storage node safe", async () => {
+	const machines = [{ ...CHAIN, roles: [...CHAIN.roles, 'prover'] }, storage('a', [1000, 1001])];
+	using world = await startHealthy(machines, { miners: minersOf(1000, 1001) });
+	await inject(world, 'disk-unmounted /a/1000');
+	await world.until('the rehearsal fails', async () => (await world.troubles()).join().includes('rehearsal-failed'));
+	await world.epochs(2);
+	assert.deepEqual([await statesOf(world), await statesOf(world, 'f01001')], [['at-risk'], ['safe']]);
+});
+
 test("one miner's empty sender puts only that miner at risk, with its power and the time to its deadline", async () => {
 	using world = await startHealthy([complete('node', [1000, 1001])], { miners: minersOf(1000, 1001) });
 	await inject(world, 'sender-empty f01000');

@@ -41,7 +41,7 @@ export class MinerPath {
 	readonly #faults: ReadonlyMap<Component | null, readonly Incident[]>;
 	/** The faults that stop a role of their member. */
 	readonly #stopping: readonly Incident[];
-	readonly #holders: readonly string[] | undefined;
+	readonly #holders: readonly string[];
 	readonly #parts = new Map<Role, Map<Member, readonly Check[]>>();
 	#callers: readonly Caller[] | undefined;
 
@@ -54,7 +54,7 @@ export class MinerPath {
 		this.incidents = situation.incidents.filter((incident) => this.#concerns(incident, isOurs));
 		this.#faults = Map.groupBy(this.incidents, brokenBy);
 		this.#stopping = this.incidents.filter((incident) => stoppedRoles(incident)?.length);
-		this.#holders = this.summary && holdersOf(this.summary);
+		this.#holders = this.summary === undefined ? [] : holdersOf(this.summary);
 	}
 
 	/** The members that have the role, whether they run or not. */
@@ -119,10 +119,12 @@ export class MinerPath {
 	/** The prover's link to each storage node that holds sectors. */
 	links(prover: Member): readonly { readonly holder: Member; readonly check: Check }[] {
 		const outcomes = this.#outcomes(prover, 'storage');
+		// A chain node withholds its paths from the members that do not work for the miner.
+		const knowsPaths = (this.summary?.paths.length ?? 0) > 0;
+		const isRehearsed = (member: Member): boolean =>
+			isGranted(member, 'storage', this.miner) && outcomes.some(({ target }) => target === member.id);
 		const holders = this.situation.members.filter(
-			(member) =>
-				this.#holders?.includes(member.name) ??
-				(isGranted(member, 'storage', this.miner) && outcomes.some(({ target }) => target === member.id)),
+			(member) => this.#holders.includes(member.name) || (!knowsPaths && isRehearsed(member)),
 		);
 		return holders.map((holder) => {
 			const { passed = null, wallMs = 0, validMs = 0 } = outcomes.find(({ target }) => target === holder.id) ?? {};

@@ -151,7 +151,8 @@ export class RehearsalRunner {
 		for (const { step, problems } of this.#steps.values()) {
 			for (const problem of problems) {
 				const key = `${problem.code}/${problem.subject}`;
-				current.set(key, { ...problem, miners: [...new Set([...(current.get(key)?.miners ?? []), ...step.miners])] });
+				const miners = new Set([...(current.get(key)?.miners ?? []), ...(problem.miners ?? step.miners)]);
+				current.set(key, { ...problem, miners: [...miners] });
 			}
 		}
 		for (const [key, { code, subject }] of this.#raised) if (!current.has(key)) alarms.clear(code, subject);
@@ -171,24 +172,29 @@ export class RehearsalRunner {
 		}
 		for (const miner of miners) {
 			const owed = [...this.#steps].filter(([, { step }]) => step.miners.includes(miner));
-			const summary = [enabled, intervalEpochs, ...owed.map(([key, { passed }]) => `${key}=${passed}`)].join();
+			const summary = [enabled, intervalEpochs, ...owed.map(([key, one]) => `${key}=${passedFor(one, miner)}`)].join();
 			const before = this.#published.get(miner);
 			if (before?.summary === summary && clock.now() - before.atMs < intervalEpochs * core.shortEpochMs()) continue;
 			this.#published.set(miner, { summary, atMs: clock.now() });
-			const outcomes = owed.slice(0, limits.rehearsalOutcomes).map(([, progress]) => this.#outcomeOf(progress));
+			const outcomes = owed.slice(0, limits.rehearsalOutcomes).map(([, progress]) => this.#outcomeOf(progress, miner));
 			values.publish(EVIDENCE, minerAddress(miner), { enabled, outcomes });
 		}
 	}
 
 	/** An outcome stays valid until the next one can have been confirmed and published. */
-	#outcomeOf({ step: { step, target, everyEpochs }, passed, decidedMs }: Progress): Outcome {
+	#outcomeOf(progress: Progress, miner: ActorId): Outcome {
+		const { step, target, everyEpochs } = progress.step;
 		const { clock, core } = this.#ports;
 		const { intervalEpochs } = this.#config();
 		const epochs = everyEpochs ?? intervalEpochs;
 		const validMs = (epochs + Math.max(intervalEpochs, epochs / 4)) * core.longEpochMs() + 3 * this.#patienceMs();
-		const wallMs = Math.round(clock.wallMs() - (clock.now() - decidedMs));
-		return { step, target, passed, wallMs, validMs: Math.round(validMs) };
+		const wallMs = Math.round(clock.wallMs() - (clock.now() - progress.decidedMs));
+		return { step, target, passed: passedFor(progress, miner), wallMs, validMs: Math.round(validMs) };
 	}
+}
+
+function passedFor({ passed, problems }: Progress, miner: ActorId): boolean | null {
+	return passed === false ? problems.every(({ miners }) => miners?.includes(miner) === false) : passed;
 }
 
 function keyOf({ step, target, variant }: Step): string {

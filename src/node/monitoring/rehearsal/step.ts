@@ -7,6 +7,8 @@ export interface Problem {
 	readonly code: NodeAlarmCode;
 	readonly subject: string;
 	readonly facts: AlarmFacts;
+	/** The step passes for its other miners. @default the step's miners */
+	readonly miners?: readonly ActorId[];
 }
 
 /** An empty list is a pass. `later` decides nothing, for example because real work came first. */

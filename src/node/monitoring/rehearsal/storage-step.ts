@@ -209,7 +209,9 @@ export class StorageStep {
 			);
 			if (sectors.length > 0 && silent.size === 0) holder.damaged = { ...request, sectors };
 		}
-		return result.ok.size > 0 && holder.damaged === undefined ? [] : [badSectors(holder.member.name, miner, failed)];
+		if (result.ok.size > 0 && holder.damaged === undefined) return [];
+		// An answer for every sector shows that the link and the worker serve the other miners.
+		return [{ ...badSectors(holder.member.name, miner, failed), ...(silent.size === 0 && { miners: [miner] }) }];
 	}
 }
 
