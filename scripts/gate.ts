@@ -28,6 +28,7 @@ export const STAGES: Stages = {
 	whole: { command: 'npm run sim -- --whole --seeds 60' },
 	mutants: { command: 'node test/long/mutants/run.ts' },
 	drill: { command: 'npm run drill --' },
+	native: { command: 'node scripts/test-native.ts --ignored' },
 	conformance: { command: 'node test/conformance/main.ts' },
 	'conformance-control': tests('test/conformance/control.test.ts'),
 	interop: { command: 'npm run interop -- --faults kill empty-mount --epochs-left 8' },

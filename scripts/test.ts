@@ -8,7 +8,7 @@ export const STAGES: Stages = {
 	types,
 	worker: { command: 'npm run --silent build:native --' },
 	unit,
-	sim: tests('test/sim/**/*.test.ts', 2),
+	sim: { command: 'node scripts/test-unit.ts', files: 'test/sim/**/*.test.ts' },
 	native: { command: 'node scripts/test-native.ts' },
 	integration: tests('test/integration/**/*.test.ts', 2),
 	e2e: tests('test/e2e/**/*.test.ts', 3),

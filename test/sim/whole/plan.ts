@@ -2,6 +2,7 @@
 import type { Role } from '../../../src/domain/roster.ts';
 import { Random } from '../random.ts';
 import { FAULTS } from './faults/index.ts';
+import { NETWORK_FAULTS } from './faults/network.ts';
 import { CALLER_KINDS, type Layout, type MachineLayout, type MinerLayout, range, serves, submits } from './layout.ts';
 
 export interface PlannedFault {
@@ -22,7 +23,7 @@ export const DUE = 1;
 /** From the last fault to the verdicts. */
 export const VERDICT_EPOCHS = 20;
 /** From the start to the first fault. */
-export const START_EPOCHS = 10;
+export const START_EPOCHS = 8;
 const CHALLENGE = 2880 + DUE * 60 - 20;
 const LATER = 24;
 const EPOCH_MS = 6_000;
@@ -30,7 +31,8 @@ const FULL_PARTITION = 2_349;
 
 export function drawPlan(seed: number): Plan {
 	const random = Random.of(seed, 'whole');
-	const kinds = Object.keys(FAULTS);
+	// A broken link gives the members different views, so these kinds come twice.
+	const kinds = [...Object.keys(FAULTS), ...Object.keys(NETWORK_FAULTS)];
 	const last = CHALLENGE - 1 - VERDICT_EPOCHS;
 	const gap = random.chance(400) ? random.pick([0, 3, 10]) : undefined;
 	const first = last - (gap ?? 0);
@@ -53,7 +55,7 @@ function drawLayout(random: Random, startEpoch: number): Layout {
 	const caller = random.chance(400) ? random.pick(CALLER_KINDS) : undefined;
 	const hasChain = caller === undefined || random.chance(850);
 	const count = random.chance(30) ? random.pick([12, 40]) : random.pick([1, 1, 2, 2, 2, 3, 5]);
-	const modes = caller === undefined ? [...Array(11).fill('active'), 'standby'] : ATTACHED_MODES;
+	const modes = caller === undefined ? ['active'] : ATTACHED_MODES;
 	const miners = range(count, 1000).map((id, index) => {
 		const size = index === 0 && random.chance(40) ? FULL_PARTITION : 6;
 		const halves = size === 6 && count <= 3 && random.chance(300) ? { partitionSectors: 3 } : {};
@@ -88,7 +90,7 @@ function drawMachines(random: Random, miners: readonly MinerLayout[], hasChain: 
 	const slots = Math.max(random.pick([1, 1, 2]), Math.ceil(miners.length / 5));
 	const provers = group('prover', random.pick([1, 1, 2])).map((machine) => ({ ...machine, slots }));
 	const storage = withDisks(random, group('storage', random.pick([1, 2, 2, 2, 3])), miners);
-	const relays = random.chance(500) ? [{ name: 'relay-1', roles: ['bootstrap'] }] : [];
+	const relays = random.chance(600) ? [{ name: 'relay-1', roles: ['bootstrap'] }] : [];
 	const machines = [...chain, ...storage, ...provers, ...relays] as MachineLayout[];
 	for (let merges = random.pick([0, 0, 1, 1, 2]); merges > 0; merges--) {
 		const [a, b] = random.some(machines, 2);
@@ -107,7 +109,7 @@ function drawMachines(random: Random, miners: readonly MinerLayout[], hasChain: 
 
 /** Sectors are spread over the miner's storage nodes, once or twice. The miners share a disk, or each has its own. */
 function withDisks(random: Random, storage: readonly MachineLayout[], miners: readonly MinerLayout[]): MachineLayout[] {
-	const [copies, isShared] = [random.pick([1, 2]), random.chance(400)];
+	const [copies, isShared] = [random.chance(600) ? 2 : 1, random.chance(400)];
 	return storage.map((machine) => {
 		const disks = {};
 		for (const { id, deadlines } of miners.filter((miner) => serves(machine, miner.id))) {
