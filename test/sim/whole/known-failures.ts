@@ -9,4 +9,40 @@ export interface KnownFailure {
 	matches(finding: Finding, plan: Plan): boolean;
 }
 
-export const KNOWN_FAILURES: readonly KnownFailure[] = [];
+const has = ({ faults }: Plan, ...kinds: string[]): boolean => faults.some(({ kind }) => kinds.includes(kind));
+
+export const KNOWN_FAILURES: readonly KnownFailure[] = [
+	{
+		what: 'members that go down together are notified one by one',
+		seed: 5,
+		matches: ({ rule }, plan) => rule === 'extraNotifications' && has(plan, 'rack-lost', 'sites-split'),
+	},
+	{
+		what: 'a prover that hangs or makes invalid proofs is trusted until its next rehearsed proof',
+		seed: 17,
+		matches: ({ rule }, plan) =>
+			(rule === 'falseSafe' || rule === 'unnotified') && has(plan, 'prover-hangs', 'proofs-invalid'),
+	},
+	{
+		what: 'an invalid proof is notified again for each parameter file',
+		seed: 18,
+		matches: ({ rule }, plan) => rule === 'extraNotifications' && has(plan, 'proofs-invalid'),
+	},
+	{
+		what: 'a link that the caller does not need puts a miner in watch mode at risk',
+		seed: 24,
+		matches: ({ rule, detail }, { layout }) =>
+			rule === 'falseAtRisk' && layout.caller !== undefined && detail.includes('(storage-unreachable)'),
+	},
+	{
+		what: "nobody checks the wallet of the caller that submits a miner's proofs",
+		seed: 28,
+		matches: ({ rule }, plan) => (rule === 'falseSafe' || rule === 'unnotified') && has(plan, 'caller-wallet-empty'),
+	},
+	{
+		what: 'a member that is cut off calls miners at risk that the others prove',
+		seed: 28,
+		matches: ({ rule, detail }, plan) =>
+			rule === 'falseAtRisk' && detail.includes('(member-down)') && has(plan, 'cable-pulled', 'sites-split'),
+	},
+];

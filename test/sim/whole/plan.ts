@@ -150,7 +150,14 @@ export function describeLayout({ machines, miners, caller, hasWinning }: Layout)
 		const words = [
 			...roles.filter((role) => !name.startsWith(role)),
 			...(site === 'main' ? [] : [site]),
-			...(served ? [`for ${served.map((id) => `f0${id}`).slice(0, 3)}`] : []),
+			...(served
+				? [
+						`for ${served
+							.map((id) => `f0${id}`)
+							.slice(0, 3)
+							.join()}`,
+					]
+				: []),
 			...(Object.keys(disks ?? {}).length > 1 ? ['disk per miner'] : []),
 			...(hasAdapter ? ['adapter'] : []),
 			...receivers.map((receiver) => `notifies ${receiver}`),

@@ -108,7 +108,10 @@ async function settle(world: World, plan: Plan, epochs: number, when: string): P
 	const exits = world.machines.filter(({ isRunning }) => !isRunning);
 	return [
 		...findings,
-		...exits.map(({ name, failure }) => ({ rule: 'unresolved' as const, detail: `${name} exited: ${failure}` })),
+		...exits.map(({ name, failure }) => ({
+			rule: 'unresolved' as const,
+			detail: `${name} exited: ${String(failure)}`,
+		})),
 	];
 }
 
