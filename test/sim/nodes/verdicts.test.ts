@@ -85,6 +85,26 @@ test("one miner's lost disk leaves the other miner of its storage node safe", as
 	assert.deepEqual([await statesOf(world), await statesOf(world, 'f01001')], [['at-risk'], ['safe']]);
 });
 
+const SHARED_DISK_FAULTS = {
+	corrupt: (world) =>
+		world.machine('a').disks[0].miners.map((id) => world.machine('a').disks[0].write(id, SECTORS, 'corrupt')),
+	emptied: (world) => inject(world, 'disk-emptied /a/all'),
+	unmounted: (world) => inject(world, 'disk-unmounted /a/all'),
+};
+
+for (const [name, strike] of Object.entries(SHARED_DISK_FAULTS)) {
+	test(`no miner is safe when the disk that they share is ${name}`, async () => {
+		const ids = [1000, 1001, 1002];
+		const shared = { ...storage('a'), disks: { '/a/all': Object.fromEntries(ids.map((id) => [id, SECTORS])) } };
+		using world = await startHealthy([{ ...CHAIN, roles: [...CHAIN.roles, 'prover'] }, shared], {
+			miners: minersOf(...ids),
+		});
+		await strike(world);
+		await world.epochs(NOTICE_EPOCHS);
+		for (const id of ids) assert.deepEqual(await statesOf(world, `f0${id}`), ['at-risk'], `f0${id}`);
+	});
+}
+
 test("one miner's empty sender puts only that miner at risk, with its power and the time to its deadline", async () => {
 	using world = await startHealthy([complete('node', [1000, 1001])], { miners: minersOf(1000, 1001) });
 	await inject(world, 'sender-empty f01000');

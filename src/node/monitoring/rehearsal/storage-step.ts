@@ -210,8 +210,9 @@ export class StorageStep {
 			if (sectors.length > 0 && silent.size === 0) holder.damaged = { ...request, sectors };
 		}
 		if (result.ok.size > 0 && holder.damaged === undefined) return [];
-		// An answer for every sector shows that the link and the worker serve the other miners.
-		return [{ ...badSectors(holder.member.name, miner, failed), ...(silent.size === 0 && { miners: [miner] }) }];
+		// The storage node itself reports each miner whose files are gone. Only a read finds damage, and the others get no turn.
+		const isGone = failed.every(({ code }) => code === 'missing' || code === 'unavailable');
+		return [{ ...badSectors(holder.member.name, miner, failed), ...(isGone && { miners: [miner] }) }];
 	}
 }
 
