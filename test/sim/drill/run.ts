@@ -1,7 +1,7 @@
 /** Spreads the cases over child processes, and sums up their results. */
-import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { forkSimulator } from '../whole/fork.ts';
 import type { Outcome } from './trial.ts';
 
 export interface Row extends Outcome {
@@ -13,12 +13,11 @@ export interface Row extends Outcome {
 	readonly logs?: string;
 }
 
-/** Each child has one I/O thread, so that its file operations end in a fixed order. */
 export async function runDrill(names: readonly string[], jobs: number, report?: (row: Row) => void): Promise<Row[]> {
 	const queue = names.values();
 	const rows: Row[] = [];
 	const work = async (): Promise<void> => {
-		const child = fork(join(import.meta.dirname, 'child.ts'), { env: { ...process.env, UV_THREADPOOL_SIZE: '1' } });
+		const child = forkSimulator(join(import.meta.dirname, 'child.ts'));
 		const exited = once(child, 'exit');
 		for (const name of queue) {
 			child.send(name);

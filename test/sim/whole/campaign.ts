@@ -1,7 +1,7 @@
 /** `npm run sim -- --whole`: plays many seeds in child processes, and prints what the oracle finds. */
-import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import type { Arguments } from '../arguments.ts';
+import { forkSimulator } from './fork.ts';
 import { KNOWN_FAILURES } from './known-failures.ts';
 import { range } from './layout.ts';
 import { RULES } from './oracle.ts';
@@ -14,7 +14,7 @@ type Options = Pick<Arguments, 'seeds' | 'firstSeed' | 'jobs' | 'trace'>;
 export async function runCampaign(options: Options, say: (line: string) => void): Promise<boolean> {
 	const plans = range(options.seeds, options.firstSeed).map(drawPlan);
 	const counts = Object.fromEntries(RULES.map((rule) => [rule, 0]));
-	let isOk = true;
+	const failed: number[] = [];
 	await playAll(
 		plans.map(({ seed }) => seed),
 		options,
@@ -29,16 +29,18 @@ export async function runCampaign(options: Options, say: (line: string) => void)
 			for (const rule of new Set(findings.map((finding) => finding.rule))) counts[rule]++;
 			const gone = KNOWN_FAILURES.filter((failure) => failure.seed === seed && !known.includes(failure));
 			for (const { what } of gone) say(`seed ${seed} no longer shows "${what}": update known-failures.ts`);
-			isOk &&= !known.includes(undefined) && gone.length === 0;
+			if (known.includes(undefined) || gone.length > 0) failed.push(seed);
 		},
 	);
 	const layouts = new Set(plans.map(({ layout }) => describeLayout(layout))).size;
 	const faultKinds = new Set(plans.flatMap(({ faults }) => faults.map(({ kind }) => kind))).size;
+	say(
+		failed.length === 0 ? 'No new findings. The counts include the known ones.' : `FAILED seeds: ${failed.join(', ')}`,
+	);
 	console.log(JSON.stringify({ seeds: plans.length, layouts, faultKinds, ...counts }));
-	return isOk;
+	return failed.length === 0;
 }
 
-/** Each child has one I/O thread, so that its file operations end in a fixed order. */
 export async function playAll(
 	seeds: readonly number[],
 	{ jobs, trace }: Pick<Options, 'jobs' | 'trace'>,
@@ -46,7 +48,7 @@ export async function playAll(
 ): Promise<void> {
 	const queue = seeds.values();
 	const work = async (): Promise<void> => {
-		const child = fork(import.meta.filename, { env: { ...process.env, UV_THREADPOOL_SIZE: '1' } });
+		const child = forkSimulator(import.meta.filename);
 		const exited = once(child, 'exit');
 		for (const seed of queue) {
 			child.send({ seed, trace });

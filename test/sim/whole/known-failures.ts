@@ -18,10 +18,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
 		matches: ({ rule }, plan) => rule === 'extraNotifications' && has(plan, 'rack-lost', 'sites-split'),
 	},
 	{
-		what: 'a prover that hangs or makes invalid proofs is trusted until its next rehearsed proof',
+		what: 'a prover that hangs is trusted until its next rehearsed proof',
 		seed: 17,
-		matches: ({ rule }, plan) =>
-			(rule === 'falseSafe' || rule === 'unnotified') && has(plan, 'prover-hangs', 'proofs-invalid'),
+		matches: ({ rule }, plan) => rule === 'falseSafe' && has(plan, 'prover-hangs'),
 	},
 	{
 		what: 'an invalid proof is notified again for each parameter file',
@@ -37,7 +36,9 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
 	{
 		what: "nobody checks the wallet of the caller that submits a miner's proofs",
 		seed: 28,
-		matches: ({ rule }, plan) => (rule === 'falseSafe' || rule === 'unnotified') && has(plan, 'caller-wallet-empty'),
+		matches: ({ rule, detail }, { faults }) =>
+			(rule === 'falseSafe' || rule === 'unnotified') &&
+			faults.some(({ kind, place }) => kind === 'caller-wallet-empty' && detail.startsWith(`${place} lost power`)),
 	},
 	{
 		what: 'a member that is cut off calls miners at risk that the others prove',

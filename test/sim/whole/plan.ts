@@ -36,7 +36,7 @@ export function drawPlan(seed: number): Plan {
 	const last = CHALLENGE - 1 - VERDICT_EPOCHS;
 	const gap = random.chance(400) ? random.pick([0, 3, 10]) : undefined;
 	const first = last - (gap ?? 0);
-	// Consecutive seeds take the kinds in turn, so that a short campaign has them all.
+	// Consecutive seeds take the kinds in turn, so that one turn of seeds has them all.
 	const kind = kinds[seed % kinds.length];
 	let layout: Layout;
 	do layout = drawLayout(random, first - START_EPOCHS);

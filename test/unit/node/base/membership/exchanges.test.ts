@@ -214,7 +214,7 @@ test('a probe succeeds if any member reaches the peer, and fails otherwise', asy
 	network.unlink(a.id, c.id, 'reset');
 	await prober.probe({ type: 'probe', peer: c.id, via: [b.id], timeoutMs: 60_000 });
 	c.kill();
-	await prober.probe({ type: 'probe', peer: c.id, via: [b.id], timeoutMs: 60_000 });
+	await prober.probe({ type: 'probe', peer: c.id, via: [b.id], timeoutMs: 100 });
 	assert.deepEqual(events, [
 		{ type: 'probed', peer: c.id, alive: true },
 		{ type: 'probed', peer: c.id, alive: false },
