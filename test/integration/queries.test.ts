@@ -102,7 +102,7 @@ after(async () => {
 const idOf = (name) => homes.get(name)?.identity.id ?? name;
 const clientOf = (name, call = (_peer, _protocol, bytes) => answer(idOf(name), bytes, signal)) =>
 	new Queries(
-		{ streams: { onCall: () => undefined, call }, clock: systemClock },
+		{ streams: { onCall: () => undefined, call }, clock },
 		idOf(name),
 		() => roster,
 		homes.get(name),

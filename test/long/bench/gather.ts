@@ -13,6 +13,7 @@ import { type GatherEvent, ShareChecks } from '../../../src/node/proving/gather/
 import { MemoryStore } from '../../support/fakes/memory-store.ts';
 import type { TestNode } from '../../support/libp2p-nodes.ts';
 import { systemClock } from '../../support/system-clock.ts';
+import { host } from '../../support/system-host.ts';
 import { until } from '../../support/until.ts';
 import { workOf } from '../../support/work-items.ts';
 import { ZERO_COMM_R, ZERO_SECTOR_TYPE, zeroManifest } from '../../support/zero-sectors.ts';
@@ -74,6 +75,7 @@ export async function gatherAll(
 	const spools = await SpoolFolder.open(folder, 1e9);
 	const gatherer = new Gatherer(
 		{
+			...host,
 			checker,
 			streams,
 			local: undefined,

@@ -93,6 +93,7 @@ const ask = async (query, { sectors }) =>
 		? [{ live: all, faulty: Bitfield.empty }]
 		: { proofType: ZERO_SECTOR_TYPE, sectors: [...sectors].map((number) => ({ number, commR: ZERO_COMM_R })) };
 const parts = {
+	...host,
 	home: { paths: { root: folder } },
 	settings: { current: config },
 	...{ config, clock, log, core, workers, gatherer, roster: () => roster },
