@@ -101,12 +101,7 @@ after(async () => {
 
 const idOf = (name) => homes.get(name)?.identity.id ?? name;
 const clientOf = (name, call = (_peer, _protocol, bytes) => answer(idOf(name), bytes, signal)) =>
-	new Queries(
-		{ streams: { onCall: () => undefined, call }, clock },
-		idOf(name),
-		() => roster,
-		homes.get(name),
-	);
+	new Queries({ streams: { onCall: () => undefined, call }, clock }, idOf(name), () => roster, homes.get(name));
 const ask = (from, name, request) => clientOf(from).ask(home.identity.id, served.get(name), request);
 
 const MEMBERS = [...homes.keys()].filter((name) => name !== 'node');
