@@ -25,7 +25,7 @@ export const STAGES: Stages = {
 	fees: { command: 'npm run sim -- --seeds 50 --jobs 2 --fees --recoveries' },
 	attached: { command: 'npm run sim -- --seeds 50 --jobs 2 --attached' },
 	scenarios: { command: 'node --max-semi-space-size=32 test/sim/scenario-main.ts' },
-	whole: { command: 'npm run sim -- --whole --seeds 30' },
+	whole: { command: 'npm run sim -- --whole --seeds 48' },
 	mutants: { command: 'node test/long/mutants/run.ts' },
 	drill: { command: 'npm run drill --' },
 	native: { command: 'node scripts/test-native.ts --ignored' },

@@ -23,6 +23,11 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
 		matches: ({ rule }, plan) => rule === 'falseSafe' && has(plan, 'prover-hangs'),
 	},
 	{
+		what: 'a prover that hangs is notified once per deadline, and again as a lack of capacity',
+		seed: 37,
+		matches: ({ rule }, plan) => rule === 'extraNotifications' && has(plan, 'prover-hangs'),
+	},
+	{
 		what: 'an invalid proof is notified again for each parameter file',
 		seed: 18,
 		matches: ({ rule }, plan) => rule === 'extraNotifications' && has(plan, 'proofs-invalid'),
