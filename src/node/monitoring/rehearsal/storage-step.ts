@@ -210,7 +210,8 @@ export class StorageStep {
 			if (sectors.length > 0 && silent.size === 0) holder.damaged = { ...request, sectors };
 		}
 		if (result.ok.size > 0 && holder.damaged === undefined) return [];
-		// The storage node itself reports each miner whose files are gone. Only a read finds damage, and the others get no turn.
+		// Absent files count against this miner alone, because the storage node reports them for each miner.
+		// Damage counts against all its miners, because their sectors are not read while this sample fails.
 		const isGone = failed.every(({ code }) => code === 'missing' || code === 'unavailable');
 		return [{ ...badSectors(holder.member.name, miner, failed), ...(isGone && { miners: [miner] }) }];
 	}
