@@ -92,6 +92,11 @@ export class CoreReader {
 		return view(this.#state, this.#now(), shows);
 	}
 
+	/** When the rules last ran. They run after every change of the state, apart from the renewal of a heartbeat. */
+	decidedAt(): number {
+		return this.#state.decidedAt;
+	}
+
 	/** -1 while it is unknown. */
 	epoch(): Epoch {
 		return currentEpoch(this.#state.clock, this.#now());

@@ -63,6 +63,7 @@ async function setUp(t, { miners = 1 } = {}) {
 	const start = (self, store = new MemoryStore()) => {
 		const streams = new MemoryStreams(self, (peer) => nodes[peer].streams);
 		const [jobs, gauges, routes, requests] = [[], {}, new Hono(), new WinningLog(clock)];
+		const schedule = (_name, _ms, task) => jobs.push(task);
 		const node = {
 			...{ clock, log, store, roster, values, control: { routes }, stack: new AsyncDisposableStack() },
 			metrics: {
@@ -71,7 +72,7 @@ async function setUp(t, { miners = 1 } = {}) {
 			},
 			core: { self, nameOf: String, epoch: () => state.seenEpoch ?? chain.head.height, longEpochMs: () => EPOCH_MS },
 			alarms: new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined }),
-			tasks: { every: (_name, _ms, task) => jobs.push(task), guard: (_name, listener) => listener },
+			tasks: { every: schedule, onChange: schedule, guard: (_name, listener) => listener },
 			queries: new Queries({ streams, clock: systemClock }, self, roster),
 		};
 		const list = () =>

@@ -25,8 +25,10 @@ export const operationLimits = {
 	minersPerCommand: 16,
 	/** How long a report waits for members before it answers from what this node knows. */
 	reportAnswerMs: 2_000,
-	/** How often a node looks for changes in its profile, in operator settings and in its drain. */
+	/** The least time between two updates of a node's profile, its operator settings and its drain. */
 	operationsPollMs: 1_000,
+	/** A node whose state does not change still updates its alarms, its verdicts and its profile this often. */
+	refreshMs: 10_000,
 	/** A stopped member's last heartbeat can arrive this long after its connection ended. */
 	lastHeartbeatMs: 2_000,
 	/** `task-failed` lasts at least this long, so that a task that fails now and then is one incident. */

@@ -59,10 +59,16 @@ export async function openBase(
 	const core = new CoreReader(state, () => clock.now());
 	const recorder = openRecorder(options, services, state);
 	stack.defer(() => recorder.close());
+	let decidedAt = core.decidedAt();
+	const settled = (): void => {
+		if (core.decidedAt() !== decidedAt) tasks.changed();
+		decidedAt = core.decidedAt();
+	};
 	const { loop, enqueue } = guardedLoop(services, {
 		step: (event, now) => recorder.watch(event, now, () => step(state, event, now)),
 		rest: () => recorder.rest(),
 		run,
+		settled,
 		epoch: () => core.epoch(),
 		fatal,
 	});
@@ -74,6 +80,9 @@ export async function openBase(
 	const hub = new EventHub(clock, log, metrics, (work) => core.itemOf(work));
 	const alarms = new NodeAlarms(hub);
 	const tasks = stack.use(new Tasks({ clock, log, alarms }));
+	hub.subscribe(() => tasks.changed());
+	const settings = new LiveConfig(config);
+	settings.follow([], () => () => tasks.changed());
 	const keeper = new RosterKeeper({ home, mesh, log, enqueue, moved: fatal }, first);
 	keeper.onChange((newest) => {
 		inbound.setRoster(newest);
@@ -87,7 +96,7 @@ export async function openBase(
 	const operator = await OperatorCommands.open({ ...services, ...home, file, core, tasks, values, queries, roster });
 	const control = new ControlServer(log, services.http);
 	const shared = { roster, core, enqueue, hub, alarms, tasks, times, values, queries, operator, control, stack };
-	const own = { home, config, settings: new LiveConfig(config), version };
+	const own = { home, config, settings, version };
 	return { ...services, ...shared, ...own, mesh, streams, inbound, keeper, loop, aside, fatal };
 }
 

@@ -105,7 +105,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		members,
 		history,
 		health: { summaries: () => summaries },
-		alerts: { report: () => ({ incidents: [], notifiers: [], receivers: [] }), follow: ignore },
+		alerts: { report: () => ({ incidents: [], notifiers: [], receivers: [] }), follow: ignore, isCalm: () => true },
 		modes: { of: () => ({ mode: 'active' }), rows: () => [] },
 	};
 	const monitors = { ...sources, verdicts: startVerdicts(node, sources) };

@@ -162,7 +162,7 @@ export async function serveFakeControl(
 		core,
 		hub: { subscribe: () => ignore },
 		alarms: { list: () => [] },
-		tasks: { every: ignore, guard: ignore },
+		tasks: { every: ignore, onChange: ignore, guard: ignore },
 		times: { all: () => ({}) },
 		queries: { handle: ignore },
 		operator: { handle: ignore, nextVersion: () => 1, submit: async () => ({ applied: [], unreached: [] }) },

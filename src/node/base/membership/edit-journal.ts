@@ -78,7 +78,7 @@ export async function watchRosterEdits({
 				log.warn({ error, code: expected(error).code }, 'cannot save the record of roster edits'),
 			),
 	);
-	tasks.every('roster-edits', limits.operationsPollMs, () => {
+	tasks.onChange('roster-edits', limits.operationsPollMs, () => {
 		const facts = journal.losses(clock.wallMs()).map(({ what, advice, version }) => {
 			return [what, { reason: `A concurrent edit won, and roster version ${version} lacks ${what}.`, advice }] as const;
 		});

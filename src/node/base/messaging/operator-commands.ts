@@ -147,7 +147,8 @@ export class OperatorCommands {
 			await commands.#accept(bytes);
 			return null;
 		});
-		parts.tasks.every('operator-settings', limits.operationsPollMs, () => commands.#poll());
+		const isWaiting = (): boolean => !commands.#isKnown || commands.#unpublished.length > 0;
+		parts.tasks.onChange('operator-settings', limits.operationsPollMs, () => commands.#poll(), isWaiting);
 		return commands;
 	}
 
@@ -218,6 +219,7 @@ export class OperatorCommands {
 		}
 		if (durable) this.#settings.set(key, command);
 		else this.#lastVersion = version;
+		this.#parts.tasks.changed();
 		// Apply before storing, so that a full disk cannot keep an old setting in force.
 		const isApplied = this.#handlers.get(name)?.(command) ?? durable;
 		const entry = durable

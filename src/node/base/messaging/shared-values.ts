@@ -43,10 +43,10 @@ export class SharedValues {
 	readonly #renewed = new Map<string, OwnValue>();
 	readonly #decoded = new WeakMap<Extension, unknown>();
 
-	constructor(core: CoreReader, tasks: Pick<Tasks, 'every'>, enqueue: (event: Event) => void) {
+	constructor(core: CoreReader, tasks: Pick<Tasks, 'onChange'>, enqueue: (event: Event) => void) {
 		this.#core = core;
 		this.#enqueue = enqueue;
-		tasks.every('shared-values', RENEWAL_CHECK_MS, () => this.#renew());
+		tasks.onChange('shared-values', RENEWAL_CHECK_MS, () => this.#renew());
 	}
 
 	/** Sets this node's value, which `list` returns after the next step. An unchanged renewed value is not sent again. */

@@ -3,7 +3,7 @@ import type { Event } from '../../../core/api.ts';
 import { Loop, type LoopOptions, type LoopPorts } from './loop.ts';
 import type { Quarantine } from './quarantine.ts';
 
-export interface GuardedLoopOptions extends Pick<LoopOptions, 'step' | 'run' | 'rest'> {
+export interface GuardedLoopOptions extends Pick<LoopOptions, 'step' | 'run' | 'rest' | 'settled'> {
 	/** The current chain height, or -1 if it is unknown. */
 	readonly epoch: () => number;
 	/** Shuts the node down with an error. */

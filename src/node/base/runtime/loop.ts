@@ -37,6 +37,8 @@ export interface LoopOptions {
 	readonly failed: (error: unknown) => void;
 	/** Called before each batch. The batch waits for the returned promise. */
 	readonly rest: () => Promise<void> | undefined;
+	/** Called after each batch, once its writes are stored and its effects have started. */
+	readonly settled?: () => void;
 }
 
 export class Loop {
@@ -113,17 +115,18 @@ export class Loop {
 	}
 
 	async #pump(): Promise<void> {
-		// Yield first, so that the core never runs inside a libp2p callback.
-		await this.#ports.clock.sleep(0);
+		// Yield first, so that the core never runs inside a libp2p callback. A tick comes from the loop's own timer.
+		if (this.#queue[0]?.type !== 'tick') await this.#ports.clock.sleep(0);
 		while (this.#queue.length > 0) {
 			await this.#options.rest();
 			const batch = this.#stepBatch();
 			if (batch === undefined) break;
 			const { persist, after } = batch;
 			if (persist.length > 0) await this.#write(persist);
-			else await this.#ports.clock.sleep(0);
+			else if (after.length + this.#queue.length > 0) await this.#ports.clock.sleep(0);
 			if (this.#stopped && this.#writingSince !== undefined) break;
 			for (const effect of after) this.#options.run(effect);
+			this.#options.settled?.();
 		}
 		this.#running = undefined;
 	}

@@ -20,6 +20,8 @@ export class Tasks implements Disposable {
 	readonly #running = new Set<string>();
 	/** When each task with an alarm last failed. */
 	readonly #failedAt = new Map<string, number>();
+	#nextChange = Promise.withResolvers<void>();
+	#cancelRefresh: (() => void) | undefined;
 	/** Aborts at shutdown. */
 	readonly signal: AbortSignal = this.#stopping.signal;
 
@@ -38,6 +40,34 @@ export class Tasks implements Disposable {
 			}
 		};
 		repeat().catch((error: unknown) => this.#report(name, error));
+	}
+
+	/**
+	 * Runs the task now, and again after each change of the node's state, with at least `pauseMs` between two runs.
+	 * Time that passes is no change. While `isWaiting` says that the task waits for a time, it runs after every pause.
+	 */
+	onChange(name: string, pauseMs: number | (() => number), task: Task, isWaiting?: () => boolean): void {
+		const { clock } = this.#ports;
+		const repeat = async (): Promise<void> => {
+			if (this.#cancelRefresh === undefined) this.changed();
+			while (!this.signal.aborted) {
+				const change = this.#nextChange.promise;
+				await this.run(name, task);
+				const endedMs = clock.now();
+				if (!this.#failedAt.has(name) && !isWaiting?.()) await change;
+				const leftMs = endedMs + (typeof pauseMs === 'number' ? pauseMs : pauseMs()) - clock.now();
+				if (leftMs > 0) await clock.sleep(leftMs, this.signal).catch(() => undefined);
+			}
+		};
+		repeat().catch((error: unknown) => this.#report(name, error));
+	}
+
+	/** Wakes the tasks of `onChange`. They also wake after `limits.refreshMs` without a change, so none stays outdated. */
+	changed(): void {
+		this.#nextChange.resolve();
+		this.#nextChange = Promise.withResolvers();
+		this.#cancelRefresh?.();
+		if (!this.signal.aborted) this.#cancelRefresh = this.#ports.clock.after(limits.refreshMs, () => this.changed());
 	}
 
 	/** Runs the task once, unless one with this name is still running. Never rejects. */
@@ -72,6 +102,7 @@ export class Tasks implements Disposable {
 
 	[Symbol.dispose](): void {
 		this.#stopping.abort(new PosterError('node-stopped', 'the node is shutting down'));
+		this.changed();
 	}
 
 	async #attempt(name: string, run: () => void | Promise<void>): Promise<void> {

@@ -63,6 +63,7 @@ export class Alerts {
 	#config: AlertsOptions['config'];
 	#verdicts: VerdictSource = { list: () => [], severityOf: () => undefined };
 	#heartbeatMs = 0;
+	#isCalm = false;
 
 	constructor(options: AlertsOptions) {
 		const { self, clock, values, receivers } = options;
@@ -152,7 +153,20 @@ export class Alerts {
 		return channel;
 	}
 
-	/** Call this every `limits.alertTickMs`. Calls may overlap, so that a slow receiver delays no other. */
+	/** True if the last update found no incident, no absent member and no member that has just started. */
+	isCalm(): boolean {
+		return this.#isCalm;
+	}
+
+	/** True if time alone can change the incidents or make a request to a receiver due. */
+	isWaiting(): boolean {
+		return !this.#isCalm || this.#channels.length > 0;
+	}
+
+	/**
+	 * Call this after each change, and every `limits.alertTickMs` while it is waiting. Calls may overlap, so that a slow
+	 * receiver delays no other.
+	 */
 	async notify(): Promise<void> {
 		const { clock, observe, isRelieved } = this.#options;
 		const observation = observe();
@@ -188,6 +202,7 @@ export class Alerts {
 			);
 		const alarms = [...observation.alarms, ...undelivered];
 		const mesh = this.#mesh.update({ ...observation, alarms }, this.#verdicts);
+		this.#isCalm = mesh.incidents.length + mesh.impending.length + mesh.starting.size === 0;
 		return { ...mesh, incidents: this.silences.apply(mesh.incidents) };
 	}
 

@@ -102,7 +102,7 @@ export function hasEnded(
 export class MeshAlarms {
 	readonly #options: MeshAlarmsOptions;
 	readonly #startedMs: number;
-	#seenMs = new Map<NodeId, number>();
+	#absentSinceMs = new Map<NodeId, number>();
 	#down = new Set<NodeId>();
 	#incidents: readonly Incident[] = [];
 	#sinceWallMs = new Map<string, number>();
@@ -183,8 +183,9 @@ export class MeshAlarms {
 	/** The members that are not up, and for how long. */
 	#findAbsent(peers: readonly Liveness[]): Map<NodeId, number> {
 		const now = this.#options.clock.now();
-		this.#seenMs = new Map(peers.map(({ id, isUp }) => [id, isUp ? now : (this.#seenMs.get(id) ?? now)]));
-		return new Map(peers.flatMap(({ id, isUp }) => (isUp ? [] : [[id, now - (this.#seenMs.get(id) ?? now)]])));
+		const absent = peers.filter(({ isUp }) => !isUp);
+		this.#absentSinceMs = new Map(absent.map(({ id }) => [id, this.#absentSinceMs.get(id) ?? now]));
+		return new Map(this.#absentSinceMs.entries().map(([id, sinceMs]) => [id, now - sinceMs]));
 	}
 
 	#publish(report: z.infer<typeof reportSchema>): void {

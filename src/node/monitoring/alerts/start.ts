@@ -82,14 +82,16 @@ export function startAlerts(
 	});
 	// A bug in alerting may keep its own alarm from being sent. It also stops the heartbeat, which the operator notices.
 	const notify = tasks.guard('alerts', () => alerts.notify());
-	tasks.every('alerts/timer', limits.alertTickMs, () => notify());
+	const isWaiting = (): boolean => alerts.isWaiting() || status().storeStalledMs > 0;
+	tasks.onChange('alerts/timer', limits.alertTickMs, notify, isWaiting);
 	const hasStoreAlarm = (): boolean =>
 		isStoreStalled() || node.alarms.list().some(({ code }) => code === 'store-stalled');
 	const pauseMs = (): number => (hasStoreAlarm() ? limits.storeRelayMs : limits.alertTickMs);
-	tasks.every('alerts/relay', pauseMs, () => {
+	const tell = (): Promise<void> => {
 		const incidents = hasStoreAlarm() ? alerts.report().incidents : [];
 		return relay.tell(incidents.find(({ code, subject }) => code === 'store-stalled' && subject === core.nameOf(self)));
-	});
+	};
+	tasks.onChange('alerts/relay', pauseMs, tell, () => hasStoreAlarm() || status().storeStalledMs > 0);
 	control.routes.get('/alerts', (context) => context.json(alerts.report()));
 	control.routes.post('/alerts/test', async (context) =>
 		context.json({ receivers: await alerts.test(core.nameOf(self)) }),

@@ -59,10 +59,10 @@ interface Sources {
 	readonly history: Pick<History, 'report'>;
 }
 
-/** Returns `CallerWatch.explain`. It polls often, because the core forgets a failed request at once. */
+/** Returns `CallerWatch.explain`. Its pause is short, because the core forgets a failed request at once. */
 export function watchCallers(node: Ports & Needs<'tasks'>, sources: Sources): CallerWatch['explain'] {
 	const watch = new CallerWatch(node, sources);
-	node.tasks.every('callers', limits.requestCheckMs, () => watch.update());
+	node.tasks.onChange('callers', limits.requestCheckMs, () => watch.update());
 	return (work) => watch.explain(work);
 }
 

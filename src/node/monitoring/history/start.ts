@@ -62,8 +62,10 @@ export function startHistory(
 			throw error;
 		});
 	};
-	const every = (name: string, pauseMs: number, task: Task): void =>
-		tasks.every(`history/${name}`, pauseMs, (signal) => load().then(() => task(signal)));
+	const loaded =
+		(task: Task): Task =>
+		(signal) =>
+			load().then(() => task(signal));
 	const timesOf = async (prover: NodeId, work: WorkId): Promise<StepMs> => {
 		if (prover === core.self) return node.times.get(work);
 		// The other members get the times from the sources.
@@ -79,10 +81,8 @@ export function startHistory(
 	};
 	stack.defer(node.hub.subscribe(tasks.guard('history/events', (event) => observer.onEvent(event))));
 	stack.defer(node.hub.subscribe(tasks.guard('history/past', (event) => sources.onEvent(event))));
-	// Separate tasks, so that a slow peer delays neither saving nor shutdown.
-	every('chain', limits.operationsPollMs, () => observer.watchChain());
-	every('times', limits.operationsPollMs, () => observer.addTimes(timesOf));
-	every('exchange', limits.historyPollMs, async (signal) => {
+	const addTimes: Task = () => observer.addTimes(timesOf);
+	const exchange: Task = async (signal) => {
 		const others = members.list().filter(({ self }) => !self);
 		const fetchFrom = async (id: NodeId): Promise<void> => {
 			await fetchChanges(history, HISTORY_CHANGES, queries, id, signal);
@@ -92,8 +92,12 @@ export function startHistory(
 		await Promise.all([...historySources(others, minerIds(roster()))].map(fetchFrom));
 		// The fetched rows show which misses other members have reported.
 		if (core.hasSynced(true)) await audit?.run(signal).catch(warn);
-	});
-	every('save', limits.historyPollMs, save);
+	};
+	// Separate tasks, so that a slow peer delays neither saving nor shutdown.
+	tasks.onChange('history/chain', limits.operationsPollMs, () => observer.watchChain());
+	tasks.onChange('history/times', limits.operationsPollMs, loaded(addTimes));
+	tasks.every('history/exchange', limits.historyPollMs, loaded(exchange));
+	tasks.every('history/save', limits.historyPollMs, loaded(save));
 	stack.defer(() =>
 		load()
 			.then(save)

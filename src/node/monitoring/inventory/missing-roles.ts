@@ -39,5 +39,5 @@ export function watchRoles(
 		changedAt = clock.now();
 		update();
 	});
-	tasks.every('roles/timer', limits.operationsPollMs, () => update());
+	tasks.onChange('roles/timer', limits.operationsPollMs, update, () => settled !== roster());
 }

@@ -29,13 +29,14 @@ export async function startInventory(
 	adapters: Pick<AdapterList, 'list'>,
 ): Promise<void> {
 	const profile = await ownProfile(node, slots);
-	node.tasks.every('profile', limits.operationsPollMs, () =>
+	const publish = (): void =>
 		node.values.publish(PROFILE, '', {
 			...profile(),
 			engines: engines().slice(0, limits.engineRows),
 			adapters: adapters.list(),
-		}),
-	);
+		});
+	// The state of an adapter changes outside the core.
+	node.tasks.onChange('profile', limits.operationsPollMs, publish, () => adapters.list().length > 0);
 	node.queries.handle(WALL_CLOCK, () => node.clock.wallMs());
 	node.control.routes.get('/nodes', async (context) =>
 		context.json(readQuery(context, NodesQuery).clocks ? await members.reportWithClocks() : members.report()),

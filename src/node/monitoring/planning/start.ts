@@ -23,7 +23,7 @@ export interface Monitors {
 	readonly members: MemberDirectory;
 	readonly health: Pick<Health, 'summaries'>;
 	readonly history: History;
-	readonly alerts: Pick<Alerts, 'report' | 'follow'>;
+	readonly alerts: Pick<Alerts, 'report' | 'follow' | 'isCalm'>;
 	readonly modes: MinerModes;
 }
 

@@ -27,12 +27,12 @@ export function startVerdicts(
 	monitors.alerts.follow(judge);
 	const pauseMs = (): number => Math.max(limits.verdictMinMs, Math.min(core.shortEpochMs() / 4, limits.verdictMaxMs));
 	let calmUntilMs = 0;
-	node.tasks.every('verdict', pauseMs, () => {
-		if (clock.now() < calmUntilMs && monitors.alerts.report().incidents.length === 0) return;
-		const verdicts = judge.decide();
-		const calmMs = calmPauseMs(verdicts.length, core.shortEpochMs());
-		calmUntilMs = verdicts.some(({ state }) => state === 'unknown') ? 0 : clock.now() + calmMs;
-	});
+	const isCalm = (): boolean => monitors.alerts.isCalm() && judge.list().every(({ state }) => state !== 'unknown');
+	const update = (): void => {
+		if (clock.now() < calmUntilMs && isCalm()) return;
+		calmUntilMs = clock.now() + calmPauseMs(judge.decide().length, core.shortEpochMs());
+	};
+	node.tasks.onChange('verdict', pauseMs, update, () => !isCalm());
 	node.control.routes.get('/verdicts', (context) => context.json({ verdicts: judge.decide() }));
 	return judge;
 }

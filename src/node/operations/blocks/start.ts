@@ -75,7 +75,8 @@ export function startBlocks(
 	});
 	const every = (name: string, pauseMs: number, task: Task): void =>
 		tasks.every(`blocks/${name}`, pauseMs, (signal) => loaded.then(() => task(signal)));
-	if (chain !== undefined) every('chain', limits.operationsPollMs, watchChain(node, chain, table));
+	const check = chain && watchChain(node, chain, table);
+	if (check) tasks.onChange('blocks/chain', limits.operationsPollMs, (signal) => loaded.then(() => check(signal)));
 	every('exchange', limits.historyPollMs, async (signal) => {
 		// A request can enter at any member, so the sources collect from all of them.
 		const all = members.list();

@@ -14,6 +14,7 @@ export function startStop(
 	service: Pick<RequestService, 'drain' | 'openCalls'>,
 	stop: () => void,
 ): () => void {
+	let isChecking = false;
 	let drainedAt: number | undefined;
 	let signalledAt: number | undefined;
 	let calledAt = Number.NEGATIVE_INFINITY;
@@ -36,7 +37,12 @@ export function startStop(
 		// Peers fetch the last proof's step times at their next poll.
 		if (handedOverAt !== undefined && now - handedOverAt >= 2 * limits.operationsPollMs) stop();
 	};
-	tasks.every('drain', limits.operationsPollMs, check);
+	const begin = (): void => {
+		service.drain();
+		check();
+		if (!isChecking) tasks.every('drain', limits.operationsPollMs, check);
+		isChecking = true;
+	};
 	control.routes.post('/stop', (context) => {
 		stop();
 		return context.json({ stopping: true }, 202);
@@ -45,15 +51,13 @@ export function startStop(
 		const open = { proofs: core.load().busySlots, requests: service.openCalls() };
 		if (drainedAt === undefined) log.info(open, 'draining');
 		drainedAt ??= clock.now();
-		service.drain();
-		check();
+		begin();
 		return context.json(open, 202);
 	});
 	return () => {
 		const requests = service.openCalls();
 		if (requests > 0) log.info({ requests }, 'finishing the open requests; a second signal stops at once');
 		signalledAt = clock.now();
-		service.drain();
-		check();
+		begin();
 	};
 }

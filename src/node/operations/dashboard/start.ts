@@ -29,7 +29,7 @@ export async function startDashboard(
 	const { members, health, history, alerts, verdicts, modes } = monitors;
 	// A lease names the holder that it replaces only while it lasts.
 	const takeovers = new Map<WorkId, string>();
-	node.tasks.every('dashboard', limits.dashboardSnapshotMs, () => {
+	node.tasks.onChange('dashboard', limits.dashboardSnapshotMs, () => {
 		for (const { work, replaces, backup } of core.members().flatMap(({ record }) => record?.leases ?? [])) {
 			if (replaces !== null && !backup) takeovers.set(work, core.nameOf(replaces));
 		}

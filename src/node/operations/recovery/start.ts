@@ -76,7 +76,7 @@ export function startRecovery(
 	const funds = new FundsWatch(ports, node, (miner) => chain.submitter.lastEstimate(miner));
 	const automatic = new AutomaticRecovery(ports);
 	let seen = -1;
-	tasks.every('recovery', limits.recoveryPollMs, async (signal) => {
+	tasks.onChange('recovery', limits.recoveryPollMs, async (signal) => {
 		const { head } = chain.follower;
 		if (head === undefined || head.height === seen) return;
 		seen = head.height;

@@ -127,9 +127,9 @@ function keepCopies(
 		read,
 	});
 	vanilla.onProof((miner, sector, proof) => keeper.proven(miner, sector, proof));
-	tasks.every('p-aux/proven', limits.pAuxPollMs, () => keeper.saveProven());
+	tasks.onChange('p-aux/proven', limits.pAuxPollMs, () => keeper.saveProven());
 	let retriedAt = clock.now();
-	tasks.every('p-aux/new', limits.pAuxPollMs, async (signal) => {
+	tasks.onChange('p-aux/new', limits.pAuxPollMs, async (signal) => {
 		for (let hasMore = true; hasMore && !signal.aborted; ) {
 			hasMore = false;
 			for (const [miner, holdings] of scans) {

@@ -14,5 +14,5 @@ const KEYLESS_MINERS: ValueType<readonly number[]> = {
 };
 
 export function publishKeyless({ tasks, values }: Needs<'tasks' | 'values'>, wallet: Wallets): void {
-	tasks.every('keyless', limits.operationsPollMs, () => values.publish(KEYLESS_MINERS, '', wallet.keylessMiners()));
+	tasks.onChange('keyless', limits.operationsPollMs, () => values.publish(KEYLESS_MINERS, '', wallet.keylessMiners()));
 }

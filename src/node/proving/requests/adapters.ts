@@ -19,8 +19,11 @@ export function listAdapters({
 		facts ? alarms.raise('adapter-disconnected', name, facts) : alarms.clear('adapter-disconnected', name),
 	);
 	const extProvers = new ExtProverWatch({ clock, adapters });
+	const hasAdapters = (): boolean => adapters.list().length > 0;
 	control.routes.post('/ext-prover', async (context) => {
+		const isFirst = !hasAdapters();
 		extProvers.announced((await readJson(context, Announcement)).kind);
+		if (isFirst) tasks.changed();
 		return context.json({});
 	});
 	for (const kind of Announcement.shape.kind.options) {
@@ -29,6 +32,6 @@ export function listAdapters({
 			return next();
 		});
 	}
-	tasks.every('ext-provers', limits.compatPollMs, () => extProvers.check());
+	tasks.onChange('ext-provers', limits.compatPollMs, () => extProvers.check(), hasAdapters);
 	return adapters;
 }

@@ -76,13 +76,13 @@ export async function openRequests(node: RequestParts, storage: LocalVanilla | u
 			hasStorage: (miner) => core.members('storage', miner).some(({ self }) => !self || storage !== undefined),
 			holds: (miner, sectors) => unlisted(miner, Bitfield.of(sectors)).size === 0,
 		});
-		tasks.every('requests', limits.requestCheckMs, () => {
-			slots.advertise(winning && { proofTypes: winning.provable(), miners: config.winning?.miners ?? null });
-			window.check();
-		});
+		tasks.onChange('request-slots', limits.requestCheckMs, () =>
+			slots.advertise(winning && { proofTypes: winning.provable(), miners: config.winning?.miners ?? null }),
+		);
+		const check = tasks.guard('requests', () => window.check());
+		tasks.onChange('requests/timer', limits.requestCheckMs, check, () => window.hasOpen());
 		stack.defer(() => window.close());
 		stack.defer(() => own.update({ proofs: [] }));
-		const check = tasks.guard('requests', () => window.check());
 		stack.defer(hub.subscribe(({ type }) => type === 'result-stored' && check()));
 		requestRoutes(node.control, service, winning !== undefined);
 		return service;

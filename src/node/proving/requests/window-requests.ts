@@ -108,7 +108,11 @@ export class WindowRequests {
 		return undefined;
 	}
 
-	/** Settles the requests that have ended. Call it periodically and after each new result. */
+	hasOpen(): boolean {
+		return this.#pending.size > 0;
+	}
+
+	/** Settles the requests that have ended. Call it after each new result, and periodically while a request is open. */
 	check(): void {
 		const { core, clock, hasProver } = this.#parts;
 		const now = clock.now();

@@ -31,7 +31,7 @@ export function startStorage(
 	const prefetcher = new PrefetchLoader({ manifestStore, log }, (works) => vanilla.prefetch(works));
 	stack.defer(() => prefetcher.stop());
 	let last: number | undefined;
-	tasks.every('storage/retry', limits.tickMs, () => {
+	tasks.onChange('storage/retry', limits.tickMs, () => {
 		// A mesh without a chain node knows no epoch, but must still retry failed sectors.
 		const epoch = core.epoch() >= 0 ? core.epoch() : Math.floor(clock.now() / core.longEpochMs());
 		if (epoch !== last) vanilla.epochPassed();

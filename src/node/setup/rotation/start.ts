@@ -67,9 +67,10 @@ export async function startRotation(node: RotationParts): Promise<void> {
 		return context.json(await keyring.create(graceMs, tasks.signal));
 	});
 	// Separate tasks, so that a slow member or a full disk cannot delay the end of a grace period.
-	tasks.every('mesh-key/apply', limits.keyPollMs, () => rotation.apply());
-	tasks.every('mesh-key/fetch', limits.keyPollMs, (signal) => rotation.fetch(signal));
-	tasks.every('mesh-key/settle', limits.keyPollMs, () => rotation.settle());
+	const isWaiting = (): boolean => rotation.isUnderWay();
+	tasks.onChange('mesh-key/apply', limits.keyPollMs, () => rotation.apply(), isWaiting);
+	tasks.onChange('mesh-key/fetch', limits.keyPollMs, (signal) => rotation.fetch(signal), isWaiting);
+	tasks.onChange('mesh-key/settle', limits.keyPollMs, () => rotation.settle(), isWaiting);
 	keeper.onChange(() => {
 		void tasks.run('mesh-key/apply', () => rotation.apply());
 		void tasks.run('mesh-key/fetch', (signal) => rotation.fetch(signal));
@@ -104,6 +105,11 @@ class Rotation {
 			refuses: net.keys.isRefusedBy(id),
 		}));
 		return { meshKey: roster().meshKey ?? null, members: members.sort((a, b) => a.name.localeCompare(b.name)) };
+	}
+
+	/** True while a member lacks the key or a grace period lasts. */
+	isUnderWay(): boolean {
+		return this.#lateAt.size > 0 || this.#keyring.missing().length > 0 || this.#keyring.accepted().length > 1;
 	}
 
 	/** Gives the transport its keys, announces the current one and updates the alarm. */

@@ -15,7 +15,7 @@ function setUp() {
 	const sent = [];
 	const core = new CoreReader(bench.state, () => clock.now());
 	const timers = [];
-	const values = new SharedValues(core, { every: (_name, _ms, task) => timers.push(task) }, (event) =>
+	const values = new SharedValues(core, { onChange: (_name, _ms, task) => timers.push(task) }, (event) =>
 		sent.push(...published(bench.give(event), 'ext')),
 	);
 	const reach = (epoch) => {

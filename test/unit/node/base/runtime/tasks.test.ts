@@ -55,11 +55,45 @@ test('shutdown aborts the tasks, leaves no timer and raises no alarm', async () 
 	let runs = 0;
 	tasks.every('waits', 1000, (signal) => clock.sleep(5000, signal));
 	tasks.every('counts', 1000, () => void runs++);
+	tasks.onChange('follows', 1000, () => undefined);
 	await pass(1);
 	tasks[Symbol.dispose]();
 	await pass(1);
 	await tasks.run('late', () => void runs++);
 	assert.deepEqual([runs, changes, clock.timers], [2, [], 0]);
+});
+
+test('a task that follows changes runs at once after a change, once for a burst, and after a long calm', async () => {
+	const { tasks, clock, pass } = setUp();
+	const [startMs, runsAt] = [clock.now(), []];
+	tasks.onChange('follows', 1000, () => void runsAt.push(clock.now() - startMs));
+	await pass(3);
+	for (let i = 0; i < 5; i++) {
+		tasks.changed();
+		await settle();
+	}
+	await pass(limits.refreshMs / 1000 + 2);
+	assert.deepEqual(runsAt, [0, 3000, 4000, 3000 + limits.refreshMs]);
+});
+
+test('a change during a run is not lost', async () => {
+	const { tasks, clock, pass } = setUp();
+	let runs = 0;
+	tasks.onChange('slow', 1000, () => clock.sleep(2000).then(() => void runs++));
+	await pass(1);
+	tasks.changed();
+	await pass(8);
+	assert.equal(runs, 2);
+});
+
+test('without a change, a task runs again only while it waits for a time or fails', async () => {
+	const { tasks, pass } = setUp();
+	const runs = { waits: 0, fails: 0 };
+	const isWaiting = () => runs.waits < 3;
+	tasks.onChange('waits', 1000, () => void runs.waits++, isWaiting);
+	tasks.onChange('fails', 1000, () => assert.fail(`a bug in run ${++runs.fails}`));
+	await pass(8);
+	assert.deepEqual(runs, { waits: 3, fails: 9 });
 });
 
 test('a task ends with its own signal', async () => {

@@ -111,7 +111,7 @@ for (const graceMs of [10_000, HOUR_MS]) {
 			mesh: { peers: () => [] },
 			values: { publish: ignore, list: () => [] },
 			control: { routes: { get: ignore, post: ignore } },
-			tasks: { every: (_name, _pauseMs, task) => tasks.push(task) },
+			tasks: { onChange: (_name, _pauseMs, task) => tasks.push(task) },
 			alarms: { replace: (_code, all) => (alarms = all) },
 			net: { keys: { use: (keys) => (accepted = generations(keys)), isRefusedBy: () => false } },
 		});
