@@ -1,6 +1,6 @@
 /** `npm run gate [-- NAME [OPTION…]] [--json]`: every harness that `npm test` omits, and each benchmark in a short form. */
 import { spawnSync } from 'node:child_process';
-import { type Need, REPOSITORY, runStages, type Stages, tests } from './stages.ts';
+import { LANES, type Need, REPOSITORY, runStages, type Stages, tests, WORKER } from './stages.ts';
 
 const PROMETHEUS: Need = {
 	probe: 'command -v prometheus && command -v promtool && command -v prometheus-alertmanager',
@@ -20,25 +20,27 @@ const POCL: Need = {
 	what: 'the Debian packages g++, pocl-opencl-icd and ocl-icd-opencl-dev',
 };
 
+/** The longest stages come first, so that the last ones to end are short. */
 export const STAGES: Stages = {
+	worker: WORKER,
+	bench: { command: 'npm run bench -- --short' },
+	whole: { command: 'npm run sim -- --whole --seeds 48' },
+	install: tests('test/long/install.check.ts'),
+	drill: { command: 'npm run drill --' },
+	mutants: { command: 'node test/long/mutants/run.ts' },
+	rehearsal: tests('test/long/rehearsal.check.ts'),
+	native: { command: 'node scripts/test-native.ts --ignored' },
+	interop: { command: 'npm run interop -- --faults kill empty-mount --epochs-left 8' },
+	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD },
 	sim: { command: 'npm run sim -- --seeds 50 --jobs 2 --against 0.5' },
 	fees: { command: 'npm run sim -- --seeds 50 --jobs 2 --fees --recoveries' },
-	attached: { command: 'npm run sim -- --seeds 50 --jobs 2 --attached' },
 	scenarios: { command: 'node --max-semi-space-size=32 test/sim/scenario-main.ts' },
-	whole: { command: 'npm run sim -- --whole --seeds 48' },
-	mutants: { command: 'node test/long/mutants/run.ts' },
-	drill: { command: 'npm run drill --' },
-	native: { command: 'node scripts/test-native.ts --ignored' },
+	attached: { command: 'npm run sim -- --seeds 50 --jobs 2 --attached' },
+	gpu: { command: 'node scripts/test-gpu.ts', needs: POCL },
+	arm64: { ...tests('test/long/arm64.check.ts'), needs: ARM64 },
+	prometheus: { ...tests('test/long/prometheus.check.ts'), needs: PROMETHEUS },
 	conformance: { command: 'node test/conformance/main.ts' },
 	'conformance-control': tests('test/conformance/control.test.ts'),
-	interop: { command: 'npm run interop -- --faults kill empty-mount --epochs-left 8' },
-	rehearsal: tests('test/long/rehearsal.check.ts'),
-	bench: { command: 'npm run bench -- --short' },
-	prometheus: { ...tests('test/long/prometheus.check.ts'), needs: PROMETHEUS },
-	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD },
-	install: tests('test/long/install.check.ts'),
-	arm64: { ...tests('test/long/arm64.check.ts'), needs: ARM64 },
-	gpu: { command: 'node scripts/test-gpu.ts', needs: POCL },
 };
 
 /** When one of these runs alone, it gets `--json`, and its own line of JSON comes last. */
@@ -49,7 +51,7 @@ if (import.meta.main) {
 	const args = process.argv.slice(2).filter((word) => word !== '--json');
 	const passesJson = wantsJson && WITH_OWN_JSON.includes(args[0] ?? '');
 	const git = spawnSync('git', ['rev-parse', 'HEAD'], { cwd: REPOSITORY, encoding: 'utf8' });
-	const stages = runStages(STAGES, passesJson ? [...args, '--json'] : args);
+	const stages = await runStages(STAGES, passesJson ? [...args, '--json'] : args, LANES);
 	const hasPrinted = passesJson && Object.values(stages).every(({ reason }) => reason === undefined);
 	const commit = git.status === 0 ? git.stdout.trim() : null;
 	if (wantsJson && !hasPrinted) console.log(JSON.stringify({ ok: process.exitCode === 0, commit, stages }));

@@ -1,6 +1,8 @@
 /** Runs a table of stages. A failed stage does not stop the later ones, so one run shows every failure. */
-import { spawnSync } from 'node:child_process';
-import { resolve } from 'node:path';
+import { type StdioOptions, spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { join, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
 
 export interface Stage {
 	/** A shell command. The user's arguments follow it. */
@@ -8,6 +10,8 @@ export interface Stage {
 	/** A pattern of test files. It follows the user's arguments, because Node reads no options after it. */
 	readonly files?: string;
 	readonly needs?: Need | undefined;
+	/** The other stages wait for this one. */
+	readonly isFirst?: boolean;
 }
 
 /** What a stage needs beyond `npm ci` and Rust. */
@@ -29,6 +33,12 @@ export type Stages = Readonly<Record<string, Stage>>;
 export type Outcomes = Readonly<Record<string, Outcome>>;
 
 export const REPOSITORY = resolve(import.meta.dirname, '..');
+/** Without the CLI's compile cache, each test file and each fake process spends seconds on stripping types. */
+const ENV = { NODE_COMPILE_CACHE: join(REPOSITORY, 'node_modules/.cache/poster-node'), ...process.env };
+
+/** Most stages leave a core idle for part of their time, so two run at once. */
+export const LANES = 2;
+export const WORKER: Stage = { command: 'npm run --silent build:native --', isFirst: true };
 
 /** A stage of Node's test runner. Only a hung test reaches the timeout. */
 export function tests(files: string, concurrency = 1): Stage {
@@ -36,27 +46,41 @@ export function tests(files: string, concurrency = 1): Stage {
 }
 
 /**
- * Runs all stages and prints their durations. If the first argument names a stage, only that one runs, with the further
- * arguments. Sets the exit code to 1 unless every stage passes, and exits with 2 on an unknown name.
+ * Runs all stages in their order, `lanes` at a time, and prints their durations. If the first argument names a stage, only
+ * that one runs, with the further arguments. Sets the exit code to 1 unless every stage passes, and exits with 2 on an
+ * unknown name.
  */
-export function runStages(stages: Stages, [name, ...args]: readonly string[]): Outcomes {
+export async function runStages(stages: Stages, [name, ...args]: readonly string[], lanes = 1): Promise<Outcomes> {
 	const selected = Object.entries(stages).filter(([known]) => known === (name ?? known));
 	if (selected.length === 0) {
 		if (name !== '--help') console.error(`There is no stage "${name}".`);
 		console.log(`Name one stage, followed by its options, or none to run all: ${Object.keys(stages).join(', ')}`);
 		process.exit(name === '--help' ? 0 : 2);
 	}
-	const outcomes = selected.map(([known, stage]) => [known, run(known, stage, args)] as const);
-	const total: Outcome = {
-		ok: outcomes.every(([, { ok }]) => ok),
-		seconds: outcomes.reduce((sum, [, { seconds }]) => sum + seconds, 0),
+	const startedMs = performance.now();
+	const outcomes: Record<string, Outcome> = {};
+	const runAll = async (queue: Iterable<[string, Stage]>, isLabelled: boolean): Promise<void> => {
+		for (const [known, stage] of queue) outcomes[known] = await run(known, stage, args, isLabelled);
 	};
-	if (name === undefined) console.log(`\n${[...outcomes, ['total', total] as const].map(line).join('\n')}`);
+	const [first, rest] = [true, false].map((flag) => selected.filter(([, { isFirst = false }]) => isFirst === flag));
+	await runAll(first ?? [], false);
+	// The lanes share one iterator, so each takes the next stage when it becomes free.
+	const queue = (rest ?? []).values();
+	await Promise.all(Array.from({ length: lanes }, () => runAll(queue, lanes > 1 && name === undefined)));
+	const total: Outcome = { ok: Object.values(outcomes).every(({ ok }) => ok), seconds: secondsSince(startedMs) };
+	if (name === undefined)
+		console.log(
+			`\n${Object.entries({ ...outcomes, total })
+				.map(line)
+				.join('\n')}`,
+		);
 	process.exitCode = total.ok ? 0 : 1;
-	return Object.fromEntries(outcomes);
+	return outcomes;
 }
 
-function run(name: string, { command, files, needs }: Stage, args: readonly string[]): Outcome {
+/** With `isLabelled`, each line of output starts with the stage's name. */
+async function run(name: string, stage: Stage, args: readonly string[], isLabelled: boolean): Promise<Outcome> {
+	const { command, files, needs } = stage;
 	console.error(`\n> ${name}: ${[command, ...args, files ?? ''].join(' ').trim()}`);
 	if (needs !== undefined && spawnSync('sh', ['-c', needs.probe], { cwd: REPOSITORY, stdio: 'ignore' }).status !== 0) {
 		const reason = `It needs ${needs.what}.`;
@@ -65,8 +89,17 @@ function run(name: string, { command, files, needs }: Stage, args: readonly stri
 	}
 	const startedMs = performance.now();
 	const words = ['-c', `${command} "$@"`, name, ...args, ...(files === undefined ? [] : [files])];
-	const { status } = spawnSync('sh', words, { cwd: REPOSITORY, stdio: 'inherit' });
-	return { ok: status === 0, seconds: Math.round((performance.now() - startedMs) / 1000) };
+	const stdio: StdioOptions = isLabelled ? ['ignore', 'pipe', 'pipe'] : 'inherit';
+	const child = spawn('sh', words, { cwd: REPOSITORY, env: ENV, stdio });
+	for (const input of [child.stdout, child.stderr]) {
+		if (input !== null) createInterface({ input }).on('line', (text) => console.log(`[${name}] ${text}`));
+	}
+	const [status] = await once(child, 'close');
+	return { ok: status === 0, seconds: secondsSince(startedMs) };
+}
+
+function secondsSince(startedMs: number): number {
+	return Math.round((performance.now() - startedMs) / 1000);
 }
 
 function line([name, { ok, seconds, reason }]: readonly [string, Outcome]): string {

@@ -5,11 +5,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
-import { join } from 'node:path';
 
 const UNIT_FILES = ['unit', 'stories', 'compliance'].map((kind) => `test/${kind}/**/*.test.ts`);
-/** The CLI's cache. Without it, each fake worker spends most of its time on stripping types. */
-const COMPILE_CACHE = join(import.meta.dirname, '../node_modules/.cache/poster-node');
 /** Only a hung test reaches this timeout. */
 const HUNG_MS = 300_000;
 
@@ -23,7 +20,6 @@ async function run(shard: number, shards: number): Promise<boolean> {
 	];
 	const child = spawn(process.execPath, ['--test', ...options, `--test-shard=${shard}/${shards}`, ...files], {
 		stdio: 'inherit',
-		env: { NODE_COMPILE_CACHE: COMPILE_CACHE, ...process.env },
 	});
 	const [code] = await once(child, 'exit');
 	return code === 0;

@@ -1,17 +1,18 @@
 /** `npm test [-- NAME [OPTION…]]` and `npm run test:quick`. scripts/gate.ts has the longer harnesses. */
-import { runStages, type Stages, tests } from './stages.ts';
+import { LANES, runStages, type Stages, tests, WORKER } from './stages.ts';
 
 const types = { command: 'npm run --silent check --' };
 const unit = { command: 'node scripts/test-unit.ts' };
 
+/** The longest stages come first, so that the last ones to end are short. */
 export const STAGES: Stages = {
-	types,
-	worker: { command: 'npm run --silent build:native --' },
-	unit,
+	worker: WORKER,
+	e2e: tests('test/e2e/**/*.test.ts', 2),
 	sim: { command: 'node scripts/test-unit.ts', files: 'test/sim/**/*.test.ts' },
-	native: { command: 'node scripts/test-native.ts' },
 	integration: tests('test/integration/**/*.test.ts', 2),
-	e2e: tests('test/e2e/**/*.test.ts', 3),
+	native: { command: 'node scripts/test-native.ts' },
+	unit,
+	types,
 };
 
 /** These need no Rust. */
@@ -24,6 +25,6 @@ const QUICK: Stages = {
 
 if (import.meta.main) {
 	const args = process.argv.slice(2);
-	if (args[0] === '--quick') runStages(QUICK, args.slice(1));
-	else runStages(STAGES, args);
+	if (args[0] === '--quick') await runStages(QUICK, args.slice(1));
+	else await runStages(STAGES, args, LANES);
 }

@@ -1,7 +1,8 @@
 /** The runner of `npm test` and `npm run gate`. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { globSync, readFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { STAGES } from '../../scripts/gate.ts';
@@ -18,8 +19,10 @@ function node(...args: readonly string[]) {
 	return { status, stdout, stderr, lastLine: stdout.trimEnd().split('\n').at(-1) ?? '' };
 }
 
-function runSample(...args: readonly string[]) {
-	const call = `runStages(${JSON.stringify(SAMPLE)}, ${JSON.stringify(args)})`;
+const runSample = (...args: readonly string[]) => runTable(SAMPLE, args);
+
+function runTable(stages: Stages, args: readonly string[], lanes = 1) {
+	const call = `await runStages(${JSON.stringify(stages)}, ${JSON.stringify(args)}, ${lanes})`;
 	return node('-e', `import { runStages } from './scripts/stages.ts'; console.log('\\n' + JSON.stringify(${call}))`);
 }
 
@@ -38,6 +41,18 @@ test('later stages run after a failure, and a stage that cannot run says why and
 	assert.doesNotMatch(stdout, /ran/);
 	assert.equal(status, 1);
 	assert.equal(runSample('unmet').status, 1);
+});
+
+test('two lanes run two stages at once after the first one, and label their output', (t) => {
+	const folder = mkdtempSync(join(tmpdir(), 'poster-stages-'));
+	t.after(() => rmSync(folder, { recursive: true }));
+	// Each of the two stages ends only when it has seen the other's file.
+	const meet = (own, other) => ({
+		command: `cd ${folder} && test -e first && touch ${own} && timeout 120 sh -c 'until test -e ${other}; do sleep 0.1; done' && echo met`,
+	});
+	const first = { command: `sleep 0.2 && touch ${folder}/first`, isFirst: true };
+	const { status, stdout } = runTable({ a: meet('a', 'b'), b: meet('b', 'a'), first }, [], 2);
+	assert.deepEqual([status, stdout.match(/^\[.*/gm).toSorted()], [0, ['[a] met', '[b] met']]);
 });
 
 test('a named stage runs alone, and gets its arguments unchanged before its files', () => {

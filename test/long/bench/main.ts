@@ -48,7 +48,7 @@ if (Object.hasOwn(BENCHMARKS, name) || (isShort && args.length === 0)) {
 		known,
 		{ command: isShort ? `${command} ${options}` : command, needs },
 	]);
-	runStages(Object.fromEntries(stages), args);
+	await runStages(Object.fromEntries(stages), args);
 } else {
 	const list = Object.entries(BENCHMARKS).map(([known, [subject]]) => `  ${known.padEnd(10)} ${subject}\n`);
 	if (name !== '--help') process.stderr.write(`There is no benchmark "${name}".\n`);
