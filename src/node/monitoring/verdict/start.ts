@@ -27,12 +27,13 @@ export function startVerdicts(
 	monitors.alerts.follow(judge);
 	const pauseMs = (): number => Math.max(limits.verdictMinMs, Math.min(core.shortEpochMs() / 4, limits.verdictMaxMs));
 	let calmUntilMs = 0;
+	let isPostponed = false;
 	const isCalm = (): boolean => monitors.alerts.isCalm() && judge.list().every(({ state }) => state !== 'unknown');
 	const update = (): void => {
-		if (clock.now() < calmUntilMs && isCalm()) return;
-		calmUntilMs = clock.now() + calmPauseMs(judge.decide().length, core.shortEpochMs());
+		isPostponed = clock.now() < calmUntilMs && isCalm();
+		if (!isPostponed) calmUntilMs = clock.now() + calmPauseMs(judge.decide().length, core.shortEpochMs());
 	};
-	node.tasks.onChange('verdict', pauseMs, update, () => !isCalm());
+	node.tasks.onChange('verdict', pauseMs, update, () => isPostponed || !isCalm());
 	node.control.routes.get('/verdicts', (context) => context.json({ verdicts: judge.decide() }));
 	return judge;
 }
