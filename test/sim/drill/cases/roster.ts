@@ -50,6 +50,8 @@ export const ROSTER_FAULTS: Record<string, Fault> = {
 			const [backup, invitation] = ['prover-1.backup', 'invite.json'].map((name) => join(world.folder, name));
 			await command(world, 'prover-1', 'backup', backup);
 			await command(world, 'chain-1', 'roster', 'rotate-key', '--grace', '0');
+			// A member that has not finished the rotation would still admit the restored node.
+			await world.runTo(world.chain.height + 2);
 			machine.kill();
 			rmSync(root, { recursive: true });
 			machine.store = new MemoryStore();
