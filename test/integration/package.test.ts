@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, stat, symlink } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
@@ -11,6 +12,17 @@ import { ensureNative, ensureParams } from '../support/native-fixtures.ts';
 
 const run = promisify(execFile);
 const repository = resolve(import.meta.dirname, '../..');
+
+function brokenLinks(packed: readonly string[]): string[] {
+	const pages = packed.filter((path) => path.endsWith('.md') && !path.startsWith('node_modules/'));
+	assert.ok(pages.includes('docs/service.md'));
+	return pages.flatMap((page) =>
+		[...readFileSync(join(repository, page), 'utf8').matchAll(/\]\((?!https?:)([^)\s#]+)/g)]
+			.map(([, target]) => join(dirname(page), target, '.'))
+			.filter((file) => !packed.some((path) => path === file || path.startsWith(`${file}/`)))
+			.map((file) => `${page}: ${file}`),
+	);
+}
 
 test('the packed package runs elsewhere: compiled, with its native sources and example configs', async (t) => {
 	const folder = await mkdtemp(join(tmpdir(), 'poster-package-'));
@@ -28,6 +40,10 @@ test('the packed package runs elsewhere: compiled, with its native sources and e
 	]) {
 		assert.ok(paths.has(needed), needed);
 	}
+	// The release archive is the unpacked npm package, with its dependencies and workers added.
+	await t.test('every link of the manual works inside the npm package and the release archive', () =>
+		assert.deepEqual(brokenLinks([...paths]), []),
+	);
 	const { mode } = await stat(join(repository, 'dist/cli/main.js'));
 	assert.equal(mode & 0o111, 0o111, 'a command that is a link into the clone runs after a build, too');
 	// Node does not strip types inside node_modules, so only the compiled program can run there.
