@@ -125,7 +125,9 @@ export class Byzantine {
 		const item = random.pick(items);
 		this.#sayMore({ kind: 'res', body: forgedResult(item, this.#made) });
 		this.#sayMore({ kind: 'sub', body: forgedSubmission(this.#node, item) });
-		this.#announce(item, random.between(1, FALSE_PARTITIONS_MOST / FALSE_PARTITIONS));
+		const from = random.between(1, FALSE_PARTITIONS_MOST / FALSE_PARTITIONS);
+		// An announcement has no encoding for a request.
+		if (item.kind !== 'request') this.#announce(item, from);
 	}
 
 	/** Repeatedly claims and releases every open partition, with rising terms. */
