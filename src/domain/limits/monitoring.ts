@@ -1,6 +1,6 @@
 /** Limits for mesh-wide alarms, notifications and the dashboard. */
 export const monitoringLimits = {
-	/** Interval at which a node shares its alarms and looks for notifications to send. */
+	/** How often a node with a receiver or an incident shares its alarms and looks for notifications to send. */
 	alertTickMs: 1_000,
 	/** Incidents that a node shows and notifies. Beyond this, the codes take turns, and the reports count the rest. */
 	incidents: 512,

@@ -12,7 +12,7 @@ export const recoveryLimits = {
 	recoveryLeadWindows: 4,
 	/** How long a recovery waits for the sender's pending messages before it queues behind them. */
 	recoveryWaitEpochs: 10,
-	/** Interval at which a submitter looks for a new head to plan recoveries and check funds. */
+	/** The least time between two checks of a submitter for a new head, at which it plans recoveries and checks funds. */
 	recoveryPollMs: 250,
 	/** `recover` commands that a submitter remembers, and how long it works on one that is no longer polled. */
 	recoverCommands: 64,

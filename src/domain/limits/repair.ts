@@ -20,7 +20,7 @@ export const repairLimits = {
 	pAuxBatchSectors: 2 * KIB,
 	/** A path's share of a round ends after this time, so that a slow path does not hold back the others. */
 	pAuxRoundMs: 60_000,
-	/** The pause between two looks for sectors without a copy. A look that finds none reads no file. */
+	/** The least time between two looks for sectors without a copy. A look that finds none reads no file. */
 	pAuxPollMs: 1_000,
 	/** Pause between batches, each of which starts up to `repairPathsAtOnce` processes. */
 	pAuxPauseMs: 1_000,

@@ -29,7 +29,7 @@ export const requestLimits = {
 	requestNoProverMs: 30_000,
 	/** How long a request waits for a storage node after a gather fails. Its caller can then retry without the sectors. */
 	requestHolderMs: 600_000,
-	/** How often a node checks its open requests and advertises changes to its slots. */
+	/** How often a node checks its open requests, and the least time between two updates of its advertised slots. */
 	requestCheckMs: 250,
 	/** How long open requests delay a shutdown by signal. The service manager's stop timeout must be longer. */
 	requestStopMs: 600_000,

@@ -26,7 +26,7 @@ export const setupLimits = {
 	keyGraceMostMs: 30 * 86_400_000,
 	/** Mesh keys that a home keeps. The oldest unused one is dropped. They fit in `keyFileBytes`. */
 	keyringKeys: 24,
-	/** How often a node checks the grace periods and asks for a missing current key, and how often for an older key. */
+	/** During a rotation: how often a node checks the grace periods and asks for the current key, and for an older key. */
 	keyPollMs: 1_000,
 	olderKeyPollMs: 30_000,
 	/** Members that a node asks for a mesh key at once, and the time that each has to answer. */

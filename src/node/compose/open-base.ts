@@ -82,6 +82,7 @@ export async function openBase(
 	const tasks = stack.use(new Tasks({ clock, log, alarms }));
 	hub.subscribe(() => tasks.changed());
 	const settings = new LiveConfig(config);
+	// Every reload counts as a change.
 	settings.follow([], () => () => tasks.changed());
 	const keeper = new RosterKeeper({ home, mesh, log, enqueue, moved: fatal }, first);
 	keeper.onChange((newest) => {

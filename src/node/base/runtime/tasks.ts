@@ -44,11 +44,12 @@ export class Tasks implements Disposable {
 
 	/**
 	 * Runs the task now, and again after each change of the node's state, with at least `pauseMs` between two runs.
-	 * Time that passes is no change. While `isWaiting` says that the task waits for a time, it runs after every pause.
+	 * The task also runs after every pause while it fails, or while `isWaiting` reports a pending timeout.
 	 */
 	onChange(name: string, pauseMs: number | (() => number), task: Task, isWaiting?: () => boolean): void {
 		const { clock } = this.#ports;
 		const repeat = async (): Promise<void> => {
+			// The first task starts the refresh timer.
 			if (this.#cancelRefresh === undefined) this.changed();
 			while (!this.signal.aborted) {
 				const change = this.#nextChange.promise;
