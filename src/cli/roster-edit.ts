@@ -21,7 +21,7 @@ import {
 	supersedes,
 	verifyRoster,
 } from '../node/base/membership/roster-file.ts';
-import type { NodesReport } from '../node/monitoring/inventory/report.ts';
+import type { NodesReport } from '../node/monitoring/observations/members/report.ts';
 import type { StatusReport } from '../node/operations/control/api.ts';
 import type { Identity } from '../ports/identity.ts';
 import { type ControlClient, findControl } from './control-client.ts';

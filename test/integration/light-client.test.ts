@@ -9,7 +9,7 @@ import { startDevnet } from '../../src/devnet/devnet.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
 import { limits } from '../../src/domain/limits.ts';
-import { MinerReader } from '../../src/node/monitoring/health/miner-reader.ts';
+import { MinerReader } from '../../src/node/monitoring/observations/sectors/miner-reader.ts';
 import { FeeDebtWatch } from '../../src/node/operations/recovery/fee-debt.ts';
 import { DuePartitions } from '../../src/node/proving/chain/due-partitions.ts';
 import { ChainFollower } from '../../src/node/proving/chain/follower.ts';

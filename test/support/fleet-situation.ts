@@ -1,9 +1,9 @@
 /** The monitoring of 40 miners in mixed modes with 2,800 partitions, on 50 members and 400 shared paths. No process runs. */
 import { NodeAlarms } from '../../src/node/base/runtime/alarms.ts';
-import { explain } from '../../src/node/monitoring/alerts/causes.ts';
-import { delaysFor } from '../../src/node/monitoring/alerts/delays.ts';
-import { incidentsOf, mergeIncidents } from '../../src/node/monitoring/alerts/incident.ts';
-import { judged } from '../../src/node/monitoring/alerts/verdicts.ts';
+import { explain } from '../../src/node/monitoring/alarms/causes.ts';
+import { delaysFor } from '../../src/node/monitoring/alarms/delays.ts';
+import { incidentsOf, mergeIncidents } from '../../src/node/monitoring/alarms/incident.ts';
+import { judged } from '../../src/node/monitoring/notifications/verdicts.ts';
 import { Judge } from '../../src/node/monitoring/verdict/judge.ts';
 import { connectionsOf } from '../../src/node/operations/control/connections.ts';
 import { statusReport } from '../../src/node/operations/control/views.ts';

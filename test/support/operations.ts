@@ -1,10 +1,10 @@
 /** Sample members, miners and history rows. */
 import { actorId, nodeId } from '../../src/domain/ids.ts';
 import type { Role } from '../../src/domain/roster.ts';
-import type { MinerSummary } from '../../src/node/monitoring/health/api.ts';
-import type { HistoryRow } from '../../src/node/monitoring/history/row.ts';
-import type { Member } from '../../src/node/monitoring/inventory/members.ts';
-import type { Situation } from '../../src/node/monitoring/path/situation.ts';
+import type { HistoryRow } from '../../src/node/monitoring/observations/history/row.ts';
+import type { Member } from '../../src/node/monitoring/observations/members/members.ts';
+import type { MinerSummary } from '../../src/node/monitoring/observations/sectors/api.ts';
+import type { Situation } from '../../src/node/monitoring/verdict/path/situation.ts';
 
 export const MINUTE = 60_000;
 const WINDOW_32GIB = 13;

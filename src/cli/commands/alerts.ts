@@ -1,8 +1,8 @@
 /** `alerts` and its subcommands. */
 
 import { limits } from '../../domain/limits.ts';
-import type { AlertsReport, ReceiverRow } from '../../node/monitoring/alerts/alerts.ts';
-import type { SilenceReport } from '../../node/monitoring/alerts/silence-routes.ts';
+import type { AlertsReport, ReceiverRow } from '../../node/monitoring/notifications/alerts.ts';
+import type { SilenceReport } from '../../node/monitoring/notifications/silence-routes.ts';
 import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import { connectControl } from '../control-client.ts';
 import { EXIT, usageError } from '../exit.ts';

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogUpdate } from 'log-update';
 import { expected, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { AlertsReport } from '../../node/monitoring/alerts/alerts.ts';
+import type { AlertsReport } from '../../node/monitoring/notifications/alerts.ts';
 import type { ClaimsReport } from '../../node/operations/control/api.ts';
 import { type ControlClient, connectControl, findControl } from '../control-client.ts';
 import { type CommonOptions, printJson, printRemark, printText, safeScreen } from '../output.ts';

@@ -3,8 +3,8 @@
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { safeText } from '../../domain/safe-text.ts';
-import type { MinerSummary } from '../../node/monitoring/health/api.ts';
-import type { FaultRow, MinersReport, PartitionRow } from '../../node/monitoring/health/reports.ts';
+import type { MinerSummary } from '../../node/monitoring/observations/sectors/api.ts';
+import type { FaultRow, MinersReport, PartitionRow } from '../../node/monitoring/observations/sectors/reports.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';

@@ -3,8 +3,8 @@
 import { minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { HistoryReport } from '../../node/monitoring/history/row.ts';
-import type { NodesReport } from '../../node/monitoring/inventory/report.ts';
+import type { HistoryReport } from '../../node/monitoring/observations/history/row.ts';
+import type { NodesReport } from '../../node/monitoring/observations/members/report.ts';
 import type { BlocksReport } from '../../node/operations/blocks/report.ts';
 import { connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';

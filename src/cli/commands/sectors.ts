@@ -2,9 +2,13 @@
 
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { MinerSummary } from '../../node/monitoring/health/api.ts';
-import type { SectorFilter, SectorLocation, SelectedSectors } from '../../node/monitoring/health/reports.ts';
-import { rangesText } from '../../node/monitoring/health/text.ts';
+import type { MinerSummary } from '../../node/monitoring/observations/sectors/api.ts';
+import type {
+	SectorFilter,
+	SectorLocation,
+	SelectedSectors,
+} from '../../node/monitoring/observations/sectors/reports.ts';
+import { rangesText } from '../../node/monitoring/observations/sectors/text.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import type { ControlClient } from '../control-client.ts';
 import { printRemark, printResult } from '../output.ts';

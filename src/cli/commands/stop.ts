@@ -6,7 +6,7 @@ import { limits } from '../../domain/limits.ts';
 import { countOf } from '../../domain/text.ts';
 import { homePaths } from '../../node/base/home/home.ts';
 import { lockHolder } from '../../node/base/home/lock.ts';
-import type { MaintenanceReport } from '../../node/monitoring/planning/maintenance.ts';
+import type { MaintenanceReport } from '../../node/monitoring/verdict/planning/maintenance.ts';
 import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/operations/control/api.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { printJson, printRemark, printText } from '../output.ts';

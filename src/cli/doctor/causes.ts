@@ -1,7 +1,7 @@
 /** Links a finding to the incident that describes the same fault. The node's grouping of incidents gives the cause. */
 import type { Component } from '../../domain/path.ts';
-import { componentOf, hostsOf, minersOf } from '../../node/monitoring/alerts/faults.ts';
-import type { Incident } from '../../node/monitoring/alerts/incident.ts';
+import { componentOf, hostsOf, minersOf } from '../../node/monitoring/alarms/faults.ts';
+import type { Incident } from '../../node/monitoring/alarms/incident.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import type { CheckResult } from '../../node/operations/doctor/finding.ts';
 

@@ -5,7 +5,7 @@ import { limits } from '../../domain/limits.ts';
 import type { SettingsReport } from '../../node/base/config/settings.ts';
 import { openHome } from '../../node/base/home/home.ts';
 import { loadRoster } from '../../node/base/membership/roster-file.ts';
-import type { NodesReport } from '../../node/monitoring/inventory/report.ts';
+import type { NodesReport } from '../../node/monitoring/observations/members/report.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { attempt, type CheckResult, run } from '../../node/operations/doctor/finding.ts';
 import type { DoctorReport } from '../../node/operations/doctor/start.ts';

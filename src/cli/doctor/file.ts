@@ -12,9 +12,9 @@ import { servedMiners } from '../../node/base/config/served-miners.ts';
 import { homePaths } from '../../node/base/home/home.ts';
 import { ownEntry } from '../../node/base/membership/roster-file.ts';
 import { type OpenedWorkers, openWorkers } from '../../node/compose/open-workers.ts';
-import { listChecks } from '../../node/monitoring/rehearsal/checks.ts';
-import type { LocalParts } from '../../node/monitoring/rehearsal/parts.ts';
-import { type CheckReport, runChecks } from '../../node/monitoring/rehearsal/run-checks.ts';
+import { listChecks } from '../../node/monitoring/observations/rehearsal/checks.ts';
+import type { LocalParts } from '../../node/monitoring/observations/rehearsal/parts.ts';
+import { type CheckReport, runChecks } from '../../node/monitoring/observations/rehearsal/run-checks.ts';
 import { ChainChecks } from '../../node/operations/doctor/chain.ts';
 import {
 	attempt,

@@ -1,6 +1,6 @@
 /** Reports the slots and engines of a running node. */
 import { duration } from '../../domain/text.ts';
-import type { NodeRow } from '../../node/monitoring/inventory/report.ts';
+import type { NodeRow } from '../../node/monitoring/observations/members/report.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { type Findings, fail, ok, warn } from '../../node/operations/doctor/finding.ts';
 import { engineText } from '../render/nodes.ts';

@@ -15,7 +15,7 @@ import { readSmallFile, unlessMissing, writeFileAtomic } from '../../node/base/h
 import { type HomePaths, homePaths, openHome } from '../../node/base/home/home.ts';
 import { findRecordings, openReplay } from '../../node/base/recorder/replay.ts';
 import { programVersion } from '../../node/base/runtime/version.ts';
-import type { NodesReport } from '../../node/monitoring/inventory/report.ts';
+import type { NodesReport } from '../../node/monitoring/observations/members/report.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { ENGINE_PREFIX } from '../../node/proving/prover/engines.ts';
 import { ProofTimes } from '../../node/proving/prover/proof-times.ts';

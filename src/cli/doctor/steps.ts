@@ -1,7 +1,7 @@
 /** Turns one run of the rehearsal's steps into findings. */
 import { limits } from '../../domain/limits.ts';
-import { severityOf } from '../../node/monitoring/alerts/incident.ts';
-import type { CheckReport } from '../../node/monitoring/rehearsal/run-checks.ts';
+import { severityOf } from '../../node/monitoring/alarms/incident.ts';
+import type { CheckReport } from '../../node/monitoring/observations/rehearsal/run-checks.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { bySeverity, type CheckResult, ok, skip } from '../../node/operations/doctor/finding.ts';
 import { type ControlClient, unlessOlder } from '../control-client.ts';

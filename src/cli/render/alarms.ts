@@ -3,10 +3,10 @@
 import { styleText } from 'node:util';
 import { limits } from '../../domain/limits.ts';
 import { duration } from '../../domain/text.ts';
-import { fixOf, type Group, groupsOf, severityOf } from '../../node/monitoring/alerts/group.ts';
-import { deadlineText, headline, type Incident } from '../../node/monitoring/alerts/incident.ts';
-import { consequenceGroups, consequenceText, omittedLines } from '../../node/monitoring/alerts/notification.ts';
-import type { Silence } from '../../node/monitoring/alerts/silences.ts';
+import { fixOf, type Group, groupsOf, severityOf } from '../../node/monitoring/alarms/group.ts';
+import { deadlineText, headline, type Incident } from '../../node/monitoring/alarms/incident.ts';
+import { consequenceGroups, consequenceText, omittedLines } from '../../node/monitoring/notifications/notification.ts';
+import type { Silence } from '../../node/monitoring/notifications/silences.ts';
 import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { dateText } from './date.ts';

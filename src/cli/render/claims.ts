@@ -2,7 +2,7 @@
 
 import { safeText } from '../../domain/safe-text.ts';
 import { countOf, duration, epochText } from '../../domain/text.ts';
-import type { Incident } from '../../node/monitoring/alerts/incident.ts';
+import type { Incident } from '../../node/monitoring/alarms/incident.ts';
 import type { Attempt } from '../../node/operations/claims/attempts.ts';
 import type { ClaimRow, ClaimsReport } from '../../node/operations/control/api.ts';
 import { renderAlarms, renderIncidents } from './alarms.ts';

@@ -1,6 +1,11 @@
 /** The tables of `poster-node nodes`. */
 import { countOf, duration } from '../../domain/text.ts';
-import type { NodeEngine, NodeProofTime, NodeRow, NodesReport } from '../../node/monitoring/inventory/report.ts';
+import type {
+	NodeEngine,
+	NodeProofTime,
+	NodeRow,
+	NodesReport,
+} from '../../node/monitoring/observations/members/report.ts';
 import { type Column, renderTable } from './table.ts';
 
 const GIB = 2 ** 30;

@@ -1,17 +1,17 @@
 /** The tables of `sectors` and `check`. */
 import { minersText } from '../../domain/miner-list.ts';
 import { coarseDuration, countOf, powerText } from '../../domain/text.ts';
-import type { MinerSummary, PathSummary } from '../../node/monitoring/health/api.ts';
-import { type FleetPath, fleetPaths } from '../../node/monitoring/health/fleet-paths.ts';
+import type { MinerSummary, PathSummary } from '../../node/monitoring/observations/sectors/api.ts';
+import { type FleetPath, fleetPaths } from '../../node/monitoring/observations/sectors/fleet-paths.ts';
 import type {
 	CheckedSector,
 	CheckReport,
 	SectorFilter,
 	SectorLocation,
 	SelectedSectors,
-} from '../../node/monitoring/health/reports.ts';
-import { rangesText } from '../../node/monitoring/health/text.ts';
-import { soleSectors } from '../../node/monitoring/path/holders.ts';
+} from '../../node/monitoring/observations/sectors/reports.ts';
+import { rangesText } from '../../node/monitoring/observations/sectors/text.ts';
+import { soleSectors } from '../../node/monitoring/verdict/path/holders.ts';
 import { firstRows, fleetText, minerText, numberColumn, textColumn } from './deadlines.ts';
 import { alike, DETAIL_HINT, namesOf, total } from './fleet.ts';
 import { type Cell, type Column, renderTable } from './table.ts';

@@ -4,7 +4,7 @@ import { minersText } from '../../domain/miner-list.ts';
 import type { MinerMode } from '../../domain/mode.ts';
 import { safeText } from '../../domain/safe-text.ts';
 import { countOf, duration, epochText } from '../../domain/text.ts';
-import { groupsOf, severityOf } from '../../node/monitoring/alerts/group.ts';
+import { groupsOf, severityOf } from '../../node/monitoring/alarms/group.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import type { AdapterRow, Connection } from '../../node/operations/control/connections.ts';
 import { incidentsIn, renderAlarms, renderIncidents } from './alarms.ts';

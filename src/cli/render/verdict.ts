@@ -2,7 +2,7 @@
 import { styleText } from 'node:util';
 import { safeText } from '../../domain/safe-text.ts';
 import { countOf, duration, powerText } from '../../domain/text.ts';
-import { fixFor } from '../../node/monitoring/alerts/group.ts';
+import { fixFor } from '../../node/monitoring/alarms/group.ts';
 import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import { alike, inScope, isBrief, namesOf, type Scope, total } from './fleet.ts';
 

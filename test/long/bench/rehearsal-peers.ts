@@ -1,7 +1,7 @@
 /** The other members of the rehearsal benchmark. Each serves zero sectors, and fetches from the measured node on request. */
 import assert from 'node:assert/strict';
 import { actorId, nodeId } from '../../../src/domain/ids.ts';
-import { randomChallenge } from '../../../src/node/monitoring/health/checker.ts';
+import { randomChallenge } from '../../../src/node/monitoring/observations/sectors/checker.ts';
 import { pullVanilla } from '../../../src/node/proving/gather/vanilla-stream.ts';
 import { VanillaServer } from '../../../src/node/proving/storage/vanilla-server.ts';
 import { createNode } from '../../support/libp2p-nodes.ts';

@@ -10,7 +10,7 @@ const DIRECT: Readonly<Record<string, string>> = {
 	'adapters/params/part-file.ts': 'downloads, before the node starts',
 	'adapters/params/source.ts': 'downloads, before the node starts',
 	'compat/storage/check-vanilla.ts': 'the home',
-	'node/monitoring/rehearsal/home.ts': 'the home',
+	'node/monitoring/observations/rehearsal/home.ts': 'the home',
 	'node/proving/gather/spool-folder.ts': 'empties a folder at startup',
 	'node/proving/params/params.ts': 'downloads, before the node starts',
 	'node/proving/params/required.ts': 'before the node starts',

@@ -7,8 +7,8 @@ import { requireMiners } from '../../../src/cli/render/fleet.ts';
 import { renderPlan } from '../../../src/cli/render/plan.ts';
 import { renderFleetCoverage } from '../../../src/cli/render/sectors.ts';
 import { renderStatus } from '../../../src/cli/render/status.ts';
-import { notificationText, withVerdicts } from '../../../src/node/monitoring/alerts/notification.ts';
-import { plan } from '../../../src/node/monitoring/planning/plan.ts';
+import { notificationText, withVerdicts } from '../../../src/node/monitoring/notifications/notification.ts';
+import { plan } from '../../../src/node/monitoring/verdict/planning/plan.ts';
 import { fleetSituation } from '../../support/fleet-situation.ts';
 
 const ALL = 'f01000, f01001, f01002 and 37 more miners';

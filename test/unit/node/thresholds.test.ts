@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { hasGrown } from '../../../src/node/monitoring/alerts/group.ts';
+import { hasGrown } from '../../../src/node/monitoring/alarms/group.ts';
 import { planPadding } from '../../../src/node/proving/prover/padding.ts';
 import { DamageStore } from '../../../src/node/proving/storage/damage-store.ts';
 import { PrefetchPlan } from '../../../src/node/proving/storage/prefetch-plan.ts';

@@ -2,13 +2,13 @@
 
 import type { Severity } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { brokenBy, componentOf, isAftermath, minersOf, stoppedRoles } from '../alerts/faults.ts';
-import { headline, type Incident } from '../alerts/incident.ts';
-import type { MinerSummary } from '../health/api.ts';
-import { allOf, type Check, type Doubt, type Unknown, unknown } from '../path/checks.ts';
-import { MinerPath } from '../path/miner-path.ts';
-import { isSubmitting, isUnfollowed, type Situation } from '../path/situation.ts';
+import { brokenBy, componentOf, isAftermath, minersOf, stoppedRoles } from '../alarms/faults.ts';
+import { headline, type Incident } from '../alarms/incident.ts';
+import type { MinerSummary } from '../observations/sectors/api.ts';
 import type { Verdict } from './api.ts';
+import { allOf, type Check, type Doubt, type Unknown, unknown } from './path/checks.ts';
+import { MinerPath } from './path/miner-path.ts';
+import { isSubmitting, isUnfollowed, type Situation } from './path/situation.ts';
 import { provesOnRequest, wholePath } from './whole-path.ts';
 
 export interface Standing {

@@ -4,9 +4,9 @@ import type { Severity } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
-import type { Situation } from '../path/situation.ts';
 import { VERDICT_STATES, type Verdict, type Verdicts } from './api.ts';
 import { type Decision, decide, type Standing } from './decide.ts';
+import type { Situation } from './path/situation.ts';
 import { PlanWatch } from './plan-watch.ts';
 
 export interface JudgeOptions extends Needs<'clock' | 'alarms' | 'metrics'> {

@@ -5,10 +5,10 @@ import { limits } from '../../../domain/limits.ts';
 import { countOf } from '../../../domain/text.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
-import { type Unknown, unknown } from '../path/checks.ts';
-import type { Situation } from '../path/situation.ts';
-import { type PlannedDeadline, plan } from '../planning/plan.ts';
-import { fixesOf, whyNot } from '../planning/problems.ts';
+import { type Unknown, unknown } from './path/checks.ts';
+import type { Situation } from './path/situation.ts';
+import { type PlannedDeadline, plan } from './planning/plan.ts';
+import { fixesOf, whyNot } from './planning/problems.ts';
 
 export class PlanWatch {
 	readonly #ports: Needs<'clock' | 'alarms'>;

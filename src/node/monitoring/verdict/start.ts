@@ -1,11 +1,11 @@
 /** Decides the verdicts on every node, and serves them. */
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
-import { delaysFor } from '../alerts/delays.ts';
+import { delaysFor } from '../alarms/delays.ts';
 import { calmPauseMs } from '../calm-pause.ts';
-import { type Monitors, situations } from '../planning/start.ts';
 import type { Verdicts } from './api.ts';
 import { Judge } from './judge.ts';
+import { type Monitors, situations } from './planning/start.ts';
 
 export function startVerdicts(
 	node: Needs<'settings' | 'clock' | 'metrics' | 'roster' | 'core' | 'alarms' | 'tasks' | 'values' | 'control'>,

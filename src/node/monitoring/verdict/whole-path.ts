@@ -2,11 +2,11 @@
 import { limits } from '../../../domain/limits.ts';
 import type { Role } from '../../../domain/roster.ts';
 import { countOf } from '../../../domain/text.ts';
-import { componentOf } from '../alerts/faults.ts';
-import type { Member } from '../inventory/members.ts';
-import { allOf, anyOf, type Check, failedBy, passed, unknown } from '../path/checks.ts';
-import { type MinerPath, WINNING } from '../path/miner-path.ts';
-import { isSubmitting, isUnfollowed } from '../path/situation.ts';
+import { componentOf } from '../alarms/faults.ts';
+import type { Member } from '../observations/members/members.ts';
+import { allOf, anyOf, type Check, failedBy, passed, unknown } from './path/checks.ts';
+import { type MinerPath, WINNING } from './path/miner-path.ts';
+import { isSubmitting, isUnfollowed } from './path/situation.ts';
 
 /** One check for each part that the miner needs. A reserve slot counts only while the plan shows that it is fast enough. */
 export function wholePath(path: MinerPath, countsReserves: boolean): readonly Check[] {

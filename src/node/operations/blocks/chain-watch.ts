@@ -6,7 +6,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { Table } from '../../monitoring/history/table.ts';
+import type { Table } from '../../monitoring/observations/history/table.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
 import { CHANCES, readChance } from './chances.ts';
 import { InclusionCheck } from './inclusion.ts';

@@ -1,5 +1,5 @@
 /** The report of `GET /blocks`. */
-import type { HistoryFilter } from '../../monitoring/history/row.ts';
+import type { HistoryFilter } from '../../monitoring/observations/history/row.ts';
 import { type Chance, MILLION } from './chances.ts';
 import { type BlockRow, perChallenge } from './row.ts';
 

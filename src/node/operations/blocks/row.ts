@@ -1,6 +1,6 @@
 /** One WinningPoSt request in the history, and what became of its block. */
 import { z } from 'zod';
-import type { TableKind } from '../../monitoring/history/table.ts';
+import type { TableKind } from '../../monitoring/observations/history/table.ts';
 
 /**
  * In order of precedence. `unknown`: no chain node has checked it. `test`: its challenge belongs to no epoch, as in a

@@ -8,7 +8,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import { text, u53 } from '../../base/messaging/bounds.ts';
 import type { Queries, Query } from '../../base/messaging/queries.ts';
 import type { ControlEvent } from '../../base/runtime/event-hub.ts';
-import { effectiveRoles, type Member } from '../../monitoring/inventory/members.ts';
+import { effectiveRoles, type Member } from '../../monitoring/observations/members/members.ts';
 
 /** Keeps a prover's whole log within one response. */
 const ERROR_CHARS = 240;

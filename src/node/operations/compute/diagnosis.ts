@@ -1,7 +1,7 @@
 /** The sector checks of one `compute` run. */
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { Challenge } from '../../../domain/work.ts';
-import type { CheckedSector, CheckReport, DeadlineCheck } from '../../monitoring/health/reports.ts';
+import type { CheckedSector, CheckReport, DeadlineCheck } from '../../monitoring/observations/sectors/reports.ts';
 import { sectorsToProve } from '../../proving/chain/due-partitions.ts';
 import type { ComputePartition, ComputeRequest } from '../control/api.ts';
 

@@ -6,7 +6,7 @@
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
+import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
 import type { DryRun, DryRunRequest } from '../../proving/chain/dry-run.ts';
 import { cancelDryRun, requestDryRun } from '../../proving/chain/dry-run-exchange.ts';
 import { CANCEL_DRY_RUN, DRY_RUN } from './wire.ts';

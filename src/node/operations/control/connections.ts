@@ -1,9 +1,9 @@
 /** The members' adapters and full nodes with their state, for `status` and the dashboard. */
 import { minerAddress } from '../../../codec/address.ts';
 import { actorId } from '../../../domain/ids.ts';
-import type { Incident } from '../../monitoring/alerts/incident.ts';
-import type { Member } from '../../monitoring/inventory/members.ts';
-import type { Profile } from '../../monitoring/inventory/profile.ts';
+import type { Incident } from '../../monitoring/alarms/incident.ts';
+import type { Member } from '../../monitoring/observations/members/members.ts';
+import type { Profile } from '../../monitoring/observations/members/profile.ts';
 
 export interface Connection {
 	/** The member that has the connection. */

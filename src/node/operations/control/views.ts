@@ -5,7 +5,7 @@ import type { ItemFilter, ItemView } from '../../../core/api.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { NodeView } from '../../base/runtime/alarms.ts';
-import type { HistoryRow } from '../../monitoring/history/row.ts';
+import type { HistoryRow } from '../../monitoring/observations/history/row.ts';
 import type { ClaimRow, ClaimsReport, NodeFacts, StatusReport } from './api.ts';
 
 export const noItems: ItemFilter = () => false;

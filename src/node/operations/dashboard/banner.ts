@@ -1,7 +1,7 @@
 /** Sums up the miners' verdicts for the top of the page. */
 import { minersText } from '../../../domain/miner-list.ts';
 import { countOf } from '../../../domain/text.ts';
-import type { Incident } from '../../monitoring/alerts/incident.ts';
+import type { Incident } from '../../monitoring/alarms/incident.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
 
 export interface Banner {

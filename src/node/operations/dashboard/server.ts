@@ -14,10 +14,10 @@ import { type ActorId, actorId, type DeadlineIndex, deadlineIndex } from '../../
 import { limits } from '../../../domain/limits.ts';
 import { readSecretFile, writeFileAtomic } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { MinerSummary } from '../../monitoring/health/api.ts';
-import { fleetPaths } from '../../monitoring/health/fleet-paths.ts';
-import type { DeadlineReport } from '../../monitoring/health/reports.ts';
-import type { HistoryReport } from '../../monitoring/history/row.ts';
+import type { HistoryReport } from '../../monitoring/observations/history/row.ts';
+import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
+import { fleetPaths } from '../../monitoring/observations/sectors/fleet-paths.ts';
+import type { DeadlineReport } from '../../monitoring/observations/sectors/reports.ts';
 import type { Blocks } from '../blocks/start.ts';
 import { loadAssets } from './assets.ts';
 import { blockTrendOf } from './block-trend.ts';

@@ -1,13 +1,13 @@
 /** The data behind the dashboard. */
 import { limits } from '../../../domain/limits.ts';
-import type { AlertsReport } from '../../monitoring/alerts/alerts.ts';
-import { fixOf, groupsOf, severityOf } from '../../monitoring/alerts/group.ts';
-import type { Incident } from '../../monitoring/alerts/incident.ts';
-import { consequenceGroups, consequenceText, omittedLines } from '../../monitoring/alerts/notification.ts';
-import type { MinerSummary } from '../../monitoring/health/api.ts';
-import { type FleetPath, fleetPaths } from '../../monitoring/health/fleet-paths.ts';
-import type { Member } from '../../monitoring/inventory/members.ts';
-import type { NodeRow } from '../../monitoring/inventory/report.ts';
+import { fixOf, groupsOf, severityOf } from '../../monitoring/alarms/group.ts';
+import type { Incident } from '../../monitoring/alarms/incident.ts';
+import type { AlertsReport } from '../../monitoring/notifications/alerts.ts';
+import { consequenceGroups, consequenceText, omittedLines } from '../../monitoring/notifications/notification.ts';
+import type { Member } from '../../monitoring/observations/members/members.ts';
+import type { NodeRow } from '../../monitoring/observations/members/report.ts';
+import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
+import { type FleetPath, fleetPaths } from '../../monitoring/observations/sectors/fleet-paths.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';
 import type { ClaimRow, ClaimsReport } from '../control/api.ts';

@@ -1,6 +1,6 @@
 /** Reduces the history to the points of the margin and gas plots. */
 import { limits } from '../../../domain/limits.ts';
-import type { HistoryReport } from '../../monitoring/history/row.ts';
+import type { HistoryReport } from '../../monitoring/observations/history/row.ts';
 
 export interface TrendPoint {
 	readonly wallMs: number;

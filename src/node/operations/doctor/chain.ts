@@ -16,7 +16,7 @@ import { duration } from '../../../domain/text.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import { configuredEpochMs } from '../../base/config/config.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
-import type { MinerSummary } from '../../monitoring/health/api.ts';
+import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { endpointOptions, type FullNodePorts } from '../../proving/chain/open-full-node.ts';
 import { SenderCheck } from '../../proving/chain/sender-check.ts';
 import { requiredPermission, type SubmitterConfig, Wallets } from '../../proving/chain/wallets.ts';

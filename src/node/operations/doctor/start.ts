@@ -4,7 +4,7 @@ import type { Log } from '../../../ports/log.ts';
 import { ownRoles } from '../../base/config/roles.ts';
 import { servedMiners } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { MinerSummary } from '../../monitoring/health/api.ts';
+import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { ChainChecks } from './chain.ts';
 import { type CheckResult, type ExaminedNode, run } from './finding.ts';
 import { checkPaths } from './paths.ts';

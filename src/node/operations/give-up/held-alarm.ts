@@ -7,10 +7,10 @@ import { limits } from '../../../domain/limits.ts';
 import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { AlarmFacts } from '../../base/runtime/alarms.ts';
-import type { Place } from '../../monitoring/health/copies.ts';
-import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
-import { placeText, rangesText } from '../../monitoring/health/text.ts';
-import { LOCATE } from '../../monitoring/health/wire.ts';
+import type { Place } from '../../monitoring/observations/sectors/copies.ts';
+import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
+import { placeText, rangesText } from '../../monitoring/observations/sectors/text.ts';
+import { LOCATE } from '../../monitoring/observations/sectors/wire.ts';
 import { type HeldDeadline, heldDeadlines, sectorSet } from './reports.ts';
 
 /** Places named in the text. The fact `path` is the first. */

@@ -5,10 +5,10 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { HealthMonitor } from '../../monitoring/health/monitor.ts';
-import type { SectorLocation } from '../../monitoring/health/reports.ts';
-import { placeText, rangesText } from '../../monitoring/health/text.ts';
-import { LOCATE, SELECT } from '../../monitoring/health/wire.ts';
+import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
+import type { SectorLocation } from '../../monitoring/observations/sectors/reports.ts';
+import { placeText, rangesText } from '../../monitoring/observations/sectors/text.ts';
+import { LOCATE, SELECT } from '../../monitoring/observations/sectors/wire.ts';
 import type { GiveUpRequest } from './api.ts';
 import { heldDeadlines, standingGiveUps } from './reports.ts';
 

@@ -4,7 +4,7 @@ import { recoveryItem } from '../../../codec/recovery.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { DeadlineSectors } from '../../monitoring/health/api.ts';
+import type { DeadlineSectors } from '../../monitoring/observations/sectors/api.ts';
 import { undeclared } from '../../proving/chain/recovery-batch.ts';
 import { checkFaults, isPastCutoff, modeOf, type RecoveryPorts } from './check-faults.ts';
 

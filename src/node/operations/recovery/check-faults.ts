@@ -7,7 +7,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { RecoveryItem } from '../../../domain/recovery.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { CheckResult, Health } from '../../monitoring/health/api.ts';
+import type { CheckResult, Health } from '../../monitoring/observations/sectors/api.ts';
 import { undeclared } from '../../proving/chain/recovery-batch.ts';
 
 export interface RecoveryPorts extends Needs<'clock' | 'log' | 'core' | 'enqueue'> {

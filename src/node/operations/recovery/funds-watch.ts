@@ -16,7 +16,7 @@ import type { Gas } from '../../../domain/message.ts';
 import { sendsNothing } from '../../../domain/mode.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import type { AlarmFacts, NodeAlarms } from '../../base/runtime/alarms.ts';
-import type { DeadlineSectors } from '../../monitoring/health/api.ts';
+import type { DeadlineSectors } from '../../monitoring/observations/sectors/api.ts';
 import type { RecoveryPorts } from './check-faults.ts';
 
 const Funds = z.object({

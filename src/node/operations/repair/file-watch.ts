@@ -13,9 +13,9 @@ import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { withTimeout } from '../../base/runtime/with-timeout.ts';
-import { rangesText } from '../../monitoring/health/text.ts';
-import type { Attempt, Problem, Step } from '../../monitoring/rehearsal/step.ts';
-import { randomSectors } from '../../monitoring/rehearsal/stored-sectors.ts';
+import type { Attempt, Problem, Step } from '../../monitoring/observations/rehearsal/step.ts';
+import { randomSectors } from '../../monitoring/observations/rehearsal/stored-sectors.ts';
+import { rangesText } from '../../monitoring/observations/sectors/text.ts';
 import type { OwnSectors } from './own-sectors.ts';
 import type { Vanished, VanishedSectors } from './vanished-sectors.ts';
 

@@ -8,8 +8,12 @@ import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Random } from '../../../ports/random.ts';
 import type { VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Needs } from '../../base/node-base.ts';
-import { randomChallenge } from '../../monitoring/health/checker.ts';
-import { NO_COMMITMENT, randomSectors, STORED_SECTORS } from '../../monitoring/rehearsal/stored-sectors.ts';
+import {
+	NO_COMMITMENT,
+	randomSectors,
+	STORED_SECTORS,
+} from '../../monitoring/observations/rehearsal/stored-sectors.ts';
+import { randomChallenge } from '../../monitoring/observations/sectors/checker.ts';
 import { P_AUX_BYTES, type PAuxStore } from './p-aux-store.ts';
 
 /** How the worker names the commitment that a sector's files have (docs/worker-protocol.md). */

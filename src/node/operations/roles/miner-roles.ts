@@ -9,7 +9,7 @@ import { grantedPeers, notGranted, type RoleFault, requiredRoles } from '../../b
 import { readJson } from '../../base/control/body.ts';
 import { u53 } from '../../base/messaging/bounds.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { Member, MemberDirectory } from '../../monitoring/inventory/members.ts';
+import type { Member, MemberDirectory } from '../../monitoring/observations/members/members.ts';
 import { patience, ROLE_CHECK, type RoleCheck } from './role-check.ts';
 
 export interface RoleRow {

@@ -1,10 +1,10 @@
 /** Answers `roster miner`: which members can do each role for a miner. */
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
-import { stoppedRoles } from '../../monitoring/alerts/faults.ts';
-import { incidentsOf } from '../../monitoring/alerts/incident.ts';
-import type { MemberDirectory } from '../../monitoring/inventory/members.ts';
-import { type Check, type CheckReport, runChecks } from '../../monitoring/rehearsal/run-checks.ts';
+import { stoppedRoles } from '../../monitoring/alarms/faults.ts';
+import { incidentsOf } from '../../monitoring/alarms/incident.ts';
+import type { MemberDirectory } from '../../monitoring/observations/members/members.ts';
+import { type Check, type CheckReport, runChecks } from '../../monitoring/observations/rehearsal/run-checks.ts';
 import { serveMinerRoles } from './miner-roles.ts';
 import { type RoleCheck, type RoleCheckParts, serveRoleChecks } from './role-check.ts';
 

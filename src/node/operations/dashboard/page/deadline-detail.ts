@@ -1,8 +1,8 @@
 /** The partitions and the bad sectors of the deadline that was clicked. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import type { MinerSummary } from '../../../monitoring/health/api.ts';
-import type { DeadlineReport } from '../../../monitoring/health/reports.ts';
+import type { MinerSummary } from '../../../monitoring/observations/sectors/api.ts';
+import type { DeadlineReport } from '../../../monitoring/observations/sectors/reports.ts';
 import { count, number } from './format.ts';
 import { empty, table, tag, useFirst } from './parts.ts';
 import { usePoll } from './poll.ts';

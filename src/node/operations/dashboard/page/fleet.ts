@@ -2,8 +2,8 @@
 import { html } from 'htm/preact';
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { MinerSummary } from '../../../monitoring/health/api.ts';
-import type { FleetPath } from '../../../monitoring/health/fleet-paths.ts';
+import type { MinerSummary } from '../../../monitoring/observations/sectors/api.ts';
+import type { FleetPath } from '../../../monitoring/observations/sectors/fleet-paths.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { legend, Timeline } from './deadlines.ts';
 import { duration, number, size } from './format.ts';

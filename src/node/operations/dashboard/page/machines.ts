@@ -2,8 +2,8 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { MinerSummary } from '../../../monitoring/health/api.ts';
-import type { FleetPath } from '../../../monitoring/health/fleet-paths.ts';
+import type { MinerSummary } from '../../../monitoring/observations/sectors/api.ts';
+import type { FleetPath } from '../../../monitoring/observations/sectors/fleet-paths.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { count, duration, number, size, sum } from './format.ts';
 import { card, empty, moreButton, table, tag, useFirst } from './parts.ts';

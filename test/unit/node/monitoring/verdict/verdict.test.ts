@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
-import { incidentsOf } from '../../../../../src/node/monitoring/alerts/incident.ts';
-import { plan } from '../../../../../src/node/monitoring/planning/plan.ts';
+import { incidentsOf } from '../../../../../src/node/monitoring/alarms/incident.ts';
 import { Judge } from '../../../../../src/node/monitoring/verdict/judge.ts';
+import { plan } from '../../../../../src/node/monitoring/verdict/planning/plan.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { MINUTE, member, minerWith, prover, situationOf } from '../../../../support/operations.ts';
 

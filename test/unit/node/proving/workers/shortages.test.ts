@@ -7,7 +7,7 @@ import os from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { resourceSteps } from '../../../../../src/node/monitoring/rehearsal/resources-step.ts';
+import { resourceSteps } from '../../../../../src/node/monitoring/observations/rehearsal/resources-step.ts';
 import { memoryShortage, parameterDisk, usableMemory } from '../../../../../src/node/proving/workers/shortages.ts';
 import { host } from '../../../../support/system-host.ts';
 

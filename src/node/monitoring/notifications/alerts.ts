@@ -1,0 +1,226 @@
+/** Turns alarms into incidents and notifications. Nothing on the path of a proof waits for it. */
+
+import type { Severity } from '../../../domain/alarms.ts';
+import { PosterError } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Config } from '../../base/config/config.ts';
+import type { SharedValues } from '../../base/messaging/shared-values.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { AnyAlarm } from '../../base/runtime/alarms.ts';
+import type { Incident } from '../alarms/incident.ts';
+import { Journal, type JournalPorts } from './journal.ts';
+import { MeshAlarms, type MeshStatus, type Observation } from '../alarms/mesh-alarms.ts';
+import type { InTurn } from '../observations/members/members.ts';
+import { type Notification, withVerdicts } from './notification.ts';
+import { Notifier } from './notifier.ts';
+import { RECEIPTS, Receipts } from './receipts.ts';
+import type { Receiver } from './receivers.ts';
+import { type Silence, Silences } from './silences.ts';
+import type { MinerVerdict, VerdictSource } from './verdicts.ts';
+
+export interface AlertsOptions extends Needs<'clock' | 'metrics'>, JournalPorts {
+	readonly self: NodeId;
+	readonly values: Pick<SharedValues, 'publish' | 'retract' | 'list'>;
+	readonly config: Pick<Config['alerts'], 'heartbeatMs' | 'minSeverity'>;
+	readonly receivers: readonly Receiver[];
+	readonly observe: () => Observation;
+	readonly inTurn: InTurn;
+	/** True if other members notify the receiver for this node, which cannot record its own deliveries. */
+	readonly isRelieved?: (receiver: string) => boolean;
+}
+
+export interface ReceiverRow {
+	readonly receiver: string;
+	/** Why this node's last request failed. */
+	readonly error: string | null;
+	readonly deliveredWallMs: number | null;
+}
+
+export interface AlertsReport extends Pick<MeshStatus, 'incidents' | 'notifiers'> {
+	readonly verdicts: readonly MinerVerdict[];
+	/** The acks and mutes that are in force. */
+	readonly silences: readonly Silence[];
+	/** This node's receivers. */
+	readonly receivers: readonly ReceiverRow[];
+}
+
+interface Channel {
+	receiver: Receiver;
+	/** Both are undefined for a heartbeat. */
+	notifier?: Notifier;
+	receipts?: Receipts;
+	failures: number;
+	row: ReceiverRow;
+}
+
+export class Alerts {
+	readonly silences: Silences;
+	readonly #options: AlertsOptions;
+	readonly #mesh: MeshAlarms;
+	readonly #journal: Journal;
+	#channels: readonly Channel[] = [];
+	#config: AlertsOptions['config'];
+	#verdicts: VerdictSource = { list: () => [], severityOf: () => undefined };
+	#heartbeatMs = 0;
+	#isCalm = false;
+
+	constructor(options: AlertsOptions) {
+		const { self, clock, values, receivers } = options;
+		this.#options = options;
+		this.#config = options.config;
+		const notifies = (): boolean => this.notified().length > 0;
+		this.#mesh = new MeshAlarms({ self, clock, values, notifies });
+		this.#journal = new Journal(options);
+		this.silences = new Silences(values, clock);
+		this.configure(options.config, receivers);
+		for (const { author, subject } of values.list(RECEIPTS)) {
+			if (author === self && !receivers.some(({ id }) => subject.startsWith(id))) values.retract(RECEIPTS, subject);
+		}
+	}
+
+	/**
+	 * A receiver keeps its receipts and its undelivered notifications. So does one whose URL is replaced by another on the
+	 * same server, because that is how the secret of a webhook changes.
+	 */
+	configure(config: AlertsOptions['config'], receivers: readonly Receiver[]): void {
+		const byId = new Map(receivers.map((receiver) => [receiver.id, receiver]));
+		const dropped = new Set(this.#channels.filter(({ receiver }) => !byId.has(receiver.id)));
+		this.#channels = [...byId.values()].map((receiver) => {
+			const same = this.#channels.find((old) => old.receiver.id === receiver.id);
+			const channel = same ?? dropped.values().find((old) => old.receiver.server === receiver.server);
+			if (same === undefined && receiver.kind === 'heartbeat') this.#heartbeatMs = 0;
+			if (channel === undefined) return this.#open(receiver);
+			if (dropped.delete(channel)) channel.receipts?.moveTo(receiver.id);
+			channel.receiver = receiver;
+			channel.row = { ...channel.row, receiver: receiver.label };
+			return channel;
+		});
+		for (const { receipts } of dropped) receipts?.moveTo(undefined);
+		this.#config = config;
+		this.#heartbeatMs = Math.min(this.#heartbeatMs, this.#options.clock.now() + config.heartbeatMs);
+	}
+
+	/** The ids of the receivers that take notifications. */
+	notified(): readonly string[] {
+		return this.#channels.flatMap(({ receiver, notifier }) => (notifier === undefined ? [] : receiver.id));
+	}
+
+	/** Verdicts depend on incidents, so they start later. They adjust severities and go into notifications. */
+	follow(verdicts: VerdictSource): void {
+		this.#verdicts = verdicts;
+	}
+
+	report(): AlertsReport {
+		const { incidents, notifiers } = this.#update(this.#options.observe());
+		const receivers = this.#channels.map(({ row }) => row);
+		return { incidents, notifiers, receivers, verdicts: this.#verdicts.list(), silences: this.silences.list() };
+	}
+
+	/** Sends a test notification to each of this node's receivers. Rejects `alerts-off`. */
+	async test(node: string): Promise<readonly ReceiverRow[]> {
+		if (this.#channels.length === 0) throw noReceiver(this.report().notifiers);
+		const sinceWallMs = this.#options.clock.wallMs();
+		const incident: Incident = {
+			id: `test-${sinceWallMs}`,
+			code: 'test',
+			// Alertmanager would not notify again for equal labels.
+			subject: new Date(sinceWallMs).toISOString(),
+			severity: this.#config.minSeverity,
+			scope: 'node',
+			nodes: [node],
+			summary: 'Test notification',
+			detail: 'sent by `poster-node alerts test`',
+			fix: 'No action is needed.',
+			sinceWallMs,
+		};
+		await Promise.all(this.#channels.map((channel) => this.#send(channel, [{ status: 'firing', incident }])));
+		return this.#channels.map(({ row }) => row);
+	}
+
+	#open(receiver: Receiver): Channel {
+		const { self, clock, values, inTurn } = this.#options;
+		const channel: Channel = {
+			receiver,
+			failures: 0,
+			row: { receiver: receiver.label, error: null, deliveredWallMs: null },
+		};
+		if (receiver.kind === 'heartbeat') return channel;
+		const send: Receiver['send'] = (notifications) => this.#send(channel, notifications);
+		const minSeverity = (): Severity => this.#config.minSeverity;
+		channel.receipts = new Receipts(values, self, receiver.id, inTurn);
+		channel.notifier = new Notifier({ kind: receiver.kind, send }, channel.receipts, self, clock, minSeverity);
+		return channel;
+	}
+
+	/** True if the last update found no incident, no absent member and no member that has just started. */
+	isCalm(): boolean {
+		return this.#isCalm;
+	}
+
+	/** True if time alone can change the incidents or make a request to a receiver due. */
+	isWaiting(): boolean {
+		return !this.#isCalm || this.#channels.length > 0;
+	}
+
+	/**
+	 * Call this after each change, and every `limits.alertTickMs` while it is waiting. Calls may overlap, so that a slow
+	 * receiver delays no other.
+	 */
+	async notify(): Promise<void> {
+		const { clock, observe, isRelieved } = this.#options;
+		const observation = observe();
+		const mesh = this.#update(observation);
+		this.#journal.update(mesh.incidents);
+		if (observation.synced) this.silences.endAcks(mesh);
+		// The other members ignore a node that was removed, so all that it sees is wrong.
+		const isMember = observation.roster.peers.some(({ id }) => id === this.#options.self);
+		const isHeartbeatDue = clock.now() >= this.#heartbeatMs;
+		if (isHeartbeatDue) this.#heartbeatMs = clock.now() + this.#config.heartbeatMs;
+		await Promise.all(
+			this.#channels.map(async (channel) => {
+				const { notifier, receiver } = channel;
+				if (notifier === undefined && isHeartbeatDue) await this.#send(channel, []);
+				const incidents = mesh.incidents.filter(
+					({ code, subject }) => code !== 'alert-delivery' || subject !== receiver.label,
+				);
+				// Before the first sync, this node lacks the receipts of the other senders.
+				if (observation.synced && isMember && !isRelieved?.(receiver.id)) await notifier?.tick({ ...mesh, incidents });
+			}),
+		);
+	}
+
+	#update(observation: Observation): MeshStatus {
+		const undelivered = this.#channels
+			.filter(({ failures, notifier }) => failures >= limits.alertFailures && (notifier?.isFailing ?? true))
+			.map(
+				({ row }): AnyAlarm => ({
+					code: 'alert-delivery',
+					subject: row.receiver,
+					facts: { reason: row.error ?? '' },
+				}),
+			);
+		const alarms = [...observation.alarms, ...undelivered];
+		const mesh = this.#mesh.update({ ...observation, alarms }, this.#verdicts);
+		this.#isCalm = mesh.incidents.length + mesh.impending.length + mesh.starting.size === 0;
+		return { ...mesh, incidents: this.silences.apply(mesh.incidents) };
+	}
+
+	async #send(channel: Channel, notifications: readonly Notification[]): Promise<string | null> {
+		const { clock, log, metrics } = this.#options;
+		const { kind, label } = channel.receiver;
+		const error = await channel.receiver.send(notifications.map((one) => withVerdicts(one, this.#verdicts.list())));
+		metrics.count('poster_alert_requests_total', { kind, outcome: error === null ? 'ok' : 'failed' });
+		if (error !== null && error !== channel.row.error) log.warn({ receiver: label, reason: error }, 'cannot notify');
+		channel.failures = error === null ? 0 : channel.failures + 1;
+		channel.row = { ...channel.row, error, ...(error === null && { deliveredWallMs: clock.wallMs() }) };
+		return error;
+	}
+}
+
+function noReceiver(notifiers: readonly string[]): PosterError {
+	const elsewhere = notifiers.length === 0 ? '' : ` Or run this command on ${notifiers.join(' or ')}.`;
+	return new PosterError('alerts-off', 'this node has no alert receiver', {
+		advice: `Set webhook or alertmanager under [alerts] in config.toml and run \`poster-node reload\`.${elsewhere}`,
+	});
+}

@@ -1,0 +1,123 @@
+/** What a receiver is told about one fault, and its text. */
+import { limits } from '../../../domain/limits.ts';
+import { minersText } from '../../../domain/miner-list.ts';
+import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
+import { membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
+import { fixOf, sectorsOf } from '../alarms/group.ts';
+import { headline, type Incident } from '../alarms/incident.ts';
+import type { MinerVerdict } from './verdicts.ts';
+
+export interface Notification {
+	readonly status: 'firing' | 'resolved';
+	/** The cause, with the severity of its worst consequence. */
+	readonly incident: Incident;
+	/** In a resolve, the consequences that are still open. */
+	readonly consequences?: readonly Incident[];
+	/** The number of affected sectors, if the fault is notified again because it has grown. */
+	readonly grownTo?: number | undefined;
+	/** The receiver already holds it as firing, at this severity. */
+	readonly isRepeat?: boolean;
+	/** The incident that explains a loss. */
+	readonly cause?: Incident | undefined;
+	readonly verdicts?: readonly MinerVerdict[];
+}
+
+/** Adds the verdicts of the affected miners. Their power and time left replace the incident's own, and the fix covers them all. */
+export function withVerdicts(notification: Notification, all: readonly MinerVerdict[]): Notification {
+	const { status, incident, consequences = [] } = notification;
+	if (status === 'resolved') return notification;
+	const group = [incident, ...consequences];
+	const isListed = (ids: readonly string[]): boolean => group.some(({ id }) => ids.includes(id));
+	const verdicts = all.filter(({ causes, warnings }) => isListed([...causes, ...warnings]));
+	const endangered = verdicts.filter(({ causes }) => isListed(causes));
+	const known = (key: 'powerBytes' | 'epochsLeft', from: readonly (MinerVerdict | Incident)[]): number[] =>
+		from.flatMap((one) => one[key] ?? []);
+	const total = known('powerBytes', endangered).reduce((sum, bytes) => sum + bytes, 0);
+	const powerBytes = total || Math.max(0, ...known('powerBytes', group));
+	const epochsLeft = Math.min(...known('epochsLeft', endangered.length > 0 ? endangered : group));
+	const figures = { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
+	return {
+		...notification,
+		incident: { ...incident, ...figures, fix: fixOf({ cause: incident, consequences }) },
+		verdicts,
+	};
+}
+
+export function notificationText(notification: Notification): string {
+	const { status, incident, consequences = [] } = notification;
+	if (status === 'resolved') {
+		return [`[resolved] ${headline(incident)}`, ...consequenceLines('Still open', consequences)].join('\n');
+	}
+	return [`[${incident.severity}] ${headline(incident)}`, ...bodyLines(notification), `Fix: ${incident.fix}`].join(
+		'\n',
+	);
+}
+
+/** The lines between the headline and the fix. */
+export function bodyLines({ incident, cause, consequences = [], grownTo, verdicts = [] }: Notification): string[] {
+	const { detail, silenced } = incident;
+	return [
+		silenced ? `Not repaired, but ${silenced.kind === 'ack' ? 'acknowledged' : 'muted'}.` : '',
+		grownTo === undefined ? '' : `This has grown to ${countOf(grownTo, 'sector')}.`,
+		detail,
+		// Such a fault names no member, and others may not have it.
+		stoppedRoles(incident) && membersAtFault(incident).length === 0 ? `Reported by ${incident.nodes.join(', ')}.` : '',
+		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
+		...omittedLines([incident, ...consequences]),
+		...verdictLines(verdicts),
+		...consequenceLines('Also', consequences),
+	].filter((line) => line !== '');
+}
+
+function consequenceLines(label: string, consequences: readonly Incident[]): string[] {
+	return consequenceGroups(consequences).map((group) => `${label}: ${consequenceText(group)}`);
+}
+
+/** The consequences for each line: one by one if they are few, and otherwise by code. */
+export function consequenceGroups(consequences: readonly Incident[]): Incident[][] {
+	if (consequences.length <= limits.alertConsequences) return consequences.map((one) => [one]);
+	return [...Map.groupBy(consequences, ({ code }) => code).values()];
+}
+
+/** Describes incidents of one code. A held proof has a time limit and a command of its own, so it is shown in full. */
+export function consequenceText(incidents: readonly Incident[]): string {
+	const [first, ...others] = incidents as [Incident, ...Incident[]];
+	const miners = [...new Set(incidents.flatMap((one) => minersOf(one) ?? []))].sort();
+	const isByMiner = miners.length > 1 && others.length > 0 && incidents.every((one) => one.subject.startsWith('f0'));
+	const more = others.length > 0 ? `, and ${others.length} more` : '';
+	const head = isByMiner ? `${first.summary}: ${minersText(miners)}` : headline(first) + more;
+	if (first.code === 'proof-held') return `${head}. ${first.detail} ${fixOf({ cause: first, consequences: others })}`;
+	const sectors = sectorsOf(incidents);
+	return head + (sectors > 0 ? ` (${countOf(sectors, 'sector')})` : '');
+}
+
+/** Says which alarms exceed the limits of the lists. */
+export function omittedLines(incidents: readonly Incident[]): string[] {
+	const counts = [...Map.groupBy(incidents, ({ code }) => code)].flatMap(([code, all]) => {
+		const count = all.reduce((sum, { omitted = 0 }) => sum + omitted, 0);
+		return count > 0 ? `${count} more ${code}` : [];
+	});
+	return counts.length === 0 ? [] : [`Too many alarms to list: at least ${counts.join(', ')}.`];
+}
+
+/** One line for each state. */
+function verdictLines(verdicts: readonly MinerVerdict[]): string[] {
+	const worstFirst = verdicts.toSorted((a, b) => Number(b.state === 'at-risk') - Number(a.state === 'at-risk'));
+	const groups = Map.groupBy(worstFirst, ({ state, requestsOnly }) =>
+		state === 'safe' && requestsOnly ? 'ready' : state,
+	);
+	return [...groups].map(([state, group]) => {
+		const miners = minersText(group.map(({ miner }) => miner));
+		const subject = `${miners} ${group.length === 1 ? 'is' : 'are'}`;
+		if (state === 'ready') return `The mesh can still serve the requests of ${miners}.`;
+		if (state !== 'at-risk')
+			return state === 'safe' ? `${subject} still safe.` : `It is unknown whether ${subject} safe.`;
+		const powerBytes = group.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
+		const leftMs = Math.min(...group.flatMap((one) => one.leftMs ?? []));
+		const figures = [
+			...(powerBytes === 0 ? [] : [`${powerText(powerBytes)} of power`]),
+			...(leftMs === Infinity ? [] : [`${coarseDuration(Math.max(0, leftMs))} left`]),
+		];
+		return `${subject} at risk${figures.length === 0 ? '' : `: ${figures.join(', ')}`}.`;
+	});
+}

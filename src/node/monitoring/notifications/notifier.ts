@@ -1,0 +1,165 @@
+/**
+ * Notifies one receiver once per fault. The nodes that have the receiver take turns: a node sends only
+ * if no receipt has arrived by its turn. This covers a sender that is dead or has no route to the receiver.
+ */
+
+import type { Severity } from '../../../domain/alarms.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { MeshStatus } from '../alarms/mesh-alarms.ts';
+import { type Change, Changes } from './changes.ts';
+import type { Notification } from './notification.ts';
+import type { Receipt, ReceiptBody, Receipts } from './receipts.ts';
+import type { Receiver } from './receivers.ts';
+
+interface Pending extends Change {
+	readonly sinceMs: number;
+	readonly heldUntilMs: number;
+	readonly dueMs: number;
+	/** The time of the receipt that this change follows. Any other receipt makes it obsolete. */
+	readonly follows: number | undefined;
+}
+
+export class Notifier {
+	readonly #receiver: Pick<Receiver, 'kind' | 'send'>;
+	readonly #receipts: Receipts;
+	readonly #self: NodeId;
+	readonly #clock: Clock;
+	readonly #minSeverity: () => Severity;
+	readonly #pending = new Map<string, Pending>();
+	#isSending = false;
+	#failures = 0;
+	#retryMs = 0;
+	#refreshMs = 0;
+	/** When another sender last delivered something. A sender that works through a backlog keeps its turn. */
+	#progressMs = 0;
+
+	constructor(
+		receiver: Pick<Receiver, 'kind' | 'send'>,
+		receipts: Receipts,
+		self: NodeId,
+		clock: Clock,
+		minSeverity: () => Severity,
+	) {
+		this.#receiver = receiver;
+		this.#receipts = receipts;
+		this.#self = self;
+		this.#clock = clock;
+		this.#minSeverity = minSeverity;
+	}
+
+	/** True while this node has a notification that it failed to deliver. */
+	get isFailing(): boolean {
+		return this.#failures > 0;
+	}
+
+	/** Makes at most one request, which keeps a burst of incidents within the rate limits of chat services. */
+	async tick(mesh: MeshStatus): Promise<void> {
+		const now = this.#clock.now();
+		const { senders, newest } = this.#receipts.read(this.#clock.wallMs());
+		const running = senders.filter((id) => id === this.#self || !mesh.idle.has(id));
+		const rank = running.indexOf(this.#self);
+		const changes = new Changes(mesh, [...newest.values()].map(bodyOf), this.#minSeverity());
+		const authorOf = ({ receipt }: Change): NodeId | undefined => newest.get(receipt.incident.id)?.author;
+		const isOurs = (change: Change): boolean =>
+			!change.isForAuthor || !running.some((id) => id !== this.#self && id === authorOf(change));
+		this.#enqueue(changes.list.filter(isOurs), newest, rank, mesh);
+		// Alertmanager expects firing alerts to be repeated, and merges those with equal labels.
+		const firing = this.#receiver.kind === 'alertmanager' ? changes.firing : [];
+
+		const due = [...this.#pending.values()].filter((change) => {
+			if (change.isForAuthor && authorOf(change) === this.#self) return now >= change.dueMs;
+			return rank < limits.alertSenders && now >= Math.max(change.dueMs, this.#progressMs) + rank * limits.alertTurnMs;
+		});
+		const requestOf = (change: Change): Notification[] => this.#request(change, newest);
+		const toSend = due.filter((change) => requestOf(change).length > 0);
+		if (this.#isSending) return;
+		for (const note of due) if (!toSend.includes(note)) this.#record(note);
+		if (firing.length === 0 && !this.#pending.values().some(({ dueMs }) => dueMs <= now)) this.#failures = 0;
+		if (this.isFailing && now < this.#retryMs) return;
+		// Rotate after a failure, so that a notification that the receiver rejects does not block the others.
+		const next = toSend[this.#failures % toSend.length];
+		if (next !== undefined) {
+			if (await this.#send(requestOf(next), rank)) this.#record(next);
+		} else if (firing.length > 0 && rank < limits.alertSenders && now >= this.#refreshMs) {
+			if (await this.#send(firing, rank)) this.#refreshMs = now + limits.alertRefreshMs;
+		}
+	}
+
+	#enqueue(list: readonly Change[], newest: ReadonlyMap<string, Receipt>, rank: number, mesh: MeshStatus): void {
+		const now = this.#clock.now();
+		const { causeMs, downMs } = mesh.delays;
+		const changes = new Map(list.map((change) => [change.receipt.incident.id, change]));
+		for (const [id, { kind, dueMs, follows }] of this.#pending) {
+			const isDone = newest.has(id) && newest.get(id)?.wallMs !== follows;
+			if (isDone && dueMs <= now && kind !== 'note') this.#progressMs = now;
+			// An incident that ends while the receiver is down is still reported.
+			const isLate = kind === 'fire' && rank < limits.alertSenders && now > dueMs + limits.alertFireMs;
+			const isOwed = isLate && !mesh.incidents.some((incident) => incident.id === id);
+			if (isDone || !(changes.has(id) || isOwed)) this.#pending.delete(id);
+		}
+		for (const [id, change] of changes) {
+			const old = this.#pending.get(id);
+			if (old === undefined && this.#pending.size >= 2 * limits.incidents) continue;
+			const known = old?.kind === change.kind && old.receipt.status === change.receipt.status ? old : undefined;
+			const sinceMs = known?.sinceMs ?? now;
+			// Consequences need a moment to end after the member returns. A member that keeps restarting must not hide them.
+			const heldUntilMs = change.isHeld
+				? Math.min(now + causeMs, sinceMs + downMs + 3 * causeMs)
+				: (known?.heldUntilMs ?? 0);
+			// A shortened delay must not end in the past, or every sender's turn would come at once.
+			const dueMs = Math.max(sinceMs + change.delayMs, heldUntilMs, Math.min(known?.dueMs ?? now, now));
+			this.#pending.set(id, { ...change, sinceMs, heldUntilMs, dueMs, follows: newest.get(id)?.wallMs });
+		}
+	}
+
+	/** Returns nothing for a change that the receiver need not hear of. */
+	#request({ kind, receipt, cause, consequences = [] }: Change, newest: ReadonlyMap<string, Receipt>): Notification[] {
+		if (kind === 'note') return [];
+		const { incident, grownTo } = receipt;
+		const old = newest.get(incident.id);
+		const notification: Notification = {
+			status: kind === 'fire' ? 'firing' : 'resolved',
+			incident,
+			cause,
+			consequences,
+			grownTo,
+			isRepeat: old?.status === 'firing' && old.quiet === undefined && old.incident.severity === incident.severity,
+		};
+		if (this.#receiver.kind !== 'alertmanager') return kind === 'silence' ? [] : [notification];
+		const isFiring = old?.status === 'firing' && old.quiet === undefined;
+		if (kind !== 'fire') return isFiring ? [notification] : [];
+		// Alertmanager would keep the alert with the old labels firing beside the new one.
+		const isReplaced = isFiring && (old.incident.severity !== incident.severity || old.grownTo !== grownTo);
+		return isReplaced
+			? [{ status: 'resolved', incident: old.incident, grownTo: old.grownTo }, notification]
+			: [notification];
+	}
+
+	#record({ receipt }: Change): void {
+		this.#pending.delete(receipt.incident.id);
+		this.#receipts.add(receipt, this.#clock.wallMs());
+	}
+
+	async #send(notifications: readonly Notification[], rank: number): Promise<boolean> {
+		this.#isSending = true;
+		const failure = await this.#receiver.send(notifications);
+		this.#isSending = false;
+		if (failure === null) {
+			this.#failures = 0;
+			return true;
+		}
+		// Turns follow the wall clock, so that two senders do not reach a recovered receiver at the same moment.
+		const roundMs = limits.alertSenders * limits.alertTurnMs;
+		const untilTurnMs = roundMs - ((this.#clock.wallMs() + rank * limits.alertTurnMs) % roundMs);
+		const quickMs = rank === 0 ? limits.alertRetryMs[this.#failures] : undefined;
+		this.#retryMs = this.#clock.now() + (quickMs ?? untilTurnMs);
+		this.#failures++;
+		return false;
+	}
+}
+
+function bodyOf({ author: _author, wallMs: _wallMs, ...body }: Receipt): ReceiptBody {
+	return body;
+}

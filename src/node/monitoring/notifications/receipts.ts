@@ -1,0 +1,128 @@
+/**
+ * The notifications that one receiver has accepted. Each sender replicates a receipt for each notification that it delivered, and the
+ * newest receipt of an incident wins. So a node that takes over or restarts repeats nothing.
+ */
+
+import { z } from 'zod';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { fitStatement, incidentSchema, wallMs } from '../alarms/incident.ts';
+import type { InTurn } from '../observations/members/members.ts';
+
+const receiptSchema = z.object({
+	status: z.enum(['firing', 'resolved']),
+	incident: incidentSchema,
+	wallMs,
+	/**
+	 * Why the receiver does not hold the incident as firing. `covered`: it got the cause. `unsent`: an ack or a mute came
+	 * first. `silenced`: one came after the delivery. Earlier releases see a delivery, so they send nothing either.
+	 */
+	quiet: z.enum(['covered', 'unsent', 'silenced']).optional(),
+	/** The number of affected sectors, against which growth is measured. */
+	sectors: z.number().optional(),
+	/** The same number, if the last delivery reported growth. */
+	grownTo: z.number().optional(),
+	/** The incident has ended by leaving faulty sectors. It is resolved when they recover. */
+	leftFaults: z.boolean().optional(),
+});
+type OwnReceipt = z.infer<typeof receiptSchema>;
+export type ReceiptBody = Omit<OwnReceipt, 'wallMs'>;
+export type Receipt = OwnReceipt & { readonly author: NodeId };
+
+/** The subject is `RECEIVER/SHARD`. The shard is the first digit of the incident's id, which keeps statements small. */
+export const RECEIPTS: ValueType<OwnReceipt[]> = {
+	name: 'alert-receipts',
+	schema: z.array(receiptSchema),
+	epochs: limits.incidentEpochs,
+	renew: true,
+};
+
+export class Receipts {
+	readonly #values: Pick<SharedValues, 'publish' | 'retract' | 'list'>;
+	readonly #self: NodeId;
+	/** Undefined once this node no longer has the receiver. */
+	#receiver: string | undefined;
+	readonly #published = new Set<string>();
+	readonly #inTurn: InTurn;
+	/** Newest first. Also held in memory, because a node with a full disk cannot publish. */
+	#own: OwnReceipt[] = [];
+	#newest: ReadonlyMap<string, Receipt> = new Map();
+
+	constructor(
+		values: Pick<SharedValues, 'publish' | 'retract' | 'list'>,
+		self: NodeId,
+		receiver: string,
+		inTurn: InTurn,
+	) {
+		this.#inTurn = inTurn;
+		this.#values = values;
+		this.#self = self;
+		this.#receiver = receiver;
+		this.#save(this.#list().flatMap(({ author, value }) => (author === self ? value : [])));
+	}
+
+	/** Returns the nodes that have the receiver, in turn, and each incident's newest receipt. Drops outdated receipts. */
+	read(nowWallMs: number): { readonly senders: readonly NodeId[]; readonly newest: ReadonlyMap<string, Receipt> } {
+		const self = this.#self;
+		const others = this.#list().filter(({ author }) => author !== self);
+		this.#inherit(new Set([self, ...others.map(({ author }) => author)]));
+		const all = [...others, { author: self, value: this.#own }]
+			.flatMap(({ author, value }) => value.map((receipt) => ({ ...receipt, author })))
+			.sort((a, b) => a.wallMs - b.wallMs || (a.author < b.author ? -1 : 1));
+		const newest = new Map(all.map((receipt) => [receipt.incident.id, receipt]));
+		this.#newest = newest;
+		// A resolve must stay for as long as a dead sender's receipt says that the incident is firing.
+		const firing = new Set(all.filter(({ status }) => status === 'firing').map(({ incident }) => incident.id));
+		const kept = this.#own.filter(
+			({ incident: { id }, wallMs }) =>
+				newest.get(id)?.author === self && (firing.has(id) || nowWallMs - wallMs < limits.alertReceiptMs),
+		);
+		if (kept.length < this.#own.length) this.#save(kept);
+		return {
+			senders: this.#inTurn(this.#receiver ?? '', [self, ...new Set(others.map(({ author }) => author))]),
+			newest,
+		};
+	}
+
+	add(receipt: ReceiptBody, nowWallMs: number): void {
+		const { incident } = receipt;
+		// The previous sender's clock may be ahead.
+		const wallMs = Math.max(nowWallMs, (this.read(nowWallMs).newest.get(incident.id)?.wallMs ?? 0) + 1);
+		this.#save([{ ...receipt, wallMs }, ...this.#own.filter((old) => old.incident.id !== incident.id)]);
+	}
+
+	/** Continues under another receiver id, or under none. The other senders of the previous id inherit the receipts. */
+	moveTo(receiver: string | undefined): void {
+		for (const subject of this.#published) this.#values.retract(RECEIPTS, subject);
+		this.#published.clear();
+		this.#receiver = receiver;
+		const own = this.#own;
+		this.#own = [];
+		this.#save(own);
+	}
+
+	/** A sender's receipts vanish when it leaves the roster. Every other sender copies them, and one copy prevails. */
+	#inherit(senders: ReadonlySet<NodeId>): void {
+		const orphans = [...this.#newest.values()].filter(({ author }) => !senders.has(author));
+		if (orphans.length > 0) this.#save([...orphans.map(({ author: _author, ...receipt }) => receipt), ...this.#own]);
+	}
+
+	#list(): SharedValue<OwnReceipt[]>[] {
+		return this.#values.list(RECEIPTS).filter(({ subject }) => subject.startsWith(`${this.#receiver}/`));
+	}
+
+	#save(receipts: OwnReceipt[]): void {
+		const shardOf = ({ incident }: OwnReceipt): string => incident.id.charAt(0);
+		const changed = new Set(receipts).symmetricDifference(new Set(this.#own));
+		this.#own = receipts;
+		if (this.#receiver === undefined) return;
+		// Shard 0 is published even when empty, which shows that this node has the receiver.
+		for (const shard of new Set(['0', ...changed.values().map(shardOf)])) {
+			const entries = receipts.filter((receipt) => shardOf(receipt) === shard);
+			const subject = `${this.#receiver}/${shard}`;
+			this.#published.add(subject);
+			this.#values.publish(RECEIPTS, subject, fitStatement(entries));
+		}
+	}
+}

@@ -1,0 +1,163 @@
+/** The HTTP requests to a webhook, to Alertmanager and to a dead man's switch (docs/monitoring.md). */
+import { hash } from 'node:crypto';
+import { unescape as unescapeUrl } from 'node:querystring';
+import { z } from 'zod';
+import { isPosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import { registerSecret } from '../../../domain/safe-text.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Http } from '../../../ports/http.ts';
+import { withTimeout } from '../../base/runtime/with-timeout.ts';
+import { headline } from '../alarms/incident.ts';
+import { bodyLines, type Notification } from './notification.ts';
+import { formatOf, timestamp, type WebhookRequest } from './webhook-formats.ts';
+
+const REFUSAL_BYTES = 16_384;
+const ACCEPTED = { errcode: 0, code: 0, ok: true };
+const Refusal = z
+	.object({
+		errcode: z.coerce.number().int().catch(0),
+		code: z.coerce.number().int().catch(0),
+		ok: z.boolean().catch(true),
+	})
+	.catch(ACCEPTED);
+
+export type ReceiverKind = 'webhook' | 'alertmanager' | 'heartbeat';
+
+export interface Receiver {
+	readonly kind: ReceiverKind;
+	/** The same on all nodes that have this URL. */
+	readonly id: string;
+	/** The same for two URLs that differ only in what can be a secret: credentials, path or query. */
+	readonly server: string;
+	/** Names the receiver without its credentials, path or query. */
+	readonly label: string;
+	/** Resolves with the cause of a failure, or with null. A heartbeat takes no notifications. */
+	send(notifications: readonly Notification[]): Promise<string | null>;
+}
+
+export interface ReceiverOptions {
+	readonly network: string;
+	readonly clock: Clock;
+	readonly http: Pick<Http, 'fetch'>;
+	readonly signal: AbortSignal;
+}
+
+/** Receivers that share a host are numbered in config order, so that each has its own label. */
+export function httpReceivers(kind: ReceiverKind, addresses: readonly string[], options: ReceiverOptions): Receiver[] {
+	const all = addresses.map((address) => httpReceiver(kind, address, options));
+	return all.map((receiver, index) => {
+		const isAmbiguous = all.some((other) => other !== receiver && other.label === receiver.label);
+		return isAmbiguous ? { ...receiver, label: `${receiver.label} #${index + 1}` } : receiver;
+	});
+}
+
+export function httpReceiver(kind: ReceiverKind, address: string, options: ReceiverOptions): Receiver {
+	const url = new URL(address);
+	const headers: Record<string, string> = { 'content-type': 'application/json', 'user-agent': 'poster-node' };
+	if (url.href !== `${url.origin}/`) registerSecret(address);
+	// `fetch` refuses a URL with credentials.
+	if (url.username !== '' || url.password !== '') {
+		headers['authorization'] =
+			`Basic ${Buffer.from(unescapeUrl(`${url.username}:${url.password}`)).toString('base64')}`;
+		url.username = '';
+		url.password = '';
+	}
+	if (kind === 'alertmanager') url.pathname = url.pathname.replace(/(\/api\/v[12](\/alerts)?)?\/*$/, '/api/v2/alerts');
+	const post = (body: object, query: WebhookRequest['query'] = {}): Promise<string | null> => {
+		const target = new URL(url);
+		for (const [name, value] of Object.entries(query)) target.searchParams.set(name, value);
+		return request(target, { method: 'POST', headers, body: JSON.stringify(body) }, options);
+	};
+	const { requires, requests } = formatOf(url);
+	// The fragment holds what the service takes outside the URL. `fetch` never sends it.
+	const fragment = new URLSearchParams(url.hash.slice(1).replaceAll('+', '%2B'));
+	for (const secret of fragment.values()) registerSecret(secret);
+	const settings = new URLSearchParams([...fragment, ...url.searchParams]);
+	const send: Receiver['send'] = async (notifications) => {
+		if (kind === 'heartbeat') return request(url, { headers }, options);
+		if (kind === 'alertmanager') return post(notifications.map((one) => alertmanagerAlert(one, options)));
+		if (requires !== undefined && !settings.get(requires[0])) return `its URL must end with ${requires[1]}`;
+		const context = { network: options.network, wallMs: options.clock.wallMs(), settings };
+		for (const { body, query } of notifications.flatMap((one) => requests(one, context))) {
+			const failure = await post(body, query);
+			if (failure !== null) return failure;
+		}
+		return null;
+	};
+	const label = `${kind} ${url.host}`;
+	return { kind, id: hash('sha256', `${kind} ${url.href}`).slice(0, 16), server: label, label, send };
+}
+
+/** Returns only a status or an error code, because a response or an error message may quote the URL. */
+async function request(url: URL, init: RequestInit, { clock, http, signal }: ReceiverOptions): Promise<string | null> {
+	const exchange = async (late: AbortSignal): Promise<string | null> => {
+		// A followed redirect would turn the POST into a GET and lose the notification.
+		const response = await http.fetch(url, { ...init, redirect: 'manual', signal: late });
+		if (response.ok && init.method === 'POST') return refusalIn(await shortBody(response));
+		await response.body?.cancel();
+		return response.ok ? null : `the receiver answered HTTP ${response.status}`;
+	};
+	try {
+		return await withTimeout(clock, { signal, timeoutMs: limits.alertRequestMs }, exchange, 'alert-timeout');
+	} catch (error) {
+		if (isPosterError(error, 'alert-timeout'))
+			return `the receiver did not answer within ${limits.alertRequestMs / 1000} s`;
+		const code = (error as { cause?: { code?: string } }).cause?.code;
+		return `the connection failed${code === undefined ? '' : ` (${code})`}`;
+	}
+}
+
+/** Chat services report a refusal in the body of an HTTP 200. Some other receivers repeat their HTTP status as `code`. */
+function refusalIn(body: string): string | null {
+	const { errcode, code, ok } = Refusal.parse(parseJson(body));
+	const failed = errcode || (code >= 200 && code < 300 ? 0 : code);
+	if (failed !== 0) return `the receiver refused the notification with code ${failed}`;
+	return ok ? null : 'the receiver refused the notification';
+}
+
+function parseJson(text: string): unknown {
+	try {
+		return JSON.parse(text);
+	} catch {
+		return undefined;
+	}
+}
+
+/** A long or broken body is no refusal, so it counts as empty. */
+async function shortBody({ body }: Response): Promise<string> {
+	let bytes = Buffer.alloc(0);
+	try {
+		for await (const chunk of body ?? []) {
+			bytes = Buffer.concat([bytes, chunk]);
+			if (bytes.length > REFUSAL_BYTES) return '';
+		}
+	} catch {
+		return '';
+	}
+	return bytes.toString();
+}
+
+/** https://prometheus.io/docs/alerting/latest/alerts_api. The labels identify the alert, so none names the sender. */
+function alertmanagerAlert(notification: Notification, { network, clock }: ReceiverOptions): object {
+	const { status, incident, grownTo } = notification;
+	const { code, subject, severity, scope, nodes, fix, sinceWallMs } = incident;
+	const now = clock.wallMs();
+	return {
+		labels: {
+			alertname: code,
+			job: 'poster-node',
+			network,
+			severity,
+			subject,
+			...(scope === 'node' && { instance: nodes[0] }),
+			// Alertmanager notifies again only if a label changes.
+			...(grownTo !== undefined && { sectors: String(grownTo) }),
+		},
+		annotations: { summary: headline(incident), description: bodyLines(notification).join('\n'), action: fix },
+		// The reporter's clock may be ahead, and Alertmanager refuses an alert that ends before it starts.
+		startsAt: timestamp(Math.min(sinceWallMs, now)),
+		// Nothing resolves a test alert. It must outlive Alertmanager's `group_wait`, 30 s by default.
+		endsAt: timestamp(status === 'resolved' ? now : now + (code === 'test' ? limits.alertTestMs : limits.alertValidMs)),
+	};
+}

@@ -1,0 +1,104 @@
+/** Serves `alerts ack`, `alerts mute`, `alerts unack` and `alerts unmute`. */
+import { z } from 'zod';
+import type { MemberView } from '../../../core/reader.ts';
+import { ALARMS } from '../../../domain/alarms.ts';
+import { expected, PosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import { readJson } from '../../base/control/body.ts';
+import type { Query } from '../../base/messaging/queries.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { type Group, groupsOf } from '../alarms/group.ts';
+import type { Alerts } from './alerts.ts';
+import { type Silence, silenceSchema } from './silences.ts';
+
+const name = z.string().min(1).max(limits.extensionKeyChars);
+const terms = {
+	forMs: z.int().min(1).max(limits.silenceMaxMs),
+	reason: z.string().max(limits.silenceReasonChars).default(''),
+};
+/** An id, the start of one, or an alarm code. Without it, the request applies to all. */
+const target = name.optional();
+const AckBody = z.strictObject({ target, ...terms });
+const MuteBody = z.strictObject({ node: name.optional(), code: name.optional(), ...terms });
+const EndBody = z.strictObject({ target });
+
+export interface SilenceReport {
+	/** The acks or mutes that the request set or ended. */
+	readonly silences: readonly Silence[];
+	/** The names of the members that have not confirmed it. They learn it when they return, from release 0.4 on. */
+	readonly unreached: readonly string[];
+}
+
+const HAND_OVER: Query<Silence, null> = {
+	name: 'alert-silence',
+	callers: 'members',
+	request: silenceSchema,
+	response: z.null(),
+};
+
+export function silenceRoutes(parts: Needs<'control' | 'core' | 'roster' | 'queries'>, alerts: Alerts): void {
+	const { control, core, roster, queries } = parts;
+	queries.handle(HAND_OVER, (silence) => {
+		alerts.silences.adopt(silence);
+		return null;
+	});
+	/** The operator may stop this node right after the command, before its statement has spread. */
+	const handOver = async (silences: readonly Silence[]): Promise<SilenceReport> => {
+		const tell = async ({ id, name, self, isUp }: MemberView): Promise<string[]> => {
+			for (const silence of self ? [] : silences) {
+				const options = { timeoutMs: limits.operatorAnswerMs };
+				if (!isUp || (await queries.ask(id, HAND_OVER, silence, options).catch(expected)) !== null) return [name];
+			}
+			return [];
+		};
+		return { silences, unreached: (await Promise.all(core.members().map(tell))).flat().sort() };
+	};
+	const by = (): string => core.nameOf(core.self);
+	control.routes.post('/alerts/ack', async (context) => {
+		const { target, ...rest } = await readJson(context, AckBody);
+		const groups = chooseGroups(groupsOf(alerts.report().incidents), target);
+		return context.json(await handOver(groups.map((group) => alerts.silences.ack(group, { ...rest, by: by() }))));
+	});
+	control.routes.post('/alerts/mute', async (context) => {
+		const { node, code, ...rest } = await readJson(context, MuteBody);
+		const names = roster().peers.map((peer) => peer.name);
+		if (node !== undefined && !names.includes(node)) {
+			throw unknown(`the roster has no member ${node}`, `Its members are: ${names.sort().join(', ')}`);
+		}
+		// A member with a later release may raise a code that this one lacks.
+		const codes = [...Object.keys(ALARMS), ...alerts.report().incidents.map((incident) => incident.code)];
+		if (code !== undefined && !codes.includes(code)) {
+			throw unknown(`there is no alarm ${code}`, 'docs/alarms.md lists the codes.');
+		}
+		return context.json(await handOver([alerts.silences.mute({ node, code }, { ...rest, by: by() })]));
+	});
+	for (const kind of ['ack', 'mute'] as const) {
+		control.routes.post(`/alerts/un${kind}`, async (context) => {
+			const { target } = await readJson(context, EndBody);
+			const all = alerts.silences.list().filter((silence) => silence.kind === kind);
+			const silences = all.filter(({ id, node, code, incident }) => isNamed(target, id, node, code, incident?.code));
+			if (target !== undefined && silences.length === 0) throw unknown(`no ${kind} matches ${target}`, LIST_ADVICE);
+			return context.json(await handOver(silences.map((silence) => alerts.silences.end(silence))));
+		});
+	}
+}
+
+const LIST_ADVICE = '`poster-node alerts` lists the incidents, acks and mutes with their ids.';
+const MIN_ID_CHARS = 4;
+
+function isNamed(target: string | undefined, id: string, ...names: (string | undefined)[]): boolean {
+	return target === undefined || names.includes(target) || (target.length >= MIN_ID_CHARS && id.startsWith(target));
+}
+
+/** Naming a consequence acknowledges its cause. */
+function chooseGroups(groups: readonly Group[], target: string | undefined): readonly Group[] {
+	const chosen = groups.filter(({ cause, consequences }) =>
+		[cause, ...consequences].some(({ id, code }) => isNamed(target, id, code)),
+	);
+	if (target !== undefined && chosen.length === 0) throw unknown(`no open incident matches ${target}`, LIST_ADVICE);
+	return chosen;
+}
+
+function unknown(message: string, advice: string): PosterError {
+	return new PosterError('alerts-unknown', message, { advice });
+}

@@ -1,0 +1,140 @@
+/** The request bodies of webhooks. The path of a URL shows which service it belongs to, also behind a proxy. */
+import { createHmac } from 'node:crypto';
+import { headline } from '../alarms/incident.ts';
+import { bodyLines, type Notification, notificationText } from './notification.ts';
+
+export interface FormatContext {
+	readonly network: string;
+	readonly wallMs: number;
+	/** The values in the URL's query and fragment. */
+	readonly settings: URLSearchParams;
+}
+
+export interface WebhookRequest {
+	readonly body: object;
+	/** Added to the URL's query. */
+	readonly query?: Readonly<Record<string, string>>;
+}
+
+interface Format {
+	readonly path: RegExp;
+	/** A setting without which the service refuses every request, and how to add it. */
+	readonly requires?: readonly [setting: string, example: string];
+	readonly requests: (notification: Notification, context: FormatContext) => readonly WebhookRequest[];
+}
+
+/** The longest texts that the services accept, or less. Some count characters, which take at least a byte each. */
+const TEXT_BYTES = { pagerDutySummary: 1_024, discord: 1_990, weCom: 2_048, others: 4_096 };
+const CUT = '…\n';
+
+const FORMATS: readonly Format[] = [
+	{ path: /\/v2\/enqueue$/, requires: ['routing_key', '#routing_key=KEY'], requests: pagerDuty },
+	{ path: /\/bot\d+:[\w-]+\/sendMessage$/i, requires: ['chat_id', '?chat_id=ID'], requests: telegram },
+	{ path: /\/services\/T\w+\/B\w+\/\w+$/, requests: slack },
+	{ path: /\/api(\/v\d+)?\/webhooks\/\d+\/[\w-]+$/, requests: discord },
+	{ path: /\/open-apis\/bot\/v2\/hook\/[\w-]+$/, requests: feishu },
+	{ path: /\/robot\/send$/, requests: dingTalk },
+	{ path: /\/cgi-bin\/webhook\/send$/, requests: weCom },
+];
+
+export function formatOf({ pathname }: URL): Omit<Format, 'path'> {
+	return FORMATS.find(({ path }) => path.test(pathname.replace(/\/+$/, ''))) ?? { requests: plain };
+}
+
+export const timestamp = (wallMs: number): string => new Date(wallMs).toISOString();
+
+function plain(notification: Notification, { network, wallMs }: FormatContext): readonly WebhookRequest[] {
+	const { status, incident, consequences = [], verdicts = [] } = notification;
+	const { sinceWallMs, scope: _scope, ...fields } = incident;
+	const body = {
+		status,
+		...fields,
+		consequences: consequences.map(({ sinceWallMs: _since, scope: _scope, ...rest }) => rest),
+		verdicts,
+		network,
+		startsAt: timestamp(sinceWallMs),
+		endsAt: status === 'firing' ? null : timestamp(wallMs),
+		text: notificationText(notification),
+	};
+	return [{ body }];
+}
+
+/**
+ * Events API v2. A repeated trigger pages nobody. So a warning that turns critical gets an alert of its own, and any other
+ * repeat first ends the open alert.
+ */
+function pagerDuty(notification: Notification, { network, settings }: FormatContext): readonly WebhookRequest[] {
+	const { id, code, severity, node, nodes, fix, sinceWallMs } = notification.incident;
+	const event = (action: string, of: string): object => ({
+		routing_key: settings.get('routing_key'),
+		event_action: action,
+		dedup_key: `poster-node/${network}/${id}/${of}`,
+	});
+	if (notification.status === 'resolved') return ['critical', 'warning'].map((of) => ({ body: event('resolve', of) }));
+	const payload = {
+		summary: firstBytes(headline(notification.incident), TEXT_BYTES.pagerDutySummary),
+		source: node ?? nodes[0] ?? network,
+		severity,
+		timestamp: timestamp(sinceWallMs),
+		class: code,
+		custom_details: { description: bodyLines(notification).join('\n'), fix },
+	};
+	const ended = notification.isRepeat ? [{ body: event('resolve', severity) }] : [];
+	return [...ended, { body: { ...event('trigger', severity), payload } }];
+}
+
+/** Without `parse_mode`, Telegram interprets no markup. */
+function telegram(notification: Notification, { settings }: FormatContext): readonly WebhookRequest[] {
+	return [{ body: { chat_id: settings.get('chat_id'), text: fit(notificationText(notification), TEXT_BYTES.others) } }];
+}
+
+/** Slack interprets `<!channel>` and `<URL|label>` even without `mrkdwn`. */
+function slack(notification: Notification): readonly WebhookRequest[] {
+	const shown = fit(notificationText(notification), TEXT_BYTES.others);
+	const text = shown.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+	return [{ body: { text, mrkdwn: false } }];
+}
+
+/** A code block keeps Markdown from applying. Without `wait`, Discord reports success before it has saved the message. */
+function discord(notification: Notification): readonly WebhookRequest[] {
+	const text = fit(notificationText(notification).replace(/`(?=`)/g, '` '), TEXT_BYTES.discord);
+	return [{ body: { content: `\`\`\`\n${text}\n\`\`\``, allowed_mentions: { parse: [] } }, query: { wait: 'true' } }];
+}
+
+/** Feishu and Lark sign the empty string, with the time and the secret as the key. */
+function feishu(notification: Notification, { wallMs, settings }: FormatContext): readonly WebhookRequest[] {
+	const [secret, seconds] = [settings.get('secret'), String(Math.floor(wallMs / 1000))];
+	const signature = secret === null ? {} : { timestamp: seconds, sign: hmac(`${seconds}\n${secret}`, '') };
+	return [{ body: { ...signature, msg_type: 'text', content: { text: untagged(notification, TEXT_BYTES.others) } } }];
+}
+
+function dingTalk(notification: Notification, { wallMs, settings }: FormatContext): readonly WebhookRequest[] {
+	const secret = settings.get('secret');
+	const query = secret === null ? {} : { timestamp: String(wallMs), sign: hmac(secret, `${wallMs}\n${secret}`) };
+	const content = fit(notificationText(notification), TEXT_BYTES.others);
+	return [{ body: { msgtype: 'text', text: { content } }, query }];
+}
+
+function weCom(notification: Notification): readonly WebhookRequest[] {
+	return [{ body: { msgtype: 'text', text: { content: untagged(notification, TEXT_BYTES.weCom) } } }];
+}
+
+function hmac(key: string, text: string): string {
+	return createHmac('sha256', key).update(text).digest('base64');
+}
+
+/** Feishu and WeCom mention users by tags, and have no escape for them. */
+function untagged(notification: Notification, bytes: number): string {
+	return fit(notificationText(notification).replace(/<(?=\S)/g, '< '), bytes);
+}
+
+/** Cuts a long text before its last line, which holds the fix. */
+function fit(text: string, bytes: number): string {
+	if (Buffer.byteLength(text) <= bytes) return text;
+	const last = firstBytes(text.slice(text.lastIndexOf('\n') + 1), bytes / 2);
+	return firstBytes(text, bytes - Buffer.byteLength(CUT + last)) + CUT + last;
+}
+
+function firstBytes(text: string, bytes: number): string {
+	return text.slice(0, new TextEncoder().encodeInto(text, new Uint8Array(bytes)).read);
+}

@@ -1,0 +1,121 @@
+/** Detects a full node that answers but does not keep up with the chain, and a network upgrade that this release predates. */
+
+import type { TipSet } from '../../../../domain/chain.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { coarseDuration, powerText } from '../../../../domain/text.ts';
+import type { Chain } from '../../../../ports/chain.ts';
+import type { Clock } from '../../../../ports/clock.ts';
+import type { MinerSummary } from '../sectors/api.ts';
+import type { HealthAlarm } from '../sectors/sector-alarms.ts';
+
+/** The newest network version that this release was tested with. */
+export const KNOWN_NETWORK_VERSION = 28;
+
+export interface FullNodeOptions {
+	readonly name: () => string;
+	/** Undefined while the full node is unreachable. */
+	readonly head: () => TipSet | undefined;
+	/** The epoch that the other chain nodes report, or -1. */
+	readonly meshEpoch: () => number;
+	readonly epochMs: () => number;
+	/** Block timestamps follow the wall clock only on public networks. */
+	readonly isPublic: boolean;
+}
+
+export class FullNodeWatch {
+	readonly head: FullNodeOptions['head'];
+	readonly #clock: Clock;
+	readonly #options: FullNodeOptions;
+	#progress: { readonly height: number; readonly at: number; readonly minMs: number } | undefined;
+	/** The first head of the current network version, if this node saw the version change. */
+	#upgradeEpoch: number | undefined;
+	#version: { readonly value: number; readonly at: TipSet } | undefined;
+
+	constructor(clock: Clock, options: FullNodeOptions) {
+		this.#clock = clock;
+		this.#options = options;
+		this.head = options.head;
+	}
+
+	get isHealthy(): boolean {
+		return this.head() !== undefined && this.#epochsBehind() === 0;
+	}
+
+	async readVersion(chain: Pick<Chain, 'networkVersion'>): Promise<void> {
+		const at = this.head();
+		if (at === undefined || at === this.#version?.at) return;
+		const value = await chain.networkVersion(at.key);
+		if (value > (this.#version?.value ?? value)) this.#upgradeEpoch = at.height;
+		this.#version = { value, at };
+	}
+
+	alarms(miners: readonly MinerSummary[]): readonly HealthAlarm[] {
+		const version = this.#version?.value ?? 0;
+		const behind = this.#epochsBehind();
+		const alarms = behind > 0 ? [this.#stalled(behind, miners)] : [];
+		if (version <= KNOWN_NETWORK_VERSION) return alarms;
+		const reason = `The network is at version ${version}, and this release knows versions up to ${KNOWN_NETWORK_VERSION}. Proving continues.`;
+		const advice = 'Upgrade poster-node, and check that the next proofs land.';
+		return [
+			...alarms,
+			{ code: 'network-version-unknown', subject: `nv${version}`, facts: { reason, advice, version } },
+		];
+	}
+
+	#stalled(epochsBehind: number, miners: readonly MinerSummary[]): HealthAlarm {
+		const node = this.#options.name();
+		const epoch = this.#progress?.height ?? 0;
+		// The first tipset of a version becomes the head before the full node migrates the state to execute it.
+		const isMigrating = this.#upgradeEpoch !== undefined && epoch - this.#upgradeEpoch < limits.chainStallEpochs;
+		const state = isMigrating
+			? `has paused at the network upgrade to version ${this.#version?.value}`
+			: 'is stalled or syncing';
+		const stalled = `The full node of ${node} ${state}: its head, epoch ${epoch}, is about ${epochsBehind} epochs old.`;
+		const advice = isMigrating
+			? "Follow the upgrade's migration in the full node's log and with `lotus sync status`. Do not restart the full node while it runs."
+			: "Check the full node's sync status, peers and disk, and that its version supports the last network upgrade. Add another one to [chain] fallback.";
+		const alarm = {
+			code: 'chain-stalled',
+			subject: node,
+			facts: { reason: stalled, advice, node, epoch, epochsBehind },
+		} as const;
+		const [next] = miners
+			.flatMap(({ miner, sectorSize, deadlines }) => deadlines.map((one) => ({ ...one, miner, sectorSize })))
+			.filter(
+				({ close, provenPartitions, duePartitions }) =>
+					provenPartitions < duePartitions && close > epoch + epochsBehind,
+			)
+			.sort((a, b) => a.close - b.close);
+		if (next === undefined) return alarm;
+		const { miner, index: deadline } = next;
+		const count = next.live - next.faulty + next.recovering;
+		const [powerBytes, epochsLeft] = [count * next.sectorSize, next.close - epoch - epochsBehind];
+		const left = coarseDuration(epochsLeft * this.#options.epochMs());
+		// The stall concerns every miner, so the figures of one would be wrong for the others.
+		if (miners.length > 1) {
+			const reason = `${stalled} The next deadline of its ${miners.length} miners closes in ${left}.`;
+			return { ...alarm, facts: { ...alarm.facts, reason, epochsLeft } };
+		}
+		const reason = `${stalled} Deadline ${deadline} of ${miner} (${powerText(powerBytes)}) closes in ${left}.`;
+		return { ...alarm, facts: { ...alarm.facts, reason, miner, deadline, count, powerBytes, epochsLeft } };
+	}
+
+	/** Returns 0 for a lag that null rounds can explain. */
+	#epochsBehind(): number {
+		const { meshEpoch, epochMs, isPublic } = this.#options;
+		const head = this.head();
+		if (head === undefined) return 0;
+		const now = this.#clock.now();
+		if (this.#progress?.height !== head.height) {
+			const minMs = this.#progress === undefined ? limits.chainStallStartMs : limits.chainStallMinMs;
+			this.#progress = { height: head.height, at: now, minMs };
+		}
+		const quietMs = now - this.#progress.at;
+		const ageMs = Math.max(
+			quietMs < this.#progress.minMs ? 0 : quietMs,
+			isPublic ? this.#clock.wallMs() - head.timestamp * 1000 : 0,
+		);
+		const behind = Math.max(Math.floor(ageMs / epochMs()), meshEpoch() - head.height);
+		return behind < limits.chainStallEpochs ? 0 : behind;
+	}
+}

@@ -1,0 +1,85 @@
+/** Turns what this node observes into past events, and remembers the names of members that leave the roster. */
+import { z } from 'zod';
+import { minerAddress } from '../../../../codec/address.ts';
+import type { CoreReader } from '../../../../core/reader.ts';
+import type { WorkId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import type { ControlEvent } from '../../../base/runtime/event-hub.ts';
+import type { EventLog } from './events.ts';
+import { PastEvent } from './past-event.ts';
+import { read, writeOf } from './table.ts';
+
+/** The names of the last roster, by peer id. They show who was removed while this node was stopped. */
+const NAMES_KEY = 'history/names';
+const Names = z.record(z.string(), z.string());
+
+type Parts = Needs<'clock' | 'store' | 'roster'> & { readonly core: Pick<CoreReader, 'itemOf'> };
+
+export class EventSources {
+	readonly #parts: Parts;
+	readonly #events: EventLog;
+	#names: Record<string, string> = {};
+	#savedNames = '';
+
+	constructor(parts: Parts, events: EventLog) {
+		this.#parts = parts;
+		this.#events = events;
+	}
+
+	async load(): Promise<void> {
+		this.#names = read(Names, await this.#parts.store.get(NAMES_KEY)) ?? {};
+	}
+
+	/** Also knows members that have left the roster. Returns any other text unchanged. */
+	nameOf(id: string): string {
+		const member = this.#parts.roster().peers.find((peer) => peer.id === id);
+		const removal = (): PastEvent | undefined => this.#events.list().find((event) => event.id === id);
+		return member?.name ?? this.#names[id] ?? removal()?.nodes[0] ?? id;
+	}
+
+	onEvent({ type, wallMs, facts }: ControlEvent): void {
+		const item = type === 'included' ? this.#parts.core.itemOf(facts['work'] as WorkId) : undefined;
+		if (item?.kind === 'recovery') {
+			const miner = minerAddress(item.miner);
+			const summary = `Sectors of ${miner} deadline ${item.deadline} were declared recovered at epoch ${facts['height']}`;
+			this.#add({ kind: 'recovery', id: facts['cid'], wallMs, endWallMs: wallMs, summary, miners: [miner], nodes: [] });
+		}
+		if (type !== 'incident-ended') return;
+		const { sinceWallMs, miners, nodes, ...rest } = facts;
+		const since = Math.min(Number(sinceWallMs), wallMs);
+		const list = (names: unknown): string[] =>
+			String(names)
+				.split(',')
+				.filter((name) => name !== '');
+		this.#add({
+			...rest,
+			kind: 'incident',
+			wallMs: since,
+			endWallMs: wallMs,
+			miners: list(miners),
+			nodes: list(nodes),
+		});
+	}
+
+	/** Records the members that have left the roster. */
+	async save(): Promise<void> {
+		const { clock, store, roster } = this.#parts;
+		const names = Object.fromEntries(roster().peers.map(({ id, name }) => [id, name]));
+		const wallMs = clock.wallMs();
+		for (const [id, name] of Object.entries(this.#names).slice(0, limits.rosterPeers)) {
+			if (id in names) continue;
+			const summary = `${name} was removed from the roster`;
+			this.#add({ kind: 'member-removed', id, wallMs, endWallMs: wallMs, summary, miners: [], nodes: [name] });
+		}
+		this.#names = names;
+		await this.#events.save();
+		if (JSON.stringify(names) !== this.#savedNames) await store.write([writeOf(NAMES_KEY, names)]);
+		this.#savedNames = JSON.stringify(names);
+	}
+
+	#add(fields: object): void {
+		const event = PastEvent.safeParse(fields).data;
+		if (event !== undefined) this.#events.add(event);
+	}
+}

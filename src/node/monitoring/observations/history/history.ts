@@ -1,0 +1,26 @@
+/** The partitions' table of the history. */
+import type { Clock } from '../../../../ports/clock.ts';
+import type { Store } from '../../../../ports/store.ts';
+import { type HistoryFilter, type HistoryReport, HistoryRow, mergeRows, rowKey } from './row.ts';
+import { Table, type TableKind } from './table.ts';
+
+const PARTITIONS: TableKind<HistoryRow> = {
+	prefix: 'history/',
+	schema: HistoryRow,
+	key: rowKey,
+	merge: mergeRows,
+	compare: (a, b) => a.partition - b.partition,
+};
+
+export class History extends Table<HistoryRow> {
+	constructor(store: Store, clock: Clock, maxRows?: number) {
+		super(PARTITIONS, store, clock, maxRows);
+	}
+
+	report({ miner, sinceWallMs = 0, limit = Infinity }: HistoryFilter = {}): HistoryReport {
+		const rows = this.byTime().filter((row) => row.wallMs >= sinceWallMs && (miner ?? row.miner) === row.miner);
+		const totals = { proven: 0, missed: 0, posted: 0, landed: 0 };
+		for (const { outcome } of rows) totals[outcome]++;
+		return { totals, rows: rows.slice(Math.max(0, rows.length - limit)) };
+	}
+}

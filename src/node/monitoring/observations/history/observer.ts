@@ -1,0 +1,167 @@
+/** Turns what this node's core knows about partitions into history rows. */
+import { minerAddress } from '../../../../codec/address.ts';
+import type { CoreReader, Outcome, PartitionView } from '../../../../core/reader.ts';
+import { setBounded } from '../../../../domain/bounded-map.ts';
+import type { NodeId, WorkId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { Clock } from '../../../../ports/clock.ts';
+import type { ControlEvent } from '../../../base/runtime/event-hub.ts';
+import type { StepMs } from '../../../base/runtime/step-times.ts';
+import type { History } from './history.ts';
+import { type HistoryRow, rowKey } from './row.ts';
+
+/** Facts that the core reports once and does not keep. */
+interface Notes {
+	receipt?: { readonly cid: string; readonly gasUsed: number; readonly fee: string | null };
+	/** Monotonic times. */
+	provenAt?: number;
+	landedAt?: number;
+	/** The epoch since which the local full node shows the partition as posted. Null while it shows it as due. */
+	postedEpoch?: number | null;
+}
+
+export class OutcomeObserver {
+	readonly #core: CoreReader;
+	readonly #clock: Clock;
+	readonly #history: History;
+	readonly #notes = new WeakMap<PartitionView, Notes>();
+	/** New proofs whose step times have not been fetched. */
+	readonly #untimed = new Map<string, { readonly row: HistoryRow; readonly prover: NodeId }>();
+	readonly #nameOf: (id: NodeId) => string;
+
+	constructor(core: CoreReader, clock: Clock, history: History, nameOf = (id: NodeId): string => core.nameOf(id)) {
+		this.#nameOf = nameOf;
+		this.#core = core;
+		this.#clock = clock;
+		this.#history = history;
+	}
+
+	onEvent({ type, facts }: ControlEvent): void {
+		const { work, cid, gasUsed, fee, reason } = facts;
+		const partition = typeof work === 'string' ? this.#core.partition(work as WorkId) : undefined;
+		if (partition === undefined || partition.item.kind === 'dry') return;
+		if (type === 'included' && typeof cid === 'string' && typeof gasUsed === 'number') {
+			this.#notesOf(partition).receipt = { cid, gasUsed, fee: typeof fee === 'string' ? fee : null };
+		}
+		if (type !== 'result-stored' || reason === 'recovered') return;
+		this.#notesOf(partition).provenAt ??= this.#clock.now();
+		// Build the row now, because the core drops an outside request soon after its proof.
+		const row = this.#rowOf(partition);
+		if (row !== null) setBounded(this.#untimed, row.work, { row, prover: facts['peer'] as NodeId }, limits.works);
+	}
+
+	/** Notes when proofs appear on chain. A message shows in the state one epoch after its inclusion. */
+	watchChain(): void {
+		const { own: head } = this.#core.epochMarks();
+		if (head === null) return;
+		for (const partition of this.#core.partitions()) {
+			const notes = this.#notesOf(partition);
+			if (partition.posted) {
+				if (notes.postedEpoch === null) notes.landedAt = head.at - this.#core.longEpochMs();
+				notes.postedEpoch ??= head.epoch;
+			} else if (partition.localView === 'agrees') notes.postedEpoch = null;
+		}
+	}
+
+	/** Records every partition whose row can still change. */
+	record(): void {
+		for (const { row } of this.#untimed.values()) this.#history.add(row);
+		for (const partition of this.#core.partitions()) {
+			const { outcome, leadMs } = this.#storedRow(partition) ?? {};
+			const isFinal = outcome === 'landed' || (outcome === 'posted' && leadMs !== null);
+			const row = isFinal || partition.item.kind === 'dry' ? null : this.#rowOf(partition);
+			if (row !== null) this.#history.add(row);
+		}
+	}
+
+	/** Adds the step times of new proofs. Only their provers know them. */
+	async addTimes(ask: (prover: NodeId, work: WorkId) => Promise<StepMs>): Promise<void> {
+		const byProver = Map.groupBy(this.#untimed.values(), ({ prover }) => prover);
+		for (const { row } of this.#untimed.values()) this.#history.add(row);
+		this.#untimed.clear();
+		await Promise.all(
+			byProver.values().map(async (proofs) => {
+				for (const { row, prover } of proofs) {
+					const stepMs = await ask(prover, row.work as WorkId);
+					if (stepMs.prove !== undefined) this.#history.add({ ...row, stepMs: { ...stepMs } });
+				}
+			}),
+		);
+	}
+
+	#storedRow({ item: { id, kind, miner, close, partition } }: PartitionView): HistoryRow | undefined {
+		return this.#history.get(rowKey({ work: id, kind, miner: minerAddress(miner), close, partition }));
+	}
+
+	#notesOf(partition: PartitionView): Notes {
+		const notes = this.#notes.get(partition) ?? {};
+		this.#notes.set(partition, notes);
+		return notes;
+	}
+
+	#rowOf(partition: PartitionView): HistoryRow | null {
+		const core = this.#core;
+		const { item } = partition;
+		const epoch = core.epoch();
+		// Without an epoch, a partition restored from the store would get today's date.
+		if (item.kind === 'post' && epoch < 0) return null;
+		const epochMs = core.longEpochMs();
+		const known = core.outcomeOf(partition);
+		const notes = this.#notesOf(partition);
+		const outcome = settledOutcome(known, epoch - item.close, epoch - (notes.postedEpoch ?? epoch));
+		if (outcome === null) return null;
+		const { result } = known;
+		const landed = outcome === 'landed' ? known.message : null;
+		const message = outcome === 'missed' ? known.message : landed;
+		const receipt = notes.receipt?.cid === landed?.cid ? notes.receipt : undefined;
+		const isExternal = outcome === 'posted' && known.message === null;
+		const includedAt = isExternal ? seenIncludedAt(notes, item.close) : (landed?.includedAt ?? null);
+		const stored = this.#storedRow(partition);
+		return {
+			work: item.id,
+			kind: item.kind,
+			miner: minerAddress(item.miner),
+			deadline: item.deadline,
+			partition: item.partition,
+			close: item.close,
+			wallMs: stored?.wallMs ?? Math.max(0, this.#clock.wallMs() - Math.max(0, epoch - item.close) * epochMs),
+			outcome,
+			sectors: item.sectorCount,
+			skipped: (landed ?? result)?.skipped ?? null,
+			prover: result && this.#nameOf(result.prover),
+			signer: message?.signer ? this.#nameOf(message.signer) : null,
+			proveMs: result && Math.round(result.proveMs),
+			stepMs: null,
+			message: message?.cid ?? null,
+			includedAt,
+			gasUsed: receipt?.gasUsed ?? null,
+			fee: receipt?.fee ?? null,
+			...marginOf(item.close, includedAt, epochMs),
+			leadMs: isExternal ? leadOf(notes) : null,
+		};
+	}
+}
+
+/** The latest epoch at which another system's proof can have landed. Null unless this node saw it appear. */
+function seenIncludedAt({ landedAt, postedEpoch }: Notes, close: number): number | null {
+	return landedAt === undefined || postedEpoch == null ? null : Math.min(postedEpoch, close) - 1;
+}
+
+function leadOf({ provenAt, landedAt }: Notes): number | null {
+	return provenAt === undefined || landedAt === undefined ? null : landedAt - provenAt;
+}
+
+function marginOf(close: number, at: number | null, epochMs: number): Pick<HistoryRow, 'marginEpochs' | 'marginMs'> {
+	if (at === null) return { marginEpochs: null, marginMs: null };
+	return { marginEpochs: close - at, marginMs: (close - at) * epochMs };
+}
+
+/** An outcome is never taken back, so it must be too deep for an ordinary reorg. */
+function settledOutcome(known: Outcome, closedEpochs: number, postedEpochs: number): HistoryRow['outcome'] | null {
+	if (known.message?.confirmed === true) return 'landed';
+	// Leave the submitters time to report their own message first.
+	if (known.posted && postedEpochs >= 2 * limits.confirmationEpochs) return 'posted';
+	if (known.rejected) return null;
+	if (known.missed && closedEpochs > limits.confirmationEpochs) return 'missed';
+	return known.result === null ? null : 'proven';
+}

@@ -1,0 +1,24 @@
+/** One entry of the history that is not a partition. */
+import { z } from 'zod';
+import { limits } from '../../../../domain/limits.ts';
+import { text, wallMs } from '../../alarms/incident.ts';
+
+export const PastEvent = z.object({
+	/** `incident`, `recovery` or `member-removed`. A later release may add others. */
+	kind: text,
+	/** The incident's id, the message's CID or the member's peer id. */
+	id: text,
+	wallMs,
+	endWallMs: wallMs,
+	summary: text,
+	/** Empty if the event concerns no particular miner. */
+	miners: z.array(text).max(limits.rosterMiners),
+	/** Member names: those that reported the incident, or the one that was removed. */
+	nodes: z.array(text).max(limits.rosterPeers),
+	/** For an incident: its alarm code, worst severity, most affected sectors, and the code of its cause. */
+	code: text.optional(),
+	severity: text.optional(),
+	sectors: z.number().optional(),
+	cause: text.optional(),
+});
+export type PastEvent = Readonly<z.infer<typeof PastEvent>>;

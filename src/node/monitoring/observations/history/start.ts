@@ -1,0 +1,145 @@
+/** Keeps the history up to date in the background, and serves it. */
+import { ReadableStream as NodeStream } from 'node:stream/web';
+import type { Context } from 'hono';
+import { z } from 'zod';
+import { minerAddress } from '../../../../codec/address.ts';
+import { setBounded } from '../../../../domain/bounded-map.ts';
+import { expected, PosterError } from '../../../../domain/errors.ts';
+import type { NodeId, WorkId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { minerIds } from '../../../../domain/roster.ts';
+import type { Clock } from '../../../../ports/clock.ts';
+import { queryAmount, queryMiner, readQuery } from '../../../base/control/body.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import { fetchStepTimes, type StepMs } from '../../../base/runtime/step-times.ts';
+import type { Task } from '../../../base/runtime/tasks.ts';
+import type { MemberDirectory } from '../members/members.ts';
+import { EventSources } from './event-sources.ts';
+import { EventLog } from './events.ts';
+import { History } from './history.ts';
+import { type AuditedChain, MissAudit } from './miss-audit.ts';
+import { OutcomeObserver } from './observer.ts';
+import { EVENT_CHANGES, fetchChanges, fetchEvents, HISTORY_CHANGES, historySources } from './replication.ts';
+
+const HistoryQuery = z
+	.strictObject({ miner: queryMiner, sinceWallMs: queryAmount, limit: queryAmount.int() })
+	.partial();
+
+/** The history is empty until its rows are loaded. Proving does not wait for that. */
+export function startHistory(
+	node: Needs<
+		| 'clock'
+		| 'log'
+		| 'store'
+		| 'streams'
+		| 'roster'
+		| 'core'
+		| 'hub'
+		| 'tasks'
+		| 'times'
+		| 'queries'
+		| 'control'
+		| 'stack'
+		| 'alarms'
+	>,
+	members: MemberDirectory,
+	chain?: AuditedChain,
+): History {
+	const { clock, log, roster, core, tasks, queries, stack } = node;
+	const history = new History(node.store, clock);
+	const events = new EventLog(node.store, clock);
+	const sources = new EventSources(node, events);
+	const eventCursors = new Map<NodeId, number>();
+	const observer = new OutcomeObserver(core, clock, history, (id) => sources.nameOf(id));
+	const audit = chain && new MissAudit(node, chain, history);
+	const warn = (error: unknown): void =>
+		log.warn({ error, code: expected(error).code }, 'cannot read or write the history');
+	let loading: Promise<void> | undefined;
+	const load = async (): Promise<void> => {
+		loading ??= Promise.all([history.load(), events.load(), sources.load()]).then(() => undefined, warn);
+		await loading.catch((error: unknown) => {
+			loading = undefined;
+			throw error;
+		});
+	};
+	const loaded =
+		(task: Task): Task =>
+		(signal) =>
+			load().then(() => task(signal));
+	const timesOf = async (prover: NodeId, work: WorkId): Promise<StepMs> => {
+		if (prover === core.self) return node.times.get(work);
+		// The other members get the times from the sources.
+		const isSource = historySources(members.list(), minerIds(roster())).has(core.self);
+		return isSource && !tasks.signal.aborted ? fetchStepTimes(node.streams, prover, work) : {};
+	};
+	const save = (): Promise<void> => {
+		observer.record();
+		return history
+			.save()
+			.then(() => sources.save())
+			.catch(warn);
+	};
+	stack.defer(node.hub.subscribe(tasks.guard('history/events', (event) => observer.onEvent(event))));
+	stack.defer(node.hub.subscribe(tasks.guard('history/past', (event) => sources.onEvent(event))));
+	const addTimes: Task = () => observer.addTimes(timesOf);
+	const exchange: Task = async (signal) => {
+		const others = members.list().filter(({ self }) => !self);
+		const fetchFrom = async (id: NodeId): Promise<void> => {
+			await fetchChanges(history, HISTORY_CHANGES, queries, id, signal);
+			const cursor = await fetchEvents(events, queries, id, eventCursors.get(id) ?? 0, signal);
+			setBounded(eventCursors, id, cursor, limits.rosterPeers);
+		};
+		await Promise.all([...historySources(others, minerIds(roster()))].map(fetchFrom));
+		// The fetched rows show which misses other members have reported.
+		if (core.hasSynced(true)) await audit?.run(signal).catch(warn);
+	};
+	// Separate tasks, so that a slow peer delays neither saving nor shutdown.
+	tasks.onChange('history/chain', limits.operationsPollMs, () => observer.watchChain());
+	tasks.onChange('history/times', limits.operationsPollMs, loaded(addTimes));
+	tasks.every('history/exchange', limits.historyPollMs, loaded(exchange));
+	tasks.every('history/save', limits.historyPollMs, loaded(save));
+	stack.defer(() =>
+		load()
+			.then(save)
+			.catch((error: unknown) => log.error({ error }, 'cannot save the history')),
+	);
+	queries.handle(HISTORY_CHANGES, (cursor) => load().then(() => history.changesAfter(cursor)));
+	queries.handle(EVENT_CHANGES, (cursor) => load().then(() => events.changesAfter(cursor)));
+	node.control.routes.get('/history', async (context) => {
+		const filter = readQuery(context, HistoryQuery);
+		await load();
+		if (filter.miner !== undefined) requireKnownMiner(history, minerIds(roster()).map(minerAddress), filter.miner);
+		return jsonBody(context, node.clock, { ...history.report(filter), events: events.list(filter) });
+	});
+	return history;
+}
+
+/** A mistyped miner must not look like one that missed nothing. A removed miner keeps its history. */
+function requireKnownMiner(history: History, miners: readonly string[], wanted: string): void {
+	if (miners.includes(wanted) || history.report({ miner: wanted, limit: 1 }).rows.length > 0) return;
+	throw new PosterError('miner-unknown', `the roster has no miner ${wanted}`, {
+		advice: `Its miners are: ${miners.join(', ')}`,
+	});
+}
+
+export function jsonBody<Report extends { readonly rows: readonly object[] }>(
+	context: Context,
+	clock: Clock,
+	report: Report,
+): Response {
+	const body = NodeStream.from(jsonChunks(clock, report)) as ReadableStream;
+	return context.body(body, 200, { 'content-type': 'application/json' });
+}
+
+/** Serializing the whole history at once would delay heartbeats. */
+async function* jsonChunks(
+	clock: Clock,
+	{ rows, ...rest }: { readonly rows: readonly object[] },
+): AsyncGenerator<Uint8Array> {
+	yield Buffer.from(`${JSON.stringify(rest).slice(0, -1)},"rows":[`);
+	for (let i = 0; i < rows.length; i += limits.historyPage) {
+		yield Buffer.from((i === 0 ? '' : ',') + JSON.stringify(rows.slice(i, i + limits.historyPage)).slice(1, -1));
+		await clock.nextTurn();
+	}
+	yield Buffer.from(']}');
+}

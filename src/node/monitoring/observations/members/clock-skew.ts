@@ -1,0 +1,45 @@
+/** Raises `clock-skew` on a node whose wall clock differs from those of the other members. */
+import { limits } from '../../../../domain/limits.ts';
+import { coarseDuration } from '../../../../domain/text.ts';
+import { shuffled } from '../../../../ports/random.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
+import type { MemberDirectory } from './members.ts';
+
+/** How far a member's clock is ahead of this node's. */
+export interface ClockOffset {
+	readonly name: string;
+	readonly ms: number;
+}
+
+export function watchClocks(
+	{ random, core, alarms, tasks }: Needs<'random' | 'core' | 'alarms' | 'tasks'>,
+	members: Pick<MemberDirectory, 'clockOffsetMs'>,
+): void {
+	const pauseMs = (): number => limits.clockCheckEpochs * core.shortEpochMs();
+	tasks.every('clocks', pauseMs, async () => {
+		const connected = core.members().filter(({ self, isConnected }) => !self && isConnected);
+		const peers = shuffled(random, connected).slice(0, limits.clockPeers);
+		const answers = await Promise.all(
+			peers.map(async ({ id, name }) => ({ name, ms: await members.clockOffsetMs(id) })),
+		);
+		const offsets = answers.filter((answer): answer is ClockOffset => answer.ms !== null);
+		if (offsets.length > 0) alarms.replace('clock-skew', clockSkew(core.nameOf(core.self), offsets));
+	});
+}
+
+/** The alarm by subject. This node is wrong if every member asked says so. Of only two clocks, either may be wrong. */
+export function clockSkew(self: string, offsets: readonly ClockOffset[]): Map<string, AlarmFacts> {
+	const [first] = offsets;
+	const agrees = ({ ms }: ClockOffset): boolean => Math.abs(ms) > limits.clockToleranceMs && ms * (first?.ms ?? 0) > 0;
+	if (first === undefined || !offsets.every(agrees)) return new Map();
+	const isCertain = offsets.length > 1;
+	const names = isCertain ? [self] : [self, first.name].sort();
+	const others = offsets.map(({ name }) => name).join(', ');
+	const facts = {
+		reason: `The clock of ${self} is ${coarseDuration(Math.abs(first.ms))} ${first.ms > 0 ? 'behind' : 'ahead of'} ${others}.`,
+		advice: `Run \`timedatectl set-ntp true\` on ${names.join(' and ')}.`,
+		...(isCertain && { node: self }),
+	};
+	return new Map([[names.join(' and '), facts]]);
+}

@@ -1,0 +1,115 @@
+/** Combines the roster, the heartbeats and the profiles into one description of each member. */
+import { rendezvousOrder } from '../../../../core/reader.ts';
+import { setBounded } from '../../../../domain/bounded-map.ts';
+import { expected } from '../../../../domain/errors.ts';
+import type { ActorId, NodeId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { circuitName } from '../../../../domain/parameters.ts';
+import { isWindowProofType } from '../../../../domain/proof.ts';
+import type { NodeRecord } from '../../../../domain/record.ts';
+import { isAssigned, ROLES, type Role, type RosterPeer } from '../../../../domain/roster.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import { PROFILE, type Profile } from './profile.ts';
+import type { NodeRow, NodesReport } from './report.ts';
+import { WALL_CLOCK } from './wall-clock.ts';
+
+export interface Member extends RosterPeer, Pick<NodeRow, 'self' | 'state' | 'silentMs' | 'clockOffsetMs'> {
+	readonly profile: Profile | null;
+	readonly record: Pick<NodeRecord, 'slots' | 'leases' | 'estimates'> | null;
+}
+
+export type InTurn = MemberDirectory['inTurn'];
+
+/** Release 0.2 calls itself 0.1.0 in its profile. Release 0.1 has no profile. */
+const ORDERS_BY_ID = /^0\.[12]\./;
+
+export class MemberDirectory {
+	readonly #ports: Needs<'clock' | 'core' | 'values' | 'queries'>;
+	/** The last measured offset of each member's clock. */
+	readonly #offsetsMs = new Map<NodeId, number>();
+
+	constructor(ports: Needs<'clock' | 'core' | 'values' | 'queries'>) {
+		this.#ports = ports;
+	}
+
+	list(): readonly Member[] {
+		const { core, values } = this.#ports;
+		const profiles = new Map(values.list(PROFILE).map(({ author, value }) => [author, value]));
+		return core.members().map((member) => {
+			const profile = profiles.get(member.id) ?? null;
+			const state = member.isUp ? (profile?.draining ? 'draining' : 'up') : 'down';
+			return { ...member, profile, state, clockOffsetMs: this.#offsetsMs.get(member.id) ?? null };
+		});
+	}
+
+	/**
+	 * The order in which members take on a duty that one of them should do. It is the rendezvous order for the key. Release
+	 * 0.2 orders by peer id, and so does every node while the roster has such a member. With two orders, two members could
+	 * each leave the duty to the other.
+	 */
+	inTurn(key: string, ids: readonly NodeId[]): readonly NodeId[] {
+		const isMixed = this.#ports.values.list(PROFILE).some(({ value }) => ORDERS_BY_ID.test(value.version));
+		return isMixed ? ids.toSorted() : rendezvousOrder(key, ids);
+	}
+
+	report(): NodesReport {
+		const nodes = this.list().map(nodeRow);
+		return { nodes: nodes.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true })) };
+	}
+
+	async reportWithClocks(): Promise<NodesReport> {
+		const measure = async (row: NodeRow): Promise<NodeRow> =>
+			row.state === 'down' ? row : { ...row, clockOffsetMs: row.self ? 0 : await this.clockOffsetMs(row.id) };
+		return { nodes: await Promise.all(this.report().nodes.map(measure)) };
+	}
+
+	/** Assumes that the request and the response take equally long, as NTP does. */
+	async clockOffsetMs(id: NodeId): Promise<number | null> {
+		const { clock, queries } = this.#ports;
+		const sent = clock.wallMs();
+		const theirs = await queries.ask(id, WALL_CLOCK, null, { timeoutMs: limits.reportAnswerMs }).catch(expected);
+		if (theirs instanceof Error) return null;
+		const offsetMs = Math.round(theirs - (sent + clock.wallMs()) / 2);
+		setBounded(this.#offsetsMs, id, offsetMs, limits.rosterPeers);
+		return offsetMs;
+	}
+}
+
+/** True if the role is effective for the miner. A member without a profile is assumed to match the roster. */
+export function serves(member: Member, role: Role, miner: ActorId): boolean {
+	if (!isAssigned(member, miner)) return false;
+	if (role === 'submitter' && member.profile?.submits.includes(miner) === false) return false;
+	return effectiveRoles(member).includes(role);
+}
+
+export function effectiveRoles({ roles, profile }: Member): readonly Role[] {
+	return roles.filter((role) => profile?.roles.includes(role) ?? true);
+}
+
+function nodeRow(member: Member): NodeRow {
+	const { id, name, site, self, state, silentMs, profile, record } = member;
+	const live = state === 'down' ? null : record;
+	return {
+		id,
+		name,
+		site,
+		self,
+		state,
+		roles: effectiveRoles(member),
+		grantedRoles: member.roles,
+		configuredRoles: profile && ROLES.filter((role) => profile.roles.includes(role)),
+		version: profile?.version ?? null,
+		cpu: profile?.cpu ?? null,
+		memoryBytes: profile?.memoryBytes ?? null,
+		gpus: profile?.gpus ?? null,
+		startedWallMs: profile?.startedWallMs ?? null,
+		slots: member.roles.includes('prover') ? Math.min(live?.slots ?? 0, member.slots) : 0,
+		slotsInUse: live?.leases.filter(({ phase }) => phase === 'prove').length ?? 0,
+		proofTimes: (record?.estimates ?? [])
+			.filter(({ proofType }) => isWindowProofType(proofType))
+			.map(({ proofType, ...times }) => ({ proof: circuitName(proofType), ...times })),
+		engines: profile?.engines ?? null,
+		silentMs,
+		clockOffsetMs: null,
+	};
+}

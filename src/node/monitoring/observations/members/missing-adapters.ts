@@ -1,0 +1,46 @@
+/** Finds the miners for which the mesh proves nothing: it has no sender for them, and no adapter takes their requests. */
+import { minerAddress } from '../../../../codec/address.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { hasSender, isAssigned, isGranted, type Roster } from '../../../../domain/roster.ts';
+import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
+import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
+import type { Member } from './members.ts';
+
+export class MissingAdapters {
+	readonly #modes: Pick<MinerModes, 'isKnown' | 'of'>;
+	#sinceMs = new Map<ActorId, number>();
+
+	constructor(modes: Pick<MinerModes, 'isKnown' | 'of'>) {
+		this.#modes = modes;
+	}
+
+	/** The `role-missing` alarms, by subject. They wait, because a restarted node learns of its ext-provers late. */
+	alarms({ miners }: Roster, members: readonly Member[], nowMs: number): Map<string, AlarmFacts> {
+		const lacking = miners
+			.filter((entry) => this.#modes.isKnown && !hasSender(entry) && this.#modes.of(entry).mode !== 'watch')
+			// A chain node and a storage node make shadow proofs.
+			.filter(
+				({ miner }) =>
+					!(['chain', 'storage'] as const).every((role) => members.some((one) => isGranted(one, role, miner))),
+			)
+			.filter(({ miner }) => !members.some((member) => mayHaveAdapter(member, miner)));
+		this.#sinceMs = new Map(lacking.map(({ miner }) => [miner, this.#sinceMs.get(miner) ?? nowMs]));
+		const overdue = [...this.#sinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= limits.adapterMissingMs);
+		return new Map(overdue.map(([miner]) => [`${minerAddress(miner)}/adapter`, factsOf(minerAddress(miner))]));
+	}
+}
+
+/** A member that is down may return with another config, and one before release 0.6 does not list its adapters. */
+function mayHaveAdapter(member: Member, miner: ActorId): boolean {
+	const adapters = member.state === 'down' ? undefined : member.profile?.adapters;
+	return isAssigned(member, miner) && (adapters?.some(({ miners }) => miners?.includes(miner) ?? true) ?? true);
+}
+
+function factsOf(miner: string): AlarmFacts {
+	return {
+		miner,
+		reason: `No proof of the mesh reaches the chain for ${miner}: it has no sender, and no member has an adapter for it.`,
+		advice: `Attach lotus-miner, Curio or Damocles (docs/attach.md), or add a sender (docs/miners.md). If Damocles uses the ext-prover, restart the manager. If another system proves by itself, run \`poster-node mode ${miner} watch\`.`,
+	};
+}

@@ -1,0 +1,84 @@
+/** What a node publishes about its machine and config. Heartbeats carry the values that change often. */
+import { z } from 'zod';
+import { CALLERS } from '../../../../compat/adapter-list.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { ValueType } from '../../../base/messaging/shared-values.ts';
+
+const text = z.string().max(limits.errorChars);
+const numbers = z.array(z.int()).readonly();
+
+/** A proving slot in service. A GPU's spare slot is not listed, because it adds no device. */
+const Slot = z.object({
+	/** Absent before release 0.4. */
+	name: text.optional(),
+	/** As in the heartbeat's estimates. Null until the slot is timed. */
+	device: text.nullable(),
+	/** Null means every miner. */
+	miners: numbers.nullable(),
+	proofTypes: numbers,
+});
+
+/** The engine of a built-in slot for one circuit. */
+const Engine = z.object({
+	slot: text,
+	proof: text,
+	engine: text,
+	kernels: text.nullable(),
+	/** Absent before release 0.6. */
+	arithmetic: text.nullish(),
+	reason: text,
+	fix: text.nullable(),
+});
+
+/** A reserve slot in service. The heartbeat has neither the slot nor its times, so no peer leaves work to it. */
+const Reserve = Slot.omit({ device: true }).extend({
+	name: text,
+	times: z.array(z.object({ proofType: z.int(), p95Ms: z.int() })).readonly(),
+});
+
+/** A way in which another system requests proofs through this node. */
+const Adapter = z.object({
+	caller: z.enum(CALLERS),
+	/** The subject of its `adapter-disconnected` alarm. */
+	name: text,
+	/** Null means any miner that the roster assigns to the node. A Lotus worker has null until its miner has answered. */
+	miners: z.array(z.int()).nullable(),
+	window: z.boolean(),
+	winning: z.boolean(),
+	/** Since the node started. Later requests within `limits.adapterRequestMs` do not change it. */
+	lastRequestWallMs: z.int().nullable(),
+	/** True while an adapter that calls the other system is not connected to it. */
+	connecting: z.boolean().optional(),
+});
+
+const Profile = z.object({
+	version: text,
+	startedWallMs: z.int(),
+	/** The configured roles. */
+	roles: z.array(text),
+	/** The miners that the submitter can sign for. Before release 0.5, those that its config lists. */
+	submits: numbers,
+	cpu: z.object({ model: text, cores: z.int() }),
+	memoryBytes: z.int(),
+	gpus: z.array(text),
+	slots: z.array(Slot),
+	/** Absent before release 0.5. */
+	engines: z.array(Engine).optional(),
+	/** Absent before release 0.5. */
+	reserves: z.array(Reserve).readonly().optional(),
+	/** Absent before release 0.6. */
+	adapters: z.array(Adapter).optional(),
+	/** The URLs of its full nodes, without secrets. Absent before release 0.6. */
+	fullNodes: z.array(text).optional(),
+	draining: z.boolean(),
+	/** What `[rehearsal]` turns on. Absent before release 0.4. */
+	rehearsal: z.object({ enabled: z.boolean(), proves: z.boolean() }).optional(),
+});
+export type Profile = z.infer<typeof Profile>;
+
+export const PROFILE: ValueType<Profile> = {
+	name: 'node',
+	schema: Profile,
+	epochs: limits.operationsEpochs,
+	renew: true,
+};

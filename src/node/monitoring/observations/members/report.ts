@@ -1,0 +1,49 @@
+/** The response of `GET /nodes`. */
+import type { NodeId } from '../../../../domain/ids.ts';
+import type { Role } from '../../../../domain/roster.ts';
+import type { Profile } from './profile.ts';
+
+/** The nullable fields are null for a member that runs release 0.1 or has never been heard from. */
+export interface NodeRow {
+	readonly id: NodeId;
+	readonly name: string;
+	readonly site: string;
+	readonly self: boolean;
+	readonly state: 'up' | 'draining' | 'down';
+	/** Effective roles: granted by the roster and, as far as known, configured. */
+	readonly roles: readonly Role[];
+	readonly grantedRoles: readonly Role[];
+	readonly configuredRoles: readonly Role[] | null;
+	readonly version: string | null;
+	readonly cpu: { readonly model: string; readonly cores: number } | null;
+	readonly memoryBytes: number | null;
+	/** One name for each GPU that has a proving slot. */
+	readonly gpus: readonly string[] | null;
+	readonly startedWallMs: number | null;
+	/** Slots in service that the roster allows. */
+	readonly slots: number;
+	readonly slotsInUse: number;
+	readonly proofTimes: readonly NodeProofTime[];
+	/** The engine of each built-in slot and circuit. Null for a member before release 0.5, and absent if such a node answers. */
+	readonly engines?: readonly NodeEngine[] | null;
+	/** The age of the last heartbeat. Null if none has arrived since this node started. */
+	readonly silentMs: number | null;
+	/** The member's clock minus this node's. Measured only by `GET /nodes?clocks`. */
+	readonly clockOffsetMs: number | null;
+}
+
+export type NodeEngine = NonNullable<Profile['engines']>[number];
+
+export interface NodeProofTime {
+	/** `window 32GiB` */
+	readonly proof: string;
+	readonly device: string;
+	readonly p50Ms: number;
+	readonly p95Ms: number;
+	readonly p99Ms: number;
+}
+
+export interface NodesReport {
+	/** By name. */
+	readonly nodes: readonly NodeRow[];
+}

@@ -1,0 +1,90 @@
+/** Publishes this node's profile, and serves `nodes`. */
+import { availableParallelism, cpus } from 'node:os';
+import { z } from 'zod';
+import { parseApiInfo } from '../../../../adapters/chain/endpoint-url.ts';
+import type { AdapterList } from '../../../../compat/adapter-list.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { ProverSlot } from '../../../../ports/prover.ts';
+import { queryFlag, readQuery } from '../../../base/control/body.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import { fullNodesOf } from '../../../proving/chain/chain-settings.ts';
+import { slotName } from '../../../proving/workers/builtin-provers.ts';
+import { thisMachine } from '../../../proving/workers/resources.ts';
+import type { MemberDirectory } from './members.ts';
+import { PROFILE, type Profile } from './profile.ts';
+import type { NodeEngine } from './report.ts';
+import { WALL_CLOCK } from './wall-clock.ts';
+
+/** `wallet` is undefined without the submitter role. */
+type Signing = { readonly wallet?: { miners(): readonly number[] } | undefined };
+
+const NodesQuery = z.object({ clocks: queryFlag });
+
+export async function startInventory(
+	node: Needs<'config' | 'settings' | 'version' | 'clock' | 'core' | 'tasks' | 'values' | 'queries' | 'control'> &
+		Signing,
+	members: MemberDirectory,
+	slots: readonly ProverSlot[],
+	engines: () => readonly NodeEngine[],
+	adapters: Pick<AdapterList, 'list'>,
+): Promise<void> {
+	const profile = await ownProfile(node, slots);
+	const publish = (): void =>
+		node.values.publish(PROFILE, '', {
+			...profile(),
+			engines: engines().slice(0, limits.engineRows),
+			adapters: adapters.list(),
+		});
+	// The state of an adapter changes outside the core.
+	node.tasks.onChange('profile', limits.operationsPollMs, publish, () => adapters.list().length > 0);
+	node.queries.handle(WALL_CLOCK, () => node.clock.wallMs());
+	node.control.routes.get('/nodes', async (context) =>
+		context.json(readQuery(context, NodesQuery).clocks ? await members.reportWithClocks() : members.report()),
+	);
+}
+
+/** Reads the hardware once, and returns a function that builds the current profile. */
+async function ownProfile(
+	{
+		config,
+		settings,
+		version,
+		clock,
+		core,
+		wallet,
+	}: Needs<'config' | 'settings' | 'version' | 'clock' | 'core'> & Signing,
+	slots: readonly ProverSlot[],
+): Promise<() => Profile> {
+	const startedWallMs = clock.wallMs();
+	const { memoryBytes } = await thisMachine();
+	const cpu = { model: cpus()[0]?.model.trim().slice(0, limits.deviceChars) ?? '', cores: availableParallelism() };
+	const gpuSlots = new Map(
+		(config.prover?.slots ?? []).flatMap((slot, index) =>
+			slot.kind === 'gpu' ? [[slot.device ?? 0, slotName(slot, index)] as const] : [],
+		),
+	);
+	const spares = slots.filter(({ spareOf }) => spareOf !== undefined).map(({ name }) => name);
+	return () => ({
+		version,
+		startedWallMs,
+		roles: [...core.config.roles],
+		submits: wallet?.miners() ?? [],
+		cpu,
+		memoryBytes,
+		gpus: [...gpuSlots].map(([index, slot]) => core.deviceOf(slot) ?? `GPU ${index}`),
+		slots: core
+			.slots()
+			.flatMap(({ name, ...accepts }) =>
+				spares.includes(name) ? [] : { name, ...accepts, device: core.deviceOf(name) },
+			),
+		reserves: core.reserveSlots(),
+		fullNodes: core.config.roles.includes('chain')
+			? fullNodesOf(settings.current).map(({ url }) => parseApiInfo(url).label)
+			: [],
+		draining: core.load().isDraining,
+		rehearsal: {
+			enabled: settings.current.rehearsal.enabled,
+			proves: settings.current.rehearsal.proofIntervalEpochs > 0,
+		},
+	});
+}

@@ -1,0 +1,64 @@
+/** The one list of a node's checks. The rehearsal repeats them, and `doctor` and the role check run them once. */
+
+import type { Wallets } from '../../../proving/chain/wallets.ts';
+import type { Gatherer } from '../../../proving/gather/gatherer.ts';
+import type { IdleSlot } from '../../../proving/prover/idle-slot.ts';
+import type { ObservedSlot } from '../../../proving/winning/observed-slot.ts';
+import { homeSteps } from './home.ts';
+import { keyFileSteps } from './key-files.ts';
+import { linkSteps } from './link-step.ts';
+import { paramsSteps } from './params-step.ts';
+import type { LocalParts } from './parts.ts';
+import { ProofStep, type ProofStepParts } from './proof-step.ts';
+import { resourceSteps } from './resources-step.ts';
+import type { Check } from './run-checks.ts';
+import { type PoolParts, SectorPools } from './sector-pools.ts';
+import { SpoolStep } from './spool-step.ts';
+import type { Step, StepSource } from './step.ts';
+import { StorageStep, type StorageStepParts } from './storage-step.ts';
+import { type SubmissionParts, submissionSteps } from './submission.ts';
+import { WinningStep } from './winning-step.ts';
+
+/** What only a running node has. */
+export type MeshParts = Omit<
+	ProofStepParts & StorageStepParts & PoolParts,
+	'storage' | 'gatherer' | 'spool' | 'pools'
+> & {
+	readonly gatherer: Gatherer | undefined;
+	readonly slots: readonly IdleSlot[];
+	readonly winningSlot: ObservedSlot | undefined;
+	readonly wallet: Wallets | undefined;
+	readonly submission: SubmissionParts | undefined;
+	readonly fileSteps: StepSource;
+};
+
+/** Without `mesh`, only the checks of this machine have steps, and they change nothing in the home. */
+export function listChecks(local: LocalParts, mesh?: MeshParts): readonly Check[] {
+	const params = paramsSteps(local);
+	const spool = new SpoolStep(local, mesh?.gatherer);
+	const storage =
+		mesh?.gatherer && new StorageStep({ ...mesh, gatherer: mesh.gatherer, spool, pools: new SectorPools(mesh) });
+	const proofs =
+		storage && mesh.slots.map((slot) => new ProofStep({ ...mesh, storage }, slot, params.of(slot.proofType)));
+	const winning = mesh?.winningTypes?.provable.flatMap((type) =>
+		mesh.winningSlot ? new WinningStep(mesh, mesh.winningSlot, type, params.of(type)) : [],
+	);
+	const all =
+		(sources: readonly { steps(): readonly Step[] }[] = []): StepSource =>
+		() =>
+			sources.flatMap((one) => one.steps());
+	// biome-ignore format: one row per check
+	return [
+		{ name: 'sender', shows: 'the key files are readable', steps: keyFileSteps(local) },
+		{ name: 'sender', shows: 'trial messages are signed and estimated', steps: mesh && submissionSteps(mesh, mesh.submission) },
+		{ name: 'storage', shows: 'no sector of this node is known to be damaged or gone', steps: mesh?.fileSteps },
+		{ name: 'storage', shows: 'this prover fetches sectors from the running storage nodes', steps: storage && all([storage]) },
+		{ name: 'parameters', shows: 'the verifier works, and its files are in place', steps: params.steps },
+		{ name: 'slots', shows: 'the slots prove samples', steps: all(proofs) },
+		{ name: 'slots', shows: 'the latest WinningPoSt is valid', steps: all(winning) },
+		{ name: 'memory', shows: 'free memory and the speed of the parameter disk are enough', steps: resourceSteps(local) },
+		{ name: 'disk', shows: 'the home is writable and has room', steps: homeSteps(local, mesh === undefined) },
+		{ name: 'disk', shows: 'the spool is writable and has room for a partition', steps: all([spool]) },
+		{ name: 'peers', shows: 'this chain node connects to the running members', steps: mesh && linkSteps(mesh) },
+	];
+}

@@ -1,0 +1,59 @@
+/** Rehearses the reading of each key file. A running submitter signs from memory, so a lost file would first fail a restart. */
+import { readKeyFiles } from '../../../../adapters/chain/key-file-wallet.ts';
+import { shellCommand } from '../../../../domain/shell.ts';
+import { walletsOf } from '../../../base/config/served-miners.ts';
+import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
+import { IN_FULL_NODE, type Wallets } from '../../../proving/chain/wallets.ts';
+import { DiskCheck, hungFacts } from './disk-check.ts';
+import { type LocalParts, ownProblem } from './parts.ts';
+import type { Step, StepSource } from './step.ts';
+
+export function keyFileSteps({
+	settings,
+	core,
+	clock,
+	wallet,
+}: Pick<LocalParts, 'settings' | 'core' | 'clock'> & {
+	readonly wallet?: Pick<Wallets, 'sendersInFiles'> | undefined;
+}): StepSource {
+	const paths = (): readonly string[] => walletsOf(settings.current.submitter).filter((path) => path !== IN_FULL_NODE);
+	const problemOf = async (path: string): Promise<AlarmFacts | undefined> => {
+		const { errors, directory } = await readKeyFiles([path]);
+		const [error] = errors;
+		if (error !== undefined) {
+			const file = String(error.meta['path']);
+			const restore = error.code === 'wallet-key-mode' ? 'Run' : `Export the sender's key to ${file} again, then run`;
+			return {
+				reason: `its next start would fail: ${error.message}`,
+				advice: `${restore} \`${shellCommand(['chmod', '600', file])}\`.`,
+			};
+		}
+		if (directory === undefined) return undefined;
+		const { keys } = await readKeyFiles(paths());
+		const gone = wallet?.sendersInFiles().find((sender) => !keys.has(sender));
+		if (gone === undefined) return undefined;
+		const advice = `Export the key to ${path}/${gone}.key again, and give that file mode 0600.`;
+		return { reason: `its next start would not find the key of ${gone}`, advice };
+	};
+	const checks = new Map<string, DiskCheck<AlarmFacts | undefined>>();
+	const stepOf = (path: string): Step => ({
+		step: 'key-file',
+		target: path,
+		miners: [],
+		async run(attempt) {
+			const disk = checks.get(path) ?? new DiskCheck(clock, () => problemOf(path).finally(() => checks.delete(path)));
+			checks.set(path, disk);
+			const found = await disk.run(attempt);
+			if (found === undefined) return [];
+			const { reason, advice } = found === 'hung' ? hungFacts(path) : found;
+			return [
+				ownProblem({ core }, 'key-file-unusable', path, {
+					reason: `A running node still signs, but ${reason}`,
+					advice,
+					path,
+				}),
+			];
+		},
+	});
+	return () => paths().map(stepOf);
+}

@@ -1,0 +1,214 @@
+/** Checks the verifier and the parameter files of one circuit cheaply, and notices when the files change. */
+
+import { join } from 'node:path';
+import { raceSignal } from 'race-signal';
+import { checkParameterLayout, inspectParameterFile } from '../../../../adapters/params/inspect.ts';
+import { sha256Hex } from '../../../../codec/work-id.ts';
+import { expected, hasCode, isPosterError, PosterError } from '../../../../domain/errors.ts';
+import { actorId, type Hex32, sectorNumber } from '../../../../domain/ids.ts';
+import { circuitName, type ParameterFile, parameterFiles, sectorSizeOf } from '../../../../domain/parameters.ts';
+import { isWindowProofType, type PoStProofType, PROOF_BYTES, proofShape } from '../../../../domain/proof.ts';
+import { shellCommand } from '../../../../domain/shell.ts';
+import { mounts } from '../../../../mounts/index.ts';
+import type { VerifyingKey } from '../../../../ports/verifier.ts';
+import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
+import { withTimeout } from '../../../base/runtime/with-timeout.ts';
+import { slotName } from '../../../proving/workers/builtin-provers.ts';
+import { DiskCheck, hungFacts } from './disk-check.ts';
+import { type LocalParts, minersOfSize, ownProblem } from './parts.ts';
+import type { Attempt, Problem, Step, StepSource } from './step.ts';
+import { NO_COMMITMENT } from './stored-sectors.ts';
+import { causeText, workerProblem } from './worker-failure.ts';
+
+/** `of` returns the one step of a circuit, which the proof steps share. */
+export function paramsSteps(parts: LocalParts): { readonly steps: StepSource; of(type: PoStProofType): ParamsStep } {
+	const { config, proofTypes, slotFilters, winningTypes } = parts;
+	const known = new Map<PoStProofType, ParamsStep>();
+	const builtIn = (config.prover?.slots ?? []).flatMap((slot, index) =>
+		slot.worker ? [] : (slotFilters.find((filter) => filter.slot === slotName(slot, index))?.proofTypes ?? proofTypes),
+	);
+	const proven = [...builtIn, ...(config.winning?.worker ? [] : (winningTypes?.provable ?? []))];
+	const of = (type: PoStProofType): ParamsStep => {
+		const step = known.get(type) ?? new ParamsStep(parts, type, proven.includes(type));
+		known.set(type, step);
+		return step;
+	};
+	return { of, steps: () => [...verifiedTypes(parts)].flatMap((type) => of(type).steps()) };
+}
+
+/** The circuits whose proofs must pass this node's verifier. Storage and chain nodes can do without it. */
+function verifiedTypes(parts: LocalParts): ReadonlySet<PoStProofType> {
+	const { config, core, health, keys, proofTypes, winningTypes } = parts;
+	const takesRequests = [config.lotusWorker, config.damoclesWorker, config.curio].some(Boolean);
+	const submitted = health.summaries().filter(({ minerId }) => core.hasRole('submitter', actorId(minerId)));
+	return new Set([
+		...proofTypes,
+		...(winningTypes?.provable ?? []),
+		...submitted.map(({ proofType }) => proofType),
+		...keys
+			.map(({ proofType }) => proofType)
+			.filter((type) => takesRequests && (isWindowProofType(type) || config.winning !== undefined)),
+	]);
+}
+
+export class ParamsStep {
+	/** How often the files have changed since the node started. */
+	changes = 0;
+	readonly #parts: LocalParts;
+	readonly #proofType: PoStProofType;
+	readonly #folder: string;
+	readonly #key: ParameterFile;
+	/** Undefined if no built-in slot proves this circuit. */
+	readonly #parameters: ParameterFile | undefined;
+	/** A test key has no published digest, so the first one that works takes that place. */
+	#testKey: Hex32 | undefined;
+	#stamp: string | undefined;
+	#verifierError: PosterError | undefined;
+	/** The result of hashing the parameters, which takes minutes. It holds until the files change. */
+	#digest: { readonly changes: number; readonly error: PosterError | undefined } | undefined;
+	readonly #disk: DiskCheck<readonly Problem[]>;
+
+	constructor(parts: LocalParts, proofType: PoStProofType, isProven: boolean) {
+		const { params, testParameters = params } = parts.config.proofs;
+		const [key, parameters] = parameterFiles([proofType], isProven);
+		this.#parts = parts;
+		this.#proofType = proofType;
+		this.#folder = testParameters;
+		this.#key = key as ParameterFile;
+		this.#parameters = parameters;
+		this.#disk = new DiskCheck(parts.clock, () => this.#inspect());
+	}
+
+	steps(): readonly Step[] {
+		const miners = minersOfSize(this.#parts, this.#proofType);
+		const target = circuitName(this.#proofType);
+		return miners.length === 0 ? [] : [{ step: 'params', target, miners, run: (attempt) => this.check(attempt) }];
+	}
+
+	async check(attempt: Attempt): Promise<readonly Problem[]> {
+		const found = await this.#disk.run(attempt);
+		if (found === 'hung') return [this.#unusable(this.#folder, hungFacts(this.#folder))];
+		return found.length > 0 ? found : withTimeout(this.#parts.clock, attempt, (signal) => this.#askVerifier(signal));
+	}
+
+	/**
+	 * Explains a proof that failed although `check` passes. Returns nothing if the parameters have their published
+	 * digest. Test parameters have none, so they get the blame.
+	 */
+	async blame(symptom: string, signal: AbortSignal): Promise<readonly Problem[]> {
+		const file = this.#parameters;
+		if (file === undefined) return [];
+		if (this.#isTest) return [this.#damaged(file, symptom)];
+		const { changes } = this;
+		if (this.#digest?.changes !== changes) {
+			const error = await inspectParameterFile(this.#pathOf(file), file, () => undefined, signal).catch(expected);
+			signal.throwIfAborted();
+			this.#digest = { changes, error: error ?? undefined };
+		}
+		return this.#digest.error === undefined ? [] : [this.#fileProblem(file, this.#digest.error)];
+	}
+
+	get #isTest(): boolean {
+		return this.#parts.config.proofs.testParameters !== undefined;
+	}
+
+	async #inspect(): Promise<readonly Problem[]> {
+		const files = this.#parameters === undefined ? [this.#key] : [this.#key, this.#parameters];
+		const stamp = (await Promise.all(files.map((file) => stampOf(this.#pathOf(file))))).join();
+		if (stamp !== (this.#stamp ?? stamp)) this.changes++;
+		this.#stamp = stamp;
+		const keyPath = this.#pathOf(this.#key);
+		const problem = await this.#inspectKey(keyPath).catch((error: Error) => this.#fileProblem(this.#key, error));
+		if (problem !== undefined || this.#parameters === undefined) return problem === undefined ? [] : [problem];
+		const error = await checkParameterLayout(this.#pathOf(this.#parameters), keyPath).catch(expected);
+		return error instanceof PosterError ? [this.#fileProblem(this.#parameters, error)] : [];
+	}
+
+	async #inspectKey(path: string): Promise<Problem | undefined> {
+		if (!this.#isTest) {
+			await inspectParameterFile(path, this.#key, () => undefined, new AbortController().signal);
+			return undefined;
+		}
+		const digest = sha256Hex(await mounts.readFile(path));
+		const isSame = digest === (this.#testKey ?? digest);
+		return isSame ? undefined : this.#damaged(this.#key, 'it differs from the key with which the node started');
+	}
+
+	/** The verifier loads the key before it looks at the proof, so any verdict shows that both work. */
+	async #askVerifier(signal: AbortSignal): Promise<readonly Problem[]> {
+		const { workers } = this.#parts;
+		const sectors = [{ number: sectorNumber(0), commR: NO_COMMITMENT }];
+		const statement = { proofType: this.#proofType, miner: actorId(0), randomness: NO_COMMITMENT, sectors };
+		try {
+			// The request outlives the signal, because its own timeout replaces a hung worker.
+			await raceSignal(workers.verifier.verifyPost(statement, new Uint8Array(PROOF_BYTES)), signal);
+			if (this.#isTest) this.#testKey ??= this.#digestIn(await raceSignal(workers.verifier.keys(), signal));
+			this.#verifierError = undefined;
+			return [];
+		} catch (cause) {
+			const error = expected(cause);
+			const isKey = error.code === 'verifier-no-key' || isBadFile(error.cause);
+			if (isKey) return [this.#damaged(this.#key, causeText(error))];
+			// A worker that cannot start is retried so rarely that the wait for it times out.
+			if (error.code !== 'rehearsal-timeout') this.#verifierError = error;
+			return [workerProblem(this.#parts, 'verifier', 'the verify worker fails', this.#verifierError ?? error)];
+		}
+	}
+
+	#digestIn(keys: readonly VerifyingKey[]): Hex32 | undefined {
+		return keys.find(({ proofType }) => proofType === this.#proofType)?.sha256;
+	}
+
+	#fileProblem(file: ParameterFile, error: Error): Problem {
+		const path = this.#pathOf(file);
+		const cause = isPosterError(error) ? error.cause : error;
+		if (hasCode(cause, 'ENOENT'))
+			return this.#unusable(path, { reason: `${path} is missing`, advice: this.#replaceAdvice(file, false) });
+		if (hasCode(cause, 'EACCES')) {
+			const advice = `Run \`${shellCommand(['chmod', 'a+r', path])}\`, and let the node's user enter its folder.`;
+			return this.#unusable(path, { reason: `${path} is unreadable: permission denied`, advice });
+		}
+		if (isPosterError(error) && error.code !== 'params-io') return this.#damaged(file, error.message);
+		const reason = `${path} is unreadable: ${cause instanceof Error ? cause.message : error.message}`;
+		return this.#unusable(path, { ...hungFacts(this.#folder), reason });
+	}
+
+	#damaged(file: ParameterFile, symptom: string): Problem {
+		const path = this.#pathOf(file);
+		const what = `the ${circuitName(this.#proofType)} ${file.part === 'key' ? 'verifying key' : 'parameter file'}`;
+		const reason = `${what} is damaged: ${symptom.replace(`${path}: `, '').replace(path, 'it')}`;
+		return this.#unusable(path, { reason, advice: this.#replaceAdvice(file, true) });
+	}
+
+	#replaceAdvice(file: ParameterFile, exists: boolean): string {
+		const path = this.#pathOf(file);
+		if (this.#isTest) return `Copy the file from another member to ${path}. No restart is needed.`;
+		const [size, { kind }] = [sectorSizeOf(this.#proofType), proofShape(this.#proofType)];
+		const use = file.part === 'key' ? 'verify' : 'prove';
+		const fetch = shellCommand(['poster-node', 'params', 'fetch', '--size', size, '--kind', kind, '--for', use]);
+		return `Run ${exists ? `\`${shellCommand(['rm', path])}\` and ` : ''}\`${fetch}\`. No restart is needed.`;
+	}
+
+	#unusable(path: string, facts: AlarmFacts): Problem {
+		return ownProblem(this.#parts, 'params-unusable', path, { ...facts, path });
+	}
+
+	#pathOf({ name }: ParameterFile): string {
+		return join(this.#folder, name);
+	}
+}
+
+/** Whether a worker refused a job because of a parameter file or key. */
+export function isBadFile(error: unknown): boolean {
+	return (
+		isPosterError(error) && ['no-params', 'bad-params', 'no-key', 'key-refused'].includes(String(error.meta['code']))
+	);
+}
+
+/** Differs after the file was replaced or written. */
+function stampOf(path: string): Promise<string> {
+	return mounts.stat(path).then(
+		({ ino, size, ctimeMs }) => `${ino}/${size}/${ctimeMs}`,
+		() => 'unreadable',
+	);
+}

@@ -1,0 +1,61 @@
+/** What the steps of the proving path use, and the facts that they share. */
+import type { CoreReader } from '../../../../core/reader.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { sectorSizeOf } from '../../../../domain/parameters.ts';
+import type { PoStProofType } from '../../../../domain/proof.ts';
+import type { VerifyingKey } from '../../../../ports/verifier.ts';
+import type { LiveConfig } from '../../../base/config/live-config.ts';
+import { servedMinerIds } from '../../../base/config/served-miners.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import type { AlarmFacts, NodeAlarmCode } from '../../../base/runtime/alarms.ts';
+import type { ProofKeys, WinningTypes } from '../../../proving/params/proof-keys.ts';
+import type { Workers } from '../../../proving/workers/workers.ts';
+import type { MinerSummary } from '../sectors/api.ts';
+import type { HealthMonitor } from '../sectors/monitor.ts';
+import type { Problem } from './step.ts';
+
+/** What a step may use if `doctor` is to run it on a stopped node too. */
+export interface LocalParts
+	extends Needs<'home' | 'config' | 'clock' | 'random' | 'log' | 'roster'>,
+		Omit<ProofKeys, 'keysHash'> {
+	readonly core: Pick<CoreReader, 'self' | 'nameOf' | 'hasRole'>;
+	readonly settings: Pick<LiveConfig, 'current'>;
+	readonly health: { summaries(): readonly Pick<MinerSummary, 'minerId' | 'proofType'>[] };
+	readonly workers: Pick<Workers, 'verifier' | 'sample' | 'slots' | 'usableMemory'>;
+	readonly winningTypes: WinningTypes | undefined;
+	/** The keys that the verifier accepted at the start. */
+	readonly keys: readonly VerifyingKey[];
+}
+
+export interface StepParts extends Omit<LocalParts, 'core'>, Needs<'core' | 'queries'> {
+	readonly health: Pick<HealthMonitor, 'summaries' | 'ask' | 'check'>;
+}
+
+/** Undefined until a chain node has reported the miner. */
+export function proofTypeOfMiner({ health }: Pick<LocalParts, 'health'>, miner: ActorId): PoStProofType | undefined {
+	return health.summaries().find(({ minerId }) => minerId === miner)?.proofType;
+}
+
+/** The miners of this node that have, or may have, sectors of this type's size. */
+export function minersOfSize(parts: LocalParts, proofType: PoStProofType): readonly ActorId[] {
+	const types = new Map(parts.health.summaries().map((summary) => [summary.minerId, summary.proofType]));
+	return servedMinerIds(parts.roster(), parts.core.self).filter(
+		(miner) => sectorSizeOf(types.get(miner) ?? proofType) === sectorSizeOf(proofType),
+	);
+}
+
+/** The miners for which this node may be given a partition. */
+export function provenMiners(parts: LocalParts): readonly ActorId[] {
+	const miners = new Set(parts.proofTypes.flatMap((proofType) => minersOfSize(parts, proofType)));
+	return [...miners].filter((miner) => parts.core.hasRole('prover', miner));
+}
+
+/** A problem of this machine. */
+export function ownProblem(
+	{ core }: Pick<LocalParts, 'core'>,
+	code: NodeAlarmCode,
+	subject: string,
+	facts: AlarmFacts,
+): Problem {
+	return { code, subject, facts: { node: core.nameOf(core.self), ...facts } };
+}

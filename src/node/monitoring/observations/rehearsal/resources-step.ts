@@ -1,0 +1,41 @@
+/** Rehearses what a proof needs from the machine: free memory, and a parameter disk that is fast enough. */
+import { limits } from '../../../../domain/limits.ts';
+import {
+	diskShortage,
+	memoryShortage,
+	parameterDisk,
+	readSpeed,
+	type Shortage,
+} from '../../../proving/workers/shortages.ts';
+import { DiskCheck } from './disk-check.ts';
+import { type LocalParts, ownProblem } from './parts.ts';
+import type { Step, StepResult, StepSource } from './step.ts';
+
+export function resourceSteps(parts: LocalParts): StepSource {
+	const { config, clock, proofTypes, slotFilters, winningTypes } = parts;
+	if (config.prover === undefined) return () => [];
+	const workload = { config, members: 1, proofTypes, slotFilters, winning: winningTypes?.provable ?? [] };
+	const problems = (subject: string, shortage: Shortage | undefined): StepResult =>
+		shortage === undefined ? [] : [ownProblem(parts, 'prover-resources', subject, { ...shortage })];
+	const memory: Step = {
+		step: 'resources',
+		target: 'memory',
+		miners: [],
+		run: async () => problems('memory', memoryShortage(workload, await parts.workers.usableMemory())),
+	};
+	const disk = parameterDisk(workload);
+	if (disk === undefined) return () => [memory];
+	const check = new DiskCheck(clock, () => readSpeed(disk.path, parts));
+	const speed: Step = {
+		step: 'resources',
+		target: disk.path,
+		miners: [],
+		everyEpochs: limits.paramsSampleEpochs,
+		async run(attempt) {
+			const found = await check.run(attempt);
+			// The params step reports a hung or unreadable file.
+			return typeof found === 'number' ? problems(disk.path, diskShortage(disk, found)) : 'later';
+		},
+	};
+	return () => [memory, speed];
+}

@@ -1,0 +1,223 @@
+/** Runs the steps that are due, raises the alarms of confirmed failures, and publishes the evidence. */
+
+import { minerAddress } from '../../../../codec/address.ts';
+import type { CoreReader } from '../../../../core/reader.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { Config } from '../../../base/config/config.ts';
+import type { SharedValues } from '../../../base/messaging/shared-values.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import { calmPauseMs } from '../../calm-pause.ts';
+import { EVIDENCE, type Outcome } from './evidence.ts';
+import type { Problem, Step, StepResult, StepSource } from './step.ts';
+
+export interface RunnerPorts extends Needs<'clock' | 'log' | 'alarms' | 'tasks'> {
+	readonly core: Pick<CoreReader, 'shortEpochMs' | 'longEpochMs'>;
+	readonly values: Pick<SharedValues, 'publish' | 'retract'>;
+	/** The miners that this node serves. */
+	readonly miners: () => readonly ActorId[];
+}
+
+interface Progress {
+	step: Step;
+	/** The inputs when the last attempt that decided something started. */
+	inputs: readonly unknown[];
+	/** A failure changes these three only once it is confirmed. */
+	passed: boolean | null;
+	decidedMs: number;
+	problems: readonly Problem[];
+	/** Consecutive failed attempts. */
+	failures: { readonly count: number; readonly sinceMs: number; readonly lastTookMs: number } | undefined;
+	/** When the last attempt ended, and whether it decided nothing. */
+	last: { readonly endedMs: number; readonly wasDeferred: boolean } | undefined;
+	running: AbortController | undefined;
+}
+
+export class RehearsalRunner {
+	readonly #ports: RunnerPorts;
+	readonly #config: () => Config['rehearsal'];
+	readonly #sources: readonly StepSource[];
+	readonly #steps = new Map<string, Progress>();
+	#raised = new Map<string, Problem>();
+	/** Every step has passed, and none waits for its start. */
+	#isCalm = false;
+	readonly #published = new Map<ActorId, { readonly summary: string; readonly atMs: number }>();
+
+	constructor(ports: RunnerPorts, config: () => Config['rehearsal'], sources: readonly StepSource[]) {
+		this.#ports = ports;
+		this.#config = config;
+		this.#sources = sources;
+	}
+
+	start(): void {
+		const { tasks, core } = this.#ports;
+		const pauseMs = (): number => {
+			const calmMs = this.#isCalm ? calmPauseMs(this.#ports.miners().length, core.shortEpochMs()) : 0;
+			return Math.max(calmMs, limits.rehearsalTickMinMs, Math.min(core.shortEpochMs() / 4, limits.rehearsalTickMaxMs));
+		};
+		tasks.every('rehearsal', pauseMs, () => this.tick());
+	}
+
+	tick(): void {
+		this.#listSteps();
+		const now = this.#ports.clock.now();
+		const due = [...this.#steps]
+			.filter(([, progress]) => progress.running === undefined && this.#dueMs(progress) <= now)
+			.sort(([, a], [, b]) => (a.last?.endedMs ?? -1) - (b.last?.endedMs ?? -1));
+		const room = Math.ceil(this.#steps.size / limits.rehearsalSpread) + 1;
+		this.#isCalm = due.length <= room && this.#steps.values().every(({ passed, failures }) => passed && !failures);
+		for (const [key, progress] of due.slice(0, room))
+			void this.#ports.tasks.run(`rehearsal/${key}`, () => this.#attempt(progress));
+		this.#raiseAlarms();
+		this.#publish();
+	}
+
+	#listSteps(): void {
+		const sources = this.#config().enabled ? this.#sources : [];
+		const owed = new Map(sources.flatMap((source) => source()).map((step) => [keyOf(step), step]));
+		for (const [key, { running }] of this.#steps) {
+			if (owed.has(key)) continue;
+			running?.abort();
+			this.#steps.delete(key);
+		}
+		for (const [key, step] of owed) {
+			const progress = this.#steps.get(key) ?? untested(step, this.#ports.clock.now());
+			progress.step = step;
+			this.#steps.set(key, progress);
+			const { passedMs } = step;
+			const knownMs = progress.passed === null && progress.failures === undefined ? -1 : lastFindingMs(progress);
+			if (passedMs === undefined || passedMs <= knownMs) continue;
+			progress.inputs = step.inputs ?? [];
+			pass(progress, passedMs);
+		}
+	}
+
+	#dueMs({ step, inputs, passed, decidedMs, failures, last }: Progress): number {
+		const epochMs = this.#ports.core.shortEpochMs();
+		const everyMs = (step.everyEpochs ?? this.#config().intervalEpochs) * epochMs;
+		const isChanged = !sameInputs(inputs, step.inputs ?? []);
+		if (passed === true && failures === undefined && !isChanged) return decidedMs + everyMs;
+		if (last === undefined) return 0;
+		if (last.wasDeferred) return last.endedMs + Math.min(epochMs, limits.rehearsalPatienceMs);
+		if (isChanged || failures === undefined) return last.endedMs + epochMs;
+		if (passed !== false) return last.endedMs - failures.lastTookMs + epochMs;
+		const backoffMs = failures.lastTookMs * Math.min(failures.count, limits.rehearsalBackoff);
+		return last.endedMs + Math.max(epochMs, Math.min(backoffMs, everyMs / 2));
+	}
+
+	async #attempt(progress: Progress): Promise<void> {
+		const { clock, tasks } = this.#ports;
+		const { step } = progress;
+		const startedMs = clock.now();
+		progress.running = new AbortController();
+		const signal = AbortSignal.any([tasks.signal, progress.running.signal]);
+		let result: StepResult = 'later';
+		try {
+			result = await step.run({ signal, timeoutMs: this.#patienceMs() });
+		} catch (error) {
+			if (!signal.aborted) throw error;
+		} finally {
+			progress.running = undefined;
+			progress.last = { endedMs: clock.now(), wasDeferred: result === 'later' };
+		}
+		if (result === 'later' || signal.aborted) return;
+		progress.inputs = step.inputs ?? [];
+		if (result.length === 0) pass(progress, clock.now());
+		else this.#fail(progress, result, startedMs);
+	}
+
+	/** A failure is confirmed when it has repeated, and has lasted longer than a restart or a burst of work. */
+	#fail(progress: Progress, problems: readonly Problem[], startedMs: number): void {
+		const { clock, log } = this.#ports;
+		const now = clock.now();
+		const { count = 0, sinceMs = startedMs } = progress.failures ?? {};
+		progress.failures = { count: count + 1, sinceMs, lastTookMs: now - startedMs };
+		const { step, target } = progress.step;
+		if (count === 0) log.info({ step, target, reason: problems[0]?.facts.reason }, 'a rehearsal failed and is retried');
+		if ((count === 0 && progress.step.isCostly !== true) || now - sinceMs < this.#patienceMs()) return;
+		progress.passed = false;
+		progress.decidedMs = now;
+		progress.problems = problems;
+	}
+
+	#patienceMs(): number {
+		return Math.max(limits.rehearsalPatienceMs, limits.rehearsalPatienceEpochs * this.#ports.core.longEpochMs());
+	}
+
+	/** Other features raise some of these codes too, so only the runner's own alarms are cleared. */
+	#raiseAlarms(): void {
+		const { alarms } = this.#ports;
+		const current = new Map<string, Problem & { readonly miners: readonly ActorId[] }>();
+		for (const { step, problems } of this.#steps.values()) {
+			for (const problem of problems) {
+				const key = `${problem.code}/${problem.subject}`;
+				const miners = new Set([...(current.get(key)?.miners ?? []), ...(problem.miners ?? step.miners)]);
+				current.set(key, { ...problem, miners: [...miners] });
+			}
+		}
+		for (const [key, { code, subject }] of this.#raised) if (!current.has(key)) alarms.clear(code, subject);
+		for (const { code, subject, facts, miners } of current.values()) {
+			alarms.raise(code, subject, miners.length === 0 ? facts : { ...facts, miner: miners.map(minerAddress).join() });
+		}
+		this.#raised = current;
+	}
+
+	/** Publishes a changed result at once, and newer times once per round. */
+	#publish(): void {
+		const { clock, core, values } = this.#ports;
+		const { enabled, intervalEpochs } = this.#config();
+		const miners = this.#ports.miners();
+		for (const miner of this.#published.keys()) {
+			if (!miners.includes(miner) && this.#published.delete(miner)) values.retract(EVIDENCE, minerAddress(miner));
+		}
+		for (const miner of miners) {
+			const owed = [...this.#steps].filter(([, { step }]) => step.miners.includes(miner));
+			const summary = [enabled, intervalEpochs, ...owed.map(([key, one]) => `${key}=${passedFor(one, miner)}`)].join();
+			const before = this.#published.get(miner);
+			if (before?.summary === summary && clock.now() - before.atMs < intervalEpochs * core.shortEpochMs()) continue;
+			this.#published.set(miner, { summary, atMs: clock.now() });
+			const outcomes = owed.slice(0, limits.rehearsalOutcomes).map(([, progress]) => this.#outcomeOf(progress, miner));
+			values.publish(EVIDENCE, minerAddress(miner), { enabled, outcomes });
+		}
+	}
+
+	/** An outcome stays valid until the next one can have been confirmed and published. */
+	#outcomeOf(progress: Progress, miner: ActorId): Outcome {
+		const { step, target, everyEpochs } = progress.step;
+		const { clock, core } = this.#ports;
+		const { intervalEpochs } = this.#config();
+		const epochs = everyEpochs ?? intervalEpochs;
+		const validMs = (epochs + Math.max(intervalEpochs, epochs / 4)) * core.longEpochMs() + 3 * this.#patienceMs();
+		const wallMs = Math.round(clock.wallMs() - (clock.now() - progress.decidedMs));
+		return { step, target, passed: passedFor(progress, miner), wallMs, validMs: Math.round(validMs) };
+	}
+}
+
+function passedFor({ passed, problems }: Progress, miner: ActorId): boolean | null {
+	return passed === false ? problems.every(({ miners }) => miners?.includes(miner) === false) : passed;
+}
+
+function keyOf({ step, target, variant }: Step): string {
+	return variant === undefined ? `${step}/${target}` : `${step}/${target}/${variant}`;
+}
+
+function untested(step: Step, now: number): Progress {
+	const idle = { failures: undefined, last: undefined, running: undefined };
+	return { step, inputs: step.inputs ?? [], passed: null, decidedMs: now, problems: [], ...idle };
+}
+
+function pass(progress: Progress, atMs: number): void {
+	progress.passed = true;
+	progress.decidedMs = atMs;
+	progress.problems = [];
+	progress.failures = undefined;
+}
+
+/** When the step last passed or failed, confirmed or not. */
+function lastFindingMs({ decidedMs, failures }: Progress): number {
+	return Math.max(decidedMs, failures?.sinceMs ?? decidedMs);
+}
+
+function sameInputs(a: readonly unknown[], b: readonly unknown[]): boolean {
+	return a.length === b.length && a.every((value, index) => Object.is(value, b[index]));
+}

@@ -1,0 +1,153 @@
+/** Finds sectors of each storage node, with their commitments, for a prover to fetch. */
+import { Bitfield } from '../../../../domain/bitfield.ts';
+import { expected, PosterError } from '../../../../domain/errors.ts';
+import { type ActorId, deadlineIndex, hex32, type NodeId, sectorNumber } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { CommittedSector } from '../../../../domain/manifest.ts';
+import type { PoStProofType } from '../../../../domain/proof.ts';
+import type { Random } from '../../../../ports/random.ts';
+import type { ManifestStore } from '../../../proving/chain/manifest-store.ts';
+import { COMMITMENTS, PARTITIONS } from '../sectors/wire.ts';
+import { proofTypeOfMiner, type StepParts } from './parts.ts';
+import { randomSectors, STORED_SECTORS } from './stored-sectors.ts';
+
+export interface SectorPool {
+	readonly proofType: PoStProofType;
+	/** Ascending. */
+	readonly sectors: readonly CommittedSector[];
+}
+
+export interface PoolParts extends StepParts {
+	readonly manifestStore: Pick<ManifestStore, 'get'>;
+}
+
+interface Kept<T> {
+	readonly value: T;
+	readonly atMs: number;
+}
+
+export class SectorPools {
+	readonly #parts: PoolParts;
+	/** By `miner/storage node`. */
+	readonly #pools = new Map<string, Kept<SectorPool> & { readonly hasChain: boolean }>();
+	/** The sectors to prove in each partition, by `miner/deadline`. All storage nodes share one query. */
+	readonly #partitions = new Map<string, Kept<Promise<readonly Bitfield[]>>>();
+
+	constructor(parts: PoolParts) {
+		this.#parts = parts;
+	}
+
+	/** Undefined if no sector of the storage node is known. */
+	async of(peer: NodeId, miner: ActorId, signal: AbortSignal): Promise<SectorPool | undefined> {
+		const key = `${miner}/${peer}`;
+		const hasChain = proofTypeOfMiner(this.#parts, miner) !== undefined;
+		this.#expire(this.#pools);
+		const known = this.#pools.get(key);
+		const kept = known?.hasChain === hasChain ? this.stillHeld(peer, miner, known.value) : undefined;
+		if (kept !== undefined) return kept;
+		const drawn = await this.#draw(peer, miner, hasChain, signal).catch(expected);
+		if (drawn === undefined || drawn instanceof PosterError) return undefined;
+		this.#pools.set(key, { value: drawn, atMs: this.#parts.clock.now(), hasChain });
+		return drawn;
+	}
+
+	/** Call when a sector failed, because it may have been terminated or updated since it was drawn. */
+	forget(peer: NodeId, miner: ActorId): void {
+		this.#pools.delete(`${miner}/${peer}`);
+	}
+
+	/** Leaves out the sectors that the storage node no longer lists. Undefined if none is left. */
+	stillHeld<T extends SectorPool>(peer: NodeId, miner: ActorId, pool: T): T | undefined {
+		const held = this.#held(peer, miner, numbersOf(pool.sectors));
+		return held.size === 0 ? undefined : { ...pool, sectors: pool.sectors.filter(({ number }) => held.has(number)) };
+	}
+
+	async #draw(peer: NodeId, miner: ActorId, hasChain: boolean, signal: AbortSignal): Promise<SectorPool | undefined> {
+		const onChain = hasChain ? await this.#fromChain(peer, miner, signal).catch(expected) : undefined;
+		if (hasChain && !(onChain instanceof PosterError)) return onChain;
+		return (await this.#fromJobs(peer, miner)) ?? this.#fromStorage(peer, miner, signal);
+	}
+
+	async #fromChain(peer: NodeId, miner: ActorId, signal: AbortSignal): Promise<SectorPool | undefined> {
+		const { health } = this.#parts;
+		const summary = health.summaries().find(({ minerId }) => minerId === miner);
+		for (const { index } of rotated(
+			this.#parts.random,
+			summary?.deadlines.filter(({ duePartitions }) => duePartitions > 0) ?? [],
+		)) {
+			signal.throwIfAborted();
+			for (const partition of rotated(this.#parts.random, await this.#partitionsOf(miner, index, signal))) {
+				const sectors = randomSectors(
+					this.#parts.random,
+					this.#held(peer, miner, partition),
+					limits.rehearsalPoolSectors,
+				);
+				if (sectors.size === 0) continue;
+				const found = await health.ask(COMMITMENTS, { miner, sectors }, { signal });
+				const committed = found.sectors.map(({ number, commR }) => ({ number, commR }));
+				if (committed.length > 0) return { proofType: found.proofType, sectors: committed };
+			}
+		}
+		return undefined;
+	}
+
+	#partitionsOf(miner: ActorId, deadline: number, signal: AbortSignal): Promise<readonly Bitfield[]> {
+		const key = `${miner}/${deadline}`;
+		this.#expire(this.#partitions);
+		const known = this.#partitions.get(key);
+		if (known !== undefined) return known.value;
+		const value = this.#parts.health
+			.ask(PARTITIONS, { miner, deadline: deadlineIndex(deadline) }, { signal })
+			.then((partitions) => partitions.map(({ live, faulty }) => live.subtract(faulty)));
+		this.#partitions.set(key, { value, atMs: this.#parts.clock.now() });
+		value.catch(() => this.#partitions.delete(key));
+		return value;
+	}
+
+	/** The jobs that an outside system requested also name sectors of storage nodes before release 0.4. */
+	async #fromJobs(peer: NodeId, miner: ActorId): Promise<SectorPool | undefined> {
+		const { core, manifestStore } = this.#parts;
+		for (const { item } of rotated(
+			this.#parts.random,
+			core.partitions().filter(({ item }) => item.miner === miner),
+		)) {
+			const manifest = (await manifestStore.get(item.sectorRoot)) ?? [];
+			const chosen = randomSectors(
+				this.#parts.random,
+				this.#held(peer, miner, numbersOf(manifest)),
+				limits.rehearsalPoolSectors,
+			);
+			if (chosen.size > 0)
+				return { proofType: item.proofType, sectors: manifest.filter(({ number }) => chosen.has(number)) };
+		}
+		return undefined;
+	}
+
+	async #fromStorage(peer: NodeId, miner: ActorId, signal: AbortSignal): Promise<SectorPool | undefined> {
+		const { queries, proofTypes } = this.#parts;
+		const found = await queries.ask(peer, STORED_SECTORS, { miner, proofTypes }, { signal });
+		if (found === null) return undefined;
+		const sectors = found.sectors.map(({ number, commR }) => ({ number: sectorNumber(number), commR: hex32(commR) }));
+		return { proofType: found.proofType, sectors };
+	}
+
+	#held(peer: NodeId, miner: ActorId, sectors: Bitfield): Bitfield {
+		return this.#parts.core.holdingsOf(peer, miner)?.intersect(sectors) ?? Bitfield.empty;
+	}
+
+	#expire(entries: Map<string, Kept<unknown>>): void {
+		const { clock, core } = this.#parts;
+		const oldestMs = clock.now() - limits.rehearsalPoolEpochs * core.longEpochMs();
+		for (const [key, { atMs }] of entries) if (atMs < oldestMs) entries.delete(key);
+	}
+}
+
+export function numbersOf(sectors: readonly CommittedSector[]): Bitfield {
+	return Bitfield.of(sectors.map(({ number }) => number));
+}
+
+/** All items, starting at a random one. */
+function rotated<T>(random: Random, items: readonly T[]): readonly T[] {
+	const first = random.below(Math.max(1, items.length));
+	return [...items.slice(first), ...items.slice(0, first)];
+}

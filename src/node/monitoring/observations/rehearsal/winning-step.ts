@@ -1,0 +1,55 @@
+/**
+ * The WinningPoSt prover proves a sample by itself after a start and every hour. This step verifies those proofs, and
+ * makes the prover start over when its parameters change.
+ */
+import type { PoStProofType } from '../../../../domain/proof.ts';
+import type { ObservedSlot } from '../../../proving/winning/observed-slot.ts';
+import type { ParamsStep } from './params-step.ts';
+import { minersOfSize, type StepParts } from './parts.ts';
+import { checkProof } from './proof-check.ts';
+import type { Attempt, Step, StepResult } from './step.ts';
+
+export class WinningStep {
+	readonly #parts: StepParts;
+	readonly #slot: ObservedSlot;
+	readonly #proofType: PoStProofType;
+	readonly #files: ParamsStep;
+	#changes = 0;
+
+	constructor(parts: StepParts, slot: ObservedSlot, proofType: PoStProofType, files: ParamsStep) {
+		this.#parts = parts;
+		this.#slot = slot;
+		this.#proofType = proofType;
+		this.#files = files;
+	}
+
+	steps(): readonly Step[] {
+		const { core, config, settings } = this.#parts;
+		const miners = minersOfSize(this.#parts, this.#proofType).filter(
+			(miner) => core.hasRole('prover', miner) && (config.winning?.miners?.includes(miner) ?? true),
+		);
+		const step = { step: 'proof', target: this.#slot.name, variant: String(this.#proofType), miners };
+		const inputs = [this.#slot.latest.get(this.#proofType), this.#files.changes];
+		const everyEpochs = settings.current.rehearsal.proofIntervalEpochs;
+		return miners.length === 0 || everyEpochs === 0
+			? []
+			: [{ ...step, inputs, everyEpochs, run: (attempt) => this.#run(attempt) }];
+	}
+
+	async #run(attempt: Attempt): Promise<StepResult> {
+		if (this.#changes !== this.#files.changes) this.#proveAgain();
+		const latest = this.#slot.latest.get(this.#proofType);
+		if (latest === undefined) return 'later';
+		const proof = { ...latest, slot: this.#slot.name, program: this.#parts.config.winning?.worker?.[0] };
+		const result = await checkProof(this.#parts, this.#files, proof, attempt);
+		// Blame for the verifier or its key must not take a working prover out of use.
+		if (result !== 'later' && result.length > 0 && (await this.#files.check(attempt)).length === 0) this.#proveAgain();
+		return result;
+	}
+
+	#proveAgain(): void {
+		this.#changes = this.#files.changes;
+		this.#slot.latest.delete(this.#proofType);
+		this.#slot.cool();
+	}
+}

@@ -1,0 +1,79 @@
+/** Explains why a worker process failed. */
+import { hasCode, isPosterError } from '../../../../domain/errors.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { shellCommand } from '../../../../domain/shell.ts';
+import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
+import { type LocalParts, ownProblem } from './parts.ts';
+import type { Problem } from './step.ts';
+
+/** The kernel's OOM killer sends SIGKILL, and Rust aborts when an allocation fails. */
+const MEMORY_SIGNALS: ReadonlySet<unknown> = new Set(['SIGKILL', 'SIGABRT']);
+const MEMORY_TEXT = /allocate memory|memory allocation|ENOMEM|threads cannot be started/i;
+
+/** The error and its causes, outermost first. */
+function chainOf(error: unknown): readonly Error[] {
+	return error instanceof Error ? [error, ...chainOf(error.cause)] : [];
+}
+
+export function lacksMemory(error: Error): boolean {
+	return chainOf(error).some(
+		(one) => MEMORY_TEXT.test(one.message) || ('signal' in one && MEMORY_SIGNALS.has(one.signal)) || isKilled(one),
+	);
+}
+
+function isKilled(error: Error): boolean {
+	return isPosterError(error) && MEMORY_SIGNALS.has(error.meta['signal']);
+}
+
+/** The messages of the error and its causes, without repeats. */
+export function causeText(error: Error): string {
+	return chainOf(error)
+		.map(({ message }) => message)
+		.reduce((text, message) => (text.includes(message) ? text : `${text}: ${message}`))
+		.slice(0, limits.errorChars);
+}
+
+/** `what` is the start of the reason. A program that cannot be started is one problem, whichever workers need it. */
+export function workerProblem(parts: Pick<LocalParts, 'core'>, subject: string, what: string, error: Error): Problem {
+	const node = parts.core.nameOf(parts.core.self);
+	const problem = (reason: string, advice: string): Problem =>
+		ownProblem(parts, 'rehearsal-failed', subject, { reason: `${reason}: ${causeText(error)}`, advice });
+	if (lacksMemory(error)) {
+		const advice = `Free memory on ${node}, or raise the memory and task limits of its service. \`dmesg\` lists out-of-memory kills.`;
+		return problem(`${what}, probably for lack of memory`, advice);
+	}
+	const unstarted = chainOf(error).find(isSpawnError);
+	if (unstarted !== undefined) return ownProblem(parts, 'rehearsal-failed', unstarted.path, spawnFacts(unstarted));
+	const own = chainOf(error).findLast((one) => isPosterError(one) && one.advice !== undefined);
+	const advice = isPosterError(own) ? `${sentence(own.advice ?? '')} ` : '';
+	return problem(
+		what,
+		`${advice}If the cause is unclear, check the memory of ${node} and the worker's lines in its log.`,
+	);
+}
+
+type SpawnError = NodeJS.ErrnoException & { readonly path: string };
+
+function isSpawnError(error: NodeJS.ErrnoException): error is SpawnError {
+	const isRefused = hasCode(error, 'EACCES') || hasCode(error, 'ENOENT');
+	return isRefused && error.syscall?.startsWith('spawn') === true && error.path !== undefined;
+}
+
+function spawnFacts({ code, path }: SpawnError): AlarmFacts {
+	return code === 'EACCES'
+		? {
+				reason: `the program ${path} is not executable`,
+				advice: `Run \`${shellCommand(['chmod', '+x', path])}\`.`,
+				path,
+			}
+		: {
+				reason: `the program ${path} does not exist`,
+				advice: `Install it again at ${path}. No restart is needed.`,
+				path,
+			};
+}
+
+/** The worker's advice is in lower case and has no period. */
+function sentence(text: string): string {
+	return `${text.charAt(0).toUpperCase()}${text.slice(1).replace(/\.?$/, '.')}`;
+}

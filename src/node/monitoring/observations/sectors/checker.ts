@@ -1,0 +1,136 @@
+/** Challenges sectors on every storage node that lists them. Each node's worker verifies its proofs against comm_r. */
+import { Bitfield } from '../../../../domain/bitfield.ts';
+import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
+import { type Hex32, hex32 } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { proofShape } from '../../../../domain/proof.ts';
+import type { SectorChallenge, VanillaRequest } from '../../../../domain/vanilla.ts';
+import type { Random } from '../../../../ports/random.ts';
+import type { Streams } from '../../../../ports/streams.ts';
+import type { ResponseOf } from '../../../base/messaging/fields.ts';
+import type { Queries } from '../../../base/messaging/queries.ts';
+import { pullVanilla } from '../../../proving/gather/vanilla-stream.ts';
+import { interleave } from '../../../proving/storage/read-scheduling.ts';
+import { CHECK } from '../../../proving/storage/sector-queries.ts';
+import type { CheckOptions, CheckResult, SectorProblem } from './api.ts';
+import { FILES_GONE, type Place } from './copies.ts';
+import type { MinerMembers, StorageMember } from './members.ts';
+import type { COMMITMENTS } from './wire.ts';
+
+export interface CheckerPorts {
+	readonly queries: Queries;
+	readonly streams: Streams;
+	readonly members: MinerMembers;
+}
+
+type Answer = ResponseOf<typeof CHECK>;
+
+/** The last byte is zero, which makes the value a field element. */
+export function randomChallenge(random: Random): Hex32 {
+	return hex32(`${random.bytes(31).toString('hex')}00`);
+}
+
+/** Checks at most one partition's worth of sectors. */
+export async function checkBatch(
+	ports: CheckerPorts,
+	challenge: SectorChallenge,
+	{ sectors, unseen }: ResponseOf<typeof COMMITMENTS>,
+	{ signal, progress }: CheckOptions,
+): Promise<CheckResult> {
+	const all = Bitfield.of(sectors.map(({ number }) => number));
+	const places = new Map<number, Place | null>(sectors.map(({ number, lastSeen }) => [number, lastSeen]));
+	const holders = ports.members
+		.storage(challenge.miner)
+		.map((member) => ({ member, held: member.listed?.intersect(all) ?? Bitfield.empty }));
+	const unlisted = holders.reduce((rest, { held }) => rest.subtract(held), all);
+	// A node does not list an incomplete sector, but it can say which file is missing.
+	const searched = Bitfield.of(Iterator.from(unlisted).take(limits.checkSearches));
+	const good: number[] = [];
+	const problems: SectorProblem[] = [];
+	const answered = new Set<number>();
+	const checkOn = async ({ member, held }: (typeof holders)[number]): Promise<void> => {
+		const searches = member.reachable || member.listed === null;
+		const asked = sectors.filter(({ number }) => held.has(number) || (searches && searched.has(number)));
+		for await (const answer of answersOf(ports, member, { ...challenge, sectors: asked }, signal)) {
+			const failed = answer.failed.filter(
+				({ sector, path, cause }) => held.has(sector) || path !== null || cause !== 'missing',
+			);
+			good.push(...answer.good);
+			for (const { sector, path, cause, detail } of failed) {
+				const place = places.get(sector);
+				problems.push({
+					sector,
+					node: member.name,
+					path: path ?? (place?.node === member.name ? place.path : null),
+					cause,
+					detail,
+				});
+			}
+			for (const sector of [...answer.good, ...failed.map((one) => one.sector)]) answered.add(sector);
+			progress?.(answered.size);
+		}
+	};
+	await Promise.all(holders.map(checkOn));
+	for (const [sector, place] of places) {
+		if (answered.has(sector)) continue;
+		problems.push({ sector, cause: 'missing', ...(place === null ? unseen : { ...place, detail: FILES_GONE }) });
+	}
+	const passed = Bitfield.of(good);
+	return { good: passed, bad: all.subtract(passed), problems: problems.sort((a, b) => a.sector - b.sector) };
+}
+
+/** Answers once for each requested sector, and for no other. If the node fails, its remaining sectors are `unavailable`. */
+async function* answersOf(
+	ports: CheckerPorts,
+	member: StorageMember,
+	request: VanillaRequest,
+	signal: AbortSignal,
+): AsyncGenerator<Answer> {
+	let left = interleave(request.sectors);
+	let detail = member.reachable ? 'the disks did not finish the reads' : 'the node is not connected';
+	// Every sector gets its turn before the attempts run out.
+	const allowed = (): number => limits.checkAttempts + Math.floor((left.length - 1) / limits.checkSectors);
+	for (let attempts = 0; member.reachable && left.length > 0 && attempts < allowed(); ) {
+		const sectors = left.slice(0, limits.checkSectors);
+		const answer = await ask(ports, member, { ...request, sectors }, signal).catch(expected);
+		signal.throwIfAborted();
+		if (answer instanceof PosterError) {
+			if (answer.code === 'check-refused') throw answer;
+			detail = `the node did not answer: ${answer.message}`;
+			break;
+		}
+		const open = new Set<number>(sectors.map(({ number }) => number));
+		const good = answer.good.filter((sector) => open.delete(sector));
+		const failed = answer.failed.filter(({ sector }) => open.delete(sector));
+		attempts = open.size < sectors.length ? 0 : attempts + 1;
+		// Unfinished sectors go to the back, so that a hung path does not keep those of other paths from being asked for.
+		left = [...left.slice(sectors.length), ...sectors.filter(({ number }) => open.has(number))];
+		yield { good, failed };
+	}
+	yield { good: [], failed: left.map(({ number }) => ({ sector: number, path: null, cause: 'unavailable', detail })) };
+}
+
+/** A release 0.1 node resets the query, so it is asked for the vanilla proofs instead. */
+async function ask(
+	{ queries, streams }: CheckerPorts,
+	{ id }: StorageMember,
+	request: VanillaRequest,
+	signal: AbortSignal,
+): Promise<Answer> {
+	try {
+		return await queries.ask(id, CHECK, request, { signal });
+	} catch (error) {
+		if (!isPosterError(error, 'stream-reset')) throw error;
+	}
+	const sectors = request.sectors
+		.toSorted((a, b) => a.number - b.number)
+		.slice(0, proofShape(request.proofType).partitionSectors);
+	const records = (await Array.fromAsync(pullVanilla(streams, id, { ...request, sectors }, signal))).flat();
+	const detail = 'release 0.1 reports no details';
+	return {
+		good: records.filter((record) => 'proof' in record).map(({ sector }) => sector),
+		failed: records.flatMap((record) =>
+			'proof' in record ? [] : [{ sector: record.sector, path: null, cause: record.failure, detail }],
+		),
+	};
+}

@@ -1,0 +1,147 @@
+/** Combines the inventories of all storage nodes for one miner, one page of sector numbers at a time. */
+import { PAGE_SECTORS } from '../../../../codec/holdings-page.ts';
+import type { NodeId } from '../../../../domain/ids.ts';
+import type { Queries } from '../../../base/messaging/queries.ts';
+import { forEachRun, pageOf, pageRange } from '../../../proving/storage/pages.ts';
+import type { PathSummary } from './api.ts';
+import { Inventory, type Wanted } from './inventory.ts';
+import type { StorageMember } from './members.ts';
+
+export interface Place {
+	readonly node: string;
+	readonly path: string | null;
+}
+
+export type Copy = Omit<PathSummary, 'sectors' | 'speed'>;
+
+export const NONE = 0;
+export const SEVERAL = 0xffff;
+
+/** The usable copies by offset in the page. Each value is `NONE`, `SEVERAL` or a number from 1. */
+export interface PageCopies {
+	/** The position in `inventories`, plus one. */
+	readonly node: Uint16Array;
+	readonly storage: Uint16Array;
+}
+
+export class Copies {
+	inventories: readonly Inventory[] = [];
+	readonly #places: Place[] = [];
+	/** Positions in `#places`, plus one. */
+	readonly #placeNumbers = new Map<string, number>();
+	/** By page and offset: the place number of the last usable copy. It outlives the copy, so that an alarm can name the loss. */
+	readonly #lastSeen = new Map<number, Uint16Array>();
+
+	/** Returns true if anything changed. */
+	async poll(
+		queries: Queries,
+		wanted: Wanted,
+		members: readonly StorageMember[],
+		signal: AbortSignal,
+	): Promise<boolean> {
+		const known = new Map<NodeId, Inventory>(this.inventories.map((one) => [one.member.id, one]));
+		const polled = members.map((member) => [known.get(member.id) ?? new Inventory(member), member] as const);
+		const changes = await Promise.all(polled.map(([one, member]) => one.poll(queries, wanted, member, signal)));
+		this.inventories = polled.map(([one]) => one);
+		return changes.includes(true) || known.size !== members.length || members.some(({ id }) => !known.has(id));
+	}
+
+	page(page: number): PageCopies {
+		const [node, storage] = [new Uint16Array(PAGE_SECTORS), new Uint16Array(PAGE_SECTORS)];
+		const lastSeen = this.#lastSeen.get(page) ?? new Uint16Array(PAGE_SECTORS);
+		this.#lastSeen.set(page, lastSeen);
+		/** Whether `lastSeen` names a copy that is still listed. */
+		const isListed = new Uint8Array(PAGE_SECTORS);
+		const before = lastSeen.slice();
+		const storages = new Map<string, number>();
+		this.inventories.forEach((inventory, position) => {
+			const hasFailed = failedIn(inventory, page);
+			const paths = new Map<number, { place: number; storage: number }>();
+			forEachRun(inventory.runs(page), (first, last, index) => {
+				const copy = paths.has(index) ? undefined : copyAt(inventory, index);
+				if (copy !== undefined) {
+					const key = storageKey(copy);
+					if (!storages.has(key)) storages.set(key, storages.size + 1);
+					const storage = copy.problem === null ? (storages.get(key) as number) : NONE;
+					paths.set(index, { place: this.#numberOf(copy), storage });
+				}
+				const path = paths.get(index);
+				for (let offset = first; path !== undefined && offset <= last; offset++) {
+					const isUsable = path.storage !== NONE && !hasFailed.has(offset);
+					const wasLast = before[offset] === path.place && node[offset] === NONE;
+					if (isUsable || wasLast || isListed[offset] === 0) lastSeen[offset] = path.place;
+					isListed[offset] = 1;
+					if (!isUsable) continue;
+					add(node, offset, position + 1);
+					add(storage, offset, path.storage);
+				}
+			});
+		});
+		return { node, storage };
+	}
+
+	lastSeen(sector: number): Place | null {
+		return this.#places[(this.#lastSeen.get(pageOf(sector))?.[sector % PAGE_SECTORS] ?? 0) - 1] ?? null;
+	}
+
+	/** Every copy of the sector, ending with the last usable one. If there is none, its last place. */
+	of(sector: number): readonly Copy[] {
+		const offset = sector % PAGE_SECTORS;
+		const found: Copy[] = [];
+		for (const inventory of this.inventories) {
+			forEachRun(inventory.runs(pageOf(sector)), (first, last, index) => {
+				const copy = first <= offset && offset <= last ? copyAt(inventory, index) : undefined;
+				if (copy !== undefined) found.push({ ...copy, problem: copy.problem ?? failureOf(inventory, sector) });
+			});
+		}
+		const place = this.lastSeen(sector);
+		const isLast = ({ node, path }: Place): number => Number(node === place?.node && path === place.path);
+		found.sort((a, b) => isLast(a) - isLast(b));
+		return found.length > 0 || place === null ? found : [{ ...place, id: null, problem: FILES_GONE }];
+	}
+
+	withSpeeds(paths: readonly PathSummary[]): readonly PathSummary[] {
+		const byNode = new Map(this.inventories.map(({ member, speeds }) => [member.name, speeds]));
+		return paths.map((one) => {
+			const speed = byNode.get(one.node)?.get(one.path);
+			return speed === undefined ? one : { ...one, speed };
+		});
+	}
+
+	#numberOf({ node, path }: Place): number {
+		const key = `${node}:${path}`;
+		if (!this.#placeNumbers.has(key)) this.#placeNumbers.set(key, this.#places.push({ node, path }));
+		return this.#placeNumbers.get(key) as number;
+	}
+}
+
+export const FILES_GONE = 'the replica or the cache is no longer there';
+
+/** `index` is a position in the inventory's paths. */
+export function copyAt({ member, paths, outage }: Inventory, index: number): Copy | undefined {
+	const one = paths[index];
+	return one && { node: member.name, path: one.path, id: one.id, problem: outage ?? one.problem };
+}
+
+/** Equal for paths that are the same storage, such as one NFS export on two nodes. */
+export function storageKey({ id, node, path }: Copy): string {
+	return id ?? `${node}:${path}`;
+}
+
+function failureOf({ failed }: Inventory, sector: number): string | null {
+	const group = failed.find(({ sectors }) => sectors.has(sector));
+	if (group === undefined) return null;
+	return group.sectors.bounds[0] === sector
+		? `a check failed: ${group.detail}`
+		: 'a check failed; `poster-node check` names the cause';
+}
+
+function failedIn({ failed }: Inventory, page: number): ReadonlySet<number> {
+	return new Set(
+		failed.flatMap(({ sectors }) => [...sectors.intersect(pageRange(page))].map((sector) => sector % PAGE_SECTORS)),
+	);
+}
+
+function add(values: Uint16Array, offset: number, value: number): void {
+	values[offset] = values[offset] === NONE || values[offset] === value ? value : SEVERAL;
+}

@@ -1,0 +1,95 @@
+/** A chain node's copy of one storage node's index for one miner. */
+import { isDeepStrictEqual } from 'node:util';
+import { Bitfield } from '../../../../domain/bitfield.ts';
+import { setBounded } from '../../../../domain/bounded-map.ts';
+import { expected } from '../../../../domain/errors.ts';
+import type { ActorId, NodeId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { PathSpeed } from '../../../../ports/vanilla.ts';
+import type { ResponseOf } from '../../../base/messaging/fields.ts';
+import type { Queries } from '../../../base/messaging/queries.ts';
+import { pageRange, runsOf } from '../../../proving/storage/pages.ts';
+import { INVENTORY } from '../../../proving/storage/sector-queries.ts';
+import type { StorageMember } from './members.ts';
+
+type Report = ResponseOf<typeof INVENTORY>;
+
+export interface Wanted {
+	readonly miner: ActorId;
+	/** False keeps the known speeds. */
+	readonly speeds: boolean;
+}
+
+/** The latest list of each storage node. The inventories of its miners share the memory. */
+const LISTS = new Map<NodeId, Report['paths']>();
+
+export class Inventory {
+	member: StorageMember;
+	paths: Report['paths'] = [{ path: null, id: null, problem: null }];
+	/** By path. Speeds change with every read, so they do not count as a change. */
+	speeds: ReadonlyMap<string | null, PathSpeed | undefined> = new Map();
+	failed: Report['failed'] = [];
+	/** Why the node serves no sectors at all. */
+	outage: string | null = null;
+	/** The node may have sectors that it has not listed yet. */
+	isListing = false;
+	readonly #pages = new Map<number, Uint16Array>();
+	/** `run` is empty until the node has answered. Until then, and for release 0.1, its published holdings apply. */
+	#cursor = { run: '', since: 0, digest: '' };
+
+	constructor(member: StorageMember) {
+		this.member = member;
+	}
+
+	runs(page: number): Uint16Array | undefined {
+		if (this.#cursor.run === '' && !this.#pages.has(page)) {
+			this.#pages.set(page, runsOf(this.member.listed?.intersect(pageRange(page)) ?? Bitfield.empty, 0));
+		}
+		return this.#pages.get(page);
+	}
+
+	/** Returns true if anything changed. */
+	async poll(queries: Queries, wanted: Wanted, member: StorageMember, signal: AbortSignal): Promise<boolean> {
+		const facts = (): unknown => [this.member.name, this.paths, this.failed, this.outage, this.#cursor];
+		const before = facts();
+		const isRelisted = this.#cursor.run === '' && member.listed !== this.member.listed;
+		if (isRelisted) this.#pages.clear();
+		this.member = member;
+		this.isListing &&= member.reachable;
+		this.outage = member.reachable ? await this.#fetch(queries, wanted, signal) : 'the node is not connected';
+		return isRelisted || !isDeepStrictEqual(before, facts());
+	}
+
+	/** Returns the outage. */
+	async #fetch(queries: Queries, wanted: Wanted, signal: AbortSignal): Promise<string | null> {
+		for (let asked = 0; asked < limits.inventoryResponses; asked++) {
+			const options = { signal, timeoutMs: limits.healthAskMs };
+			const report = await queries
+				.ask(this.member.id, INVENTORY, { ...wanted, ...this.#cursor }, options)
+				.catch(expected);
+			this.isListing = report instanceof Error ? report.code === 'storage-scanning' : report.listing === true;
+			if (report instanceof Error) {
+				if (report.code === 'query-unknown') return 'the node has no [storage] section';
+				return report.code === 'stream-timeout' ? 'the node does not respond' : null;
+			}
+			if (report.run !== this.#cursor.run) this.#pages.clear();
+			for (const [page, bytes] of report.pages) {
+				setBounded(this.#pages, page, new Uint16Array(new Uint8Array(bytes).buffer), limits.queryItems);
+			}
+			if (report.digest !== this.#cursor.digest) this.#setPaths(report.paths);
+			this.#cursor = { run: report.run, since: report.revision, digest: report.digest ?? '' };
+			const speeds = report.speeds ?? report.paths.map(({ speed }, position) => ({ position, speed }));
+			if (wanted.speeds)
+				this.speeds = new Map(speeds.map(({ position, speed }) => [this.paths[position]?.path ?? null, speed]));
+			this.failed = report.failed;
+			if (!report.more) break;
+		}
+		return null;
+	}
+
+	#setPaths(listed: Report['paths']): void {
+		const [paths, shared] = [listed.map(({ speed: _speed, ...path }) => path), LISTS.get(this.member.id)];
+		this.paths = shared !== undefined && isDeepStrictEqual(shared, paths) ? shared : paths;
+		setBounded(LISTS, this.member.id, this.paths, limits.rosterPeers);
+	}
+}

@@ -1,0 +1,105 @@
+/** The chain node's side: watches the miners that it follows, and answers the other members' queries about them. */
+import { minerAddress } from '../../../../codec/address.ts';
+import { PosterError } from '../../../../domain/errors.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
+import type { FullNodeWatch } from '../full-node/full-node-watch.ts';
+import { locateSector, selectSectors } from './coverage.ts';
+import { type MinerReport, MinerWatch, type WatchPorts } from './miner-watch.ts';
+import { explainUnseen, type HealthAlarm } from './sector-alarms.ts';
+import { type MinerAnswer, omitKnown } from './summary-lists.ts';
+import { COMMITMENTS, FAULTS, LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
+
+export class LocalMiners {
+	readonly fullNode: FullNodeWatch;
+	readonly follows: (miner: ActorId) => boolean;
+	readonly #ports: WatchPorts;
+	readonly #watches = new Map<ActorId, MinerWatch>();
+
+	constructor(ports: WatchPorts, fullNode: FullNodeWatch, follows: (miner: ActorId) => boolean) {
+		this.#ports = ports;
+		this.fullNode = fullNode;
+		this.follows = follows;
+		const { queries } = ports;
+		queries.handle(MINER, async ({ miner, fresh, digests }) => omitKnown(await this.answer(miner, fresh), digests));
+		queries.handle(PARTITIONS, (request) => this.#partitions(request));
+		queries.handle(FAULTS, async ({ miner }) =>
+			(await this.#latest(miner)).state.deadlines.flatMap(({ index: deadline, partitions }) =>
+				partitions.flatMap(({ faulty, recovering }, partition) =>
+					faulty.size === 0 ? [] : { deadline, partition, faulty, recovering },
+				),
+			),
+		);
+		queries.handle(COMMITMENTS, (request) => this.commitments(request));
+		queries.handle(LOCATE, async ({ miner, sectors }) => {
+			const { state } = await this.#latest(miner);
+			return sectors.map((sector) => locateSector(state, this.#watch(miner).copies, sector));
+		});
+		queries.handle(SELECT, async ({ miner, ...request }) =>
+			selectSectors(ports.clock, await this.#latest(miner), this.#watch(miner).copies, request),
+		);
+	}
+
+	report(miner: ActorId): MinerReport | undefined {
+		return this.follows(miner) ? this.#watches.get(miner)?.report : undefined;
+	}
+
+	async answer(miner: ActorId, fresh: boolean): Promise<MinerAnswer> {
+		const { summary, alarms } = await (fresh ? this.#readNow(miner) : this.#latest(miner));
+		return { summary, epochMs: this.#ports.members.epochMs(), alarms: [...alarms, ...this.fullNodeAlarms()] };
+	}
+
+	fullNodeAlarms(): readonly HealthAlarm[] {
+		for (const known of this.#watches.keys()) if (!this.follows(known)) this.#watches.delete(known);
+		return this.fullNode.alarms([...this.#watches.keys()].flatMap((miner) => this.report(miner)?.summary ?? []));
+	}
+
+	/** While the full node is unreachable, storage is compared with the last known state. */
+	async poll(miner: ActorId): Promise<void> {
+		const head = this.fullNode.head() ?? this.report(miner)?.state.head;
+		if (head !== undefined && this.follows(miner)) await this.#watch(miner).refresh(head, false);
+	}
+
+	async commitments({ miner, sectors }: RequestOf<typeof COMMITMENTS>): Promise<ResponseOf<typeof COMMITMENTS>> {
+		const { state, summary } = await this.#latest(miner);
+		const { copies } = this.#watch(miner);
+		const found = await this.#ports.chain.sectors(miner, sectors, state.head.key);
+		return {
+			proofType: summary.proofType,
+			unseen: explainUnseen({ summary, copies, lotusPaths: this.#ports.members.lotusPaths(miner) }),
+			sectors: found.map(({ number, commR }) => ({ number, commR, lastSeen: copies.lastSeen(number) })),
+		};
+	}
+
+	async #partitions({ miner, deadline }: RequestOf<typeof PARTITIONS>): Promise<ResponseOf<typeof PARTITIONS>> {
+		const { deadlines } = (await this.#latest(miner)).state;
+		const found = deadlines[deadline];
+		if (found === undefined) {
+			throw new PosterError('unknown-deadline', `deadline ${deadline} does not exist`, {
+				advice: `Deadlines are numbered 0 to ${deadlines.length - 1}.`,
+			});
+		}
+		return found.partitions.map((sets, index) => ({ ...sets, proven: found.proven.has(index) }));
+	}
+
+	async #latest(miner: ActorId): Promise<MinerReport> {
+		return this.report(miner) ?? this.#readNow(miner);
+	}
+
+	async #readNow(miner: ActorId): Promise<MinerReport> {
+		return this.#watch(miner).refresh(await this.#ports.chain.head(), true);
+	}
+
+	#watch(miner: ActorId): MinerWatch {
+		if (!this.follows(miner)) throw notFollowed(miner);
+		const watch = this.#watches.get(miner) ?? new MinerWatch(this.#ports, miner);
+		this.#watches.set(miner, watch);
+		return watch;
+	}
+}
+
+export function notFollowed(miner: ActorId): PosterError {
+	return new PosterError('chain-unknown-miner', `the chain node does not follow ${minerAddress(miner)}`, {
+		advice: 'Check its miners with `poster-node roster show`.',
+	});
+}

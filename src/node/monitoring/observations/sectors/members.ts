@@ -1,0 +1,27 @@
+/** What this folder needs to know about the mesh. */
+import type { Bitfield } from '../../../../domain/bitfield.ts';
+import type { ActorId, NodeId } from '../../../../domain/ids.ts';
+
+export interface StorageMember {
+	readonly id: NodeId;
+	readonly name: string;
+	readonly reachable: boolean;
+	/** The holdings that the member has published. The object keeps its identity until they change. */
+	readonly listed: Pick<Bitfield, 'intersect'> | null;
+}
+
+export interface MinerMembers {
+	readonly self: NodeId;
+	/** All miners in the roster. */
+	miners(): readonly ActorId[];
+	storage(miner: ActorId): readonly StorageMember[];
+	/** The other reachable chain nodes, highest epoch first. */
+	chain(miner: ActorId): readonly NodeId[];
+	/** Whether the roster has a chain node for the miner, reachable or not. */
+	hasChain(miner: ActorId): boolean;
+	/** The storage paths of the miner's lotus-miner, if a member is attached to it. */
+	lotusPaths(miner: ActorId): readonly string[];
+	/** As of the last view of this node's full node. */
+	mode(miner: ActorId): string;
+	epochMs(): number;
+}

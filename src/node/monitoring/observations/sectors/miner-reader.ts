@@ -1,0 +1,76 @@
+/**
+ * Keeps a miner's 48 deadlines up to date with few calls. Proofs and cron change only the open and the just closed
+ * deadline, so those are read at every head. The others change by rare messages and are read in turn.
+ */
+import { Bitfield } from '../../../../domain/bitfield.ts';
+import { isSamePartitions, type PartitionState, type TipSet } from '../../../../domain/chain.ts';
+import { type ActorId, deadlineIndex } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { Chain } from '../../../../ports/chain.ts';
+import { deadlineAfter } from '../../../proving/chain/due-deadlines.ts';
+import type { DeadlineTimes, MinerState } from './api.ts';
+
+/** A tipset shows its parent's state, so cron's faults appear up to this many epochs after the close. */
+const SETTLE_EPOCHS = 2;
+
+export class MinerReader {
+	readonly #chain: Chain;
+	readonly #miner: ActorId;
+	readonly #read = new Map<number, { readonly at: TipSet; readonly partitions: readonly PartitionState[] }>();
+	#state: MinerState | undefined;
+
+	constructor(chain: Chain, miner: ActorId) {
+		this.#chain = chain;
+		this.#miner = miner;
+	}
+
+	/** With `fresh`, reads every deadline at this head. Calls must not overlap. */
+	async read(head: TipSet, fresh: boolean): Promise<MinerState> {
+		const [chain, miner] = [this.#chain, this.#miner];
+		const isHead = (at: TipSet | undefined): boolean => at?.key.join() === head.key.join();
+		if (!fresh && this.#state !== undefined && isHead(this.#state.head)) return this.#state;
+		const current = await chain.provingDeadline(miner, head.key);
+		const info = this.#state?.current.open === current.open ? this.#state.info : await chain.minerInfo(miner, head.key);
+		const { periodDeadlines, provingPeriod } = current;
+		const times = Array.from({ length: periodDeadlines }, (_, index): DeadlineTimes => {
+			const { challenge, open, close } = deadlineAfter(
+				current,
+				(index - current.index + periodDeadlines) % periodDeadlines,
+			);
+			return { index, faultCutoff: open - current.faultDeclarationCutoff, challenge, open, close };
+		});
+		const inTurn = this.#inTurn(head);
+		for (const { index, close } of times) {
+			const known = this.#read.get(index);
+			const hasClosed = known === undefined || known.at.height < close - provingPeriod + SETTLE_EPOCHS;
+			if (isHead(known?.at) || !(fresh || hasClosed || index === current.index || inTurn.has(index))) continue;
+			const partitions = await chain.partitions(miner, deadlineIndex(index), head.key);
+			this.#read.delete(index);
+			this.#read.set(index, {
+				at: head,
+				partitions: known && isSamePartitions(known.partitions, partitions) ? known.partitions : partitions,
+			});
+		}
+		const posts = this.#read.get(current.index)?.partitions.length ? await chain.deadlines(miner, head.key) : [];
+		const deadlines = times.map((time) => ({
+			...time,
+			partitions: this.#read.get(time.index)?.partitions ?? [],
+			proven: posts[time.index]?.postSubmissions ?? Bitfield.empty,
+		}));
+		this.#state = { miner, head, info, current, deadlines };
+		return this.#state;
+	}
+
+	/** The least recently read deadlines that fit the budget of the epochs since the last read. */
+	#inTurn(head: TipSet): ReadonlySet<number> {
+		const epochs = Math.max(1, Math.abs(head.height - (this.#state?.head.height ?? 0)));
+		const chosen = new Set<number>();
+		let budget = epochs * limits.healthPartitionsPerEpoch;
+		for (const [index, { partitions }] of this.#read) {
+			if (budget <= 0 || chosen.size === epochs * limits.healthDeadlinesPerEpoch) break;
+			chosen.add(index);
+			budget -= partitions.length;
+		}
+		return chosen;
+	}
+}

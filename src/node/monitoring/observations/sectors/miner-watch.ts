@@ -1,0 +1,130 @@
+/** Watches one miner on a chain node: its state, the copies of its sectors, and the resulting alarms. */
+
+import type { TipSet } from '../../../../domain/chain.ts';
+import { expected } from '../../../../domain/errors.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { Chain } from '../../../../ports/chain.ts';
+import { Semaphore } from '../../../../ports/semaphore.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import type { MinerState, MinerSummary } from './api.ts';
+import { Copies } from './copies.ts';
+import { type CoverageReport, measureCoverage } from './coverage.ts';
+import type { MinerMembers } from './members.ts';
+import { MinerReader } from './miner-reader.ts';
+import type { PrecheckCursors } from './precheck-cursors.ts';
+import { faultAlarm, type HealthAlarm, precheckAlarms, riskAlarm } from './sector-alarms.ts';
+import { summarize } from './summary.ts';
+
+export interface WatchPorts extends Needs<'queries' | 'clock'> {
+	readonly chain: Chain;
+	readonly members: MinerMembers;
+	readonly cursors: PrecheckCursors;
+	/** Aborts at shutdown. */
+	readonly signal: AbortSignal;
+}
+
+export interface MinerReport {
+	readonly state: MinerState;
+	readonly summary: MinerSummary;
+	readonly alarms: readonly HealthAlarm[];
+}
+
+export class MinerWatch {
+	readonly copies = new Copies();
+	report: MinerReport | undefined;
+	readonly #ports: WatchPorts;
+	readonly #reader: MinerReader;
+	readonly #lock = new Semaphore(1);
+	#coverage: CoverageReport | undefined;
+	/** When each risk was first seen, by alarm subject. */
+	#riskSince = new Map<string, number>();
+	#listingSince: number | undefined;
+	#speedsAt = Number.NEGATIVE_INFINITY;
+
+	constructor(ports: WatchPorts, miner: ActorId) {
+		this.#ports = ports;
+		this.#reader = new MinerReader(ports.chain, miner);
+	}
+
+	async refresh(head: TipSet, fresh: boolean): Promise<MinerReport> {
+		const { queries, members, cursors, signal } = this.#ports;
+		const release = await this.#lock.acquire(signal);
+		try {
+			const state = await this.#reader.read(head, fresh);
+			const speeds = this.#areSpeedsDue();
+			const moved = await this.copies.poll(
+				queries,
+				{ miner: state.miner, speeds },
+				members.storage(state.miner),
+				signal,
+			);
+			const changed = state.deadlines.some(
+				({ partitions }, i) => partitions !== this.report?.state.deadlines[i]?.partitions,
+			);
+			if (this.#coverage === undefined || moved || changed)
+				this.#coverage = await measureCoverage(this.#ports.clock, state, this.copies);
+			const kept = speeds || moved || changed ? undefined : this.report?.summary.paths;
+			const paths = kept ?? this.copies.withSpeeds(this.#coverage.paths);
+			const precheck = cursors.coverage(state);
+			const extras = { ...(precheck && { precheck }), ...(await this.#power(state, changed)) };
+			const summary = summarize(state, { ...this.#coverage, paths }, extras);
+			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage) };
+			return this.report;
+		} finally {
+			release();
+		}
+	}
+
+	/** Speeds change with every read, and each change sends the whole list of paths to every member. */
+	#areSpeedsDue(): boolean {
+		const now = this.#ports.clock.now();
+		const paths = this.#coverage?.paths.length ?? 0;
+		if (now - this.#speedsAt < (paths - limits.timedPaths) * limits.speedMsPerPath) return false;
+		this.#speedsAt = now;
+		return true;
+	}
+
+	/** The power is read again when the sectors change, and once per deadline. A failed read keeps the last value. */
+	async #power(state: MinerState, changed: boolean): Promise<Pick<MinerSummary, 'qualityAdjustedBytes'>> {
+		let bytes = this.report?.summary.qualityAdjustedBytes;
+		if (changed || state.current.open !== this.report?.state.current.open) {
+			const read = await this.#ports.chain.qualityAdjustedPower(state.miner, state.head.key).catch(expected);
+			if (typeof read === 'bigint') bytes = Number(read);
+		}
+		return bytes === undefined ? {} : { qualityAdjustedBytes: bytes };
+	}
+
+	#alarms(state: MinerState, summary: MinerSummary, { risks }: CoverageReport): readonly HealthAlarm[] {
+		const { members } = this.#ports;
+		const situation = {
+			summary,
+			copies: this.copies,
+			lotusPaths: members.lotusPaths(state.miner),
+			mode: members.mode(state.miner),
+			epochMs: members.epochMs(),
+		};
+		const now = this.#ports.clock.now();
+		const delayMs = Math.max(limits.riskDelayMs, limits.riskDelayEpochs * situation.epochMs);
+		// Curio sends its own vanilla proofs, so a mesh that watches its miner may have no storage node.
+		const isBlind = situation.mode === 'watch' && members.storage(state.miner).length === 0;
+		// A first listing takes minutes on large paths, and its sectors are unseen meanwhile.
+		this.#listingSince = this.copies.inventories.some(({ isListing }) => isListing)
+			? (this.#listingSince ?? now)
+			: undefined;
+		const isAwaited = now - (this.#listingSince ?? Number.NEGATIVE_INFINITY) < limits.pathListingMs;
+		const shown = risks.filter(({ place }) => !isBlind && !(isAwaited && place === null));
+		const largest = shown.toSorted((a, b) => b.count - a.count).slice(0, limits.riskAlarms);
+		const all = largest.map((risk) => riskAlarm(situation, risk));
+		this.#riskSince = new Map(
+			all.map(({ subject, isCertain }) => [
+				subject,
+				isCertain ? Number.NEGATIVE_INFINITY : (this.#riskSince.get(subject) ?? now),
+			]),
+		);
+		const raised = all.filter(({ subject }) => now - (this.#riskSince.get(subject) as number) >= delayMs);
+		const omitted = shown.length - largest.length;
+		if (raised[0] && omitted > 0) raised[0] = { ...raised[0], facts: { ...raised[0].facts, omitted } };
+		return [...raised, ...(summary.faulty > 0 ? [faultAlarm(situation, state)] : []), ...precheckAlarms(situation)];
+	}
+}

@@ -1,0 +1,160 @@
+/** Gives every node the miners' summaries, alarms and metrics, from its own full node or else from a chain node. */
+
+import { minerAddress } from '../../../../codec/address.ts';
+import { Bitfield } from '../../../../domain/bitfield.ts';
+import { expected, PosterError } from '../../../../domain/errors.ts';
+import type { ActorId, NodeId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { AskOptions, Query } from '../../../base/messaging/queries.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import type { CheckOptions, CheckResult, Health, MinerState, MinerSummary, SectorProblem } from './api.ts';
+import { type CheckerPorts, checkBatch, randomChallenge } from './checker.ts';
+import type { LocalMiners } from './local-miners.ts';
+import { HEALTH_ALARMS } from './sector-alarms.ts';
+import { type MinerAnswer, restoreKnown } from './summary-lists.ts';
+import { COMMITMENTS, MINER } from './wire.ts';
+
+export interface MonitorPorts extends CheckerPorts, Needs<'alarms' | 'metrics' | 'random'> {}
+
+const SECTOR_STATES = [
+	['live', 'live'],
+	['active', 'active'],
+	['faulty', 'faulty'],
+	['recovering', 'recovering'],
+	['no_holder', 'noHolder'],
+	['one_holder', 'oneHolder'],
+	['at_risk', 'atRisk'],
+] as const;
+
+export class HealthMonitor implements Health {
+	readonly ports: MonitorPorts;
+	/** Undefined without a full node. */
+	readonly local: LocalMiners | undefined;
+	readonly #reports = new Map<ActorId, Omit<MinerAnswer, 'epochMs'>>();
+
+	constructor(ports: MonitorPorts, local?: LocalMiners) {
+		this.ports = ports;
+		this.local = local;
+	}
+
+	summaries(): readonly MinerSummary[] {
+		return this.ports.members.miners().flatMap((miner) => this.#reports.get(miner)?.summary ?? []);
+	}
+
+	state(miner: ActorId): MinerState | undefined {
+		return this.local?.report(miner)?.state;
+	}
+
+	async check(miner: ActorId, sectors: Bitfield, options: CheckOptions): Promise<CheckResult> {
+		const { signal, randomness = randomChallenge(this.ports.random) } = options;
+		const good: Bitfield[] = [];
+		const problems: SectorProblem[] = [];
+		const numbers = sectors[Symbol.iterator]();
+		for (let from = 0; from < sectors.size; from += limits.manifestSectors) {
+			signal.throwIfAborted();
+			const length = Math.min(limits.manifestSectors, sectors.size - from);
+			const request = { miner, sectors: Bitfield.of(Array.from({ length }, () => numbers.next().value as number)) };
+			const found = await (this.#healthyLocal(miner)?.commitments(request) ??
+				this.ask(COMMITMENTS, request, { signal }));
+			const progress = (checked: number): void => options.progress?.(from + checked);
+			const result = await checkBatch(this.ports, { miner, proofType: found.proofType, randomness }, found, {
+				signal,
+				progress,
+			});
+			good.push(result.good);
+			problems.push(...result.problems);
+		}
+		const passed = Bitfield.concat(good);
+		return { good: passed, bad: sectors.subtract(passed), problems };
+	}
+
+	/** Has a chain node read the miner at its head. */
+	async refresh(miner: ActorId): Promise<MinerSummary> {
+		return (await this.read(miner, true)).summary;
+	}
+
+	/** Asks a chain node for the miner's summary and alarms. */
+	read(miner: ActorId, fresh: boolean, options?: AskOptions): Promise<MinerAnswer> {
+		const { members, queries } = this.ports;
+		return this.onChainNode(miner, async (id) => {
+			if (id === members.self && this.local !== undefined) return this.local.answer(miner, fresh);
+			const known = this.#reports.get(miner);
+			const request = { miner, fresh, ...(known?.digests && { digests: known.digests }) };
+			return restoreKnown(await queries.ask(id, MINER, request, options), known);
+		});
+	}
+
+	ask<A extends { miner: ActorId }, B>(query: Query<A, B>, request: A, options?: AskOptions): Promise<B> {
+		return this.onChainNode(request.miner, (id) => this.ports.queries.ask(id, query, request, options));
+	}
+
+	/** Tries the miner's chain nodes, best first. Rejects with `chain-…`, or with a chain node's refusal. */
+	async onChainNode<T>(miner: ActorId, run: (id: NodeId) => Promise<T>): Promise<T> {
+		const { members } = this.ports;
+		const [own, others] = [this.local?.follows(miner) ? [members.self] : [], members.chain(miner)];
+		const errors: PosterError[] = [];
+		for (const id of this.#healthyLocal(miner) ? [...own, ...others] : [...others, ...own]) {
+			const answer = await run(id).catch(expected);
+			if (!(answer instanceof PosterError)) return answer;
+			if (!/^(chain-|stream-|query-unknown)/.test(answer.code)) throw answer;
+			errors.push(answer);
+		}
+		throw (
+			errors.find(({ code }) => code.startsWith('chain-')) ??
+			new PosterError('chain-no-node', `no chain node answered for ${minerAddress(miner)}`, {
+				cause: errors[0],
+				advice: members.hasChain(miner)
+					? 'Check with `poster-node nodes` that a chain node is up and runs a release after 0.1.'
+					: 'The roster has no chain node for this miner. To add a full node in watch mode, see docs/adapters.md#without-a-full-node.',
+			})
+		);
+	}
+
+	/** If no chain node answers, the last report stays. */
+	async poll(miner: ActorId, signal: AbortSignal): Promise<void> {
+		const failure = await this.local?.poll(miner).catch(expected);
+		const own = this.local?.report(miner);
+		const isAlone = this.local?.follows(miner) === true && this.ports.members.chain(miner).length === 0;
+		const report =
+			isAlone || this.#healthyLocal(miner)
+				? own
+				: await this.read(miner, false, { signal, timeoutMs: limits.healthAskMs });
+		if (report !== undefined) {
+			const before = this.#reports.get(miner);
+			this.#reports.set(miner, report);
+			this.#setGauges(report.summary.miner, report.summary);
+			if (report.alarms.length > 0 || before?.alarms.length !== 0) this.raiseAlarms();
+		}
+		if (failure) throw failure;
+	}
+
+	raiseAlarms(): void {
+		const miners = new Set(this.ports.members.miners());
+		for (const miner of this.#reports.keys()) {
+			if (!miners.has(miner) && this.#reports.delete(miner)) this.#setGauges(minerAddress(miner), undefined);
+		}
+		const all = [...this.#reports.values().flatMap(({ alarms }) => alarms), ...(this.local?.fullNodeAlarms() ?? [])];
+		for (const code of HEALTH_ALARMS) {
+			this.ports.alarms.replace(
+				code,
+				new Map(all.filter((one) => one.code === code).map(({ subject, facts }) => [subject, facts])),
+			);
+		}
+	}
+
+	#healthyLocal(miner: ActorId): LocalMiners | undefined {
+		return this.local?.follows(miner) && this.local.fullNode.isHealthy ? this.local : undefined;
+	}
+
+	/** The gauges of a removed miner drop to 0. */
+	#setGauges(miner: string, summary: MinerSummary | undefined): void {
+		const { metrics } = this.ports;
+		for (const [state, key] of SECTOR_STATES)
+			metrics.gauge('poster_miner_sectors', summary?.[key] ?? 0, { miner, state });
+		metrics.gauge('poster_miner_sectors', summary?.precheck?.checked ?? 0, { miner, state: 'prechecked' });
+		const { sectorSize = 0, atRisk = 0, faulty = 0, epoch = 0 } = summary ?? {};
+		metrics.gauge('poster_miner_power_at_risk_bytes', atRisk * sectorSize, { miner });
+		metrics.gauge('poster_miner_power_faulty_bytes', faulty * sectorSize, { miner });
+		metrics.gauge('poster_miner_state_epoch', epoch, { miner });
+	}
+}

@@ -1,0 +1,155 @@
+/**
+ * Challenges the sectors of upcoming deadlines at a limited rate. The storage nodes remember the failures, which
+ * thereby reach every chain node's coverage. Per miner, the first chain node in turn that can check does the work.
+ * A pass stops at the challenge, because the real proof then reads the same sectors. The next pass continues there.
+ */
+
+import { Bitfield } from '../../../../domain/bitfield.ts';
+import { expected } from '../../../../domain/errors.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { InTurn } from '../members/members.ts';
+import type { DeadlineSectors, Health, MinerState } from './api.ts';
+import type { WatchPorts } from './miner-watch.ts';
+import { isCut, liveSectors } from './precheck-cursors.ts';
+import { PRECHECKS } from './wire.ts';
+
+const MINUTE_MS = 60_000;
+/** A batch holds this share of a minute's sectors, so that the disks see no bursts. */
+const BATCHES_PER_MINUTE = 10;
+
+interface Due {
+	readonly state: MinerState;
+	readonly deadline: DeadlineSectors;
+	/** Lowest first. */
+	readonly rank: number;
+}
+
+export interface PrecheckOptions {
+	readonly health: Pick<Health, 'state' | 'check'>;
+	readonly sectorsPerMinute: () => number;
+	readonly isFollowing: () => boolean;
+	readonly inTurn: InTurn;
+}
+
+export class Precheck {
+	readonly #ports: Omit<WatchPorts, 'chain'>;
+	readonly #options: PrecheckOptions;
+	/** The number of each miner's last batch. */
+	readonly #lastBatch = new Map<ActorId, number>();
+	#batches = 0;
+
+	constructor(ports: Omit<WatchPorts, 'chain'>, options: PrecheckOptions) {
+		this.#ports = ports;
+		this.#options = options;
+		ports.queries.handle(PRECHECKS, (miner) => this.#state(miner) !== undefined);
+	}
+
+	/** Checks batches until no deadline is due. */
+	async run(): Promise<void> {
+		const { members, cursors } = this.#ports;
+		const skipped = new Set<ActorId>();
+		for (;;) {
+			const states = members.miners().flatMap((miner) => (skipped.has(miner) ? [] : (this.#state(miner) ?? [])));
+			for (const state of states) cursors.publish(state);
+			const next = this.#choose(states);
+			if (next === undefined) return;
+			const { miner } = next.state;
+			if (!(await this.#leads(miner)) || !(await this.#checkBatch(next))) skipped.add(miner);
+		}
+	}
+
+	/** Miners take turns, because the one whose deadlines come slightly later would otherwise get no share of the rate. */
+	#choose(states: readonly MinerState[]): Due | undefined {
+		// Each pass costs a call to the full node, so spare passes are limited to one per epoch for all miners together.
+		const minAge = states.reduce(
+			(sum, { deadlines }) => sum + deadlines.filter((one) => liveSectors(one) > 0).length,
+			0,
+		);
+		const firsts = states.flatMap((state) => this.#due(state, minAge).toSorted((a, b) => a.rank - b.rank)[0] ?? []);
+		const urgent = firsts.filter(({ rank }) => rank <= limits.precheckLeadEpochs);
+		const turnOf = ({ state }: Due): number => this.#lastBatch.get(state.miner) ?? 0;
+		return (urgent.length > 0 ? urgent : firsts).toSorted((a, b) => turnOf(a) - turnOf(b))[0];
+	}
+
+	#state(miner: ActorId): MinerState | undefined {
+		const { health, sectorsPerMinute, isFollowing } = this.#options;
+		const storage = this.#ports.members.storage(miner);
+		// A pass would count the sectors as checked without reading any.
+		if (storage.length > 0 && !storage.some(({ reachable, listed }) => reachable && listed !== null)) return undefined;
+		return sectorsPerMinute() > 0 && isFollowing() ? health.state(miner) : undefined;
+	}
+
+	/**
+	 * First the deadlines that lack a whole pass within the lead time, nearest first. Then unfinished passes, and then the
+	 * least recently checked deadlines.
+	 */
+	#due(state: MinerState, minAge: number): readonly Due[] {
+		const cursors = this.#ports.cursors.of(state.miner);
+		const [epoch, lead] = [state.head.height, limits.precheckLeadEpochs];
+		return state.deadlines.flatMap((deadline) => {
+			const [sectors, left] = [liveSectors(deadline), deadline.challenge - epoch];
+			if (sectors === 0 || left <= 0) return [];
+			const pass = cursors.get(deadline.index)?.pass;
+			const age = pass?.whole ? epoch - pass.at : Number.POSITIVE_INFINITY;
+			if (left <= lead && age + left > lead) return [{ state, deadline, rank: left }];
+			if (age < Math.max(minAge, sectors * limits.precheckEpochsPerSector)) return [];
+			return [{ state, deadline, rank: lead + 1 + (pass?.whole === false ? 0 : 1 + 1 / age) }];
+		});
+	}
+
+	async #leads(miner: ActorId): Promise<boolean> {
+		const { queries, members, signal } = this.#ports;
+		const order = this.#options.inTurn(`precheck/${miner}`, [members.self, ...members.chain(miner)]);
+		const options = { signal, timeoutMs: limits.healthAskMs };
+		const ahead = order.slice(0, order.indexOf(members.self));
+		const answers = await Promise.all(ahead.map((id) => queries.ask(id, PRECHECKS, miner, options).catch(expected)));
+		return !answers.includes(true);
+	}
+
+	/** Returns false if the batch failed. The cursor then stays, and the follower reports the full node's errors. */
+	async #checkBatch({ state, deadline }: Due): Promise<boolean> {
+		const { clock, signal, cursors } = this.#ports;
+		const { health } = this.#options;
+		const sectorsPerMinute = this.#options.sectorsPerMinute();
+		// A reload may have turned pre-checks off since the deadline was chosen.
+		if (sectorsPerMinute === 0) return false;
+		const { miner, head } = state;
+		this.#lastBatch.set(miner, ++this.#batches);
+		const last = cursors.of(miner).get(deadline.index);
+		const live = liveSectors(deadline);
+		const wasCut = last !== undefined && isCut(last.pass, deadline, state);
+		const open = last?.pass.whole === false && !wasCut ? last : undefined;
+		const [from, done] = [(last?.next ?? 0) % live, open?.pass.checked ?? 0];
+		const size = Math.max(0, Math.min(Math.ceil(sectorsPerMinute / BATCHES_PER_MINUTE), live - from, live - done));
+		const [result] = await Promise.all([
+			health.check(miner, sectorsAt(deadline, from, size), { signal }).catch(expected),
+			clock.sleep((size * MINUTE_MS) / sectorsPerMinute, signal),
+		]);
+		if (result instanceof Error) return false;
+		cursors.set(miner, {
+			deadline: deadline.index,
+			next: (from + size) % live,
+			pass: { at: head.height, checked: done + size, whole: done + size >= live },
+			before: (open ? open.before : last?.pass) ?? null,
+			cuts: open?.cuts ?? (wasCut ? last.cuts + 1 : 0),
+		});
+		return true;
+	}
+}
+
+/** The live sectors at these positions, counted through the partitions. */
+function sectorsAt({ partitions }: DeadlineSectors, from: number, size: number): Bitfield {
+	const sectors: number[] = [];
+	let skip = from;
+	for (const { live } of partitions) {
+		if (skip < live.size)
+			sectors.push(
+				...Iterator.from(live)
+					.drop(skip)
+					.take(size - sectors.length),
+			);
+		skip = Math.max(0, skip - live.size);
+	}
+	return Bitfield.of(sectors);
+}

@@ -1,0 +1,111 @@
+/** The control API's routes for miners and their sectors. */
+
+import type { Context } from 'hono';
+import { stream } from 'hono/streaming';
+import { z } from 'zod';
+import { minerAddress } from '../../../../codec/address.ts';
+import { expected, PosterError } from '../../../../domain/errors.ts';
+import { type ActorId, actorId, deadlineIndex } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { minerIds, type Roster } from '../../../../domain/roster.ts';
+import { readJson } from '../../../base/control/body.ts';
+import { type ControlErrorBody, errorBody } from '../../../base/control/server.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import type { HealthMonitor } from './monitor.ts';
+import {
+	type CheckProgress,
+	type CheckReport,
+	checkDeadline,
+	chooseMiner,
+	readFaults,
+	readMiners,
+	readPartitions,
+	type SectorFilter,
+} from './reports.ts';
+import { LOCATE, SELECT } from './wire.ts';
+
+/** One line of the response to `POST /check`. The last line is the report or an error. */
+export type CheckLine = { readonly progress: CheckProgress } | { readonly report: CheckReport } | ControlErrorBody;
+
+const index = z.int().min(0);
+const MinerBody = z.strictObject({ miner: index.transform(actorId).optional() });
+const DeadlineBody = MinerBody.extend({ deadline: index.transform(deadlineIndex) });
+const CheckBody = DeadlineBody.extend({ faulty: z.boolean().default(false) });
+const LocateBody = MinerBody.extend({ sectors: z.array(index).max(limits.sectorsLocated) });
+const SelectBody = MinerBody.extend({
+	filter: z.union([z.enum(['no-holder', 'one-holder']), z.strictObject({ lose: z.string() })]),
+});
+
+export function healthRoutes(
+	{ control: { routes }, roster }: Needs<'control' | 'roster'>,
+	health: HealthMonitor,
+): void {
+	const minerOf = (wanted: ActorId | undefined): ActorId => chooseMiner(minerIds(roster()), wanted);
+	routes.get('/miners', (context) => context.json({ miners: health.summaries() }));
+	routes.post('/miners', async (context) =>
+		context.json(await readMiners(health, (await readJson(context, MinerBody)).miner)),
+	);
+	routes.post('/partitions', async (context) => {
+		const body = await readJson(context, DeadlineBody);
+		const miner = minerOf(body.miner);
+		return context.json({
+			miner: minerAddress(miner),
+			partitions: await readPartitions(health, miner, body.deadline),
+		});
+	});
+	routes.post('/faults', async (context) =>
+		context.json({ faults: await readFaults(health, minerOf((await readJson(context, MinerBody)).miner)) }),
+	);
+	routes.post('/sectors/locate', async (context) => {
+		const { miner, sectors } = await readJson(context, LocateBody);
+		return context.json({ sectors: await health.ask(LOCATE, { miner: minerOf(miner), sectors }) });
+	});
+	routes.post('/sectors/select', async (context) => {
+		const { miner, filter } = await readJson(context, SelectBody);
+		const countsOnly = context.req.query('counts') !== undefined;
+		return context.json({
+			deadlines: await health.ask(SELECT, { miner: minerOf(miner), filter: byName(roster(), filter), countsOnly }),
+		});
+	});
+	routes.post('/check', async (context) => {
+		const body = await readJson(context, CheckBody);
+		return streamCheck(context, health, { ...body, miner: minerOf(body.miner) });
+	});
+}
+
+/** The check ends when the client disconnects. */
+function streamCheck(
+	context: Context,
+	health: HealthMonitor,
+	{ miner, deadline, faulty }: z.infer<typeof CheckBody> & { miner: ActorId },
+): Response {
+	context.header('content-type', 'application/x-ndjson');
+	return stream(context, async (output) => {
+		const left = new AbortController();
+		output.onAbort(() =>
+			left.abort(
+				new PosterError('check-cancelled', 'the client disconnected', {
+					advice: 'Keep the connection open until the report.',
+				}),
+			),
+		);
+		const send = (line: CheckLine): Promise<unknown> => output.writeln(JSON.stringify(line));
+		const report = await checkDeadline(health, {
+			miner,
+			deadline,
+			select: (sets) => (faulty ? sets.faulty : sets.live),
+			progress: (progress) => void send({ progress }),
+			signal: left.signal,
+		}).catch(expected);
+		await send(report instanceof PosterError ? errorBody(report.code, report.message, report.advice) : { report });
+	});
+}
+
+function byName({ peers }: Roster, filter: SectorFilter): SectorFilter {
+	if (typeof filter === 'string') return filter;
+	const peer = peers.find(({ id, name }) => id === filter.lose || name === filter.lose);
+	if (peer !== undefined) return { lose: peer.name };
+	throw new PosterError('unknown-node', 'the roster has no member with that name or id', {
+		advice: `Its members are: ${peers.map(({ name }) => name).join(', ')}`,
+	});
+}

@@ -1,0 +1,235 @@
+/** Describes sectors that are at risk or faulty: which, where, why, how much power and how much time is left. */
+
+import { limits } from '../../../../domain/limits.ts';
+import { coarseDuration, countOf, powerText } from '../../../../domain/text.ts';
+import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
+import { isDenied, permissionAdvice } from '../../../proving/storage/path-alarms.ts';
+import type { DeadlineSummary, MinerState, MinerSummary, SectorProblem } from './api.ts';
+import { type Copies, type Copy, copyAt, FILES_GONE, type Place } from './copies.ts';
+import type { Risk } from './coverage.ts';
+import { placeText, rangesText } from './text.ts';
+
+const MINUTE_MS = 60_000;
+
+export const HEALTH_ALARMS = [
+	'chain-stalled',
+	'network-version-unknown',
+	'precheck-behind',
+	'sectors-at-risk',
+	'sectors-faulty',
+] as const;
+
+export interface HealthAlarm {
+	readonly code: (typeof HEALTH_ALARMS)[number];
+	readonly subject: string;
+	readonly facts: AlarmFacts;
+}
+
+export interface Situation {
+	readonly summary: MinerSummary;
+	readonly copies: Copies;
+	readonly lotusPaths: readonly string[];
+	readonly mode: string;
+	readonly epochMs: number;
+}
+
+/** `isCertain` is false if a restart or a move of files would look the same. */
+export function riskAlarm(
+	situation: Situation,
+	{ place, count, first, deadlines }: Risk,
+): HealthAlarm & { isCertain: boolean } {
+	const { summary, epochMs } = situation;
+	const { miner, provingPeriod, sectorSize } = summary;
+	const { deadline, epochsLeft } = soonest(
+		summary,
+		({ index }) => deadlines.has(index),
+		({ close, provenPartitions, duePartitions }) => close + (provenPartitions < duePartitions ? 0 : provingPeriod),
+	);
+	const { cause, ...where } = explain(situation, Math.min(...first));
+	const sectors = rangesText(first, count);
+	const isDown = place !== null && place.path === null;
+	const paths = summary.paths.filter(({ node }) => node === place?.node).flatMap(({ path }) => path ?? []);
+	return {
+		code: 'sectors-at-risk',
+		subject: place === null ? miner : `${miner} ${placeText(place)}`,
+		isCertain: place !== null && !isDown && cause !== FILES_GONE,
+		facts: {
+			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}${/[.?!]$/.test(cause) ? '' : '.'} ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${coarseDuration(epochsLeft * epochMs)}.`,
+			advice:
+				droppedPathAdvice(situation, Math.min(...first)) ??
+				`${fixFor(situation, first, count)} Then run \`poster-node check --miner ${miner} --deadline ${deadline}\`.`,
+			miner,
+			sectors,
+			count,
+			...where,
+			...(isDown && paths.length > 0 && { path: paths.slice(0, limits.sectorsNamed).join(',') }),
+			powerBytes: count * sectorSize,
+			deadline,
+			epochsLeft,
+		},
+	};
+}
+
+export function faultAlarm(situation: Situation, state: MinerState): HealthAlarm {
+	const { summary, epochMs } = situation;
+	const { miner, epoch, faulty, recovering, provingPeriod, sectorSize } = summary;
+	const isDeclared = faulty === recovering;
+	const { deadline, epochsLeft } = isDeclared
+		? soonest(
+				summary,
+				(one) => one.faulty > 0,
+				({ close }) => close,
+			)
+		: soonest(
+				summary,
+				(one) => one.faulty > one.recovering,
+				({ faultCutoff }) => faultCutoff + (epoch < faultCutoff ? 0 : provingPeriod),
+			);
+	const first = state.deadlines
+		.values()
+		.flatMap(({ partitions }) => partitions)
+		.flatMap((one) => one.faulty)
+		.take(limits.sectorsNamed)
+		.toArray();
+	const sectors = rangesText(first, faulty);
+	const { node, path } = explain(situation, Math.min(...first));
+	const next = isDeclared ? `Deadline ${deadline} closes` : `The cutoff for recoveries in deadline ${deadline} is`;
+	const lost = summary.noHolder - summary.atRisk;
+	const unusable = first.filter((sector) => situation.copies.of(sector).every(({ problem }) => problem !== null));
+	const fix = unusable.length > 0 ? `${fixFor(situation, unusable, lost)} ` : '';
+	const declarer = ['active', 'unknown'].includes(situation.mode)
+		? 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.'
+		: `The mesh declares no recoveries in ${situation.mode} mode, so check that the other system declares the good ones.`;
+	return {
+		code: 'sectors-faulty',
+		subject: miner,
+		facts: {
+			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${countOf(faulty, 'sector')} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${next} in ${coarseDuration(epochsLeft * epochMs)}.`,
+			advice: isDeclared
+				? 'Keep the sectors readable. Their next proof restores the power, if the fee limit pays for it.'
+				: `${fix}\`poster-node check --miner ${miner} --deadline ${deadline} --faulty\` names the bad sectors. ${declarer}`,
+			miner,
+			sectors,
+			count: faulty,
+			recovering,
+			node,
+			path,
+			powerBytes: faulty * sectorSize,
+			deadline,
+			epochsLeft,
+		},
+	};
+}
+
+export function precheckAlarms({
+	summary: { miner, live, precheck, provingPeriod },
+	epochMs,
+}: Situation): HealthAlarm[] {
+	if (!precheck?.behind) return [];
+	const { checked, behind, epochs } = precheck;
+	const rate = Math.ceil((live * MINUTE_MS) / (provingPeriod * epochMs));
+	const facts = {
+		reason: `Pre-checks reached ${checked} of ${countOf(live, 'live sector')} of ${miner} in the last ${coarseDuration(epochs * epochMs)}. Damage to the others is found later, or only by their proof.`,
+		advice: `Raise precheck.sectors_per_minute on the chain nodes and run \`poster-node reload\` there: ${miner} alone needs more than ${rate}. If the rate is high enough, look for a slow path with \`poster-node sectors --miner ${miner}\`.`,
+		miner,
+		count: behind,
+	};
+	return [{ code: 'precheck-behind', subject: miner, facts }];
+}
+
+/** The fix for the first of `count` sectors without a usable copy. */
+function fixFor(situation: Situation, sectors: readonly number[], count: number): string {
+	const { copies } = situation;
+	const sector = Math.min(...sectors);
+	const copy = copies.of(sector).at(-1);
+	if (copy === undefined) {
+		const listing = copies.inventories.find(({ isListing }) => isListing)?.member.name;
+		if (listing !== undefined)
+			return `Wait until ${listing} has listed its storage paths. If its disks are idle, run \`poster-node doctor\` there.`;
+		const { node, path } = explainUnseen(situation);
+		const suspect = node === null ? '' : `Start ${node} or restore its mount${path === null ? '' : ` ${path}`}, or `;
+		return `${suspect}${suspect ? 'add' : 'Add'} the sectors' directory to storage.paths of a storage node.`;
+	}
+	const { node, path } = copy;
+	const inventory = copies.inventories.find(({ member }) => member.name === node);
+	if (inventory === undefined) return `Add the disks of ${node} to storage.paths of a storage node.`;
+	if (inventory.outage !== null)
+		return `Run \`poster-node start\` on ${node}, or \`poster-node doctor\` if it is running.`;
+	const where = `${path ?? 'the storage'} on ${node}`;
+	const { cause, detail } = inventory.failed.find((group) => group.sectors.has(sector)) ?? {};
+	if (path !== null && isDenied(`${copy.problem} ${detail}`)) return permissionAdvice(node, path);
+	const isPathDown = inventory.paths.some((one) => one.path === path && one.problem !== null);
+	// The search for another copy of a damaged sector ends at any path that hangs.
+	const blocker = inventory.paths.find((one) => [' ', '/'].some((next) => detail?.startsWith(`${one.path}${next}`)));
+	if (!isPathDown && cause === 'unavailable' && blocker !== undefined && blocker.path !== path) {
+		return `Restore the mount or disk of ${blocker.path} on ${node}. The copy on ${path} also failed. ${repairAdvice(situation, sectors, count, copy)}`;
+	}
+	if (isPathDown || cause === 'unavailable') return `Restore the mount or disk of ${where}.`;
+	if (cause === 'unreadable') return `Check the disk of ${where} for errors (dmesg).`;
+	if (cause === 'mismatch') return `Restore the files that match the chain's CommR to ${where}.`;
+	return repairAdvice(situation, sectors, count, copy);
+}
+
+/** Names no miner, so that one fix covers all miners of the path. */
+function droppedPathAdvice({ copies }: Situation, sector: number): string | undefined {
+	const { node, path } = copies.of(sector).at(-1) ?? {};
+	const inventory = copies.inventories.find(({ member }) => member.name === node);
+	if (!path || inventory?.outage !== null || inventory.paths.some((one) => one.path === path)) return undefined;
+	return `On ${node}, add ${path} to storage.paths again, or the directory that has its sectors now, and run \`poster-node reload\`. If they are gone for good, this alarm ends as they become faulty.`;
+}
+
+function repairAdvice(
+	{ summary }: Situation,
+	sectors: readonly number[],
+	count: number,
+	{ node, path }: Place,
+): string {
+	const sector = Math.min(...sectors);
+	const numbers = count > sectors.length ? [] : sectors.toSorted((a, b) => a - b);
+	const command = ['poster-node sectors repair', ...numbers, '--miner', summary.miner].join(' ');
+	return `On ${node}, \`${command}\` rebuilds lost or damaged cache files. If the replica is lost or damaged, restore s-t0${summary.minerId}-${sector} to ${path ?? 'its path'} from a backup.`;
+}
+
+function explain(situation: Situation, sector: number): { node: string; path: string; cause: string } {
+	const copy = situation.copies.of(sector).at(-1);
+	const { node, path, detail } = copy === undefined ? explainUnseen(situation) : { ...copy, detail: copy.problem };
+	return { node: node ?? 'unknown', path: path ?? 'unknown', cause: detail ?? 'unknown' };
+}
+
+/** For a sector that was never seen, the likely places are paths that are unavailable, empty or known only to Lotus. */
+export function explainUnseen({
+	summary,
+	copies: { inventories },
+	lotusPaths,
+}: Pick<Situation, 'summary' | 'copies' | 'lotusPaths'>): Pick<SectorProblem, 'node' | 'path' | 'detail'> {
+	const node = inventories.find(({ isListing }) => isListing)?.member.name;
+	if (node !== undefined) return { node, path: null, detail: `${node} is still listing its storage paths` };
+	// Releases up to 0.5 do not report `inUse`.
+	const own = new Set(summary.paths.filter(({ sectors }) => sectors > 0).map(placeText));
+	const empty = inventories
+		.flatMap((inventory) =>
+			inventory.paths.flatMap(({ path, inUse }, index, all) =>
+				inUse || (path === null && all.length > 1) ? [] : (copyAt(inventory, index) as Copy),
+			),
+		)
+		.filter((copy) => !own.has(placeText(copy)));
+	const broken = empty.filter(({ problem }) => problem !== null);
+	const suspects = (broken.length > 0 ? broken : empty).slice(0, limits.sectorsNamed);
+	const hints = suspects.map((one) => `${placeText(one)} is ${one.problem === null ? 'empty' : 'unavailable'}`);
+	const unread = new Set<string | null>(lotusPaths);
+	for (const { paths } of inventories) for (const { path } of paths) unread.delete(path);
+	const named = [...unread].slice(0, limits.sectorsNamed).join(', ');
+	if (unread.size > 0) hints.push(`lotus-miner also has ${named}, which no node lists in storage.paths`);
+	const names = (key: keyof Place): string | null =>
+		[...new Set(suspects.flatMap((one) => one[key] ?? []))].join(',') || null;
+	return { node: names('node'), path: names('path'), detail: ['no storage node has the files', ...hints].join('; ') };
+}
+
+function soonest(
+	{ deadlines, epoch }: MinerSummary,
+	isAffected: (deadline: DeadlineSummary) => boolean,
+	epochOf: (deadline: DeadlineSummary) => number,
+): { deadline: number; epochsLeft: number } {
+	const first = deadlines.filter(isAffected).reduce((a, b) => (epochOf(b) < epochOf(a) ? b : a));
+	return { deadline: first.index, epochsLeft: epochOf(first) - epoch };
+}

@@ -1,0 +1,126 @@
+/** Starts the early warning: the health monitor, and its parts on storage nodes and chain nodes. */
+import { minerAddress } from '../../../../codec/address.ts';
+import { expected } from '../../../../domain/errors.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { isPublicNetwork } from '../../../../domain/network.ts';
+import { minerIds } from '../../../../domain/roster.ts';
+import type { Chain } from '../../../../ports/chain.ts';
+import type { Holdings } from '../../../../ports/vanilla.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import type { ChainFollower } from '../../../proving/chain/follower.ts';
+import { DamageStore } from '../../../proving/storage/damage-store.ts';
+import { SectorHealth } from '../../../proving/storage/local-sectors.ts';
+import type { Storage } from '../../../proving/storage/start.ts';
+import { FullNodeWatch } from '../full-node/full-node-watch.ts';
+import type { MemberDirectory } from '../members/members.ts';
+import { LocalMiners } from './local-miners.ts';
+import { shareLotusPaths } from './lotus-paths.ts';
+import type { MinerMembers } from './members.ts';
+import type { WatchPorts } from './miner-watch.ts';
+import { HealthMonitor } from './monitor.ts';
+import { Precheck } from './precheck.ts';
+import { PrecheckCursors } from './precheck-cursors.ts';
+import { healthRoutes } from './routes.ts';
+
+/** The growth of the pause between the first polls. */
+const RAMP = 1.2;
+
+export interface HealthParts {
+	readonly directory: MemberDirectory;
+	/** Undefined without a full node. */
+	readonly chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined;
+	/** Undefined without the storage role. */
+	readonly storage: Storage | undefined;
+}
+
+export function startHealth(
+	node: Needs<
+		| 'settings'
+		| 'clock'
+		| 'random'
+		| 'http'
+		| 'log'
+		| 'metrics'
+		| 'store'
+		| 'streams'
+		| 'roster'
+		| 'core'
+		| 'alarms'
+		| 'tasks'
+		| 'queries'
+		| 'values'
+		| 'control'
+	>,
+	{ directory, chain, storage }: HealthParts,
+): { readonly health: HealthMonitor; readonly scanned: (miner: ActorId, holdings: Holdings) => void } {
+	const { settings, clock, log, core, tasks, queries } = node;
+	const members = { ...minerMembers(node), lotusPaths: shareLotusPaths(node) };
+	const ports = { queries, members, clock, cursors: new PrecheckCursors(node.values), signal: tasks.signal };
+	const local = chain && watchMiners(node, { ...ports, chain: chain.client }, chain.follower);
+	const health = new HealthMonitor({ ...node, members }, local);
+	const damage = new DamageStore(node.store);
+	const sectors =
+		storage &&
+		new SectorHealth({ reader: storage.vanilla, source: storage.source, clock, random: node.random, damage }, queries);
+	settings.follow(['precheck']);
+	const precheck =
+		local &&
+		new Precheck(ports, {
+			health,
+			sectorsPerMinute: () => settings.current.precheck.sectorsPerMinute,
+			isFollowing: () => core.hasRole('chain') && local.fullNode.isHealthy,
+			inTurn: (key, ids) => directory.inTurn(key, ids),
+		});
+	/** A poll is skipped while it is still running, so a hung disk or full node delays only its own poll. */
+	const poll = (name: string, run: () => Promise<void> | void): void =>
+		void tasks.run(`health/${name}`, async () => {
+			const error = await Promise.try(run).catch(expected);
+			if (error) log.debug({ task: name, error, code: error.code }, 'a health poll failed');
+		});
+	// The first polls come quickly, because the epoch duration and the peers are not yet known.
+	let rampMs: number = limits.healthPollMinMs / RAMP;
+	const pauseMs = (): number => Math.max(limits.healthPollMinMs, Math.min(rampMs, core.shortEpochMs()));
+	tasks.every('health', pauseMs, (signal) => {
+		rampMs = Math.min(rampMs * RAMP, limits.healthPollMaxMs);
+		poll('alarms', () => health.raiseAlarms());
+		if (chain) poll('network-version', () => local?.fullNode.readVersion(chain.client));
+		poll('precheck', () => precheck?.run());
+		poll('recheck', () => sectors?.recheck());
+		poll('damage', () => sectors?.save());
+		for (const miner of members.miners()) poll(minerAddress(miner), () => health.poll(miner, signal));
+	});
+	healthRoutes(node, health);
+	return { health, scanned: tasks.guard('health/scans', (miner, holdings) => sectors?.scanned(miner, holdings)) };
+}
+
+function minerMembers({ core, roster }: Needs<'core' | 'roster'>): Omit<MinerMembers, 'lotusPaths'> {
+	return {
+		self: core.self,
+		miners: () => minerIds(roster()),
+		storage: (miner) =>
+			core
+				.members('storage', miner)
+				.map(({ id, name, isReachable }) => ({ id, name, reachable: isReachable, listed: core.holdingsOf(id, miner) })),
+		chain: (miner) =>
+			core
+				.members('chain', miner)
+				.filter(({ self, isReachable }) => !self && isReachable)
+				.sort((a, b) => b.epoch - a.epoch)
+				.map(({ id }) => id),
+		hasChain: (miner) => core.members('chain', miner).length > 0,
+		mode: (miner) => core.chainView(miner)?.mode?.mode ?? 'unknown',
+		epochMs: () => core.longEpochMs(),
+	};
+}
+
+function watchMiners({ core }: Needs<'core'>, ports: WatchPorts, follower: ChainFollower): LocalMiners {
+	const fullNode = new FullNodeWatch(ports.clock, {
+		name: () => core.nameOf(core.self),
+		head: () => (follower.status === 'following' ? follower.head : undefined),
+		meshEpoch: () => core.epochMarks().others?.epoch ?? -1,
+		epochMs: () => core.longEpochMs(),
+		isPublic: isPublicNetwork(core.config.network),
+	});
+	return new LocalMiners(ports, fullNode, (miner) => follower.follows(miner));
+}

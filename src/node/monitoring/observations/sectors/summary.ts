@@ -1,0 +1,53 @@
+/** Reduces a miner's state and coverage to counts. */
+import { minerAddress } from '../../../../codec/address.ts';
+import { SECTOR_SETS } from '../../../../domain/chain.ts';
+import type { Coverage, DeadlineSummary, MinerState, MinerSummary } from './api.ts';
+import type { CoverageReport } from './coverage.ts';
+
+export function summarize(
+	{ miner, head, info, current, deadlines: all }: MinerState,
+	coverage: CoverageReport,
+	extras: Pick<MinerSummary, 'precheck' | 'qualityAdjustedBytes'>,
+): MinerSummary {
+	const deadlines = all.map(
+		({ partitions, proven, ...times }): DeadlineSummary => ({
+			...times,
+			partitions: partitions.length,
+			duePartitions: partitions.filter(({ live, faulty, recovering }) => live.size > faulty.size - recovering.size)
+				.length,
+			provenPartitions: proven.size,
+			...totals(SECTOR_SETS, partitions, (partition, set) => partition[set].size),
+			...(coverage.deadlines[times.index] as Coverage),
+		}),
+	);
+	const nodes = new Set(deadlines.flatMap(({ lostWith }) => Object.keys(lostWith)));
+	return {
+		miner: minerAddress(miner),
+		minerId: miner,
+		epoch: head.height,
+		sectorSize: info.sectorSize,
+		proofType: info.windowPoStProofType,
+		partitionSectors: info.partitionSectors,
+		periodStart: current.periodStart,
+		provingPeriod: current.provingPeriod,
+		currentDeadline: current.index,
+		...totals([...SECTOR_SETS, 'noHolder', 'oneHolder', 'atRisk'], deadlines, (deadline, key) => deadline[key]),
+		lostWith: totals([...nodes], deadlines, ({ lostWith }, node) => lostWith[node] ?? 0),
+		deadlines,
+		paths: coverage.paths,
+		...extras,
+	};
+}
+
+function totals<Key extends string, Row>(
+	keys: readonly Key[],
+	rows: readonly Row[],
+	read: (row: Row, key: Key) => number,
+): Record<Key, number> {
+	const sums = {} as Record<Key, number>;
+	for (const key of keys) {
+		sums[key] = 0;
+		for (const row of rows) sums[key] += read(row, key);
+	}
+	return sums;
+}

@@ -1,0 +1,13 @@
+/** Formats sector lists and places for alarms and the CLI. */
+import { Bitfield } from '../../../../domain/bitfield.ts';
+
+/** Such as `1-3,7 and 12 more`. */
+export function rangesText(sectors: readonly number[], total: number = sectors.length): string {
+	const ranges = Bitfield.of(sectors).runs.map(({ start, end }) => (end - start === 1 ? start : `${start}-${end - 1}`));
+	if (ranges.length === 0) return '-';
+	return `${ranges.join(',')}${total > sectors.length ? ` and ${total - sectors.length} more` : ''}`;
+}
+
+export function placeText({ node, path }: { readonly node: string; readonly path: string | null }): string {
+	return path === null ? node : `${node}:${path}`;
+}

@@ -1,0 +1,158 @@
+/** The queries that chain nodes answer about sectors (docs/protocol.md). */
+import { z } from 'zod';
+import { limits } from '../../../../domain/limits.ts';
+import { count, list, sectorId, text, u53 } from '../../../base/messaging/bounds.ts';
+import { deadline, miner, optional, partitionSet, proofType, query, sector } from '../../../base/messaging/fields.ts';
+import { MINER_NODES } from '../../../base/messaging/queries.ts';
+import { speed } from '../../../proving/storage/sector-queries.ts';
+
+const isSmall = (fields: object): boolean => Object.keys(fields).length <= limits.queryItems;
+const place = z.object({ node: text, path: optional });
+const copy = place.extend({ id: optional, problem: optional });
+const counts = z.object({
+	all: count,
+	live: count,
+	active: count,
+	faulty: count,
+	recovering: count,
+	noHolder: count,
+	oneHolder: count,
+	atRisk: count,
+	lostWith: z.record(text, count).refine(isSmall),
+});
+
+const summary = counts.extend({
+	miner: text,
+	minerId: u53,
+	epoch: z.int32(),
+	sectorSize: u53,
+	proofType: count,
+	partitionSectors: count,
+	periodStart: z.int32(),
+	provingPeriod: count,
+	currentDeadline: count,
+	qualityAdjustedBytes: z.number().min(0).exactOptional(),
+	deadlines: list(
+		counts.extend({
+			index: count,
+			faultCutoff: z.int32(),
+			challenge: z.int32(),
+			open: z.int32(),
+			close: z.int32(),
+			partitions: count,
+			duePartitions: count,
+			provenPartitions: count,
+		}),
+		limits.queryItems,
+	),
+	paths: list(copy.extend({ sectors: count, speed }), limits.queryItems),
+	precheck: z.object({ checked: count, behind: count, epochs: count }).exactOptional(),
+});
+
+const facts = z
+	.object({ reason: text, advice: text })
+	.catchall(z.union([text, z.number()]))
+	.refine(isSmall);
+
+const digests = z.object({ deadlines: text, paths: text }).exactOptional();
+
+/**
+ * With `fresh`, the chain node first reads every deadline at its head. Every member needs the counts and alarms. A list
+ * of the summary is empty if the request has its digest.
+ */
+export const MINER = query(
+	'miner',
+	{
+		...MINER_NODES,
+		redact: ({ summary, digests, ...report }) => ({
+			...report,
+			summary: { ...summary, paths: [] },
+			...(digests && { digests: { ...digests, paths: '' } }),
+		}),
+	},
+	z.object({ miner, fresh: z.boolean(), digests }),
+	z.object({
+		summary,
+		digests,
+		epochMs: z
+			.number()
+			.min(0)
+			.max(2 ** 32),
+		alarms: list(z.object({ code: text, subject: text, facts }), limits.queryItems),
+	}),
+	{ isBatched: true },
+);
+
+/** Whether the chain node can pre-check the miner. */
+export const PRECHECKS = query('prechecks', { roles: ['chain'], miner: (id) => id }, miner, z.boolean());
+
+export const PARTITIONS = query(
+	'partitions',
+	'members',
+	z.object({ miner, deadline }),
+	list(
+		z.object({
+			all: partitionSet,
+			live: partitionSet,
+			active: partitionSet,
+			faulty: partitionSet,
+			recovering: partitionSet,
+			proven: z.boolean(),
+		}),
+		limits.addressedPartitions,
+	),
+);
+
+/** The partitions that have faulty sectors. Releases before 0.6 do not answer it. */
+export const FAULTS = query(
+	'faults',
+	'members',
+	z.object({ miner }),
+	list(
+		z.object({ deadline: count, partition: count, faulty: partitionSet, recovering: partitionSet }),
+		limits.queryItems,
+	),
+);
+
+/** The commitments of at most one partition's sectors, and where each sector was last seen. */
+export const COMMITMENTS = query(
+	'commitments',
+	MINER_NODES,
+	z.object({ miner, sectors: partitionSet }),
+	z.object({
+		proofType,
+		sectors: list(sector.extend({ lastSeen: place.nullable() }), limits.manifestSectors),
+		unseen: z.object({ node: optional, path: optional, detail: text }),
+	}),
+);
+
+export const LOCATE = query(
+	'locate',
+	MINER_NODES,
+	z.object({ miner, sectors: list(sectorId, limits.sectorsLocated) }),
+	list(
+		z.object({
+			sector: sectorId,
+			state: z.enum(['active', 'unproven', 'faulty', 'recovering', 'terminated', 'unknown']),
+			deadline: count.nullable(),
+			partition: count.nullable(),
+			copies: count,
+			holders: list(copy, limits.queryItems),
+		}),
+		limits.sectorsLocated,
+	),
+);
+
+/** Live sectors with no or one usable copy, or those that only the node `lose` can serve. Releases before 0.4 ignore `deadline`. */
+export const SELECT = query(
+	'select',
+	MINER_NODES,
+	z.object({
+		miner,
+		filter: z.union([z.enum(['no-holder', 'one-holder']), z.object({ lose: text })]),
+		deadline: count.exactOptional(),
+		/** Releases before 0.6 list the sectors anyway. */
+		countsOnly: z.boolean().exactOptional(),
+	}),
+	list(z.object({ deadline: count, count, sectors: list(sectorId, limits.sectorsListed) }), limits.queryItems),
+);

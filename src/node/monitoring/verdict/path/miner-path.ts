@@ -1,0 +1,225 @@
+/** The state of each component on one miner's path. The verdict and the plans both read it, so they cannot disagree. */
+import { minerAddress } from '../../../../codec/address.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import type { Component } from '../../../../domain/path.ts';
+import { isAssigned, isGranted, type Role } from '../../../../domain/roster.ts';
+import { brokenBy, componentOf, hostsOf, minersOf, stoppedRoles } from '../../alarms/faults.ts';
+import type { Incident } from '../../alarms/incident.ts';
+import { type Member, serves } from '../../observations/members/members.ts';
+import type { Outcome } from '../../observations/rehearsal/evidence.ts';
+import type { MinerSummary } from '../../observations/sectors/api.ts';
+import { anyOf, type Check, failedBy, passed, unknown } from './checks.ts';
+import { evidenceOf, type OwedStep, unrehearsed } from './evidence.ts';
+import { holdersOf, sectorsLostWith } from './holders.ts';
+import { isSubmitting, type Situation } from './situation.ts';
+
+/** The slot that makes WinningPoSt. */
+export const WINNING = 'winning';
+
+/** One of a miner's callers, with the members that can take its requests. One of them is enough. */
+export interface Caller {
+	readonly name: string;
+	/** Without the mesh, lotus-miner uses its own prover. Curio and Damocles cannot. */
+	readonly provesItself: boolean;
+	/** Curio keeps no session, so only a request shows that it is set up to use the mesh. */
+	readonly isUntested: boolean;
+	/** The miner's deadlines depend on it, and not only its blocks. */
+	readonly needsWindow: boolean;
+	readonly adapters: readonly { readonly member: Member; readonly check: Check }[];
+	/** The faults of members that take its requests and cannot verify the proofs. No spare helps, because the caller chooses. */
+	readonly verifierFaults: readonly Incident[];
+}
+
+/** A path asks the same questions for each prover and storage node, so it keeps the answers that do not depend on both. */
+export class MinerPath {
+	readonly situation: Situation;
+	readonly miner: ActorId;
+	readonly address: string;
+	readonly summary: MinerSummary | undefined;
+	/** The incidents that concern the miner. */
+	readonly incidents: readonly Incident[];
+	readonly #faults: ReadonlyMap<Component | null, readonly Incident[]>;
+	/** The faults that stop a role of their member. */
+	readonly #stopping: readonly Incident[];
+	readonly #holders: readonly string[];
+	readonly #parts = new Map<Role, Map<Member, readonly Check[]>>();
+	#callers: readonly Caller[] | undefined;
+
+	constructor(situation: Situation, miner: ActorId) {
+		this.situation = situation;
+		this.miner = miner;
+		this.address = minerAddress(miner);
+		this.summary = situation.summaries.find(({ minerId }) => minerId === miner);
+		const isOurs = new Map(situation.members.map((member) => [member.name, isAssigned(member, miner)]));
+		this.incidents = situation.incidents.filter((incident) => this.#concerns(incident, isOurs));
+		this.#faults = Map.groupBy(this.incidents, brokenBy);
+		this.#stopping = this.incidents.filter((incident) => stoppedRoles(incident)?.length);
+		this.#holders = this.summary === undefined ? [] : holdersOf(this.summary);
+	}
+
+	/** The members that have the role, whether they run or not. */
+	members(role: Role): readonly Member[] {
+		const serving = this.situation.members.filter((member) => serves(member, role, this.miner));
+		return serving.filter(({ slots }) => role !== 'prover' || slots > 0);
+	}
+
+	/** The incidents that break a component of this kind. */
+	faults(component: Component, member?: Member): readonly Incident[] {
+		const all = this.#faults.get(component) ?? [];
+		return member === undefined ? all : all.filter((incident) => hostsOf(incident).includes(member.name));
+	}
+
+	/** Undefined if the member is up. */
+	absence(member: Member): Check | undefined {
+		const { name, state } = member;
+		if (state === 'up') return undefined;
+		const reason = `${name} is ${state === 'down' ? 'not responding' : 'draining'}. An alarm follows unless it returns shortly.`;
+		return failedBy(this.faults('member', member)) ?? unknown('member-absent', reason);
+	}
+
+	/** All that the member needs for the role, apart from a prover's slots and links. */
+	parts(member: Member, role: Role): readonly Check[] {
+		const known = this.#parts.get(role) ?? new Map<Member, readonly Check[]>();
+		const parts = known.get(member) ?? this.#partsOf(member, role);
+		this.#parts.set(role, known.set(member, parts));
+		return parts;
+	}
+
+	#partsOf(member: Member, role: Role): readonly Check[] {
+		const stopping = this.#stopping.filter(
+			(one) => stoppedRoles(one)?.includes(role) && hostsOf(one).includes(member.name),
+		);
+		const broken =
+			this.absence(member) ?? failedBy([...stopping, ...(role === 'prover' ? this.#cutFromCurio(member) : [])]);
+		if (broken !== undefined) return [broken];
+		if (role !== 'prover' && role !== 'submitter') return [];
+		const untested = unrehearsed(member, role);
+		return [...(untested ? [untested] : []), ...this.#steps(member, role).map((step) => this.#judge(member, step))];
+	}
+
+	/** An alarm can precede the next rehearsal. */
+	slot(member: Member, name: string): Check {
+		const outcomes = this.#outcomes(member, 'proof').filter(({ target }) => target === name);
+		// `slot-fails` names no sector size. It spares a miner whose rehearsed proof passed where another miner's failed.
+		const failsFor = (miner: ActorId): boolean =>
+			this.situation.outcomes(member.id, miner).some((one) => one.target === name && one.passed === false);
+		const isSpared = outcomes.some((one) => one.passed) && this.situation.miners.some(failsFor);
+		const faults = this.faults('slot', member).filter(
+			({ code, subject }) => subject === name && !(isSpared && code === 'slot-fails'),
+		);
+		const untested = unknown('rehearsal-pending', `${member.name} has no slot that has proved for ${this.address}.`);
+		return failedBy(faults) ?? anyOf(outcomes.map((outcome) => this.#judge(member, outcome))) ?? untested;
+	}
+
+	/** The slots that the member rehearses for the miner. */
+	rehearsedSlots(member: Member): readonly string[] {
+		return this.#outcomes(member, 'proof').map(({ target }) => target);
+	}
+
+	/** The prover's link to each storage node that holds sectors. */
+	links(prover: Member): readonly { readonly holder: Member; readonly check: Check }[] {
+		const outcomes = this.#outcomes(prover, 'storage');
+		// A chain node withholds its paths from the members that do not work for the miner.
+		const knowsPaths = (this.summary?.paths.length ?? 0) > 0;
+		const isRehearsed = (member: Member): boolean =>
+			isGranted(member, 'storage', this.miner) && outcomes.some(({ target }) => target === member.id);
+		const holders = this.situation.members.filter(
+			(member) => this.#holders.includes(member.name) || (!knowsPaths && isRehearsed(member)),
+		);
+		return holders.map((holder) => {
+			const { passed = null, wallMs = 0, validMs = 0 } = outcomes.find(({ target }) => target === holder.id) ?? {};
+			const outcome = { step: 'storage', target: holder.name, passed, wallMs, validMs };
+			return { holder, check: failedBy(this.#cut(prover, holder)) ?? this.#judge(prover, outcome) };
+		});
+	}
+
+	/** Without the chain's list of sectors, the mesh cannot tell that any of them has a copy. */
+	sectorsLostWith(holders: readonly Member[]): number {
+		const names = holders.map(({ name }) => name);
+		if (this.summary === undefined) return names.length === 0 ? 0 : Infinity;
+		return sectorsLostWith(this.summary, names);
+	}
+
+	/** Only the callers on which the miner depends. A mesh that submits needs none for its deadlines. */
+	callers(): readonly Caller[] {
+		this.#callers ??= this.#findCallers();
+		return this.#callers;
+	}
+
+	#findCallers(): readonly Caller[] {
+		const offers = this.situation.members.flatMap((member) =>
+			(isAssigned(member, this.miner) ? (member.profile?.adapters ?? []) : [])
+				.filter(({ miners }) => miners?.includes(this.miner) ?? true)
+				.map((adapter) => ({ member, ...adapter })),
+		);
+		const kinds = isSubmitting(this.situation, this.miner) ? (['winning'] as const) : (['window', 'winning'] as const);
+		return kinds.flatMap((kind) => {
+			const offered = offers.filter((offer) => offer[kind]);
+			return [...Map.groupBy(offered, ({ caller, name }) => (caller === 'curio' ? caller : name))].map(
+				([name, all]) => {
+					// Curio calls one address, so another member's adapter counts only once it has had a request.
+					const used = all.filter(({ caller, lastRequestWallMs }) => caller !== 'curio' || lastRequestWallMs !== null);
+					const adapters = (used.length > 0 ? used : all).map(({ member, name: subject }) => {
+						const faults = [...this.faults('adapter', member), ...this.faults('winning-adapter', member)].filter(
+							(fault) => fault.subject === subject,
+						);
+						return { member, check: this.absence(member) ?? failedBy(faults) ?? passed() };
+					});
+					const verifierFaults = adapters.flatMap(({ member, check }) =>
+						check.state === 'passed' ? this.faults('verifier', member) : [],
+					);
+					return {
+						name,
+						provesItself: all[0]?.caller === 'lotus',
+						isUntested: used.length === 0,
+						needsWindow: kind === 'window',
+						adapters,
+						verifierFaults,
+					};
+				},
+			);
+		});
+	}
+
+	#cut(prover: Member, holder: Member): readonly Incident[] {
+		return this.faults('link', holder).filter(({ nodes }) => nodes.includes(prover.name));
+	}
+
+	/** Curio sends the vanilla proofs to its adapter, so no copy of the sectors replaces the link to that member. */
+	#cutFromCurio(prover: Member): readonly Incident[] {
+		if (this.faults('link').length === 0) return [];
+		const { adapters = [] } = this.callers().find(({ name, needsWindow }) => name === 'curio' && needsWindow) ?? {};
+		return adapters.flatMap(({ member }) => (member.state === 'up' ? this.#cut(prover, member) : []));
+	}
+
+	/** A prover's steps include those of later releases. */
+	#steps(member: Member, role: 'prover' | 'submitter'): readonly OwedStep[] {
+		const all = this.situation.outcomes(member.id, this.miner);
+		if (role === 'prover') return all.filter(({ step }) => !['storage', 'proof', 'submission'].includes(step));
+		const [submission = { step: 'submission', target: 'the sender' }] = this.#outcomes(member, 'submission');
+		// A submitter needs the verifying key alone, so a fault of another file explains the step.
+		return [submission, ...(this.faults('params', member).length > 0 ? [] : this.#outcomes(member, 'params'))];
+	}
+
+	/** A failed step is a doubt until its alarm has arrived. */
+	#judge(member: Member, outcome: OwedStep): Check {
+		const isOfStep = (incident: Incident): boolean =>
+			incident.nodes.includes(member.name) &&
+			(incident.code === 'rehearsal-failed' || componentOf(incident) === 'params') &&
+			(componentOf(incident) === 'read') === (outcome.step === 'storage');
+		const alarms = outcome.passed === false ? this.incidents.filter(isOfStep) : [];
+		return failedBy(alarms) ?? evidenceOf(member, outcome, this.situation.wallMs);
+	}
+
+	#outcomes({ id }: Member, step: string): readonly Outcome[] {
+		return this.situation.outcomes(id, this.miner).filter((outcome) => outcome.step === step);
+	}
+
+	/** `isOurs` tells by name whether a member works for the miner. */
+	#concerns(incident: Incident, isOurs: ReadonlyMap<string, boolean>): boolean {
+		const named = minersOf(incident);
+		if (named !== undefined) return named.includes(this.address);
+		const hosts = hostsOf(incident).filter((name) => isOurs.has(name));
+		return hosts.length === 0 || hosts.some((name) => isOurs.get(name));
+	}
+}

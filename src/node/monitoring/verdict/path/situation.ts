@@ -1,0 +1,37 @@
+/** What the plans and the verdict are computed from. */
+import type { ActorId, NodeId } from '../../../../domain/ids.ts';
+import type { MinerMode } from '../../../../domain/mode.ts';
+import { isGranted } from '../../../../domain/roster.ts';
+import type { Incident } from '../../alarms/incident.ts';
+import type { Member } from '../../observations/members/members.ts';
+import type { Outcome } from '../../observations/rehearsal/evidence.ts';
+import type { MinerSummary } from '../../observations/sectors/api.ts';
+
+/** A snapshot of the running mesh. */
+export interface Situation {
+	readonly epoch: number;
+	readonly epochMs: number;
+	readonly wallMs: number;
+	readonly members: readonly Member[];
+	readonly incidents: readonly Incident[];
+	/** The roster's miners. */
+	readonly miners: readonly ActorId[];
+	readonly summaries: readonly MinerSummary[];
+	/** The usual time to fetch a partition's vanilla proofs. Later fetches overlap with proving. */
+	readonly gatherMs: number;
+	modeOf(miner: ActorId): MinerMode['mode'];
+	/** The number of proofs that the mesh already has for the deadline with this close. */
+	proofsMade(miner: ActorId, close: number): number;
+	/** What the member has rehearsed for the miner. */
+	outcomes(member: NodeId, miner: ActorId): readonly Outcome[];
+}
+
+/** True if the mesh sends the miner's messages, at least when the other system fails to. */
+export function isSubmitting(situation: Situation, miner: ActorId): boolean {
+	return ['active', 'standby'].includes(situation.modeOf(miner));
+}
+
+/** True if no chain node follows the miner, so the mesh knows neither its deadlines nor its sectors. */
+export function isUnfollowed(situation: Situation, miner: ActorId): boolean {
+	return !isSubmitting(situation, miner) && !situation.members.some((member) => isGranted(member, 'chain', miner));
+}

@@ -1,0 +1,36 @@
+/** What `plan --lose` takes away: a member, or one of its slots. */
+import { PosterError } from '../../../../domain/errors.ts';
+import type { Member } from '../../observations/members/members.ts';
+import type { Situation } from '../path/situation.ts';
+import { findMember } from './forecast.ts';
+
+export interface Loss {
+	/** `member` or `member/slot`. */
+	readonly name: string;
+	/** Without the lost slot. */
+	readonly situation: Situation;
+	/** Undefined if only a slot is lost. */
+	readonly member: Member | undefined;
+}
+
+/** `gpu-0` is enough for the slot `gpu-0-device-0`. Throws `member-unknown` or `slot-unknown`. */
+export function lossOf(situation: Situation, wanted: string): Loss {
+	const at = wanted.lastIndexOf('/');
+	if (at < 0 || situation.members.some(({ name }) => name === wanted)) {
+		const member = findMember(situation, wanted);
+		return { name: member.name, situation, member };
+	}
+	const [owner, slot] = [findMember(situation, wanted.slice(0, at)), wanted.slice(at + 1)];
+	const { profile } = owner;
+	const names = [...(profile?.slots ?? []), ...(profile?.reserves ?? [])].flatMap(({ name }) => name ?? []);
+	const lost = names.find((name) => name === slot || name.startsWith(`${slot}-device-`));
+	if (profile === null || lost === undefined) {
+		throw new PosterError('slot-unknown', `${owner.name} has no slot "${slot}" in service`, {
+			advice: names.length === 0 ? 'Name the member alone.' : `Its slots are ${names.join(', ')}.`,
+		});
+	}
+	const isKept = ({ name }: { readonly name?: string | undefined }): boolean => name !== lost;
+	const rest = { ...profile, slots: profile.slots.filter(isKept), reserves: profile.reserves?.filter(isKept) };
+	const members = situation.members.map((member) => (member === owner ? { ...owner, profile: rest } : member));
+	return { name: `${owner.name}/${lost}`, situation: { ...situation, members }, member: undefined };
+}

@@ -1,0 +1,155 @@
+/** `maintenance`: the next interval in which no deadline depends on a member. */
+import { minerAddress } from '../../../../codec/address.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { type Member, serves } from '../../observations/members/members.ts';
+import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
+import { soleSectors } from '../path/holders.ts';
+import { isUnfollowed, type Situation } from '../path/situation.ts';
+import {
+	attachedProblems,
+	type Forecast,
+	findMember,
+	forecast,
+	requireDeadlines,
+	type Window,
+	windowsOf,
+} from './forecast.ts';
+import { PlannedPath, seriousAlarms } from './planned-path.ts';
+import { PROBLEMS, type Problem } from './problems.ts';
+
+export interface Interval {
+	/** Zero means now. */
+	readonly startInMs: number;
+	readonly startWallMs: number;
+	/** This and `endedBy` are null if no deadline needs the member again. */
+	readonly endWallMs: number | null;
+	readonly endedBy: { readonly miner: string; readonly deadline: number } | null;
+}
+
+export interface MaintenanceReport {
+	readonly node: string;
+	readonly minutes: number;
+	/** The first interval that is long enough. */
+	readonly interval: Interval | null;
+	/** The longest interval, if none is long enough. */
+	readonly longest: Interval | null;
+	/** What goes wrong without the member at other times. */
+	readonly problems: readonly Problem[];
+	/** Sectors that only this member serves. WinningPoSt can challenge them in any epoch. */
+	readonly soleSectors: number;
+	/** Faulty sectors that are declared recovered or have a usable copy. Their deadlines count as due. */
+	readonly awaitingRecovery: number;
+	/** The miners that need the member and are proven on request, which can come at any time. */
+	readonly attached: readonly string[];
+	/** Other members that are down or draining. */
+	readonly down: readonly string[];
+	/** Alarms that are critical or that keep a member from being counted. */
+	readonly alarms: readonly string[];
+}
+
+const MINUTE_MS = 60_000;
+
+export function maintenance(situation: Situation, node: string, minutes: number): MaintenanceReport {
+	const { epoch, epochMs, wallMs, summaries } = situation;
+	const member = findMember(situation, node);
+	const onRequest = situation.miners.filter((miner) => isUnfollowed(situation, miner));
+	requireDeadlines(situation, onRequest);
+	const attached = onRequest
+		.map((miner) => ({
+			miner: minerAddress(miner),
+			problems: attachedProblems(new PlannedPath(situation, miner, member)).filter((one) => solves(member, one, miner)),
+		}))
+		.filter(({ problems }) => problems.length > 0);
+	const windows = windowsOf(situation).map((window) => withRecovery(window, epoch));
+	const without = forecast(situation, windows, member);
+	// A slow deadline may be the result of a backlog, so the member must help with the ones before it too.
+	const backlog = backlogOf(without);
+	const needs = forecast(situation, windows)
+		.map((usual, i) => ({ ...usual, problems: problemsWithout(member, without[i] as Forecast, backlog.has(i)) }))
+		.filter(({ problems }) => problems.length > 0)
+		.sort((a, b) => a.neededFrom - b.neededFrom);
+	const gaps: Interval[] = [];
+	let startInMs = 0;
+	for (const need of needs) {
+		// The current epoch may be almost over.
+		const endInMs = (need.neededFrom - epoch - 1) * epochMs;
+		const endedBy = { miner: minerAddress(need.miner), deadline: need.summary.index };
+		if (endInMs > startInMs)
+			gaps.push({ startInMs, startWallMs: wallMs + startInMs, endWallMs: wallMs + endInMs, endedBy });
+		startInMs = Math.max(startInMs, confirmedInMs(situation, need));
+	}
+	if (needs.every(({ challenge }) => challenge <= epoch)) {
+		gaps.push({ startInMs, startWallMs: wallMs + startInMs, endWallMs: null, endedBy: null });
+	}
+	if (attached.length > 0) gaps.length = 0;
+	const interval = gaps.find((gap) => lengthMs(gap) >= minutes * MINUTE_MS) ?? null;
+	const [longest = null] = interval === null ? gaps.sort((a, b) => lengthMs(b) - lengthMs(a)) : [];
+	return {
+		node: member.name,
+		minutes,
+		interval,
+		longest,
+		down: situation.members.flatMap((other) => (other === member || other.state === 'up' ? [] : other.name)),
+		alarms: seriousAlarms(situation.incidents),
+		problems: [...new Set([...needs, ...attached].flatMap(({ problems }) => problems))],
+		soleSectors: summaries.reduce((sum, summary) => sum + soleSectors(summary, member.name), 0),
+		awaitingRecovery: summaries.reduce((sum, summary) => sum + summary.recovering + undeclared(summary), 0),
+		attached: attached.map(({ miner }) => miner),
+	};
+}
+
+/** Faulty sectors that have a usable copy and are not declared recovered yet. */
+function undeclared({ faulty, recovering, noHolder, atRisk }: DeadlineSummary | MinerSummary): number {
+	return Math.max(0, faulty - recovering - (noHolder - atRisk));
+}
+
+/** Such sectors are checked and declared before the fault cutoff, and proven in the deadline that follows. */
+function withRecovery(window: Window, epoch: number): Window {
+	const { summary, open, close } = window;
+	const faultCutoff = summary.faultCutoff + close - summary.close;
+	if (undeclared(summary) === 0 || faultCutoff <= epoch) return window;
+	const partitions = Math.min(summary.partitions, window.partitions + undeclared(summary));
+	// The last checks and the declaration fall into the challenge window before the cutoff.
+	return { ...window, partitions, proofs: partitions, neededFrom: faultCutoff - (close - open) };
+}
+
+function lengthMs({ startWallMs, endWallMs }: Interval): number {
+	return (endWallMs ?? Infinity) - startWallMs;
+}
+
+/** The positions of the deadlines that are too slow, and of those that still run when such a deadline starts. */
+function backlogOf(forecasts: readonly Forecast[]): ReadonlySet<number> {
+	const backlog = new Set<number>();
+	let fromMs = Infinity;
+	for (const [i, { problems, proofs, startMs, endMs }] of [...forecasts.entries()].reverse()) {
+		if (!problems.includes('too-slow') && (proofs === 0 || (endMs ?? 0) <= fromMs)) continue;
+		backlog.add(i);
+		fromMs = Math.min(fromMs, startMs);
+	}
+	return backlog;
+}
+
+function solves(member: Member, problem: Problem, miner: ActorId): boolean {
+	const { role } = PROBLEMS[problem];
+	return role === null ? Boolean(member.profile?.adapters?.length) : serves(member, role, miner);
+}
+
+/** Leaves out the problems that the member could not solve anyway. */
+function problemsWithout(
+	member: Member,
+	{ problems, miner, summary, doubtfulSectors }: Forecast,
+	isBacklog: boolean,
+): readonly Problem[] {
+	// The summary does not say whose sectors are missing, so they may belong to any member that is down.
+	const hasSectors = member.state === 'down' || soleSectors(summary, member.name) + doubtfulSectors > 0;
+	return [...problems, ...(isBacklog ? (['too-slow'] as const) : [])].filter(
+		(problem) => solves(member, problem, miner) && (problem !== 'sectors-lost' || hasSectors),
+	);
+}
+
+/** When the deadline's messages should be confirmed, plus the safety margin. */
+function confirmedInMs({ epoch, epochMs }: Situation, { open, endMs, closeMs }: Forecast): number {
+	const sentMs = Math.max(endMs ?? closeMs, (open + limits.submitDelayEpochs - epoch) * epochMs);
+	return Math.min(closeMs, sentMs + (limits.confirmationEpochs + limits.marginEpochs) * epochMs);
+}

@@ -1,0 +1,150 @@
+/** `plan`: whether each deadline of the next proving period fits. */
+import { minerAddress } from '../../../../codec/address.ts';
+import { PosterError } from '../../../../domain/errors.ts';
+import type { MinerSummary } from '../../observations/sectors/api.ts';
+import { isUnfollowed, type Situation } from '../path/situation.ts';
+import { attachedProblems, forecast, requireDeadlines, type Window, windowsOf } from './forecast.ts';
+import { lossOf } from './loss.ts';
+import { PlannedPath, seriousAlarms } from './planned-path.ts';
+import { type Misfit, type Problem, tightestFirst } from './problems.ts';
+
+export interface PlanRequest {
+	/** A member's name or peer id, optionally followed by `/` and one of its slots. */
+	readonly lose?: string | undefined;
+	readonly addBytes?: number | undefined;
+	/** The miner that grows. Defaults to the largest. */
+	readonly miner?: string | undefined;
+}
+
+export interface PlannedDeadline extends Misfit {
+	readonly miner: string;
+	readonly deadline: number;
+	readonly open: number;
+	readonly close: number;
+	readonly openInMs: number;
+	readonly partitions: number;
+	readonly slots: number;
+	/** Slots that are not counted, because they have not timed a proof yet. */
+	readonly untimedSlots: number;
+	/** The partitions that only a reserve slot can take. */
+	readonly reservePartitions: number;
+	/** From the challenge to the last proof, including the wait for other deadlines. Null if nothing can be proven. */
+	readonly neededMs: number | null;
+	/** What remains before the safety margin. */
+	readonly spareMs: number | null;
+	readonly fits: boolean;
+}
+
+export interface PlanReport {
+	readonly epoch: number;
+	readonly fits: boolean;
+	readonly lose: string | null;
+	readonly add: { readonly miner: string; readonly bytes: number; readonly partitions: number } | null;
+	/** Members that are not counted because they are down or draining. */
+	readonly down: readonly string[];
+	/** Alarms that are critical or that keep a member from being counted. */
+	readonly alarms: readonly string[];
+	readonly tightest: PlannedDeadline | null;
+	/** The next challenge of every deadline, by close. */
+	readonly deadlines: readonly PlannedDeadline[];
+	/** The miners that are proven on request, whose deadlines the mesh does not know. */
+	readonly attached: readonly {
+		readonly miner: string;
+		readonly problems: readonly Problem[];
+		/** Set if only reserve slots work for the miner. */
+		readonly reserveOnly?: true;
+	}[];
+}
+
+export function plan(whole: Situation, { lose, addBytes, miner }: PlanRequest): PlanReport {
+	const loss = lose === undefined ? undefined : lossOf(whole, lose);
+	const { situation = whole, member: lost } = loss ?? {};
+	const { epoch, epochMs, members } = situation;
+	const onRequest = situation.miners.filter((id) => addBytes === undefined && isUnfollowed(situation, id));
+	requireDeadlines(situation, onRequest);
+	const { windows, add } =
+		addBytes === undefined ? { windows: windowsOf(situation), add: null } : grow(situation, addBytes, miner);
+	// Windows that close after the last of the next ones cannot delay them.
+	const lastClose = nextOf(windows, epoch).reduce((last, { close }) => Math.max(last, close), -Infinity);
+	const relevant = windows.filter(({ close }) => close <= lastClose);
+	const next = nextOf(forecast(situation, relevant, lost), epoch);
+	const deadlines = next.map((window): PlannedDeadline => {
+		const { open, close, partitions, slots, untimedSlots, endMs, spareMs, lostSectors, slowStorage, problems } = window;
+		return {
+			miner: minerAddress(window.miner),
+			deadline: window.summary.index,
+			open,
+			close,
+			openInMs: (open - epoch) * epochMs,
+			partitions,
+			slots,
+			untimedSlots,
+			reservePartitions: window.reserveProofs,
+			neededMs: endMs === null || partitions === 0 ? null : endMs - (window.challenge - epoch) * epochMs,
+			spareMs,
+			lostSectors,
+			slowStorage,
+			fits: problems.length === 0,
+			problems,
+		};
+	});
+	const [tightest = null] = tightestFirst(deadlines);
+	const down = members.filter(({ state }) => state !== 'up').map(({ name }) => name);
+	const alarms = seriousAlarms(situation.incidents);
+	const attached = onRequest
+		.map((id) => new PlannedPath(situation, id, lost))
+		.map((path) => ({
+			miner: path.address,
+			problems: attachedProblems(path),
+			...(path.bestSlot() === 'reserve' && { reserveOnly: true as const }),
+		}));
+	const fits = (tightest?.fits ?? true) && attached.every(({ problems }) => problems.length === 0);
+	return { epoch, fits, lose: loss?.name ?? null, add, down, alarms, tightest, deadlines, attached };
+}
+
+/** The first window of each deadline whose challenge is still ahead. */
+function nextOf<W extends Window>(windows: readonly W[], epoch: number): W[] {
+	const coming = windows.filter(({ challenge }) => challenge > epoch);
+	return [...Map.groupBy(coming, ({ summary }) => summary).values()].map(([first]) => first as W);
+}
+
+function grow(
+	situation: Situation,
+	bytes: number,
+	wanted: string | undefined,
+): Pick<PlanReport, 'add'> & { windows: readonly Window[] } {
+	const growing = situation.summaries
+		.toSorted((a, b) => b.live * b.sectorSize - a.live * a.sectorSize)
+		.find(({ miner }) => (wanted ?? miner) === miner);
+	if (growing === undefined) {
+		throw new PosterError('miner-unknown', `the roster has no miner ${wanted ?? 'yet'}`, {
+			advice: '`poster-node roster show` lists the miners.',
+		});
+	}
+	// This ignores the free room in existing partitions, which errs on the safe side.
+	const partitions = Math.ceil(bytes / growing.sectorSize / growing.partitionSectors);
+	const added = spread(growing, partitions);
+	const windows = windowsOf(situation).map((window) => {
+		const grows = window.miner === growing.minerId && window.challenge > situation.epoch;
+		const more = grows ? (added.get(window.summary.index) ?? 0) : 0;
+		return { ...window, partitions: window.partitions + more, proofs: window.proofs + more };
+	});
+	return { windows, add: { miner: growing.miner, bytes, partitions } };
+}
+
+/**
+ * New partitions by deadline index. The miner actor fills the deadlines with the fewest live sectors first
+ * (builtin-actors, `deadline_assignment.rs`).
+ */
+function spread({ deadlines, partitionSectors }: MinerSummary, partitions: number): ReadonlyMap<number, number> {
+	const levels = deadlines.map(({ index, live }) => ({ index, level: Math.ceil(live / partitionSectors) }));
+	let total = levels.reduce((sum, { level }) => sum + level, partitions);
+	const added = new Map<number, number>();
+	// From the fullest down, each deadline keeps its level or rises to the mean of those that remain.
+	for (const { index, level } of levels.sort((a, b) => b.level - a.level || b.index - a.index)) {
+		const raised = Math.max(level, Math.floor(total / (levels.length - added.size)));
+		added.set(index, raised - level);
+		total -= raised;
+	}
+	return added;
+}

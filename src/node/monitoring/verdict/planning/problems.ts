@@ -1,0 +1,57 @@
+/** Why a deadline does not fit, and what helps. */
+import type { Role } from '../../../../domain/roster.ts';
+import { countOf } from '../../../../domain/text.ts';
+import type { Reading } from './reading.ts';
+
+/** `no-prover`: no working slot accepts the partitions and reaches their sectors, or none has been timed. */
+export type Problem =
+	| 'too-slow'
+	| 'slow-storage'
+	| 'no-prover'
+	| 'no-chain'
+	| 'no-submitter'
+	| 'no-adapter'
+	| 'sectors-lost';
+
+export interface Misfit {
+	readonly problems: readonly Problem[];
+	readonly lostSectors: number;
+	/** The path behind `slow-storage`. */
+	readonly slowStorage: Omit<Reading, 'endMs'> | null;
+}
+
+/** `role` is the one whose members can solve the problem. An adapter needs no role. */
+// biome-ignore format: one row per problem
+export const PROBLEMS: Readonly<Record<Problem, { readonly role: Role | null; readonly text: string; readonly fix: string }>> = {
+	'too-slow': { role: 'prover', text: 'too slow', fix: 'Add proving slots or faster provers.' },
+	'slow-storage': { role: 'storage', text: 'slow storage', fix: 'Reduce the load on that path, run a storage node on its file server, or spread its sectors over more disks.' },
+	'no-prover': { role: 'prover', text: 'no prover', fix: 'Restore or add a prover. A new one counts once it has timed a proof.' },
+	'no-chain': { role: 'chain', text: 'no chain node', fix: 'Restore a chain node, or give another member that role.' },
+	'no-submitter': { role: 'submitter', text: 'no submitter', fix: 'Restore a submitter, or give another member that role.' },
+	'no-adapter': { role: null, text: 'no adapter', fix: 'Restore the member that takes the requests of Curio or Damocles.' },
+	'sectors-lost': { role: 'storage', text: 'sectors unavailable', fix: 'Restore the sectors, or let another storage node serve them too.' },
+};
+
+export function whyNot({ problems, lostSectors, slowStorage }: Misfit): string {
+	const textOf = (problem: Problem): string => {
+		if (problem === 'sectors-lost') return `${countOf(lostSectors, 'sector')} unavailable`;
+		if (problem !== 'slow-storage' || !slowStorage) return PROBLEMS[problem].text;
+		const { node, path, sectorsPerSecond } = slowStorage;
+		return `${node} reads only ${Number(sectorsPerSecond.toPrecision(2))} sectors per second from ${path}`;
+	};
+	return problems.map(textOf).join(', ');
+}
+
+export function fixesOf(misfits: readonly Pick<Misfit, 'problems'>[]): readonly string[] {
+	return [...new Set(misfits.flatMap(({ problems }) => problems.map((problem) => PROBLEMS[problem].fix)))];
+}
+
+/** The deadlines that have partitions: first those that do not fit, then by the time to spare. */
+export function tightestFirst<
+	Row extends { readonly partitions: number; readonly fits: boolean; readonly spareMs: number | null },
+>(deadlines: readonly Row[]): Row[] {
+	const spareOf = ({ spareMs }: Row): number => spareMs ?? -Number.MAX_VALUE;
+	return deadlines
+		.filter(({ partitions }) => partitions > 0)
+		.sort((a, b) => Number(a.fits) - Number(b.fits) || spareOf(a) - spareOf(b));
+}

@@ -1,0 +1,91 @@
+/**
+ * Estimates when the storage nodes have read each deadline's sectors, from the measured speed of their paths. A node's
+ * paths work in parallel, and a deadline is assumed to use them in proportion to their sectors.
+ */
+import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
+import { sharedSectors, soleSectors } from '../path/holders.ts';
+
+export interface Reading {
+	/** The path that finishes last. */
+	readonly node: string;
+	readonly path: string;
+	readonly sectorsPerSecond: number;
+	/** From now. */
+	readonly endMs: number;
+}
+
+interface Reader extends Omit<Reading, 'endMs'> {
+	/** Identifies the node and path. */
+	readonly key: string;
+	readonly msPerSector: number;
+	/** The node's part of the sectors that several nodes serve. */
+	readonly sharedPart: number;
+}
+
+interface Finished {
+	readonly reader: Reader;
+	readonly endMs: number;
+}
+
+export interface ReadDemand {
+	readonly summary: DeadlineSummary;
+	/** The sectors to read, as a multiple of those that the deadline has. */
+	readonly scale: number;
+	readonly startMs: number;
+	readonly closeMs: number;
+}
+
+export class ReadSchedule {
+	readonly #present: readonly string[];
+	readonly #readers = new Map<MinerSummary, readonly Reader[]>();
+	/** By node and path. */
+	readonly #freeAtMs = new Map<string, number>();
+
+	/** `present` names the members that are up. */
+	constructor(present: readonly string[]) {
+		this.#present = present;
+	}
+
+	/** Call this in order of the close. Undefined if nothing is read from a measured path. */
+	place(miner: MinerSummary, { summary, scale, startMs, closeMs }: ReadDemand): Reading | undefined {
+		const all = this.#readers.get(miner) ?? readersOf(miner);
+		this.#readers.set(miner, all);
+		const readers = all.filter(({ node }) => this.#present.includes(node));
+		const shared = sharedSectors(summary);
+		const finish = (reader: Reader, sharedCount: number): Finished => {
+			const ms = (soleSectors(summary, reader.node) + sharedCount * reader.sharedPart) * scale * reader.msPerSector;
+			return { reader, endMs: ms === 0 ? 0 : Math.max(startMs, this.#freeAtMs.get(reader.key) ?? 0) + ms };
+		};
+		const sharers = readers.filter(({ sharedPart }) => sharedPart > 0).map((reader) => finish(reader, shared));
+		// While every holder is present, the shared sectors of the slowest one can be read elsewhere.
+		const needed = sharers.sort(lastFirst).slice(readers.length === all.length && sharers.length > 1 ? 1 : 0);
+		const readings = [...needed, ...readers.map((reader) => finish(reader, 0))]
+			.filter(({ endMs }) => endMs > 0)
+			.sort(lastFirst);
+		for (const { reader, endMs } of readings.toReversed()) this.#freeAtMs.set(reader.key, Math.min(endMs, closeMs));
+		const [last] = readings;
+		if (last === undefined) return undefined;
+		const { node, path, sectorsPerSecond } = last.reader;
+		return { node, path, sectorsPerSecond, endMs: last.endMs };
+	}
+}
+
+function readersOf(miner: MinerSummary): readonly Reader[] {
+	const serving = miner.paths.filter(({ sectors, problem }) => sectors > 0 && problem === null);
+	const shared = sharedSectors(miner);
+	return [...Map.groupBy(serving, ({ node }) => node)].map(([node, paths]) => {
+		const held = paths.reduce((sum, { sectors }) => sum + sectors, 0);
+		const timed = paths.map(({ path, sectors, speed }) => {
+			const sectorsPerSecond = speed?.sectorsPerSecond ?? 0;
+			const msPerSector = sectorsPerSecond > 0 ? (1000 * sectors) / held / sectorsPerSecond : 0;
+			return { path: path ?? '', sectorsPerSecond, msPerSector };
+		});
+		const slowest = timed.reduce((a, b) => (b.msPerSector > a.msPerSector ? b : a));
+		const sharedPart = shared > 0 ? Math.min(1, Math.max(0, held - soleSectors(miner, node)) / shared) : 0;
+		return { key: `${node}/${slowest.path}`, node, ...slowest, sharedPart };
+	});
+}
+
+function lastFirst(a: Finished, b: Finished): number {
+	return b.endMs - a.endMs;
+}

@@ -1,0 +1,129 @@
+/** One `Alerts`, that of member `a`, on a manual clock. A test gives it alarms, and reads what its receiver accepts. */
+import assert from 'node:assert/strict';
+import { setImmediate as settle } from 'node:timers/promises';
+import { encodeCbor } from '../../../../../src/codec/cbor.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { delaysFor } from '../../../../../src/node/monitoring/alarms/delays.ts';
+import { incidentsOf } from '../../../../../src/node/monitoring/alarms/incident.ts';
+import { Alerts } from '../../../../../src/node/monitoring/notifications/alerts.ts';
+import type { Notification } from '../../../../../src/node/monitoring/notifications/notification.ts';
+import { ManualClock } from '../../../../support/manual-clock.ts';
+import { silentLog } from '../../../../support/silent-log.ts';
+
+const ROLES = { a: ['chain', 'submitter'], b: ['chain', 'submitter'], c: ['prover'], disks: ['storage'] };
+const PEERS = Object.entries(ROLES).map(([name, roles]) => ({ id: `id-${name}`, name, roles, miners: [] }));
+const nameOf = (id: string): string => id.replace(/^id-/, '');
+
+export class AlertsFixture {
+	readonly clock = new ManualClock();
+	alerts: Alerts;
+	/** By the member that reports them. */
+	alarms = {};
+	/** The names of the members that show no sign of life. */
+	down = new Set();
+	epochMs = 30_000;
+	/** What it has published, by type and subject. */
+	readonly statements = new Map();
+	/** What the receiver accepted during the last `run`. */
+	last: (Notification & { receiver: string })[] = [];
+	/** Returns the failure of a request, or null. */
+	answer = (_notifications, _receiver): string | null => null;
+	#reportedWallMs = new Map<string, number>();
+
+	constructor(kind = 'webhook', minSeverity = 'warning') {
+		this.kind = kind;
+		this.config = { heartbeatMs: 60_000, memberDownMs: 45_000, minSeverity };
+		this.restart();
+	}
+
+	/** With 1 s epochs, and past its start. */
+	static async settled(kind = 'webhook') {
+		const fixture = new AlertsFixture(kind);
+		fixture.epochMs = 1000;
+		await fixture.run(13);
+		return fixture;
+	}
+
+	/** Only the statements survive. */
+	restart() {
+		const { clock, statements, config } = this;
+		const self = 'id-a';
+		const values = {
+			publish(type, subject, original) {
+				const encoded = type.schema.encode(original);
+				assert.ok(encodeCbor(encoded).length <= limits.extensionBytes);
+				statements.set(`${type.name}/${subject}`, { type, author: self, subject, value: type.schema.parse(encoded) });
+			},
+			retract: (type, subject) => statements.delete(`${type.name}/${subject}`),
+			list: (wanted) => [...statements.values()].filter(({ type }) => type === wanted),
+		};
+		const observe = () => ({
+			alarms: this.alarms.a ?? [],
+			relayed: this.#reported(),
+			peers: PEERS.map(({ id, name }) => ({ id, isUp: !this.down.has(name), silentMs: null })),
+			roster: { miners: [{ miner: 1000 }], peers: PEERS },
+			synced: true,
+			delays: delaysFor(this.epochMs, config.memberDownMs),
+		});
+		const ports = { clock, values, log: silentLog, hub: { emit() {} }, metrics: { count() {} } };
+		const receivers = [this.#receiver('r')];
+		this.alerts = new Alerts({ ...ports, self, config, receivers, observe, inTurn: (_key, ids) => ids });
+	}
+
+	/** All receivers are on one server. */
+	reload(...ids) {
+		this.alerts.configure(
+			this.config,
+			ids.map((id) => this.#receiver(id)),
+		);
+	}
+
+	/** Returns what the receiver accepted during this time, by subject. */
+	async run(seconds = 150) {
+		this.last = [];
+		for (let second = 0; second < seconds; second++) {
+			this.clock.advance(1000);
+			void this.alerts.notify();
+			await settle();
+		}
+		return this.last.map(({ status, incident }) => `${status} ${incident.subject}`);
+	}
+
+	/** As `run`, but by alarm code. */
+	async told(seconds = 45) {
+		await this.run(seconds);
+		return this.last.map(
+			({ status, incident }) => `${status === 'firing' ? incident.severity : status} ${incident.code}`,
+		);
+	}
+
+	shown = () => this.alerts.report().incidents;
+
+	/** The incidents of the other members. Each keeps the time at which it was first reported. */
+	#reported() {
+		const { a: _own, ...others } = this.alarms;
+		const all = Object.entries(others)
+			.flatMap(([name, alarms]) => incidentsOf(alarms, name, nameOf, this.clock.wallMs()))
+			.map((one) => ({ ...one, sinceWallMs: this.#reportedWallMs.get(one.id) ?? one.sinceWallMs }));
+		this.#reportedWallMs = new Map(all.map(({ id, sinceWallMs }) => [id, sinceWallMs]));
+		return all;
+	}
+
+	#receiver(id) {
+		const send = async (notifications) => {
+			const failure = this.answer(notifications, id);
+			if (failure === null) this.last.push(...notifications.map((one) => ({ ...one, receiver: id })));
+			return failure;
+		};
+		return { kind: this.kind, id, server: 'receiver', label: 'receiver', send };
+	}
+}
+
+export const alarm = (code, subject, facts = {}) => ({ code, subject, facts });
+export const lostDisk = (path = '/mnt/1') => alarm('storage-unavailable', path, { node: 'disks', path });
+export const atRisk = (count, path = '/mnt/1') =>
+	alarm('sectors-at-risk', `f01000 ${path}`, { miner: 'f01000', node: 'disks', path, count, deadline: 7 });
+export const faulty = (count) =>
+	alarm('sectors-faulty', 'f01000', { miner: 'f01000', node: 'disks', path: '/mnt/1', count });
+export const ofDeadline = (code, deadline = 7) =>
+	alarm(code, `work-${deadline}`, { miner: 'f01000', deadline, partition: 0 });

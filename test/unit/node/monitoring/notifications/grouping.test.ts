@@ -1,0 +1,249 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { renderIncidents } from '../../../../../src/cli/render/alarms.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
+import { Past } from '../../../../../src/node/monitoring/alarms/past.ts';
+import { notificationText } from '../../../../../src/node/monitoring/notifications/notification.ts';
+import { AlertsFixture, alarm, atRisk, faulty, lostDisk, ofDeadline } from './fixture.ts';
+
+const misfit = alarm('plan-does-not-fit', 'f01000', { miner: 'f01000' });
+const unreachable = alarm('storage-unreachable', 'disks', { node: 'disks' });
+const warning = (one) => ({ ...one, facts: { ...one.facts, severity: 'warning' } });
+
+test('a lost disk sends one notification and one resolve up to the recovery, and so does a deadline that it costs', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.b = [atRisk(20)];
+	await fixture.run(2);
+	fixture.alarms.disks = [warning(lostDisk())];
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	assert.match(
+		notificationText(fixture.last[0]),
+		/\nAlso: Sectors cannot be proven: f01000 \/mnt\/1 \(20 sectors\)\nFix: /,
+	);
+	fixture.alarms.b = [
+		atRisk(20),
+		misfit,
+		...['many-skips', 'unbacked-skip', 'deadline-at-risk'].map((code) => ofDeadline(code)),
+	];
+	assert.deepEqual(await fixture.told(), []);
+	assert.equal(renderIncidents(fixture.shown(), 0).filter((line) => line.includes('alarm ')).length, 1);
+	fixture.alarms.b = [atRisk(18), faulty(2), ofDeadline('deadline-missed')];
+	assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
+	fixture.alarms.b = [faulty(20), misfit];
+	assert.deepEqual(await fixture.told(), []);
+	fixture.alarms.disks = [];
+	assert.deepEqual(await fixture.told(10), []);
+	fixture.alarms.b = [faulty(20)];
+	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable']);
+	assert.match(notificationText(fixture.last[0]), /Still open: Sectors are faulty/);
+	fixture.restart();
+	assert.deepEqual(await fixture.told(), []);
+	fixture.alarms.b = [];
+	assert.deepEqual(await fixture.told(), ['resolved deadline-missed']);
+});
+
+const token = alarm('chain-permission', 'http://lotus');
+const refused = alarm('sender-refused', 'f01000');
+const params = alarm('params-unusable', '/params/v28', { node: 'c' });
+
+test('a fault of a storage node that two members report sends one notification within 8 epochs, and one resolve', async () => {
+	for (const fault of [unreachable, alarm('rehearsal-failed', 'sectors of disks', { node: 'disks' })]) {
+		const fixture = await AlertsFixture.settled();
+		fixture.alarms = { c: [fault] };
+		const early = await fixture.told(2);
+		fixture.alarms.b = [fault];
+		assert.deepEqual([...early, ...(await fixture.told(6))], [`critical ${fault.code}`]);
+		assert.deepEqual(await fixture.told(), []);
+		fixture.alarms = {};
+		assert.deepEqual(await fixture.told(), [`resolved ${fault.code}`]);
+	}
+});
+
+test('a lost path whose sectors are counted two epochs later is sent once, as critical', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.disks = [warning(lostDisk())];
+	await fixture.run(60);
+	fixture.alarms.b = [atRisk(20)];
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+});
+
+test('a dead storage node is named within 20 epochs of any length, although its consequences show first', async () => {
+	for (const seconds of [1, 4, 30]) {
+		const fixture = await AlertsFixture.settled();
+		fixture.epochMs = seconds * 1000;
+		fixture.down.add('disks');
+		const early = await fixture.told(3 * seconds);
+		fixture.alarms = { c: [unreachable], b: [atRisk(8), misfit] };
+		assert.deepEqual([...early, ...(await fixture.told(Math.min(17 * seconds, 100)))], ['critical member-down']);
+		assert.match(fixture.shown().find(({ code }) => code === 'member-down').fix, /`poster-node roster remove disks`/);
+	}
+});
+
+test('a member that keeps restarting does not hide its consequences', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.b = [atRisk(8)];
+	const told = [];
+	for (let round = 0; round < 5; round++) {
+		fixture.down.add('disks');
+		told.push(...(await fixture.told(6)));
+		fixture.down.delete('disks');
+		told.push(...(await fixture.told(1)));
+	}
+	assert.deepEqual(told, ['critical sectors-at-risk']);
+});
+
+test('a member that reaches nobody reports itself', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.down = new Set(['b', 'c', 'disks']);
+	assert.deepEqual(await fixture.told(), ['critical node-isolated']);
+});
+
+test('the restart of a storage node sends nothing, even if its consequences end a little later', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.down.add('disks');
+	fixture.alarms = { c: [unreachable], b: [atRisk(8)] };
+	const told = await fixture.told(8);
+	fixture.down.delete('disks');
+	told.push(...(await fixture.told(2)));
+	fixture.alarms = {};
+	assert.deepEqual([...told, ...(await fixture.told())], []);
+});
+
+test('an open fault hides no unrelated one', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms = { disks: [lostDisk()], b: [atRisk(20), misfit], a: [], c: [] };
+	await fixture.told();
+	for (const [node, second] of [
+		['disks', lostDisk('/mnt/2')],
+		['b', atRisk(1, '/mnt/3')],
+		['a', ofDeadline('deadline-at-risk', 9)],
+		['c', alarm('infeasible', 'capacity')],
+		['c', unreachable],
+		['c', params],
+		['a', refused],
+	]) {
+		fixture.alarms[node].push(second);
+		assert.deepEqual(await fixture.told(20), [`critical ${second.code}`]);
+	}
+});
+
+test('a consequence that stays after its cause is repaired is notified, and so is a cause that returns', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms = { disks: [lostDisk()], b: [atRisk(20), faulty(2)] };
+	await fixture.told();
+	fixture.alarms.disks = [];
+	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable', 'critical sectors-at-risk']);
+	fixture.alarms.disks = [lostDisk()];
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+});
+
+test('faulty sectors that do not recover within a proving period of the repair are notified', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms = { disks: [lostDisk()], b: [faulty(2)] };
+	await fixture.told();
+	fixture.alarms.disks = [];
+	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable']);
+	fixture.clock.advance((limits.alertRecoveryEpochs - 70) * 1000);
+	assert.deepEqual(await fixture.told(20), []);
+	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+});
+
+test('sectors that turn faulty are not reported as repaired, and a new loss is notified', async () => {
+	const fixture = await AlertsFixture.settled();
+	for (const [alarms, expected] of [
+		[[atRisk(3)], ['critical sectors-at-risk']],
+		[[faulty(3)], []],
+		[[faulty(3), atRisk(1)], ['critical sectors-at-risk']],
+		[[faulty(4)], []],
+		[[faulty(19)], ['resolved sectors-at-risk', 'critical sectors-faulty']],
+		[[], ['resolved sectors-faulty']],
+	]) {
+		fixture.alarms.b = alarms;
+		assert.deepEqual(await fixture.told(), expected);
+	}
+});
+
+test('a fault is sent again when it has grown markedly, and Alertmanager sees new labels', async () => {
+	for (const kind of ['webhook', 'alertmanager']) {
+		const fixture = await AlertsFixture.settled(kind);
+		const told = [];
+		for (const count of [3, 4, 19, 22, 3, 12]) {
+			fixture.alarms.b = [faulty(count)];
+			await fixture.run(45);
+			told.push(...fixture.last.map(({ status, grownTo }) => `${status} ${grownTo ?? 'first'}`));
+		}
+		const expected = ['firing first', 'resolved first', 'firing 19', 'resolved 19', 'firing 12'];
+		if (kind === 'webhook') assert.deepEqual(told, ['firing first', 'firing 19', 'firing 12']);
+		else
+			assert.deepEqual(
+				told.filter((line, i) => line !== told[i - 1]),
+				expected,
+			);
+	}
+});
+
+test("the verdict sets the severity, and a notification carries the miner's power and time left", async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.c = [alarm('slot-fails', 'cpu-0')];
+	const [{ id }] = fixture.shown();
+	const verdict = { miner: 'f01000', state: 'at-risk', powerBytes: 2 ** 40, epochsLeft: 60, leftMs: 1_800_000 };
+	const list = () => [{ ...verdict, causes: [id], warnings: [] }];
+	fixture.alerts.follow({ list, severityOf: () => 'critical' });
+	assert.deepEqual(await fixture.told(), ['critical slot-fails']);
+	assert.partialDeepStrictEqual(fixture.last[0].incident, {
+		powerBytes: 2 ** 40,
+		epochsLeft: 60,
+		raisedSeverity: 'warning',
+	});
+	assert.match(notificationText(fixture.last[0]), /\nf01000 is at risk: 1 TiB of power, 30 min left\.\n/);
+});
+
+test("a proof's alarm ends at the close, and a missed deadline a while after it is found, also if another node still shares it", () => {
+	const partition = { item: { miner: 1000, deadline: 7, close: 100 }, posted: false };
+	const isPast = (code, epochs) => {
+		const core = { partition: () => partition, partitions: () => [partition], outcomeOf: () => ({}) };
+		const past = new Past(core);
+		return epochs.map((epoch) => {
+			core.epoch = () => epoch;
+			assert.equal(past.hasIncident({ code, subject: 'f01000 deadline 7' }), past.hasAlarm(ofDeadline(code)));
+			return past.hasAlarm(ofDeadline(code));
+		});
+	};
+	assert.deepEqual(isPast('many-skips', [99, 100]), [false, true]);
+	assert.deepEqual(isPast('deadline-missed', [105, 165, 166]), [false, false, true]);
+	assert.deepEqual(isPast('deadline-missed', [900, 960, 961]), [false, false, true]);
+	assert.deepEqual(isPast('deadline-at-risk', [105]), [false]);
+});
+
+test('a refused token explains a stalled head, but a bad token file explains nothing while the old token works', async () => {
+	for (const [cause, expected] of [
+		[token, []],
+		[warning(token), ['critical chain-stalled']],
+	]) {
+		const fixture = await AlertsFixture.settled();
+		fixture.alarms.a = [cause];
+		await fixture.told(10);
+		fixture.alarms.a = [cause, alarm('chain-stalled', 'a')];
+		assert.deepEqual(await fixture.told(), expected);
+	}
+});
+
+test('a flood of one alarm hides no later one, and both the report and the statement count what is left out', async () => {
+	const fixture = await AlertsFixture.settled();
+	const raised = new NodeAlarms({ alarm() {}, alarmCleared() {} });
+	const paths = Array.from({ length: 2000 }, (_, i) => `/mnt/${i}`);
+	raised.replace('storage-unavailable', new Map(paths.map((path) => [path, lostDisk(path).facts])));
+	fixture.alarms = { a: raised.list(), c: paths.slice(0, limits.incidents).map((path) => atRisk(1, path)) };
+	await fixture.run(2);
+	fixture.alarms.a = [...raised.list(), alarm('clock-skew', 'disks')];
+	await fixture.run(2);
+	for (const shown of [fixture.shown(), fixture.statements.get('alarms/all').value.incidents]) {
+		assert.ok(shown.length <= limits.incidents && shown.some(({ code }) => code === 'clock-skew'));
+		const omitted = paths.length - shown.filter(({ code }) => code === 'storage-unavailable').length;
+		assert.match(
+			renderIncidents(shown, 0).at(-1),
+			new RegExp(`^Too many alarms .* ${omitted} more storage-unavailable`),
+		);
+	}
+});

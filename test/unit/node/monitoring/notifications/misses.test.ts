@@ -1,0 +1,149 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { incidentsOf } from '../../../../../src/node/monitoring/alarms/incident.ts';
+import { notificationText } from '../../../../../src/node/monitoring/notifications/notification.ts';
+import { AlertsFixture, alarm, faulty, ofDeadline } from './fixture.ts';
+
+const params = alarm('params-unusable', '/params/v28', { node: 'c' });
+const [atRisk, missed] = [ofDeadline('deadline-at-risk'), ofDeadline('deadline-missed')];
+
+test('a miss is notified with its cause, even if that is acknowledged', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms = { c: [params], a: [atRisk] };
+	assert.deepEqual(await fixture.told(), ['critical params-unusable']);
+	const cause = fixture.shown().find(({ code }) => code === 'params-unusable');
+	fixture.alerts.silences.ack({ cause, consequences: [] }, { forMs: 1e9, by: 'a', reason: '' });
+	fixture.alarms.a = [missed];
+	assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
+	assert.match(notificationText(fixture.last[0]), /\nCaused by: A parameter file is unusable/);
+});
+
+test('a miss resolves nothing until the power has returned', async () => {
+	for (const kind of ['webhook', 'alertmanager']) {
+		for (const warning of [atRisk, alarm('infeasible', 'capacity'), ofDeadline('nothing-left-to-prove')]) {
+			const fixture = await AlertsFixture.settled(kind);
+			const told = [];
+			for (const alarms of [[warning], [warning, atRisk], [missed, faulty(4)], [faulty(4)]]) {
+				fixture.alarms.a = alarms;
+				told.push(...(await fixture.told()));
+			}
+			const codes = [warning.code, missed.code];
+			assert.deepEqual(new Set(told), new Set(codes.map((code) => `critical ${code}`)));
+			fixture.alarms.a = [];
+			const ends = (await fixture.told()).filter((line) => line.startsWith('resolved'));
+			assert.deepEqual(ends.sort(), codes.map((code) => `resolved ${code}`).sort());
+		}
+	}
+});
+
+test('a deadline at risk is not resolved by losing sight of the chain', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.a = [atRisk];
+	await fixture.told();
+	fixture.alarms.a = [alarm('chain-lost', 'id-a')];
+	assert.deepEqual(await fixture.told(), ['warning chain-lost']);
+});
+
+test('an outage that began after the close does not explain the miss', async () => {
+	for (const [ageMs, isExplained] of [
+		[0, true],
+		[50_000, false],
+	]) {
+		const fixture = await AlertsFixture.settled();
+		await fixture.run(60);
+		fixture.alarms.c = [params];
+		await fixture.told();
+		fixture.alarms.a = [{ ...missed, facts: { ...missed.facts, ageMs } }];
+		assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
+		assert.equal(fixture.last[0].cause !== undefined, isExplained);
+	}
+});
+
+test("a fault that endangers one miner does not explain another's deadline", async () => {
+	const fixture = await AlertsFixture.settled();
+	const [{ id }] = incidentsOf([params], 'c', String, 0);
+	const verdict = { state: 'at-risk', powerBytes: null, epochsLeft: null, leftMs: null };
+	const list = () => [
+		{ ...verdict, miner: 'f02000', causes: [id], warnings: [] },
+		{ ...verdict, miner: 'f01000', causes: [], warnings: [id] },
+	];
+	fixture.alerts.follow({ list, severityOf: () => undefined });
+	fixture.alarms.c = [params];
+	await fixture.told(60);
+	fixture.alarms.a = [atRisk];
+	assert.deepEqual(await fixture.told(), ['critical deadline-at-risk']);
+});
+
+test('a member that was restored with an old mesh key is named as such', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.down.add('c');
+	fixture.alarms.b = [alarm('mesh-key-missing', 'c', { advice: 'Run `poster-node roster invite`.' })];
+	assert.deepEqual(await fixture.told(), ['critical mesh-key-missing']);
+});
+
+test('an old mesh key explains a member that has long been down, at its severity', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.down.add('c');
+	assert.deepEqual(await fixture.told(), ['critical member-down']);
+	fixture.alarms.b = [alarm('mesh-key-missing', 'c')];
+	assert.deepEqual(await fixture.told(), ['critical mesh-key-missing']);
+	assert.equal(fixture.shown().find(({ causedBy }) => !causedBy).code, 'mesh-key-missing');
+});
+
+test('a restarted node does not notify a miss again', async () => {
+	const fixture = await AlertsFixture.settled();
+	const closedMs = fixture.clock.wallMs();
+	const raise = () =>
+		(fixture.alarms.a = [
+			{ ...missed, facts: { ...missed.facts, ageMs: fixture.clock.wallMs() - closedMs } },
+			faulty(4),
+		]);
+	raise();
+	assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
+	fixture.alarms.a = [faulty(4)];
+	await fixture.run(100);
+	fixture.restart();
+	raise();
+	assert.deepEqual(await fixture.told(), []);
+});
+
+test('a fault that was notified after the deadline at risk is not resolved by the miss', async () => {
+	for (const late of [alarm('infeasible', 'capacity'), alarm('submission-stuck', 'f3sender/3', { miner: 'f01000' })]) {
+		const fixture = await AlertsFixture.settled();
+		const told = [];
+		for (const alarms of [[atRisk], [atRisk, late], [atRisk], [missed]]) {
+			fixture.alarms.a = alarms;
+			told.push(...(await fixture.told()));
+		}
+		assert.deepEqual(told, ['critical deadline-at-risk', `critical ${late.code}`, 'critical deadline-missed']);
+	}
+});
+
+test('a stalled full node is not resolved by becoming unreachable', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.a = [alarm('chain-stalled', 'a')];
+	await fixture.told();
+	fixture.alarms.a = [alarm('chain-lost', 'id-a')];
+	assert.deepEqual(await fixture.told(), ['warning chain-lost']);
+});
+
+test('the messages behind a stuck one send nothing more', async () => {
+	const fixture = await AlertsFixture.settled();
+	const stuck = (nonce) => alarm('submission-stuck', `f3sender/${nonce}`, { miner: 'f01000' });
+	fixture.alarms.a = [stuck(3)];
+	await fixture.told();
+	fixture.alarms.a = [stuck(3), stuck(4)];
+	assert.deepEqual(await fixture.told(), []);
+});
+
+test('a lost block has no other incident as its cause, and an adapter for blocks explains no deadline', async () => {
+	const fixture = await AlertsFixture.settled();
+	const blocks = ['f01000 epoch 5', 'f02000 epoch 5'].map((subject) => alarm('block-lost', subject));
+	fixture.alarms = { c: [alarm('adapter-disconnected', 'damocles-winning/ext-prover')], a: [...blocks, atRisk] };
+	assert.equal((await fixture.told()).length, 4);
+	assert.deepEqual(
+		fixture.shown().filter(({ causedBy }) => causedBy),
+		[],
+	);
+	assert.equal(fixture.shown().at(-1).code, 'block-lost');
+});

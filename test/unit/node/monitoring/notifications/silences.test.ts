@@ -1,0 +1,69 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { groupsOf } from '../../../../../src/node/monitoring/alarms/group.ts';
+import { AlertsFixture, alarm, atRisk, faulty, lostDisk } from './fixture.ts';
+
+const terms = (seconds) => ({ forMs: seconds * 1000, reason: '', by: 'c' });
+const ack = (fixture, seconds) => fixture.alerts.silences.ack(groupsOf(fixture.shown())[0], terms(seconds));
+
+test('what is still open is notified when a mute expires or is undone', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alerts.silences.mute({}, terms(50));
+	const byCode = fixture.alerts.silences.mute({ code: 'spool-unusable' }, terms(3600));
+	fixture.alarms = { c: [alarm('spool-unusable', '/spool')], disks: [lostDisk()] };
+	assert.deepEqual(await fixture.told(), []);
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	fixture.alerts.silences.end(byCode);
+	assert.deepEqual(await fixture.told(), ['critical spool-unusable']);
+});
+
+test('faults that a muted cause leaves behind are notified', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alerts.silences.mute({ code: 'storage-unavailable' }, terms(3600));
+	fixture.alarms = { disks: [lostDisk()], b: [faulty(3)] };
+	assert.deepEqual(await fixture.told(), []);
+	fixture.alarms.disks = [];
+	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+});
+
+test('an ack ends when its incident grows or resolves, and its expiry sends a reminder', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms = { disks: [lostDisk()], b: [atRisk(3)] };
+	await fixture.told();
+	ack(fixture, 50);
+	assert.deepEqual(await fixture.told(), []);
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	ack(fixture, 3600);
+	await fixture.told();
+	fixture.alarms.b = [atRisk(19)];
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	assert.deepEqual(fixture.alerts.silences.list(), []);
+	ack(fixture, 3600);
+	await fixture.told();
+	fixture.alarms = {};
+	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable']);
+	fixture.alarms.disks = [lostDisk()];
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+});
+
+test('an ack ends the alert in Alertmanager, and undoing it fires the alert again', async () => {
+	const fixture = await AlertsFixture.settled('alertmanager');
+	fixture.alarms.disks = [lostDisk()];
+	await fixture.told();
+	const silence = ack(fixture, 3600);
+	assert.equal((await fixture.told(10)).at(-1), 'resolved storage-unavailable');
+	assert.deepEqual(await fixture.told(130), []);
+	fixture.alerts.silences.end(silence);
+	assert.deepEqual(new Set(await fixture.told()), new Set(['critical storage-unavailable']));
+});
+
+test('one mute too many is refused, and ended ones make room', async () => {
+	const fixture = await AlertsFixture.settled();
+	const mute = (index) => fixture.alerts.silences.mute({ code: `code-${index}` }, terms(60));
+	const all = Array.from({ length: limits.silences }, (_, index) => mute(index));
+	assert.throws(() => mute('more'), { code: 'alerts-too-many' });
+	fixture.alerts.silences.end(all[0]);
+	mute('more');
+	assert.equal(fixture.alerts.silences.list().length, limits.silences);
+});

@@ -1,0 +1,97 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { renderHistory } from '../../../../../../src/cli/render/history.ts';
+import { limits } from '../../../../../../src/domain/limits.ts';
+import { incidentsOf } from '../../../../../../src/node/monitoring/alarms/incident.ts';
+import { Journal } from '../../../../../../src/node/monitoring/notifications/journal.ts';
+import { EventSources } from '../../../../../../src/node/monitoring/observations/history/event-sources.ts';
+import { EventLog } from '../../../../../../src/node/monitoring/observations/history/events.ts';
+import { MemoryStore } from '../../../../../support/fakes/memory-store.ts';
+import { ManualClock } from '../../../../../support/manual-clock.ts';
+import { silentLog } from '../../../../../support/silent-log.ts';
+
+const totals = { proven: 0, missed: 0, posted: 0, landed: 0 };
+const past = (wallMs, endWallMs, id = 'x') => ({
+	kind: 'incident',
+	id,
+	wallMs,
+	endWallMs,
+	summary: '',
+	miners: [],
+	nodes: [],
+});
+const spans = (log) => log.list().map(({ wallMs, endWallMs }) => [wallMs, endWallMs]);
+
+async function open(store = new MemoryStore(), names = ['a', 'b']) {
+	const clock = new ManualClock();
+	const roster = () => ({ peers: names.map((name) => ({ id: `id-${name}`, name })) });
+	const core = { itemOf: (work) => ({ kind: work, miner: 1000, deadline: 3 }) };
+	const events = new EventLog(store, clock);
+	const sources = new EventSources({ clock, store, roster, core }, events);
+	await Promise.all([events.load(), sources.load()]);
+	return { store, clock, events, sources };
+}
+
+test('an incident that has ended and a recovery show in the history, also after a restart', async () => {
+	const { store, clock, sources } = await open();
+	const hub = { emit: (type, facts) => sources.onEvent({ type, facts, wallMs: clock.wallMs() }) };
+	const journal = new Journal({ log: silentLog, hub });
+	for (const count of [19, 3]) {
+		journal.update(
+			incidentsOf([{ code: 'sectors-faulty', subject: 'f01000', facts: { miner: 'f01000', count } }], 'a', String, 0),
+		);
+		clock.advance(60_000);
+	}
+	for (const work of ['recovery', 'post']) hub.emit('included', { work, cid: `bafy-${work}`, height: 70 });
+	journal.update([]);
+	await sources.save();
+	const { events } = await open(store);
+	const text = renderHistory({ totals, rows: [], events: events.list() });
+	assert.match(text, /sectors-faulty +2m00s +Sectors are faulty: f01000 \(19 sectors\)/);
+	assert.match(text, /recovery +- +Sectors of f01000 deadline 3 were declared recovered at epoch 70 \(bafy-recovery\)/);
+	assert.equal(events.list().length, 2);
+	assert.deepEqual(events.list({ miner: 'f01001' }), []);
+});
+
+test('a member keeps its name after it is removed, even if this node was stopped then', async () => {
+	const { store, sources } = await open();
+	await sources.save();
+	await (await open(store, ['a'])).sources.save();
+	const later = await open(store, ['a']);
+	assert.equal(later.sources.nameOf('id-b'), 'b');
+	assert.partialDeepStrictEqual(later.events.list(), [
+		{ kind: 'member-removed', summary: 'b was removed from the roster' },
+	]);
+});
+
+test("two members' reports of an incident become one, a repeat stays apart, and replication ends", async () => {
+	const [{ events: a }, { events: b }] = [await open(), await open()];
+	a.add(past(10, 20));
+	a.add(past(40, 50));
+	b.add(past(12, 22));
+	const cursors = new Map();
+	const pull = (to, from) => {
+		const { events, cursor } = from.changesAfter(cursors.get(from) ?? 0);
+		cursors.set(from, cursor);
+		for (const event of events) to.add(event);
+		return events.length;
+	};
+	for (let round = 0; round < 3; round++) {
+		pull(a, b);
+		pull(b, a);
+	}
+	assert.equal(pull(a, b) + pull(b, a), 0);
+	for (const log of [a, b])
+		assert.deepEqual(spans(log), [
+			[10, 22],
+			[40, 50],
+		]);
+});
+
+test('the oldest events give way', async () => {
+	const { store, events } = await open();
+	for (let i = 0; i <= limits.historyEvents; i++) events.add(past(i, i, `id-${i}`));
+	await events.save();
+	const kept = spans((await open(store)).events);
+	assert.deepEqual([kept.length, kept[0]], [limits.historyEvents, [1, 1]]);
+});

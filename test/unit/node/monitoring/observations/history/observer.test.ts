@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CoreReader } from '../../../../../../src/core/reader.ts';
+import { longEpochMs } from '../../../../../../src/core/runtime/index.ts';
+import { limits } from '../../../../../../src/domain/limits.ts';
+import { History } from '../../../../../../src/node/monitoring/observations/history/history.ts';
+import { OutcomeObserver } from '../../../../../../src/node/monitoring/observations/history/observer.ts';
+import { MemoryStore } from '../../../../../support/fakes/memory-store.ts';
+import { ManualClock } from '../../../../../support/manual-clock.ts';
+import { NOW, SubmitBench, secondsOf, workOf } from '../../../../../support/submit-bench.ts';
+
+function observed() {
+	const [bench, clock] = [new SubmitBench(), new ManualClock()];
+	const history = new History(new MemoryStore(), clock);
+	const observer = new OutcomeObserver(new CoreReader(bench.state, () => clock.now()), clock, history);
+	const rowsAt = (epoch: number, posted: number[] = []) => {
+		bench.see(epoch, { posted });
+		clock.advance(bench.state.now - clock.now());
+		observer.watchChain();
+		observer.record();
+		return history.report().rows;
+	};
+	return { bench, observer, rowsAt };
+}
+
+test('a proof that a reorg removes ends as missed', () => {
+	const { rowsAt } = observed();
+	assert.deepEqual([rowsAt(NOW, [0]), rowsAt(NOW + 2, [0]), rowsAt(NOW + 3)], [[], [], []]);
+	const missed = { outcome: 'missed', prover: null };
+	assert.partialDeepStrictEqual(rowsAt(workOf(0).close + limits.confirmationEpochs + 1), [missed, missed]);
+});
+
+test("another system's proof is recorded with its epoch, and our lead over it", () => {
+	const { bench, observer, rowsAt } = observed();
+	bench.prove(0);
+	assert.partialDeepStrictEqual(rowsAt(NOW), [{ outcome: 'proven', prover: 'p' }]);
+	observer.onEvent({ wallMs: 0, type: 'result-stored', facts: { work: workOf(0).id, peer: bench.id('p') } });
+	secondsOf(bench, 90);
+	rowsAt(NOW + 3, [0]);
+	const leadMs = 90_000 - longEpochMs(bench.state.clock);
+	assert.partialDeepStrictEqual(rowsAt(NOW + 20, [0]), [
+		{ outcome: 'posted', signer: null, leadMs, includedAt: NOW + 2 },
+	]);
+});

@@ -1,0 +1,72 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { limits } from '../../../../../../src/domain/limits.ts';
+import { withoutSender } from '../../../../../../src/domain/roster.ts';
+import { MissingAdapters } from '../../../../../../src/node/monitoring/observations/members/missing-adapters.ts';
+import { connectionsOf } from '../../../../../../src/node/operations/control/connections.ts';
+
+const member = (profile, changes = {}) => ({
+	name: 'a',
+	state: 'up',
+	roles: ['storage'],
+	miners: [],
+	profile,
+	...changes,
+});
+const withAdapter = (miners) => ({ adapters: [{ name: 'curio/x', miners }] });
+const NONE = { adapters: [] };
+
+function missing(members, { mode = 'shadow', isKnown = true, waitMs = limits.adapterMissingMs } = {}) {
+	const roster = { miners: [withoutSender(1000), { miner: 1001, sender: 'f1sender' }] };
+	const adapters = new MissingAdapters({ isKnown, of: () => ({ mode }) });
+	adapters.alarms(roster, members, 0);
+	return [...adapters.alarms(roster, members, waitMs).keys()];
+}
+
+test('a miner with neither a sender nor an adapter lacks a role', () => {
+	for (const other of [member(NONE), member(withAdapter([1001])), member(withAdapter(null), { miners: [1001] })]) {
+		assert.deepEqual(missing([member(NONE), other]), ['f01000/adapter']);
+	}
+	for (const miners of [null, [1000]]) assert.deepEqual(missing([member(NONE), member(withAdapter(miners))]), []);
+});
+
+test('no adapter is missing while the mesh cannot know, or for a watched miner', () => {
+	for (const other of [member(NONE, { state: 'down' }), member({}), member(null)]) {
+		assert.deepEqual(missing([member(NONE), other]), []);
+	}
+	for (const options of [{ mode: 'watch' }, { isKnown: false }, { waitMs: limits.adapterMissingMs - 1 }]) {
+		assert.deepEqual(missing([member(NONE)], options), []);
+	}
+});
+
+test('a mesh that makes shadow proofs needs no adapter', () => {
+	assert.deepEqual(missing([member(NONE), member(NONE, { roles: ['chain'] })]), []);
+});
+
+test("a connection takes its state from its own member and that member's alarms", () => {
+	const profile = { ...withAdapter([1000]), fullNodes: ['http://one', 'http://two'] };
+	const members = ['a', 'b', 'c'].map((name) => member(profile, { name, state: name === 'c' ? 'down' : 'up' }));
+	const { adapters, fullNodes } = connectionsOf(members, [
+		{ code: 'adapter-disconnected', subject: 'curio/x', nodes: ['b'] },
+		{ code: 'full-node-unusable', subject: 'http://two', nodes: ['a'] },
+		{ code: 'chain-lost', subject: 'b', nodes: ['b'] },
+	]);
+	const states = (rows) => rows.map(({ state, alarm }) => alarm ?? state);
+	assert.deepEqual(states(adapters), ['ready', 'adapter-disconnected', 'node-down']);
+	assert.deepEqual(adapters[0].miners, ['f01000']);
+	assert.deepEqual(states(fullNodes), [
+		'ready',
+		'full-node-unusable',
+		'chain-lost',
+		'chain-lost',
+		'node-down',
+		'node-down',
+	]);
+});
+
+test('an adapter that has not registered is connecting, until it has an alarm', () => {
+	const members = [member({ adapters: [{ name: 'lotus-winning/x', miners: null, connecting: true }] })];
+	const stateWith = (...incidents) => connectionsOf(members, incidents).adapters[0].state;
+	assert.equal(stateWith(), 'connecting');
+	assert.equal(stateWith({ code: 'adapter-disconnected', subject: 'lotus-winning/x', nodes: ['a'] }), 'failing');
+});

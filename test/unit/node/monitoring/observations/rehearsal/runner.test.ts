@@ -1,0 +1,161 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { RehearsalRunner } from '../../../../../../src/node/monitoring/observations/rehearsal/runner.ts';
+import { recordedAlarms } from '../../../../../support/alarms.ts';
+import { ManualClock } from '../../../../../support/manual-clock.ts';
+import { silentLog } from '../../../../../support/silent-log.ts';
+import { strictTasks } from '../../../../../support/tasks.ts';
+
+const EPOCH_MS = 30_000;
+const BROKEN = [{ code: 'spool-unusable', subject: '/spool', facts: { reason: 'full', advice: 'Free space.' } }];
+
+function world(options = {}) {
+	const clock = new ManualClock();
+	const { alarms, changes } = recordedAlarms();
+	const published = [];
+	const state = { result: [], runs: 0, isOwed: true, fields: {}, miners: [1000], others: [] };
+	const run = async (attempt) => {
+		state.runs++;
+		return typeof state.result === 'function' ? state.result(attempt) : state.result;
+	};
+	const runner = new RehearsalRunner(
+		{
+			clock,
+			alarms,
+			log: silentLog,
+			tasks: strictTasks(clock),
+			core: { shortEpochMs: () => EPOCH_MS, longEpochMs: () => EPOCH_MS },
+			values: {
+				publish: (_type, subject, value) => published.push({ subject, ...value }),
+				retract: (_type, subject) => published.push({ subject }),
+			},
+			miners: () => state.miners,
+		},
+		() => ({ enabled: true, intervalEpochs: 6, ...options }),
+		[
+			() => (state.isOwed ? [{ step: 'spool', target: 'spool', miners: [1000], run, ...state.fields }] : []),
+			() => state.others,
+		],
+	);
+	const epochs = async (count) => {
+		for (let tick = 0; tick < count * 15; tick++) {
+			runner.tick();
+			await nextTurn();
+			clock.advance(EPOCH_MS / 15);
+		}
+	};
+	return { clock, alarms, changes, published, state, epochs, outcome: () => published.at(-1).outcomes[0] };
+}
+
+test('a healthy step runs once per round, and its published evidence never goes stale', async () => {
+	const { clock, state, epochs, published, outcome, changes } = world();
+	for (let epoch = 0; epoch < 60; epoch++) {
+		await epochs(1);
+		assert.ok(outcome().passed && clock.wallMs() - outcome().wallMs < outcome().validMs);
+	}
+	assert.equal(state.runs, 10);
+	assert.equal(published[0].outcomes[0].passed, null);
+	assert.ok(published.length <= 12);
+	assert.deepEqual(changes, []);
+});
+
+test('a failure of two epochs raises nothing and leaves the evidence alone', async () => {
+	const { state, epochs, changes, published } = world();
+	await epochs(6);
+	state.result = BROKEN;
+	await epochs(2);
+	state.result = [];
+	await epochs(10);
+	assert.deepEqual(changes, []);
+	assert.ok(published.every(({ outcomes }) => outcomes[0].passed !== false));
+});
+
+for (const hangs of [false, true]) {
+	test(`a fault that ${hangs ? 'hangs' : 'fails'} just after a round raises its alarm within 14 epochs, and clears after the repair`, async () => {
+		const { clock, state, epochs, changes, outcome } = world();
+		await epochs(1 / 15);
+		state.result = hangs ? ({ timeoutMs }) => clock.sleep(timeoutMs).then(() => BROKEN) : BROKEN;
+		await epochs(14);
+		assert.deepEqual(changes, ['+spool-unusable /spool']);
+		assert.equal(outcome().passed, false);
+		await epochs(50);
+		state.result = [];
+		await epochs(hangs ? 7 : 2);
+		assert.deepEqual(changes, ['+spool-unusable /spool', '-spool-unusable /spool']);
+		assert.equal(outcome().passed, true);
+	});
+}
+
+test('a changed input runs the step again before its round', async () => {
+	const { state, epochs } = world();
+	await epochs(2);
+	state.fields = { inputs: ['restarted'] };
+	await epochs(2);
+	assert.equal(state.runs, 2);
+});
+
+test('a deferred step is neither a pass nor a failure', async () => {
+	const { state, epochs, outcome, changes } = world();
+	state.result = 'later';
+	await epochs(20);
+	assert.deepEqual([outcome().passed, changes], [null, []]);
+	state.result = [];
+	await epochs(1);
+	assert.equal(outcome().passed, true);
+});
+
+test('real work replaces a run, and clears an earlier failure but not a later one', async () => {
+	const { clock, state, epochs, changes } = world();
+	state.result = BROKEN;
+	state.fields = { passedMs: 0, everyEpochs: 10 };
+	await epochs(9);
+	assert.equal(state.runs, 0);
+	await epochs(6);
+	assert.deepEqual(changes, ['+spool-unusable /spool']);
+	state.fields.passedMs = clock.now();
+	await epochs(1);
+	assert.equal(changes.at(-1), '-spool-unusable /spool');
+});
+
+test('a step that is no longer owed is cancelled and loses its alarm, and other alarms of the code stay', async () => {
+	const { state, epochs, alarms, published } = world();
+	alarms.raise('spool-unusable', 'other', BROKEN[0].facts);
+	state.result = BROKEN;
+	await epochs(5);
+	let signal: AbortSignal | undefined;
+	state.result = (attempt) => {
+		signal = attempt.signal;
+		return new Promise(() => undefined);
+	};
+	await epochs(2);
+	state.isOwed = false;
+	await epochs(1);
+	assert.equal(signal?.aborted, true);
+	assert.deepEqual(
+		alarms.list().map(({ subject }) => subject),
+		['other'],
+	);
+	state.miners = [];
+	await epochs(1);
+	assert.deepEqual(published.at(-1), { subject: 'f01000' });
+});
+
+test('a node with the rehearsal turned off runs nothing and says so', async () => {
+	const { state, epochs, published } = world({ enabled: false });
+	await epochs(2);
+	assert.equal(state.runs, 0);
+	assert.deepEqual(published, [{ subject: 'f01000', enabled: false, outcomes: [] }]);
+});
+
+test('an alarm names the miners of all steps that share it, and no others', async () => {
+	const { state, epochs, alarms } = world();
+	const stepOf = (target, miners, result) => ({ step: 'params', target, miners, run: async () => result });
+	state.result = BROKEN;
+	state.others = [stepOf('a', [1000, 1001], BROKEN), stepOf('b', [1002], [])];
+	await epochs(5);
+	assert.deepEqual(
+		alarms.list().map(({ facts }) => facts.miner),
+		['f01000,f01001'],
+	);
+});

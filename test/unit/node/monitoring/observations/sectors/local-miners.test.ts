@@ -1,0 +1,157 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
+import { PosterError } from '../../../../../../src/domain/errors.ts';
+import { limits } from '../../../../../../src/domain/limits.ts';
+import { readDeadline, readFaults } from '../../../../../../src/node/monitoring/observations/sectors/reports.ts';
+import { LOCATE, SELECT } from '../../../../../../src/node/monitoring/observations/sectors/wire.ts';
+import { checkOn, holder, localMiners, MINER, partition } from '../../../../../support/local-miners.ts';
+
+/** The reports ask a chain node through this part of `HealthMonitor`. */
+const monitorOf = ({ ask, members }) => ({ ask, ports: { members } });
+
+const a = { path: '/a', sectors: [1, 2] };
+const b = { path: '/b', sectors: [3, 70_000] };
+const layout = () => ({ 2: [partition([1, 2])], 5: [partition([3])], 9: [partition([70_000])] });
+
+test('sectors that were never seen point to a path that only lotus-miner knows', async () => {
+	const store = holder('s1', a);
+	const miners = localMiners(layout(), [store]);
+	miners.inputs.lotusPaths = ['/a', '/b'];
+	const [{ facts }] = await miners.pass(4);
+	assert.match(facts.reason, /lotus-miner also has \/b, which no node lists/);
+});
+
+test('a deleted sector is reported with its last place', async () => {
+	const store = holder('s1', a, b);
+	const miners = localMiners(layout(), [store]);
+	await miners.pass(1);
+	store.scan(a, { ...b, sectors: [3] });
+	assert.partialDeepStrictEqual(await miners.pass(4), [{ facts: { sectors: '70000', node: 's1', path: '/b' } }]);
+});
+
+test('paths with one storage id are one copy, and a release 0.1 node counts by its published holdings', async () => {
+	const ask = () => Promise.reject(new PosterError('stream-reset', 'reset'));
+	const miners = localMiners(layout(), [
+		holder('s1', { ...a, id: 'nfs' }, b, { path: '/c', sectors: [3] }),
+		holder('s2', { ...a, path: '/mnt', id: 'nfs' }),
+		{ id: 'old', name: 'old', reachable: true, listed: Bitfield.of([2]), ask },
+	]);
+	await miners.pass(1);
+	assert.partialDeepStrictEqual(miners.report().summary, { noHolder: 0, oneHolder: 2, lostWith: { s1: 2 } });
+	const found = await miners.ask(LOCATE, { miner: MINER, sectors: [1, 2, 3, 4] });
+	assert.deepEqual(
+		found.map(({ copies, holders }) => `${copies}/${holders.length}`),
+		['1/2', '2/3', '2/2', '0/0'],
+	);
+	for (const [filter, sectors] of [
+		['one-holder', [1, 70_000]],
+		[{ lose: 's1' }, [3, 70_000]],
+		[{ lose: 's2' }, []],
+	] as const) {
+		const rows = await miners.ask(SELECT, { miner: MINER, filter });
+		assert.deepEqual(
+			rows.flatMap((row) => row.sectors),
+			sectors,
+		);
+	}
+});
+
+test('faults from before the start are reported, and are not at risk a second time', async () => {
+	const store = holder('s1', a);
+	const miners = localMiners({ 1: [partition([1, 2, 3], [2, 3])] }, [store]);
+	const alarms = await miners.pass(10);
+	assert.equal(alarms.length, 1);
+	assert.partialDeepStrictEqual(alarms, [{ code: 'sectors-faulty', facts: { sectors: '2-3', epochsLeft: 2860 } }]);
+});
+
+test('one query returns the faulty sectors of all deadlines', async () => {
+	const miners = localMiners({ 1: [partition([1]), partition([2, 3], [3])], 5: [partition([4], [4])] });
+	await miners.pass(1);
+	assert.deepEqual(await readFaults(monitorOf(miners), MINER), [
+		{ miner: `f0${MINER}`, deadline: 1, partition: 1, sectors: [3], recovering: [] },
+		{ miner: `f0${MINER}`, deadline: 5, partition: 0, sectors: [4], recovering: [] },
+	]);
+});
+
+test('in watch mode the other system declares recoveries, and a mesh without storage misses no copy', async () => {
+	const miners = localMiners({ 1: [partition([1, 2, 3], [2, 3])] });
+	miners.inputs.mode = 'watch';
+	const alarms = await miners.pass(10);
+	assert.deepEqual(
+		alarms.map(({ code }) => code),
+		['sectors-faulty'],
+	);
+	assert.match(alarms[0].facts.advice, /declares no recoveries in watch mode/);
+});
+
+test('a closed deadline is read at once and any other within 8 epochs, with at most 8 calls per epoch', async () => {
+	const deadlines = { 0: [partition([1])], 40: [partition([2])] };
+	const miners = localMiners(deadlines);
+	await miners.pass(60);
+	miners.inputs.partitionCalls = 0;
+	deadlines[0] = [partition([1], [1])];
+	await miners.pass(1);
+	assert.equal(miners.report().summary.faulty, 1);
+	deadlines[40] = [partition([2], [2])];
+	await miners.pass(8);
+	assert.equal(miners.report().summary.faulty, 2);
+	assert.ok(miners.inputs.partitionCalls <= 9 * 8);
+});
+
+test('a miner whose sectors another system reads is not at risk', async () => {
+	assert.deepEqual(await localMiners(layout()).pass(5), []);
+});
+
+test('the advice fits a failed read and a dropped path', async () => {
+	const failing =
+		(failure: string, detail = 'test') =>
+		async (store) => {
+			store.read = async () => ({ failure, detail });
+			await checkOn([store], [1, 2]);
+		};
+	const causes = [
+		[failing('unavailable', '/b is not responding'), /^Restore the mount or disk of \/b on s1\. .* repair 1 2 /],
+		[failing('unavailable', '/a/sealed is not responding'), /^Restore the mount or disk of \/a on s1\. Then/],
+		[failing('unreadable'), /^Check the disk of \/a on s1/],
+		[(store) => store.scan(b), /^On s1, add \/a to storage\.paths again, .* `poster-node reload`\. If they[^`]*$/],
+	] as const;
+	for (const [cause, advice] of causes) {
+		const store = holder('s1', a, b);
+		const miners = localMiners(layout(), [store]);
+		await miners.pass(1);
+		await cause(store);
+		assert.match((await miners.pass(4))[0].facts.advice, advice);
+	}
+});
+
+test('the report of a deadline counts and locates its faulty sectors and those without a copy', async () => {
+	const store = holder('s1', a, { ...b, problem: 'hung' }, { path: '/c', sectors: [4] });
+	const miners = localMiners({ 1: [partition([9])], 2: [partition([1, 2], [2]), partition([3, 4])] }, [store]);
+	await miners.pass(1);
+	assert.partialDeepStrictEqual(await readDeadline(monitorOf(miners), MINER, 2), {
+		partitions: [
+			{ live: 2, faulty: 1, bad: 1 },
+			{ live: 2, faulty: 0, bad: 1 },
+		],
+		bad: [
+			{ sector: 2, state: 'faulty' },
+			{ sector: 3, partition: 1, holders: [{ path: '/b', problem: 'hung' }] },
+		],
+		badCount: 2,
+	});
+});
+
+test('risks beyond the limit are counted in the first alarm', async () => {
+	const sectors = Array.from({ length: limits.riskAlarms + 3 }, (_, sector) => sector);
+	const disks = sectors.map((sector) => ({ path: `/${sector}`, sectors: [sector] }));
+	const store = holder('disks', ...disks);
+	const miners = localMiners({ 20: [partition(sectors)] }, [store]);
+	await miners.pass(1);
+	store.scan(...disks.map((disk) => ({ ...disk, problem: 'not mounted' })));
+	const alarms = await miners.pass(limits.riskDelayEpochs + 2);
+	assert.deepEqual(
+		alarms.flatMap(({ facts }) => facts.omitted ?? []),
+		[3],
+	);
+});
