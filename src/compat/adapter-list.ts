@@ -1,5 +1,6 @@
 /** The adapters of one node, as its profile lists them, and their alarms. */
 import { minerAddress } from '../codec/address.ts';
+import type { Diagnosis, Facts } from '../domain/alarms.ts';
 import type { ActorId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -20,9 +21,8 @@ export interface Adapter {
 	connecting?: boolean;
 }
 
-type Problem = { readonly reason: string; readonly advice: string };
 /** Raises the adapter's alarm, or clears it if there are no facts. */
-type SetAlarm = (name: string, facts?: Problem & { readonly severity: string; readonly miner?: string }) => void;
+type SetAlarm = (name: string, facts?: Facts<'adapter-disconnected'>) => void;
 
 export class AdapterList {
 	readonly #clock: Clock;
@@ -53,10 +53,16 @@ export class AdapterList {
 			adapter.lastRequestWallMs = now;
 	}
 
-	/** Without a worker, lotus-miner uses its own prover (storage/sealer/manager_post.go). Curio and Damocles do not. */
-	report({ caller, name, miners }: Adapter, problem?: Problem): void {
+	/**
+	 * Without a worker, lotus-miner uses its own prover (storage/sealer/manager_post.go). Curio and Damocles do not.
+	 * An adapter that withdraws for lack of a prover is not at fault. No deadline depends on one for WinningPoSt.
+	 */
+	report({ caller, name, miners, window }: Adapter, problem?: Diagnosis & { readonly code?: string }): void {
 		const miner = miners && { miner: miners.map((id) => minerAddress(id)).join() };
-		this.#setAlarm(name, problem && { ...problem, ...miner, severity: caller === 'lotus' ? 'warning' : 'critical' });
+		const [own, provers] = window ? (['adapter', 'capacity'] as const) : (['winning-adapter', 'block'] as const);
+		const component = problem?.code === 'request-no-prover' ? provers : own;
+		const severity = caller === 'lotus' ? 'warning' : 'critical';
+		this.#setAlarm(name, problem && { ...problem, ...miner, component, severity });
 	}
 
 	list(): Adapter[] {

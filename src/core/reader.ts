@@ -3,6 +3,7 @@
  * time. Nothing else outside the core looks into its state, apart from the recorder.
  */
 
+import type { Facts } from '../domain/alarms.ts';
 import { Bitfield } from '../domain/bitfield.ts';
 import type { Extension } from '../domain/envelope.ts';
 import type { ActorId, CidText, Epoch, NodeId, WorkId } from '../domain/ids.ts';
@@ -12,13 +13,13 @@ import type { NodeRecord } from '../domain/record.ts';
 import type { RecoveryItem } from '../domain/recovery.ts';
 import type { Role, RosterPeer } from '../domain/roster.ts';
 import type { WorkItem } from '../domain/work.ts';
-import type { Alarm, ChainView, CoreConfig, ItemFilter, SlotFilter, StoredResult, View } from './api.ts';
+import type { ChainView, CoreConfig, ItemFilter, SlotFilter, StoredResult, View } from './api.ts';
 import { isClosed, type Partition, recentPartitions } from './deadlines/index.ts';
 import { type RequestOutcome, requestOutcome, requestProgress } from './leases/index.ts';
 import * as membership from './membership/index.ts';
 import type { State } from './poster.ts';
 import { awaitedSkips, bestResult, isReopened, replicasOf } from './proofs/index.ts';
-import { currentEpoch, type EpochMark, inspect, longEpochMs, shortEpochMs } from './runtime/index.ts';
+import { alarmFacts, currentEpoch, type EpochMark, inspect, longEpochMs, shortEpochMs } from './runtime/index.ts';
 import { giveUpsOf, holdersOf, holdingsOf, type MemberGiveUp, mayGiveUp } from './sectors/index.ts';
 import { filterOf, measuredIn, ownEstimates } from './slots/index.ts';
 import { isDead, pendingMessages } from './submission/index.ts';
@@ -301,16 +302,16 @@ export class CoreReader {
 	/** The messages of a recovery that landed, the facts of an alarm about it, and the reason why it waits. */
 	declaration(work: WorkId): {
 		readonly landed: readonly CidText[];
-		readonly refusal: Alarm['facts'] | undefined;
+		readonly refusal: Partial<Facts<'submission-refused'>> | undefined;
 		readonly reason: string | null;
 	} {
-		const { messages, alarms, submissions } = this.#state;
+		const { messages, submissions } = this.#state;
 		return {
 			landed: messages
 				.values()
 				.filter((message) => message.submission.work === work && !isDead(message) && message.passedEpoch !== null)
 				.map(({ submission }) => submission.cid),
-			refusal: (alarms.get(`submission-refused/${work}`) ?? alarms.get(`submission-fails/${work}`))?.alarm.facts,
+			refusal: alarmFacts(this.#state, 'submission-refused', work) ?? alarmFacts(this.#state, 'submission-fails', work),
 			reason: submissions.get(work)?.reason ?? null,
 		};
 	}

@@ -9,6 +9,7 @@ export type Component =
 	| (typeof PROVER)[number]
 	| 'member'
 	| 'clock'
+	| 'token-file'
 	| 'reader'
 	| 'path'
 	| 'read'
@@ -39,6 +40,10 @@ export interface Dependencies {
 	readonly stops?: readonly Role[];
 	/** Several members can depend on the same one, such as a full node or a file server. */
 	readonly isShared?: true;
+	/** A miner depends on it only while the mesh sends its messages. */
+	readonly isForSender?: true;
+	/** The chain shows its faults, so they hold on both sides of a split. */
+	readonly isOnChain?: true;
 }
 
 const CHAIN = ['token', 'full-node', 'head', 'submitter'] as const;
@@ -52,11 +57,13 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	/** Its process, store, keys and network. */
 	member: { stops: ['chain', 'submitter', 'prover'] },
 	clock: {},
+	/** The node keeps the token that it has read, until it restarts. */
+	'token-file': {},
 	token: { stops: ['chain', 'submitter'], isShared: true },
 	'full-node': { uses: ['token'], stops: ['chain', 'submitter'], isShared: true },
 	/** The chain state that the full node delivers. */
 	head: { uses: ['token', 'full-node', 'clock'], stops: ['chain', 'submitter'], isShared: true },
-	submitter: { uses: ['token', 'full-node', 'head'], stops: ['submitter'], isShared: true },
+	submitter: { uses: ['token', 'full-node', 'head'], stops: ['submitter'], isShared: true, isForSender: true },
 	params: { stops: ['prover'], isShared: true },
 	verifier: { uses: ['params'], stops: ['prover', 'submitter'] },
 	slot: { uses: ['params', 'verifier'], stops: [] },
@@ -76,9 +83,9 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	// The stages of a miner
 	roles: {},
 	/** The role of the submitters, which a missing key also takes away. */
-	signers: { follows: ['submitter'] },
-	sender: {},
-	debt: {},
+	signers: { follows: ['submitter'], isForSender: true },
+	sender: { isForSender: true, isOnChain: true },
+	debt: { isOnChain: true },
 	sectors: { uses: ['member', 'reader', 'path', 'connection'], follows: ['roles'] },
 	/** The system that requests the proofs. */
 	caller: { follows: [...PROVING, 'adapter', 'capacity'] },
@@ -87,9 +94,9 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	/** The slots in service. Without any, the adapters withdraw. */
 	capacity: { follows: [...PROVING, 'plan'] },
 	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'] },
-	message: { uses: CHAIN, follows: ['submitter', 'sender'] },
-	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'signers', 'sender', 'plan', 'capacity', 'proof', 'message'] },
-	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'] },
+	message: { uses: CHAIN, follows: ['submitter', 'sender'], isOnChain: true },
+	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'signers', 'sender', 'plan', 'capacity', 'proof', 'message'], isOnChain: true },
+	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'], isOnChain: true },
 	/** WinningPoSt. */
 	block: { follows: ['member', 'params', 'slot'] },
 	/** What the mesh knows about the miner. */

@@ -14,12 +14,12 @@ import { host } from '../support/system-host.ts';
 test('the fleet table puts attention first, sorts, and leads to each miner', needsBrowser, async (t) => {
 	const folder = await mkdtemp(join(tmpdir(), 'poster-dashboard-'));
 	t.after(() => rm(folder, { recursive: true }));
-	const { situation, judge, modes, raise, loseDisk, settle } = fleetSituation();
+	const { situation, modes, raise, loseDisk, settle } = fleetSituation();
 	const { summaries, members } = situation;
 	Object.assign(summaries[31].paths[0], { sectors: 0 });
-	raise('chain-0', 'fee-debt', 'f01028', { reason: 'It owes 3 FIL.', debtFil: 3 });
-	raise('chain-1', 'low-balance', 'f01020', { reason: 'It pays for 2 days.', sender: 'f3sender' });
-	settle();
+	raise('chain-0', 'fee-debt', 'f01028', { miner: 'f01028', reason: 'It owes 3 FIL.', debtFil: 3 });
+	raise('chain-1', 'low-balance', 'f01020', { miner: 'f01020', reason: 'It pays for 2 days.', sender: 'f3sender' });
+	let verdicts = settle();
 	await using dashboard = await serveDashboard({
 		...host,
 		file: join(folder, 'dashboard.json'),
@@ -27,8 +27,7 @@ test('the fleet table puts attention first, sorts, and leads to each miner', nee
 		log: silentLog,
 		reports: () => ({
 			claims: { node: 'chain-0', network: 'testing', epoch: 0, epochMs: 30_000, claims: [] },
-			alerts: { incidents: situation.incidents, notifiers: [] },
-			verdicts: judge.list(),
+			alerts: { incidents: situation.incidents, verdicts, notifiers: [] },
 			miners: summaries,
 			funds: [],
 			nodes: [],
@@ -60,7 +59,7 @@ test('the fleet table puts attention first, sorts, and leads to each miner', nee
 	}
 
 	loseDisk(7);
-	settle();
+	verdicts = settle();
 	await section('Alarms').getByText('give-up --miner all').waitFor();
 	await miners.getByText('f01031').click();
 	await section('f01031')

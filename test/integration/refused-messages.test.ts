@@ -6,7 +6,7 @@ import { rpcError } from '../../src/adapters/chain/errors.ts';
 import { decodeMinerCall } from '../../src/codec/miner-params.ts';
 import { recoveryItem } from '../../src/codec/recovery.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import { incidentsOf } from '../../src/node/monitoring/alarms/incident.ts';
+import { incidentsOf } from '../../src/node/monitoring/alarms/describe.ts';
 import { MINER } from '../support/core.ts';
 import { CLOSE, FAULTY, OPEN, SubmitWorld } from '../support/submit-world.ts';
 

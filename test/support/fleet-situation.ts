@@ -1,9 +1,8 @@
 /** The monitoring of 40 miners in mixed modes with 2,800 partitions, on 50 members and 400 shared paths. No process runs. */
 import { NodeAlarms } from '../../src/node/base/runtime/alarms.ts';
-import { explain } from '../../src/node/monitoring/alarms/causes.ts';
 import { delaysFor } from '../../src/node/monitoring/alarms/delays.ts';
-import { incidentsOf, mergeIncidents } from '../../src/node/monitoring/alarms/incident.ts';
-import { judged } from '../../src/node/monitoring/notifications/verdicts.ts';
+import { incidentsOf } from '../../src/node/monitoring/alarms/describe.ts';
+import { mergeIncidents } from '../../src/node/monitoring/alarms/incident.ts';
 import { Judge } from '../../src/node/monitoring/verdict/judge.ts';
 import { connectionsOf } from '../../src/node/operations/control/connections.ts';
 import { statusReport } from '../../src/node/operations/control/views.ts';
@@ -79,23 +78,23 @@ export function fleetSituation() {
 		synced: true,
 	};
 	const alarms = new NodeAlarms({ alarm() {}, alarmCleared() {} });
-	const judge = new Judge({ clock, alarms, metrics: { gauge() {} }, observe: () => situation, startMs: () => 0 });
+	const judge = new Judge({ clock, alarms, metrics: { gauge() {} } });
 	const reported = [];
 	const raise = (node, code, subject, facts) =>
 		reported.push(...incidentsOf([{ code, subject, facts }], node, String, 0));
-	/** Runs alerting and the verdicts until their alarms are raised. */
+	const decide = () => {
+		const delays = { ...delaysFor(30_000, 45_000), startMs: 0 };
+		const { incidents, verdicts } = judge.judge({ ...situation, incidents: mergeIncidents(reported) }, delays);
+		situation.incidents = incidents;
+		return verdicts;
+	};
+	/** Runs the verdicts until their alarms are raised. */
 	const settle = () => {
 		for (let round = 0; round < 3; round++) {
-			judge.decide();
+			decide();
 			clock.advance(10 * MINUTE);
-			const all = mergeIncidents([...reported, ...incidentsOf(alarms.list(), 'chain-0', String, 0)]);
-			situation.incidents = explain(
-				all.map((one) => judged(one, judge)),
-				situation.incidents,
-				delaysFor(30_000, 45_000),
-			);
 		}
-		return judge.decide();
+		return decide();
 	};
 	const loseDisk = (index) => {
 		const { node, path } = summaries[0].paths[index];
@@ -156,5 +155,5 @@ export function fleetSituation() {
 			...connectionsOf(members, incidents),
 		};
 	};
-	return { situation, judge, modes, raise, loseDisk, settle, status };
+	return { situation, decide, modes, raise, loseDisk, settle, status };
 }

@@ -1,6 +1,6 @@
 /** Links a finding to the incident that describes the same fault. The node's grouping of incidents gives the cause. */
 import type { Component } from '../../domain/path.ts';
-import { componentOf, hostsOf, minersOf } from '../../node/monitoring/alarms/faults.ts';
+import { hostsOf, minersOf } from '../../node/monitoring/alarms/faults.ts';
 import type { Incident } from '../../node/monitoring/alarms/incident.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import type { CheckResult } from '../../node/operations/doctor/finding.ts';
@@ -24,6 +24,6 @@ export function withCause(result: CheckResult, status: StatusReport | undefined)
 		if (check === 'sender' || (check === 'storage' && incident.subject !== path)) return false;
 		return hostsOf(incident).includes(status.name);
 	};
-	const alarm = status.meshAlarms?.find((one) => COMPONENTS[check]?.includes(componentOf(one)) && isSame(one));
+	const alarm = status.meshAlarms?.find((one) => COMPONENTS[check]?.includes(one.component) && isSame(one));
 	return alarm === undefined ? result : { ...result, incident: alarm.causedBy ?? alarm.id };
 }

@@ -1,6 +1,7 @@
 /** Turns one run of the rehearsal's steps into findings. */
+import { ALARMS } from '../../domain/alarms.ts';
 import { limits } from '../../domain/limits.ts';
-import { severityOf } from '../../node/monitoring/alarms/incident.ts';
+import { severityOf } from '../../node/monitoring/alarms/describe.ts';
 import type { CheckReport } from '../../node/monitoring/observations/rehearsal/run-checks.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { bySeverity, type CheckResult, ok, skip } from '../../node/operations/doctor/finding.ts';
@@ -24,7 +25,7 @@ export function stepResults(reports: readonly CheckReport[], status: StatusRepor
 			return {
 				check,
 				...bySeverity(alarm?.severity ?? severityOf(problem))(facts.reason, facts.advice),
-				...(/^f0\d+$/.test(subject) && { miner: subject }),
+				...(ALARMS[code].component === 'submitter' || code === 'sender-blocked' ? { miner: subject } : {}),
 				...(alarm && { incident: alarm.causedBy ?? alarm.id }),
 			};
 		});

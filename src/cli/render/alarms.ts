@@ -3,8 +3,9 @@
 import { styleText } from 'node:util';
 import { limits } from '../../domain/limits.ts';
 import { duration } from '../../domain/text.ts';
-import { fixOf, type Group, groupsOf, severityOf } from '../../node/monitoring/alarms/group.ts';
-import { deadlineText, headline, type Incident } from '../../node/monitoring/alarms/incident.ts';
+import { deadlineText } from '../../node/monitoring/alarms/describe.ts';
+import { fixOf, type Group, groupsOf, leadOf, severityOf } from '../../node/monitoring/alarms/group.ts';
+import { headline, type Incident } from '../../node/monitoring/alarms/incident.ts';
 import { consequenceGroups, consequenceText, omittedLines } from '../../node/monitoring/notifications/notification.ts';
 import type { Silence } from '../../node/monitoring/notifications/silences.ts';
 import type { Verdict } from '../../node/monitoring/verdict/api.ts';
@@ -69,7 +70,7 @@ function groupLines(group: Group, wallMs: number, all: boolean): readonly string
 	const also = (same: readonly Incident[]): string => `  Also:  ${same[0]?.code}: ${consequenceText(same)}`;
 	const inFull = (one: Incident): string[] => [also([one]), ...(one.code === code ? [`         Fix: ${one.fix}`] : [])];
 	return [
-		titleOf(group, headline(cause)),
+		titleOf(group, headline(leadOf(group))),
 		...(detail === '' ? [] : [`  Cause: ${detail}`]),
 		`  Fix:   ${all ? cause.fix : fixOf(group)}`,
 		...(all ? consequences.flatMap(inFull) : consequenceGroups(consequences).map(also)),

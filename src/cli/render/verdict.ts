@@ -2,7 +2,6 @@
 import { styleText } from 'node:util';
 import { safeText } from '../../domain/safe-text.ts';
 import { countOf, duration, powerText } from '../../domain/text.ts';
-import { fixFor } from '../../node/monitoring/alarms/group.ts';
 import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import { alike, inScope, isBrief, namesOf, type Scope, total } from './fleet.ts';
 
@@ -40,13 +39,14 @@ function merged(group: readonly Verdict[]): Verdict {
 	const first = group[0] as Verdict;
 	if (group.length === 1) return first;
 	const ages = group.flatMap(({ evidenceAgeMs }) => evidenceAgeMs ?? []);
+	const despite = group.find((one) => one.despite)?.despite;
 	const isAlike = group.every(({ reason }) => reason === first.reason);
 	const example = first.state === 'safe' ? 'Each has a tested path.' : `For example: ${first.reason}`;
 	return {
 		...first,
 		miner: namesOf(group.toSorted((a, b) => a.miner.localeCompare(b.miner, 'en', { numeric: true }))),
 		reason: isAlike ? first.reason : example,
-		advice: first.advice && (fixFor(group.map(({ advice }) => advice ?? '')) ?? first.advice),
+		...(despite && { despite }),
 		powerBytes: total(group, ({ powerBytes }) => powerBytes ?? 0) || null,
 		evidenceAgeMs: ages.length === 0 ? null : Math.max(...ages),
 		warnings: [...new Set(group.flatMap(({ warnings }) => warnings))],
@@ -58,13 +58,14 @@ export function verdictLine(verdict: Verdict): string {
 }
 
 export function verdictText(verdict: Verdict): string {
-	const { miner, state, reason, powerBytes, leftMs, evidenceAgeMs, warnings } = verdict;
+	const { miner, state, reason, powerBytes, leftMs, evidenceAgeMs, warnings, despite } = verdict;
 	const figures = [
 		powerBytes === null ? [] : `${powerText(powerBytes)} of power`,
 		leftMs === null ? [] : `${duration(leftMs)} left`,
 		evidenceAgeMs === null ? [] : `evidence ${duration(evidenceAgeMs)} old`,
-		state === 'safe' && warnings.length > 0 ? countOf(warnings.length, 'warning') : [],
+		state === 'safe' && warnings.length > 0 ? countOf(warnings.length, despite ? 'alarm' : 'warning') : [],
 	].flat();
 	const text = state === 'safe' && verdict.requestsOnly ? 'ready' : STATES[state].text;
-	return safeText(`${miner}: ${text}${figures.length === 0 ? '' : ` (${figures.join(', ')})`}. ${reason}`);
+	const beside = despite ? ` A critical alarm does not threaten the next deadline: ${despite}.` : '';
+	return safeText(`${miner}: ${text}${figures.length === 0 ? '' : ` (${figures.join(', ')})`}. ${reason}${beside}`);
 }

@@ -7,7 +7,7 @@ import type { Gas, Message, MinerCall, SignedMessage } from '../../domain/messag
 import type { RecoveryItem } from '../../domain/recovery.ts';
 import type { Digest, Pull } from '../../domain/sync.ts';
 import type { WorkItem } from '../../domain/work.ts';
-import type { Alarm, AlarmCode, Decision } from './decisions.ts';
+import type { Alarm, Decision } from './decisions.ts';
 
 /** The sectors to request from one holder. This node's own id means local storage. */
 export interface GatherShare {
@@ -137,7 +137,7 @@ export type Effect =
 
 	/** Emitted once for each code and subject, until `alarm-cleared`. */
 	| { readonly type: 'alarm'; readonly alarm: Alarm }
-	| { readonly type: 'alarm-cleared'; readonly code: AlarmCode; readonly subject: string }
+	| { readonly type: 'alarm-cleared'; readonly code: Alarm['code']; readonly subject: string }
 	/** For logs, metrics and tests. */
 	| { readonly type: 'decision'; readonly decision: Decision };
 

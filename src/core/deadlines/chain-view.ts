@@ -91,7 +91,7 @@ function checkUnreadMiners(state: Uses<'roster' | 'chain'>): void {
 		const { heads, since } = unread.get(miner) ?? { heads: 0, since: state.now };
 		unread.set(miner, { heads: heads + 1, since });
 		if (heads >= limits.unreadHeads && isReached(state, since + limits.unreadMs))
-			raiseAlarm(state, 'miner-unread', minerAddress(miner));
+			raiseAlarm(state, 'miner-unread', minerAddress(miner), { miner: minerAddress(miner) });
 	}
 }
 

@@ -2,16 +2,15 @@
 
 import { minerAddress } from '../../codec/address.ts';
 import { challengeKey, workItem } from '../../codec/work-id.ts';
+import { ALARMS, type Code, type Facts } from '../../domain/alarms.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Challenge, ChallengeKey, DuePartition, WorkItem } from '../../domain/work.ts';
-import type { AlarmCode } from '../api.ts';
 import {
 	clearAlarm,
 	currentEpoch,
 	derived,
-	type Facts,
 	grouped,
 	ignore,
 	isWithin,
@@ -160,25 +159,21 @@ export function timeLeftMs({ clock, now }: Runtime, { item, request }: Partition
 }
 
 /** Raises an alarm whose subject or `work` fact is a work id, adding the miner, deadline and partition index. */
-export function raisePartitionAlarm(state: Uses<'partitions'>, code: AlarmCode, subject: string, facts: Facts): void {
-	const item = state.partitions.get((facts['work'] ?? subject) as WorkId)?.item;
+export function raisePartitionAlarm<C extends Code>(
+	state: Uses<'partitions'>,
+	code: C,
+	subject: string,
+	facts: Facts<C>,
+): void {
+	const item = state.partitions.get((facts.work ?? subject) as WorkId)?.item;
 	const location = item && { miner: minerAddress(item.miner), deadline: item.deadline, partition: item.partition };
 	raiseAlarm(state, code, subject, { ...location, ...facts });
 }
 
 /** These alarms warn of a miss. After the close, `deadline-missed` says whether it happened. */
-const CLEARED_AT_CLOSE: readonly AlarmCode[] = [
-	'nothing-left-to-prove',
-	'crashing-partition',
-	'submission-refused',
-	'submission-fails',
-	'unbacked-skip',
-	'many-skips',
-];
-
 export function clearClosedAlarms(state: Uses<'partitions'>): void {
 	for (const { alarm } of state.alarms.values()) {
-		const partition = CLEARED_AT_CLOSE.includes(alarm.code) ? state.partitions.get(alarm.subject as WorkId) : undefined;
+		const partition = ALARMS[alarm.code].ends === 'close' ? state.partitions.get(alarm.subject as WorkId) : undefined;
 		if (partition !== undefined && isClosed(state, partition)) clearAlarm(state, alarm.code, alarm.subject);
 	}
 }

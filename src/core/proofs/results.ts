@@ -136,7 +136,7 @@ export function verifyCandidates(state: Uses<'peers' | 'partitions' | 'manifests
 }
 
 export function reportVerifierHealth(state: Runtime, { verdict }: EventOf<'verified'>): void {
-	if (verdict === 'unavailable') raiseAlarm(state, 'verifier-unavailable', state.config.self);
+	if (verdict === 'unavailable') raiseAlarm(state, 'verifier-unavailable', state.config.self, {});
 	else clearAlarm(state, 'verifier-unavailable', state.config.self);
 }
 

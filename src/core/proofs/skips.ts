@@ -3,12 +3,12 @@
  * the sector has signed a refusal for it. A slow or offline holder backs nothing.
  */
 
+import type { Facts } from '../../domain/alarms.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { type Epoch, epoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { AlarmCode } from '../api.ts';
 import { isClosed, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
-import { clearAlarm, type Facts, isEpochReached } from '../runtime/index.ts';
+import { clearAlarm, isEpochReached } from '../runtime/index.ts';
 import { arrivingSectors, givenUp, holdersOf, holdingsOf, newSectorsOf, refusalBy } from '../sectors/index.ts';
 import { isReopened } from './objections.ts';
 import { bestResult, resultsOf, type Uses } from './state.ts';
@@ -109,7 +109,7 @@ export function reportSkips(state: HoldContext & Uses<'partitions'>, partition: 
 	// After a restart, old results are restored before the epoch is known.
 	const isUndated = partition.item.kind === 'post' && !isEpochReached(state, 0);
 	const skipped = isOver || isUndated ? Bitfield.empty : awaitedSkips(state, partition);
-	const report = (code: AlarmCode, isRaised: boolean): void => {
+	const report = (code: 'unbacked-skip' | 'many-skips', isRaised: boolean): void => {
 		if (isRaised) raisePartitionAlarm(state, code, id, factsOf(partition, skipped));
 		else clearAlarm(state, code, id);
 	};
@@ -120,7 +120,7 @@ export function reportSkips(state: HoldContext & Uses<'partitions'>, partition: 
 	report('many-skips', hasManySkips(partition, skipped));
 }
 
-function factsOf({ item }: Partition, skipped: Bitfield): Facts {
+function factsOf({ item }: Partition, skipped: Bitfield): Facts<'many-skips'> {
 	const first = [...skipped].slice(0, limits.sectorsNamed).join(',');
 	return { skipped: skipped.size, sectors: item.sectorCount, first, count: skipped.size };
 }

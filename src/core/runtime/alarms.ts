@@ -1,26 +1,17 @@
 /** Active alarms, at most one for each code and subject. */
 
+import { ALARMS, type Alarm, alarmOf, type Code, type Facts } from '../../domain/alarms.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Alarm, AlarmCode } from '../api.ts';
-import { emit, type Facts, ignore } from './outbox.ts';
+import { emit, ignore } from './outbox.ts';
 import type { Runtime } from './state.ts';
 import { isReached } from './timers.ts';
 
-/** These alarms report a past action of a peer or an external sender. No event resolves them, so they expire. */
-const EXPIRING_ALARMS: readonly AlarmCode[] = [
-	'bad-result',
-	'bad-submission',
-	'announcement-differs',
-	'foreign-message',
-	'roster-conflict',
-];
-
 /**
- * Raises an alarm unless it is already active. When the table is full, an alarm of the most frequent code is dropped,
- * possibly this one. It is one of the miner that has the most. So one problem in a thousand partitions neither hides
- * other alarms nor makes them flap. One alarm of that code gets the fact `omitted`.
+ * Raises an alarm unless it is already active. A full table drops one alarm of the most frequent code, from the miner
+ * that has the most of them. That may be the new alarm. So a problem in a thousand partitions hides no other alarm.
+ * One remaining alarm of that code gets the fact `omitted`.
  */
-export function raiseAlarm(state: Runtime, code: AlarmCode, subject: string, facts: Facts = {}): void {
+export function raiseAlarm<C extends Code>(state: Runtime, code: C, subject: string, facts: Facts<C>): void {
 	const key = `${code}/${subject}`;
 	const known = state.alarms.get(key);
 	if (known !== undefined) {
@@ -32,8 +23,8 @@ export function raiseAlarm(state: Runtime, code: AlarmCode, subject: string, fac
 			state.alarms.values().map((raised) => raised.alarm),
 			(alarm) => alarm.code,
 		);
-		const most = largestGroup(frequent, (alarm) => alarm.facts['miner']);
-		const own = frequent.filter((alarm) => alarm.facts['miner'] === facts['miner']);
+		const most = largestGroup(frequent, (alarm) => alarm.facts.miner);
+		const own = frequent.filter((alarm) => alarm.facts.miner === facts.miner);
 		const [first] = most;
 		const marked = frequent.find((alarm) => alarm !== first && 'omitted' in alarm.facts) ?? frequent.at(-1);
 		if (marked !== undefined) updateAlarm(state, marked.code, marked.subject, { omitted: 1 });
@@ -43,17 +34,27 @@ export function raiseAlarm(state: Runtime, code: AlarmCode, subject: string, fac
 		}
 		clearAlarm(state, first.code, first.subject);
 	}
-	const raised = { code, subject, facts };
+	const raised = alarmOf(code, subject, facts);
 	state.alarms.set(key, { alarm: raised, at: state.now });
 	emit(state, { type: 'alarm', alarm: raised });
 }
 
 /** Keeps the figures of an active alarm current, without reporting it again. */
-export function updateAlarm(state: Runtime, code: AlarmCode, subject: string, facts: Facts): void {
+export function updateAlarm<C extends Code>(state: Runtime, code: C, subject: string, facts: Partial<Facts<C>>): void {
 	const key = `${code}/${subject}`;
-	const known = state.alarms.get(key);
-	if (known === undefined || Object.entries(facts).every(([name, value]) => known.alarm.facts[name] === value)) return;
-	state.alarms.set(key, { ...known, alarm: { ...known.alarm, facts: { ...known.alarm.facts, ...facts } } });
+	const [known, before] = [state.alarms.get(key), alarmFacts(state, code, subject)];
+	if (known === undefined || before === undefined) return;
+	if (Object.entries(facts).every(([name, value]) => before[name as keyof Facts<C>] === value)) return;
+	state.alarms.set(key, { ...known, alarm: alarmOf(code, subject, { ...before, ...facts }) });
+}
+
+/** Undefined unless the alarm is active. */
+export function alarmFacts<C extends Code>(
+	state: Pick<Runtime, 'alarms'>,
+	code: C,
+	subject: string,
+): Facts<C> | undefined {
+	return state.alarms.get(`${code}/${subject}`)?.alarm.facts as Facts<C> | undefined;
 }
 
 function largestGroup(alarms: readonly Alarm[], groupOf: (alarm: Alarm) => unknown): readonly Alarm[] {
@@ -63,7 +64,7 @@ function largestGroup(alarms: readonly Alarm[], groupOf: (alarm: Alarm) => unkno
 	);
 }
 
-export function clearAlarm(state: Runtime, code: AlarmCode, subject: string): void {
+export function clearAlarm(state: Runtime, code: Code, subject: string): void {
 	// Fast path: this runs for every received record.
 	if (state.alarms.size === 0) return;
 	if (state.alarms.delete(`${code}/${subject}`)) emit(state, { type: 'alarm-cleared', code, subject });
@@ -75,10 +76,10 @@ export function clearAlarmsOf(state: Runtime, subject: string): void {
 	}
 }
 
-/** Clears expiring alarms whose cause has not recurred for `limits.alarmMs`. */
+/** Clears the alarms about a past action that has not recurred for `limits.alarmMs`. */
 export function expireAlarms(state: Runtime): void {
 	for (const { alarm: raised, at } of state.alarms.values()) {
-		if (EXPIRING_ALARMS.includes(raised.code) && isReached(state, at + limits.alarmMs)) {
+		if (ALARMS[raised.code].ends === 'quiet' && isReached(state, at + limits.alarmMs)) {
 			clearAlarm(state, raised.code, raised.subject);
 		}
 	}

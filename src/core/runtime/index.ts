@@ -1,6 +1,6 @@
 /** Services for every module: the epoch clock, timers, the step's output, alarms and the store. */
 
-export { clearAlarm, clearAlarmsOf, expireAlarms, raiseAlarm, updateAlarm } from './alarms.ts';
+export { alarmFacts, clearAlarm, clearAlarmsOf, expireAlarms, raiseAlarm, updateAlarm } from './alarms.ts';
 export {
 	currentEpoch,
 	type EpochMark,

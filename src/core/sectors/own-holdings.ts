@@ -3,6 +3,7 @@
  * form. Larger holdings go out as pages, and only changed pages are sent again.
  */
 
+import { minerAddress } from '../../codec/address.ts';
 import { equalBytes } from '../../codec/cbor.ts';
 import { encodePages } from '../../codec/holdings-page.ts';
 import { encodeMeshBitfield } from '../../codec/rle-plus.ts';
@@ -66,7 +67,8 @@ function publishHoldings(
 	if (publishHold(state, miner, sectors) || publishPages(state, miner, sectors)) {
 		clearAlarm(state, 'holdings-too-large', String(miner));
 	} else {
-		raiseAlarm(state, 'holdings-too-large', String(miner), { sectors: sectors.size, maxPages: limits.holdingsPages });
+		const facts = { miner: minerAddress(miner), sectors: sectors.size, maxPages: limits.holdingsPages };
+		raiseAlarm(state, 'holdings-too-large', String(miner), facts);
 	}
 }
 

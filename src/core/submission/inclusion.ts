@@ -3,7 +3,7 @@
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, EventOf } from '../api.ts';
 import { raisePartitionAlarm } from '../deadlines/index.ts';
-import { clearAlarm, emit, type Facts, logDecision, type Runtime } from '../runtime/index.ts';
+import { clearAlarm, emit, logDecision, type Runtime } from '../runtime/index.ts';
 import { isInvalid, liveMessageOf, markDead, messagesFor, messagesFrom, messagesOf, stuckSubject } from './messages.ts';
 import { isOpen } from './readiness.ts';
 import { type Message, progressOf, type Sender, type Target, type Uses } from './state.ts';
@@ -155,7 +155,7 @@ function detectDoubleSubmission(state: Uses<'partitions' | 'messages'>, message:
 }
 
 /** In the first two cases, the mesh chose to pay twice (docs/adr/0013). */
-function whySentTwice(landed: Message, failed: Message): Facts {
+function whySentTwice(landed: Message, failed: Message): { readonly reason: string; readonly advice?: string } {
 	const advice = 'Only the gas of one message was lost. `poster-node history` shows the proof that landed.';
 	if (landed.sender !== failed.sender)
 		return { reason: `The previous sender's message landed after the new sender had taken over`, advice };

@@ -1,5 +1,6 @@
 /** Detects partitions whose deadline closed without a proof on chain. */
 
+import { ALARMS, CODES } from '../../domain/alarms.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, EventOf } from '../api.ts';
 import { markPosted, type Partition, partitionsIn, partitionsOf, raisePartitionAlarm } from '../deadlines/index.ts';
@@ -9,15 +10,15 @@ import { isInvalid, liveMessageOf, messagesFor } from './messages.ts';
 import { type Message, progressOf, type Uses } from './state.ts';
 import { includedAt } from './status.ts';
 
-/** Alarms about a partition that end when the chain shows its proof, whoever submitted it. */
-const CLEARED_WHEN_POSTED = ['submission-refused', 'nothing-left-to-prove', 'crashing-partition'] as const;
+/** The alarms that warn of a miss also end when the chain shows the partition's proof, whoever submitted it. */
+const WARNINGS = CODES.filter((code) => ALARMS[code].ends === 'close');
 
 /** Raises `deadline-missed` at the first view that is late enough to be sure, even after a restart. */
 export function detectMissed(state: Uses<'partitions' | 'submissions' | 'messages'>, view: ChainView): void {
 	for (const partition of partitionsOf(state, view.miner)) {
 		const { item, localView, posted } = partition;
 		const { id } = item;
-		if (posted) for (const code of CLEARED_WHEN_POSTED) clearAlarm(state, code, id);
+		if (posted) for (const code of WARNINGS) clearAlarm(state, code, id);
 		if (view.epoch < item.close && localView !== 'unknown')
 			setWatched(state, partition, localView === 'agrees' && !posted);
 		if (!progressOf(state, partition).watched || view.epoch < item.close + limits.confirmationEpochs) continue;

@@ -7,7 +7,7 @@ import type { Submission } from '../../domain/submission.ts';
 import type { ActorRefusal, ChainView, EventOf, PoolMessage } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { senderOf } from '../membership/index.ts';
-import { clearAlarm, emit, logDecision, type Runtime, raiseAlarm, updateAlarm } from '../runtime/index.ts';
+import { alarmFacts, clearAlarm, emit, logDecision, type Runtime, raiseAlarm, updateAlarm } from '../runtime/index.ts';
 import { addMessage, messagesFrom, pendingMessages } from './messages.ts';
 import { type Message, progressOf, type SubmissionContext, type Target, type Uses } from './state.ts';
 import { includedAt } from './status.ts';
@@ -63,7 +63,7 @@ export function noteRejection(
 			}
 		: { reason: `The message could not be sent: ${detail}` };
 	// The actor's reason replaces an earlier cause, such as a timeout.
-	if (actor && state.alarms.get(`submission-refused/${id}`)?.alarm.facts['exit'] !== actor.exit)
+	if (actor && alarmFacts(state, 'submission-refused', id)?.exit !== actor.exit)
 		clearAlarm(state, 'submission-refused', id);
 	raiseTargetAlarm(state, 'submission-refused', target, { code, detail, ...cause });
 }
@@ -74,7 +74,7 @@ export function noteShortfall(state: Uses<'partitions' | 'submissions'>, target:
 	progressOf(state, target).rejections++;
 	logDecision(state, 'submission-refused', code, { work: target.item.id, facts: { detail } });
 	// A recovery that is not declared endangers no healthy sector.
-	const facts = { ...shortfall, detail, ...(isRecovery(target) && { severity: 'warning' }) };
+	const facts = { ...shortfall, detail, ...(isRecovery(target) && { severity: 'warning' as const }) };
 	raiseTargetAlarm(state, 'submission-refused', target, facts);
 	updateAlarm(state, 'submission-refused', target.item.id, facts);
 }

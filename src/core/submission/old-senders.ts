@@ -36,6 +36,7 @@ function trackOldSender(state: Tracking, view: ChainView, first: Message, messag
 		const { nonce, sender } = message;
 		raiseAlarm(state, 'submission-stuck', stuckSubject(first), {
 			miner: minerAddress(view.miner),
+			sender,
 			nonce,
 			next: nonce,
 			epochs,

@@ -1,10 +1,11 @@
 /** Replaces messages that are stuck in the mpool, and reports those that stay stuck. */
 
 import { minerAddress } from '../../codec/address.ts';
+import type { Diagnosis } from '../../domain/alarms.ts';
 import { findShortfall, pricesText, priceText } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, EffectOf } from '../api.ts';
-import { emit, type Facts, logDecision, raiseAlarm, updateAlarm } from '../runtime/index.ts';
+import { emit, logDecision, raiseAlarm, updateAlarm } from '../runtime/index.ts';
 import { gasOf, replacementPrice, tipOf } from './fee-policy.ts';
 import { currentMessages, firstSeen, isInMpool, messagesFrom, pendingMessages, stuckSubject } from './messages.ts';
 import { type Message, type Sender, type SubmissionContext, senderAt, type Target, type Uses } from './state.ts';
@@ -21,7 +22,13 @@ export function replaceStuck(state: SubmissionContext, view: ChainView, sender: 
 	if (first === undefined) return;
 	const waited = view.epoch - firstSeen(state, first);
 	if (waited >= limits.stuckAlarmEpochs) {
-		const facts = { nonce: first.nonce, next: view.sender.nonce, epochs: waited, ...whyStuck(state, view, first) };
+		const facts = {
+			sender: first.sender,
+			nonce: first.nonce,
+			next: view.sender.nonce,
+			epochs: waited,
+			...whyStuck(state, view, first),
+		};
 		raiseAlarm(state, 'submission-stuck', stuckSubject(first), { miner: minerAddress(view.miner), ...facts });
 		updateAlarm(state, 'submission-stuck', stuckSubject(first), facts);
 	}
@@ -54,7 +61,7 @@ const RELAY_ADVICE =
 	"Check the full node's connections with `lotus net peers`, or add another full node to [chain] fallback.";
 
 /** The cause and the fix. `lotus mpool replace` is no fix, because the full node may not have the key. */
-function whyStuck(state: Uses<'messages'>, view: ChainView, message: Message): Facts {
+function whyStuck(state: Uses<'messages'>, view: ChainView, message: Message): Diagnosis {
 	const { address, nonce: next } = view.sender;
 	const what = `message ${message.nonce} of ${address}`;
 	if (message.nonce !== next) {

@@ -6,7 +6,7 @@
 import { minerAddress } from '../../codec/address.ts';
 import type { ChainView } from '../api.ts';
 import { isSynced, selfHasRole, senderOf } from '../membership/index.ts';
-import { clearAlarm, type Runtime, raiseAlarm, updateAlarm } from '../runtime/index.ts';
+import { alarmFacts, clearAlarm, type Runtime, raiseAlarm, updateAlarm } from '../runtime/index.ts';
 import { prepareRecovery } from './declare.ts';
 import { requestFallbacks } from './fallback.ts';
 import { trackInclusion } from './inclusion.ts';
@@ -52,13 +52,15 @@ export function driveSubmissions(state: SubmissionContext): void {
 /** Keeps `sender-refused` raised while the chain would reject the sender's messages. */
 export function reportSenderFault(state: Runtime, { miner, sender: { address, fault = null } }: ChainView): void {
 	const subject = minerAddress(miner);
-	const raised = state.alarms.get(`sender-refused/${subject}`)?.alarm.facts;
+	const raised = alarmFacts(state, 'sender-refused', subject);
 	// The figures of a shortfall change with every base fee.
-	if (raised?.['code'] !== undefined && raised['code'] === fault?.code)
-		updateAlarm(state, 'sender-refused', subject, fault);
-	else if (raised?.['reason'] !== fault?.reason) {
+	if (raised?.code !== undefined && raised.code === fault?.code) updateAlarm(state, 'sender-refused', subject, fault);
+	else if (raised?.reason !== fault?.reason) {
 		clearAlarm(state, 'sender-refused', subject);
-		if (fault !== null) raiseAlarm(state, 'sender-refused', subject, { miner: subject, sender: address, ...fault });
+		if (fault === null) return;
+		// No other submitter can make up for an empty account.
+		const component = fault.code === 'not-enough-funds' ? 'sender' : 'submitter';
+		raiseAlarm(state, 'sender-refused', subject, { component, miner: subject, sender: address, ...fault });
 	}
 }
 
@@ -66,8 +68,7 @@ export function reportSenderFault(state: Runtime, { miner, sender: { address, fa
 export function pruneSenders(state: Uses<'roster'>): void {
 	const senders = state.roster.roster.miners.map(({ sender }) => sender);
 	for (const { alarm: raised } of state.alarms.values()) {
-		if (raised.code !== 'submission-stuck' || senders.some((address) => raised.subject.startsWith(`${address}/`)))
-			continue;
-		clearAlarm(state, raised.code, raised.subject);
+		if (raised.code === 'submission-stuck' && !senders.includes(raised.facts.sender))
+			clearAlarm(state, raised.code, raised.subject);
 	}
 }

@@ -1,11 +1,12 @@
 /** A message's target is what it must achieve before an epoch: a partition's proof or a deadline's recovery. */
 
 import { minerAddress } from '../../codec/address.ts';
+import type { Code, Facts } from '../../domain/alarms.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { AlarmCode, ChainView } from '../api.ts';
+import type { ChainView } from '../api.ts';
 import { type Partition, partitionsOf, raisePartitionAlarm } from '../deadlines/index.ts';
-import { type Facts, raiseAlarm } from '../runtime/index.ts';
+import { raiseAlarm } from '../runtime/index.ts';
 import type { Message, Recovery, Target, Uses } from './state.ts';
 
 export function targetOf(state: Uses<'partitions' | 'recoveries'>, id: WorkId): Target | undefined {
@@ -30,7 +31,12 @@ export function carriesProof({ submission }: Pick<Message, 'submission'>): boole
 	return submission.call.kind === 'submit-post';
 }
 
-export function raiseTargetAlarm(state: Uses<'partitions'>, code: AlarmCode, { item }: Target, facts: Facts): void {
+export function raiseTargetAlarm<C extends Code>(
+	state: Uses<'partitions'>,
+	code: C,
+	{ item }: Target,
+	facts: Facts<C>,
+): void {
 	if (item.kind === 'recovery') {
 		const location = { miner: minerAddress(item.miner), deadline: item.deadline, method: 'DeclareFaultsRecovered' };
 		raiseAlarm(state, code, item.id, { ...location, ...facts });

@@ -57,6 +57,8 @@ export const monitoringLimits = {
 	alertTurnMs: 12_000,
 	/** Delays of the first sender's first retries. Afterwards each sender retries in its turn. */
 	alertRetryMs: [1_000, 2_000, 4_000],
+	/** The longest `Retry-After` that is obeyed. */
+	alertRetryAfterMs: 3_600_000,
 	/** Consecutive failed requests that raise `alert-delivery`. */
 	alertFailures: 3,
 	/** Interval at which firing alerts are sent again to Alertmanager, which forgets them when it restarts. */

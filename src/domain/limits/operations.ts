@@ -64,8 +64,7 @@ export const operationLimits = {
 	blockAlarmMs: 1_800_000,
 	/** `claims --detail` without `--all` fetches attempts up to this age, which exceeds the life of any listed job. */
 	attemptsShownMs: DAY_MS / 8,
-	/** The shortest and longest pause between two verdicts. Within these, it is a quarter of an epoch. */
-	verdictMinMs: 500,
+	/** While something is wrong, a verdict is reused for this long, or for a quarter of an epoch if that is less. */
 	verdictMaxMs: 2_000,
 	/** While nothing is wrong, verdicts and the rehearsal pause this long per miner, up to half an epoch. */
 	calmMsPerMiner: 400,

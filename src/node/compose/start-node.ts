@@ -9,7 +9,6 @@ import { eventRoute } from '../base/control/events.ts';
 import { watchRosterEdits } from '../base/membership/edit-journal.ts';
 import { membershipRoutes } from '../base/membership/routes.ts';
 import { Shutdown } from '../base/runtime/shutdown.ts';
-import { startAlerts } from '../monitoring/notifications/start.ts';
 import { watchCallers } from '../monitoring/observations/callers/caller-watch.ts';
 import { startHistory } from '../monitoring/observations/history/start.ts';
 import { watchClocks } from '../monitoring/observations/members/clock-skew.ts';
@@ -19,8 +18,7 @@ import { startInventory } from '../monitoring/observations/members/start.ts';
 import { listChecks } from '../monitoring/observations/rehearsal/checks.ts';
 import { startRehearsal } from '../monitoring/observations/rehearsal/start.ts';
 import { startHealth } from '../monitoring/observations/sectors/start.ts';
-import { startPlanning } from '../monitoring/verdict/planning/start.ts';
-import { startVerdicts } from '../monitoring/verdict/start.ts';
+import { startMonitoring } from '../monitoring/start.ts';
 import { startBackup } from '../operations/backup/start.ts';
 import { startBlocks } from '../operations/blocks/start.ts';
 import { startCompute } from '../operations/compute/start.ts';
@@ -137,17 +135,14 @@ export async function runNode(
 		chainError: follower?.error,
 		storeStalledMs: loop.stalledMs(),
 	});
-	const alerts = startAlerts(node, members, ownStatus);
-	const sources = { members, health, history, alerts, modes };
-	const monitors = { ...sources, verdicts: startVerdicts(node, sources) };
-	startPlanning(node, monitors);
+	const monitors = startMonitoring(node, { members, health, history, modes }, ownStatus);
 
 	// Operations.
 	startRecovery(node, health, chain);
 	startGiveUp(node, health);
 	startBackup(node);
 	const claims = startClaims(node, monitors, requests);
-	await startDashboard(node, { ...monitors, blocks }, claims);
+	await startDashboard(node, { ...monitors, health, blocks }, claims);
 	await startStatus(node, { ...monitors, metrics, monitorLoop: services.monitorLoop, loop, proofTimes, follower });
 	const finishAndStop = startStop(node, requests, stop);
 	startDoctor(node, health);

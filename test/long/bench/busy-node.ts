@@ -18,8 +18,7 @@ import { History } from '../../../src/node/monitoring/observations/history/histo
 import { startHistory } from '../../../src/node/monitoring/observations/history/start.ts';
 import { MemberDirectory } from '../../../src/node/monitoring/observations/members/members.ts';
 import { startInventory } from '../../../src/node/monitoring/observations/members/start.ts';
-import { startPlanning } from '../../../src/node/monitoring/verdict/planning/start.ts';
-import { startVerdicts } from '../../../src/node/monitoring/verdict/start.ts';
+import { startMonitoring } from '../../../src/node/monitoring/start.ts';
 import { startBlocks } from '../../../src/node/operations/blocks/start.ts';
 import { ATTEMPTS } from '../../../src/node/operations/claims/attempts.ts';
 import { startClaims } from '../../../src/node/operations/control/claims.ts';
@@ -90,7 +89,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		mesh: { addresses: () => [] },
 		queries,
 		values: { list: ({ name }) => (name === 'node' ? profiles : []), publish: ignore },
-		hub: { subscribe: () => ignore },
+		hub: { subscribe: () => ignore, emit: ignore },
 		alarms: { list: () => [], replace: ignore },
 		tasks: stack.use(strictTasks(clock)),
 		operator: { handle: ignore },
@@ -105,12 +104,10 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		members,
 		history,
 		health: { summaries: () => summaries },
-		alerts: { report: () => ({ incidents: [], notifiers: [], receivers: [] }), follow: ignore, isCalm: () => true },
 		modes: { of: () => ({ mode: 'active' }), rows: () => [] },
 	};
-	const monitors = { ...sources, verdicts: startVerdicts(node, sources) };
+	const monitors = startMonitoring(node, sources, () => ({ isChainLost: false, storeStalledMs: 0 }));
 	await startInventory(node, members, [], () => [], { list: () => [] });
-	startPlanning(node, monitors);
 	await startStatus(node, { ...node, ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
 	const blocks = startBlocks(node, members, {}, undefined);
 	const claims = startClaims(node, monitors, {});

@@ -173,9 +173,8 @@ export async function serveFakeControl(
 		members: { list: () => [] },
 		health: { summaries: () => [] },
 		history: { get: ignore },
-		alerts: { report: () => ({ incidents: [] }) },
+		alerts: { report: () => ({ incidents: [], verdicts: [] }) },
 		modes: { rows: () => [] },
-		verdicts: { decide: () => [] },
 	};
 	await startStatus(node, { ...node, ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
 	startClaims(node, monitors, {});

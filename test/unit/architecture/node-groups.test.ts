@@ -49,3 +49,13 @@ test('compose registers no route, query or task', () => {
 		assert.doesNotMatch(code, /[rR]outes\.(get|post|delete)|queries\.handle|tasks\.(every|run)/, file);
 	}
 });
+
+test('monitoring flows one way: observations, alarms, verdict, notifications', () => {
+	const stages = ['observations', 'alarms', 'verdict', 'notifications'];
+	const stageOf = (file: string) => stages.indexOf(/^node\/monitoring\/(\w+)\//.exec(file)?.[1] ?? '');
+	const staged = filesIn(/^node\/monitoring\/\w+\//).map(([file]) => file);
+	assert.deepEqual(new Set(staged.map(stageOf)), new Set(stages.keys()));
+	for (const file of staged) {
+		for (const imported of importsOf(file)) assert.ok(stageOf(imported) <= stageOf(file), `${file}: ${imported}`);
+	}
+});

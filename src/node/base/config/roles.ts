@@ -1,5 +1,7 @@
 /** A role is effective on a node only if the node's config enables it and the roster grants it. */
+
 import { minerAddress } from '../../../codec/address.ts';
+import type { Diagnosis, Facts } from '../../../domain/alarms.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import {
@@ -12,7 +14,6 @@ import {
 	type RosterMiner,
 	type RosterPeer,
 } from '../../../domain/roster.ts';
-import type { AlarmFacts } from '../runtime/alarms.ts';
 import { type Config, configuredRoles } from './config.ts';
 import { walletsOf } from './served-miners.ts';
 
@@ -46,7 +47,7 @@ export interface Enabled {
 }
 
 /** Why a member cannot do a role, and the fix. */
-export type RoleFault = { readonly reason: string; readonly advice: string };
+export type RoleFault = Diagnosis;
 
 export function requiredRoles(entry: RosterMiner, isWatched: boolean): readonly Role[] {
 	if (isWatched) return ROLES_IN_WATCH_MODE;
@@ -69,10 +70,10 @@ export function missingRoles(
 	self: NodeId,
 	running: ReadonlyMap<NodeId, Enabled> = new Map(),
 	watched: readonly ActorId[] = [],
-): Map<string, AlarmFacts> {
+): Map<string, Facts<'role-missing'>> {
 	const submits = minerIds(roster).filter((miner) => walletsOf(config.submitter, miner).length > 0);
 	const enabled = new Map([[self, { roles: configuredRoles(config), submits }], ...running]);
-	const missing = new Map<string, AlarmFacts>();
+	const missing = new Map<string, Facts<'role-missing'>>();
 	for (const { miner, sender } of roster.miners) {
 		for (const role of requiredRoles({ miner, sender }, watched.includes(miner))) {
 			const enables = ({ id }: RosterPeer): boolean | undefined => {
@@ -85,7 +86,8 @@ export function missingRoles(
 			let facts = notGranted(role, miner, roster.peers.find(enables));
 			if (granted.length > 0)
 				facts = keyless.length > 0 ? noKey(miner, sender, keyless) : notConfigured(role, miner, granted);
-			missing.set(`${minerAddress(miner)}/${role}`, { ...facts, miner: minerAddress(miner) });
+			const component = role === 'submitter' ? 'signers' : 'roles';
+			missing.set(`${minerAddress(miner)}/${role}`, { ...facts, component, miner: minerAddress(miner) });
 		}
 	}
 	return missing;

@@ -1,7 +1,8 @@
-/** Bounded values for the schemas of queries. */
+/** Bounded values for the schemas of queries and shared values. */
 import { z } from 'zod';
 import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
 import { limits } from '../../../domain/limits.ts';
+import { safeText } from '../../../domain/safe-text.ts';
 
 export const list = <T>(item: z.ZodType<T>, max: number): z.ZodType<readonly T[]> => z.array(item).max(max);
 export const count = z.uint32();
@@ -12,3 +13,18 @@ export const sectorId = u53.max(Number.MAX_SAFE_INTEGER - PAGE_SECTORS);
 /** A long text is cut, so that one path or error cannot invalidate a whole report. */
 export const text = z.string().overwrite((value) => value.slice(0, limits.queryTextChars));
 export const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array);
+/** A text that a terminal or a receiver shows. */
+export const shownText = z
+	.string()
+	.overwrite((value) => safeText(value).slice(0, limits.incidentTextChars).toWellFormed());
+/** The range of `Date`. */
+export const wallMs = z.int().min(0).max(8.64e15);
+
+/** The longest prefix that fits one extension statement. JSON is longer than CBOR, which leaves room for a header. */
+export function fitStatement<T>(entries: readonly T[]): T[] {
+	let bytes = 0;
+	return entries.filter((entry) => {
+		bytes += Buffer.byteLength(JSON.stringify(entry));
+		return bytes <= limits.extensionBytes;
+	});
+}

@@ -2,13 +2,14 @@
 
 import { minerAddress } from '../../../codec/address.ts';
 import type { Decision } from '../../../core/api.ts';
+import type { Alarm } from '../../../domain/alarms.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import type { RecoveryItem } from '../../../domain/recovery.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
-import type { AlarmListener, AnyAlarm } from './alarms.ts';
+import type { AlarmListener } from './alarms.ts';
 
 /** One event of `/events`: a core decision or something that the node observed. */
 export interface ControlEvent {
@@ -61,13 +62,13 @@ export class EventHub implements AlarmListener {
 		return { kind, miner: minerAddress(miner), deadline, ...('partition' in item && { partition: item.partition }) };
 	}
 
-	alarm({ code, subject, facts }: AnyAlarm): void {
+	alarm({ code, subject, facts }: Alarm): void {
 		this.#metrics.count('poster_alarms_total', { code });
 		this.#log.error({ alarm: code, subject, ...facts }, 'alarm');
 		this.emit('alarm', { code, subject, ...facts });
 	}
 
-	alarmCleared(code: AnyAlarm['code'], subject: string): void {
+	alarmCleared(code: Alarm['code'], subject: string): void {
 		this.#log.info({ alarm: code, subject }, 'alarm cleared');
 		this.emit('alarm-cleared', { code, subject });
 	}

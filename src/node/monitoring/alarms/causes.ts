@@ -2,7 +2,7 @@
 import { ALARMS } from '../../../domain/alarms.ts';
 import { COMPONENTS, type Component } from '../../../domain/path.ts';
 import type { Delays } from './delays.ts';
-import { brokenBy, componentOf, endingOf, hostsOf, membersAtFault, minersOf, overlap } from './faults.ts';
+import { brokenBy, endingOf, hostsOf, membersAtFault, minersOf, overlap, pathsOf } from './faults.ts';
 import type { Incident } from './incident.ts';
 
 interface Pair {
@@ -23,7 +23,7 @@ function sameMiner({ effect, cause }: Pair): boolean {
 
 function samePlace(pair: Pair): boolean {
 	const { effect, cause } = pair;
-	const isOnPath = componentOf(cause) !== 'path' || overlap(effect.path?.split(','), [cause.subject]);
+	const isOnPath = cause.component !== 'path' || overlap(pathsOf(effect), pathsOf(cause));
 	return isOnPath && sameMiner(pair) && overlap(hostsOf(effect), hostsOf(cause));
 }
 
@@ -41,14 +41,14 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 
 	/** A failed member explains the alarms that only this member reports, if they began with the failure. */
 	({ effect, cause, isTogether }) =>
-		componentOf(cause) === 'member' && isTogether && effect.nodes.every((name) => hostsOf(cause).includes(name)),
+		cause.component === 'member' && isTogether && effect.nodes.every((name) => hostsOf(cause).includes(name)),
 
 	/** The cause comes earlier on the miner's path, and no spare covers it there. */
 	(pair) => {
 		const { effect, cause } = pair;
 		if (!precedes(pair)) return false;
 		if (endingOf(cause) === 'close') return effect.deadline === cause.deadline;
-		return cause.severity === 'critical' && overlap(minersOf(effect), cause.endangers);
+		return cause.severity === 'critical' && cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
 	},
 
 	/** A spare covers the cause, but may be too slow. Such a cause explains only an effect that began with it. */
@@ -57,7 +57,9 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 	/** Of incidents with one code, the oldest explains the others if they share a component or one member raised them at once. */
 	({ effect, cause, gapMs, isTogether, delays }) => {
 		if (effect.code !== cause.code || (gapMs || effect.id.localeCompare(cause.id)) <= 0) return false;
-		const component = componentOf(cause);
+		const { component } = cause;
+		// Members that go down together are one event. The maintenance of one must not hide the death of another.
+		if (cause.code === 'member-down') return gapMs <= delays.causeMs && effect.silenced?.kind === cause.silenced?.kind;
 		if (component === 'member' || component === 'deadline') return false;
 		// Some subjects are only the name of a member.
 		const isSame = effect.subject === cause.subject || [effect, cause].every((one) => hostsOf(one)[0] === one.subject);
@@ -74,20 +76,20 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 
 function sameComponent(pair: Pair): boolean {
 	const { effect, cause, isTogether } = pair;
-	const component = componentOf(cause);
-	if (component === null || component !== componentOf(effect) || effect.code === cause.code) return false;
+	const { component } = cause;
+	if (component === null || component !== effect.component || effect.code === cause.code) return false;
 	if (component === 'proof' || component === 'deadline') return sameMiner(pair) && effect.deadline === cause.deadline;
 	return samePlace(pair) && (isTogether || (brokenBy(cause) !== null && effect.subject === cause.subject));
 }
 
 function precedes(pair: Pair): boolean {
 	// One lost sector makes the plan fail, and that must not explain the trouble of every deadline.
-	const isExplainedForecast = componentOf(pair.cause) === 'plan' && pair.cause.causedBy !== undefined;
+	const isExplainedForecast = pair.cause.component === 'plan' && pair.cause.causedBy !== undefined;
 	return dependsOn(pair, 'follows') && sameMiner(pair) && !isExplainedForecast;
 }
 
 function dependsOn({ effect, cause }: Pair, how: 'uses' | 'follows'): boolean {
-	const [dependent, component] = [componentOf(effect), componentOf(cause)];
+	const [dependent, component] = [effect.component, cause.component];
 	return dependent !== null && component !== null && COMPONENTS[dependent][how]?.includes(component) === true;
 }
 
@@ -99,31 +101,31 @@ function hasOtherReporter(effect: Incident, cause: Incident): boolean {
 /** How long after its effect a cause may show. An event allows no delay. Two alarms about one member allow any delay. */
 function slackMs(effect: Incident, cause: Incident, { togetherMs }: Delays): number {
 	if (endingOf(effect) === 'event') return 0;
-	const isOneMember = [effect, cause].every((one) => componentOf(one) === 'member') && effect.subject === cause.subject;
+	const isOneMember = [effect, cause].every((one) => one.component === 'member') && effect.subject === cause.subject;
 	return isOneMember ? Infinity : togetherMs;
 }
 
 /** The components in which the incident's cause can lie. */
 function upstreamOf(incident: Incident): readonly (Component | null)[] {
-	const component = componentOf(incident);
+	const { component } = incident;
 	const { uses = [], follows = [] } = component === null ? {} : COMPONENTS[component];
 	return [...new Set(['member', ...uses, ...follows, component] as const)];
 }
 
 /** A cheap test that every relation implies. A lost file server has hundreds of incidents, and this spares most pairs. */
 function mayExplain(effect: Incident, component: Component | null): (cause: Incident) => boolean {
-	const [dependent, miners] = [componentOf(effect), minersOf(effect)];
+	const [dependent, miners] = [effect.component, minersOf(effect)];
 	const needsPath = component === 'path' && !(dependent !== null && COMPONENTS[dependent].follows?.includes('path'));
-	const paths = needsPath ? effect.path?.split(',') : undefined;
+	const paths = needsPath ? pathsOf(effect) : undefined;
 	return (cause) => {
 		if (cause.code === effect.code) return cause.causedBy === undefined;
-		return component === 'member' || (paths?.includes(cause.subject) !== false && overlap(miners, minersOf(cause)));
+		return component === 'member' || (overlap(paths, pathsOf(cause)) && overlap(miners, minersOf(cause)));
 	};
 }
 
 /** True if the incident can show before its cause. */
 export function mayBeEffect(incident: Incident): boolean {
-	const component = componentOf(incident);
+	const { component } = incident;
 	return component !== null && (COMPONENTS[component].uses ?? COMPONENTS[component].follows) !== undefined;
 }
 
@@ -149,8 +151,8 @@ export function explain(
 		(a, b) => rankOf(a) - rankOf(b) || a.sinceWallMs - b.sinceWallMs || a.id.localeCompare(b.id),
 	);
 	// `deadline-missed` replaces `deadline-at-risk`, whose cause it takes over.
-	const causes = [...ordered, ...earlier.filter((one) => componentOf(one) === 'deadline' && !byId.has(one.id))];
-	const byComponent = Map.groupBy(causes, componentOf);
+	const causes = [...ordered, ...earlier.filter((one) => one.component === 'deadline' && !byId.has(one.id))];
+	const byComponent = Map.groupBy(causes, ({ component }) => component);
 	// A lost block names its own cause, which the request's record shows.
 	for (const effect of ordered.filter((one) => isOpen(one) && one.code !== 'block-lost')) {
 		const candidates = upstreamOf(effect).flatMap((component) =>

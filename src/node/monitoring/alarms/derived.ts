@@ -1,9 +1,10 @@
 /** Alarms that follow from a node's status. */
+
 import { minerAddress } from '../../../codec/address.ts';
 import type { ItemFilter, ItemView } from '../../../core/api.ts';
+import type { Alarm, Diagnosis } from '../../../domain/alarms.ts';
 import type { ActorId, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { AlarmFacts, AnyAlarm } from '../../base/runtime/alarms.ts';
 
 export const closingSoon: ItemFilter = ({ kind }, epochsLeft) =>
 	kind === 'post' && epochsLeft <= limits.atRiskEpochs && epochsLeft > -limits.atRiskEpochs;
@@ -16,14 +17,14 @@ export interface OwnStatus {
 	readonly isStoreStalled: boolean;
 	/** Filtered by `closingSoon`. Only partitions that this node's full node shows as due. */
 	readonly items: readonly ItemView[];
-	readonly alarms: readonly AnyAlarm[];
+	readonly alarms: readonly Alarm[];
 	readonly isShadowed: (miner: ActorId) => boolean;
 	/** Why a partition is late, if its miner is in watch mode. */
-	readonly explainLate?: (work: WorkId) => AlarmFacts | undefined;
+	readonly explainLate?: (work: WorkId) => Diagnosis | undefined;
 }
 
 /** Returns the node's alarms together with the derived ones. */
-export function withDerivedAlarms(status: OwnStatus): AnyAlarm[] {
+export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 	const { self, isChainLost, chainError = 'no full node answers', isStoreStalled, items, alarms } = status;
 	const all = [...alarms];
 	if (isStoreStalled)
@@ -48,7 +49,7 @@ export function withDerivedAlarms(status: OwnStatus): AnyAlarm[] {
 	return all;
 }
 
-function shadowFacts(miner: string): AlarmFacts {
+function shadowFacts(miner: string): Diagnosis {
 	return {
 		reason: `No proof has landed, and the mesh sends none, because ${miner} is in shadow mode.`,
 		advice: `Repair the system that submits for ${miner}, or let the mesh submit with \`poster-node mode ${miner} active\`.`,

@@ -5,16 +5,8 @@ import type { Role } from '../../../domain/roster.ts';
 import type { Incident } from './incident.ts';
 
 /** Undefined for an alarm of a later release. */
-function rowOf({ code }: Pick<Incident, 'code'>): AlarmRow | undefined {
+export function rowOf({ code }: Pick<Incident, 'code'>): AlarmRow | undefined {
 	return Object.hasOwn(ALARMS, code) ? ALARMS[code as Code] : undefined;
-}
-
-export function componentOf(
-	incident: Pick<Incident, 'code' | 'subject' | 'error' | 'severity' | 'raisedSeverity'>,
-): Component | null {
-	const { subject, error, severity, raisedSeverity = severity } = incident;
-	const component = rowOf(incident)?.component ?? null;
-	return typeof component === 'function' ? component({ subject, error, severity: raisedSeverity }) : component;
 }
 
 export function endingOf(incident: Pick<Incident, 'code'>): Ending {
@@ -33,7 +25,7 @@ export function isLoss(incident: Pick<Incident, 'code' | 'severity'>): boolean {
 
 /** The component that does not work at all, if there is one. */
 export function brokenBy(incident: Incident): Component | null {
-	return rowOf(incident)?.breaks ? componentOf(incident) : null;
+	return rowOf(incident)?.breaks ? incident.component : null;
 }
 
 /** The roles that its members cannot do. Undefined unless it breaks a component of a member, which a spare may cover. */
@@ -42,12 +34,9 @@ export function stoppedRoles(incident: Incident): readonly Role[] | undefined {
 	return component === null ? undefined : COMPONENTS[component].stops;
 }
 
-/** The names of the members at fault. Incidents of releases 0.2 and 0.3 lack `node`. */
-export function membersAtFault(incident: Incident): readonly string[] {
-	const { subject, scope, nodes, node } = incident;
-	if (node !== undefined) return node.split(',');
-	if (rowOf(incident)?.blames === 'subject') return [subject];
-	return scope === 'node' ? nodes : [];
+/** The names of the members at fault. */
+export function membersAtFault({ scope, nodes, node }: Incident): readonly string[] {
+	return node?.split(',') ?? (scope === 'node' ? nodes : []);
 }
 
 /** The names of the members on which it happens: those at fault, or else those that report it. */
@@ -56,12 +45,14 @@ export function hostsOf(incident: Incident): readonly string[] {
 	return atFault.length > 0 ? atFault : incident.nodes;
 }
 
-/** Undefined if it concerns every miner of its members. Some alarms name their miner only in the subject. */
+/** Undefined if it concerns every miner of its members. A fault of a whole member may name the miners that it hits first. */
 export function minersOf(incident: Incident): readonly string[] | undefined {
-	const { miners, subject } = incident;
-	// A fault of a whole member may name the miners that it hits first.
-	if (rowOf(incident)?.blames !== undefined) return undefined;
-	return miners ?? /^f0\d+(?=$|[ /])/.exec(subject)?.slice(0, 1);
+	return rowOf(incident)?.blames ? undefined : incident.miners;
+}
+
+/** Undefined if it names no storage path. */
+export function pathsOf({ path }: Incident): readonly string[] | undefined {
+	return path?.split(',');
 }
 
 /** An unknown side matches everything. */

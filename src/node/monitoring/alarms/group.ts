@@ -1,7 +1,9 @@
 /** A cause with its consequences. It is what the operator reads as one fault. */
 
-import type { Severity } from '../../../domain/alarms.ts';
+import { TEXTS } from '../../../domain/alarm-texts.ts';
+import type { Code, Severity } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
+import { minersText } from '../../../domain/miner-list.ts';
 import { countOf } from '../../../domain/text.ts';
 import type { Incident } from './incident.ts';
 
@@ -9,9 +11,6 @@ export interface Group {
 	readonly cause: Incident;
 	readonly consequences: readonly Incident[];
 }
-
-/** The miner in a command that accepts a list of miners. */
-const LISTED_MINER = /(?<=`poster-node (?:check|deadlines|faults|recover|sectors|sectors give-up) --miner )f0\d+/g;
 
 /** Critical groups come first. An incident whose cause is not listed forms its own group. */
 export function groupsOf(incidents: readonly Incident[]): Group[] {
@@ -26,18 +25,34 @@ export function severityOf({ cause, consequences }: Group): Severity {
 	return [cause, ...consequences].some(({ severity }) => severity === 'critical') ? 'critical' : 'warning';
 }
 
-/** The cause's fix, extended to the consequences that have the same code and so need the same repair. */
-export function fixOf({ cause, consequences }: Group): string {
-	const fixes = [...new Set([cause, ...consequences].flatMap(({ code, fix }) => (code === cause.code ? fix : [])))];
-	const others = countOf(fixes.length - 1, 'similar alarm');
-	return fixFor(fixes) ?? `${cause.fix} Do the same for ${others}: \`poster-node alerts show --all\` prints each fix.`;
+/** The cause, and the consequences that have the same code and so need the same repair. */
+export function alikeIn({ cause, consequences }: Group): readonly Incident[] {
+	return [cause, ...consequences.filter(({ code }) => code === cause.code)];
 }
 
-/** One text that replaces all the fixes. Undefined if they differ in more than the miner of their commands. */
-export function fixFor(fixes: readonly string[]): string | undefined {
-	if (new Set(fixes.map((fix) => fix.replace(LISTED_MINER, ''))).size > 1) return undefined;
-	const miners = new Set(fixes.flatMap((fix) => fix.match(LISTED_MINER) ?? []));
-	return fixes[0]?.replace(LISTED_MINER, [...miners].sort().join());
+/** One fix for all that are alike. */
+export function fixOf(group: Group): string {
+	const [{ cause }, alike] = [group, alikeIn(group)];
+	if (alike.every(({ fix }) => fix === cause.fix)) return cause.fix;
+	const { fleetFix = cause.fix } = cause;
+	if (alike.every((one) => one.fleetFix === fleetFix)) return fleetFix;
+	const others = countOf(alike.length - 1, 'similar alarm');
+	return `${cause.fix} Do the same for ${others}: \`poster-node alerts show --all\` prints each fix.`;
+}
+
+/** The incident that stands for the group. Members that are down together, or several losses, get one title. */
+export function leadOf(group: Group): Incident {
+	const [{ cause }, alike] = [group, alikeIn(group)];
+	const many = alike.length > 1 && Object.hasOwn(TEXTS, cause.code) ? TEXTS[cause.code as Code].many : undefined;
+	if (many === undefined) return cause;
+	const miners = [...new Set(alike.flatMap((one) => one.miners ?? []))].sort();
+	const names = alike.flatMap(({ node }) => node ?? []).sort();
+	const sites = [...new Set(alike.flatMap(({ site }) => site ?? []))];
+	const event = alike.every(({ ownSite }) => ownSite !== undefined)
+		? `The mesh is split between sites, and ${cause.ownSite} cannot reach ${sites.join(' and ')}`
+		: many(alike.length) + (sites.length === 1 ? ` at the site ${sites[0]}` : '');
+	const title = `${event}: ${names.length > 0 ? names.join(', ') : minersText(miners)}`;
+	return { ...cause, title, ...(miners.length > 0 && { miners }) };
 }
 
 /** The sectors that are at risk or faulty. The sum stays the same while the first kind turns into the second. */

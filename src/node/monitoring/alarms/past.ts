@@ -1,11 +1,12 @@
 /** Tells past events from current problems. The core keeps a partition's alarms until it drops the partition. */
+
 import { minerAddress } from '../../../codec/address.ts';
 import type { CoreReader, PartitionView } from '../../../core/reader.ts';
+import type { Alarm } from '../../../domain/alarms.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { AnyAlarm } from '../../base/runtime/alarms.ts';
-import { componentOf, endingOf } from './faults.ts';
+import { endingOf } from './faults.ts';
 import type { Incident } from './incident.ts';
 
 type Core = Pick<CoreReader, 'epoch' | 'partition' | 'partitions' | 'outcomeOf'>;
@@ -19,7 +20,7 @@ export class Past {
 		this.#core = core;
 	}
 
-	hasAlarm(alarm: AnyAlarm): boolean {
+	hasAlarm(alarm: Alarm): boolean {
 		const partition = this.#core.partition(alarm.subject as WorkId);
 		return partition !== undefined && this.#isOver(alarm, partition);
 	}
@@ -29,10 +30,10 @@ export class Past {
 	 * incident may concern a recovery, which has the same subject as the deadline's last proof.
 	 */
 	hasIncident(incident: Incident): boolean {
-		if (!['close', 'event'].includes(endingOf(incident)) || componentOf(incident) === 'message') return false;
+		if (!['close', 'event'].includes(endingOf(incident)) || incident.component === 'message') return false;
 		const partitions = this.#core
 			.partitions()
-			.filter(({ item }) => incident.subject === `${minerAddress(item.miner)} deadline ${item.deadline}`);
+			.filter(({ item }) => item.deadline === incident.deadline && incident.miners?.includes(minerAddress(item.miner)));
 		return partitions.length > 0 && partitions.every((partition) => this.#isOver(incident, partition));
 	}
 

@@ -1,4 +1,4 @@
-/** Turns alarms into incidents and notifications. Nothing on the path of a proof waits for it. */
+/** The last stage of monitoring: it keeps the receivers up to date. Nothing on the path of a proof waits for it. */
 
 import type { Severity } from '../../../domain/alarms.ts';
 import { PosterError } from '../../../domain/errors.ts';
@@ -7,27 +7,29 @@ import { limits } from '../../../domain/limits.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { AnyAlarm } from '../../base/runtime/alarms.ts';
 import type { Incident } from '../alarms/incident.ts';
-import { Journal, type JournalPorts } from './journal.ts';
-import { MeshAlarms, type MeshStatus, type Observation } from '../alarms/mesh-alarms.ts';
+import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import type { InTurn } from '../observations/members/members.ts';
+import type { Judgment } from '../verdict/judge.ts';
+import { Journal, type JournalPorts } from './journal.ts';
 import { type Notification, withVerdicts } from './notification.ts';
 import { Notifier } from './notifier.ts';
 import { RECEIPTS, Receipts } from './receipts.ts';
 import type { Receiver } from './receivers.ts';
 import { type Silence, Silences } from './silences.ts';
-import type { MinerVerdict, VerdictSource } from './verdicts.ts';
 
-export interface AlertsOptions extends Needs<'clock' | 'metrics'>, JournalPorts {
+/** What the earlier stages have found. */
+export type Status = MeshStatus & Judgment;
+
+export interface AlertsOptions extends Needs<'clock' | 'metrics' | 'alarms'>, JournalPorts {
 	readonly self: NodeId;
 	readonly values: Pick<SharedValues, 'publish' | 'retract' | 'list'>;
 	readonly config: Pick<Config['alerts'], 'heartbeatMs' | 'minSeverity'>;
 	readonly receivers: readonly Receiver[];
-	readonly observe: () => Observation;
+	readonly latest: () => Status;
 	readonly inTurn: InTurn;
-	/** True if other members notify the receiver for this node, which cannot record its own deliveries. */
-	readonly isRelieved?: (receiver: string) => boolean;
+	/** False if this node must leave the receiver to the other members. */
+	readonly maySend: (receiver: string) => boolean;
 }
 
 export interface ReceiverRow {
@@ -37,8 +39,7 @@ export interface ReceiverRow {
 	readonly deliveredWallMs: number | null;
 }
 
-export interface AlertsReport extends Pick<MeshStatus, 'incidents' | 'notifiers'> {
-	readonly verdicts: readonly MinerVerdict[];
+export interface AlertsReport extends Judgment, Pick<MeshStatus, 'notifiers'> {
 	/** The acks and mutes that are in force. */
 	readonly silences: readonly Silence[];
 	/** This node's receivers. */
@@ -57,20 +58,15 @@ interface Channel {
 export class Alerts {
 	readonly silences: Silences;
 	readonly #options: AlertsOptions;
-	readonly #mesh: MeshAlarms;
 	readonly #journal: Journal;
 	#channels: readonly Channel[] = [];
 	#config: AlertsOptions['config'];
-	#verdicts: VerdictSource = { list: () => [], severityOf: () => undefined };
 	#heartbeatMs = 0;
-	#isCalm = false;
 
 	constructor(options: AlertsOptions) {
 		const { self, clock, values, receivers } = options;
 		this.#options = options;
 		this.#config = options.config;
-		const notifies = (): boolean => this.notified().length > 0;
-		this.#mesh = new MeshAlarms({ self, clock, values, notifies });
 		this.#journal = new Journal(options);
 		this.silences = new Silences(values, clock);
 		this.configure(options.config, receivers);
@@ -106,15 +102,17 @@ export class Alerts {
 		return this.#channels.flatMap(({ receiver, notifier }) => (notifier === undefined ? [] : receiver.id));
 	}
 
-	/** Verdicts depend on incidents, so they start later. They adjust severities and go into notifications. */
-	follow(verdicts: VerdictSource): void {
-		this.#verdicts = verdicts;
-	}
-
+	/** It changes nothing. An ack or a mute shows at once. */
 	report(): AlertsReport {
-		const { incidents, notifiers } = this.#update(this.#options.observe());
+		const { incidents, notifiers, verdicts } = this.#options.latest();
 		const receivers = this.#channels.map(({ row }) => row);
-		return { incidents, notifiers, receivers, verdicts: this.#verdicts.list(), silences: this.silences.list() };
+		return {
+			incidents: this.silences.apply(incidents),
+			notifiers,
+			receivers,
+			verdicts,
+			silences: this.silences.list(),
+		};
 	}
 
 	/** Sends a test notification to each of this node's receivers. Rejects `alerts-off`. */
@@ -126,6 +124,7 @@ export class Alerts {
 			code: 'test',
 			// Alertmanager would not notify again for equal labels.
 			subject: new Date(sinceWallMs).toISOString(),
+			component: null,
 			severity: this.#config.minSeverity,
 			scope: 'node',
 			nodes: [node],
@@ -149,67 +148,51 @@ export class Alerts {
 		const send: Receiver['send'] = (notifications) => this.#send(channel, notifications);
 		const minSeverity = (): Severity => this.#config.minSeverity;
 		channel.receipts = new Receipts(values, self, receiver.id, inTurn);
-		channel.notifier = new Notifier({ kind: receiver.kind, send }, channel.receipts, self, clock, minSeverity);
+		const isReady = (): boolean => channel.receiver.isReady();
+		channel.notifier = new Notifier({ kind: receiver.kind, isReady, send }, channel.receipts, self, clock, minSeverity);
 		return channel;
 	}
 
-	/** True if the last update found no incident, no absent member and no member that has just started. */
-	isCalm(): boolean {
-		return this.#isCalm;
-	}
-
-	/** True if time alone can change the incidents or make a request to a receiver due. */
+	/** True if time alone can make a request to a receiver due soon. */
 	isWaiting(): boolean {
-		return !this.#isCalm || this.#channels.length > 0;
+		const isHeartbeatNear = this.#heartbeatMs - this.#options.clock.now() <= limits.refreshMs;
+		return this.#channels.some(({ notifier }) => notifier?.isBusy ?? isHeartbeatNear);
 	}
 
-	/**
-	 * Call this after each change, and every `limits.alertTickMs` while it is waiting. Calls may overlap, so that a slow
-	 * receiver delays no other.
-	 */
+	/** Call this after each pass of the earlier stages. Calls may overlap, so that a slow receiver delays no other. */
 	async notify(): Promise<void> {
-		const { clock, observe, isRelieved } = this.#options;
-		const observation = observe();
-		const mesh = this.#update(observation);
+		const { clock, latest, maySend } = this.#options;
+		const mesh = { ...latest(), incidents: this.report().incidents };
 		this.#journal.update(mesh.incidents);
-		if (observation.synced) this.silences.endAcks(mesh);
-		// The other members ignore a node that was removed, so all that it sees is wrong.
-		const isMember = observation.roster.peers.some(({ id }) => id === this.#options.self);
+		if (mesh.synced) this.silences.endAcks(mesh);
 		const isHeartbeatDue = clock.now() >= this.#heartbeatMs;
 		if (isHeartbeatDue) this.#heartbeatMs = clock.now() + this.#config.heartbeatMs;
+		this.#reportFailures();
 		await Promise.all(
 			this.#channels.map(async (channel) => {
 				const { notifier, receiver } = channel;
 				if (notifier === undefined && isHeartbeatDue) await this.#send(channel, []);
 				const incidents = mesh.incidents.filter(
-					({ code, subject }) => code !== 'alert-delivery' || subject !== receiver.label,
+					({ code, subject, hasNoStake }) => !hasNoStake && (code !== 'alert-delivery' || subject !== receiver.label),
 				);
-				// Before the first sync, this node lacks the receipts of the other senders.
-				if (observation.synced && isMember && !isRelieved?.(receiver.id)) await notifier?.tick({ ...mesh, incidents });
+				if (mesh.synced && maySend(receiver.id)) await notifier?.tick({ ...mesh, incidents });
 			}),
 		);
 	}
 
-	#update(observation: Observation): MeshStatus {
-		const undelivered = this.#channels
-			.filter(({ failures, notifier }) => failures >= limits.alertFailures && (notifier?.isFailing ?? true))
-			.map(
-				({ row }): AnyAlarm => ({
-					code: 'alert-delivery',
-					subject: row.receiver,
-					facts: { reason: row.error ?? '' },
-				}),
-			);
-		const alarms = [...observation.alarms, ...undelivered];
-		const mesh = this.#mesh.update({ ...observation, alarms }, this.#verdicts);
-		this.#isCalm = mesh.incidents.length + mesh.impending.length + mesh.starting.size === 0;
-		return { ...mesh, incidents: this.silences.apply(mesh.incidents) };
+	/** A receiver that fails is an observation like any other. */
+	#reportFailures(): void {
+		const failing = this.#channels.filter(
+			({ failures, notifier }) => failures >= limits.alertFailures && (notifier?.isFailing ?? true),
+		);
+		const facts = failing.map(({ row }) => [row.receiver, { reason: row.error ?? '' }] as const);
+		this.#options.alarms.replace('alert-delivery', new Map(facts));
 	}
 
 	async #send(channel: Channel, notifications: readonly Notification[]): Promise<string | null> {
-		const { clock, log, metrics } = this.#options;
+		const { clock, log, metrics, latest } = this.#options;
 		const { kind, label } = channel.receiver;
-		const error = await channel.receiver.send(notifications.map((one) => withVerdicts(one, this.#verdicts.list())));
+		const error = await channel.receiver.send(notifications.map((one) => withVerdicts(one, latest().verdicts)));
 		metrics.count('poster_alert_requests_total', { kind, outcome: error === null ? 'ok' : 'failed' });
 		if (error !== null && error !== channel.row.error) log.warn({ receiver: label, reason: error }, 'cannot notify');
 		channel.failures = error === null ? 0 : channel.failures + 1;

@@ -2,10 +2,10 @@
 import { limits } from '../../../domain/limits.ts';
 import { minersText } from '../../../domain/miner-list.ts';
 import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
-import { membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
+import { isLoss, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
-import type { MinerVerdict } from './verdicts.ts';
+import type { Verdict } from '../verdict/api.ts';
 
 export interface Notification {
 	readonly status: 'firing' | 'resolved';
@@ -19,18 +19,18 @@ export interface Notification {
 	readonly isRepeat?: boolean;
 	/** The incident that explains a loss. */
 	readonly cause?: Incident | undefined;
-	readonly verdicts?: readonly MinerVerdict[];
+	readonly verdicts?: readonly Verdict[];
 }
 
 /** Adds the verdicts of the affected miners. Their power and time left replace the incident's own, and the fix covers them all. */
-export function withVerdicts(notification: Notification, all: readonly MinerVerdict[]): Notification {
+export function withVerdicts(notification: Notification, all: readonly Verdict[]): Notification {
 	const { status, incident, consequences = [] } = notification;
 	if (status === 'resolved') return notification;
 	const group = [incident, ...consequences];
 	const isListed = (ids: readonly string[]): boolean => group.some(({ id }) => ids.includes(id));
 	const verdicts = all.filter(({ causes, warnings }) => isListed([...causes, ...warnings]));
 	const endangered = verdicts.filter(({ causes }) => isListed(causes));
-	const known = (key: 'powerBytes' | 'epochsLeft', from: readonly (MinerVerdict | Incident)[]): number[] =>
+	const known = (key: 'powerBytes' | 'epochsLeft', from: readonly (Verdict | Incident)[]): number[] =>
 		from.flatMap((one) => one[key] ?? []);
 	const total = known('powerBytes', endangered).reduce((sum, bytes) => sum + bytes, 0);
 	const powerBytes = total || Math.max(0, ...known('powerBytes', group));
@@ -65,7 +65,10 @@ export function bodyLines({ incident, cause, consequences = [], grownTo, verdict
 		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
 		...omittedLines([incident, ...consequences]),
 		...verdictLines(verdicts),
-		...consequenceLines('Also', consequences),
+		...consequenceLines(
+			'Also',
+			consequences.filter(({ code }) => incident.title === undefined || code !== incident.code || isLoss(incident)),
+		),
 	].filter((line) => line !== '');
 }
 
@@ -83,7 +86,7 @@ export function consequenceGroups(consequences: readonly Incident[]): Incident[]
 export function consequenceText(incidents: readonly Incident[]): string {
 	const [first, ...others] = incidents as [Incident, ...Incident[]];
 	const miners = [...new Set(incidents.flatMap((one) => minersOf(one) ?? []))].sort();
-	const isByMiner = miners.length > 1 && others.length > 0 && incidents.every((one) => one.subject.startsWith('f0'));
+	const isByMiner = miners.length > 1 && others.length > 0 && incidents.every((one) => one.miners?.length === 1);
 	const more = others.length > 0 ? `, and ${others.length} more` : '';
 	const head = isByMiner ? `${first.summary}: ${minersText(miners)}` : headline(first) + more;
 	if (first.code === 'proof-held') return `${head}. ${first.detail} ${fixOf({ cause: first, consequences: others })}`;
@@ -101,7 +104,7 @@ export function omittedLines(incidents: readonly Incident[]): string[] {
 }
 
 /** One line for each state. */
-function verdictLines(verdicts: readonly MinerVerdict[]): string[] {
+function verdictLines(verdicts: readonly Verdict[]): string[] {
 	const worstFirst = verdicts.toSorted((a, b) => Number(b.state === 'at-risk') - Number(a.state === 'at-risk'));
 	const groups = Map.groupBy(worstFirst, ({ state, requestsOnly }) =>
 		state === 'safe' && requestsOnly ? 'ready' : state,
@@ -110,14 +113,14 @@ function verdictLines(verdicts: readonly MinerVerdict[]): string[] {
 		const miners = minersText(group.map(({ miner }) => miner));
 		const subject = `${miners} ${group.length === 1 ? 'is' : 'are'}`;
 		if (state === 'ready') return `The mesh can still serve the requests of ${miners}.`;
-		if (state !== 'at-risk')
-			return state === 'safe' ? `${subject} still safe.` : `It is unknown whether ${subject} safe.`;
+		if (state === 'safe') return `${subject} still safe.`;
 		const powerBytes = group.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
 		const leftMs = Math.min(...group.flatMap((one) => one.leftMs ?? []));
 		const figures = [
 			...(powerBytes === 0 ? [] : [`${powerText(powerBytes)} of power`]),
 			...(leftMs === Infinity ? [] : [`${coarseDuration(Math.max(0, leftMs))} left`]),
 		];
-		return `${subject} at risk${figures.length === 0 ? '' : `: ${figures.join(', ')}`}.`;
+		const claim = state === 'at-risk' ? `${subject} at risk` : `It is unknown whether ${subject} safe`;
+		return `${claim}${figures.length === 0 ? '' : `: ${figures.join(', ')}`}.`;
 	});
 }

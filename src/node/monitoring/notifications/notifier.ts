@@ -7,11 +7,13 @@ import type { Severity } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { isAftermath } from '../alarms/faults.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { type Change, Changes } from './changes.ts';
 import type { Notification } from './notification.ts';
 import type { Receipt, ReceiptBody, Receipts } from './receipts.ts';
 import type { Receiver } from './receivers.ts';
+import { stateOf, wasSent } from './transitions.ts';
 
 interface Pending extends Change {
 	readonly sinceMs: number;
@@ -22,13 +24,14 @@ interface Pending extends Change {
 }
 
 export class Notifier {
-	readonly #receiver: Pick<Receiver, 'kind' | 'send'>;
+	readonly #receiver: Pick<Receiver, 'kind' | 'send' | 'isReady'>;
 	readonly #receipts: Receipts;
 	readonly #self: NodeId;
 	readonly #clock: Clock;
 	readonly #minSeverity: () => Severity;
 	readonly #pending = new Map<string, Pending>();
 	#isSending = false;
+	#hasFiring = false;
 	#failures = 0;
 	#retryMs = 0;
 	#refreshMs = 0;
@@ -36,7 +39,7 @@ export class Notifier {
 	#progressMs = 0;
 
 	constructor(
-		receiver: Pick<Receiver, 'kind' | 'send'>,
+		receiver: Pick<Receiver, 'kind' | 'send' | 'isReady'>,
 		receipts: Receipts,
 		self: NodeId,
 		clock: Clock,
@@ -54,7 +57,12 @@ export class Notifier {
 		return this.#failures > 0;
 	}
 
-	/** Makes at most one request, which keeps a burst of incidents within the rate limits of chat services. */
+	/** True while a change waits, or Alertmanager holds an alert that must be repeated. */
+	get isBusy(): boolean {
+		return this.#pending.size > 0 || this.#hasFiring;
+	}
+
+	/** Sends at most one notification, the most urgent. */
 	async tick(mesh: MeshStatus): Promise<void> {
 		const now = this.#clock.now();
 		const { senders, newest } = this.#receipts.read(this.#clock.wallMs());
@@ -67,17 +75,20 @@ export class Notifier {
 		this.#enqueue(changes.list.filter(isOurs), newest, rank, mesh);
 		// Alertmanager expects firing alerts to be repeated, and merges those with equal labels.
 		const firing = this.#receiver.kind === 'alertmanager' ? changes.firing : [];
+		this.#hasFiring = firing.length > 0;
 
 		const due = [...this.#pending.values()].filter((change) => {
 			if (change.isForAuthor && authorOf(change) === this.#self) return now >= change.dueMs;
 			return rank < limits.alertSenders && now >= Math.max(change.dueMs, this.#progressMs) + rank * limits.alertTurnMs;
 		});
 		const requestOf = (change: Change): Notification[] => this.#request(change, newest);
-		const toSend = due.filter((change) => requestOf(change).length > 0);
+		const toSend = due
+			.filter((change) => requestOf(change).length > 0)
+			.sort((a, b) => rankOf(a, mesh) - rankOf(b, mesh));
 		if (this.#isSending) return;
 		for (const note of due) if (!toSend.includes(note)) this.#record(note);
 		if (firing.length === 0 && !this.#pending.values().some(({ dueMs }) => dueMs <= now)) this.#failures = 0;
-		if (this.isFailing && now < this.#retryMs) return;
+		if ((this.isFailing && now < this.#retryMs) || !this.#receiver.isReady()) return;
 		// Rotate after a failure, so that a notification that the receiver rejects does not block the others.
 		const next = toSend[this.#failures % toSend.length];
 		if (next !== undefined) {
@@ -119,16 +130,16 @@ export class Notifier {
 		if (kind === 'note') return [];
 		const { incident, grownTo } = receipt;
 		const old = newest.get(incident.id);
+		const isFiring = wasSent(old) && stateOf(old) !== 'silenced';
 		const notification: Notification = {
 			status: kind === 'fire' ? 'firing' : 'resolved',
 			incident,
 			cause,
 			consequences,
 			grownTo,
-			isRepeat: old?.status === 'firing' && old.quiet === undefined && old.incident.severity === incident.severity,
+			isRepeat: isFiring && old.incident.severity === incident.severity,
 		};
 		if (this.#receiver.kind !== 'alertmanager') return kind === 'silence' ? [] : [notification];
-		const isFiring = old?.status === 'firing' && old.quiet === undefined;
 		if (kind !== 'fire') return isFiring ? [notification] : [];
 		// Alertmanager would keep the alert with the old labels firing beside the new one.
 		const isReplaced = isFiring && (old.incident.severity !== incident.severity || old.grownTo !== grownTo);
@@ -158,6 +169,13 @@ export class Notifier {
 		this.#failures++;
 		return false;
 	}
+}
+
+/** What can still be repaired comes first, critical before warning. Then come past events, and resolves last. */
+function rankOf({ kind, receipt: { incident } }: Change, { incidents }: MeshStatus): number {
+	if (kind !== 'fire') return 3;
+	if (isAftermath(incident) || !incidents.some(({ id }) => id === incident.id)) return 2;
+	return incident.severity === 'critical' ? 0 : 1;
 }
 
 function bodyOf({ author: _author, wallMs: _wallMs, ...body }: Receipt): ReceiptBody {

@@ -6,25 +6,24 @@
 import { z } from 'zod';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { fitStatement, wallMs } from '../../base/messaging/bounds.ts';
 import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
-import { fitStatement, incidentSchema, wallMs } from '../alarms/incident.ts';
+import { incidentSchema } from '../alarms/incident.ts';
 import type { InTurn } from '../observations/members/members.ts';
 
 const receiptSchema = z.object({
 	status: z.enum(['firing', 'resolved']),
 	incident: incidentSchema,
 	wallMs,
-	/**
-	 * Why the receiver does not hold the incident as firing. `covered`: it got the cause. `unsent`: an ack or a mute came
-	 * first. `silenced`: one came after the delivery. Earlier releases see a delivery, so they send nothing either.
-	 */
+	/** This and `leftFaults` encode the state (transitions.ts). Releases that lack them see a delivery, and send nothing. */
 	quiet: z.enum(['covered', 'unsent', 'silenced']).optional(),
 	/** The number of affected sectors, against which growth is measured. */
 	sectors: z.number().optional(),
 	/** The same number, if the last delivery reported growth. */
 	grownTo: z.number().optional(),
-	/** The incident has ended by leaving faulty sectors. It is resolved when they recover. */
 	leftFaults: z.boolean().optional(),
+	/** The ids of the other losses that the notification has reported. */
+	joined: z.array(z.hex().length(16)).max(limits.incidents).optional(),
 });
 type OwnReceipt = z.infer<typeof receiptSchema>;
 export type ReceiptBody = Omit<OwnReceipt, 'wallMs'>;

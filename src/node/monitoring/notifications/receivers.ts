@@ -14,6 +14,9 @@ import { formatOf, timestamp, type WebhookRequest } from './webhook-formats.ts';
 
 const REFUSAL_BYTES = 16_384;
 const ACCEPTED = { errcode: 0, code: 0, ok: true };
+const seconds = z.object({ retry_after: z.number() }).transform(({ retry_after }) => retry_after);
+/** Telegram and Discord name the pause in the body. */
+const RetryAfter = seconds.or(z.object({ parameters: seconds }).transform(({ parameters }) => parameters));
 const Refusal = z
 	.object({
 		errcode: z.coerce.number().int().catch(0),
@@ -32,6 +35,8 @@ export interface Receiver {
 	readonly server: string;
 	/** Names the receiver without its credentials, path or query. */
 	readonly label: string;
+	/** False while a request would exceed the service's rate limit, or come before the time that it has asked for. */
+	isReady(): boolean;
 	/** Resolves with the cause of a failure, or with null. A heartbeat takes no notifications. */
 	send(notifications: readonly Notification[]): Promise<string | null>;
 }
@@ -64,18 +69,23 @@ export function httpReceiver(kind: ReceiverKind, address: string, options: Recei
 		url.password = '';
 	}
 	if (kind === 'alertmanager') url.pathname = url.pathname.replace(/(\/api\/v[12](\/alerts)?)?\/*$/, '/api/v2/alerts');
+	const { requires, requests, pauseMs = 0 } = formatOf(url);
+	let readyMs = 0;
+	const pause = (ms: number): void => {
+		readyMs = Math.max(readyMs, options.clock.now() + Math.min(ms, limits.alertRetryAfterMs));
+	};
 	const post = (body: object, query: WebhookRequest['query'] = {}): Promise<string | null> => {
 		const target = new URL(url);
 		for (const [name, value] of Object.entries(query)) target.searchParams.set(name, value);
-		return request(target, { method: 'POST', headers, body: JSON.stringify(body) }, options);
+		pause(pauseMs);
+		return request(target, { method: 'POST', headers, body: JSON.stringify(body) }, options, pause);
 	};
-	const { requires, requests } = formatOf(url);
 	// The fragment holds what the service takes outside the URL. `fetch` never sends it.
 	const fragment = new URLSearchParams(url.hash.slice(1).replaceAll('+', '%2B'));
 	for (const secret of fragment.values()) registerSecret(secret);
 	const settings = new URLSearchParams([...fragment, ...url.searchParams]);
 	const send: Receiver['send'] = async (notifications) => {
-		if (kind === 'heartbeat') return request(url, { headers }, options);
+		if (kind === 'heartbeat') return request(url, { headers }, options, pause);
 		if (kind === 'alertmanager') return post(notifications.map((one) => alertmanagerAlert(one, options)));
 		if (requires !== undefined && !settings.get(requires[0])) return `its URL must end with ${requires[1]}`;
 		const context = { network: options.network, wallMs: options.clock.wallMs(), settings };
@@ -86,17 +96,24 @@ export function httpReceiver(kind: ReceiverKind, address: string, options: Recei
 		return null;
 	};
 	const label = `${kind} ${url.host}`;
-	return { kind, id: hash('sha256', `${kind} ${url.href}`).slice(0, 16), server: label, label, send };
+	const isReady = (): boolean => options.clock.now() >= readyMs;
+	return { kind, id: hash('sha256', `${kind} ${url.href}`).slice(0, 16), server: label, label, isReady, send };
 }
 
 /** Returns only a status or an error code, because a response or an error message may quote the URL. */
-async function request(url: URL, init: RequestInit, { clock, http, signal }: ReceiverOptions): Promise<string | null> {
+async function request(
+	url: URL,
+	init: RequestInit,
+	{ clock, http, signal }: ReceiverOptions,
+	pause: (ms: number) => void,
+): Promise<string | null> {
 	const exchange = async (late: AbortSignal): Promise<string | null> => {
 		// A followed redirect would turn the POST into a GET and lose the notification.
 		const response = await http.fetch(url, { ...init, redirect: 'manual', signal: late });
-		if (response.ok && init.method === 'POST') return refusalIn(await shortBody(response));
-		await response.body?.cancel();
-		return response.ok ? null : `the receiver answered HTTP ${response.status}`;
+		const body = parseJson(await shortBody(response));
+		if (response.ok) return init.method === 'POST' ? refusalIn(body) : null;
+		pause(retryAfterMs(response.headers.get('retry-after'), body, clock.wallMs()));
+		return `the receiver answered HTTP ${response.status}`;
 	};
 	try {
 		return await withTimeout(clock, { signal, timeoutMs: limits.alertRequestMs }, exchange, 'alert-timeout');
@@ -109,11 +126,17 @@ async function request(url: URL, init: RequestInit, { clock, http, signal }: Rec
 }
 
 /** Chat services report a refusal in the body of an HTTP 200. Some other receivers repeat their HTTP status as `code`. */
-function refusalIn(body: string): string | null {
-	const { errcode, code, ok } = Refusal.parse(parseJson(body));
+function refusalIn(body: unknown): string | null {
+	const { errcode, code, ok } = Refusal.parse(body);
 	const failed = errcode || (code >= 200 && code < 300 ? 0 : code);
 	if (failed !== 0) return `the receiver refused the notification with code ${failed}`;
 	return ok ? null : 'the receiver refused the notification';
+}
+
+/** The header has seconds or a date (RFC 9110). */
+function retryAfterMs(header: string | null, body: unknown, wallMs: number): number {
+	if (header === null) return 1000 * (RetryAfter.safeParse(body).data ?? 0);
+	return 1000 * Number(header) || Date.parse(header) - wallMs || 0;
 }
 
 function parseJson(text: string): unknown {

@@ -7,10 +7,11 @@ import { z } from 'zod';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { fitStatement, shownText as text, wallMs } from '../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import { isLoss, membersAtFault } from '../alarms/faults.ts';
 import { type Group, groupsOf, hasGrown, sectorsOf, severityOf } from '../alarms/group.ts';
-import { fitStatement, type Incident, incidentSchema, text, wallMs } from '../alarms/incident.ts';
+import { type Incident, incidentFields } from '../alarms/incident.ts';
 import { hasEnded, type MeshStatus } from '../alarms/mesh-alarms.ts';
 
 export const silenceSchema = z.object({
@@ -21,7 +22,7 @@ export const silenceSchema = z.object({
 	node: text.optional(),
 	code: text.optional(),
 	/** The incident of an ack, with the severity and the sectors of its group at that time. */
-	incident: incidentSchema
+	incident: incidentFields
 		.pick({ code: true, subject: true, severity: true, scope: true, nodes: true, summary: true, count: true })
 		.optional(),
 	reason: text,
@@ -55,9 +56,13 @@ export class Silences {
 		this.#clock = clock;
 	}
 
+	/** Takes in what the members have published. */
+	sync(): void {
+		this.#merge(this.#values.list(SILENCES).flatMap(({ value }) => value));
+	}
+
 	/** Those in force, the first to expire first. */
 	list(): Silence[] {
-		this.#merge(this.#values.list(SILENCES).flatMap(({ value }) => value));
 		const now = this.#clock.wallMs();
 		return [...this.#known.values()]
 			.filter((one) => one.untilWallMs > now)

@@ -20,21 +20,26 @@ interface Format {
 	readonly path: RegExp;
 	/** A setting without which the service refuses every request, and how to add it. */
 	readonly requires?: readonly [setting: string, example: string];
+	/** The pause after each request. It leaves room below the service's rate limit for a second sender. */
+	readonly pauseMs?: number;
 	readonly requests: (notification: Notification, context: FormatContext) => readonly WebhookRequest[];
 }
 
 /** The longest texts that the services accept, or less. Some count characters, which take at least a byte each. */
 const TEXT_BYTES = { pagerDutySummary: 1_024, discord: 1_990, weCom: 2_048, others: 4_096 };
+/** DingTalk, WeCom and Telegram's groups allow 20 messages a minute, and a Discord channel 30. The others allow one a second. */
+const SLOW = 4_000;
+const FAST = 1_500;
 const CUT = '…\n';
 
 const FORMATS: readonly Format[] = [
-	{ path: /\/v2\/enqueue$/, requires: ['routing_key', '#routing_key=KEY'], requests: pagerDuty },
-	{ path: /\/bot\d+:[\w-]+\/sendMessage$/i, requires: ['chat_id', '?chat_id=ID'], requests: telegram },
-	{ path: /\/services\/T\w+\/B\w+\/\w+$/, requests: slack },
-	{ path: /\/api(\/v\d+)?\/webhooks\/\d+\/[\w-]+$/, requests: discord },
-	{ path: /\/open-apis\/bot\/v2\/hook\/[\w-]+$/, requests: feishu },
-	{ path: /\/robot\/send$/, requests: dingTalk },
-	{ path: /\/cgi-bin\/webhook\/send$/, requests: weCom },
+	{ path: /\/v2\/enqueue$/, requires: ['routing_key', '#routing_key=KEY'], pauseMs: FAST, requests: pagerDuty },
+	{ path: /\/bot\d+:[\w-]+\/sendMessage$/i, requires: ['chat_id', '?chat_id=ID'], pauseMs: SLOW, requests: telegram },
+	{ path: /\/services\/T\w+\/B\w+\/\w+$/, pauseMs: FAST, requests: slack },
+	{ path: /\/api(\/v\d+)?\/webhooks\/\d+\/[\w-]+$/, pauseMs: SLOW, requests: discord },
+	{ path: /\/open-apis\/bot\/v2\/hook\/[\w-]+$/, pauseMs: FAST, requests: feishu },
+	{ path: /\/robot\/send$/, pauseMs: SLOW, requests: dingTalk },
+	{ path: /\/cgi-bin\/webhook\/send$/, pauseMs: SLOW, requests: weCom },
 ];
 
 export function formatOf({ pathname }: URL): Omit<Format, 'path'> {
@@ -85,19 +90,19 @@ function pagerDuty(notification: Notification, { network, settings }: FormatCont
 
 /** Without `parse_mode`, Telegram interprets no markup. */
 function telegram(notification: Notification, { settings }: FormatContext): readonly WebhookRequest[] {
-	return [{ body: { chat_id: settings.get('chat_id'), text: fit(notificationText(notification), TEXT_BYTES.others) } }];
+	return [{ body: { chat_id: settings.get('chat_id'), text: fit(chatText(notification), TEXT_BYTES.others) } }];
 }
 
 /** Slack interprets `<!channel>` and `<URL|label>` even without `mrkdwn`. */
 function slack(notification: Notification): readonly WebhookRequest[] {
-	const shown = fit(notificationText(notification), TEXT_BYTES.others);
+	const shown = fit(chatText(notification), TEXT_BYTES.others);
 	const text = shown.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
 	return [{ body: { text, mrkdwn: false } }];
 }
 
 /** A code block keeps Markdown from applying. Without `wait`, Discord reports success before it has saved the message. */
 function discord(notification: Notification): readonly WebhookRequest[] {
-	const text = fit(notificationText(notification).replace(/`(?=`)/g, '` '), TEXT_BYTES.discord);
+	const text = fit(chatText(notification).replace(/`(?=`)/g, '` '), TEXT_BYTES.discord);
 	return [{ body: { content: `\`\`\`\n${text}\n\`\`\``, allowed_mentions: { parse: [] } }, query: { wait: 'true' } }];
 }
 
@@ -111,12 +116,17 @@ function feishu(notification: Notification, { wallMs, settings }: FormatContext)
 function dingTalk(notification: Notification, { wallMs, settings }: FormatContext): readonly WebhookRequest[] {
 	const secret = settings.get('secret');
 	const query = secret === null ? {} : { timestamp: String(wallMs), sign: hmac(secret, `${wallMs}\n${secret}`) };
-	const content = fit(notificationText(notification), TEXT_BYTES.others);
+	const content = fit(chatText(notification), TEXT_BYTES.others);
 	return [{ body: { msgtype: 'text', text: { content } }, query }];
 }
 
 function weCom(notification: Notification): readonly WebhookRequest[] {
 	return [{ body: { msgtype: 'text', text: { content: untagged(notification, TEXT_BYTES.weCom) } } }];
+}
+
+/** A bot with a keyword filter needs a word that is in every message. */
+function chatText(notification: Notification): string {
+	return `poster-node ${notificationText(notification)}`;
 }
 
 function hmac(key: string, text: string): string {
@@ -125,7 +135,7 @@ function hmac(key: string, text: string): string {
 
 /** Feishu and WeCom mention users by tags, and have no escape for them. */
 function untagged(notification: Notification, bytes: number): string {
-	return fit(notificationText(notification).replace(/<(?=\S)/g, '< '), bytes);
+	return fit(chatText(notification).replace(/<(?=\S)/g, '< '), bytes);
 }
 
 /** Cuts a long text before its last line, which holds the fix. */

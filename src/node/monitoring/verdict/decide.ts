@@ -2,14 +2,17 @@
 
 import type { Severity } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { brokenBy, componentOf, isAftermath, minersOf, stoppedRoles } from '../alarms/faults.ts';
+import { COMPONENTS, type Dependencies } from '../../../domain/path.ts';
+import { brokenBy, isAftermath, stoppedRoles } from '../alarms/faults.ts';
+import { leadOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
-import type { MinerSummary } from '../observations/sectors/api.ts';
 import type { Verdict } from './api.ts';
-import { allOf, type Check, type Doubt, type Unknown, unknown } from './path/checks.ts';
+import { allOf, type Check, doubtsIn } from './path/checks.ts';
+import { type Doubt, type Evidence, type Unknown, unknown } from './path/evidence.ts';
 import { MinerPath } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed, type Situation } from './path/situation.ts';
-import { provesOnRequest, wholePath } from './whole-path.ts';
+import { stakesOf } from './stakes.ts';
+import { mayBeProvenElsewhere, provesOnRequest, wholePath } from './whole-path.ts';
 
 export interface Standing {
 	readonly inRoster: boolean;
@@ -24,8 +27,10 @@ export interface Standing {
 
 export interface Decision {
 	readonly verdict: Verdict;
-	/** The faults of single members, by incident id. Null while the path cannot tell whether they are covered. */
+	/** What each incident means for this miner, by id. Null while the path cannot tell whether a spare covers it. */
 	readonly severities: ReadonlyMap<string, Severity | null>;
+	/** False for a miner without live sectors. */
+	readonly hasStake: boolean;
 	/** The verdict is unknown, and the operator has not chosen that. */
 	readonly isBlind: boolean;
 }
@@ -34,74 +39,106 @@ type ById = ReadonlyMap<string, Incident>;
 
 /** The operator has chosen these, or hears of them through another alarm. */
 const KNOWN_DOUBTS: readonly Doubt[] = ['rehearsal-off', 'earlier-release', 'no-adapter', 'no-sectors'];
+const UNCONFIRMED = unknown('unconfirmed', 'A part of the proving path fails.', 'Run `poster-node alerts`.');
+const NO_STAKES = { powerBytes: null, epochsLeft: null, leftMs: null };
 const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
 
 const isMemberFault = (incident: Incident): boolean => stoppedRoles(incident) !== undefined;
 /** Proving goes on, so it has no power or time of its own. */
-const sparesPower = (incident: Incident): boolean => componentOf(incident) === 'debt';
+const sparesPower = (incident: Incident): boolean => incident.component === 'debt';
+
+const traitsOf = ({ component }: Incident): Dependencies => (component === null ? {} : COMPONENTS[component]);
 
 export function decide(situation: Situation, miner: ActorId, standing: Standing): Decision {
 	const path = new MinerPath(situation, miner);
 	const { incidents, summary } = path;
-	const checks = [...ownChecks(standing), ...wholePath(path, standing.fitsWithReserve)];
-	const whole = allOf(checks);
-	const broken = whole.state === 'failed' ? whole.incidents : [];
+	const checks = wholePath(path, standing.fitsWithReserve);
+	const whole = allOf(...checks);
+	const doubts = doubtsIn([ownDoubt(standing), ...checks]);
 	const byId = new Map(incidents.map((incident) => [incident.id, incident]));
-	const critical = incidents
-		.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident))
-		// A block that was lost says nothing about the next deadline.
-		.filter((incident) => componentOf(incident) !== 'block')
-		.sort((a, b) => urgencyOf(b, byId) - urgencyOf(a, byId));
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
-	const causes = standing.inRoster ? withRoots([...broken, ...critical], byId) : [];
-	const isStopped = causes.some((cause) => stopsAll(cause, byId));
+	const threats = standing.inRoster ? threatsTo(path, whole, byId) : [];
+	const isSplit = threats.length > 0 && mayBeProvenElsewhere(path);
+	const causes = isSplit && !threats.some((one) => traitsOf(one).isOnChain) ? [] : threats;
+	const isStopped = threats.some((threat) => stopsAll(threat, byId));
 	// A fault that stops all proofs also stops some rehearsals, and their old evidence must not make other faults critical.
-	const isTested = isStopped || checks.every(({ state }) => state !== 'unknown');
-	const uncovered = [...causes, ...checks.flatMap((check) => (check.state === 'unknown' && check.incidents) || [])];
-	const severities = new Map(
-		incidents
-			.filter(isMemberFault)
-			.map((fault) => [fault.id, uncovered.includes(fault) ? 'critical' : isTested ? 'warning' : null] as const),
-	);
-	const safe: Verdict = {
+	const isTested = isStopped || doubts.length === 0;
+	const uncovered = [...threats, ...doubts.flatMap((doubt) => doubt.incidents ?? [])];
+	const severityOf = (incident: Incident): Severity | null => {
+		if (!canHarm(path, incident)) return 'warning';
+		if (!isMemberFault(incident)) return incident.severity;
+		return uncovered.includes(incident) ? 'critical' : isTested ? 'warning' : null;
+	};
+	const lost = isStopped ? Infinity : whole.state === 'failed' ? whole.sectors : 0;
+	const costly = threats.filter((threat) => !sparesPower(threat));
+	const lacksChain = threats.some((threat) => ['full-node', 'head'].includes(brokenBy(threat) ?? ''));
+	const epoch = situation.epoch + (lacksChain && situation.epoch >= 0 ? standing.stalledEpochs : 0);
+	const doubt = isSplit ? splitDoubt(path, threats) : (doubts[0] ?? standing.planDoubt);
+	const evidence = doubt ?? (whole.state === 'failed' ? UNCONFIRMED : whole);
+	const verdict: Verdict = {
 		miner: path.address,
-		state: 'safe',
-		cause: null,
-		reason: safeReason(path) + untestedCallers(path) + (standing.fitsWithReserve ? ON_RESERVE : ''),
-		advice: null,
-		powerBytes: null,
-		epochsLeft: null,
-		leftMs: null,
-		evidenceAgeMs: whole.state === 'passed' ? Math.round(whole.ageMs) : null,
+		...conclusion(path, causes[0], evidence, standing),
+		...(costly.length === 0 ? NO_STAKES : stakesOf({ ...situation, epoch }, summary, costly, lost)),
+		evidenceAgeMs: whole.state === 'passed' && doubts.length === 0 ? Math.round(whole.ageMs) : null,
 		...(isUnfollowed(situation, miner) && { requestsOnly: true }),
 		causes: causes.map(({ id }) => id),
 		warnings: incidents.filter((incident) => !causes.includes(incident)).map(({ id }) => id),
 	};
-	const [root] = causes;
-	if (root !== undefined) {
-		const lost = isStopped ? Infinity : whole.state === 'failed' ? whole.sectors : 0;
-		const costly = causes.filter((cause) => !sparesPower(cause));
-		const lacksChain = causes.some((cause) => ['full-node', 'head'].includes(brokenBy(cause) ?? ''));
-		const epoch = situation.epoch + (lacksChain && situation.epoch >= 0 ? standing.stalledEpochs : 0);
-		const stakes = costly.length === 0 ? {} : stakesOf({ ...situation, epoch }, summary, costly, lost);
-		const named = { cause: root.code, reason: `${headline(root)}.`, advice: root.fix };
-		return { verdict: { ...safe, state: 'at-risk', ...named, ...stakes }, severities, isBlind: false };
-	}
-	const doubts = checks.filter((check) => check.state === 'unknown');
-	const first = doubts.length > 0 ? (allOf(doubts) as Unknown) : standing.planDoubt;
-	if (first === undefined) return { verdict: safe, severities, isBlind: false };
-	const { doubt: cause, reason, advice } = first;
-	const isBlind = !doubts.some(({ doubt }) => KNOWN_DOUBTS.includes(doubt));
-	return { verdict: { ...safe, state: 'unknown', cause, reason, advice }, severities, isBlind };
+	return {
+		verdict,
+		severities: new Map(incidents.map((incident) => [incident.id, severityOf(incident)])),
+		hasStake: summary?.live !== 0,
+		isBlind: verdict.state === 'unknown' && !isSplit && !doubts.some((one) => KNOWN_DOUBTS.includes(one.doubt)),
+	};
 }
 
-function ownChecks({ inRoster, synced }: Standing): readonly Check[] {
+function conclusion(
+	path: MinerPath,
+	root: Incident | undefined,
+	evidence: Evidence,
+	{ fitsWithReserve }: Standing,
+): Pick<Verdict, 'state' | 'cause' | 'reason' | 'advice'> {
+	if (root !== undefined) {
+		const group = { cause: root, consequences: path.incidents.filter(({ causedBy }) => causedBy === root.id) };
+		return { state: 'at-risk', cause: root.code, reason: `${headline(leadOf(group))}.`, advice: root.fix };
+	}
+	if (evidence.state === 'unknown')
+		return { state: 'unknown', cause: evidence.doubt, reason: evidence.reason, advice: evidence.advice };
+	const reason = safeReason(path) + untestedCallers(path) + (fitsWithReserve ? ON_RESERVE : '');
+	return { state: 'safe', cause: null, reason, advice: null };
+}
+
+/** Nothing harms a miner without live sectors, and the mesh's sender matters only while the mesh sends. */
+function canHarm({ situation, miner, summary }: MinerPath, incident: Incident): boolean {
+	return summary?.live !== 0 && (!traitsOf(incident).isForSender || isSubmitting(situation, miner));
+}
+
+/** The incidents that break the path, and the critical ones of the miner's stages. Their causes come first. */
+function threatsTo(path: MinerPath, whole: Check, all: ById): readonly Incident[] {
+	const critical = path.incidents
+		.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident))
+		// A block that was lost says nothing about the next deadline.
+		.filter((incident) => incident.component !== 'block')
+		.sort((a, b) => urgencyOf(b, all) - urgencyOf(a, all));
+	const threats = [...(whole.state === 'failed' ? whole.incidents : []), ...critical].filter((one) =>
+		canHarm(path, one),
+	);
+	const roots = threats.map((incident) => all.get(incident.causedBy ?? '') ?? incident);
+	return [...new Set([...roots, ...threats])];
+}
+
+function splitDoubt({ address }: MinerPath, [root]: readonly Incident[]): Unknown {
+	const reason = `The members that this node cannot reach have every role that ${address} needs. They are down, or they prove it behind a broken link.`;
+	return unknown('member-absent', reason, root?.fix);
+}
+
+function ownDoubt({ inRoster, synced }: Standing): Unknown | undefined {
 	if (!inRoster) {
 		const reason = 'This node is not in the roster, so the other members ignore it.';
-		return [unknown('not-synced', reason, 'Ask a member, or add this node with `poster-node roster invite`.')];
+		return unknown('not-synced', reason, 'Ask a member, or add this node with `poster-node roster invite`.');
 	}
 	const advice = 'If this lasts, run `poster-node doctor`.';
-	return synced ? [] : [unknown('not-synced', 'This node is still syncing with the other members.', advice)];
+	return synced ? undefined : unknown('not-synced', 'This node is still syncing with the other members.', advice);
 }
 
 /** Faulty sectors and fee debt can last for days, and must not hide a new fault. */
@@ -113,12 +150,6 @@ function urgencyOf(incident: Incident, all: ById): number {
 /** A consequence has the stakes of its cause, if that is among the miner's incidents. */
 function stopsAll(incident: Incident, all: ById): boolean {
 	return brokenBy(incident) !== null && !isMemberFault(incident) && !all.has(incident.causedBy ?? '');
-}
-
-/** Puts the incidents that explain the others first. */
-function withRoots(incidents: readonly Incident[], all: ById): readonly Incident[] {
-	const roots = incidents.map((incident) => all.get(incident.causedBy ?? '') ?? incident);
-	return [...new Set([...roots, ...incidents])];
 }
 
 function untestedCallers(path: MinerPath): string {
@@ -134,37 +165,4 @@ function safeReason(path: MinerPath): string {
 	if (path.members('storage').length === 0)
 		return 'The mesh can prove on request. Your other system reads the sectors and submits.';
 	return `The mesh can prove every sector${provesOnRequest(path) ? ' on request' : ''}. Your other system submits.`;
-}
-
-/** The most power and the least time that any cause reports. A broken path loses the next deadline that is due. */
-function stakesOf(
-	{ epoch, epochMs }: Situation,
-	summary: MinerSummary | undefined,
-	causes: readonly Incident[],
-	lostSectors: number,
-): Pick<Verdict, 'powerBytes' | 'epochsLeft' | 'leftMs'> {
-	// The figures of an incident that several miners share are not this miner's.
-	const own = causes.filter((cause) => minersOf(cause)?.length === 1);
-	const powers = own.flatMap(({ powerBytes }) => powerBytes ?? []);
-	const times = own.flatMap(({ epochsLeft }) => epochsLeft ?? []);
-	if (summary !== undefined && epoch >= 0) {
-		const { miner, deadlines, sectorSize, provingPeriod } = summary;
-		const subjects = new Set(causes.map(({ subject }) => subject));
-		const named = deadlines.filter(({ index }) => subjects.has(`${miner} deadline ${index}`));
-		const isWhole = lostSectors === Infinity || (powers.length === 0 && named.length === 0 && lostSectors === 0);
-		const affected = isWhole ? deadlines : named;
-		const due = affected.reduce((sum, { live, faulty, recovering }) => sum + live - faulty + recovering, 0);
-		powers.push(Math.max(due, isWhole ? 0 : lostSectors) * sectorSize);
-		const open = times.length === 0 && affected.length === 0 ? deadlines : affected;
-		for (const { close, duePartitions, provenPartitions } of open.filter((one) => one.duePartitions > 0)) {
-			const isPast = close <= epoch || provenPartitions >= duePartitions;
-			times.push(close + (isPast ? provingPeriod : 0) - epoch);
-		}
-	}
-	const epochsLeft = times.length === 0 ? null : Math.max(0, Math.min(...times));
-	return {
-		powerBytes: Math.max(0, ...powers) || null,
-		epochsLeft,
-		leftMs: epochsLeft === null ? null : epochsLeft * epochMs,
-	};
 }

@@ -1,42 +1,48 @@
-/** Keeps the verdicts current, and turns them into metrics and the alarm `verdict-unknown`. */
+/** The third stage of monitoring: from the mesh's incidents to the miners' verdicts, and to what each incident means. */
 
-import type { Severity } from '../../../domain/alarms.ts';
+import { type Alarm, alarmOf, type Facts } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { AlarmFacts } from '../../base/runtime/alarms.ts';
-import { VERDICT_STATES, type Verdict, type Verdicts } from './api.ts';
+import { explain } from '../alarms/causes.ts';
+import type { Delays } from '../alarms/delays.ts';
+import { incidentsOf, keepStarts } from '../alarms/describe.ts';
+import { type Incident, mergeIncidents } from '../alarms/incident.ts';
+import { VERDICT_STATES, type Verdict } from './api.ts';
 import { type Decision, decide, type Standing } from './decide.ts';
 import type { Situation } from './path/situation.ts';
 import { PlanWatch } from './plan-watch.ts';
+import { rate, withOpenAlarms } from './rating.ts';
 
-export interface JudgeOptions extends Needs<'clock' | 'alarms' | 'metrics'> {
-	readonly observe: () => Situation & Pick<Standing, 'inRoster' | 'synced'>;
-	/** How long a member counts as starting. */
-	readonly startMs: () => number;
+export interface Judgment {
+	/** One for each miner in the roster. */
+	readonly verdicts: readonly Verdict[];
+	/** Each has the severity that the verdicts give it, and names its cause. */
+	readonly incidents: readonly Incident[];
 }
 
-export class Judge implements Verdicts {
-	readonly #options: JudgeOptions;
-	readonly #plan: PlanWatch;
-	#verdicts: readonly Verdict[] = [];
+export class Judge {
+	readonly #ports: Needs<'clock' | 'alarms' | 'metrics'>;
+	readonly #plan = new PlanWatch();
+	#last: Judgment = { verdicts: [], incidents: [] };
 	#head = { epoch: Number.NaN, atMs: 0 };
-	#severities = new Map<string, Severity>();
 	/** By miner: since when its verdict is unknown, and since when for another cause than a pending proof. */
 	#blind = new Map<string, { readonly sinceMs: number; readonly stuckMs: number | undefined }>();
 
-	constructor(options: JudgeOptions) {
-		this.#options = options;
-		this.#plan = new PlanWatch(options, options.startMs);
+	constructor(ports: Needs<'clock' | 'alarms' | 'metrics'>) {
+		this.#ports = ports;
 	}
 
-	decide(): readonly Verdict[] {
-		const situation = this.#options.observe();
+	judge(situation: Situation & Pick<Standing, 'inRoster' | 'synced'>, delays: Delays): Judgment {
 		const { inRoster, synced, epoch, epochMs } = situation;
-		const now = this.#options.clock.now();
+		const [now, last] = [this.#ports.clock.now(), this.#last];
 		if (epoch !== this.#head.epoch) this.#head = { epoch, atMs: now };
-		this.#plan.update(situation, inRoster && synced);
+		const misfits = this.#plan.update(situation, now, inRoster && synced, delays.startMs);
+		const reported = [...situation.incidents, ...this.#raise('plan-does-not-fit', misfits, situation)];
+		// Only a verdict can tell that a fault reaches beyond its own place, so none does so yet.
+		const unrated = reported.map((incident): Incident => ({ ...incident, endangers: [] }));
+		const placed = { ...situation, incidents: explain(unrated, last.incidents, delays) };
 		const decisions = situation.miners.map((miner) =>
-			decide(situation, miner, {
+			decide(placed, miner, {
 				inRoster,
 				synced,
 				stalledEpochs: Math.floor((now - this.#head.atMs) / epochMs),
@@ -44,41 +50,33 @@ export class Judge implements Verdicts {
 				fitsWithReserve: this.#plan.fitsWithReserve(miner),
 			}),
 		);
-		this.#rate(decisions);
-		this.#watchUnknown(decisions, situation.epochMs);
-		const previous = this.#verdicts;
-		this.#verdicts = decisions.map(({ verdict }) => verdict);
-		for (const miner of new Set([...previous, ...this.#verdicts].map((verdict) => verdict.miner)))
+		const blind = this.#raise('verdict-unknown', this.#overdue(decisions, now, epochMs), situation);
+		const rated = mergeIncidents([...rate(reported, decisions, last.incidents), ...blind]);
+		const incidents = explain(rated, last.incidents, delays);
+		const verdicts = decisions.map(({ verdict }) => withOpenAlarms(verdict, incidents));
+		this.#last = { verdicts, incidents };
+		for (const miner of new Set([...last.verdicts, ...verdicts].map((verdict) => verdict.miner)))
 			this.#setGauges(miner);
-		return this.#verdicts;
+		return this.#last;
 	}
 
-	list(): readonly Verdict[] {
-		return this.#verdicts;
+	/** These alarms join the incidents here. The node's table of alarms only reports them. */
+	#raise<C extends 'plan-does-not-fit' | 'verdict-unknown'>(
+		code: C,
+		byMiner: ReadonlyMap<string, Facts<C>>,
+		{ members, wallMs }: Situation,
+	): readonly Incident[] {
+		this.#ports.alarms.replace(code, byMiner);
+		const alarms = [...byMiner].map(([miner, facts]): Alarm => alarmOf(code, miner, facts));
+		const reporter = members.find(({ self }) => self)?.name ?? 'this node';
+		return keepStarts(incidentsOf(alarms, reporter, String, wallMs), this.#last.incidents);
 	}
 
-	severityOf(incident: string): Severity | undefined {
-		return this.#severities.get(incident);
-	}
-
-	/** A fault keeps its rating while a miner's path is unknown, so that a restart elsewhere notifies nobody. */
-	#rate(decisions: readonly Decision[]): void {
-		const ratings = Map.groupBy(
-			decisions.flatMap(({ severities }) => [...severities]),
-			([id]) => id,
-		);
-		const severities = new Map<string, Severity>();
-		for (const [id, entries] of ratings) {
-			const has = (wanted: Severity | null): boolean => entries.some(([, severity]) => severity === wanted);
-			const severity = has('critical') ? 'critical' : has(null) ? this.#severities.get(id) : 'warning';
-			if (severity !== undefined) severities.set(id, severity);
-		}
-		this.#severities = severities;
-	}
-
-	#watchUnknown(decisions: readonly Decision[], epochMs: number): void {
-		const { clock, alarms } = this.#options;
-		const now = clock.now();
+	#overdue(
+		decisions: readonly Decision[],
+		now: number,
+		epochMs: number,
+	): ReadonlyMap<string, Facts<'verdict-unknown'>> {
 		const blind = decisions.flatMap(({ verdict, isBlind }) => (isBlind ? verdict : []));
 		this.#blind = new Map(
 			blind.map(({ miner, cause }) => {
@@ -88,22 +86,17 @@ export class Judge implements Verdicts {
 		);
 		const hasLasted = (fromMs: number | undefined, epochs: number): boolean =>
 			now - (fromMs ?? now) >= Math.max(limits.unknownAlarmMs, epochs * epochMs);
-		const overdue = blind
-			.filter(({ miner }) => {
-				const { sinceMs, stuckMs } = this.#blind.get(miner) ?? {};
-				return hasLasted(stuckMs, limits.unknownAlarmEpochs) || hasLasted(sinceMs, limits.proofPendingEpochs);
-			})
-			.map(({ miner, reason, advice }): [string, AlarmFacts] => [
-				miner,
-				{ miner, reason, advice: advice ?? 'Run `poster-node status`.' },
-			]);
-		alarms.replace('verdict-unknown', new Map(overdue));
+		const overdue = blind.filter(({ miner }) => {
+			const { sinceMs, stuckMs } = this.#blind.get(miner) ?? {};
+			return hasLasted(stuckMs, limits.unknownAlarmEpochs) || hasLasted(sinceMs, limits.proofPendingEpochs);
+		});
+		return new Map(overdue.map(({ miner, reason, advice }) => [miner, { miner, reason, advice: advice ?? '' }]));
 	}
 
 	/** The gauges of a removed miner drop to 0. */
 	#setGauges(miner: string): void {
-		const { metrics } = this.#options;
-		const verdict = this.#verdicts.find((one) => one.miner === miner);
+		const { metrics } = this.#ports;
+		const verdict = this.#last.verdicts.find((one) => one.miner === miner);
 		for (const state of VERDICT_STATES)
 			metrics.gauge('poster_miner_verdict', Number(verdict?.state === state), { miner, state });
 		const ageMs = verdict === undefined ? 0 : (verdict.evidenceAgeMs ?? Infinity);

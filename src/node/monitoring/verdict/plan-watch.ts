@@ -1,36 +1,33 @@
-/** Keeps a plan of the coming deadlines at hand, and raises `plan-does-not-fit` for a misfit that lasts. */
+/** Keeps a plan of the coming deadlines at hand, and finds the misfits that last. */
+
 import { minerAddress } from '../../../codec/address.ts';
+import type { Facts } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { countOf } from '../../../domain/text.ts';
-import type { Needs } from '../../base/node-base.ts';
-import type { AlarmFacts } from '../../base/runtime/alarms.ts';
-import { type Unknown, unknown } from './path/checks.ts';
+import { type Unknown, unknown } from './path/evidence.ts';
 import type { Situation } from './path/situation.ts';
 import { type PlannedDeadline, plan } from './planning/plan.ts';
 import { fixesOf, whyNot } from './planning/problems.ts';
 
 export class PlanWatch {
-	readonly #ports: Needs<'clock' | 'alarms'>;
-	readonly #startMs: () => number;
 	#planned = { key: '', untilMs: 0, misfits: new Map<string, PlannedDeadline[]>(), onReserve: new Set<string>() };
 	/** When each miner's plan stopped fitting, by address. */
 	#sinceMs = new Map<string, number>();
-	#raised = new Map<string, AlarmFacts>();
+	#raised = new Map<string, Facts<'plan-does-not-fit'>>();
 
-	/** A member counts as starting for `startMs`. */
-	constructor(ports: Needs<'clock' | 'alarms'>, startMs: () => number) {
-		this.#ports = ports;
-		this.#startMs = startMs;
-	}
-
-	update(situation: Situation, synced: boolean): void {
-		const now = this.#ports.clock.now();
+	/** Returns the facts of `plan-does-not-fit`, by miner. A member counts as starting for `startMs`. */
+	update(
+		situation: Situation,
+		now: number,
+		synced: boolean,
+		startMs: number,
+	): ReadonlyMap<string, Facts<'plan-does-not-fit'>> {
 		const misfits = this.#misfits(situation, now);
-		const isSettled = synced && this.#isSettled(situation);
+		const isSettled = synced && areMembersSettled(situation, startMs);
 		const delayMs = Math.max(limits.planAlarmMs, limits.planAlarmEpochs * situation.epochMs);
 		const sinceMs = new Map<string, number>();
-		const raised = new Map<string, AlarmFacts>();
+		const raised = new Map<string, Facts<'plan-does-not-fit'>>();
 		for (const [miner, deadlines] of misfits) {
 			const certain = deadlines.filter((deadline) => !isUntimed(deadline));
 			if (certain.length === 0) continue;
@@ -40,7 +37,7 @@ export class PlanWatch {
 		}
 		this.#sinceMs = sinceMs;
 		this.#raised = raised;
-		this.#ports.alarms.replace('plan-does-not-fit', raised);
+		return raised;
 	}
 
 	doubtOf(miner: ActorId): Unknown | undefined {
@@ -87,16 +84,16 @@ export class PlanWatch {
 		}
 		return this.#planned.misfits;
 	}
+}
 
-	/** False while a member drains, restarts or has only just started. */
-	#isSettled({ members, incidents, wallMs }: Situation): boolean {
-		return members.every((member) => {
-			if (member.state !== 'up')
-				return incidents.some(({ code, subject }) => code === 'member-down' && subject === member.name);
-			const uptimeMs = wallMs + (member.clockOffsetMs ?? 0) - (member.profile?.startedWallMs ?? -Infinity);
-			return Math.abs(uptimeMs) >= this.#startMs();
-		});
-	}
+/** False while a member drains, restarts or has only just started. */
+function areMembersSettled({ members, incidents, wallMs }: Situation, startMs: number): boolean {
+	return members.every((member) => {
+		if (member.state !== 'up')
+			return incidents.some(({ code, node }) => code === 'member-down' && node === member.name);
+		const uptimeMs = wallMs + (member.clockOffsetMs ?? 0) - (member.profile?.startedWallMs ?? -Infinity);
+		return Math.abs(uptimeMs) >= startMs;
+	});
 }
 
 /** A prover that has not timed its first proof may still make the deadline fit. */
@@ -104,7 +101,11 @@ function isUntimed({ untimedSlots, problems }: PlannedDeadline): boolean {
 	return untimedSlots > 0 && problems.every((problem) => problem === 'no-prover' || problem === 'too-slow');
 }
 
-function factsOf({ epoch, summaries }: Situation, miner: string, misfits: readonly PlannedDeadline[]): AlarmFacts {
+function factsOf(
+	{ epoch, summaries }: Situation,
+	miner: string,
+	misfits: readonly PlannedDeadline[],
+): Facts<'plan-does-not-fit'> {
 	const first = misfits[0] as PlannedDeadline;
 	const { deadlines = [], sectorSize = 0 } = summaries.find((summary) => summary.miner === miner) ?? {};
 	const sectors = misfits.map(({ deadline, problems, lostSectors }) =>

@@ -1,34 +1,46 @@
 /** Combines a miner's components into what "safe" requires: a tested path for every sector. */
-import { limits } from '../../../domain/limits.ts';
 import type { Role } from '../../../domain/roster.ts';
-import { countOf } from '../../../domain/text.ts';
-import { componentOf } from '../alarms/faults.ts';
 import type { Member } from '../observations/members/members.ts';
-import { allOf, anyOf, type Check, failedBy, passed, unknown } from './path/checks.ts';
+import { areHoldersWithheld } from '../observations/sectors/holders.ts';
+import { allOf, anyOf, type Check, type Checks, failedBy } from './path/checks.ts';
+import { fromSummary, unknown } from './path/evidence.ts';
 import { type MinerPath, WINNING } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed } from './path/situation.ts';
 
 /** One check for each part that the miner needs. A reserve slot counts only while the plan shows that it is fast enough. */
-export function wholePath(path: MinerPath, countsReserves: boolean): readonly Check[] {
+export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 	const { situation, miner } = path;
-	const role = (name: Role, check = (member: Member) => allOf(path.parts(member, name))): Check =>
+	const role = (name: Role, check = (member: Member) => allOf(...path.parts(member, name))): Check =>
 		anyOf(path.members(name).map(check)) ?? missing(path, name);
-	const proving = [role('prover', (member) => prover(path, member, countsReserves)), winning(path), ...callers(path)];
+	const proving: Checks = [
+		role('prover', (member) => prover(path, member, countsReserves)),
+		winning(path),
+		...callers(path),
+	];
 	const storage = path.members('storage');
 	if (isUnfollowed(situation, miner)) {
 		// Without the chain's list of sectors, the mesh cannot tell that a lost path or node has a copy.
 		const nodes = storage.flatMap((member) => path.parts(member, 'storage'));
-		return [failedBy(path.faults('path')) ?? passed(), ...nodes, ...proving];
+		return [...proving, failedBy(path.faults('path')), ...nodes];
 	}
 	const chain = role('chain');
 	if (situation.modeOf(miner) === 'watch' && chain.state === 'failed') {
 		const reason = `The mesh cannot see the chain for ${path.address}. It still answers requests.`;
 		return [{ ...unknown('state-unread', reason, chain.incidents[0]?.fix), incidents: chain.incidents }, ...proving];
 	}
-	const own = [sectors(path), chain, ...proving];
+	const own: Checks = [sectors(path), chain, ...proving];
 	// Without a storage node no sector counts as at risk, because another system may read them.
-	const stored = storage.length > 0 ? passed() : missing(path, 'storage');
+	const stored = storage.length > 0 ? undefined : missing(path, 'storage');
 	return isSubmitting(situation, miner) ? [...own, role('submitter'), stored] : own;
+}
+
+/** True if the members that do not respond have all that the miner needs. They may be proving it behind a split. */
+export function mayBeProvenElsewhere(path: MinerPath): boolean {
+	const isAway = ({ state }: Member): boolean => state === 'down';
+	const roles: Role[] = provesOnRequest(path) ? ['prover'] : ['prover', 'chain', 'storage'];
+	if (isSubmitting(path.situation, path.miner)) roles.push('submitter');
+	const isCalled = path.callers().every(({ adapters }) => adapters.some(({ member }) => isAway(member)));
+	return isCalled && roles.every((role) => path.members(role).some(isAway));
 }
 
 /** True if the mesh makes a proof only when another system asks for it. */
@@ -43,25 +55,17 @@ function missing({ address }: MinerPath, role: Role): Check {
 	return unknown('role-missing', `No member runs as a ${role} node for ${address}.`, fix);
 }
 
+/** A storage node that has just stopped explains the missing sectors better. */
 function sectors(path: MinerPath): Check {
-	const { summary, address } = path;
-	const { epoch } = path.situation;
-	if (summary === undefined || epoch < 0 || epoch - summary.epoch > limits.verdictStaleEpochs) {
-		const reason = `No chain node has reported the current state of ${address}.`;
-		return unknown('state-unread', reason, `Run \`poster-node deadlines --miner ${address}\` for the cause.`);
-	}
-	if (summary.live === 0) return unknown('no-sectors', `${address} has no live sectors.`);
-	if (summary.atRisk + summary.faulty === 0) return passed();
-	const absences = path.members('storage').flatMap((member) => path.absence(member) ?? []);
-	// `sectors-at-risk` and `sectors-faulty` make this a risk. They tell a loss from a restart, and name the sectors.
-	const reason = `${countOf(summary.atRisk + summary.faulty, 'sector')} cannot be proven now. An alarm follows unless that ends shortly.`;
-	const advice = `Run \`poster-node sectors --miner ${address} --no-holder\`.`;
-	return absences.find(({ state }) => state === 'unknown') ?? unknown('unconfirmed', reason, advice);
+	const evidence = fromSummary(path.address, path.summary, path.situation.epoch);
+	if (evidence.state === 'passed' || evidence.doubt !== 'unconfirmed') return evidence;
+	const presences = path.members('storage').map((member) => path.presence(member));
+	return presences.find(({ state }) => state === 'unknown') ?? evidence;
 }
 
 /** One prover needs every sector of a partition, so two provers that each reach a part of them are no path. */
 function prover(path: MinerPath, member: Member, countsReserves: boolean): Check {
-	const own = allOf(path.parts(member, 'prover'));
+	const own = allOf(...path.parts(member, 'prover'));
 	if (member.state !== 'up') return own;
 	const { slots = [], reserves = [] } = member.profile ?? {};
 	const inService = [...slots, ...reserves].filter(({ miners }) => miners?.includes(path.miner) ?? true);
@@ -70,25 +74,33 @@ function prover(path: MinerPath, member: Member, countsReserves: boolean): Check
 	const names = new Set([...path.rehearsedSlots(member), ...inService.map(({ name = '' }) => name)]);
 	// A slot that is out of service is in neither list if the member does not rehearse.
 	const slot = anyOf([...names].filter(isCounted).map((name) => path.slot(member, name)));
-	return allOf([own, slot ?? failedBy(path.faults('slot', member)) ?? path.slot(member, ''), reads(path, member)]);
+	return allOf(own, slot ?? failedBy(path.faults('slot', member)) ?? path.slot(member, ''), reads(path, member));
 }
 
-function reads(path: MinerPath, prover: Member): Check {
-	const links = path
-		.links(prover)
-		.map(({ holder, check }) => ({ holder, check: path.parts(holder, 'storage')[0] ?? check }));
+/** Undefined if no storage node of the mesh serves a sector. `sectors` judges whether one should. */
+function reads(path: MinerPath, prover: Member): Check | undefined {
+	if (path.summary !== undefined && areHoldersWithheld(path.summary)) {
+		const reason = `The chain node does not tell this member who holds the sectors of ${path.address}.`;
+		return unknown('earlier-release', reason, 'Ask a member that works for the miner, or upgrade the chain nodes.');
+	}
+	const links = path.links(prover).map(({ holder, check }) => {
+		const [serving] = path.parts(holder, 'storage');
+		return { holder, check: serving.state === 'passed' ? check : serving };
+	});
 	const lost = path.sectorsLostWith(links.filter(({ check }) => check.state !== 'passed').map(({ holder }) => holder));
-	const all = allOf(links.map(({ check }) => check).filter(({ state }) => lost > 0 || state === 'passed'));
-	if (all.state !== 'failed') return all;
+	const working = links.filter(({ check }) => check.state === 'passed');
+	const [first, ...rest] = (lost === 0 && working.length > 0 ? working : links).map(({ check }) => check);
+	const all = first && allOf(first, ...rest);
+	if (all?.state !== 'failed') return all;
 	// Any other fault of the storage may have taken the second copy.
 	const others = path.members('storage').flatMap((member) => path.parts(member, 'storage'));
-	return { ...allOf([all, ...others, failedBy(path.faults('path')) ?? all]), sectors: lost } as Check;
+	return { ...allOf(all, ...others, failedBy(path.faults('path'))), sectors: lost } as Check;
 }
 
 /** If the mesh makes WinningPoSt for the miner, one member must be able to. */
-function winning(path: MinerPath): Check {
+function winning(path: MinerPath): Check | undefined {
 	const members = path.situation.members.filter((member) => path.rehearsedSlots(member).includes(WINNING));
-	return anyOf(members.map((member) => path.absence(member) ?? path.slot(member, WINNING))) ?? passed();
+	return anyOf(members.map((member) => (member.state === 'up' ? path.slot(member, WINNING) : path.presence(member))));
 }
 
 function callers(path: MinerPath): readonly Check[] {
@@ -101,7 +113,7 @@ function callers(path: MinerPath): readonly Check[] {
 		const reason = `lotus-miner at ${name} cannot use the mesh, and falls back to a prover that the mesh cannot test.`;
 		return needsWindow ? unknown('no-adapter', reason, 'Run `poster-node alerts` for the cause.') : [];
 	});
-	const silent = path.incidents.find((incident) => componentOf(incident) === 'caller');
+	const silent = path.incidents.find((incident) => incident.component === 'caller');
 	if (silent !== undefined) checks.push(unknown('no-adapter', silent.detail, silent.fix));
 	// Members before release 0.6 do not list their adapters.
 	const unlisted = situation.members.filter(({ profile }) => profile?.adapters === undefined);

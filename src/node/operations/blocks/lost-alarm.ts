@@ -1,12 +1,12 @@
 /** The `block-lost` alarms. */
+import type { Facts } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { AlarmFacts } from '../../base/runtime/alarms.ts';
-import { adviceFor, causeText, isOurFault } from './cause.ts';
+import { adviceFor, causeOf, causeText, isOurFault } from './cause.ts';
 import { type BlockRow, perChallenge } from './row.ts';
 
 /** By subject. Every miner has an orphan now and then, so a block that the mesh served in time counts only after another loss. */
-export function lostBlocks(rows: readonly BlockRow[], wallMs: number): ReadonlyMap<string, AlarmFacts> {
-	const alarms = new Map<string, AlarmFacts>();
+export function lostBlocks(rows: readonly BlockRow[], wallMs: number): ReadonlyMap<string, Facts<'block-lost'>> {
+	const alarms = new Map<string, Facts<'block-lost'>>();
 	const previous = new Map<string, BlockRow>();
 	for (const row of perChallenge(rows).filter(({ epoch }) => epoch !== null)) {
 		const { miner, outcome, checkedWallMs } = row;
@@ -18,8 +18,27 @@ export function lostBlocks(rows: readonly BlockRow[], wallMs: number): ReadonlyM
 			miner,
 			reason: causeText(row) + (isRepeat ? " The miner's previous block was lost too." : ''),
 			advice: adviceFor(row),
-			...(!isOurFault(row) && { severity: 'warning' }),
+			...(!isOurFault(row) && { severity: 'warning' as const }),
 		});
 	}
 	return alarms;
+}
+
+/** Without a chain node no outcome is ever known. A request that failed or was too slow has then most likely cost a block. */
+export function failedRequests(
+	rows: readonly BlockRow[],
+	wallMs: number,
+	epochMs: number,
+): ReadonlyMap<string, Facts<'block-lost'>> {
+	const recent = perChallenge(rows).filter((row) => wallMs - row.wallMs <= limits.blockAlarmMs);
+	const failed = recent.map((row) => ({ ...row, cause: causeOf(row, epochMs) })).filter(isOurFault);
+	return new Map(
+		failed.map((row) => {
+			const reason = `${causeText(row)} Without a chain node, the mesh cannot tell whether the request was only a test.`;
+			return [
+				`${row.miner} at ${new Date(row.wallMs).toISOString()}`,
+				{ miner: row.miner, reason, advice: adviceFor(row) },
+			];
+		}),
+	);
 }

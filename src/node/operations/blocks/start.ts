@@ -1,6 +1,6 @@
 /** Records every WinningPoSt request in a table of the history, and reports what became of the blocks. */
 import { z } from 'zod';
-import { minerAddress } from '../../../codec/address.ts';
+import { actorIdOfAddress, minerAddress } from '../../../codec/address.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
@@ -16,7 +16,7 @@ import type { MemberDirectory } from '../../monitoring/observations/members/memb
 import type { EndedRequest, WinningLog } from '../../proving/winning/request-log.ts';
 import { type FollowedChain, watchChain } from './chain-watch.ts';
 import { CHANCES } from './chances.ts';
-import { lostBlocks } from './lost-alarm.ts';
+import { failedRequests, lostBlocks } from './lost-alarm.ts';
 import { type BlocksFilter, type BlocksReport, blocksReport } from './report.ts';
 import { BLOCKS, BlockRow } from './row.ts';
 
@@ -91,7 +91,10 @@ export function startBlocks(
 	node.stack.defer(() => loaded.then(() => table.save()).catch(warn));
 	every('report', limits.historyPollMs, () => {
 		const lastDay = report({ sinceWallMs: clock.wallMs() - DAY_MS });
-		if (chain !== undefined) node.alarms.replace('block-lost', lostBlocks(lastDay.rows, clock.wallMs()));
+		const isUnchecked = ({ miner, node: taker }: BlockRow): boolean =>
+			taker === core.nameOf(core.self) && core.members('chain', actorIdOfAddress(miner)).length === 0;
+		const failed = failedRequests(lastDay.rows.filter(isUnchecked), clock.wallMs(), core.longEpochMs());
+		node.alarms.replace('block-lost', new Map([...failed, ...(chain ? lostBlocks(lastDay.rows, clock.wallMs()) : [])]));
 		for (const { miner, expected: blocks, eligible, ...totals } of lastDay.miners) {
 			for (const outcome of ['included', 'lost', 'unknown'] as const)
 				metrics.gauge('poster_miner_blocks', totals[outcome], { miner, outcome });

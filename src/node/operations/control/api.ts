@@ -1,7 +1,7 @@
 import type { View } from '../../../core/api.ts';
+import type { Alarm } from '../../../domain/alarms.ts';
 import type { ActorId, DeadlineIndex, NodeId, PartitionIndex } from '../../../domain/ids.ts';
 import type { OwnRoles } from '../../base/config/roles.ts';
-import type { AnyAlarm } from '../../base/runtime/alarms.ts';
 import type { ControlEvent } from '../../base/runtime/event-hub.ts';
 import type { StepMs } from '../../base/runtime/step-times.ts';
 import type { Incident } from '../../monitoring/alarms/incident.ts';
@@ -54,7 +54,7 @@ export interface StatusReport extends NodeFacts, Partial<Connections> {
 	readonly connected: number;
 	readonly slots: View['slots'];
 	readonly slotsOut: View['slotsOut'];
-	readonly alarms: readonly AnyAlarm[];
+	readonly alarms: readonly Alarm[];
 	/** The alarms of all members, including this one. Release 0.1 does not report them. */
 	readonly meshAlarms?: readonly Incident[];
 	/** One for each miner in the roster. Releases before 0.4 do not report them. */
@@ -130,7 +130,7 @@ export interface ClaimsReport {
 	readonly claims: readonly ClaimRow[];
 	/** The first deadline with partitions whose challenge is still ahead. */
 	readonly next: NextDeadline | null;
-	readonly alarms: readonly AnyAlarm[];
+	readonly alarms: readonly Alarm[];
 }
 
 export interface ComputeRequest {

@@ -9,8 +9,7 @@ import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { Loop } from '../../base/runtime/loop.ts';
-import type { Verdicts } from '../../monitoring/verdict/api.ts';
-import type { Monitors } from '../../monitoring/verdict/planning/start.ts';
+import type { Monitors } from '../../monitoring/start.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
 import type { ProofTimes } from '../../proving/prover/proof-times.ts';
 import type { NodeFacts } from './api.ts';
@@ -19,7 +18,6 @@ import { openPosts, ViewMetrics } from './view-metrics.ts';
 import { noItems, statusReport } from './views.ts';
 
 export interface StatusParts extends Pick<Monitors, 'members' | 'health' | 'alerts' | 'modes'> {
-	readonly verdicts: Verdicts;
 	readonly metrics: NodeMetrics;
 	readonly monitorLoop: typeof monitorLoop;
 	readonly loop: Pick<Loop, 'stalledMs'>;
@@ -44,7 +42,7 @@ export async function startStatus(
 		| 'tasks'
 		| 'stack'
 	>,
-	{ members, health, alerts, modes, verdicts, metrics, monitorLoop, loop, proofTimes, follower }: StatusParts,
+	{ members, health, alerts, modes, metrics, monitorLoop, loop, proofTimes, follower }: StatusParts,
 ): Promise<void> {
 	const { config, clock, roster, core, alarms, stack } = node;
 	const { routes, publicRoutes } = node.control;
@@ -68,12 +66,11 @@ export async function startStatus(
 		storeStalledMs: loop.stalledMs(),
 	});
 	routes.get('/status', (context) => {
-		const decided = verdicts.decide();
-		const { incidents } = alerts.report();
+		const { incidents, verdicts } = alerts.report();
 		return context.json({
 			...statusReport(nodeView(core, alarms, noItems), facts(), roster().version),
 			modes: modes.rows(roster()),
-			verdicts: decided,
+			verdicts,
 			meshAlarms: incidents,
 			...connectionsOf(members.list(), incidents),
 		});

@@ -1,10 +1,9 @@
 /** Gauges that are computed on each scrape, from the same view as `claims` and `status`. */
 
 import { minerAddress } from '../../../codec/address.ts';
-import type { ItemFilter } from '../../../core/api.ts';
+import type { ItemFilter, View } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
-import type { NodeView } from '../../base/runtime/alarms.ts';
 import type { NodeFacts } from './api.ts';
 import { phaseOf } from './views.ts';
 
@@ -28,7 +27,7 @@ export class ViewMetrics {
 
 	/** `view` must be filtered by `openPosts`. */
 	update(
-		view: NodeView,
+		view: View,
 		facts: Pick<NodeFacts, 'chain' | 'storeStalledMs' | 'proofTimes' | 'sectors'>,
 		rosterVersion: number,
 	): void {
@@ -38,7 +37,7 @@ export class ViewMetrics {
 		for (const [phase, count] of counted(phases, this.#phases)) metrics.gauge('poster_partitions', count, { phase });
 		const codes = view.alarms.map(({ code }) => code);
 		for (const [code, count] of counted(codes, this.#alarms)) metrics.gauge('poster_alarms', count, { code });
-		const secondsLeft = (items: NodeView['items']): number =>
+		const secondsLeft = (items: View['items']): number =>
 			Math.min(...items.map(({ epochsLeft }) => (epochsLeft * view.epochMs) / MS));
 		const unposted = open.filter(({ posted }) => !posted);
 		metrics.gauge('poster_unproven_left_seconds', secondsLeft(unposted.filter(({ result }) => result === null)));

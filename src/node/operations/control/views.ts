@@ -1,10 +1,9 @@
 /** Pure functions that build control API responses from a view. */
 
 import { minerAddress } from '../../../codec/address.ts';
-import type { ItemFilter, ItemView } from '../../../core/api.ts';
+import type { ItemFilter, ItemView, View } from '../../../core/api.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { NodeView } from '../../base/runtime/alarms.ts';
 import type { HistoryRow } from '../../monitoring/observations/history/row.ts';
 import type { ClaimRow, ClaimsReport, NodeFacts, StatusReport } from './api.ts';
 
@@ -14,7 +13,7 @@ export const noItems: ItemFilter = () => false;
 export const shownItems: ItemFilter = (_, epochsLeft) => epochsLeft >= -limits.claimsShownEpochs;
 
 /** `view` must be filtered by `shownItems`. */
-export function claimsReport(view: NodeView, node: string): ClaimsReport {
+export function claimsReport(view: View, node: string): ClaimsReport {
 	const nameOf = namesIn(view);
 	return {
 		node,
@@ -29,7 +28,7 @@ export function claimsReport(view: NodeView, node: string): ClaimsReport {
 	};
 }
 
-export function statusReport(view: NodeView, facts: NodeFacts, rosterVersion: number): StatusReport {
+export function statusReport(view: View, facts: NodeFacts, rosterVersion: number): StatusReport {
 	const { self, network, epoch, epochMs, synced, slots, slotsOut, alarms, ignored, counters } = view;
 	return {
 		...facts,
@@ -48,7 +47,7 @@ export function statusReport(view: NodeView, facts: NodeFacts, rosterVersion: nu
 	};
 }
 
-function membership(view: NodeView): { inRoster: boolean; chainNodes: number; members: number; connected: number } {
+function membership(view: View): { inRoster: boolean; chainNodes: number; members: number; connected: number } {
 	const others = view.peers.filter(({ node }) => node !== view.self);
 	return {
 		inRoster: others.length < view.peers.length,
@@ -59,7 +58,7 @@ function membership(view: NodeView): { inRoster: boolean; chainNodes: number; me
 }
 
 /** Maps a peer id to the member's name, or to the id itself if it is not a member. */
-export function namesIn({ peers }: NodeView): (id: NodeId) => string {
+export function namesIn({ peers }: View): (id: NodeId) => string {
 	const names = new Map(peers.map(({ node, name }) => [node, name]));
 	return (id) => names.get(id) ?? id;
 }

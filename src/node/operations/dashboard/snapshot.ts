@@ -18,7 +18,6 @@ import { type Banner, bannerOf } from './banner.ts';
 export interface Reports {
 	readonly claims: ClaimsReport;
 	readonly alerts: AlertsReport;
-	readonly verdicts: readonly Verdict[];
 	readonly miners: readonly MinerSummary[];
 	/** The latest figures of each miner's sender. */
 	readonly funds: readonly (Funds & { readonly miner: string })[];
@@ -73,9 +72,9 @@ export interface Snapshot
 }
 
 export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
-	const { claims, alerts, verdicts, funds, miners, nodes, members, modes, takeovers } = reports;
+	const { claims, alerts, funds, miners, nodes, members, modes, takeovers } = reports;
 	const { node, network, epoch, epochMs } = claims;
-	const { incidents, notifiers } = alerts;
+	const { incidents, notifiers, verdicts } = alerts;
 	const groups = groupsOf(incidents);
 	const paths = fleetPaths(miners);
 	return {

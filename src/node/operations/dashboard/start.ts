@@ -9,8 +9,7 @@ import type { Needs } from '../../base/node-base.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
 import { chooseMiner, readDeadline } from '../../monitoring/observations/sectors/reports.ts';
-import type { Verdicts } from '../../monitoring/verdict/api.ts';
-import type { Monitors } from '../../monitoring/verdict/planning/start.ts';
+import type { Monitors } from '../../monitoring/start.ts';
 import type { Blocks } from '../blocks/start.ts';
 import type { ClaimsReport } from '../control/api.ts';
 import { FUNDS } from '../recovery/funds-watch.ts';
@@ -22,11 +21,11 @@ export async function startDashboard(
 	node: Needs<
 		'home' | 'config' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'values' | 'tasks' | 'control' | 'stack'
 	>,
-	monitors: Monitors & { readonly health: HealthMonitor; readonly verdicts: Verdicts; readonly blocks: Blocks },
+	monitors: Monitors & { readonly health: HealthMonitor; readonly blocks: Blocks },
 	claims: (all: boolean) => ClaimsReport,
 ): Promise<string | undefined> {
 	const { clock, log, core } = node;
-	const { members, health, history, alerts, verdicts, modes } = monitors;
+	const { members, health, history, alerts, modes } = monitors;
 	// A lease names the holder that it replaces only while it lasts.
 	const takeovers = new Map<WorkId, string>();
 	node.tasks.onChange('dashboard', limits.dashboardSnapshotMs, () => {
@@ -48,7 +47,6 @@ export async function startDashboard(
 			modes: modes.rows(node.roster()),
 			alerts: alerts.report(),
 			miners: health.summaries(),
-			verdicts: verdicts.list(),
 			funds: latestFunds(node.values),
 			takeovers,
 		}),

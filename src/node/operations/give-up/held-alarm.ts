@@ -1,12 +1,13 @@
 /** Raises `proof-held` on a submitter: which sectors are skipped, where they were, and when the proof is sent. */
+
 import { minerAddress } from '../../../codec/address.ts';
 import type { HeldProof } from '../../../core/reader.ts';
+import type { Facts } from '../../../domain/alarms.ts';
 import type { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import type { Place } from '../../monitoring/observations/sectors/copies.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
 import { placeText, rangesText } from '../../monitoring/observations/sectors/text.ts';
@@ -32,7 +33,7 @@ export class HeldAlarm {
 		// Files that arrive before the deadline opens delay nothing.
 		const isDelayed = ({ isArriving, item }: HeldProof): boolean => !isArriving || core.epoch() >= item.open;
 		const held = core.hasRole('submitter') ? heldDeadlines(core.heldProofs().filter(isDelayed)) : [];
-		const raised = new Map<string, AlarmFacts>();
+		const raised = new Map<string, Facts<'proof-held'>>();
 		for (const one of held.filter(({ miner }) => core.hasRole('submitter', miner))) {
 			const subject = `${minerAddress(one.miner)}/${one.deadline}`;
 			raised.set(subject, this.#facts(one, await this.#places(subject, one, signal)));
@@ -57,7 +58,7 @@ export class HeldAlarm {
 		return places;
 	}
 
-	#facts(held: HeldDeadline, places: readonly Place[]): AlarmFacts {
+	#facts(held: HeldDeadline, places: readonly Place[]): Facts<'proof-held'> {
 		const { core } = this.#node;
 		const { deadline, sendEpoch, returning, arriving } = held;
 		const { miner, count, powerBytes } = sectorSet(this.#health, held.miner, held.sectors);
@@ -75,8 +76,8 @@ export class HeldAlarm {
 			reason: `The proof of ${miner} deadline ${deadline} is held until ${when}. It skips ${countOf(count, 'sector')} (${sectors})${where}.${cost}`,
 			advice: returning
 				? `Some of the sectors are readable again. Follow the better proof with \`poster-node claims\`.`
-				: `${repair}, and a full proof replaces this one. If the sectors are lost, send it now with \`poster-node sectors give-up --miner ${miner} --deadline ${deadline}\`.`,
-			...(arriving && { severity: 'warning' }),
+				: `${repair}, and a full proof replaces this one.`,
+			...(arriving && { severity: 'warning' as const }),
 			miner,
 			deadline,
 			sectors,

@@ -1,14 +1,16 @@
 /** Raises `fee-debt` on a chain node. A miner with fee debt wins no blocks and cannot recover sectors. */
+
 import { minerAddress } from '../../../codec/address.ts';
+import type { Facts } from '../../../domain/alarms.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { filText } from '../../../domain/fees.ts';
 import { type ActorId, attoFil } from '../../../domain/ids.ts';
-import type { AlarmFacts, NodeAlarms } from '../../base/runtime/alarms.ts';
+import type { NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { RecoveryPorts } from './check-faults.ts';
 
 /** `available` is the miner's available balance. Returns null unless it is negative. */
-export function feeDebtFacts(miner: ActorId, available: bigint): AlarmFacts | null {
+export function feeDebtFacts(miner: ActorId, available: bigint): Facts<'fee-debt'> | null {
 	if (available >= 0n) return null;
 	const address = minerAddress(miner);
 	const debtFil = filText(attoFil(-available));
@@ -24,7 +26,7 @@ export function feeDebtFacts(miner: ActorId, available: bigint): AlarmFacts | nu
 export class FeeDebtWatch {
 	readonly #ports: Pick<RecoveryPorts, 'chain' | 'log'>;
 	readonly #alarms: NodeAlarms;
-	#debts = new Map<string, AlarmFacts>();
+	#debts = new Map<string, Facts<'fee-debt'>>();
 
 	constructor(ports: Pick<RecoveryPorts, 'chain' | 'log'>, alarms: NodeAlarms) {
 		this.#ports = ports;
@@ -36,7 +38,7 @@ export class FeeDebtWatch {
 	}
 
 	async update(miners: readonly ActorId[], head: TipSet): Promise<void> {
-		const debts = new Map<string, AlarmFacts>();
+		const debts = new Map<string, Facts<'fee-debt'>>();
 		for (const miner of miners) {
 			const facts = await this.#read(miner, head);
 			if (facts) debts.set(minerAddress(miner), facts);
@@ -46,7 +48,7 @@ export class FeeDebtWatch {
 	}
 
 	/** A failed read keeps the last finding. */
-	async #read(miner: ActorId, { key }: TipSet): Promise<AlarmFacts | null> {
+	async #read(miner: ActorId, { key }: TipSet): Promise<Facts<'fee-debt'> | null> {
 		try {
 			return feeDebtFacts(miner, await this.#ports.chain.availableBalance(miner, key));
 		} catch (error) {

@@ -1,7 +1,9 @@
 /** Publishes how long each sender's balance lasts. Raises `low-balance` and `low-fee-limit`. */
+
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
 import type { ChainView } from '../../../core/api.ts';
+import type { Facts } from '../../../domain/alarms.ts';
 import {
 	type Expense,
 	filText,
@@ -15,7 +17,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Gas } from '../../../domain/message.ts';
 import { sendsNothing } from '../../../domain/mode.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
-import type { AlarmFacts, NodeAlarms } from '../../base/runtime/alarms.ts';
+import type { NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { DeadlineSectors } from '../../monitoring/observations/sectors/api.ts';
 import type { RecoveryPorts } from './check-faults.ts';
 
@@ -54,8 +56,8 @@ export class FundsWatch {
 	readonly #alarms: NodeAlarms;
 	readonly #values: Pick<SharedValues, 'publish'>;
 	readonly #lastEstimate: (miner: ActorId) => Gas | undefined;
-	#low = new Map<string, AlarmFacts>();
-	#lowLimits = new Map<string, AlarmFacts>();
+	#low = new Map<string, Facts<'low-balance'>>();
+	#lowLimits = new Map<string, Facts<'low-fee-limit'>>();
 	readonly #published = new Map<ActorId, { readonly epoch: number; readonly balanceFil: string }>();
 
 	constructor(
@@ -70,7 +72,7 @@ export class FundsWatch {
 	}
 
 	update(miners: readonly ActorId[]): void {
-		const low = new Map<string, AlarmFacts>();
+		const low = new Map<string, Facts<'low-balance'>>();
 		const views = miners.flatMap((miner) => this.#ports.core.chainView(miner) ?? []);
 		this.#lowLimits = new Map(views.flatMap((view) => this.#lowFeeLimit(view)));
 		this.#alarms.replace('low-fee-limit', this.#lowLimits);
@@ -103,7 +105,7 @@ export class FundsWatch {
 		this.#values.publish(FUNDS, minerAddress(miner), funds);
 	}
 
-	#lowBalance(miner: string, { sender, balanceFil, dailyFil, daysLeft }: Funds): AlarmFacts | null {
+	#lowBalance(miner: string, { sender, balanceFil, dailyFil, daysLeft }: Funds): Facts<'low-balance'> | null {
 		const wanted = this.#low.has(miner) ? limits.fundedPeriods : limits.lowBalancePeriods;
 		if (daysLeft === null || daysLeft >= wanted) return null;
 		const amount = Math.ceil(Number(dailyFil) * limits.topUpPeriods);
@@ -119,7 +121,7 @@ export class FundsWatch {
 	}
 
 	/** Prices the dearest proof of the coming proving period. */
-	#lowFeeLimit(view: ChainView): readonly [string, AlarmFacts][] {
+	#lowFeeLimit(view: ChainView): readonly [string, Facts<'low-fee-limit'>][] {
 		const { address, maxFee } = view.sender;
 		const miner = minerAddress(view.miner);
 		const { health } = this.#ports;

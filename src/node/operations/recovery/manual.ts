@@ -169,7 +169,7 @@ export class ManualRecovery {
 		if (deadline.readEpoch >= work.close) return { state: 'past-cutoff', reason: null };
 		const { refusal, reason } = this.#ports.core.declaration(work.id);
 		if (refusal === undefined) return { state: 'declaring', reason };
-		const fix = refusal['neededFil'] === undefined ? '' : ` ${refusal['advice']}`;
-		return { state: 'refused', reason: `${refusal['detail'] ?? refusal['code']}${fix}` };
+		const fix = refusal.neededFil === undefined ? '' : ` ${refusal.advice}`;
+		return { state: 'refused', reason: `${refusal.detail ?? refusal.code}${fix}` };
 	}
 }

@@ -1,8 +1,8 @@
 /** Answers `roster miner`: which members can do each role for a miner. */
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { incidentsOf } from '../../monitoring/alarms/describe.ts';
 import { stoppedRoles } from '../../monitoring/alarms/faults.ts';
-import { incidentsOf } from '../../monitoring/alarms/incident.ts';
 import type { MemberDirectory } from '../../monitoring/observations/members/members.ts';
 import { type Check, type CheckReport, runChecks } from '../../monitoring/observations/rehearsal/run-checks.ts';
 import { serveMinerRoles } from './miner-roles.ts';

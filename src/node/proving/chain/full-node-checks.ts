@@ -34,7 +34,7 @@ export function startFullNodeChecks(
 		const facts = { reason: error.message, advice: error.advice ?? '' };
 		// An outage says nothing about the token, so that alarm stays as it is.
 		if (error.code === 'chain-permission' || error.code === 'chain-token') {
-			const severity = error.code === 'chain-token' && { severity: 'warning' };
+			const severity = error.code === 'chain-token' && ({ component: 'token-file', severity: 'warning' } as const);
 			const fix = tokenFile !== undefined && { path: tokenFile, advice: tokenFix(permission, tokenFile) };
 			alarms.raise('chain-permission', url, { permission, ...facts, ...severity, ...fix });
 		} else if (!chain.hasFallback && error.meta['methods'] === undefined) alarms.clear('full-node-unusable', url);
@@ -42,7 +42,7 @@ export function startFullNodeChecks(
 			const { methods } = error.meta;
 			const extra = {
 				...(typeof methods === 'string' && { methods }),
-				...(!chain.hasFallback && { severity: 'critical' }),
+				...(!chain.hasFallback && { severity: 'critical' as const }),
 			};
 			alarms.raise('full-node-unusable', url, { ...facts, ...extra });
 		}

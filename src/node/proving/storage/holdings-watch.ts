@@ -2,6 +2,7 @@
 
 import { raceSignal } from 'race-signal';
 import type { EventOf } from '../../../core/api.ts';
+import type { Facts } from '../../../domain/alarms.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -10,7 +11,6 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Directory } from '../../../ports/directory.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import { pathAlarms } from './path-alarms.ts';
 
 const WORKER_ADVICE = 'Check the log for errors of the vanilla worker.';
@@ -82,7 +82,7 @@ export class HoldingsWatch {
 		const { source, alarms, log } = this.#ports;
 		const node = this.#options.name();
 		const scans = new Map<ActorId, Holdings>();
-		let failure: AlarmFacts | undefined;
+		let failure: Facts<'storage-unavailable'> | undefined;
 		for (const miner of this.#options.miners()) {
 			try {
 				const holdings = await raceSignal(source.holdings(miner), this.#abort.signal);
@@ -96,7 +96,12 @@ export class HoldingsWatch {
 				if (!isPosterError(error)) throw error;
 				log.error({ error, code: error.code, miner }, 'cannot scan the storage paths');
 				const cause = error.cause instanceof Error ? `: ${error.cause.message}` : '';
-				failure = { reason: `${error.message}${cause}`, advice: error.advice ?? WORKER_ADVICE, node };
+				failure = {
+					reason: `${error.message}${cause}`,
+					advice: error.advice ?? WORKER_ADVICE,
+					component: 'reader',
+					node,
+				};
 			}
 		}
 		this.#scans = scans;

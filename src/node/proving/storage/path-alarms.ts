@@ -1,17 +1,21 @@
 /** Describes the storage paths that are unavailable or slow. */
+
 import { minerAddress } from '../../../codec/address.ts';
+import type { Facts } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { shellCommand } from '../../../domain/shell.ts';
 import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';
-import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 import { sectorsByPath } from './pages.ts';
 
 /** The facts by path. `count` is the number of sectors that were last seen there. */
 export function pathAlarms(
 	node: string,
 	scans: ReadonlyMap<ActorId, Holdings>,
-): Record<'unavailable' | 'slow', Map<string, AlarmFacts>> {
-	const alarms = { unavailable: new Map<string, AlarmFacts>(), slow: new Map<string, AlarmFacts>() };
+): Record<'unavailable' | 'slow', Map<string, Facts<'storage-unavailable' | 'storage-slow'>>> {
+	const alarms = {
+		unavailable: new Map<string, Facts<'storage-unavailable' | 'storage-slow'>>(),
+		slow: new Map<string, Facts<'storage-unavailable' | 'storage-slow'>>(),
+	};
 	// The miners usually share one list of problems.
 	const lists = new Set(scans.values().map(({ problems }) => problems));
 	const problems = new Map([...lists].flat().map((problem) => [problem.path, problem]));
@@ -36,9 +40,9 @@ function adviceFor(node: string, { path, kind, reason }: StorageProblem, hasSect
 		return `Check the load on the disk, file server and network behind ${path} on ${node}. \`poster-node sectors\` shows the latency, and \`poster-node plan\` shows whether the deadlines still fit.`;
 	}
 	// Proxy storage names the URL of a Lotus or Curio machine.
-	if (!path.startsWith('/')) return `Make ${path} reachable from ${node}, then run \`poster-node doctor\` there.`;
+	if (!path.startsWith('/')) return `Make ${path} reachable from ${node}.`;
 	if (isDenied(reason)) return permissionAdvice(node, path);
-	const restore = `On ${node}, restore the mount or disk of ${path}, and test it with \`poster-node doctor\`. If its sectors are gone for good,`;
+	const restore = `On ${node}, restore the mount or disk of ${path}. If its sectors are gone for good,`;
 	if (!hasSectors)
 		return `${restore} remove it from storage.paths and run \`poster-node reload\`. If the path is new, create ${path}/sealed.`;
 	const giveUp = shellCommand(['poster-node', 'sectors', 'give-up', '--miner', 'all', '--node', node, '--path', path]);

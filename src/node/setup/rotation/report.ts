@@ -1,6 +1,6 @@
 /** Who has the current mesh key, as `GET /mesh-key` and the alarm report it. */
+import type { Facts } from '../../../domain/alarms.ts';
 import type { RosterMeshKey } from '../../../domain/roster.ts';
-import type { AlarmFacts } from '../../base/runtime/alarms.ts';
 
 export interface KeyHolder {
 	readonly name: string;
@@ -40,13 +40,13 @@ export function keyAlarms(
 	nowWallMs: number,
 	isLate: (name: string) => boolean,
 	{ isRestored = false, hadPeer = false }: OwnPast = {},
-): ReadonlyMap<string, AlarmFacts> {
+): ReadonlyMap<string, Facts<'mesh-key-missing'>> {
 	const generation = meshKey?.generation ?? 0;
 	const own = members.find(({ self }) => self)?.name ?? 'this node';
 	const refusing = members.filter(({ refuses }) => refuses).map(({ name }) => name);
 	// A node that hears nobody may be the one that is behind, unless it has merely lost its only peer.
 	const isOutside = !members.some(({ self, up }) => up && !self) && (!hadPeer || refusing.length > 1);
-	const alarms = new Map<string, AlarmFacts>();
+	const alarms = new Map<string, Facts<'mesh-key-missing'>>();
 	if (refusing.length > 0 && (meshKey === null || isOutside)) {
 		if (meshKey === null || isRestored || refusing.length > 1) {
 			const cause = isRestored ? 'was restored from a backup that is older than the last key rotation' : BEHIND;
@@ -71,7 +71,11 @@ export function keyAlarms(
 	return alarms;
 }
 
-function lacking({ name, up }: KeyHolder, { generation, graceEndsMs }: RosterMeshKey, nowWallMs: number): AlarmFacts {
+function lacking(
+	{ name, up }: KeyHolder,
+	{ generation, graceEndsMs }: RosterMeshKey,
+	nowWallMs: number,
+): Facts<'mesh-key-missing'> {
 	const isOver = graceEndsMs <= nowWallMs;
 	const end = timeText(graceEndsMs);
 	const reason = `${name} lacks mesh key generation ${generation}. The grace period ${isOver ? 'ended' : 'ends'} at ${end}.`;

@@ -2,16 +2,17 @@
  * Watches the other system of each miner in watch mode. It raises `requests-missing`, and explains why a proof is late.
  * Requests reach every member, and they have the randomness of their deadline.
  */
+
 import { minerAddress } from '../../../../codec/address.ts';
 import type { ChallengeView } from '../../../../core/api.ts';
 import type { PartitionView } from '../../../../core/reader.ts';
+import type { Diagnosis, Facts } from '../../../../domain/alarms.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import type { ActorId, WorkId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { isAssigned } from '../../../../domain/roster.ts';
 import { coarseDuration } from '../../../../domain/text.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
 import type { History } from '../history/history.ts';
 import type { MemberDirectory } from '../members/members.ts';
 
@@ -73,7 +74,7 @@ export class CallerWatch {
 	/** The challenges that had a request, by miner and randomness. The value is true once a request got its proof. */
 	readonly #requested = new Map<string, boolean>();
 	/** An alarm outlasts its deadline, because a miss repairs nothing. It ends at the next request or landed proof. */
-	readonly #missing = new Map<ActorId, AlarmFacts>();
+	readonly #missing = new Map<ActorId, Facts<'requests-missing'>>();
 
 	constructor(ports: Ports, sources: Sources) {
 		this.#ports = ports;
@@ -91,7 +92,7 @@ export class CallerWatch {
 	}
 
 	/** Why a partition still lacks a proof on chain. Undefined unless its miner is in watch mode. */
-	explain(work: WorkId): AlarmFacts | undefined {
+	explain(work: WorkId): Diagnosis | undefined {
 		const { core } = this.#ports;
 		const challenge = core.partition(work)?.item;
 		if (challenge === undefined || !core.watchedMiners().includes(challenge.miner)) return undefined;
@@ -153,7 +154,7 @@ export class CallerWatch {
 		}
 		if (!isOverdue) return;
 		const { deadline, close } = open.challenge;
-		if (this.#missing.get(miner)?.['close'] === close) return;
+		if (this.#missing.get(miner)?.close === close) return;
 		const address = minerAddress(miner);
 		const left = coarseDuration((close - view.epoch) * core.longEpochMs());
 		this.#missing.set(miner, {

@@ -6,7 +6,7 @@ import { coarseDuration, powerText } from '../../../../domain/text.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import type { MinerSummary } from '../sectors/api.ts';
-import type { HealthAlarm } from '../sectors/sector-alarms.ts';
+import type { ReportedAlarm } from '../sectors/sector-alarms.ts';
 
 /** The newest network version that this release was tested with. */
 export const KNOWN_NETWORK_VERSION = 28;
@@ -49,7 +49,7 @@ export class FullNodeWatch {
 		this.#version = { value, at };
 	}
 
-	alarms(miners: readonly MinerSummary[]): readonly HealthAlarm[] {
+	alarms(miners: readonly MinerSummary[]): readonly ReportedAlarm[] {
 		const version = this.#version?.value ?? 0;
 		const behind = this.#epochsBehind();
 		const alarms = behind > 0 ? [this.#stalled(behind, miners)] : [];
@@ -62,7 +62,7 @@ export class FullNodeWatch {
 		];
 	}
 
-	#stalled(epochsBehind: number, miners: readonly MinerSummary[]): HealthAlarm {
+	#stalled(epochsBehind: number, miners: readonly MinerSummary[]): ReportedAlarm {
 		const node = this.#options.name();
 		const epoch = this.#progress?.height ?? 0;
 		// The first tipset of a version becomes the head before the full node migrates the state to execute it.

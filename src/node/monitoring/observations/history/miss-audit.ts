@@ -2,10 +2,12 @@
  * Finds the misses that the core cannot: those of deadlines that came and went while this node or its full nodes were
  * down. It reads every closed deadline from the chain once, in order, and stores how far it got.
  */
+
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/address.ts';
 import type { CoreReader } from '../../../../core/reader.ts';
+import type { Facts } from '../../../../domain/alarms.ts';
 import type { TipSet } from '../../../../domain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
 import { type ActorId, deadlineIndex, epoch } from '../../../../domain/ids.ts';
@@ -15,7 +17,6 @@ import { isGranted, minerIds, type Roster } from '../../../../domain/roster.ts';
 import type { WorkItem } from '../../../../domain/work.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
 import { readClosedDeadline } from '../../../proving/chain/closed-deadline.ts';
 import type { History } from './history.ts';
 import { HistoryRow, rowKey } from './row.ts';
@@ -159,13 +160,15 @@ const UNKNOWN = {
 	leadMs: null,
 } as const;
 
-function factsOf({ miner, deadline, partition, close }: HistoryRow, { miners, peers }: Roster): AlarmFacts {
+function factsOf(
+	{ miner, deadline, partition, close }: HistoryRow,
+	{ miners, peers }: Roster,
+): Facts<'deadline-missed'> {
 	const id = minerIds({ miners }).find((each) => minerAddress(each) === miner);
-	const fix =
+	const advice =
 		id !== undefined && peers.filter((peer) => isGranted(peer, 'chain', id)).length > 1
-			? `Find out in \`poster-node history --miner ${miner}\` why no other chain node took over. Chain nodes should share neither a machine nor their only full node.`
+			? `Find out in \`poster-node history\` why no other chain node took over. Chain nodes should share neither a machine nor their only full node.`
 			: 'Add a full node to [chain] fallback, or a second chain node.';
 	const reason = `No proof was on chain when the deadline closed at epoch ${close}. This node was stopped or had no working full node during that deadline.`;
-	const advice = `${fix} \`poster-node faults --miner ${miner}\` follows the recovery.`;
 	return { miner, deadline, partition, close, reason, advice };
 }

@@ -1,7 +1,7 @@
 /** One entry of the history that is not a partition. */
 import { z } from 'zod';
 import { limits } from '../../../../domain/limits.ts';
-import { text, wallMs } from '../../alarms/incident.ts';
+import { shownText as text, wallMs } from '../../../base/messaging/bounds.ts';
 
 export const PastEvent = z.object({
 	/** `incident`, `recovery` or `member-removed`. A later release may add others. */

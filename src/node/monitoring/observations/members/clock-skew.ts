@@ -1,9 +1,9 @@
 /** Raises `clock-skew` on a node whose wall clock differs from those of the other members. */
+import type { Facts } from '../../../../domain/alarms.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { coarseDuration } from '../../../../domain/text.ts';
 import { shuffled } from '../../../../ports/random.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
 import type { MemberDirectory } from './members.ts';
 
 /** How far a member's clock is ahead of this node's. */
@@ -29,7 +29,7 @@ export function watchClocks(
 }
 
 /** The alarm by subject. This node is wrong if every member asked says so. Of only two clocks, either may be wrong. */
-export function clockSkew(self: string, offsets: readonly ClockOffset[]): Map<string, AlarmFacts> {
+export function clockSkew(self: string, offsets: readonly ClockOffset[]): Map<string, Facts<'clock-skew'>> {
 	const [first] = offsets;
 	const agrees = ({ ms }: ClockOffset): boolean => Math.abs(ms) > limits.clockToleranceMs && ms * (first?.ms ?? 0) > 0;
 	if (first === undefined || !offsets.every(agrees)) return new Map();

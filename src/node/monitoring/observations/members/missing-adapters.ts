@@ -1,9 +1,10 @@
 /** Finds the miners for which the mesh proves nothing: it has no sender for them, and no adapter takes their requests. */
+
 import { minerAddress } from '../../../../codec/address.ts';
+import type { Facts } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { hasSender, isAssigned, isGranted, type Roster } from '../../../../domain/roster.ts';
-import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
 import type { Member } from './members.ts';
 
@@ -16,7 +17,7 @@ export class MissingAdapters {
 	}
 
 	/** The `role-missing` alarms, by subject. They wait, because a restarted node learns of its ext-provers late. */
-	alarms({ miners }: Roster, members: readonly Member[], nowMs: number): Map<string, AlarmFacts> {
+	alarms({ miners }: Roster, members: readonly Member[], nowMs: number): Map<string, Facts<'role-missing'>> {
 		const lacking = miners
 			.filter((entry) => this.#modes.isKnown && !hasSender(entry) && this.#modes.of(entry).mode !== 'watch')
 			// A chain node and a storage node make shadow proofs.
@@ -37,7 +38,7 @@ function mayHaveAdapter(member: Member, miner: ActorId): boolean {
 	return isAssigned(member, miner) && (adapters?.some(({ miners }) => miners?.includes(miner) ?? true) ?? true);
 }
 
-function factsOf(miner: string): AlarmFacts {
+function factsOf(miner: string): Facts<'role-missing'> {
 	return {
 		miner,
 		reason: `No proof of the mesh reaches the chain for ${miner}: it has no sender, and no member has an adapter for it.`,

@@ -1,7 +1,8 @@
 /** A check of the file system. Callers share the running call, so that calls to a hung disk do not pile up. */
+
 import { raceSignal } from 'race-signal';
+import type { Diagnosis } from '../../../../domain/alarms.ts';
 import type { Clock } from '../../../../ports/clock.ts';
-import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import type { Attempt } from './step.ts';
 
@@ -27,7 +28,7 @@ export class DiskCheck<T> {
 	}
 }
 
-export function hungFacts(path: string): AlarmFacts {
+export function hungFacts(path: string): Diagnosis {
 	return {
 		reason: `${path} does not respond`,
 		advice: `Restore the disk or mount of ${path}. \`dmesg\` shows its errors.`,

@@ -1,8 +1,9 @@
 /** Rehearses the reading of each key file. A running submitter signs from memory, so a lost file would first fail a restart. */
+
 import { readKeyFiles } from '../../../../adapters/chain/key-file-wallet.ts';
+import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { shellCommand } from '../../../../domain/shell.ts';
 import { walletsOf } from '../../../base/config/served-miners.ts';
-import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
 import { IN_FULL_NODE, type Wallets } from '../../../proving/chain/wallets.ts';
 import { DiskCheck, hungFacts } from './disk-check.ts';
 import { type LocalParts, ownProblem } from './parts.ts';
@@ -17,7 +18,7 @@ export function keyFileSteps({
 	readonly wallet?: Pick<Wallets, 'sendersInFiles'> | undefined;
 }): StepSource {
 	const paths = (): readonly string[] => walletsOf(settings.current.submitter).filter((path) => path !== IN_FULL_NODE);
-	const problemOf = async (path: string): Promise<AlarmFacts | undefined> => {
+	const problemOf = async (path: string): Promise<Diagnosis | undefined> => {
 		const { errors, directory } = await readKeyFiles([path]);
 		const [error] = errors;
 		if (error !== undefined) {
@@ -35,7 +36,7 @@ export function keyFileSteps({
 		const advice = `Export the key to ${path}/${gone}.key again, and give that file mode 0600.`;
 		return { reason: `its next start would not find the key of ${gone}`, advice };
 	};
-	const checks = new Map<string, DiskCheck<AlarmFacts | undefined>>();
+	const checks = new Map<string, DiskCheck<Diagnosis | undefined>>();
 	const stepOf = (path: string): Step => ({
 		step: 'key-file',
 		target: path,

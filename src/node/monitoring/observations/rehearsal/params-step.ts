@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { raceSignal } from 'race-signal';
 import { checkParameterLayout, inspectParameterFile } from '../../../../adapters/params/inspect.ts';
 import { sha256Hex } from '../../../../codec/work-id.ts';
+import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { expected, hasCode, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { actorId, type Hex32, sectorNumber } from '../../../../domain/ids.ts';
 import { circuitName, type ParameterFile, parameterFiles, sectorSizeOf } from '../../../../domain/parameters.ts';
@@ -11,7 +12,6 @@ import { isWindowProofType, type PoStProofType, PROOF_BYTES, proofShape } from '
 import { shellCommand } from '../../../../domain/shell.ts';
 import { mounts } from '../../../../mounts/index.ts';
 import type { VerifyingKey } from '../../../../ports/verifier.ts';
-import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import { slotName } from '../../../proving/workers/builtin-provers.ts';
 import { DiskCheck, hungFacts } from './disk-check.ts';
@@ -19,6 +19,8 @@ import { type LocalParts, minersOfSize, ownProblem } from './parts.ts';
 import type { Attempt, Problem, Step, StepSource } from './step.ts';
 import { NO_COMMITMENT } from './stored-sectors.ts';
 import { causeText, workerProblem } from './worker-failure.ts';
+
+const VERIFIER = { subject: 'verifier', component: 'verifier' } as const;
 
 /** `of` returns the one step of a circuit, which the proof steps share. */
 export function paramsSteps(parts: LocalParts): { readonly steps: StepSource; of(type: PoStProofType): ParamsStep } {
@@ -151,7 +153,7 @@ export class ParamsStep {
 			if (isKey) return [this.#damaged(this.#key, causeText(error))];
 			// A worker that cannot start is retried so rarely that the wait for it times out.
 			if (error.code !== 'rehearsal-timeout') this.#verifierError = error;
-			return [workerProblem(this.#parts, 'verifier', 'the verify worker fails', this.#verifierError ?? error)];
+			return [workerProblem(this.#parts, VERIFIER, 'the verify worker fails', this.#verifierError ?? error)];
 		}
 	}
 
@@ -189,8 +191,9 @@ export class ParamsStep {
 		return `Run ${exists ? `\`${shellCommand(['rm', path])}\` and ` : ''}\`${fetch}\`. No restart is needed.`;
 	}
 
-	#unusable(path: string, facts: AlarmFacts): Problem {
-		return ownProblem(this.#parts, 'params-unusable', path, { ...facts, path });
+	#unusable(path: string, facts: Diagnosis): Problem {
+		const component = path === this.#pathOf(this.#key) ? 'verifier' : 'params';
+		return ownProblem(this.#parts, 'params-unusable', path, { ...facts, component, path });
 	}
 
 	#pathOf({ name }: ParameterFile): string {

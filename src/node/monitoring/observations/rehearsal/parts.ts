@@ -1,5 +1,7 @@
 /** What the steps of the proving path use, and the facts that they share. */
+
 import type { CoreReader } from '../../../../core/reader.ts';
+import { alarmOf, type Code, type Diagnosis, type Facts } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { sectorSizeOf } from '../../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../../domain/proof.ts';
@@ -7,7 +9,6 @@ import type { VerifyingKey } from '../../../../ports/verifier.ts';
 import type { LiveConfig } from '../../../base/config/live-config.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import type { AlarmFacts, NodeAlarmCode } from '../../../base/runtime/alarms.ts';
 import type { ProofKeys, WinningTypes } from '../../../proving/params/proof-keys.ts';
 import type { Workers } from '../../../proving/workers/workers.ts';
 import type { MinerSummary } from '../sectors/api.ts';
@@ -51,11 +52,11 @@ export function provenMiners(parts: LocalParts): readonly ActorId[] {
 }
 
 /** A problem of this machine. */
-export function ownProblem(
+export function ownProblem<C extends Code>(
 	{ core }: Pick<LocalParts, 'core'>,
-	code: NodeAlarmCode,
+	code: C,
 	subject: string,
-	facts: AlarmFacts,
+	facts: Facts<C> & Diagnosis,
 ): Problem {
-	return { code, subject, facts: { node: core.nameOf(core.self), ...facts } };
+	return alarmOf(code, subject, { node: core.nameOf(core.self), ...facts }) as Problem;
 }

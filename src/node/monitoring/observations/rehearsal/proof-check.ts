@@ -38,7 +38,7 @@ export async function checkProof(
 	const blamed = mayBeFile ? await files.blame(causeText(error), attempt.signal) : [];
 	if (blamed.length > 0) return blamed;
 	const what = program === undefined ? `the slot ${slot} cannot prove` : `the external prover ${program} cannot prove`;
-	return [workerProblem(parts, slot, what, error)];
+	return [workerProblem(parts, { subject: slot, component: 'slot' }, what, error)];
 }
 
 function invalidProof(): PosterError {

@@ -7,7 +7,7 @@ import { limits } from '../../../../domain/limits.ts';
 import type { Config } from '../../../base/config/config.ts';
 import type { SharedValues } from '../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import { calmPauseMs } from '../../calm-pause.ts';
+import { calmPauseMs } from '../calm-pause.ts';
 import { EVIDENCE, type Outcome } from './evidence.ts';
 import type { Problem, Step, StepResult, StepSource } from './step.ts';
 

@@ -2,12 +2,12 @@
 
 import { constants } from 'node:fs';
 import { dirname } from 'node:path';
+import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { expected, hasCode, PosterError } from '../../../../domain/errors.ts';
 import { type PoStProofType, proofShape } from '../../../../domain/proof.ts';
 import { shellCommand } from '../../../../domain/shell.ts';
 import { bytesText } from '../../../../domain/text.ts';
 import { mounts } from '../../../../mounts/index.ts';
-import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import type { Gatherer } from '../../../proving/gather/gatherer.ts';
 import type { ProbeResult } from '../../../proving/gather/probe.ts';
@@ -17,7 +17,7 @@ import { type LocalParts, minersOfSize, ownProblem, provenMiners } from './parts
 import type { Attempt, Problem, Step } from './step.ts';
 import { causeText, workerProblem } from './worker-failure.ts';
 
-const CHECK_WORKER = 'check worker';
+const CHECK_WORKER = { subject: 'check worker', component: 'spool' } as const;
 
 export class SpoolStep {
 	readonly #parts: LocalParts;
@@ -25,7 +25,7 @@ export class SpoolStep {
 	readonly #folder: string;
 	/** Why the check worker last failed, until it works again. */
 	#workerFault: Problem | undefined;
-	readonly #disk: DiskCheck<AlarmFacts | undefined>;
+	readonly #disk: DiskCheck<Diagnosis | undefined>;
 
 	/** Without a gatherer, it checks only the folder. */
 	constructor(parts: LocalParts, gatherer: Pick<Gatherer, 'probe'> | undefined) {
@@ -91,7 +91,7 @@ export class SpoolStep {
 		return [this.#checkProblem({ reason, advice: 'Test the memory of this machine.' })];
 	}
 
-	async #inspect(folder: string): Promise<AlarmFacts | undefined> {
+	async #inspect(folder: string): Promise<Diagnosis | undefined> {
 		const { maxBytes } = this.#parts.config.spool;
 		const needed = Math.max(0, ...this.#proofTypes().map(partitionBytes));
 		if (maxBytes < needed) {
@@ -117,12 +117,13 @@ export class SpoolStep {
 		return this.#parts.proofTypes.filter((type) => minersOfSize(this.#parts, type).length > 0);
 	}
 
-	#unusable(facts: AlarmFacts): Problem {
+	#unusable(facts: Diagnosis): Problem {
 		return ownProblem(this.#parts, 'spool-unusable', this.#folder, { ...facts, path: this.#folder });
 	}
 
-	#checkProblem(facts: AlarmFacts): Problem {
-		return ownProblem(this.#parts, 'rehearsal-failed', CHECK_WORKER, facts);
+	#checkProblem(facts: Diagnosis): Problem {
+		const { subject, component } = CHECK_WORKER;
+		return ownProblem(this.#parts, 'rehearsal-failed', subject, { ...facts, component });
 	}
 }
 
@@ -131,7 +132,7 @@ function partitionBytes(proofType: PoStProofType): number {
 	return partitionSectors * vanillaBytes;
 }
 
-function accessFacts(folder: string, error: Error): AlarmFacts {
+function accessFacts(folder: string, error: Error): Diagnosis {
 	if (hasCode(error, 'ENOENT')) {
 		const advice = `Mount its disk, or run \`${shellCommand(['mkdir', '-p', folder])}\` as the node's user.`;
 		return { reason: `${folder} does not exist`, advice };

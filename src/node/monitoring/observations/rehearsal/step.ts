@@ -1,15 +1,13 @@
 /** A step tests one part of the proving path for one target. */
+import type { Alarm, Diagnosis } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import type { AlarmFacts, NodeAlarmCode } from '../../../base/runtime/alarms.ts';
 
 /** The alarm that a step raises once its failure is confirmed. Steps that name the same alarm share it. */
-export interface Problem {
-	readonly code: NodeAlarmCode;
-	readonly subject: string;
-	readonly facts: AlarmFacts;
+export type Problem = Alarm & {
+	readonly facts: Diagnosis;
 	/** The step passes for its other miners. @default the step's miners */
 	readonly miners?: readonly ActorId[];
-}
+};
 
 /** An empty list is a pass. `later` decides nothing, for example because real work came first. */
 export type StepResult = readonly Problem[] | 'later';

@@ -1,7 +1,9 @@
 /** A prover fetches and checks a few sectors of each storage node, with fresh challenges. */
+
 import { minerAddress } from '../../../../codec/address.ts';
 import type { SectorFault } from '../../../../core/api.ts';
 import type { MemberView } from '../../../../core/reader.ts';
+import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected } from '../../../../domain/errors.ts';
 import { type ActorId, type NodeId, sectorNumber } from '../../../../domain/ids.ts';
@@ -9,7 +11,6 @@ import { limits } from '../../../../domain/limits.ts';
 import { type PoStProofType, proofShape } from '../../../../domain/proof.ts';
 import { SECTOR_FAILURES, type VanillaRequest } from '../../../../domain/vanilla.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import type { Gatherer } from '../../../proving/gather/gatherer.ts';
 import type { ProbeResult } from '../../../proving/gather/probe.ts';
@@ -151,7 +152,7 @@ export class StorageStep {
 	}
 
 	/** Undefined if the link works. */
-	async #linkFacts({ member }: Holder, result: ProbeResult): Promise<AlarmFacts | undefined> {
+	async #linkFacts({ member }: Holder, result: ProbeResult): Promise<Diagnosis | undefined> {
 		const { core, mesh } = this.#parts;
 		const { streamError, waitedFor, failed, ok } = result;
 		const [prover, storage] = [core.nameOf(core.self), member.name];
@@ -235,6 +236,6 @@ export function badSectors(node: string, miner: ActorId, failed: readonly Sector
 	return {
 		code: 'rehearsal-failed',
 		subject: `sectors of ${node}`,
-		facts: { ...facts, node, severity: 'warning' },
+		facts: { ...facts, component: 'read', node, severity: 'warning' },
 	};
 }

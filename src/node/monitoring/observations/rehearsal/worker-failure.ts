@@ -1,8 +1,9 @@
 /** Explains why a worker process failed. */
+import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { hasCode, isPosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
+import type { Component } from '../../../../domain/path.ts';
 import { shellCommand } from '../../../../domain/shell.ts';
-import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
 import { type LocalParts, ownProblem } from './parts.ts';
 import type { Problem } from './step.ts';
 
@@ -34,16 +35,26 @@ export function causeText(error: Error): string {
 }
 
 /** `what` is the start of the reason. A program that cannot be started is one problem, whichever workers need it. */
-export function workerProblem(parts: Pick<LocalParts, 'core'>, subject: string, what: string, error: Error): Problem {
+export function workerProblem(
+	parts: Pick<LocalParts, 'core'>,
+	{ subject, component }: { readonly subject: string; readonly component: Component },
+	what: string,
+	error: Error,
+): Problem {
 	const node = parts.core.nameOf(parts.core.self);
 	const problem = (reason: string, advice: string): Problem =>
-		ownProblem(parts, 'rehearsal-failed', subject, { reason: `${reason}: ${causeText(error)}`, advice });
+		ownProblem(parts, 'rehearsal-failed', subject, { component, reason: `${reason}: ${causeText(error)}`, advice });
 	if (lacksMemory(error)) {
 		const advice = `Free memory on ${node}, or raise the memory and task limits of its service. \`dmesg\` lists out-of-memory kills.`;
 		return problem(`${what}, probably for lack of memory`, advice);
 	}
 	const unstarted = chainOf(error).find(isSpawnError);
-	if (unstarted !== undefined) return ownProblem(parts, 'rehearsal-failed', unstarted.path, spawnFacts(unstarted));
+	if (unstarted !== undefined)
+		return ownProblem(parts, 'rehearsal-failed', unstarted.path, {
+			...spawnFacts(unstarted),
+			component,
+			path: unstarted.path,
+		});
 	const own = chainOf(error).findLast((one) => isPosterError(one) && one.advice !== undefined);
 	const advice = isPosterError(own) ? `${sentence(own.advice ?? '')} ` : '';
 	return problem(
@@ -59,17 +70,15 @@ function isSpawnError(error: NodeJS.ErrnoException): error is SpawnError {
 	return isRefused && error.syscall?.startsWith('spawn') === true && error.path !== undefined;
 }
 
-function spawnFacts({ code, path }: SpawnError): AlarmFacts {
+function spawnFacts({ code, path }: SpawnError): Diagnosis {
 	return code === 'EACCES'
 		? {
 				reason: `the program ${path} is not executable`,
 				advice: `Run \`${shellCommand(['chmod', '+x', path])}\`.`,
-				path,
 			}
 		: {
 				reason: `the program ${path} does not exist`,
 				advice: `Install it again at ${path}. No restart is needed.`,
-				path,
 			};
 }
 

@@ -107,7 +107,9 @@ export interface MinerSummary extends SectorCounts, Coverage {
 	readonly qualityAdjustedBytes?: number;
 	/** By index. */
 	readonly deadlines: readonly DeadlineSummary[];
+	/** Empty on a member that does not work for the miner. It gets only the names of the `holders`. */
 	readonly paths: readonly PathSummary[];
+	readonly holders?: readonly string[];
 	/** Absent if no chain node has pre-checked the miner lately. */
 	readonly precheck?: PrecheckCoverage;
 }

@@ -6,7 +6,7 @@ import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
 import type { FullNodeWatch } from '../full-node/full-node-watch.ts';
 import { locateSector, selectSectors } from './coverage.ts';
 import { type MinerReport, MinerWatch, type WatchPorts } from './miner-watch.ts';
-import { explainUnseen, type HealthAlarm } from './sector-alarms.ts';
+import { explainUnseen, type ReportedAlarm } from './sector-alarms.ts';
 import { type MinerAnswer, omitKnown } from './summary-lists.ts';
 import { COMMITMENTS, FAULTS, LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
 
@@ -49,7 +49,7 @@ export class LocalMiners {
 		return { summary, epochMs: this.#ports.members.epochMs(), alarms: [...alarms, ...this.fullNodeAlarms()] };
 	}
 
-	fullNodeAlarms(): readonly HealthAlarm[] {
+	fullNodeAlarms(): readonly ReportedAlarm[] {
 		for (const known of this.#watches.keys()) if (!this.follows(known)) this.#watches.delete(known);
 		return this.fullNode.alarms([...this.#watches.keys()].flatMap((miner) => this.report(miner)?.summary ?? []));
 	}

@@ -7,9 +7,9 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { parseMiner } from '../../../../domain/values.ts';
 import { lotusWorkerMiners } from '../../../base/config/live-targets.ts';
+import { fitStatement } from '../../../base/messaging/bounds.ts';
 import type { ValueType } from '../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import { fitStatement } from '../../alarms/incident.ts';
 
 /** The subject is the miner's actor id. */
 const LOTUS_PATHS: ValueType<string[]> = {

@@ -13,7 +13,7 @@ import { type CoverageReport, measureCoverage } from './coverage.ts';
 import type { MinerMembers } from './members.ts';
 import { MinerReader } from './miner-reader.ts';
 import type { PrecheckCursors } from './precheck-cursors.ts';
-import { faultAlarm, type HealthAlarm, precheckAlarms, riskAlarm } from './sector-alarms.ts';
+import { faultAlarm, precheckAlarms, type ReportedAlarm, riskAlarm } from './sector-alarms.ts';
 import { summarize } from './summary.ts';
 
 export interface WatchPorts extends Needs<'queries' | 'clock'> {
@@ -27,7 +27,7 @@ export interface WatchPorts extends Needs<'queries' | 'clock'> {
 export interface MinerReport {
 	readonly state: MinerState;
 	readonly summary: MinerSummary;
-	readonly alarms: readonly HealthAlarm[];
+	readonly alarms: readonly ReportedAlarm[];
 }
 
 export class MinerWatch {
@@ -95,7 +95,7 @@ export class MinerWatch {
 		return bytes === undefined ? {} : { qualityAdjustedBytes: bytes };
 	}
 
-	#alarms(state: MinerState, summary: MinerSummary, { risks }: CoverageReport): readonly HealthAlarm[] {
+	#alarms(state: MinerState, summary: MinerSummary, { risks }: CoverageReport): readonly ReportedAlarm[] {
 		const { members } = this.#ports;
 		const situation = {
 			summary,

@@ -1,6 +1,7 @@
 /** Gives every node the miners' summaries, alarms and metrics, from its own full node or else from a chain node. */
 
 import { minerAddress } from '../../../../codec/address.ts';
+import { ALARMS, CODES, type Facts } from '../../../../domain/alarms.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
@@ -10,11 +11,12 @@ import type { Needs } from '../../../base/node-base.ts';
 import type { CheckOptions, CheckResult, Health, MinerState, MinerSummary, SectorProblem } from './api.ts';
 import { type CheckerPorts, checkBatch, randomChallenge } from './checker.ts';
 import type { LocalMiners } from './local-miners.ts';
-import { HEALTH_ALARMS } from './sector-alarms.ts';
 import { type MinerAnswer, restoreKnown } from './summary-lists.ts';
 import { COMMITMENTS, MINER } from './wire.ts';
 
 export interface MonitorPorts extends CheckerPorts, Needs<'alarms' | 'metrics' | 'random'> {}
+
+const REPORTED = CODES.filter((code) => ALARMS[code].source === 'report');
 
 const SECTOR_STATES = [
 	['live', 'live'],
@@ -134,10 +136,12 @@ export class HealthMonitor implements Health {
 			if (!miners.has(miner) && this.#reports.delete(miner)) this.#setGauges(minerAddress(miner), undefined);
 		}
 		const all = [...this.#reports.values().flatMap(({ alarms }) => alarms), ...(this.local?.fullNodeAlarms() ?? [])];
-		for (const code of HEALTH_ALARMS) {
+		for (const code of REPORTED) {
 			this.ports.alarms.replace(
 				code,
-				new Map(all.filter((one) => one.code === code).map(({ subject, facts }) => [subject, facts])),
+				new Map(
+					all.filter((one) => one.code === code).map(({ subject, facts }) => [subject, facts as Facts<typeof code>]),
+				),
 			);
 		}
 	}

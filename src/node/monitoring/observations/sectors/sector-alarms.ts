@@ -1,8 +1,8 @@
 /** Describes sectors that are at risk or faulty: which, where, why, how much power and how much time is left. */
 
+import type { Alarm, Diagnosis } from '../../../../domain/alarms.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { coarseDuration, countOf, powerText } from '../../../../domain/text.ts';
-import type { AlarmFacts } from '../../../base/runtime/alarms.ts';
 import { isDenied, permissionAdvice } from '../../../proving/storage/path-alarms.ts';
 import type { DeadlineSummary, MinerState, MinerSummary, SectorProblem } from './api.ts';
 import { type Copies, type Copy, copyAt, FILES_GONE, type Place } from './copies.ts';
@@ -11,19 +11,7 @@ import { placeText, rangesText } from './text.ts';
 
 const MINUTE_MS = 60_000;
 
-export const HEALTH_ALARMS = [
-	'chain-stalled',
-	'network-version-unknown',
-	'precheck-behind',
-	'sectors-at-risk',
-	'sectors-faulty',
-] as const;
-
-export interface HealthAlarm {
-	readonly code: (typeof HEALTH_ALARMS)[number];
-	readonly subject: string;
-	readonly facts: AlarmFacts;
-}
+export type ReportedAlarm = Alarm & { readonly facts: Diagnosis };
 
 export interface Situation {
 	readonly summary: MinerSummary;
@@ -37,7 +25,7 @@ export interface Situation {
 export function riskAlarm(
 	situation: Situation,
 	{ place, count, first, deadlines }: Risk,
-): HealthAlarm & { isCertain: boolean } {
+): Alarm<'sectors-at-risk'> & { isCertain: boolean } {
 	const { summary, epochMs } = situation;
 	const { miner, provingPeriod, sectorSize } = summary;
 	const { deadline, epochsLeft } = soonest(
@@ -55,9 +43,7 @@ export function riskAlarm(
 		isCertain: place !== null && !isDown && cause !== FILES_GONE,
 		facts: {
 			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}${/[.?!]$/.test(cause) ? '' : '.'} ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${coarseDuration(epochsLeft * epochMs)}.`,
-			advice:
-				droppedPathAdvice(situation, Math.min(...first)) ??
-				`${fixFor(situation, first, count)} Then run \`poster-node check --miner ${miner} --deadline ${deadline}\`.`,
+			advice: droppedPathAdvice(situation, Math.min(...first)) ?? fixFor(situation, first, count),
 			miner,
 			sectors,
 			count,
@@ -70,7 +56,7 @@ export function riskAlarm(
 	};
 }
 
-export function faultAlarm(situation: Situation, state: MinerState): HealthAlarm {
+export function faultAlarm(situation: Situation, state: MinerState): ReportedAlarm {
 	const { summary, epochMs } = situation;
 	const { miner, epoch, faulty, recovering, provingPeriod, sectorSize } = summary;
 	const isDeclared = faulty === recovering;
@@ -107,7 +93,7 @@ export function faultAlarm(situation: Situation, state: MinerState): HealthAlarm
 			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${countOf(faulty, 'sector')} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${next} in ${coarseDuration(epochsLeft * epochMs)}.`,
 			advice: isDeclared
 				? 'Keep the sectors readable. Their next proof restores the power, if the fee limit pays for it.'
-				: `${fix}\`poster-node check --miner ${miner} --deadline ${deadline} --faulty\` names the bad sectors. ${declarer}`,
+				: `${fix}${declarer}`,
 			miner,
 			sectors,
 			count: faulty,
@@ -124,7 +110,7 @@ export function faultAlarm(situation: Situation, state: MinerState): HealthAlarm
 export function precheckAlarms({
 	summary: { miner, live, precheck, provingPeriod },
 	epochMs,
-}: Situation): HealthAlarm[] {
+}: Situation): ReportedAlarm[] {
 	if (!precheck?.behind) return [];
 	const { checked, behind, epochs } = precheck;
 	const rate = Math.ceil((live * MINUTE_MS) / (provingPeriod * epochMs));

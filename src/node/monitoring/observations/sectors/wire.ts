@@ -5,6 +5,7 @@ import { count, list, sectorId, text, u53 } from '../../../base/messaging/bounds
 import { deadline, miner, optional, partitionSet, proofType, query, sector } from '../../../base/messaging/fields.ts';
 import { MINER_NODES } from '../../../base/messaging/queries.ts';
 import { speed } from '../../../proving/storage/sector-queries.ts';
+import { holdersOf } from './holders.ts';
 
 const isSmall = (fields: object): boolean => Object.keys(fields).length <= limits.queryItems;
 const place = z.object({ node: text, path: optional });
@@ -46,6 +47,7 @@ const summary = counts.extend({
 		limits.queryItems,
 	),
 	paths: list(copy.extend({ sectors: count, speed }), limits.queryItems),
+	holders: list(text, limits.rosterPeers).exactOptional(),
 	precheck: z.object({ checked: count, behind: count, epochs: count }).exactOptional(),
 });
 
@@ -66,7 +68,7 @@ export const MINER = query(
 		...MINER_NODES,
 		redact: ({ summary, digests, ...report }) => ({
 			...report,
-			summary: { ...summary, paths: [] },
+			summary: { ...summary, paths: [], holders: holdersOf(summary) },
 			...(digests && { digests: { ...digests, paths: '' } }),
 		}),
 	},

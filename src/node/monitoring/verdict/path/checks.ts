@@ -1,36 +1,6 @@
-/** The result of checking a part of a miner's path, and how parts combine. */
+/** The state of a part of a miner's path, and how parts combine. A combination passes only on the pass of a part. */
 import type { Incident } from '../../alarms/incident.ts';
-
-/** Why a verdict is unknown. If several apply, the verdict names the first. */
-export const DOUBTS = [
-	'not-synced',
-	'member-absent',
-	'rehearsal-off',
-	'earlier-release',
-	'role-missing',
-	'no-adapter',
-	'state-unread',
-	'no-sectors',
-	'unconfirmed',
-	'evidence-stale',
-	'rehearsal-pending',
-	'proof-pending',
-] as const;
-export type Doubt = (typeof DOUBTS)[number];
-
-interface Passed {
-	readonly state: 'passed';
-	readonly ageMs: number;
-}
-
-export interface Unknown {
-	readonly state: 'unknown';
-	readonly doubt: Doubt;
-	readonly reason: string;
-	readonly advice: string | null;
-	/** The faults that leave the mesh blind, if no spare covers them. */
-	readonly incidents?: readonly Incident[];
-}
+import { DOUBTS, type Evidence, type Passed, type Unknown } from './evidence.ts';
 
 /** Only an incident makes a part fail, so that the operator is notified of every miner that is at risk. */
 interface Failed {
@@ -40,43 +10,45 @@ interface Failed {
 	readonly sectors: number;
 }
 
-export type Check = Passed | Unknown | Failed;
+export type Check = Evidence | Failed;
 
-export const passed = (ageMs: number = 0): Check => ({ state: 'passed', ageMs });
-
-export function unknown(doubt: Doubt, reason: string, advice: string | null = null): Unknown {
-	return { state: 'unknown', doubt, reason, advice };
-}
+/** An empty list shows nothing. The parts after the first may be undefined, if the miner does not need them. */
+export type Checks = readonly [Check, ...(Check | undefined)[]];
 
 /** Undefined without an incident. */
-export function failedBy(incidents: readonly Incident[], sectors: number = Infinity): Check | undefined {
+export function failedBy(incidents: readonly Incident[], sectors: number = Infinity): Failed | undefined {
 	return incidents.length === 0 ? undefined : { state: 'failed', incidents, sectors };
 }
 
-/** Every part is needed. */
-export function allOf(checks: readonly Check[]): Check {
-	const { ages, doubts, incidents, sectors } = split(checks);
-	return failedBy(incidents, Math.max(...sectors)) ?? doubts[0] ?? passed(Math.max(0, ...ages));
+/** Every part is needed. A pass has the age of the oldest evidence. */
+export function allOf(...checks: Checks): Check {
+	const { passes, doubts, incidents, sectors } = split(checks);
+	return failedBy(incidents, Math.max(...sectors)) ?? doubts[0] ?? passes.at(-1) ?? checks[0];
 }
 
 /** One part is enough. Of several doubts it keeps the one that is closest to passing. Undefined without a part. */
 export function anyOf(checks: readonly Check[]): Check | undefined {
-	const { ages, doubts, incidents, sectors } = split(checks);
-	return ages.length > 0 ? passed(Math.min(...ages)) : (doubts.at(-1) ?? failedBy(incidents, Math.min(...sectors)));
+	const { passes, doubts, incidents, sectors } = split(checks);
+	return passes[0] ?? doubts.at(-1) ?? failedBy(incidents, Math.min(...sectors));
 }
 
-function split(checks: readonly Check[]): {
-	ages: number[];
+/** In the order of `DOUBTS`. */
+export function doubtsIn(checks: readonly (Check | undefined)[]): Unknown[] {
+	return checks
+		.filter((check) => check?.state === 'unknown')
+		.sort((a, b) => DOUBTS.indexOf(a.doubt) - DOUBTS.indexOf(b.doubt));
+}
+
+function split(checks: readonly (Check | undefined)[]): {
+	passes: Passed[];
 	doubts: Unknown[];
 	incidents: Incident[];
 	sectors: number[];
 } {
-	const failed = checks.filter((check) => check.state === 'failed');
+	const failed = checks.filter((check) => check?.state === 'failed');
 	return {
-		ages: checks.filter((check) => check.state === 'passed').map(({ ageMs }) => ageMs),
-		doubts: checks
-			.filter((check) => check.state === 'unknown')
-			.sort((a, b) => DOUBTS.indexOf(a.doubt) - DOUBTS.indexOf(b.doubt)),
+		passes: checks.filter((check) => check?.state === 'passed').sort((a, b) => a.ageMs - b.ageMs),
+		doubts: doubtsIn(checks),
 		incidents: failed.length === 0 ? [] : [...new Set(failed.flatMap(({ incidents }) => incidents))],
 		sectors: failed.map(({ sectors }) => sectors),
 	};

@@ -1,9 +1,72 @@
-/** What a member's rehearsal shows about one of its components. */
+/** Turns observations into evidence. Only this file can make a pass, and it needs a fresh observation for each. */
+import { limits } from '../../../../domain/limits.ts';
 import type { Role } from '../../../../domain/roster.ts';
-import { coarseDuration } from '../../../../domain/text.ts';
+import { coarseDuration, countOf } from '../../../../domain/text.ts';
+import type { Incident } from '../../alarms/incident.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
-import { type Check, passed, unknown } from './checks.ts';
+import type { MinerSummary } from '../../observations/sectors/api.ts';
+
+/** Why a verdict is unknown. If several apply, the verdict names the first. */
+export const DOUBTS = [
+	'not-synced',
+	'member-absent',
+	'rehearsal-off',
+	'earlier-release',
+	'role-missing',
+	'no-adapter',
+	'state-unread',
+	'no-sectors',
+	'unconfirmed',
+	'evidence-stale',
+	'rehearsal-pending',
+	'proof-pending',
+] as const;
+export type Doubt = (typeof DOUBTS)[number];
+
+declare const observed: unique symbol;
+
+export interface Passed {
+	readonly [observed]: true;
+	readonly state: 'passed';
+	readonly ageMs: number;
+}
+
+export interface Unknown {
+	readonly state: 'unknown';
+	readonly doubt: Doubt;
+	readonly reason: string;
+	readonly advice: string | null;
+	/** The faults that leave the mesh blind, if no spare covers them. */
+	readonly incidents?: readonly Incident[];
+}
+
+export type Evidence = Passed | Unknown;
+
+const passed = (ageMs: number): Passed => ({ state: 'passed', ageMs }) as Passed;
+
+export function unknown(doubt: Doubt, reason: string, advice: string | null = null): Unknown {
+	return { state: 'unknown', doubt, reason, advice };
+}
+
+export function fromHeartbeat({ name, state }: Member): Evidence {
+	if (state === 'up') return passed(0);
+	const what = state === 'down' ? 'not responding' : 'draining';
+	return unknown('member-absent', `${name} is ${what}. An alarm follows unless it returns shortly.`);
+}
+
+/** Passes if every live sector has a usable copy, and none is faulty. */
+export function fromSummary(address: string, summary: MinerSummary | undefined, epoch: number): Evidence {
+	if (summary === undefined || epoch < 0 || epoch - summary.epoch > limits.verdictStaleEpochs) {
+		const reason = `No chain node has reported the current state of ${address}.`;
+		return unknown('state-unread', reason, `Run \`poster-node deadlines --miner ${address}\` for the cause.`);
+	}
+	if (summary.live === 0) return unknown('no-sectors', `${address} has no live sectors.`);
+	if (summary.atRisk + summary.faulty === 0) return passed(0);
+	// `sectors-at-risk` and `sectors-faulty` make this a risk. They tell a loss from a restart, and name the sectors.
+	const reason = `${countOf(summary.atRisk + summary.faulty, 'sector')} cannot be proven now. An alarm follows unless that ends shortly.`;
+	return unknown('unconfirmed', reason, `Run \`poster-node sectors --miner ${address} --no-holder\`.`);
+}
 
 /** A step that has not run yet has only these fields. */
 export type OwedStep = Partial<Outcome> & Pick<Outcome, 'step' | 'target'>;
@@ -18,7 +81,7 @@ const ACTIONS: ReadonlyMap<string, (target: string) => string> = new Map([
 ]);
 
 /** `wallMs` is this node's time. */
-export function evidenceOf({ name, clockOffsetMs }: Member, outcome: OwedStep, wallMs: number): Check {
+export function fromRehearsal({ name, clockOffsetMs }: Member, outcome: OwedStep, wallMs: number): Evidence {
 	const { step, target, passed: hasPassed = null, wallMs: ranWallMs = 0, validMs = 0 } = outcome;
 	const ageMs = Math.max(0, wallMs + (clockOffsetMs ?? 0) - ranWallMs);
 	if (hasPassed && ageMs < validMs) return passed(ageMs);
@@ -33,7 +96,7 @@ export function evidenceOf({ name, clockOffsetMs }: Member, outcome: OwedStep, w
 }
 
 /** Undefined if the member rehearses all that the role needs. */
-export function unrehearsed({ name, self, profile }: Member, role: Role): Check | undefined {
+export function unrehearsed({ name, self, profile }: Member, role: Role): Unknown | undefined {
 	if (profile === null && self) return unknown('rehearsal-pending', `${name} has just started.`);
 	if (profile === null)
 		return unknown(
@@ -44,7 +107,7 @@ export function unrehearsed({ name, self, profile }: Member, role: Role): Check 
 	const { rehearsal } = profile;
 	if (rehearsal === undefined)
 		return unknown('earlier-release', `${name} runs a release that does not rehearse.`, `Upgrade ${name}.`);
-	const off = (what: string, key: string): Check => {
+	const off = (what: string, key: string): Unknown => {
 		const advice = `Remove \`${key}\` from [rehearsal] there and run \`poster-node reload\`.`;
 		return unknown('rehearsal-off', `${what} turned off on ${name}.`, advice);
 	};

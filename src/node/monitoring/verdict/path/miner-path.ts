@@ -2,15 +2,15 @@
 import { minerAddress } from '../../../../codec/address.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Component } from '../../../../domain/path.ts';
-import { isAssigned, isGranted, type Role } from '../../../../domain/roster.ts';
-import { brokenBy, componentOf, hostsOf, minersOf, stoppedRoles } from '../../alarms/faults.ts';
+import { isAssigned, type Role } from '../../../../domain/roster.ts';
+import { brokenBy, hostsOf, minersOf, stoppedRoles } from '../../alarms/faults.ts';
 import type { Incident } from '../../alarms/incident.ts';
 import { type Member, serves } from '../../observations/members/members.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
-import { anyOf, type Check, failedBy, passed, unknown } from './checks.ts';
-import { evidenceOf, type OwedStep, unrehearsed } from './evidence.ts';
-import { holdersOf, sectorsLostWith } from './holders.ts';
+import { holdersOf, sectorsLostWith } from '../../observations/sectors/holders.ts';
+import { allOf, anyOf, type Check, failedBy } from './checks.ts';
+import { fromHeartbeat, fromRehearsal, type OwedStep, unknown, unrehearsed } from './evidence.ts';
 import { isSubmitting, type Situation } from './situation.ts';
 
 /** The slot that makes WinningPoSt. */
@@ -41,8 +41,7 @@ export class MinerPath {
 	readonly #faults: ReadonlyMap<Component | null, readonly Incident[]>;
 	/** The faults that stop a role of their member. */
 	readonly #stopping: readonly Incident[];
-	readonly #holders: readonly string[];
-	readonly #parts = new Map<Role, Map<Member, readonly Check[]>>();
+	readonly #parts = new Map<Role, Map<Member, readonly [Check, ...Check[]]>>();
 	#callers: readonly Caller[] | undefined;
 
 	constructor(situation: Situation, miner: ActorId) {
@@ -54,7 +53,6 @@ export class MinerPath {
 		this.incidents = situation.incidents.filter((incident) => this.#concerns(incident, isOurs));
 		this.#faults = Map.groupBy(this.incidents, brokenBy);
 		this.#stopping = this.incidents.filter((incident) => stoppedRoles(incident)?.length);
-		this.#holders = this.summary === undefined ? [] : holdersOf(this.summary);
 	}
 
 	/** The members that have the role, whether they run or not. */
@@ -69,32 +67,31 @@ export class MinerPath {
 		return member === undefined ? all : all.filter((incident) => hostsOf(incident).includes(member.name));
 	}
 
-	/** Undefined if the member is up. */
-	absence(member: Member): Check | undefined {
-		const { name, state } = member;
-		if (state === 'up') return undefined;
-		const reason = `${name} is ${state === 'down' ? 'not responding' : 'draining'}. An alarm follows unless it returns shortly.`;
-		return failedBy(this.faults('member', member)) ?? unknown('member-absent', reason);
+	/** Passes if the member is up. */
+	presence(member: Member): Check {
+		return (member.state === 'up' ? undefined : failedBy(this.faults('member', member))) ?? fromHeartbeat(member);
 	}
 
 	/** All that the member needs for the role, apart from a prover's slots and links. */
-	parts(member: Member, role: Role): readonly Check[] {
-		const known = this.#parts.get(role) ?? new Map<Member, readonly Check[]>();
+	parts(member: Member, role: Role): readonly [Check, ...Check[]] {
+		const known = this.#parts.get(role) ?? new Map();
 		const parts = known.get(member) ?? this.#partsOf(member, role);
 		this.#parts.set(role, known.set(member, parts));
 		return parts;
 	}
 
-	#partsOf(member: Member, role: Role): readonly Check[] {
+	#partsOf(member: Member, role: Role): readonly [Check, ...Check[]] {
+		const presence = this.presence(member);
+		if (presence.state !== 'passed') return [presence];
 		const stopping = this.#stopping.filter(
 			(one) => stoppedRoles(one)?.includes(role) && hostsOf(one).includes(member.name),
 		);
-		const broken =
-			this.absence(member) ?? failedBy([...stopping, ...(role === 'prover' ? this.#cutFromCurio(member) : [])]);
-		if (broken !== undefined) return [broken];
-		if (role !== 'prover' && role !== 'submitter') return [];
-		const untested = unrehearsed(member, role);
-		return [...(untested ? [untested] : []), ...this.#steps(member, role).map((step) => this.#judge(member, step))];
+		const broken = failedBy([...stopping, ...(role === 'prover' ? this.#cutFromCurio(member) : [])]);
+		if (broken !== undefined || (role !== 'prover' && role !== 'submitter')) return [broken ?? presence];
+		return [
+			unrehearsed(member, role) ?? presence,
+			...this.#steps(member, role).map((step) => this.#judge(member, step)),
+		];
 	}
 
 	/** An alarm can precede the next rehearsal. */
@@ -116,16 +113,11 @@ export class MinerPath {
 		return this.#outcomes(member, 'proof').map(({ target }) => target);
 	}
 
-	/** The prover's link to each storage node that holds sectors. */
+	/** The prover's link to each storage node that holds sectors. Without the chain's list, that may be any. */
 	links(prover: Member): readonly { readonly holder: Member; readonly check: Check }[] {
 		const outcomes = this.#outcomes(prover, 'storage');
-		// A chain node withholds its paths from the members that do not work for the miner.
-		const knowsPaths = (this.summary?.paths.length ?? 0) > 0;
-		const isRehearsed = (member: Member): boolean =>
-			isGranted(member, 'storage', this.miner) && outcomes.some(({ target }) => target === member.id);
-		const holders = this.situation.members.filter(
-			(member) => this.#holders.includes(member.name) || (!knowsPaths && isRehearsed(member)),
-		);
+		const names = this.summary && holdersOf(this.summary);
+		const holders = names ? this.situation.members.filter(({ name }) => names.includes(name)) : this.members('storage');
 		return holders.map((holder) => {
 			const { passed = null, wallMs = 0, validMs = 0 } = outcomes.find(({ target }) => target === holder.id) ?? {};
 			const outcome = { step: 'storage', target: holder.name, passed, wallMs, validMs };
@@ -163,7 +155,10 @@ export class MinerPath {
 						const faults = [...this.faults('adapter', member), ...this.faults('winning-adapter', member)].filter(
 							(fault) => fault.subject === subject,
 						);
-						return { member, check: this.absence(member) ?? failedBy(faults) ?? passed() };
+						return {
+							member,
+							check: allOf(this.presence(member), member.state === 'up' ? failedBy(faults) : undefined),
+						};
 					});
 					const verifierFaults = adapters.flatMap(({ member, check }) =>
 						check.state === 'passed' ? this.faults('verifier', member) : [],
@@ -195,7 +190,10 @@ export class MinerPath {
 	/** A prover's steps include those of later releases. */
 	#steps(member: Member, role: 'prover' | 'submitter'): readonly OwedStep[] {
 		const all = this.situation.outcomes(member.id, this.miner);
-		if (role === 'prover') return all.filter(({ step }) => !['storage', 'proof', 'submission'].includes(step));
+		if (role === 'prover') {
+			const [spool = { step: 'spool', target: 'spool' }] = this.#outcomes(member, 'spool');
+			return [spool, ...all.filter(({ step }) => !['spool', 'storage', 'proof', 'submission'].includes(step))];
+		}
 		const [submission = { step: 'submission', target: 'the sender' }] = this.#outcomes(member, 'submission');
 		// A submitter needs the verifying key alone, so a fault of another file explains the step.
 		return [submission, ...(this.faults('params', member).length > 0 ? [] : this.#outcomes(member, 'params'))];
@@ -205,10 +203,10 @@ export class MinerPath {
 	#judge(member: Member, outcome: OwedStep): Check {
 		const isOfStep = (incident: Incident): boolean =>
 			incident.nodes.includes(member.name) &&
-			(incident.code === 'rehearsal-failed' || componentOf(incident) === 'params') &&
-			(componentOf(incident) === 'read') === (outcome.step === 'storage');
+			(incident.code === 'rehearsal-failed' || incident.component === 'params') &&
+			(incident.component === 'read') === (outcome.step === 'storage');
 		const alarms = outcome.passed === false ? this.incidents.filter(isOfStep) : [];
-		return failedBy(alarms) ?? evidenceOf(member, outcome, this.situation.wallMs);
+		return failedBy(alarms) ?? fromRehearsal(member, outcome, this.situation.wallMs);
 	}
 
 	#outcomes({ id }: Member, step: string): readonly Outcome[] {

@@ -6,7 +6,7 @@ import { limits } from '../../../../domain/limits.ts';
 import { minersText } from '../../../../domain/miner-list.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
-import { holdersOf, sectorsLostWith, sharedSectors } from '../path/holders.ts';
+import { holdersOf, sectorsLostWith, sharedSectors } from '../../observations/sectors/holders.ts';
 import { isSubmitting, type Situation } from '../path/situation.ts';
 import { PlannedPath } from './planned-path.ts';
 import type { Misfit, Problem } from './problems.ts';

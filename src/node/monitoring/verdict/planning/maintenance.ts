@@ -4,7 +4,7 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { type Member, serves } from '../../observations/members/members.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
-import { soleSectors } from '../path/holders.ts';
+import { soleSectors } from '../../observations/sectors/holders.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';
 import {
 	attachedProblems,

@@ -3,7 +3,7 @@
  * paths work in parallel, and a deadline is assumed to use them in proportion to their sectors.
  */
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
-import { sharedSectors, soleSectors } from '../path/holders.ts';
+import { sharedSectors, soleSectors } from '../../observations/sectors/holders.ts';
 
 export interface Reading {
 	/** The path that finishes last. */

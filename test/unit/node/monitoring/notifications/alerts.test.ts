@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { renderAlarms } from '../../../../../src/cli/render/alarms.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { withDerivedAlarms } from '../../../../../src/node/monitoring/alarms/derived.ts';
-import { incidentsOf } from '../../../../../src/node/monitoring/alarms/incident.ts';
+import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
 import { Receipts } from '../../../../../src/node/monitoring/notifications/receipts.ts';
 import { item } from '../../../../support/views.ts';
 import { AlertsFixture } from './fixture.ts';
@@ -53,7 +53,7 @@ test('a storm of alarms that overflows a statement sends no incident twice', asy
 	const facts = { reason: 'x '.repeat(500), advice: 'y '.repeat(500) };
 	const storm = (name) =>
 		Array.from({ length: 70 }, (_, path) => ({
-			code: 'holdings-too-large',
+			code: 'reload-failed',
 			subject: `/${name}/${path}`,
 			facts: { ...facts, node: `${name}-${path}` },
 		}));

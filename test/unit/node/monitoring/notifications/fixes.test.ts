@@ -5,22 +5,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { program } from '../../../../../src/cli/program.ts';
 import { ALARMS } from '../../../../../src/domain/alarms.ts';
-import { incidentsOf } from '../../../../../src/node/monitoring/alarms/incident.ts';
+import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
 
 const repository = join(import.meta.dirname, '../../../../..');
 const partition = { miner: 'f01000', deadline: 7, partition: 0 };
 /** The facts that the fixes use, as their raisers give them. */
-const FACTS = {
-	'chain-permission': { permission: 'write' },
-	'deadline-missed': partition,
-	'fee-debt': { debtFil: '1.5' },
-	'low-balance': { sender: 'f1abc' },
-	'many-skips': partition,
-	'nothing-left-to-prove': partition,
-	'proof-held': { miner: 'f01000', deadline: 7 },
-	'submission-stuck': { nonce: 5, next: 4 },
-	'unbacked-skip': partition,
-};
+const FACTS = { ...partition, node: 'b', work: 'ab'.repeat(32), advice: 'Run `poster-node status`.' };
 
 /** Returns what keeps a command from running as it is. */
 function complaint(command) {
@@ -55,22 +45,17 @@ test('the check finds placeholders and incomplete commands', () => {
 	}
 });
 
-test("every alarm's fix holds a command with the real names, even if its advice has none", () => {
+test("every alarm's fix holds a command with the real names", () => {
 	const wrong = Object.keys(ALARMS).flatMap((code) => {
-		const [{ fix }] = incidentsOf(
-			[{ code, subject: 'f01000', facts: { ...FACTS[code], advice: 'Repair it.' } }],
-			'a',
-			String,
-			0,
-		);
+		const [{ fix }] = incidentsOf([{ code, subject: 'f01000', facts: FACTS }], 'a', String, 0);
 		const commands = [...fix.matchAll(/`([^`]+)`/g)].map(([, command]) => command);
-		return commands.length === 0 || /[{}]/.test(fix) ? `${code}: ${fix}` : complaints(code, commands);
+		return commands.length === 0 || /[{}]|undefined/.test(fix) ? `${code}: ${fix}` : complaints(code, commands);
 	});
 	assert.deepEqual(wrong, []);
 });
 
 test('the commands in the advice of alarms have no placeholders', () => {
-	const raisesAlarms = /AlarmFacts|SenderFault|alarms\.(raise|replace)|raise\w*Alarm\(|from '\.\/step\.ts'/;
+	const raisesAlarms = /Facts<'|Diagnosis|SenderFault|alarms\.(raise|replace)|raise\w*Alarm\(|from '\.\/step\.ts'/;
 	const sources = globSync('src/{core,node}/**/*.ts', { cwd: repository })
 		.map((file) => [file, readFileSync(join(repository, file), 'utf8')])
 		.filter(([file, source]) => raisesAlarms.test(source) || /\/verdict\/|\/advice\.ts$|\/problems\.ts$/.test(file));
@@ -88,9 +73,9 @@ test('the commands in the advice of alarms have no placeholders', () => {
 	assert.deepEqual(wrong, []);
 });
 
-test('a path in a command is quoted', () => {
-	const [{ fix }] = incidentsOf([{ code: 'spool-unusable', subject: '/mnt/my spool', facts: {} }], 'a', String, 0);
-	assert.match(fix, /`df -h '\/mnt\/my spool'`/);
+test('a name in a command is quoted', () => {
+	const [{ fix }] = incidentsOf([{ code: 'member-down', subject: 'rack 1', facts: {} }], 'a', String, 0);
+	assert.match(fix, /`poster-node roster remove 'rack 1'`/);
 });
 
 test('a lack of capacity is described in a sentence', () => {

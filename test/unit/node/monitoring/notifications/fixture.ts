@@ -1,10 +1,13 @@
-/** One `Alerts`, that of member `a`, on a manual clock. A test gives it alarms, and reads what its receiver accepts. */
+/** The alarms and notifications of member `a`, on a manual clock. A test gives it alarms, and reads what its receiver accepts. */
 import assert from 'node:assert/strict';
 import { setImmediate as settle } from 'node:timers/promises';
 import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
+import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
+import { explain } from '../../../../../src/node/monitoring/alarms/causes.ts';
 import { delaysFor } from '../../../../../src/node/monitoring/alarms/delays.ts';
-import { incidentsOf } from '../../../../../src/node/monitoring/alarms/incident.ts';
+import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
+import { MeshAlarms } from '../../../../../src/node/monitoring/alarms/mesh-alarms.ts';
 import { Alerts } from '../../../../../src/node/monitoring/notifications/alerts.ts';
 import type { Notification } from '../../../../../src/node/monitoring/notifications/notification.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
@@ -28,6 +31,10 @@ export class AlertsFixture {
 	last: (Notification & { receiver: string })[] = [];
 	/** Returns the failure of a request, or null. */
 	answer = (_notifications, _receiver): string | null => null;
+	/** They stand in for the verdict stage. */
+	verdicts = [];
+	rate = (incident) => incident;
+	#pass: () => void;
 	#reportedWallMs = new Map<string, number>();
 
 	constructor(kind = 'webhook', minSeverity = 'warning') {
@@ -57,8 +64,10 @@ export class AlertsFixture {
 			retract: (type, subject) => statements.delete(`${type.name}/${subject}`),
 			list: (wanted) => [...statements.values()].filter(({ type }) => type === wanted),
 		};
+		const alarms = new NodeAlarms({ alarm() {}, alarmCleared() {} });
 		const observe = () => ({
-			alarms: this.alarms.a ?? [],
+			alarms: [...(this.alarms.a ?? []), ...alarms.list()],
+			notifies: true,
 			relayed: this.#reported(),
 			peers: PEERS.map(({ id, name }) => ({ id, isUp: !this.down.has(name), silentMs: null })),
 			roster: { miners: [{ miner: 1000 }], peers: PEERS },
@@ -67,7 +76,16 @@ export class AlertsFixture {
 		});
 		const ports = { clock, values, log: silentLog, hub: { emit() {} }, metrics: { count() {} } };
 		const receivers = [this.#receiver('r')];
-		this.alerts = new Alerts({ ...ports, self, config, receivers, observe, inTurn: (_key, ids) => ids });
+		const meshAlarms = new MeshAlarms({ self, clock, values });
+		let status = { incidents: [] };
+		const parts = { latest: () => status, inTurn: (_key, ids) => ids, maySend: () => true };
+		this.alerts = new Alerts({ ...ports, ...parts, alarms, self, config, receivers });
+		this.#pass = () => {
+			this.alerts.silences.sync();
+			const mesh = meshAlarms.update(observe());
+			const rated = this.alerts.silences.apply(mesh.incidents).map(this.rate);
+			status = { ...mesh, verdicts: this.verdicts, incidents: explain(rated, status.incidents, mesh.delays) };
+		};
 	}
 
 	/** All receivers are on one server. */
@@ -83,6 +101,7 @@ export class AlertsFixture {
 		this.last = [];
 		for (let second = 0; second < seconds; second++) {
 			this.clock.advance(1000);
+			this.#pass();
 			void this.alerts.notify();
 			await settle();
 		}
@@ -97,7 +116,10 @@ export class AlertsFixture {
 		);
 	}
 
-	shown = () => this.alerts.report().incidents;
+	shown() {
+		this.#pass();
+		return this.alerts.report().incidents;
+	}
 
 	/** The incidents of the other members. Each keeps the time at which it was first reported. */
 	#reported() {
@@ -115,7 +137,7 @@ export class AlertsFixture {
 			if (failure === null) this.last.push(...notifications.map((one) => ({ ...one, receiver: id })));
 			return failure;
 		};
-		return { kind: this.kind, id, server: 'receiver', label: 'receiver', send };
+		return { kind: this.kind, id, server: 'receiver', label: 'receiver', isReady: () => true, send };
 	}
 }
 

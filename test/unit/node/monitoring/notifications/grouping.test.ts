@@ -44,11 +44,14 @@ test('a lost disk sends one notification and one resolve up to the recovery, and
 });
 
 const token = alarm('chain-permission', 'http://lotus');
-const refused = alarm('sender-refused', 'f01000');
+const refused = alarm('sender-refused', 'f01000', { miner: 'f01000' });
 const params = alarm('params-unusable', '/params/v28', { node: 'c' });
 
 test('a fault of a storage node that two members report sends one notification within 8 epochs, and one resolve', async () => {
-	for (const fault of [unreachable, alarm('rehearsal-failed', 'sectors of disks', { node: 'disks' })]) {
+	for (const fault of [
+		unreachable,
+		alarm('rehearsal-failed', 'sectors of disks', { component: 'read', node: 'disks' }),
+	]) {
 		const fixture = await AlertsFixture.settled();
 		fixture.alarms = { c: [fault] };
 		const early = await fixture.told(2);
@@ -183,18 +186,17 @@ test('a fault is sent again when it has grown markedly, and Alertmanager sees ne
 	}
 });
 
-test("the verdict sets the severity, and a notification carries the miner's power and time left", async () => {
+test("a notification carries the miner's power and time left", async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.alarms.c = [alarm('slot-fails', 'cpu-0')];
 	const [{ id }] = fixture.shown();
 	const verdict = { miner: 'f01000', state: 'at-risk', powerBytes: 2 ** 40, epochsLeft: 60, leftMs: 1_800_000 };
-	const list = () => [{ ...verdict, causes: [id], warnings: [] }];
-	fixture.alerts.follow({ list, severityOf: () => 'critical' });
+	fixture.verdicts = [{ ...verdict, causes: [id], warnings: [] }];
+	fixture.rate = (incident) => ({ ...incident, severity: 'critical' });
 	assert.deepEqual(await fixture.told(), ['critical slot-fails']);
 	assert.partialDeepStrictEqual(fixture.last[0].incident, {
 		powerBytes: 2 ** 40,
 		epochsLeft: 60,
-		raisedSeverity: 'warning',
 	});
 	assert.match(notificationText(fixture.last[0]), /\nf01000 is at risk: 1 TiB of power, 30 min left\.\n/);
 });
@@ -206,7 +208,7 @@ test("a proof's alarm ends at the close, and a missed deadline a while after it 
 		const past = new Past(core);
 		return epochs.map((epoch) => {
 			core.epoch = () => epoch;
-			assert.equal(past.hasIncident({ code, subject: 'f01000 deadline 7' }), past.hasAlarm(ofDeadline(code)));
+			assert.equal(past.hasIncident({ code, miners: ['f01000'], deadline: 7 }), past.hasAlarm(ofDeadline(code)));
 			return past.hasAlarm(ofDeadline(code));
 		});
 	};
@@ -219,7 +221,7 @@ test("a proof's alarm ends at the close, and a missed deadline a while after it 
 test('a refused token explains a stalled head, but a bad token file explains nothing while the old token works', async () => {
 	for (const [cause, expected] of [
 		[token, []],
-		[warning(token), ['critical chain-stalled']],
+		[alarm(token.code, token.subject, { component: 'token-file', severity: 'warning' }), ['critical chain-stalled']],
 	]) {
 		const fixture = await AlertsFixture.settled();
 		fixture.alarms.a = [cause];

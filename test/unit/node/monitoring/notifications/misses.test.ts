@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { incidentsOf } from '../../../../../src/node/monitoring/alarms/incident.ts';
 import { notificationText } from '../../../../../src/node/monitoring/notifications/notification.ts';
 import { AlertsFixture, alarm, faulty, ofDeadline } from './fixture.ts';
 
@@ -61,13 +60,7 @@ test('an outage that began after the close does not explain the miss', async () 
 
 test("a fault that endangers one miner does not explain another's deadline", async () => {
 	const fixture = await AlertsFixture.settled();
-	const [{ id }] = incidentsOf([params], 'c', String, 0);
-	const verdict = { state: 'at-risk', powerBytes: null, epochsLeft: null, leftMs: null };
-	const list = () => [
-		{ ...verdict, miner: 'f02000', causes: [id], warnings: [] },
-		{ ...verdict, miner: 'f01000', causes: [], warnings: [id] },
-	];
-	fixture.alerts.follow({ list, severityOf: () => undefined });
+	fixture.rate = (one) => (one.code === params.code ? { ...one, endangers: ['f02000'] } : one);
 	fixture.alarms.c = [params];
 	await fixture.told(60);
 	fixture.alarms.a = [atRisk];
@@ -138,9 +131,12 @@ test('the messages behind a stuck one send nothing more', async () => {
 
 test('a lost block has no other incident as its cause, and an adapter for blocks explains no deadline', async () => {
 	const fixture = await AlertsFixture.settled();
-	const blocks = ['f01000 epoch 5', 'f02000 epoch 5'].map((subject) => alarm('block-lost', subject));
-	fixture.alarms = { c: [alarm('adapter-disconnected', 'damocles-winning/ext-prover')], a: [...blocks, atRisk] };
-	assert.equal((await fixture.told()).length, 4);
+	const blocks = ['f01000', 'f02000'].map((miner) => alarm('block-lost', `${miner} epoch 5`, { miner }));
+	fixture.alarms = {
+		c: [alarm('adapter-disconnected', 'damocles-winning/ext-prover', { component: 'winning-adapter' })],
+		a: [...blocks, atRisk],
+	};
+	assert.equal((await fixture.told()).length, 3);
 	assert.deepEqual(
 		fixture.shown().filter(({ causedBy }) => causedBy),
 		[],

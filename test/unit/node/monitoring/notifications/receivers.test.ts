@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { ALARMS } from '../../../../../src/domain/alarms.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
-import { incidentsOf } from '../../../../../src/node/monitoring/alarms/incident.ts';
+import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
 import { httpReceiver, httpReceivers } from '../../../../../src/node/monitoring/notifications/receivers.ts';
 import { alertReceiver } from '../../../../support/fakes/alert-receiver.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
@@ -16,9 +16,9 @@ const options = {
 	signal: new AbortController().signal,
 };
 const alarm = {
-	code: 'storage-unavailable',
+	code: 'storage-slow',
 	subject: '/mnt/1',
-	facts: { reason: 'not mounted', advice: 'Run `mount -a`.' },
+	facts: { severity: 'critical', reason: 'not mounted', advice: 'Run `mount -a`.' },
 };
 const [incident] = incidentsOf([alarm], 'disks', String, 1000);
 const events = ['firing', 'resolved'].map((status) => ({ status, incident }));
@@ -26,7 +26,7 @@ const events = ['firing', 'resolved'].map((status) => ({ status, incident }));
 test('a webhook gets one event per request, with the credentials of its URL as basic authentication', async (t) => {
 	const { url, requests } = await alertReceiver(t);
 	assert.equal(await httpReceiver('webhook', url.replace('//', '//me:p%40ss@'), options).send(events), null);
-	const text = '[critical] A storage path is unavailable: /mnt/1 on disks\nnot mounted\nFix: Run `mount -a`.';
+	const text = '[critical] A storage path is slow: /mnt/1 on disks\nnot mounted\nFix: Run `mount -a`.';
 	assert.partialDeepStrictEqual(requests, [
 		{
 			headers: { authorization: `Basic ${btoa('me:p@ss')}` },

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { safeText } from '../../../../../src/domain/safe-text.ts';
-import { incidentsOf } from '../../../../../src/node/monitoring/alarms/incident.ts';
+import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
 import { httpReceiver } from '../../../../../src/node/monitoring/notifications/receivers.ts';
 import { alertReceiver } from '../../../../support/fakes/alert-receiver.ts';
 import { jsonServer } from '../../../../support/fakes/json-server.ts';
@@ -25,7 +25,7 @@ const PATHS = {
 };
 
 function firing(subject = '/mnt/1', reason = 'not mounted') {
-	const alarm = { code: 'storage-unavailable', subject, facts: { reason, advice: 'Run `mount -a`.' } };
+	const alarm = { code: 'storage-slow', subject, facts: { severity: 'critical', reason, advice: 'Run `mount -a`.' } };
 	return { status: 'firing', incident: incidentsOf([alarm], 'disks', String, 1000)[0] };
 }
 
@@ -37,8 +37,8 @@ async function sent(t, path, ...notifications) {
 
 const textOf = ({ body }) => body.text?.content ?? body.text ?? body.content.text ?? body.content;
 
-test('each chat service gets its own format', async (t) => {
-	const text = '[critical] A storage path is unavailable: /mnt/1 on disks\nnot mounted\nFix: Run `mount -a`.';
+test('each chat service gets its own format, with a word for its keyword filter', async (t) => {
+	const text = 'poster-node [critical] A storage path is slow: /mnt/1 on disks\nnot mounted\nFix: Run `mount -a`.';
 	for (const [service, body, query = ''] of [
 		['telegram', { chat_id: '-1001', text }],
 		['slack', { text, mrkdwn: false }],
@@ -60,7 +60,7 @@ test('PagerDuty pages again when a warning turns critical, and a resolve ends bo
 		requests.filter(({ body }) => body.event_action === action).map(({ body }) => body.dedup_key);
 	assert.equal(new Set(keys('trigger')).size, 2);
 	assert.deepEqual(new Set(keys('resolve')), new Set(keys('trigger')));
-	const payload = { summary: 'A storage path is unavailable: /mnt/1 on disks', source: 'disks', severity: 'critical' };
+	const payload = { summary: 'A storage path is slow: /mnt/1 on disks', source: 'disks', severity: 'critical' };
 	assert.partialDeepStrictEqual(requests[1], { url: '/v2/enqueue', body: { routing_key: 'R0UTINGKEY', payload } });
 });
 

@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { actorId } from '../../../../../src/domain/ids.ts';
+import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
+import { mergeIncidents } from '../../../../../src/node/monitoring/alarms/incident.ts';
 import { nextDeadline } from '../../../../../src/node/monitoring/verdict/planning/forecast.ts';
 import { maintenance } from '../../../../../src/node/monitoring/verdict/planning/maintenance.ts';
 import { plan } from '../../../../../src/node/monitoring/verdict/planning/plan.ts';
@@ -112,8 +114,16 @@ test('a prover is needed from the first of the deadlines that form a backlog', (
 
 test('a member whose full node, sender or store has failed is no substitute', () => {
 	const situation = situationOf([minerWith(1000, { 0: 1 })], [...two, member('spare', ['chain', 'submitter'])]);
+	const alarmOf = (code, subject) => ({ code, subject, facts: code === 'sender-refused' ? { miner: subject } : {} });
 	const without = (node, code, subject, ...nodes) =>
-		maintenance({ ...situation, incidents: [{ code, subject, nodes }] }, node, 40).problems;
+		maintenance(
+			{
+				...situation,
+				incidents: mergeIncidents(nodes.flatMap((name) => incidentsOf([alarmOf(code, subject)], name, String, 0))),
+			},
+			node,
+			40,
+		).problems;
 	assert.deepEqual(without('chain', 'chain-lost', 'spare', 'spare'), ['no-chain', 'no-submitter']);
 	assert.deepEqual(without('chain', 'chain-stalled', 'chain', 'chain', 'spare'), []);
 	assert.deepEqual(without('chain', 'sender-refused', 'f01000', 'spare'), ['no-submitter']);

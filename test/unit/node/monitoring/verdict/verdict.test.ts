@@ -2,7 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
-import { incidentsOf } from '../../../../../src/node/monitoring/alarms/incident.ts';
+import { delaysFor } from '../../../../../src/node/monitoring/alarms/delays.ts';
+import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
 import { Judge } from '../../../../../src/node/monitoring/verdict/judge.ts';
 import { plan } from '../../../../../src/node/monitoring/verdict/planning/plan.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
@@ -44,27 +45,29 @@ function meshOf(others = [prover('a', 10)], summaries = [minerWith(1000, { 0: 1 
 	);
 	const state = { ...base, members, inRoster: true, synced: true, outcomes: (id) => steps.get(id) };
 	let reported = [];
-	const observe = () => ({ ...state, incidents: [...reported, ...incidentsOf(alarms.list(), 'chain', String, 0)] });
-	const judge = new Judge({ clock, alarms, metrics, observe, startMs: () => START_MS });
+	const judge = new Judge({ clock, alarms, metrics });
+	const judged = () => judge.judge({ ...state, incidents: reported }, delaysFor(EPOCH_MS, START_MS));
 	return {
 		state,
 		steps,
 		gauges,
-		judge,
+		verdicts: () => judged().verdicts,
+		severityOf: (id) => judged().incidents.find((incident) => incident.id === id).severity,
 		member: (name) => members.find((one) => one.name === name),
 		step: (name, step, target) =>
 			steps.get(idOf(name)).find((one) => one.step === step && (target === undefined || one.target === idOf(target))),
 		raise(node, code, subject, facts = {}) {
-			const [incident] = incidentsOf([{ code, subject, facts }], node, String, 0);
+			const miner = /^f0\d+$/.test(subject) && { miner: subject };
+			const [incident] = incidentsOf([{ code, subject, facts: { ...miner, ...facts } }], node, String, 0);
 			reported = [...reported, incident];
 			return incident;
 		},
-		verdict: () => judge.decide()[0],
+		verdict: () => judged().verdicts[0],
 		/** The codes of the verdict's own alarms after this time. */
 		after(ms) {
-			judge.decide();
+			judged();
 			clock.advance(ms);
-			judge.decide();
+			judged();
 			return alarms.list().map(({ code }) => code);
 		},
 	};
@@ -95,7 +98,7 @@ test('a miner is safe with a whole tested path, whose oldest step gives the age'
 	assert.partialDeepStrictEqual(mesh.verdict(), { miner: 'f01000', state: 'safe', evidenceAgeMs: 5 * MINUTE });
 	assert.deepEqual([...mesh.gauges.values()], [1, 0, 0, 300]);
 	mesh.state.miners = [];
-	mesh.judge.decide();
+	mesh.verdicts();
 	assert.deepEqual([...mesh.gauges.values()], [0, 0, 0, 0]);
 });
 
@@ -127,7 +130,7 @@ const DOUBTS = [
 	['earlier-release', (mesh) => (mesh.member('a').profile = null), false],
 	['earlier-release', (mesh) => delete mesh.member('chain').profile.rehearsal, false],
 	['role-missing', (mesh) => (mesh.member('chain').profile.submits = []), true],
-	['role-missing', ({ state }) => Object.assign(state.summaries[0], { lostWith: {} }) && state.members.splice(1, 1), true],
+	['role-missing', ({ state }) => Object.assign(state.summaries[0], { lostWith: {}, holders: [] }) && state.members.splice(1, 1), true],
 	['state-unread', ({ state }) => (state.summaries = []), true],
 	['state-unread', ({ state }) => (state.epoch = 21), true],
 	['no-sectors', ({ state }) => (state.summaries = [minerWith(1000, {})]), false],
@@ -207,7 +210,7 @@ test("a fault of the only prover is critical, and costs the miner's power at the
 		const { id, code, fix } = fault(mesh);
 		const stakes = { powerBytes: POWER, epochsLeft: 160, leftMs: 80 * MINUTE };
 		assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', cause: code, advice: fix, ...stakes });
-		assert.equal(mesh.judge.severityOf(id), 'critical');
+		assert.equal(mesh.severityOf(id), 'critical');
 		assert.deepEqual(mesh.after(limits.planAlarmEpochs * EPOCH_MS), ['plan-does-not-fit'], code);
 	}
 });
@@ -219,7 +222,7 @@ test('the same fault is a warning if another prover has a tested path, also whil
 		assert.partialDeepStrictEqual(mesh.verdict(), { state: 'safe', warnings: [id] }, code);
 		mesh.member('chain').state = 'down';
 		assert.equal(mesh.verdict().state, 'unknown');
-		assert.equal(mesh.judge.severityOf(id), 'warning');
+		assert.equal(mesh.severityOf(id), 'warning');
 	}
 });
 
@@ -227,7 +230,7 @@ test('an untested substitute does not lower the severity of a fault', () => {
 	const mesh = meshOf(two());
 	mesh.step('b', 'proof').passed = null;
 	const { id } = mesh.raise('a', 'spool-unusable', '/spool');
-	assert.deepEqual([mesh.verdict().state, mesh.judge.severityOf(id)], ['unknown', undefined]);
+	assert.deepEqual([mesh.verdict().state, mesh.severityOf(id)], ['unknown', 'critical']);
 });
 
 test('one prover must reach every sector', () => {
@@ -251,24 +254,23 @@ test('a mirror covers an unreachable storage node, and then the plan needs it', 
 
 test('a lost path is a risk only if sectors are left without a copy', () => {
 	const mesh = meshOf();
-	const { id } = mesh.raise('store', 'storage-unavailable', '/mnt/a');
-	const answer = () => [mesh.verdict().state, mesh.judge.severityOf(id)];
+	const { id } = mesh.raise('store', 'storage-unavailable', '/mnt/a', { node: 'store', path: '/mnt/a' });
+	const answer = () => [mesh.verdict().state, mesh.severityOf(id)];
 	assert.deepEqual(answer(), ['safe', 'warning']);
 	mesh.state.summaries[0].atRisk = 2349;
 	assert.deepEqual(answer(), ['unknown', 'warning'], 'its node restarts');
-	mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 3, epochsLeft: 7 }).causedBy = id;
+	mesh.raise('chain', 'sectors-at-risk', 'f01000', { node: 'store', path: '/mnt/a', powerBytes: 3, epochsLeft: 7 });
 	assert.deepEqual(answer(), ['at-risk', 'critical']);
-	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'storage-unavailable', powerBytes: 3, epochsLeft: 7 });
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'storage-unavailable', powerBytes: POWER, epochsLeft: 7 });
 });
 
-test('a bad token stops a submitter, also once it is rated a warning, and a bad token file does not', () => {
-	const stateWith = (change) => {
+test('a bad token stops a submitter, and a bad token file does not', () => {
+	const stateWith = (facts) => {
 		const mesh = meshOf();
-		Object.assign(mesh.raise('chain', 'chain-permission', 'ws://full'), change);
+		mesh.raise('chain', 'chain-permission', 'ws://full', facts);
 		return mesh.verdict().state;
 	};
-	const changes = [{}, { severity: 'warning', raisedSeverity: 'critical' }, { severity: 'warning' }];
-	assert.deepEqual(changes.map(stateWith), ['at-risk', 'at-risk', 'safe']);
+	assert.deepEqual([{}, { component: 'token-file', severity: 'warning' }].map(stateWith), ['at-risk', 'safe']);
 });
 
 test('a failed WinningPoSt is not covered by the WindowPoSt slots', () => {
@@ -281,12 +283,11 @@ test('a failed WinningPoSt is not covered by the WindowPoSt slots', () => {
 test('any other critical incident is a risk for the miners that it concerns, and the verdict names its root', () => {
 	const mesh = meshOf(two(), [minerWith(1000, { 0: 1, 5: 2 }), minerWith(2000, { 9: 1 })]);
 	const late = mesh.raise('chain', 'deadline-at-risk', 'work', { miner: 'f01000', deadline: 5, partition: 0 });
-	const [first, second] = mesh.judge.decide();
+	const [first, second] = mesh.verdicts();
 	assert.partialDeepStrictEqual(first, { cause: 'deadline-at-risk', powerBytes: 2 * POWER, epochsLeft: 460 });
 	assert.equal(second.state, 'safe');
-	const root = mesh.raise('store', 'storage-slow', '/mnt/a');
-	late.causedBy = root.id;
-	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'storage-slow', causes: [root.id, late.id] });
+	const root = mesh.raise('chain', 'many-skips', 'work', { miner: 'f01000', deadline: 5, partition: 0 });
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'many-skips', causes: [root.id, late.id] });
 });
 
 test('a few faulty sectors hide neither the cause nor the stakes of a fault that stops every proof', () => {
@@ -318,8 +319,8 @@ test('the time left runs down while no full node delivers heads', () => {
 test("a stuck message has the whole miner's stakes, also if it is notified with another miner's", () => {
 	const mesh = meshOf(two(), [minerWith(1000, { 0: 1 }), minerWith(2000, { 9: 1 })]);
 	mesh.raise('chain', 'sectors-faulty', 'f01000', { powerBytes: 3, epochsLeft: 2000 });
-	const { id } = mesh.raise('chain', 'submission-stuck', 'f3b/1', { miner: 'f02000' });
-	mesh.raise('chain', 'submission-stuck', 'f3a/1', { miner: 'f01000' }).causedBy = id;
+	mesh.raise('chain', 'submission-stuck', 'f3b/1', { miner: 'f02000' }).sinceWallMs = -1;
+	mesh.raise('chain', 'submission-stuck', 'f3a/1', { miner: 'f01000' });
 	assert.partialDeepStrictEqual(mesh.verdict(), { powerBytes: POWER, epochsLeft: 160 });
 });
 
@@ -380,15 +381,15 @@ test('an adapter that fails is a risk if its caller cannot prove by itself and h
 	for (const [caller, state, severity] of [
 		['curio', 'at-risk', 'critical'],
 		['damocles', 'at-risk', 'critical'],
-		['lotus', 'unknown'],
+		['lotus', 'unknown', 'warning'],
 	]) {
 		const mesh = meshOf(two());
 		mesh.state.modeOf = () => 'watch';
 		attach(mesh, 'a', caller, 0);
 		assert.equal(mesh.verdict().state, 'safe');
 		assert.deepEqual(plan(mesh.state, { lose: 'a' }).tightest.problems, caller === 'lotus' ? [] : ['no-adapter']);
-		const { id } = mesh.raise('a', 'adapter-disconnected', caller);
-		assert.deepEqual([mesh.verdict().state, mesh.judge.severityOf(id)], [state, severity], caller);
+		const { id } = mesh.raise('a', 'adapter-disconnected', caller, caller === 'lotus' ? { severity: 'warning' } : {});
+		assert.deepEqual([mesh.verdict().state, mesh.severityOf(id)], [state, severity], caller);
 		attach(mesh, 'b', caller);
 		assert.equal(mesh.verdict().state, caller === 'curio' ? 'at-risk' : 'safe', 'Curio has never called the spare');
 	}
@@ -404,7 +405,7 @@ test("a verdict shows only its own miner's power", () => {
 	const mesh = meshOf(two(), [minerWith(1000, { 0: 1 }), minerWith(2000, { 9: 3 })]);
 	mesh.raise('chain', 'chain-stalled', 'chain', { miner: 'f01000,f02000', powerBytes: 3 * POWER });
 	assert.deepEqual(
-		mesh.judge.decide().map(({ powerBytes }) => powerBytes),
+		mesh.verdicts().map(({ powerBytes }) => powerBytes),
 		[POWER, 3 * POWER],
 	);
 });
@@ -468,6 +469,6 @@ test('a slot that fails for the sector size of one miner still counts for anothe
 	const failed = (outcome) => (outcome.step === 'proof' ? { ...outcome, passed: false } : outcome);
 	mesh.state.outcomes = (id, miner) => (miner === 2000 ? mesh.steps.get(id).map(failed) : mesh.steps.get(id));
 	mesh.raise('a', 'slot-fails', 'gpu0');
-	const states = mesh.judge.decide().map(({ state }) => state);
+	const states = mesh.verdicts().map(({ state }) => state);
 	assert.deepEqual(states, ['safe', 'at-risk']);
 });

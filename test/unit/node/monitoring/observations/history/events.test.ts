@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { renderHistory } from '../../../../../../src/cli/render/history.ts';
 import { limits } from '../../../../../../src/domain/limits.ts';
-import { incidentsOf } from '../../../../../../src/node/monitoring/alarms/incident.ts';
+import { incidentsOf } from '../../../../../../src/node/monitoring/alarms/describe.ts';
 import { Journal } from '../../../../../../src/node/monitoring/notifications/journal.ts';
 import { EventSources } from '../../../../../../src/node/monitoring/observations/history/event-sources.ts';
 import { EventLog } from '../../../../../../src/node/monitoring/observations/history/events.ts';

@@ -1,12 +1,21 @@
 /** What depends on which storage node. A summary counts only the sectors that a single node serves. */
-import type { Coverage, MinerSummary } from '../../observations/sectors/api.ts';
+import type { Coverage, MinerSummary } from './api.ts';
 
 type Counts = Pick<Coverage, 'noHolder' | 'lostWith'> & { readonly live: number };
 
 /** The names of the members that serve sectors. That includes those that drain or have only just stopped. */
-export function holdersOf({ paths, lostWith }: MinerSummary): readonly string[] {
+export function holdersOf({
+	holders,
+	paths,
+	lostWith,
+}: Pick<MinerSummary, 'holders' | 'paths' | 'lostWith'>): readonly string[] {
 	const serving = paths.filter(({ sectors, problem }) => sectors > 0 && problem === null);
-	return [...new Set([...serving.map(({ node }) => node), ...Object.keys(lostWith)])];
+	return holders ?? [...new Set([...serving.map(({ node }) => node), ...Object.keys(lostWith)])];
+}
+
+/** Before release 0.7, a chain node that withholds the paths does not name the holders of mirrored sectors either. */
+export function areHoldersWithheld(summary: MinerSummary): boolean {
+	return summary.holders === undefined && summary.paths.length === 0 && sharedSectors(summary) > 0;
 }
 
 /** The number of sectors that several members serve. */

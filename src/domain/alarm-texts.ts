@@ -1,0 +1,150 @@
+/** What the operator reads for each alarm. No code reads these texts back. */
+import type { Code, Diagnosis, Facts } from './alarms.ts';
+import { shellCommand } from './shell.ts';
+import { coarseDuration, countOf } from './text.ts';
+
+/** What a text can name beside the facts. */
+export interface Names {
+	/** The member that reports the alarm. */
+	readonly reporter: string;
+	/** The subject, with a member's name in place of its peer id. */
+	readonly subject: string;
+	/** The value for `--miner` in a command that accepts a list. It is `all` in the fix for several miners. */
+	readonly miners: string;
+}
+
+type Sentence<C extends Code> = (alarm: Facts<C> & Names) => string;
+
+/** `cause` may be left out if the facts always have a `reason`, and `fix` if they always have `advice`. Each fix holds a command. */
+type Text<C extends Code> = {
+	readonly title: string;
+	/** The title of several that began together. */
+	readonly many?: (count: number) => string;
+	readonly cause?: Sentence<C>;
+	readonly fix?: Sentence<C>;
+} & (Facts<C> extends Pick<Diagnosis, 'reason'> ? unknown : { readonly cause: Sentence<C> }) &
+	(Facts<C> extends Pick<Diagnosis, 'advice'> ? unknown : { readonly fix: Sentence<C> });
+
+const WORK_ID_CHARS = 8;
+
+const run = (...words: readonly (string | number | undefined)[]): string =>
+	`\`${shellCommand(['poster-node', ...words.map(String)])}\``;
+
+/** Puts the advice of the check, if there is any, before a text of the catalogue. */
+const after = ({ advice }: { readonly advice?: string }, text: string): string =>
+	advice ? `${advice.replace(/\w$/, '$&.')} ${text}` : text;
+
+const doctor =
+	(purpose: string) =>
+	(alarm: Names & { readonly advice?: string }): string =>
+		after(alarm, `\`poster-node doctor\` on ${alarm.reporter} ${purpose}.`);
+
+const badSectors = ({ miners, deadline }: Names & { readonly deadline?: number }): string =>
+	run('check', '--miner', miners, '--deadline', deadline, '--only-bad');
+
+const skips = ({ skipped, sectors, first }: Facts<'many-skips'>): string =>
+	`The proof skips ${skipped} of ${sectors} sectors (${first})`;
+
+function capacityText({ close, items, slots, neededMs, leftMs }: Facts<'infeasible'>): string {
+	const [needed, left] = [neededMs, leftMs].map((ms) => coarseDuration(Math.max(0, ms)));
+	const work = `${countOf(items, 'partition')} must be proven before epoch ${close}`;
+	return `${work}. That takes ${needed}, with ${left} left and ${countOf(slots, 'slot')} in service.`;
+}
+
+function downFix({ subject, site, ownSite }: Facts<'member-down'> & Names): string {
+	if (ownSite !== undefined)
+		return `Check the network between the sites ${ownSite} and ${site}. If ${site} has lost power, restore it. \`poster-node nodes\` shows who is back.`;
+	return `Run \`poster-node start\` on ${subject}, or repair its network. If it is gone for good, run ${run('roster', 'remove', subject)}.`;
+}
+
+// biome-ignore format: one row per alarm
+export const TEXTS: { readonly [C in Code]: Text<C> } = {
+	// Members
+	'key-cloned': { title: 'Two processes use one identity', cause: (a) => `Another process signs with the key of ${a.reporter}.`, fix: (a) => `Run \`poster-node stop\` in the copy of the home of ${a.reporter}, and restart the original.` },
+	'mesh-key-missing': { title: 'A member lacks the current mesh key' },
+	'store-stalled': { title: 'A node cannot write its store', fix: (a) => a.advice ?? `Free disk space in the home of ${a.reporter}. \`poster-node doctor\` there tests it. The node resumes by itself.` },
+	'node-isolated': { title: 'A member reaches no other member', fix: (a) => `Repair the network or firewall of ${a.reporter}, or start the other members. \`poster-node doctor\` on ${a.reporter} tests each connection.` },
+	'member-down': { title: 'A member is down', many: (count) => `${count} members are down`, fix: downFix },
+	'clock-skew': { title: "A member's clock is wrong" },
+
+	// Full nodes and submitters
+	'chain-permission': { title: 'A full node rejects its API token' },
+	'chain-lost': { title: 'A member has no working full node', fix: (a) => `Start or repair the full node of ${a.reporter}, or add another to [chain] fallback. \`poster-node doctor\` on ${a.reporter} tests the connection.` },
+	'full-node-unusable': { title: 'A full node could not take over', fix: (a) => after(a, `Repair the full node, or remove it from [chain]. \`poster-node doctor\` on ${a.reporter} tests it.`) },
+	'full-nodes-disagree': { title: 'Full nodes follow different chains', fix: (a) => after(a, `Run \`lotus sync status\` for ${a.subject}.`) },
+	'chain-stalled': { title: 'A full node has stalled', fix: (a) => after(a, `Run \`lotus sync status\` for the full node of ${a.subject}.`) },
+	'miner-unread': { title: "A full node does not return a miner's state", cause: (a) => `The full node of ${a.reporter} delivers new heads, but fails to return the state of ${a.miner}. During a network upgrade, this lasts until the migration ends.`, fix: (a) => `Repair the state of the full node of ${a.reporter}. If the miner is wrong, run ${run('roster', 'miner', 'remove', a.miner)}.` },
+	'announcement-differs': { title: 'Chain nodes disagree about a deadline', cause: (a) => `${a.subject} announced other sectors or another challenge than the full node of ${a.reporter} shows.`, fix: (a) => `Run \`lotus sync status\` for the full nodes of ${a.subject} and ${a.reporter}. Resync the one that is behind or on a fork.` },
+	'sender-refused': { title: 'The sender cannot submit proofs', fix: doctor('tests the sender') },
+	'submitter-fails': { title: 'A submitter cannot sign or estimate gas', fix: doctor('tests the wallet and the full node') },
+
+	// Provers
+	'params-unusable': { title: 'A parameter file is unusable', fix: doctor('tests the file') },
+	'rehearsal-failed': { title: 'A rehearsal failed', fix: doctor('repeats the test') },
+	'verifier-unavailable': { title: 'A node cannot verify proofs', cause: (a) => `The verify worker of ${a.reporter} fails, so the node can neither accept nor submit a proof.`, fix: (a) => `Run \`poster-node params verify\` on ${a.reporter}, and free memory.` },
+	'keys-differ': { title: 'A member uses different verifying keys', cause: (a) => `The verifying keys of ${a.subject} have another digest than those of ${a.reporter}.`, fix: (a) => `Run \`poster-node params verify\` on ${a.subject} and on ${a.reporter}.` },
+	'slot-out-of-service': { title: 'A proving slot is out of service', fix: (a) => after(a, `Fix the worker's error, which \`poster-node status\` on ${a.reporter} shows.`) },
+	'own-prover': { title: 'The built-in prover failed' },
+	'slot-fails': { title: 'Proofs fail in a slot', cause: (a) => ('reason' in a ? a.reason : `${a.failures} proofs in a row failed in ${a.subject}, the last with ${a.code}.`), fix: (a) => after(a, `Run \`poster-node params verify\` on ${a.reporter}, and check its memory and GPU.`) },
+	'crashing-partition': { title: 'Workers crash on a partition', cause: (a) => `The workers of ${a.reporter} crashed ${a.crashes} times on it.`, fix: (a) => `Look for out-of-memory kills in \`dmesg\` on ${a.reporter} and free memory. Then run ${run('claims', 'reset', a.work?.slice(0, WORK_ID_CHARS))}.` },
+	'bad-result': { title: 'A member produced an invalid proof', cause: (a) => `The proof that ${a.subject} made does not verify.`, fix: (a) => `Run \`poster-node params verify\` on ${a.subject}, and test its memory and GPU.` },
+	'prover-resources': { title: 'A prover lacks memory or disk speed', fix: (a) => after(a, `\`free -h\` and \`iostat -x 5\` on ${a.reporter} show the load.`) },
+	'reserve-in-use': { title: 'A reserve slot proves what the other slots cannot finish in time', fix: () => 'Restore or add a GPU. `poster-node plan` shows the deadlines that depend on the reserve slot.' },
+	'winning-slow': { title: 'WinningPoSt is too slow for a block', fix: doctor('shows the engine') },
+	'spool-unusable': { title: 'A prover cannot use its spool', fix: doctor('tests the spool') },
+
+	// Storage, links and adapters
+	'storage-unavailable': { title: 'A storage path is unavailable', fix: doctor('tests each path') },
+	'storage-slow': { title: 'A storage path is slow' },
+	'storage-unreachable': { title: 'A prover cannot fetch from a storage node', fix: (a) => doctor(`tests the connection to ${a.node}`)(a) },
+	'member-unreachable': { title: 'A chain node cannot connect to a running member' },
+	'adapter-disconnected': { title: 'An adapter is disconnected', fix: doctor('tests the adapter') },
+
+	// The stages of a miner
+	'role-missing': { title: 'A miner lacks a required role', fix: (a) => after(a, '`poster-node nodes` shows the roles of each member.') },
+	'sender-blocked': { title: "Another program's message blocks the sender" },
+	'low-balance': { title: 'The sender runs out of funds within days' },
+	'low-fee-limit': { title: 'The fee limit is too low for a coming proof' },
+	'foreign-message': { title: "Another program uses the mesh's sender", fix: (a) => `Find the program with \`lotus chain getmessage ${a.subject}\`, and give it or the mesh another control address.` },
+	'fee-debt': { title: 'Fee debt stops blocks and the recovery of sectors' },
+	'sectors-at-risk': { title: 'Sectors cannot be proven', fix: (a) => after(a, `Then run ${run('check', '--miner', a.miners, '--deadline', a.deadline)}.`) },
+	'requests-missing': { title: 'The other system does not request its proofs', fix: (a) => after(a, '`poster-node status` shows the last request of each adapter.') },
+	'plan-does-not-fit': { title: 'A coming deadline does not fit the running members' },
+	infeasible: { title: 'The provers cannot finish before the close', cause: capacityText, fix: () => 'Restore or add provers or slots. `poster-node plan` shows what is missing.' },
+	'nothing-left-to-prove': { title: 'No sector of a partition is readable', cause: () => 'No storage node returned a vanilla proof for any of the sectors.', fix: (a) => `Restore the storage nodes and their mounts now. ${badSectors(a)} names the causes.` },
+	'proof-held': { title: 'A proof that skips sectors is held', fix: (a) => after(a, `If the sectors are lost, send the proof now with ${run('sectors', 'give-up', '--miner', a.miners, '--deadline', a.deadline)}.`) },
+	'unbacked-skip': { title: 'A proof skips sectors whose storage did not answer', cause: (a) => `${skips(a)}, and their storage node has not confirmed that they are lost.`, fix: (a) => `Restore the offline storage node or hung mount before the message is sent. ${badSectors(a)} names it.` },
+	'many-skips': { title: 'A proof skips many sectors', cause: (a) => `${skips(a)}.`, fix: (a) => `Restore the disks or mounts before the message is sent. ${badSectors(a)} lists the sectors.` },
+	'submission-stuck': { title: 'A message is stuck in the mpool' },
+	'submission-refused': { title: 'A message cannot be signed or pushed', fix: (a) => `${a.advice ?? 'Fund the sender, raise [submitter] max_fee_fil, or repair the wallet or full node.'} \`poster-node doctor\` on ${a.reporter} tests the sender.` },
+	'submission-fails': { title: 'Messages land on chain and fail', fix: (a) => `Fix the cause that the miner actor reports. \`poster-node claims --detail --json\` on ${a.reporter} has the message and its exit code.` },
+	'deadline-at-risk': { title: 'A deadline closes soon without a proof on chain', fix: (a) => a.advice ?? `Run \`poster-node claims --detail\` on ${a.reporter} to see what the partition waits for.` },
+	'deadline-missed': { title: 'A deadline was missed', many: (count) => `${count} deadlines were missed`, fix: (a) => `${a.advice ?? 'Find the cause in `poster-node history` and fix it.'} ${run('faults', '--miner', a.miners)} follows the recovery.` },
+	'sectors-faulty': { title: 'Sectors are faulty', fix: (a) => after(a, `${run('check', '--miner', a.miners, '--deadline', a.deadline, '--faulty')} names the bad sectors.`) },
+	'block-lost': { title: 'A block was lost', many: (count) => `${count} blocks were lost`, fix: (a) => after(a, `${run('blocks', '--miner', a.miner)} shows the times of each request.`) },
+	'precheck-behind': { title: 'Pre-checks do not reach every sector' },
+	'verdict-unknown': { title: 'The mesh cannot tell whether a miner is safe', fix: (a) => after(a, '`poster-node status` says which evidence is missing.') },
+
+	// Beside the path
+	'alert-delivery': { title: 'Notifications are not delivered', fix: (a) => `Repair the receiver, or correct its URL and run \`poster-node reload\`. Then run \`poster-node alerts test\` on ${a.reporter}.` },
+	'bad-submission': { title: 'A member published an invalid message', fix: (a) => `Upgrade ${a.subject}. If its key may be stolen, run ${run('roster', 'remove', a.subject)}.` },
+	'double-submission': { title: 'A partition was paid for twice', cause: (a) => a.reason ?? 'Two messages for it landed on chain.', fix: (a) => a.advice ?? `If this repeats, repair the network between the submitters. \`poster-node doctor\` on ${a.reporter} shows its connections.` },
+	'entries-set-aside': { title: 'Store entries could not be loaded', cause: (a) => `${a.reporter} started without stored entries that it cannot load (${a.entries} in all).`, fix: (a) => `Look for disk errors in \`dmesg\` on ${a.reporter}, then restart the node.` },
+	'holdings-too-large': { title: 'A sector list is too large to publish', cause: (a) => `The list of ${a.sectors} sectors needs more than ${a.maxPages} pages.`, fix: (a) => `Divide the storage paths of ${a.reporter} among several nodes. ${run('sectors', '--miner', a.miners)} lists them.` },
+	'key-file-unusable': { title: 'A key file would fail the next start', fix: doctor('tests the file') },
+	'network-version-unknown': { title: 'The network is newer than this release', fix: (a) => after(a, '`poster-node claims` shows them.') },
+	'reload-failed': { title: 'A reload refused the config' },
+	'roster-conflict': { title: 'Members have different rosters', cause: () => 'Two different rosters have the same version.', fix: () => 'If it stays, compare `poster-node roster show` on the members, and look for a roster that is refused or cannot be saved in their logs.' },
+	'roster-edit-lost': { title: 'A roster edit was lost', fix: (a) => after(a, '`poster-node roster show` prints the roster in force.') },
+	'task-failed': { title: 'A background task fails', fix: (a) => after(a, `\`poster-node status\` on ${a.reporter} shows whether the task still fails.`) },
+};
+
+export function textsOf<C extends Code>(
+	{ code, facts }: { readonly code: C; readonly facts: Facts<C> },
+	names: Names,
+): { readonly cause: string; readonly fix: string } {
+	const { title, cause, fix }: Text<C> = TEXTS[code];
+	const { reason = `${title}.`, advice = '' } = facts as Partial<Diagnosis>;
+	const alarm = { ...facts, ...names };
+	return { cause: cause?.(alarm) ?? reason, fix: fix?.(alarm) ?? advice };
+}

@@ -1,0 +1,95 @@
+/** Follows the members that show no sign of life, and describes them as alarms. */
+import { minerAddress } from '../../../codec/address.ts';
+import type { MemberView } from '../../../core/reader.ts';
+import type { Alarm } from '../../../domain/alarms.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { isGranted, type Roster, type RosterPeer } from '../../../domain/roster.ts';
+import { countOf } from '../../../domain/text.ts';
+
+export type Liveness = Pick<MemberView, 'id' | 'isUp' | 'silentMs'>;
+
+/** For how long each absent member has been away. */
+type Absences = ReadonlyMap<NodeId, number>;
+
+interface Absent {
+	readonly absences: Absences;
+	readonly down: ReadonlySet<NodeId>;
+	/** They will be down unless they return. */
+	readonly impending: readonly NodeId[];
+}
+
+export class Absence {
+	#sinceMs = new Map<NodeId, number>();
+	#down: ReadonlySet<NodeId> = new Set();
+
+	/**
+	 * A member is down after `downMs`. Relayed heartbeats can take longer than a short `downMs`, so the members that share
+	 * their view must miss it too.
+	 */
+	update(
+		peers: readonly Liveness[],
+		now: number,
+		downMs: number,
+		views: readonly { readonly author: NodeId; readonly absent: readonly string[] | undefined }[],
+	): Absent {
+		this.#sinceMs = new Map(peers.filter(({ isUp }) => !isUp).map(({ id }) => [id, this.#sinceMs.get(id) ?? now]));
+		const absences = new Map(this.#sinceMs.entries().map(([id, sinceMs]) => [id, now - sinceMs]));
+		const isMissed = (id: NodeId): boolean =>
+			views.every(({ author, absent }) => absences.has(author) || (absent?.includes(id) ?? true));
+		const down = [...absences].filter(
+			([id, ms]) => ms >= downMs && (this.#down.has(id) || isMissed(id) || ms >= limits.memberDownMs),
+		);
+		this.#down = new Set(down.map(([id]) => id));
+		const impending = [...absences].filter(([id, ms]) => !this.#down.has(id) && (ms < downMs || isMissed(id)));
+		return { absences, down: this.#down, impending: impending.map(([id]) => id) };
+	}
+}
+
+/** If all other members vanish at once, the fault is more likely this node's network than each of them. */
+export function isolated(self: NodeId, absences: Absences, { peers }: Roster, downMs: number): Alarm[] {
+	const [first, last] = [Math.max(...absences.values()), Math.min(...absences.values())];
+	if (absences.size < Math.max(2, peers.length - 1) || first < downMs || first - last >= downMs) return [];
+	const reason = `it has lost all ${absences.size} other members, so it is cut off or they are all down`;
+	return [{ code: 'node-isolated', subject: self, facts: { reason, ageMs: first } }];
+}
+
+/** Critical if a miner has no other node for one of the member's roles. `sectors-at-risk` covers its sectors. */
+export function memberDown(member: RosterPeer, self: NodeId, roster: Roster, { absences, down }: Absent): Alarm {
+	const up = roster.peers.filter(({ id }) => !down.has(id));
+	const losses = roster.miners.flatMap(({ miner }) => {
+		const lost = member.roles.filter(
+			(role) =>
+				role !== 'bootstrap' && isGranted(member, role, miner) && !up.some((peer) => isGranted(peer, role, miner)),
+		);
+		return lost.length === 0 ? [] : [{ miner: minerAddress(miner), roles: lost.join(' or ') }];
+	});
+	const [first] = losses;
+	const facts = {
+		node: member.name,
+		ageMs: absences.get(member.id) ?? 0,
+		reason: `no heartbeat arrives from this ${member.roles.join(' and ')} node`,
+		...(first && {
+			reason: `${first.miner} has no running ${first.roles} node`,
+			severity: 'critical' as const,
+			miner: losses.map(({ miner }) => miner).join(),
+		}),
+	};
+	return { code: 'member-down', subject: member.id, facts: { ...facts, ...siteFacts(member, self, roster, absences) } };
+}
+
+/** The mesh is split if this node reaches none of the several members of another site. */
+function siteFacts(
+	{ site }: RosterPeer,
+	self: NodeId,
+	{ peers }: Roster,
+	absences: Absences,
+): { site?: string; ownSite?: string; reason?: string } {
+	const neighbours = peers.filter((peer) => peer.site === site);
+	const ownSite = peers.find(({ id }) => id === self)?.site;
+	if (neighbours.length === peers.length) return {};
+	if (ownSite === undefined || neighbours.length < 2 || !neighbours.every(({ id }) => absences.has(id)))
+		return { site };
+	const reason = `The site ${ownSite} reaches none of the ${countOf(neighbours.length, 'member')} of ${site}. The link between the sites is down, or ${site} has lost power.`;
+	return { site, ownSite, reason };
+}

@@ -1,0 +1,89 @@
+/** Turns this node's alarms into incidents, with their texts. */
+import { hash } from 'node:crypto';
+import { TEXTS, textsOf } from '../../../domain/alarm-texts.ts';
+import { ALARMS, type Alarm, type Severity } from '../../../domain/alarms.ts';
+import { limits } from '../../../domain/limits.ts';
+import { type Incident, incidentSchema } from './incident.ts';
+
+/** The partitions of a deadline become one incident. `nameOf` translates peer ids. */
+export function incidentsOf(
+	alarms: readonly Alarm[],
+	reporter: string,
+	nameOf: (id: string) => string,
+	nowWallMs: number,
+): Incident[] {
+	const subjectOf = ({ subject, facts }: Alarm): string =>
+		// If the facts name a job, the subject is the member that caused the alarm.
+		facts.work === undefined ? (deadlineText(facts) ?? nameOf(subject)) : nameOf(subject);
+	return [...Map.groupBy(alarms, (alarm) => `${alarm.code}/${subjectOf(alarm)}`)].map(([key, group]) => {
+		const first = group.find((alarm) => severityOf(alarm) === 'critical') ?? (group[0] as Alarm);
+		const { code, facts } = first;
+		const { scope, component, blames } = ALARMS[code];
+		const subject = subjectOf(first);
+		const alarm = { code, facts: { work: first.subject, ...facts } };
+		const { cause, fix } = textsOf(alarm, { reporter, subject, miners: facts.miner ?? 'all' });
+		const fleetFix = textsOf(alarm, { reporter, subject, miners: 'all' }).fix;
+		return incidentSchema.parse({
+			id: hash('sha256', scope === 'node' ? `${key}/${reporter}` : key).slice(0, 16),
+			code,
+			subject,
+			component: facts.component ?? component,
+			severity: severityOf(first),
+			scope,
+			nodes: [reporter],
+			summary: TEXTS[code].title,
+			detail: detailOf(cause, first, group.length),
+			fix,
+			...(fleetFix !== fix && { fleetFix }),
+			sinceWallMs: Math.max(0, Math.round(nowWallMs - (facts.ageMs ?? 0))),
+			...(blames && { node: subject }),
+			...figuresOf(group, nameOf),
+		});
+	});
+}
+
+/** Gives each incident the start that it had in `before`. */
+export function keepStarts(incidents: readonly Incident[], before: readonly Incident[]): Incident[] {
+	const starts = new Map(before.map(({ id, sinceWallMs }) => [id, sinceWallMs]));
+	return incidents.map((incident) => ({ ...incident, sinceWallMs: starts.get(incident.id) ?? incident.sinceWallMs }));
+}
+
+export function severityOf({ code, facts }: Alarm): Severity {
+	return facts.severity ?? ALARMS[code].severity;
+}
+
+/** The optional fields. CBOR has no `undefined`, so unknown ones are left out. */
+function figuresOf(group: readonly Alarm[], nameOf: (id: string) => string): Partial<Incident> {
+	const all = <K extends keyof Alarm['facts']>(key: K): NonNullable<Alarm['facts'][K]>[] =>
+		group.flatMap(({ facts }) => (facts[key] === undefined || facts[key] === 'unknown' ? [] : [facts[key]]));
+	const sum = (key: 'count' | 'powerBytes' | 'omitted'): number | undefined =>
+		all(key).length === 0 ? undefined : all(key).reduce((a, b) => a + b);
+	const miners = [...new Set(all('miner').flatMap((list) => list.split(',')))].slice(0, limits.rosterMiners);
+	const figures = {
+		miners: miners.length > 0 ? miners : undefined,
+		node: all('node').map(nameOf)[0],
+		site: all('site')[0],
+		ownSite: all('ownSite')[0],
+		path: all('path')[0],
+		error: all('code')[0],
+		deadline: all('deadline')[0],
+		count: sum('count'),
+		powerBytes: sum('powerBytes'),
+		omitted: sum('omitted'),
+		epochsLeft: all('epochsLeft').sort((a, b) => a - b)[0],
+	};
+	return Object.fromEntries(Object.entries(figures).filter(([, value]) => value !== undefined));
+}
+
+/** The deadline of an alarm about a partition or a recovery, such as `f01000 deadline 3`. */
+export function deadlineText({ miner, deadline, partition, method }: Alarm['facts']): string | undefined {
+	return partition === undefined && method !== 'DeclareFaultsRecovered' ? undefined : `${miner} deadline ${deadline}`;
+}
+
+/** Says which partitions the cause concerns. */
+function detailOf(cause: string, { facts }: Alarm, count: number): string {
+	const { work, miner, deadline, partition } = facts;
+	if (partition === undefined) return cause;
+	const partitions = count === 1 ? `partition ${partition}` : `${count} partitions`;
+	return `${work === undefined ? partitions : `${miner} deadline ${deadline} ${partitions}`}: ${cause}`;
+}

@@ -1,0 +1,43 @@
+/** Collects what this node has observed: the alarms of the core and of the features, and who is alive. */
+import { type Alarm, alarmOf } from '../../../domain/alarms.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { nodeView } from '../../base/runtime/alarms.ts';
+import { delaysFor } from './delays.ts';
+import { closingSoon, type OwnStatus, withDerivedAlarms } from './derived.ts';
+import { endingOf } from './faults.ts';
+import type { Observation } from './mesh-alarms.ts';
+import { Past } from './past.ts';
+
+export type OwnState = Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLate'> & {
+	readonly storeStalledMs: number;
+};
+
+export function observations(
+	{ settings, core, alarms, roster }: Needs<'settings' | 'core' | 'alarms' | 'roster'>,
+	state: () => OwnState,
+): () => Omit<Observation, 'notifies' | 'relayed'> {
+	const past = new Past(core);
+	const isShadowed = (miner: ActorId): boolean => core.chainView(miner)?.mode?.mode === 'shadow';
+	/** An event begins at the close of its deadline, however late this node learns of it. */
+	const dated = (alarm: Alarm): Alarm => {
+		const { code, subject, facts } = alarm;
+		const ageMs = (core.epoch() - (facts.close ?? Infinity)) * core.longEpochMs();
+		return endingOf(alarm) === 'event' && ageMs > 0 ? alarmOf(code, subject, { ...facts, ageMs }) : alarm;
+	};
+	return () => {
+		const delays = delaysFor(core.shortEpochMs(), settings.current.alerts.memberDownMs);
+		const isStoreStalled = state().storeStalledMs >= delays.storeMs;
+		const view = nodeView(core, alarms, (item, left) => closingSoon(item, left) && core.isWatched(item.id));
+		const all = withDerivedAlarms({ ...view, ...state(), isStoreStalled, isShadowed });
+		return {
+			alarms: all.filter((alarm) => !past.hasAlarm(alarm)).map(dated),
+			peers: core.members(),
+			roster: roster(),
+			synced: view.synced,
+			delays,
+			isStoreStalled,
+			isPast: (incident) => past.hasIncident(incident),
+		};
+	};
+}

@@ -1,0 +1,76 @@
+/**
+ * Runs the stages of monitoring in their order: observations, alarms, verdict, notifications. No stage calls an earlier
+ * or a later one. Every report reads the result of the last pass, and changes nothing.
+ */
+import { PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import { MeshAlarms } from './alarms/mesh-alarms.ts';
+import { type OwnState, observations } from './alarms/observe.ts';
+import { StallRelay } from './alarms/relay.ts';
+import type { Alerts, Status } from './notifications/alerts.ts';
+import { type NotificationNeeds, startNotifications } from './notifications/start.ts';
+import { Judge } from './verdict/judge.ts';
+import { PacedJudge } from './verdict/paced-judge.ts';
+import { startPlanning } from './verdict/planning/start.ts';
+import { type Observers, situations } from './verdict/situations.ts';
+
+export interface Monitors extends Observers {
+	readonly alerts: Pick<Alerts, 'report'>;
+}
+
+export function startMonitoring(node: NotificationNeeds, observers: Observers, state: () => OwnState): Monitors {
+	const { clock, core, tasks, values, roster } = node;
+	const { self } = core;
+	const isInRoster = (): boolean => roster().peers.some(({ id }) => id === self);
+	const observe = observations(node, state);
+	const meshAlarms = new MeshAlarms({ self, clock, values });
+	const relay = new StallRelay(node, () => alerts.notified());
+	const situation = situations(node, observers);
+	const verdicts = new PacedJudge(new Judge(node), node, (mesh) => ({
+		...situation(mesh.incidents),
+		inRoster: isInRoster(),
+		synced: core.hasSynced(true),
+	}));
+	let status: Status | undefined;
+	const latest = (): Status => status ?? fail();
+	const alerts: Alerts = startNotifications(node, {
+		latest,
+		inTurn: (key, ids) => observers.members.inTurn(key, ids),
+		// The other members ignore a node that was removed, so all that it sees is wrong.
+		maySend: (receiver) => isInRoster() && !relay.isRelieved(receiver),
+	});
+	const notify = tasks.guard('alerts', () => alerts.notify());
+
+	const pass = (): void => {
+		// A pass that throws must not leave an old "safe" behind. It also stops the heartbeat, which the operator notices.
+		status = undefined;
+		alerts.silences.sync();
+		const mesh = meshAlarms.update({ ...observe(), relayed: relay.list(), notifies: alerts.notified().length > 0 });
+		status = { ...mesh, ...verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh.incidents) }) };
+		notify();
+	};
+	const isWaiting = (): boolean => verdicts.isWaiting || alerts.isWaiting() || state().storeStalledMs > 0;
+	tasks.onChange('verdict', limits.alertTickMs, pass, isWaiting);
+
+	const ownStall = () =>
+		status?.incidents.find(({ code, subject }) => code === 'store-stalled' && subject === core.nameOf(self));
+	const pauseMs = (): number => (ownStall() ? limits.storeRelayMs : limits.alertTickMs);
+	const isStalling = (): boolean =>
+		state().storeStalledMs > 0 || node.alarms.list().some(({ code }) => code === 'store-stalled');
+	tasks.onChange(
+		'alerts/relay',
+		pauseMs,
+		() => relay.tell(ownStall()),
+		() => isStalling() || ownStall() !== undefined,
+	);
+
+	node.control.routes.get('/verdicts', (context) => context.json({ verdicts: latest().verdicts }));
+	startPlanning(node, situation, latest);
+	return { ...observers, alerts };
+}
+
+function fail(): never {
+	throw new PosterError('monitoring-failed', 'this node fails to work out its alarms and verdicts', {
+		advice: "Ask another member. Read the error of the task `verdict` in this node's log, and report it.",
+	});
+}

@@ -1,0 +1,60 @@
+/** Gathers the observations from which the verdicts and the plans are computed. */
+import { minerAddress } from '../../../codec/address.ts';
+import type { StoredResult } from '../../../core/api.ts';
+import { percentile } from '../../../core/slots/index.ts';
+import { limits } from '../../../domain/limits.ts';
+import { minerIds } from '../../../domain/roster.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { MinerModes } from '../../proving/modes/miner-modes.ts';
+import type { Incident } from '../alarms/incident.ts';
+import type { History } from '../observations/history/history.ts';
+import { gatherMs } from '../observations/history/row.ts';
+import type { MemberDirectory } from '../observations/members/members.ts';
+import { EVIDENCE } from '../observations/rehearsal/evidence.ts';
+import type { Health } from '../observations/sectors/api.ts';
+import type { Situation } from './path/situation.ts';
+
+/** What this node knows about the mesh and its miners. All of it is in memory. */
+export interface Observers {
+	readonly members: MemberDirectory;
+	readonly health: Pick<Health, 'summaries'>;
+	readonly history: History;
+	readonly modes: MinerModes;
+}
+
+export type Situations = (incidents: readonly Incident[]) => Situation;
+
+/** Returns a function that takes a snapshot. It reads the history rarely, and the stored proofs only for a plan. */
+export function situations(
+	{ clock, roster, core, values }: Needs<'clock' | 'roster' | 'core' | 'values'>,
+	{ members, health, history, modes }: Observers,
+): Situations {
+	let gather = { ms: 0, untilMs: -Infinity };
+	return (incidents) => {
+		if (clock.now() >= gather.untilMs) {
+			const times = history.report({ limit: limits.historyPage }).rows.flatMap((row) => gatherMs(row) ?? []);
+			gather = { ms: percentile(times, 50), untilMs: clock.now() + limits.planGatherMs };
+		}
+		const modeOf = new Map(roster().miners.map((entry) => [entry.miner, modes.of(entry).mode]));
+		let made: Map<string, StoredResult[]> | undefined;
+		const evidence = new Map(
+			values.list(EVIDENCE).map(({ author, subject, value }) => [`${author}/${subject}`, value]),
+		);
+		return {
+			epoch: core.epoch(),
+			epochMs: core.longEpochMs(),
+			wallMs: clock.wallMs(),
+			members: members.list(),
+			incidents,
+			miners: minerIds(roster()),
+			modeOf: (miner) => modeOf.get(miner) ?? 'active',
+			summaries: health.summaries(),
+			gatherMs: gather.ms,
+			proofsMade: (miner, close) => {
+				made ??= Map.groupBy(core.storedResults(), ({ item }) => `${item.kind}/${item.miner}/${item.close}`);
+				return new Set(made.get(`post/${miner}/${close}`)?.map(({ item }) => item.partition)).size;
+			},
+			outcomes: (member, miner) => evidence.get(`${member}/${minerAddress(miner)}`)?.outcomes ?? [],
+		};
+	};
+}
