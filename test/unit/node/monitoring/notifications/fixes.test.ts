@@ -55,7 +55,7 @@ test("every alarm's fix holds a command with the real names", () => {
 });
 
 test('the commands in the advice of alarms have no placeholders', () => {
-	const raisesAlarms = /\bFacts<'|\bDiagnosis\b|SenderFault|alarms\.(raise|replace)|raise\w*Alarm\(|from '\.\/step\.ts'/;
+	const raisesAlarms = /domain\/alarms\.ts|SenderFault|alarms\.(raise|replace)|raise\w*Alarm\(|from '\.\/step\.ts'/;
 	const sources = globSync('src/{core,node}/**/*.ts', { cwd: repository })
 		.map((file) => [file, readFileSync(join(repository, file), 'utf8')])
 		.filter(([file, source]) => raisesAlarms.test(source) || /\/verdict\/|\/advice\.ts$|\/problems\.ts$/.test(file));
