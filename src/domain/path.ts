@@ -40,6 +40,8 @@ export interface Dependencies {
 	readonly stops?: readonly Role[];
 	/** Several members can depend on the same one, such as a full node or a file server. */
 	readonly isShared?: true;
+	/** Only a whole proof finds its faults, so the faults of one member show one after another. */
+	readonly isFoundLate?: true;
 	/** A miner depends on it only while the mesh sends its messages. */
 	readonly isForSender?: true;
 	/** The chain shows its faults, so they hold on both sides of a split. */
@@ -64,9 +66,9 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	/** The chain state that the full node delivers. */
 	head: { uses: ['token', 'full-node', 'clock'], stops: ['chain', 'submitter'], isShared: true },
 	submitter: { uses: ['token', 'full-node', 'head'], stops: ['submitter'], isShared: true, isForSender: true },
-	params: { stops: ['prover'], isShared: true },
+	params: { stops: ['prover'], isShared: true, isFoundLate: true },
 	verifier: { uses: ['params'], stops: ['prover', 'submitter'] },
-	slot: { uses: ['params', 'verifier'], stops: [] },
+	slot: { uses: ['params', 'verifier'], stops: [], isFoundLate: true },
 	spool: { stops: ['prover'] },
 	/** The worker through which a storage node reads all its paths. */
 	reader: { stops: ['storage'] },

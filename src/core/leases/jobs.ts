@@ -105,7 +105,7 @@ export function releaseJob(
 		if (slot !== null) noteFailedAttempt(state, slot);
 		if (slot !== null && SLOT_FAULTS.includes(why)) {
 			claim.failedIn = [...claim.failedIn, slot].slice(-limits.crashesKept);
-			noteSlotFailure(state, slot, why);
+			noteSlotFailure(state, slot, why, why === HUNG);
 		}
 	}
 }

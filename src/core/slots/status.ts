@@ -65,10 +65,11 @@ export function noteFailedAttempt(state: Uses<'slots'>, slot: string): void {
 	state.slots.failedLast.set(mainSlotOf(state, slot), true);
 }
 
-export function noteSlotFailure(state: Uses<'slots'>, slot: string, why: string): void {
+/** No partition makes a prover hang, and a second hang could take until the close to show. */
+export function noteSlotFailure(state: Uses<'slots'>, slot: string, why: string, isHung: boolean): void {
 	const failures = (state.slots.failures.get(slot) ?? 0) + 1;
 	state.slots.failures.set(slot, failures);
-	if (failures >= FAILURES_TO_ALARM) raiseAlarm(state, 'slot-fails', slot, { failures, code: why });
+	if (failures >= FAILURES_TO_ALARM || isHung) raiseAlarm(state, 'slot-fails', slot, { failures, code: why });
 }
 
 export function noteSlotSuccess(state: Uses<'slots'>, slot: string): void {

@@ -27,6 +27,7 @@ export const START_EPOCHS = 8;
 const CHALLENGE = 2880 + DUE * 60 - 20;
 const LATER = 24;
 const EPOCH_MS = 6_000;
+const OFTEN_PROVING = { rehearsal: { proof_interval_epochs: 6 } };
 const FULL_PARTITION = 2_349;
 
 export function drawPlan(seed: number): Plan {
@@ -48,7 +49,9 @@ export function drawPlan(seed: number): Plan {
 		const free = FAULTS[other].places(layout).filter((place) => !place.split(' ').some((word) => taken.includes(word)));
 		if (free.length > 0) faults.push({ kind: other, place: random.pick(free), epoch: last });
 	}
-	return { seed, layout, faults };
+	if (!faults.some((fault) => FAULTS[fault.kind].needsProof)) return { seed, layout, faults };
+	const machines = layout.machines.map((machine) => ({ ...machine, config: OFTEN_PROVING }));
+	return { seed, layout: { ...layout, machines }, faults };
 }
 
 function drawLayout(random: Random, startEpoch: number): Layout {

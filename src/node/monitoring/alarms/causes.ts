@@ -39,16 +39,24 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		return dependsOn(pair, 'uses') && isInEffect && samePlace(pair) && !hasOtherReporter(effect, cause);
 	},
 
+	/** Both ends report a broken link. */
+	({ effect, cause, gapMs }) =>
+		[effect, cause].every(({ component }) => component === 'link' || component === 'connection') &&
+		(rankOf(effect) - rankOf(cause) || gapMs || effect.id.localeCompare(cause.id)) > 0 &&
+		overlap(effect.nodes, hostsOf(cause)) &&
+		overlap(cause.nodes, hostsOf(effect)),
+
 	/** A failed member explains the alarms that only this member reports, if they began with the failure. */
 	({ effect, cause, isTogether }) =>
 		cause.component === 'member' && isTogether && effect.nodes.every((name) => hostsOf(cause).includes(name)),
 
-	/** The cause comes earlier on the miner's path, and no spare covers it there. */
+	/** The cause comes earlier on the miner's path, and no spare covers it there. A warning can explain a lack of evidence. */
 	(pair) => {
 		const { effect, cause } = pair;
 		if (!precedes(pair)) return false;
 		if (endingOf(cause) === 'close') return effect.deadline === cause.deadline;
-		return cause.severity === 'critical' && cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
+		const isEnough = cause.severity === 'critical' || effect.component === 'evidence';
+		return isEnough && cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
 	},
 
 	/** A spare covers the cause, but may be too slow. Such a cause explains only an effect that began with it. */
@@ -66,7 +74,8 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		if (component !== null && COMPONENTS[component].isShared && isSame && isTogether) return true;
 		// Every later message waits behind the first that is stuck.
 		if (brokenBy(cause) === 'message' && overlap(minersOf(effect), minersOf(cause))) return true;
-		const isAtOnce = gapMs < delays.fireMs || endingOf(cause) === 'quiet';
+		const isFoundLate = component !== null && COMPONENTS[component].isFoundLate === true;
+		const isAtOnce = isFoundLate || gapMs < delays.fireMs || endingOf(cause) === 'quiet';
 		return isAtOnce && overlap(hostsOf(effect), hostsOf(cause));
 	},
 

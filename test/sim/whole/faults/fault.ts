@@ -13,6 +13,8 @@ export interface FaultKind {
 	readonly isLatent?: boolean;
 	/** It is ordinary operation, which must notify nobody. */
 	readonly isRoutine?: boolean;
+	/** Only a whole proof shows it. By default a slot rehearses one a day, so the plan sets a shorter interval. */
+	readonly needsProof?: boolean;
 	/** It leaves a record, which a warning may show for long after the repair. */
 	readonly lingers?: boolean;
 }
