@@ -142,7 +142,7 @@ export function partitionToJson(partition: PartitionState): JsonObject {
 export function sectorsFromJson(value: unknown, path = 'sectors'): readonly SectorOnChain[] {
 	return readList(value, path).map((sector, i) => {
 		const json = readObject(sector, `${path}[${i}]`);
-		const { SectorNumber, SealProof, SealedCID, SectorKeyCID } = json;
+		const { SectorNumber, SealProof, SealedCID, SectorKeyCID, Expiration } = json;
 		const updated = SectorKeyCID !== null && SectorKeyCID !== undefined;
 		// An update sets PowerBaseEpoch (builtin-actors `update_existing_sector_info`), and so does an extension.
 		const since = updated ? 'PowerBaseEpoch' : 'Activation';
@@ -154,6 +154,7 @@ export function sectorsFromJson(value: unknown, path = 'sectors'): readonly Sect
 			commR: at(`${path}[${i}].SealedCID`, 'the CID of a sealed sector', SealedCID, () => commROfSealedCid(sealedCid)),
 			updated,
 			replicaEpoch: readInteger(json[since], `${path}[${i}].${since}`),
+			expiration: readInteger(Expiration, `${path}[${i}].Expiration`),
 		};
 	});
 }

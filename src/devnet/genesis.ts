@@ -182,8 +182,11 @@ function numbersOf(sectors: readonly GenesisSector[]): Bitfield {
 	return unionOf(sectors.map(({ number, count = 1 }) => Bitfield.ofBounds([number, number + count])));
 }
 
+/** The expiration that a sector shows if the genesis gives it none. It never takes effect. */
+const FAR_EXPIRATION = 3_675_033;
+
 function sectorRange(sector: GenesisSector): SectorRange {
-	const { count = 1, commR, sealProof, updated = false, replicaEpoch = 0 } = sector;
+	const { count = 1, commR, sealProof, updated = false, replicaEpoch = 0, expiration = FAR_EXPIRATION } = sector;
 	const number = sectorNumber(sector.number);
 	check(Number.isSafeInteger(number) && number >= 0, `invalid sector number ${number}`);
 	check(count >= 1 && Number.isSafeInteger(number + count), `sector ${number}: invalid count ${count}`);
@@ -192,7 +195,10 @@ function sectorRange(sector: GenesisSector): SectorRange {
 		`sector ${number}: set exactly one of commR and sealedCid`,
 	);
 	const sealedCid = commR === undefined ? cidText(sector.sealedCid ?? '') : sealedCidOfCommR(commR);
-	return { first: { number, sealProof, sealedCid, commR: commROfSealedCid(sealedCid), updated, replicaEpoch }, count };
+	return {
+		first: { number, sealProof, sealedCid, commR: commROfSealedCid(sealedCid), updated, replicaEpoch, expiration },
+		count,
+	};
 }
 
 /** Assigns sectors in the given order, filling each partition before starting the next. */

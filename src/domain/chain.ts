@@ -65,6 +65,7 @@ export interface SectorOnChain {
 	readonly updated: boolean;
 	/** When the chain accepted the present replica, or later if an updated sector was extended. 0 for a genesis sector. */
 	readonly replicaEpoch: number;
+	readonly expiration: number;
 }
 
 export interface MinerInfo {

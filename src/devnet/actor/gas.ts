@@ -1,7 +1,9 @@
 /**
- * Simplified gas: a fixed amount per outcome, recorded on a Lotus node, plus message storage and a part for
- * the sectors of a proof. The real chain meters every instruction.
+ * Simplified gas: a fixed amount per outcome, message storage, and the actor's work on sectors. The amounts are fitted to
+ * the measurements in docs/benchmarks.md. The real chain meters every instruction. The node's own model in
+ * `domain/gas.ts` must share no code with this file, or tests could not find its errors.
  */
+import { Bitfield } from '../../domain/bitfield.ts';
 import type { Message } from '../../domain/message.ts';
 import { minBigInt } from './monies.ts';
 
@@ -14,33 +16,82 @@ export type GasClass =
 	| 'declare-recovered'
 	| 'dispute';
 
-/** The sectors on which the gas of a proof depends. */
-export interface SectorCounts {
-	/** All sectors of the partitions, if the actor verified the proof. */
-	readonly verified: number;
-	readonly newFaults: number;
+/** What a call did to the sectors of its partitions. */
+export interface SectorWork {
+	/** All sectors of the partitions. */
+	readonly sectors: Bitfield;
+	/** The sectors that became faulty. */
+	readonly faults?: Bitfield;
+	/** The sectors whose recovery was declared or retracted. */
+	readonly marked?: Bitfield;
+	/** The sectors whose power returned. The actor verifies a proof that has any. */
+	readonly recovered?: Bitfield;
+	/** The day on which a sector expires. */
+	readonly dayOf: (sector: number) => number;
 }
 
 const GAS: Readonly<Record<GasClass, number>> = {
 	send: 1_200_000,
 	refused: 3_150_000,
 	'post-recorded': 19_150_000,
-	'post-verified': 143_500_000,
-	'declare-faults': 28_600_000,
-	'declare-recovered': 16_600_000,
+	'post-verified': 136_300_000,
+	'declare-faults': 9_600_000,
+	'declare-recovered': 14_600_000,
 	dispute: 155_700_000,
 };
 /** On-chain message storage (ref-fvm price list: 1,300 gas for each byte). */
 const GAS_PER_BYTE = 1300;
 const ENVELOPE_BYTES = 200;
+/** The partition stores several bitfields, which are decoded and written run by run. A longer gap takes more bits. */
+const RUN = { first: 4_700, bit: 680, changed: 1_000 };
+/** The sectors are stored in a tree of width 32. */
+const LOAD = { leaf: 1_120_000, branch: 500_000, sector: 17_500 };
+/** The expiration queue has one entry per day, in a tree of width 16. */
+const QUEUE = { day: 2_720_000, leaf: 3_300_000, sharedDay: 800_000, run: 200 };
+const MARK = { first: 900_000, sector: 15_500, run: 18_000 };
+/** `first` includes the call to the power actor. */
+const FAULT = { first: 11_800_000, sector: 38_000 };
+const RECOVERED_SECTOR_GAS = 85_000;
 /** ref-fvm price list, `verify_post_lookup`. */
-const GAS_PER_VERIFIED_SECTOR = 43_780;
-/** Measured with Lotus v1.36 at 2 KiB: 38.8 M gas for a proof that skips a healthy sector, 19.2 M without the skip. */
-const NEW_FAULTS_GAS = 19_600_000;
+const VERIFIED_SECTOR_GAS = 43_780;
 
-export function gasOf(kind: GasClass, message: Message, sectors: SectorCounts = { verified: 0, newFaults: 0 }): number {
-	const faultsGas = sectors.newFaults > 0 ? NEW_FAULTS_GAS : 0;
-	return GAS[kind] + storageGas(message) + sectors.verified * GAS_PER_VERIFIED_SECTOR + faultsGas;
+export function gasOf(kind: GasClass, message: Pick<Message, 'params'>, work?: SectorWork): number {
+	return GAS[kind] + storageGas(message) + (work === undefined ? 0 : sectorGas(work));
+}
+
+function sectorGas(work: SectorWork): number {
+	const { sectors, faults = Bitfield.empty, marked = Bitfield.empty, recovered = Bitfield.empty } = work;
+	const named = faults.union(marked);
+	const gapBits = Math.log2((sectors.bounds.at(-1) ?? 1) - (sectors.bounds[0] ?? 0)) - Math.log2(sectors.size || 1);
+	let gas = Math.round(RUN.first + RUN.bit * gapBits) * sectors.runCount + MARK.run * named.runCount;
+	if (named.size > 0) gas += RUN.changed * sectors.runCount;
+	if (marked.size > 0) gas += MARK.first + MARK.sector * marked.size;
+	if (faults.size > 0) gas += FAULT.first + FAULT.sector * faults.size + queueGas(faults, work, 0);
+	if (recovered.size === 0) return gas + loadGas(named);
+	gas += RECOVERED_SECTOR_GAS * recovered.size + queueGas(recovered, work, QUEUE.sharedDay);
+	return gas + loadGas(sectors) + VERIFIED_SECTOR_GAS * sectors.size;
+}
+
+function loadGas(sectors: Bitfield): number {
+	const leaves = parentsOf(sectors, 32);
+	return (
+		LOAD.sector * sectors.size + LOAD.leaf * leaves.size + LOAD.branch * Math.max(0, parentsOf(leaves, 32).size - 1)
+	);
+}
+
+/** `sharedDayGas` is the extra cost of a day that has several of the moved sectors. */
+function queueGas(moved: Bitfield, { sectors, dayOf }: SectorWork, sharedDayGas: number): number {
+	const days = new Set([...moved].map(dayOf));
+	const shared = Math.min(days.size, moved.size - days.size);
+	return (
+		(QUEUE.day + QUEUE.run * sectors.runCount) * days.size +
+		QUEUE.leaf * parentsOf(days, 16).size +
+		sharedDayGas * shared
+	);
+}
+
+function parentsOf(children: Iterable<number>, width: number): ReadonlySet<number> {
+	return new Set([...children].map((child) => Math.floor(child / width)));
 }
 
 /** The unused gas that is burnt if the limit is over 110% of the gas used. Source: Lotus `chain/vm/burn.go`. */
@@ -50,6 +101,6 @@ export function overestimationGas(used: bigint, limit: bigint): bigint {
 }
 
 /** The minimum gas limit for inclusion. */
-export function storageGas(message: Message): number {
+export function storageGas(message: Pick<Message, 'params'>): number {
 	return GAS_PER_BYTE * (ENVELOPE_BYTES + message.params.length);
 }

@@ -5,6 +5,7 @@ import {
 	decodeSubmitWindowedPoSt,
 	minerMethod,
 } from '../../codec/miner-params.ts';
+import type { Bitfield } from '../../domain/bitfield.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { CidText } from '../../domain/ids.ts';
 import type { Message } from '../../domain/message.ts';
@@ -13,14 +14,15 @@ import type { CallContext } from './context.ts';
 import { declareFaults, declareFaultsRecovered } from './declare.ts';
 import { disputeWindowedPost, VALID_POST } from './dispute.ts';
 import type { ChainEvent } from './events.ts';
-import type { GasClass, SectorCounts } from './gas.ts';
-import { type Account, type Miner, type StateTree, withAccount, withMiner } from './state.ts';
+import type { GasClass, SectorWork } from './gas.ts';
+import { findSector } from './sector-table.ts';
+import { type Account, type Miner, type StateTree, unionOf, withAccount, withMiner } from './state.ts';
 import { submitWindowedPost } from './submit-post.ts';
 
 export interface Invoked {
 	readonly world: StateTree;
 	readonly gas: GasClass;
-	readonly sectors?: SectorCounts;
+	readonly sectors?: SectorWork;
 }
 
 /** How a call ended. */
@@ -44,16 +46,22 @@ export async function invokeMiner(
 			return { world, gas: 'send' };
 		case minerMethod.submitWindowedPoSt: {
 			const submitted = await submitWindowedPost(context, miner, decoded(decodeSubmitWindowedPoSt, message));
+			const sectors = sectorWork(miner, submitted.miner);
 			const gas = submitted.verified ? 'post-verified' : 'post-recorded';
-			return { world: withMiner(world, submitted.miner), gas, sectors: submitted.sectors };
+			return { world: withMiner(world, submitted.miner), gas, sectors };
 		}
 		case minerMethod.declareFaults: {
 			const declared = declareFaults(context, miner, decoded(decodeDeclarations, message));
-			return { world: withMiner(world, declared), gas: 'declare-faults' };
+			return {
+				world: withMiner(world, declared),
+				gas: 'declare-faults',
+				sectors: sectorWork(miner, declared),
+			};
 		}
 		case minerMethod.declareFaultsRecovered: {
 			const declared = declareFaultsRecovered(context, miner, decoded(decodeDeclarations, message));
-			return { world: burn(withMiner(world, declared.miner), declared.burnt), gas: 'declare-recovered' };
+			const sectors = sectorWork(miner, declared.miner);
+			return { world: burn(withMiner(world, declared.miner), declared.burnt), gas: 'declare-recovered', sectors };
 		}
 		case minerMethod.disputeWindowedPoSt: {
 			const disputed = await disputeWindowedPost(context, miner, decoded(decodeDisputeWindowedPoSt, message));
@@ -122,4 +130,28 @@ function decoded<T>(decode: (bytes: Uint8Array) => T, { params }: Message): T {
 		const reason = error.message.endsWith('not minimally encoded') ? 'bitfield not minimally encoded' : error.message;
 		throw new Abort(exitCode.serialization, `Serialization error for Cbor protocol: Msg(${JSON.stringify(reason)})`);
 	}
+}
+
+const EPOCHS_PER_DAY = 2_880;
+
+/** Compares the partitions that a call has replaced with their earlier state. */
+function sectorWork(before: Miner, after: Miner): SectorWork {
+	const pairs = after.deadlines.flatMap(({ partitions }, deadline) =>
+		partitions.flatMap((now, index) => {
+			const then = before.deadlines[deadline]?.partitions[index] ?? now;
+			return then === now ? [] : { then, now };
+		}),
+	);
+	const added = (set: 'faults' | 'recoveries'): Bitfield =>
+		unionOf(pairs.map(({ then, now }) => now[set].subtract(then[set])));
+	const removed = (set: 'faults' | 'recoveries'): Bitfield =>
+		unionOf(pairs.map(({ then, now }) => then[set].subtract(now[set])));
+	const recovered = removed('faults');
+	return {
+		sectors: unionOf(pairs.map(({ now }) => now.sectors)),
+		faults: added('faults'),
+		marked: added('recoveries').union(removed('recoveries').subtract(recovered)),
+		recovered,
+		dayOf: (sector) => Math.floor((findSector(after.sectors, sector)?.expiration ?? 0) / EPOCHS_PER_DAY),
+	};
 }

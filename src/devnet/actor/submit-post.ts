@@ -8,7 +8,6 @@ import { PROOF_BYTES } from '../../domain/proof.ts';
 import { deadlineInfo, isOpen } from '../deadlines.ts';
 import { Abort, ensure, exitCode, within } from './abort.ts';
 import { type CallContext, requireControl } from './context.ts';
-import type { SectorCounts } from './gas.ts';
 import { partitionAt, recordSkipped, recoverFaults, withPartition } from './partition.ts';
 import { activeSectors, type Deadline, type Miner, type Partition, unionOf, withDeadline } from './state.ts';
 import { verifyWindowPost } from './verify-post.ts';
@@ -19,7 +18,6 @@ export interface Submitted {
 	readonly miner: Miner;
 	/** True when sectors were recovering: the proof was verified and is not kept for disputes. */
 	readonly verified: boolean;
-	readonly sectors: SectorCounts;
 }
 
 export async function submitWindowedPost(
@@ -47,16 +45,14 @@ export async function submitWindowedPost(
 	);
 	const good = unionOf(proven.touched.map(activeSectors));
 	ensure(good.size > 0, exitCode.illegalArgument, 'cannot prove partitions with no active sectors');
-	const verified = proven.recovered ? unionOf(proven.touched.map(({ sectors }) => sectors)).size : 0;
-	const sectors = { verified, newFaults: proven.newFaults };
 	if (proven.recovered) {
 		const verdict = await verifyWindowPost(context, miner, current.challenge, good, proof);
 		if (!verdict.ok) throw invalidPost(verdict.detail);
-		return { miner: withDeadline(miner, current.index, proven.deadline), verified: true, sectors };
+		return { miner: withDeadline(miner, current.index, proven.deadline), verified: true };
 	}
 	const recorded = { partitions: Bitfield.of(params.partitions.map(({ index }) => index)), proof };
 	const deadline = { ...proven.deadline, proofs: [...proven.deadline.proofs, recorded] };
-	return { miner: withDeadline(miner, current.index, deadline), verified: false, sectors };
+	return { miner: withDeadline(miner, current.index, deadline), verified: false };
 }
 
 /** Runs the checks that need no deadline state. Returns the proof bytes. */
@@ -130,8 +126,6 @@ interface Proven {
 	/** The submitted partitions in their new state. */
 	readonly touched: readonly Partition[];
 	readonly recovered: boolean;
-	/** The number of skipped sectors that were not faulty before. */
-	readonly newFaults: number;
 }
 
 /** An already proven partition fails the whole message. */
@@ -142,19 +136,17 @@ function recordProven(deadline: Deadline, { partitions }: SubmitWindowedPoStPara
 	ensure(already.size === 0, exitCode.illegalArgument, `partition already proven: ${rustBitfield(already)}`);
 	let next = deadline;
 	let recovered = false;
-	let newFaults = 0;
 	const touched = partitions.map(({ index, skipped }) => {
 		const before = partitionAt(next, index);
 		const skippedOnly = within(`failed to add skipped faults to partition ${index}`, () =>
 			recordSkipped(before, skipped),
 		);
-		newFaults += skippedOnly.faults.size - before.faults.size;
 		recovered ||= skippedOnly.recoveries.size > 0;
 		const partition = recoverFaults(skippedOnly);
 		next = { ...withPartition(next, index, partition), posted: next.posted.union(Bitfield.of([index])) };
 		return partition;
 	});
-	return { deadline: next, touched, recovered, newFaults };
+	return { deadline: next, touched, recovered };
 }
 
 function invalidPost(detail: string | undefined): Abort {

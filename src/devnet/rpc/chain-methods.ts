@@ -9,7 +9,14 @@ import { RpcError, rpcCode } from '../rpc-error.ts';
 import { loadNamedTipSet, loadTipSet } from './load.ts';
 import { type MethodTable, method } from './method.ts';
 import { boolean, bytes, chainEpoch, cid, int64, tipSetKey } from './params.ts';
-import { beaconToJson, blockMessagesToJson, blockToJson, namedMessageToJson, tipSetToJson } from './to-json.ts';
+import {
+	beaconToJson,
+	blockMessagesToJson,
+	blockToJson,
+	namedMessageToJson,
+	tipSetMessagesToJson,
+	tipSetToJson,
+} from './to-json.ts';
 
 /** Mimics Lotus v1.36.2. Clients check only the API version. */
 const VERSION = 'v1.36.2-dev+devnet';
@@ -31,6 +38,7 @@ export function chainMethods(node: FullNode): MethodTable {
 		ChainGetTipSet: method('read', [tipSetKey], ([key]) => tipSetToJson(loadTipSet(node, key, ''))),
 		ChainGetBlock: method('read', [cid], ([block]) => blockToJson(loadTipSet(node, [block], '').header)),
 		ChainGetBlockMessages: method('read', [cid], ([block]) => blockMessagesToJson(loadTipSet(node, [block], ''))),
+		ChainGetMessagesInTipset: method('read', [tipSetKey], ([key]) => tipSetMessagesToJson(loadTipSet(node, key))),
 		ChainGetTipSetByHeight: method('read', [chainEpoch, tipSetKey], ([height, key]) =>
 			tipSetToJson(atHeight(loadTipSet(node, key), height, 'before')),
 		),

@@ -4,12 +4,13 @@ import { cidToJson, messageToJson, signedMessageToJson, tipSetKeyToJson } from '
 import { messageCid, signedMessageCid } from '../../codec/message.ts';
 import { bitfieldToJson } from '../../codec/rle-plus.ts';
 import type { SectorOnChain } from '../../domain/chain.ts';
+import { attoFil } from '../../domain/ids.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import type { Receipt } from '../actor/apply.ts';
 import type { Deadline, Miner } from '../actor/state.ts';
 import type { BlockHeader } from '../chain/block.ts';
 import type { BeaconEntry } from '../chain/randomness.ts';
-import type { TipSetNode } from '../chain/tipset.ts';
+import { competingBids, type TipSetNode } from '../chain/tipset.ts';
 
 export function tipSetToJson({ key, header, height }: TipSetNode): object {
 	return { Cids: tipSetKeyToJson(key), Blocks: [blockToJson(header)], Height: height };
@@ -50,6 +51,24 @@ export function blockMessagesToJson({ executed }: TipSetNode): object {
 	};
 }
 
+/** Lists the competing messages too, as empty transfers of the system actor. Lotus answers null for none. */
+export function tipSetMessagesToJson(tipSet: TipSetNode): object | null {
+	const competing = competingBids(tipSet).map(({ gasLimit, gasPremium }, nonce) => {
+		const transfer = { from: 'f00', to: 'f00', nonce, value: attoFil(0n), method: 0, params: new Uint8Array() };
+		const gas = {
+			gasLimit,
+			gasPremium: attoFil(gasPremium),
+			gasFeeCap: attoFil(tipSet.header.parentBaseFee + gasPremium),
+		};
+		const message: Message = { version: 0, ...transfer, ...gas };
+		return { cid: messageCid(message), signed: { message } };
+	});
+	const all = [...tipSet.executed, ...competing];
+	return all.length === 0
+		? null
+		: all.map(({ cid, signed }) => ({ Cid: cidToJson(cid), Message: namedMessageToJson(signed.message) }));
+}
+
 export function beaconToJson({ round, data }: BeaconEntry): object {
 	return { Round: round, Data: writeBytes(data) };
 }
@@ -68,7 +87,7 @@ export function sectorToJson(sector: SectorOnChain): object {
 		SealProof: sector.sealProof,
 		SealedCID: cidToJson(sector.sealedCid),
 		Activation: sector.updated ? 0 : sector.replicaEpoch,
-		Expiration: 3_675_033,
+		Expiration: sector.expiration,
 		DealWeight: '0',
 		VerifiedDealWeight: '0',
 		InitialPledge: '1',

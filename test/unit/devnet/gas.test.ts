@@ -1,8 +1,10 @@
-/** The gas of the miner's messages, against recorded receipts and the FVM price list. */
+/** The gas of the miner's messages, against recorded receipts and measurements of the real actor. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { gasOf } from '../../../src/devnet/actor/gas.ts';
 import type { Message } from '../../../src/domain/message.ts';
 import { BENCH_MINER, Bench } from '../../support/devnet-bench.ts';
+import { GAS_TABLE } from '../../support/gas-table.ts';
 import { recordedResult } from '../../support/lotus-replay.ts';
 
 async function gasUsed(bench: Bench, message: Message): Promise<number> {
@@ -39,14 +41,37 @@ test('declarations, a verified proof and a plain proof cost what they cost on Lo
 test('a proof that skips its only recovering sector is not verified, and a new fault doubles the gas', async () => {
 	const bench = new Bench();
 	await recoverFirstSector(bench);
-	const retracting = await gasUsed(bench, bench.submission(0, [0], { skipped: [0] }));
-	assertNear(retracting, recordedGas('236'));
-	assertNear(await gasUsed(bench, bench.submission(0, [1], { skipped: [2] })), retracting * 2);
+	// Measured on Lotus with 2 KiB sectors.
+	assertNear(await gasUsed(bench, bench.submission(0, [0], { skipped: [0] })), 21_800_000);
+	assertNear(await gasUsed(bench, bench.submission(0, [1], { skipped: [2] })), 38_800_000);
 });
 
-test('the verification of a full partition pays for each of its sectors', async () => {
-	const sectors = Array.from({ length: 2349 }, (_, number) => ({ ...BENCH_MINER.sectors[0], number }));
-	const bench = new Bench({ miners: [{ ...BENCH_MINER, partitionSectors: 2349, sectors }] });
-	await recoverFirstSector(bench);
-	assertNear(await gasUsed(bench, bench.submission(0, [0])), recordedGas('251') + 2347 * 43_780);
+test('a full partition pays for its verification, and for the leaves and expiry days of its skips', async () => {
+	const { faulty, dayOf, used } = GAS_TABLE.find(({ name }) => name === '74 of 2349 sectors, stride 1, 60 expiry days');
+	const sectors = Array.from({ length: 2349 }, (_, number) => {
+		return { ...BENCH_MINER.sectors[0], number, expiration: (100 + dayOf(number)) * 2_880 };
+	});
+	const miners = [{ ...BENCH_MINER, partitionSectors: 2349, sectors }];
+	const [recovering, skipping] = [new Bench({ miners }), new Bench({ miners })];
+	await recoverFirstSector(recovering);
+	assertNear(await gasUsed(recovering, { ...recovering.submission(0, [0]), gasLimit: 1e9 }), 366_900_000);
+	await skipping.openDeadline(0);
+	const skips = skipping.submission(0, [0], { skipped: [...faulty] });
+	assertNear(await gasUsed(skipping, { ...skips, gasLimit: 1e9 }), used.skip);
+});
+
+test('the gas is within a tenth of every measurement of the real actor', () => {
+	const proof = { params: new Uint8Array(250) };
+	for (const { name, sectors, faulty, dayOf, used } of GAS_TABLE) {
+		const fitted = {
+			plain: gasOf('post-recorded', proof, { sectors, dayOf }),
+			// The measurements leave out the call to the power actor.
+			skip: gasOf('post-recorded', proof, { sectors, dayOf, faults: faulty }) - 3_200_000,
+			declare: gasOf('declare-recovered', { params: new Uint8Array(20) }, { sectors, dayOf, marked: faulty }),
+			verified: gasOf('post-verified', proof, { sectors, dayOf, recovered: faulty }),
+			fallback: gasOf('post-recorded', proof, { sectors, dayOf, marked: faulty }),
+		};
+		for (const [kind, gas] of Object.entries(fitted))
+			assert.ok(Math.abs(gas / used[kind] - 1) < 0.1, `${kind} of ${name}: ${gas} instead of ${used[kind]}`);
+	}
 });

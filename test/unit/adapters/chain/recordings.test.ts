@@ -186,6 +186,7 @@ const methods: Record<string, Replayed> = {
 					commR: digest,
 					updated: false,
 					replicaEpoch: json['Activation'],
+					expiration: json['Expiration'],
 				};
 			}),
 	},
