@@ -5,7 +5,7 @@
 import type { TipSetKey } from '../domain/chain.ts';
 import { type AttoFil, attoFil, type CidText, type Hex32, hex32 } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
-import type { Message, SignedMessage } from '../domain/message.ts';
+import type { Gas, Message, SignedMessage } from '../domain/message.ts';
 import { normalizeAddress } from './address.ts';
 import { normalizeCid } from './cid.ts';
 import { toHex } from './hex.ts';
@@ -87,6 +87,19 @@ export function messageFromJson(value: unknown, path = 'message'): Message {
 		method: readInteger(Method, `${path}.Method`),
 		params: readBytes(Params, `${path}.Params`),
 	};
+}
+
+/** Reads only the gas of each message in an answer of ChainGetMessagesInTipset. */
+export function includedGasFromJson(value: unknown, path = 'messages'): readonly Gas[] {
+	return readList(value, path).map((entry, i) => {
+		const name = `${path}[${i}].Message`;
+		const { GasLimit, GasFeeCap, GasPremium } = readObject(readObject(entry, `${path}[${i}]`)['Message'], name);
+		return {
+			limit: readInteger(GasLimit, `${name}.GasLimit`),
+			feeCap: tokensFromJson(GasFeeCap, `${name}.GasFeeCap`),
+			premium: tokensFromJson(GasPremium, `${name}.GasPremium`),
+		};
+	});
 }
 
 export function messageToJson(message: Message): JsonObject {

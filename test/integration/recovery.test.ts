@@ -133,8 +133,9 @@ test('a recovery that misses its cutoff in full blocks gives its nonce to the pr
 	const world = await SubmitWorld.start(t, { faulty: 2, at: CUTOFF - 3 });
 	await offer(world, 2);
 	await world.prove();
-	while (world.height < CUTOFF + 2) {
-		await world.crowd(100_000);
+	// Each block pays more than the mesh has bid by then.
+	for (let times = 100; world.height < CUTOFF + 2; times *= 8) {
+		await world.crowd(times);
 		await world.reach(world.height + 1);
 	}
 	assert.equal(world.count('replace', 'fills-gap'), 1);
@@ -152,6 +153,7 @@ test('a recovery waits until the sender can pay for the verified proof', async (
 	chainOf(world).amend(setBalance(world.chain.sender, FIL));
 	await world.reach(OPEN + 8);
 	assertDeclared(world, 2, 1);
+	assert.equal(world.decisions.find(({ name }) => name === 'included').facts['declarations'], 1);
 });
 
 test('a submitter that sees no extension statements loses no proof to a recovery', async (t) => {

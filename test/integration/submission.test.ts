@@ -2,6 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { view } from '../../src/core/poster.ts';
+import { Bitfield } from '../../src/domain/bitfield.ts';
+import { PosterError } from '../../src/domain/errors.ts';
 import { attoFil } from '../../src/domain/ids.ts';
 import { Random } from '../sim/random.ts';
 import { CLOSE, OPEN, SubmitWorld } from '../support/submit-world.ts';
@@ -212,3 +214,26 @@ for (const seed of [1, 2, 3, 4, 5, 6]) {
 		world.assertLanded(`seed ${seed}`, 1);
 	});
 }
+
+test('if every gas estimate times out after a lost disk, the proof lands at the first try', async (t) => {
+	const world = await SubmitWorld.start(t, { due: 2_349, partitionSectors: 2_349, expiryDays: 300, at: CLOSE - 14 });
+	t.mock.method(world.chain.chain, 'estimateGas', () => Promise.reject(new PosterError('chain-timeout', 'no answer')));
+	world.lost = Bitfield.ofBounds([0, 1_000]);
+	await world.prove();
+	await world.reach(AFTER);
+	world.assertLanded();
+	const included = world.decisions.filter(({ name }) => name === 'included');
+	assert.equal(world.count('sign'), 1);
+	assert.ok(included[0].facts['gasUsed'] > 9e8);
+});
+
+test('a submitter reads the price of full blocks from the head, where the estimate does not show it', async (t) => {
+	const world = await SubmitWorld.start(t);
+	t.mock.method(world.chain.chain, 'marketPremium', () => Promise.resolve(200_000n));
+	await world.prove();
+	while (world.height < OPEN + 12) {
+		await world.crowd(10_000);
+		await world.reach(world.height + 1);
+	}
+	assert.equal(world.count('included'), 1);
+});

@@ -19,17 +19,18 @@ import {
 	sectorNumber,
 } from '../../src/domain/ids.ts';
 import type { Challenge } from '../../src/domain/work.ts';
+import { marketPremiumOf } from '../../src/node/proving/chain/market.ts';
 import { messageFee } from '../../src/node/proving/chain/message-fee.ts';
 import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
 import { AMPLE_BALANCE, RECOVERY_AHEAD } from './fee-plan.ts';
-import { estimatePremium, gasUsed, LEAST_PREMIUM, PREMIUM } from './gas.ts';
+import { estimatePremium, gasUsed, LEAST_PREMIUM, messagesIn, PREMIUM, shapeOf } from './gas.ts';
 import {
 	challengeEpoch,
 	closeEpoch,
-	firstSector,
 	LOOKBACK,
 	openEpoch,
 	type Plan,
+	partitionOf,
 	partitionsDue,
 	WINDOW,
 } from './plan.ts';
@@ -107,7 +108,7 @@ export class SimChain {
 	nullRounds = 0;
 	/** Sectors that were activated or updated in the last proving period. */
 	newSectors = Bitfield.empty;
-	readonly #plan: Plan;
+	readonly plan: Plan;
 	readonly #bySender: ReadonlyMap<string, readonly Slot[]>;
 	#fork: Fork | null = null;
 	#forks = 0;
@@ -115,7 +116,7 @@ export class SimChain {
 	readonly #shown = new WeakMap<Tipset, Map<string, readonly ChallengeView[]>>();
 
 	constructor(plan: Plan) {
-		this.#plan = plan;
+		this.plan = plan;
 		this.pool = new Pool(plan);
 		this.prices = plan.fees === undefined ? [] : pricesOf(plan, plan.fees);
 		this.baseFee = this.prices[0]?.baseFee ?? BASE_FEE;
@@ -134,9 +135,7 @@ export class SimChain {
 				challenge: challengeEpoch(plan, m, d),
 				open: openEpoch(plan, m, d),
 				close: closeEpoch(plan, m, d),
-				partitions: Array.from({ length: partitionsDue(plan, m, d) }, (_, p) =>
-					Bitfield.ofBounds([firstSector(plan, m, d, p), firstSector(plan, m, d, p + 1)]),
-				),
+				partitions: Array.from({ length: partitionsDue(plan, m, d) }, (_, p) => partitionOf(plan, m, d, p)),
 				due: [],
 				recovering: Bitfield.empty,
 			})),
@@ -156,7 +155,7 @@ export class SimChain {
 	}
 
 	#makeDue(slot: Slot, recovering: Bitfield): void {
-		const faulty = (this.#plan.fees?.faulty ?? Bitfield.empty).subtract(recovering);
+		const faulty = (this.plan.fees?.faulty ?? Bitfield.empty).subtract(recovering);
 		slot.recovering = recovering;
 		slot.due = slot.partitions.map((sectors, p) => ({
 			partition: partitionIndex(p),
@@ -166,7 +165,7 @@ export class SimChain {
 
 	addManifest(sectors: Bitfield): { readonly sectorCount: number; readonly sectorRoot: Hex32 } {
 		// A day of full partitions would take half a minute to hash.
-		const listed = this.#plan.isLean
+		const listed = this.plan.isLean
 			? sectors.runs.flatMap(({ start, end }) => [...new Set([start, end - 1])])
 			: [...sectors];
 		const manifest = listed.map((number) => ({
@@ -197,7 +196,7 @@ export class SimChain {
 		const price = this.prices[this.epoch];
 		if (price !== undefined) [this.baseFee, this.premium] = [price.baseFee, price.premium && price.premium + 1n];
 		// The fault cutoff is too long before the challenge for a fork to change the declarations.
-		for (const slot of this.#plan.fees?.faulty.size ? this.slots : []) {
+		for (const slot of this.plan.fees?.faulty.size ? this.slots : []) {
 			if (slot.challenge === this.epoch && slot.deadline === RECOVERY_AHEAD)
 				this.#makeDue(slot, unionOf(this.declared(this.tip, slot.miner, slot.deadline)));
 		}
@@ -218,11 +217,12 @@ export class SimChain {
 		for (const { index, challenge } of this.slots) {
 			if (challenge > height || randomness.has(index)) continue;
 			// The randomness depends on the tipset at the challenge, so it differs between branches.
-			const hash = sha256Hex(new TextEncoder().encode(`randomness/${this.#plan.seed}/${index}${branch}`));
+			const hash = sha256Hex(new TextEncoder().encode(`randomness/${this.plan.seed}/${index}${branch}`));
 			randomness = new Map(randomness).set(index, hex32(`${hash.slice(0, 62)}00`));
 		}
 		const premium = this.prices[height]?.premium ?? this.premium;
-		const block = new Block({ ...parent, height, parent, baseFee: this.baseFee, premium, randomness });
+		const isSparse = this.plan.fees?.isSparse === true;
+		const block = new Block({ ...parent, height, parent, baseFee: this.baseFee, premium, isSparse, randomness });
 		const senders = [...this.miners.map(({ sender }) => sender), ...this.laterSenders.keys()];
 		for (const sender of full ? senders : []) {
 			let funds = this.balanceOf(sender, parent);
@@ -251,7 +251,7 @@ export class SimChain {
 	#include(block: Block, message: PoolMessage): void {
 		const { call, signed } = message;
 		const { from, gasLimit } = signed.message;
-		const needed = this.#plan.fees === undefined || call === null ? 0 : gasUsed(this, from, call);
+		const needed = this.plan.fees === undefined || call === null ? 0 : gasUsed(this, from, call);
 		const exitCode = needed > gasLimit ? EXIT_OUT_OF_GAS : this.#execute(block, message);
 		block.include(
 			message,
@@ -289,7 +289,7 @@ export class SimChain {
 
 	/** The balance after the tipset's messages. */
 	balanceOf(sender: string, { receipts }: Tipset): bigint {
-		const { fees } = this.#plan;
+		const { fees } = this.plan;
 		if (this.empty.has(sender)) return 0n;
 		if (fees === undefined) return BigInt(AMPLE_BALANCE);
 		const paid = receipts.values().filter(({ message }) => message.signed.message.from === sender);
@@ -350,7 +350,7 @@ export class SimChain {
 	): ChainView {
 		// A head's state does not include its own messages.
 		const before = head.parent ?? head;
-		const actor = (this.#plan.fees || this.empty.has(sender)) && {
+		const actor = (this.plan.fees || this.empty.has(sender)) && {
 			nonce: before.nonces.get(sender) ?? 0,
 			balance: attoFil(this.balanceOf(sender, before)),
 		};
@@ -361,7 +361,9 @@ export class SimChain {
 			challenges: this.#challengesAt(head, this.firstSender(sender)),
 			sender: { address: sender, nonce: head.nonces.get(sender) ?? 0, pool, ...(actor && { actor }) },
 			baseFee: attoFil(head.baseFee),
-			marketPremium: attoFil(actor && paid < LEAST_PREMIUM ? 2n * LEAST_PREMIUM : max(paid, PREMIUM)),
+			marketPremium: actor
+				? marketPremiumOf(paid < LEAST_PREMIUM ? 2n * LEAST_PREMIUM : paid, messagesIn(head), head.baseFee)
+				: attoFil(max(paid, PREMIUM)),
 		};
 	}
 
@@ -379,7 +381,17 @@ export class SimChain {
 			// A head's state does not include its own messages.
 			const before = (tip.parent ?? tip).posted.get(slot.index) ?? Bitfield.empty;
 			const posted = slot.open <= tip.height ? before : null;
-			return [{ challenge, due: slot.due, posted, recovering: slot.recovering, newSectors: this.newSectors }];
+			const shapes = this.plan.fees && slot.due.map(() => shapeOf(this.plan));
+			return [
+				{
+					challenge,
+					due: slot.due,
+					...(shapes && { shapes }),
+					posted,
+					recovering: slot.recovering,
+					newSectors: this.newSectors,
+				},
+			];
 		});
 		const views = [...emptyDeadlines(slots, tip.height), ...planned].sort(
 			(a, b) => a.challenge.open - b.challenge.open,

@@ -4,7 +4,7 @@
  * The oracle reads only the plan and the chain.
  */
 import type { Effect } from '../../src/core/api.ts';
-import type { Bitfield } from '../../src/domain/bitfield.ts';
+import { Bitfield } from '../../src/domain/bitfield.ts';
 import { EXIT_OUT_OF_GAS, nameOf, type Slot, skipsOf } from './chain.ts';
 import { endOf, type Fault } from './faults.ts';
 import { AMPLE_BALANCE, lateFilesOf } from './fee-plan.ts';
@@ -102,8 +102,10 @@ function wasWorthWaiting(world: World, slot: Slot): boolean {
 }
 
 /** True if the limit or the balance paid less than three times for a proof with these skips, at the recent prices. */
-export function isBudgetTight({ plan, chain }: World, sender: string, skipped: number, epoch: number): boolean {
-	const gas = gasLimitFor(proofGas({ sectors: plan.sectors, skipped, addsFaults: skipped > 0, recovers: false }));
+export function isBudgetTight({ plan, chain }: World, sender: string, skipped: Bitfield, epoch: number): boolean {
+	if (plan.fees === undefined) return false;
+	const sectors = chain.slots.flatMap(({ partitions }) => partitions).find((all) => skipped.isSubsetOf(all));
+	const gas = gasLimitFor(proofGas(plan, sectors, skipped, plan.fees.faulty.intersect(skipped)));
 	const recent = chain.prices.slice(Math.max(0, epoch - 3), epoch + 2);
 	const fee = 3n * BigInt(gas) * max(...recent.map((price) => priceOf(price) + LEAST_PREMIUM));
 	return recent.some(({ maxFee }) => fee > maxFee || fee > chain.balanceOf(sender, chain.tip));
@@ -114,7 +116,16 @@ export function isRecoveryCheap(world: World, from: number, until: number): bool
 	const { plan, chain } = world;
 	if (plan.fees === undefined) return true;
 	const all = chain.slots.flatMap(({ partitions }) => partitions);
-	return isCheap(world, Math.max(...all.map((sectors) => worstGas(world, sectors, sectors))), from, until);
+	return isCheap(
+		world,
+		Math.max(
+			...all.map((sectors) =>
+				worstGas(world, sectors, plan.fees.faulty.union(sectors.slice(0, sectors.bounds[0] + 1))),
+			),
+		),
+		from,
+		until,
+	);
 }
 
 function isCheap({ plan, chain }: World, gas: number, from: number, until: number): boolean {
@@ -129,17 +140,12 @@ function isCheap({ plan, chain }: World, gas: number, from: number, until: numbe
 
 /** The gas limit of a partition's dearest proof. */
 function worstGas({ plan }: World, sectors: Bitfield, recovering: Bitfield): number {
-	const { size } = sectors.intersect(plan.fees.lost.union(lateFilesOf(plan).sectors));
-	const recovers = sectors.intersect(recovering).size > 0;
-	return gasLimitFor(proofGas({ sectors: sectors.size, skipped: size, addsFaults: size > 0, recovers }));
+	return gasLimitFor(proofGas(plan, sectors, plan.fees.lost.union(lateFilesOf(plan).sectors), recovering));
 }
 
 /** The gas limit of a proof that recovers nothing. It may name the faulty sectors among its skips. */
 function plainGas({ plan }: World, sectors: Bitfield, skipped: Bitfield): number {
-	const named = skipped.size + sectors.intersect(plan.fees.faulty).size;
-	return gasLimitFor(
-		proofGas({ sectors: sectors.size, skipped: named, addsFaults: skipped.size > 0, recovers: false }),
-	);
+	return gasLimitFor(proofGas(plan, sectors, skipped.union(plan.fees.faulty), plan.fees.faulty));
 }
 
 /** What one unit of gas must offer to get into the epoch's tipset. */
@@ -199,8 +205,11 @@ export function checkFees({ world, state }: SimNode, effects: readonly Effect[])
 		const isNearLimit = 4n * gas.premium * BigInt(gas.limit) > max(...past.map(({ maxFee }) => maxFee));
 		if (isNearLimit && gas.premium > MARKET_TIMES * market)
 			return ['F3 a premium is near the limit although nobody competes'];
-		const verifiedGas = gasLimitFor(proofGas({ sectors: plan.sectors, skipped: 0, addsFaults: false, recovers: true }));
-		const isUnpayable = isNew && call.kind === 'declare-recovered' && BigInt(verifiedGas) * baseFee > sender.maxFee;
+		const isUnpayable = (isNew && call.kind === 'declare-recovered' ? call.declarations : []).some((declared) => {
+			const slot = chain.slots.find((other) => other.miner === miner && other.deadline === declared.deadline);
+			const used = proofGas(plan, slot.partitions[declared.partition], Bitfield.empty, declared.sectors);
+			return BigInt(gasLimitFor(used)) * baseFee > sender.maxFee;
+		});
 		return isUnpayable ? ['F5 a recovery is declared although the limit does not pay for its proof'] : [];
 	});
 }

@@ -6,7 +6,7 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { Fault } from './faults.ts';
 import { gasLimitFor, LEAST_PREMIUM, proofGas } from './gas.ts';
 import { challengeEpoch, closeEpoch, openEpoch, type Plan, sectorsOf, WINDOW } from './plan.ts';
-import type { Random } from './random.ts';
+import { Random } from './random.ts';
 
 /** The deadline whose fault cutoff falls in a slot's window is this many after it. */
 export const RECOVERY_AHEAD = 2;
@@ -22,6 +22,10 @@ export interface FeePlan {
 	readonly lost: Bitfield;
 	/** Sectors that are faulty on chain at the start, and become readable before their fault cutoff. */
 	readonly faulty: Bitfield;
+	/** In congestion, the blocks of a tipset all hold the same messages. */
+	readonly isSparse?: boolean;
+	/** A full node lists its mpool as it was at the previous head. */
+	readonly isPoolLate?: boolean;
 }
 
 export type FeeFault =
@@ -66,18 +70,32 @@ const KINDS = [
 	'sender',
 ] as const;
 
+/** The actor prefers runs of sector numbers, so few partitions are scattered. */
+export function drawLayout(random: Random): Pick<Plan, 'stride' | 'expiry'> {
+	const expiry = { days: random.pick([1, 10, 60, 60, 300]), isMixed: random.chance(500) };
+	return { expiry, stride: random.chance(150) ? random.pick([4, 32]) : 1 };
+}
+
 export function withFees(plan: Plan, random: Random): Plan {
 	// Most trouble meets one deadline of the first miner, so that the kinds of trouble combine.
 	const deadline = plan.recoveries && random.chance(750) ? RECOVERY_AHEAD : random.between(0, plan.deadlines - 1);
 	const partition = (): readonly number[] => sectorsOf(plan, 0, deadline, random.between(0, (plan.due?.[0] ?? 1) - 1));
 	// The faulty sectors begin a partition, the late ones follow, and the lost ones end it. One always stays healthy.
 	const few = Math.min(12, plan.sectors / 3);
-	const lost = random.chance(350) ? partition().slice(-Math.min(random.pick(SKIPS), plan.sectors - 2 * few - 1)) : [];
+	const other = Random.of(plan.seed, 'full nodes and disks');
+	const drawLost = (all: readonly number[], count: number): readonly number[] => {
+		const step = other.chance(500) ? 1 : Math.floor((all.length - 2 * few - 1) / count);
+		return Array.from({ length: count }, (_, i) => all.at(-1 - i * step));
+	};
+	const struck = random.chance(350) ? partition() : null;
+	const lost = Bitfield.of(struck ? drawLost(struck, Math.min(random.pick(SKIPS), plan.sectors - 2 * few - 1)) : []);
 	const faulty = drawFaulty(plan, few, random);
 
-	const shape = { sectors: plan.sectors, skipped: lost.length, addsFaults: lost.length > 0 };
-	const gas = (): number =>
-		gasLimitFor(proofGas({ ...shape, recovers: plan.recoveries === true && random.chance(500) }));
+	const priced = struck ?? sectorsOf(plan, 0, 0, 0);
+	const gas = (): number => {
+		const recovering = Bitfield.of(plan.recoveries === true && random.chance(500) ? [priced[0]] : []);
+		return gasLimitFor(proofGas(plan, Bitfield.of(priced), lost, recovering));
+	};
 	const near = (amount: number): number => Math.ceil((amount * random.pick(NEAR)) / 100);
 	const baseFee = random.pick(BASE_FEES);
 	const price = baseFee + 2 * Number(LEAST_PREMIUM);
@@ -123,7 +141,7 @@ export function withFees(plan: Plan, random: Random): Plan {
 	// A base fee that jumps has no place among real prices.
 	const kept = plan.faults.filter(({ kind }) => kind !== 'base-fee');
 	const faults: readonly Fault[] = [...kept, ...added.map((fault) => ({ ...fault, at: Math.max(0, fault.at) }))];
-	const fees = { baseFee, maxFee, balance, lost: Bitfield.of(lost), faulty };
+	const fees = { baseFee, maxFee, balance, lost, faulty, isSparse: other.chance(500), isPoolLate: other.chance(300) };
 	return { ...plan, fees, faults: faults.toSorted((a, b) => a.at - b.at) };
 }
 
@@ -136,11 +154,11 @@ function drawFaulty(plan: Plan, most: number, random: Random): Bitfield {
 	return Bitfield.of(sectors);
 }
 
-export function lateFilesOf({ faults }: Plan): { readonly sectors: Bitfield; readonly until: number } {
+export function lateFilesOf({ faults, stride = 1 }: Plan): { readonly sectors: Bitfield; readonly until: number } {
 	const { first = 0, count = 0, until = 0 } = faults.find((fault) => fault.kind === 'late-files') ?? {};
-	return { sectors: Bitfield.of(Array.from({ length: count }, (_, i) => first + i)), until };
+	return { sectors: Bitfield.of(Array.from({ length: count }, (_, i) => first + i * stride)), until };
 }
 
-export function describeFees({ fees, sectors }: Plan): string {
-	return JSON.stringify({ ...fees, sectors, lost: fees.lost.size, faulty: [...fees.faulty] });
+export function describeFees({ fees, sectors, stride, expiry }: Plan): string {
+	return JSON.stringify({ ...fees, sectors, stride, expiry, lost: fees.lost.size, faulty: [...fees.faulty] });
 }

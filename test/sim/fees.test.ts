@@ -6,7 +6,8 @@ import { skipsOf } from './chain.ts';
 import { FAULT_CLASSES, type Fault } from './faults.ts';
 import { judgeFees } from './fee-oracle.ts';
 import { AMPLE_BALANCE, type FeePlan, lateFilesOf } from './fee-plan.ts';
-import { closeEpoch, dealSectors, drawPlan, openEpoch, type Plan } from './plan.ts';
+import { gasLimitFor, proofGas } from './gas.ts';
+import { closeEpoch, dealSectors, drawPlan, openEpoch, type Plan, partitionOf } from './plan.ts';
 import { pricesOf } from './prices.ts';
 import { Random } from './random.ts';
 import { runWorld } from './simulate.ts';
@@ -19,8 +20,8 @@ const OPEN = openEpoch(QUIET, 0, 0) * QUIET.epochMs;
 const beforeClose = (epochs: number): number => (closeEpoch(QUIET, 0, 0) - epochs) * QUIET.epochMs;
 
 const BASE_FEE = 1e9;
-/** 19 M gas plus 25%, at the base fee and the lowest premium. */
-const PLAIN_FEE = 23_750_000 * (BASE_FEE + 100_000);
+/** A plain proof at the base fee and the lowest premium. */
+const PLAIN_FEE = gasLimitFor(proofGas(QUIET, partitionOf(QUIET, 0, 0, 0), Bitfield.empty)) * (BASE_FEE + 100_000);
 /** A double has no room for a difference of one attoFIL. */
 const LITTLE = 1_000;
 

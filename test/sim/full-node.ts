@@ -72,6 +72,8 @@ export class FullNode {
 	mute = 0;
 	/** Messages pushed to this full node. */
 	readonly #own = new Set<CidText>();
+	/** The mpool when the last two heads arrived. */
+	#listed: readonly (readonly PoolMessage[])[] = [];
 	readonly #chain: SimChain;
 	readonly #gossip: PoolGossip;
 
@@ -96,6 +98,7 @@ export class FullNode {
 		this.head = tip;
 		if (tip.parent !== before) this.#takeBack(before, tip);
 		this.pool.prune(tip.nonces);
+		this.#listed = [this.pool.messages, this.#listed[0] ?? NO_MESSAGES];
 		if (tip.height % REPUBLISH_EPOCHS === 0) {
 			for (const message of this.pool.messages) if (this.#own.has(message.cid)) this.#gossip.send(this, message);
 		}
@@ -148,7 +151,13 @@ export class FullNode {
 	}
 
 	view(miner: SimMiner, withPool: boolean): ChainView {
-		return this.#chain.view(miner, this.head, withPool ? this.pool.of(miner.sender) : NO_MESSAGES);
+		const nonce = this.head.nonces.get(miner.sender) ?? 0;
+		const pool = this.#chain.plan.fees?.isPoolLate
+			? (this.#listed[1] ?? []).filter(
+					({ signed: { message } }) => message.from === miner.sender && message.nonce >= nonce,
+				)
+			: this.pool.of(miner.sender);
+		return this.#chain.view(miner, this.head, withPool ? pool : NO_MESSAGES);
 	}
 
 	/** The nonce after all included and pending messages. */

@@ -1,20 +1,18 @@
-/** What messages cost in gas, and what a full node estimates for them. docs/benchmarks.md has the measurements. */
+/** What messages cost in gas, and what a full node estimates for them. The gas is that of the embedded chain. */
+import { gasOf } from '../../src/devnet/actor/gas.ts';
+import { Bitfield } from '../../src/domain/bitfield.ts';
+import type { PartitionShape } from '../../src/domain/gas.ts';
 import { attoFil } from '../../src/domain/ids.ts';
 import type { Gas, MinerCall } from '../../src/domain/message.ts';
+import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
 import type { SimChain } from './chain.ts';
 import type { SimNode } from './node.ts';
+import type { Plan } from './plan.ts';
 import { max } from './prices.ts';
 import type { Tipset } from './tipset.ts';
 
-const PLAIN_GAS = 19_000_000;
-/** The first new fault rewrites the expiration queue and the miner's power. */
-const FAULT_GAS = 17_000_000;
-/** Assumed: the actor loads each skipped or declared sector. */
-const SECTOR_GAS = 100_000;
-/** The FVM's price for verifying a proof, and the rest of such a message. */
-const VERIFIED_GAS = 117_680_921 + 27_000_000;
-const VERIFIED_SECTOR_GAS = 43_780;
-const DECLARATION_GAS = 20_000_000;
+const PROOF_MESSAGE = { params: new Uint8Array(250) };
+const DECLARATION_MESSAGE = { params: new Uint8Array(20) };
 /** Lotus's `MinGasPremium`. */
 export const LEAST_PREMIUM = 100_000n;
 /** Lotus's fee cap allows for 20 rises of the base fee. This is 1.125^20, in 256ths. */
@@ -25,32 +23,44 @@ export const PREMIUM = 100n;
 const GAS_LIMIT = 1_000;
 const FEE_CAP_LEAST = 1_000n;
 
-export interface ProofShape {
-	readonly sectors: number;
-	readonly skipped: number;
-	/** It skips a sector that is not faulty yet. */
-	readonly addsFaults: boolean;
-	/** It covers a recovering sector, so the chain verifies it. */
-	readonly recovers: boolean;
+type Layout = Pick<Plan, 'sectors' | 'stride' | 'expiry'>;
+
+/** The day on which a sector expires. */
+export function expiryDayOf({ sectors, stride = 1, expiry }: Layout, sector: number): number {
+	const { days = 1, isMixed = false } = expiry ?? {};
+	const place = (sector / stride) % sectors;
+	return isMixed ? place % days : Math.floor((place * days) / sectors);
 }
 
-export function proofGas({ sectors, skipped, addsFaults, recovers }: ProofShape): number {
-	const base = recovers ? VERIFIED_GAS + VERIFIED_SECTOR_GAS * sectors : PLAIN_GAS;
-	return base + (addsFaults ? FAULT_GAS : 0) + SECTOR_GAS * skipped;
+/** What the runner reads about each partition. */
+export function shapeOf({ sectors, expiry }: Layout): PartitionShape {
+	return { size: sectors, expiryDays: Math.min(sectors, expiry?.days ?? 1) };
+}
+
+/** What a proof of the partition uses if it skips these sectors while those are recovering. */
+export function proofGas(plan: Layout, sectors: Bitfield, skipped: Bitfield, recovering = Bitfield.empty): number {
+	const recovered = sectors.intersect(recovering).subtract(skipped);
+	return gasOf(recovered.size > 0 ? 'post-verified' : 'post-recorded', PROOF_MESSAGE, {
+		sectors,
+		faults: sectors.intersect(skipped).subtract(recovering),
+		marked: sectors.intersect(skipped).intersect(recovering),
+		recovered,
+		dayOf: (sector) => expiryDayOf(plan, sector),
+	});
 }
 
 /** What a call of this sender's miner uses if it succeeds. */
 export function gasUsed(chain: SimChain, sender: string, call: MinerCall): number {
-	if (call.kind !== 'submit-post')
-		return call.declarations.reduce((sum, { sectors }) => sum + SECTOR_GAS * sectors.size, DECLARATION_GAS);
-	const { deadline, partition, skipped } = call.params;
-	const slot = chain.slots.find((other) => other.sender === chain.firstSender(sender) && other.deadline === deadline);
-	const sectors = slot.partitions[partition];
-	return proofGas({
-		sectors: sectors.size,
-		skipped: skipped.size,
-		addsFaults: skipped.subtract(slot.recovering).size > 0,
-		recovers: slot.recovering.intersect(sectors).subtract(skipped).size > 0,
+	const slotOf = (deadline: number) =>
+		chain.slots.find((other) => other.sender === chain.firstSender(sender) && other.deadline === deadline);
+	if (call.kind === 'submit-post') {
+		const { partitions, recovering } = slotOf(call.params.deadline);
+		return proofGas(chain.plan, partitions[call.params.partition], call.params.skipped, recovering);
+	}
+	return gasOf('declare-recovered', DECLARATION_MESSAGE, {
+		sectors: unionOf(call.declarations.map(({ deadline, partition }) => slotOf(deadline).partitions[partition])),
+		marked: unionOf(call.declarations.map(({ sectors }) => sectors)),
+		dayOf: () => 0,
 	});
 }
 
@@ -59,15 +69,35 @@ export function gasLimitFor(used: number): number {
 	return Math.floor(used * 1.25);
 }
 
+const BLOCK_GAS = 10e9;
+const TIPSET_BLOCKS = 5;
+
 /**
- * Lotus's `GasEstimateGasPremium`, without its noise. It sorts the messages of the tipsets before the head by premium,
- * and walks through 52.5% of their gas target. A congested tipset holds twice its target.
+ * The other senders' messages in a tipset, highest premium first. The blocks of a sparse one are full, but all hold the
+ * same messages, which fill 18% of the tipset (the example in FIP-0115). Block producers always add some free ones.
+ */
+export function messagesIn({ premium, isSparse, baseFee }: Tipset): readonly Gas[] {
+	const bid = (tip: bigint, limit: number) => ({ premium: tip, limit, feeCap: 2n * baseFee + tip });
+	const free = [bid(0n, BLOCK_GAS / 100), bid(0n, BLOCK_GAS / 100)];
+	const paying = ((isSparse ? 0.18 : 1) * TIPSET_BLOCKS - 0.02) * BLOCK_GAS;
+	return premium === 0n ? free : [...Array.from({ length: 10 }, () => bid(premium, paying / 10)), ...free];
+}
+
+/**
+ * Lotus's `medianGasPremium`. It sorts the messages of the tipsets before the head by premium, and walks through 26.25%
+ * of their block space. If they fill less, it ends at the cheapest.
  */
 export function estimatePremium(head: Tipset, blocks: 1 | 10): bigint {
-	const paid: bigint[] = [];
-	for (let tipset = head.parent; tipset !== null && paid.length < 2 * blocks; tipset = tipset.parent)
-		paid.push(tipset.premium);
-	return paid.sort((a, b) => Number(b - a))[Math.floor(paid.length * 0.2625)] ?? 0n;
+	const tipsets: Tipset[] = [];
+	for (let tipset = head.parent; tipset !== null && tipsets.length < 2 * blocks; tipset = tipset.parent)
+		tipsets.push(tipset);
+	let left = 0.2625 * BLOCK_GAS * TIPSET_BLOCKS * tipsets.length;
+	const paid = tipsets.flatMap(messagesIn).sort((a, b) => Number(b.premium - a.premium));
+	for (const { limit, premium } of paid) {
+		left -= limit;
+		if (left < 0) return premium;
+	}
+	return paid.at(-1)?.premium ?? 0n;
 }
 
 /** Lotus's `GasEstimateMessageGas`, as the machine's full node answers it. */

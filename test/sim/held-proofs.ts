@@ -43,15 +43,18 @@ export class HeldProofs {
 	/** S9. A liar's refusals are not observed, so the rule covers the sectors of honest holders. */
 	decided(node: SimNode, effects: readonly Effect[]): void {
 		const { state } = node;
-		for (const effect of effects) {
-			if (effect.type !== 'prepare' || state === null || !this.#world.isHonest(node)) continue;
-			if (inspect(state, state.now, () => epochNow(state)) >= effect.work.close - HELD_EPOCHS) continue;
-			const { sender, epoch } = state.chain.views.get(effect.work.miner);
-			if (isBudgetTight(this.#world, sender.address, effect.skipped.size, epoch)) continue;
+		const isNew = effects.some((effect) => effect.type === 'decision' && effect.decision.name === 'sign');
+		for (const effect of isNew ? effects : []) {
+			if (effect.type !== 'sign' || effect.call.kind !== 'submit-post' || !this.#world.isHonest(node)) continue;
+			const { item } = state.partitions.get(effect.work);
+			const { skipped } = effect.call.params;
+			if (inspect(state, state.now, () => epochNow(state)) >= item.close - HELD_EPOCHS) continue;
+			const { sender, epoch } = state.chain.views.get(item.miner);
+			if (isBudgetTight(this.#world, sender.address, skipped, epoch)) continue;
 			const unexplained = this.#world.holders
 				.filter((holder) => !this.#world.isHonest(holder))
-				.reduce((rest, { storage }) => rest.subtract(storage.held), effect.skipped)
-				.subtract(this.#refused.get(effect.work.id) ?? Bitfield.empty)
+				.reduce((rest, { storage }) => rest.subtract(storage.held), skipped)
+				.subtract(this.#refused.get(item.id) ?? Bitfield.empty)
 				.subtract(this.#givenUp)
 				.subtract(this.#world.chain.newSectors)
 				.subtract(this.#world.plan.fees?.faulty ?? Bitfield.empty);

@@ -8,7 +8,7 @@ import type { MinerMode } from '../../src/domain/mode.ts';
 import type { Role } from '../../src/domain/roster.ts';
 import type { CallOptions } from './callers.ts';
 import { drawFaults, type Fault, type FaultClass } from './faults.ts';
-import { type FeePlan, PARTITION_SECTORS, RECOVERY_AHEAD, withFees } from './fee-plan.ts';
+import { drawLayout, type FeePlan, PARTITION_SECTORS, RECOVERY_AHEAD, withFees } from './fee-plan.ts';
 import { Random } from './random.ts';
 
 /** The challenge window and lookback in epochs, as on mainnet. */
@@ -58,6 +58,10 @@ export interface Plan {
 	/** Partitions of each deadline, and sectors of each partition. */
 	readonly partitions: number;
 	readonly sectors: number;
+	/** The distance between sector numbers. Defaults to 1. */
+	readonly stride?: number;
+	/** On how many days a partition's sectors expire, and whether neighbours differ. Defaults to one day. */
+	readonly expiry?: { readonly days: number; readonly isMixed: boolean };
 	/** Partitions per deadline for each miner, if they differ. At most `partitions`. */
 	readonly due?: readonly number[];
 	/** Single deadlines with another number of partitions. At most `partitions`. */
@@ -167,6 +171,7 @@ export function drawPlan(wanted: Wanted): Plan {
 		partitions,
 		due: Array.from({ length: miners }, () => (other.chance(500) ? partitions : other.between(1, partitions))),
 		sectors: fees ? priced.pick(PARTITION_SECTORS) : SECTORS,
+		...(fees && drawLayout(Random.of(seed, 'layout'))),
 		proveMs,
 		delayMs,
 		machines,
@@ -246,7 +251,7 @@ export function windowMs(
 	return [(plan.firstChallenge + 1) * plan.epochMs, close * plan.epochMs];
 }
 
-type Layout = Pick<Plan, 'sectors' | 'partitions' | 'deadlines'>;
+type Layout = Pick<Plan, 'sectors' | 'stride' | 'partitions' | 'deadlines'>;
 
 export function partitionsDue(
 	{ bursts, due, partitions }: Pick<Plan, 'bursts' | 'due' | 'partitions'>,
@@ -260,29 +265,31 @@ export function partitionsDue(
 
 /** Sector numbers are unique across miners. */
 export function firstSector(
-	{ sectors, partitions, deadlines }: Layout,
+	{ sectors, stride = 1, partitions, deadlines }: Layout,
 	miner: number,
 	deadline = 0,
 	partition = 0,
 ): number {
-	return ((miner * deadlines + deadline) * partitions + partition) * sectors;
+	return ((miner * deadlines + deadline) * partitions + partition) * sectors * stride;
 }
 
 export function sectorsOf(plan: Layout, miner: number, deadline: number, partition: number): readonly number[] {
 	const first = firstSector(plan, miner, deadline, partition);
-	return Array.from({ length: plan.sectors }, (_, i) => first + i);
+	return Array.from({ length: plan.sectors }, (_, i) => first + i * (plan.stride ?? 1));
 }
 
-export function allSectors(plan: Pick<Plan, 'sectors' | 'partitions' | 'deadlines' | 'miners'>): readonly number[] {
-	const { sectors, partitions, deadlines, miners } = plan;
-	return Array.from({ length: sectors * partitions * deadlines * miners }, (_, i) => i);
+export function partitionOf(plan: Layout, miner: number, deadline: number, partition: number): Bitfield {
+	if ((plan.stride ?? 1) > 1) return Bitfield.of(sectorsOf(plan, miner, deadline, partition));
+	return Bitfield.ofBounds([partition, partition + 1].map((index) => firstSector(plan, miner, deadline, index)));
+}
+
+export function allSectors(plan: Layout & Pick<Plan, 'miners'>): readonly number[] {
+	const { sectors, stride = 1, partitions, deadlines, miners } = plan;
+	return Array.from({ length: sectors * partitions * deadlines * miners }, (_, i) => i * stride);
 }
 
 /** One or two storage machines for each sector. Large partitions are dealt in runs of consecutive sectors. */
-export function dealSectors(
-	plan: Pick<Plan, 'sectors' | 'partitions' | 'deadlines' | 'miners' | 'machines'>,
-	random: Random,
-): readonly Bitfield[] {
+export function dealSectors(plan: Layout & Pick<Plan, 'miners' | 'machines'>, random: Random): readonly Bitfield[] {
 	const held = plan.machines.map((): number[] => []);
 	const storages = plan.machines.flatMap(({ roles }, i) => (roles.includes('storage') ? [i] : []));
 	const all = allSectors(plan);

@@ -21,13 +21,13 @@ export class Pool {
 		// Lotus's `checkBalance` reserves the whole fee cap of the sender's other pending messages.
 		const others = this.of(from).filter((waiting) => waiting !== rival);
 		if (others.reduce((sum, other) => sum + reservedBy(other), reservedBy(message)) > balance) return 'chain-rpc';
-		if (rival !== undefined && gasPremium < this.#leastPremium(rival)) return 'chain-outbid';
+		if (rival !== undefined && gasPremium < this.leastPremium(rival)) return 'chain-outbid';
 		this.messages = [...this.messages.filter((waiting) => waiting !== rival), message].sort(compareMessages);
 		return null;
 	}
 
 	/** Lotus's `ComputeMinRBF` asks for a tenth more. Runs without real fees ask for a quarter, as older versions did. */
-	#leastPremium({ signed: { message } }: PoolMessage): bigint {
+	leastPremium({ signed: { message } }: PoolMessage): bigint {
 		return this.#hasRealFees ? (message.gasPremium * 11n) / 10n + 1n : (message.gasPremium * 5n + 3n) / 4n;
 	}
 

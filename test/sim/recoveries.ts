@@ -6,11 +6,11 @@
 import { recoveryItem } from '../../src/codec/recovery.ts';
 import type { EffectOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import { nextBatch, unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
+import { nextBatch, recoveringProofGas, unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
 import { cutoffOf, type SimChain, type Slot } from './chain.ts';
 import { isRecoveryCheap } from './fee-oracle.ts';
 import { RECOVERY_AHEAD } from './fee-plan.ts';
-import { estimateGas } from './gas.ts';
+import { estimateGas, shapeOf } from './gas.ts';
 import type { SimNode } from './node.ts';
 import { couldDeclare } from './oracle.ts';
 import { Random } from './random.ts';
@@ -68,14 +68,18 @@ export function prepareRecovery(node: SimNode, { work, sectors }: EffectOf<'prep
 	const wanted = sectors.subtract(unionOf(taken.map((declaration) => declaration.sectors)));
 	const states = partitions.map((all) => ({ faulty: faulty.intersect(all), recovering }));
 	const declarations = nextBatch(work.deadline, states, wanted, BATCH);
-	const partitionSectors = declarations.map(({ partition }) => partitions[partition].size);
+	const proofGas = declarations.map(({ partition, sectors: declared }) => {
+		const live = partitions[partition];
+		const state = { live, faulty: faulty.intersect(live), recovering: recovering.intersect(live) };
+		return recoveringProofGas(state, shapeOf(world.plan), declared);
+	});
 	const gas = estimateGas(node, sender, { kind: 'declare-recovered', declarations });
 	node.give({
 		type: 'recovery-prepared',
 		work: work.id,
 		epoch: head.height,
 		settled: recovering,
-		batch: declarations.length === 0 ? null : { declarations, partitionSectors, gas },
+		batch: declarations.length === 0 ? null : { declarations, proofGas, gas },
 		actorNonce: (head.parent ?? head).nonces.get(sender) ?? 0,
 		nextNonce: fullNode.nextNonce(sender),
 	});

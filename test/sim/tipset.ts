@@ -20,6 +20,8 @@ export interface Tipset {
 	readonly baseFee: bigint;
 	/** The premium of the other messages that filled it, or 0 if it had room. */
 	readonly premium: bigint;
+	/** Its blocks all hold the same messages. */
+	readonly isSparse?: boolean;
 	readonly nonces: ReadonlyMap<string, number>;
 	/** Proven partitions by slot (`Slot.index`). */
 	readonly posted: ReadonlyMap<number, Bitfield>;

@@ -9,6 +9,7 @@ import { HeldProofs } from './held-proofs.ts';
 import { Invariants } from './invariants.ts';
 import { Metrics } from './metrics.ts';
 import type { SimNode } from './node.ts';
+import { NonceIntents } from './nonce-intents.ts';
 import { Progress } from './progress.ts';
 import type { World } from './world.ts';
 
@@ -19,6 +20,7 @@ export class Watch {
 	readonly #invariants: Invariants;
 	readonly #progress: Progress;
 	readonly #held: HeldProofs;
+	readonly #intents: NonceIntents;
 	readonly #world: World;
 
 	constructor(world: World) {
@@ -29,6 +31,7 @@ export class Watch {
 		this.#invariants = new Invariants(world, violate);
 		this.#progress = new Progress(world, violate);
 		this.#held = new HeldProofs(world, violate);
+		this.#intents = new NonceIntents(world, violate);
 	}
 
 	violate(rule: string): void {
@@ -44,6 +47,7 @@ export class Watch {
 	after(node: SimNode, effects: readonly Effect[]): void {
 		this.#invariants.decided(node, effects);
 		this.#held.decided(node, effects);
+		if (this.#world.isHonest(node)) this.#intents.decided(node, effects);
 		for (const rule of checkFees(node, effects)) this.violate(rule);
 		this.metrics.stepped(node);
 	}

@@ -48,6 +48,8 @@ export class SubmitWorld {
 	readonly decisions: Told[] = [];
 	/** Release 0.1 receives none. */
 	deliversExtensions = true;
+	/** The sectors that every result skips. */
+	lost = Bitfield.empty;
 	/** Pending events and calls. Running them in sequence makes the test deterministic. */
 	readonly #todo: (() => void | Promise<void>)[] = [];
 
@@ -70,13 +72,22 @@ export class SubmitWorld {
 		for (const node of this.nodes) this.#connect(node);
 	}
 
-	/** `at`: head at which the nodes start. */
+	/** `at`: head at which the nodes start. `due`: the sectors of all partitions. */
 	static async start(
 		t: TestContext,
-		{ partitions = 1, submitters = 1, at = OPEN, faulty = 0, partitionSectors = 2 } = {},
+		{
+			partitions = 1,
+			submitters = 1,
+			at = OPEN,
+			faulty = 0,
+			partitionSectors = 2,
+			expiryDays = 1,
+			due = partitions * 2,
+		} = {},
 	): Promise<SubmitWorld> {
-		const sectors = Array.from({ length: partitions * 2 }, (_, number) => {
-			return { number, commR: hex32(number.toString(16).padStart(64, '0')), sealProof: 5, deadline: 0 };
+		const sectors = Array.from({ length: due }, (_, number) => {
+			const expiration = 2_880 * (100 + (number % expiryDays));
+			return { number, commR: hex32(number.toString(16).padStart(64, '0')), sealProof: 5, deadline: 0, expiration };
 		});
 		if (faulty > 0) sectors.push({ ...sectors[0], ...FAULTY, count: faulty });
 		const chain = await startChain(
@@ -101,7 +112,7 @@ export class SubmitWorld {
 		const head = await chain.head();
 		for (const node of this.nodes) {
 			node.enqueue({ type: 'head', epoch: head.height });
-			const pool = readsPool ? readPool(chain, [sender], head.key) : Promise.resolve(null);
+			const pool = readsPool ? readPool(chain, [sender], head) : Promise.resolve(null);
 			node.enqueue({ type: 'chain-view', view: await node.reader.read({ miner: MINER, sender, head, pool }) });
 			this.#carryOut(node, node.core.receive('p', { kind: 'rec', body: idleRecord() }, head.height));
 		}
@@ -129,7 +140,7 @@ export class SubmitWorld {
 			for (const { item } of node.core.state.partitions.values()) {
 				if (partitions.length > 0 && !partitions.includes(item.partition)) continue;
 				const proof = new Uint8Array(PROOF_BYTES).fill(item.partition + 1);
-				const body = { work: item.id, proof, skipped: Bitfield.empty, refusals: [], proveMs: 1 };
+				const body = { work: item.id, proof, skipped: this.lost, refusals: [], proveMs: 1 };
 				this.#carryOut(node, node.core.receive('p', { kind: 'res', body }, this.height));
 			}
 		}

@@ -3,6 +3,7 @@
  * 400 or 500 and a JSON body, and a bare 401 for a bad token.
  */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
 import { METHOD_NOT_FOUND } from './json-rpc.ts';
 
 /**
@@ -94,6 +95,14 @@ export function missingMethods(url: string, methods: readonly string[]): PosterE
 		advice:
 			'A Lotus gateway lacks these methods, and a proxy may block them. In [chain], name the API of a Lotus, Forest or Venus daemon instead, and run `poster-node reload`.',
 		meta: { url, methods: methods.join(',') },
+	});
+}
+
+export function hiddenMarket(url: string, methods: readonly string[]): PosterError {
+	const message = `the full node at ${url} lacks ${methods.join(', ')}, so the mesh may not see what other messages pay`;
+	return new PosterError('chain-rpc', message, {
+		advice: `Allow ${methods.join(' and ')} in the full node's proxy. Until then, a stuck proof may pay up to the fee limit in the last ${limits.hurryEpochs} epochs of its deadline.`,
+		meta: { url, methods: methods.join(','), optional: true },
 	});
 }
 

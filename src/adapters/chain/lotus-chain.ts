@@ -35,7 +35,7 @@ import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32 } from '../../domain/ids.ts';
 import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Message, SignedMessage } from '../../domain/message.ts';
+import type { Gas, Message, SignedMessage } from '../../domain/message.ts';
 import { canonicalNetwork } from '../../domain/network.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
@@ -229,6 +229,7 @@ export class LotusChain implements StateSource {
 			await endpoint.adoptToken(checkToken).catch((error: unknown) => {
 				throw isPosterError(error) && !isUnreachable(error) ? staleTokenFile(error) : error;
 			});
+			if (needed !== 'read') await this.#methods.runMarket(endpoint, this.#closing.signal);
 		};
 		return new Map(this.#failover.endpoints.map((endpoint) => [endpoint.url, () => check(endpoint)]));
 	}
@@ -381,6 +382,10 @@ export class LotusChain implements StateSource {
 		// The first parameter asks for inclusion in the next block, for which Lotus looks at the fewest tipsets.
 		const params = [1, sender, limits.postGas, key(at)];
 		return this.#call('GasEstimateGasPremium', params, (result) => lotus.tokensFromJson(result, 'premium'));
+	}
+
+	includedGas(at: TipSetKey): Promise<readonly Gas[]> {
+		return this.#call('ChainGetMessagesInTipset', [key(at)], lotus.includedGasFromJson);
 	}
 
 	async pending(senders: readonly string[]): Promise<readonly SignedMessage[]> {

@@ -4,7 +4,7 @@ import { tipSetFromJson } from '../../codec/lotus-json-state.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { isMissingMethod, missingMethods, unusableState } from './errors.ts';
+import { hiddenMarket, isMissingMethod, isRateLimited, missingMethods, unusableState } from './errors.ts';
 import { INVALID_PARAMS } from './json-rpc.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
@@ -27,6 +27,8 @@ const READS = [
 	'StateSearchMsg',
 ];
 const WRITES = [...READS, 'GasEstimateMessageGas', 'MpoolPending', 'MpoolGetNonce', 'MpoolPush'];
+/** Without these, a submitter still sends, but does not see what other messages pay. */
+const MARKET = ['GasEstimateGasPremium', 'ChainGetMessagesInTipset'];
 /** By the permission that the node's roles need. */
 const METHODS: Readonly<Record<string, readonly string[]>> = {
 	read: READS,
@@ -49,18 +51,41 @@ export class MethodCheck {
 		// If this check gets no answer, the next one starts over, because another server may then have the address.
 		this.#found.delete(endpoint);
 		const failure = await drawChallenge(endpoint, signal);
-		const now = this.#clock.now();
-		const missing: string[] = [];
 		// A method that has just gone missing makes all earlier answers doubtful.
 		if (isMissingMethod(failure) && found.has('StateGetRandomnessFromBeacon')) found.clear();
-		for (const method of METHODS[needed] ?? READS) {
-			if (now - (found.get(method) ?? Number.NEGATIVE_INFINITY) < limits.methodCheckMs) continue;
-			if (await hasMethod(endpoint, method, signal)) found.set(method, now);
-			else missing.push(method);
-		}
+		const missing = await this.#missing(found, METHODS[needed] ?? READS, (method) =>
+			hasMethod(endpoint, method, signal),
+		);
 		this.#found.set(endpoint, found);
 		if (missing.length > 0) throw missingMethods(endpoint.url, missing);
 		if (failure !== undefined) throw unusableState(endpoint.url, 'StateGetRandomnessFromBeacon', failure);
+	}
+
+	/** Rejects `chain-rpc` with `meta.methods` and `meta.optional` if the full node does not show the market. Call it after `run`. */
+	async runMarket(endpoint: RpcEndpoint, signal: AbortSignal): Promise<void> {
+		const missing = await this.#missing(this.#found.get(endpoint) ?? new Map(), MARKET, (method) =>
+			hasMethod(endpoint, method, signal).catch((error: unknown) => {
+				if (isPosterError(error, 'chain-rpc', 'chain-permission') && !isRateLimited(error)) return false;
+				throw error;
+			}),
+		);
+		if (missing.length > 0) throw hiddenMarket(endpoint.url, missing);
+	}
+
+	/** Tests the methods that were not found recently. */
+	async #missing(
+		found: Map<string, number>,
+		methods: readonly string[],
+		has: (method: string) => Promise<boolean>,
+	): Promise<readonly string[]> {
+		const now = this.#clock.now();
+		const missing: string[] = [];
+		for (const method of methods) {
+			if (now - (found.get(method) ?? Number.NEGATIVE_INFINITY) < limits.methodCheckMs) continue;
+			if (await has(method)) found.set(method, now);
+			else missing.push(method);
+		}
+		return missing;
 	}
 }
 

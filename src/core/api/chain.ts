@@ -2,6 +2,7 @@
 
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorState } from '../../domain/chain.ts';
+import type { PartitionShape } from '../../domain/gas.ts';
 import type { ActorId, AttoFil, CidText, Epoch } from '../../domain/ids.ts';
 import type { MinerCall, SignedMessage } from '../../domain/message.ts';
 import type { MinerMode } from '../../domain/mode.ts';
@@ -12,6 +13,8 @@ export interface ChallengeView {
 	readonly challenge: Challenge;
 	/** Sorted by index. Omits partitions with nothing to prove. */
 	readonly due: readonly DuePartition[];
+	/** One for each entry of `due`. */
+	readonly shapes?: readonly PartitionShape[];
 	/** PostSubmissions at the head. Null until the deadline is open. */
 	readonly posted: Bitfield | null;
 	/** The deadline's recovering sectors. The chain verifies a proof that covers one, for many times the gas. */
@@ -56,7 +59,7 @@ export interface ChainView {
 		readonly maxFee?: AttoFil;
 	};
 	readonly baseFee: AttoFil;
-	/** The premium that the last two tipsets paid. Absent if the full node does not tell. */
+	/** The premium that the last tipsets asked, or zero if they had room. Absent if the full node does not tell. */
 	readonly marketPremium?: AttoFil;
 	/** Absent means active. A node that has not learned the modes sends nothing. */
 	readonly mode?: MinerMode | { readonly mode: 'unknown' };

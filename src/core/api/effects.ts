@@ -103,6 +103,8 @@ export type Effect =
 			readonly skipped: Bitfield;
 			/** The nonce that it will probably take. The estimate leaves out the pending messages from there on. */
 			readonly nonce: number;
+			/** The gas limit to use if the estimate times out. */
+			readonly gasLimit: number;
 			/** Also read the mpool, because another submitter may have signed since the last view. */
 			readonly readsPool: boolean;
 	  }

@@ -218,8 +218,8 @@ export type Event =
 			/** Null if there is nothing to declare now. */
 			readonly batch: {
 				readonly declarations: readonly SectorDeclaration[];
-				/** The number of sectors in each declared partition. */
-				readonly partitionSectors: readonly number[];
+				/** The predicted gas limit of each declared partition's next proof. */
+				readonly proofGas: readonly number[];
 				readonly gas: Gas;
 			} | null;
 			/** The sender's nonce in the state from which the faults were read. */

@@ -3,7 +3,7 @@
  * serves as a compare-and-swap: the faults and the nonce are read from one state, and the message takes that nonce.
  */
 
-import { findShortfall, STAYS_FAULTY, verifiedProofGas } from '../../domain/fees.ts';
+import { findShortfall, STAYS_FAULTY } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, EventOf } from '../api.ts';
 import { isSynced, selfHasRole, senderOf } from '../membership/index.ts';
@@ -96,9 +96,8 @@ export function onRecoveryPrepared(state: SubmissionContext, event: EventOf<'rec
 	const nonce = nextNonce(state, view, event.nextNonce);
 	if (event.batch === null || !mayLand(event.epoch, recovery.item.close)) return;
 	if (!isFenced(state, recovery, view, event.actorNonce, nonce)) return;
-	const { declarations, partitionSectors, gas } = event.batch;
+	const { declarations, proofGas: proofs, gas } = event.batch;
 	// The partitions' next proofs cost far more than the declaration, and they are sent at least 70 epochs later.
-	const proofs = partitionSectors.map((sectors) => verifiedProofGas(sectors, gas.limit / declarations.length));
 	const expense = {
 		what: 'the proof that follows the recovery',
 		gas: Math.max(gas.limit, ...proofs),

@@ -1,18 +1,18 @@
 /**
- * The chain verifies a proof that covers a recovering sector, for about ten times the gas. If the fee limit or the
+ * The chain verifies a proof that covers a recovering sector, for many times the gas. If the fee limit or the
  * balance may not pay for that, the submitter requests a fallback proof that skips the recovering sectors. Sending it
  * retracts the recovery, and the healthy sectors keep their power (docs/adr/0023).
  */
 
 import { Bitfield } from '../../domain/bitfield.ts';
-import { skippingProofGas, verifiedProofGas } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, EventOf, RequestedProof } from '../api.ts';
-import { manifestOf, type Partition } from '../deadlines/index.ts';
+import type { Partition } from '../deadlines/index.ts';
 import { selfHasRole, senderOf } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { emit, longEpochMs } from '../runtime/index.ts';
 import { paysMarket } from './funds.ts';
+import { estimatedGas, expectedGas, recoveringIn } from './gas.ts';
 import { liveMessageOf } from './messages.ts';
 import { maySend } from './modes.ts';
 import { nextNonce } from './nonces.ts';
@@ -23,36 +23,25 @@ import { mayLand } from './turns.ts';
 /** The best result, unless only the fallback can pay. Near the close, the fallback is also better than no proof. */
 export function proofToSend(state: SubmissionContext, view: ChainView, partition: Partition): Proof | null {
 	const best = bestResult(state, partition)?.result ?? null;
-	const { fallback } = progressOf(state, partition);
+	const { fallback, rejections } = progressOf(state, partition);
 	const skipped = fallback && fallbackSkips(state, view, partition);
 	if (fallback === null || skipped === null) return best;
 	const isUrgent = view.epoch >= partition.item.close - limits.hurryEpochs;
 	// A healthy sector that the fallback skips has become readable, and a new fallback is on its way.
 	if (!isUrgent && !fallback.skipped.isSubsetOf(skipped)) return best;
+	// The model errs upwards, so only the full node's estimate rules the best result out.
+	if (best !== null && rejections === 0 && estimatedGas(state, partition, best.skipped) === undefined) return best;
 	if (!paysForVerification(state, view, partition, 1n)) return fallback;
 	return best ?? (isUrgent ? fallback : null);
 }
 
-/** True if the chain would verify a proof with these skips. */
-export function isVerifiedOnChain(
-	state: Uses<'manifests'>,
+/** The expected gas limit of the cheapest proof that keeps the power of the readable sectors. */
+export function cheapestGas(
+	state: Uses<'manifests' | 'results' | 'submissions' | 'messages'>,
 	view: ChainView,
 	partition: Partition,
-	skipped: Bitfield,
-): boolean {
-	return !recoveringIn(state, view, partition).isSubsetOf(skipped);
-}
-
-/** The gas limit that a proof with these skips is expected to need. */
-export function expectedGas(
-	state: Uses<'manifests' | 'submissions'>,
-	view: ChainView,
-	partition: Partition,
-	skipped: Bitfield,
 ): number {
-	if (!isVerifiedOnChain(state, view, partition, skipped))
-		return skippingProofGas(skipped.subtract(recoveringIn(state, view, partition)).size);
-	return progressOf(state, partition).verifiedGas ?? verifiedProofGas(partition.item.sectorCount);
+	return expectedGas(state, view, partition, fallbackSkips(state, view, partition) ?? bestSkips(state, partition));
 }
 
 /** Keeps a request open for each fallback that may be needed. */
@@ -96,18 +85,17 @@ function wantedFallback(state: SubmissionContext, view: ChainView, partition: Pa
 
 /** The recovering sectors and the best result's skips. Null if a fallback would be no cheaper, or would prove nothing. */
 function fallbackSkips(state: Uses<'manifests' | 'results'>, view: ChainView, partition: Partition): Bitfield | null {
-	const unreadable = bestResult(state, partition)?.result.skipped ?? Bitfield.empty;
+	const unreadable = bestSkips(state, partition);
 	const skipped = recoveringIn(state, view, partition).union(unreadable);
 	return skipped.size > unreadable.size && skipped.size < partition.item.sectorCount ? skipped : null;
 }
 
 function paysForVerification(state: SubmissionContext, view: ChainView, partition: Partition, room: bigint): boolean {
 	const nonce = liveMessageOf(state, partition)?.nonce ?? nextNonce(state, view, 0);
-	const gasLimit = expectedGas(state, view, partition, Bitfield.empty);
+	const gasLimit = expectedGas(state, view, partition, bestSkips(state, partition));
 	return paysMarket(state, view, { target: partition, nonce, gasLimit }, room);
 }
 
-function recoveringIn(state: Uses<'manifests'>, { challenges }: ChainView, partition: Partition): Bitfield {
-	const seen = challenges.find(({ challenge }) => challenge.close === partition.item.close);
-	return seen?.recovering?.intersect(manifestOf(state, partition) ?? Bitfield.empty) ?? Bitfield.empty;
+function bestSkips(state: Uses<'results'>, partition: Partition): Bitfield {
+	return bestResult(state, partition)?.result.skipped ?? Bitfield.empty;
 }

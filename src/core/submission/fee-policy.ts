@@ -16,7 +16,7 @@ import type { Message, Target, Uses } from './state.ts';
 const OUT_OF_GAS = 7;
 /** Like Lotus's estimate, a fee cap covers 20 epochs in which the base fee rises by an eighth. */
 const FEE_CAP_BASE_FEES = 10n;
-/** The market premium is two to three epochs old, so a bid may go up to this multiple of it. */
+/** The market premium is up to three epochs old, so a bid may go up to this multiple of it. */
 const MARKET_MULTIPLE = 4n;
 /** Bids without evidence of competition use at most this part of the fee limit. */
 const BLIND_LIMIT_DIVISOR = 10n;
@@ -108,19 +108,19 @@ export function gasOf({ submission }: Message): Gas {
 function raisedPremium(view: ChainView, { limit, premium }: Gas, close: number, rounds: number): bigint {
 	const { marketPremium, sender, epoch } = view;
 	const raised = max(premium << BigInt(rounds), ((marketPremium ?? 0n) * 5n) / 4n);
-	// If the market is unknown, a high fee is better than a miss.
-	if (marketPremium === undefined && epoch >= close - limits.hurryEpochs) return raised;
 	// A message that outbids the market and still waits is not being relayed, and no premium helps it.
 	const blind = min(
 		limits.blindPremiumAttoFil,
 		(sender.maxFee ?? limits.blindPremiumAttoFil * BLIND_LIMIT_DIVISOR) / BLIND_LIMIT_DIVISOR,
 	);
+	// If the market is unknown, a high fee is better than a miss. Doubling a low premium would take too many epochs.
+	if (marketPremium === undefined && epoch >= close - limits.hurryEpochs) return max(raised, blind / BigInt(limit));
 	const ceiling = max(blind / BigInt(limit), MARKET_MULTIPLE * (marketPremium ?? 0n));
 	return max(premium, min(raised, ceiling));
 }
 
 /** Lotus's mpool requires 1.1 times the replaced premium, and its own replacements pay 1.25. One more attoFIL covers rounding. */
-function replacingPremium(premium: bigint): bigint {
+export function replacingPremium(premium: bigint): bigint {
 	return (premium * 5n + 3n) / 4n + 1n;
 }
 
@@ -130,8 +130,9 @@ export function leastPremiumAt(state: Uses<'chain' | 'messages'>, address: strin
 	const signed = messagesFrom(state, address).filter(
 		(message) => message.nonce === nonce && message.signatureCheck === 'passed',
 	);
-	// A dead message that is not in this mpool may be in none. Outbid it only after a cheaper message failed to land.
-	const isRetry = signed.some(isLive);
+	// A message for a closed deadline may be in no mpool. Outbid it if this one lists it, or a cheaper one failed to land.
+	// A message that left its nonce is always outbid, because the view of the mpool may not show it yet.
+	const isRetry = signed.some((message) => isLive(message) || message.status.name === 'yielded');
 	const views = state.chain.views.values().filter(({ sender }) => sender.address === address);
 	const known = signed.flatMap((message) =>
 		isRetry || views.some((view) => isInMpool(view, message)) ? message.submission.signed : [],

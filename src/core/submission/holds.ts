@@ -1,17 +1,26 @@
 /** A result with skips is held in the hope of a better one. These rules end that wait when fees make it dangerous. */
 
-import { findShortfall, min, skippingProofGas } from '../../domain/fees.ts';
+import { findShortfall, min } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
 import { type Partition, partitionsOf } from '../deadlines/index.ts';
-import { bestResult, type Hold, holdOf } from '../proofs/index.ts';
+import { type Hold, holdOf } from '../proofs/index.ts';
+import { cheapestGas } from './fallback.ts';
 import { firstSeen, pendingMessages } from './messages.ts';
 import { progressOf, type Uses } from './state.ts';
 
 /** The hold on the partition's best result, as far as this node's view shows the fees. */
 export function currentHold(
 	state: Uses<
-		'roster' | 'extensions' | 'holdings' | 'refusals' | 'results' | 'objections' | 'submissions' | 'messages'
+		| 'roster'
+		| 'extensions'
+		| 'manifests'
+		| 'holdings'
+		| 'refusals'
+		| 'results'
+		| 'objections'
+		| 'submissions'
+		| 'messages'
 	>,
 	view: ChainView | undefined,
 	partition: Partition,
@@ -21,17 +30,17 @@ export function currentHold(
 }
 
 /**
- * True if the base fee has begun to rise, and twice the present price would leave the partition's best result unpaid.
+ * True if the base fee has begun to rise, and twice the present price would leave the partition's cheapest proof unpaid.
  * The base fee can double in 6 epochs. Before any rise, the budget must pay half as much base fee again, because
  * noticing a rise and landing take three epochs.
  */
 export function isPriceEscaping(
-	state: Uses<'results' | 'submissions'>,
+	state: Uses<'manifests' | 'results' | 'submissions' | 'messages'>,
 	view: ChainView,
 	partition: Partition,
 ): boolean {
 	const lowest = state.submissions.get(partition.item.id)?.lowestBaseFee ?? view.baseFee;
-	const gas = skippingProofGas(bestResult(state, partition)?.result.skipped.size ?? 0);
+	const gas = cheapestGas(state, view, partition);
 	const isRising = view.baseFee >= lowest + lowest / 8n;
 	const prices = isRising ? view : { ...view, baseFee: (view.baseFee * 3n) / 2n };
 	return findShortfall({ what: 'the proof', gas, room: isRising ? limits.feeRoom : 1n }, prices, view.sender) !== null;

@@ -110,11 +110,12 @@ export function onSearched(
 		return;
 	}
 	const target = targetOf(state, message.submission.work);
-	const { work, signed } = message.submission;
+	const { work, signed, call } = message.submission;
 	const { exitCode: exit, height, gasUsed } = lookup;
 	const kind = carriesProof(message) ? 'post' : 'recovery';
+	const declared = call.kind !== 'submit-post' && { declarations: call.declarations.length };
 	const cost = { gasUsed, gasLimit: signed.message.gasLimit, ...(fee === undefined ? {} : { fee: String(fee) }) };
-	const about = { work, facts: { nonce: message.nonce, exit, kind, cid, height, ...cost } };
+	const about = { work, facts: { nonce: message.nonce, exit, kind, cid, height, ...cost, ...declared } };
 	if (lookup.message !== cid) {
 		displace(state, message);
 		return;

@@ -1,6 +1,6 @@
 /**
  * A sender's messages land in nonce order. So a message that cannot pay leaves its nonce to a cheaper proof, and a
- * stuck recovery leaves it to any proof.
+ * stuck recovery leaves it to any proof. A nonce has one intent: when it changes, all earlier versions end together.
  */
 
 import { marketPrice } from '../../domain/fees.ts';
@@ -8,10 +8,11 @@ import { limits } from '../../domain/limits.ts';
 import type { MinerCall } from '../../domain/message.ts';
 import type { ChainView } from '../api.ts';
 import { logDecision } from '../runtime/index.ts';
-import { expectedGas, proofToSend } from './fallback.ts';
-import { gasOf } from './fee-policy.ts';
+import { proofToSend } from './fallback.ts';
+import { gasOf, replacingPremium } from './fee-policy.ts';
 import { exceedsBalance, paysMarket, type Spending } from './funds.ts';
-import { markDead, pendingMessages } from './messages.ts';
+import { expectedGas } from './gas.ts';
+import { isLive, markDead, messagesFrom, pendingMessages } from './messages.ts';
 import { dueProofs } from './readiness.ts';
 import { type Message, progressOf, type Sender, type SubmissionContext } from './state.ts';
 import { carriesProof, isPosted, isRecovery, targetOf } from './targets.ts';
@@ -20,7 +21,13 @@ import { carriesProof, isPosted, isRecovery, targetOf } from './targets.ts';
 export function yieldNonces(state: SubmissionContext, view: ChainView, sender: Sender): void {
 	for (const message of pendingMessages(state, view)) {
 		const { nonce, submission, seenEpoch } = message;
-		const { limit: gasLimit, feeCap } = gasOf(message);
+		const { limit: gasLimit, feeCap, premium } = gasOf(message);
+		// Another submitter has changed the intent. A rival with a similar premium stays, because either may land.
+		endVersions(
+			state,
+			message,
+			(other) => !isSameCall(other, message) && premium >= replacingPremium(gasOf(other).premium),
+		);
 		const isUnderpriced = feeCap < view.baseFee;
 		if (!isUnderpriced && view.epoch < seenEpoch + limits.turnEpochs) continue;
 		const target = targetOf(state, submission.work);
@@ -32,10 +39,29 @@ export function yieldNonces(state: SubmissionContext, view: ChainView, sender: S
 		const pays = feeCap >= marketPrice(view) && !exceedsBalance(state, view, message);
 		if (!isInTheWay && (pays || !mustYield(state, view, sender, { target, nonce, gasLimit }, submission.call)))
 			continue;
-		markDead(state, message, { name: 'yielded' });
-		progressOf(state, target).readyEpoch = null;
-		logDecision(state, 'displaced', 'yielded', { work: submission.work, facts: { nonce } });
+		endVersions(state, message, () => true);
 	}
+}
+
+/** Ends the chosen pending messages at the nonce of `current`. The turns of their targets start again. */
+function endVersions(
+	state: SubmissionContext,
+	{ sender, nonce }: Message,
+	isChosen: (other: Message) => boolean,
+): void {
+	const ended = messagesFrom(state, sender).filter(
+		(other) => other.nonce === nonce && isLive(other) && isChosen(other),
+	);
+	for (const message of ended) markDead(state, message, { name: 'yielded' });
+	for (const work of new Set(ended.map(({ submission }) => submission.work))) {
+		const target = targetOf(state, work);
+		if (target !== undefined) progressOf(state, target).readyEpoch = null;
+		logDecision(state, 'displaced', 'yielded', { work, facts: { nonce } });
+	}
+}
+
+function isSameCall(a: Message, b: Message): boolean {
+	return a.submission.work === b.submission.work && a.hash === b.hash;
 }
 
 /** True if the message cannot pay the market, and a proof that can pay more would wait behind it. */

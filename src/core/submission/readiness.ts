@@ -80,7 +80,10 @@ export function whyNotSign(
 		return 'old-sender';
 	}
 	const hold = currentHold(state, view, partition);
-	if (hold !== null) return hold.reason;
+	if (hold !== null) {
+		submission.readyEpoch = null;
+		return hold.reason;
+	}
 	const doubtful = best !== null && isDoubtful(state, partition, best.result.skipped);
 	// Allow one epoch for objections, and for a concurrent proof with fewer skips.
 	if (doubtful && !isUrgent && !isEpochReached(state, best.storedEpoch + 1)) return 'doubtful-skips';

@@ -75,7 +75,13 @@ function whyStuck(state: Uses<'messages'>, view: ChainView, message: Message): F
 	const shortfall = findShortfall({ what, gas: gas.limit }, view, view.sender);
 	if (shortfall !== null) return shortfall;
 	const paid = `The mesh's ${what} offers a premium of ${priceText(gas.premium)}, and the last tipsets had ${pricesText(view)}`;
-	return tipOf(view, gas) > (view.marketPremium ?? 0n)
+	if (view.marketPremium === undefined) {
+		return {
+			reason: `${paid}. The full node does not tell what other messages pay`,
+			advice: `Allow GasEstimateGasPremium and ChainGetMessagesInTipset in the full node's proxy. ${RELAY_ADVICE}`,
+		};
+	}
+	return tipOf(view, gas) > view.marketPremium
 		? {
 				reason: `${paid}. The full node probably does not relay the message`,
 				advice: RELAY_ADVICE,

@@ -14,9 +14,11 @@ import type { ChainView, EffectOf, EventOf, PoolMessage } from '../api.ts';
 import { markPosted, type Partition } from '../deadlines/index.ts';
 import { nameOf, selfHasRole, senderOf } from '../membership/index.ts';
 import { emit, logDecision } from '../runtime/index.ts';
-import { isVerifiedOnChain, proofToSend } from './fallback.ts';
+import { proofToSend } from './fallback.ts';
 import { firstBid, mayLandAt } from './fee-policy.ts';
 import { paysMarket } from './funds.ts';
+import { estimatedGas, expectedGas, noteEstimate } from './gas.ts';
+import { currentHold } from './holds.ts';
 import {
 	addMessage,
 	compareMessages,
@@ -35,7 +37,7 @@ import { isRecovery, raiseTargetAlarm, recentOf, targetOf } from './targets.ts';
 import { isAnySubmitterUnavailable, mayLand } from './turns.ts';
 import { acceptIfValid } from './validate.ts';
 
-/** Starts a message for the most urgent partition that is ready. */
+/** Starts a message for the most urgent partition that is ready. If none is, has the gas of a held proof estimated. */
 export function prepareNext(state: SubmissionContext, view: ChainView, sender: Sender): void {
 	for (const partition of recentOf(state, view)) {
 		const progress = progressOf(state, partition);
@@ -50,6 +52,17 @@ export function prepareNext(state: SubmissionContext, view: ChainView, sender: S
 		);
 		return;
 	}
+	const held = recentOf(state, view).find((partition) => needsEstimate(state, view, partition));
+	if (held !== undefined) prepare(state, held, view, sender, false);
+}
+
+/** True if the proof is held on a predicted price, and the full node could execute it by now. */
+function needsEstimate(state: SubmissionContext, view: ChainView, partition: Partition): boolean {
+	const { reason, rejections, retryEpoch } = progressOf(state, partition);
+	if (partition.posted || rejections > 0) return false;
+	if (view.epoch < Math.max(retryEpoch, partition.item.open + limits.submitDelayEpochs)) return false;
+	const proof = reason === currentHold(state, view, partition)?.reason ? proofToSend(state, view, partition) : null;
+	return proof !== null && estimatedGas(state, partition, proof.skipped) === undefined;
 }
 
 function prepare(
@@ -65,7 +78,8 @@ function prepare(
 	// If the view could not read the mpool, do not try again here: every message would wait for the timeout.
 	const readsPool = wantsPool && view.sender.pool !== null;
 	sender.busy = { work: partition.item.id, nonce: null, skipped, readsPool };
-	emit(state, { type: 'prepare', work: partition.item, proof, skipped, nonce: nextNonce(state, view, 0), readsPool });
+	const [nonce, gasLimit] = [nextNonce(state, view, 0), expectedGas(state, view, partition, skipped)];
+	emit(state, { type: 'prepare', work: partition.item, proof, skipped, nonce, gasLimit, readsPool });
 }
 
 export function onPrepared(state: SubmissionContext, event: EventOf<'prepared'>): void {
@@ -79,16 +93,15 @@ export function onPrepared(state: SubmissionContext, event: EventOf<'prepared'>)
 	}
 	const view = state.chain.views.get(partition.item.miner);
 	const { skipped = Bitfield.empty } = sender.busy ?? {};
-	if (view !== undefined && !event.posted && isVerifiedOnChain(state, view, partition, skipped))
-		progressOf(state, partition).verifiedGas = event.gas.limit;
+	if (!event.posted) noteEstimate(state, partition, skipped, event.gas.limit);
 	const chosen = view === undefined ? null : proofToSend(state, view, partition);
 	const changed =
 		event.randomness !== partition.item.randomness ||
 		partition.localView !== 'agrees' ||
 		!mayLand(event.epoch, partition.item.close) ||
 		hasNewMpoolMessage(state, partition, event.pool);
-	// The gas estimate depends on the number of skips. Another proof with as many skips needs no new estimate.
-	const skipsChanged = chosen?.skipped.size !== skipped.size;
+	// Another proof with the same skips needs no new estimate.
+	const skipsChanged = chosen?.skipped.equals(skipped) !== true;
 	if (
 		changed ||
 		event.posted ||
@@ -220,6 +233,7 @@ export function onSigned(state: SubmissionContext, { submission }: EventOf<'sign
 /**
  * True if a freshly signed message must be discarded, because:
  * - the roster no longer allows this sender or submitter,
+ * - the message that it replaces has left its nonce meanwhile,
  * - another partition's message took its nonce,
  * - the partition has a better live message at the same nonce, or
  * - the partition has a live message at another nonce that this one does not replace.
@@ -232,7 +246,8 @@ function isRedundant(
 ): boolean {
 	const { nonce, from } = submission.signed.message;
 	if (from !== senderOf(state, target.item.miner) || !selfHasRole(state, 'submitter', target.item.miner)) return true;
-	const replacedNonce = replaced === undefined ? undefined : state.messages.get(replaced)?.nonce;
+	const { nonce: replacedNonce, status } = (replaced === undefined ? undefined : state.messages.get(replaced)) ?? {};
+	if (status?.name === 'yielded') return true;
 	const holder = currentMessages(state, from).find((other) => other.nonce === nonce);
 	if (replacedNonce !== nonce && holder !== undefined && holder.submission.work !== submission.work) return true;
 	for (const other of trackedMessagesOf(state, target).filter(isLive)) {

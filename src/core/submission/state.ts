@@ -115,8 +115,8 @@ export interface Progress {
 	readonly skipChecks: SkipChecks;
 	/** A proof without the recovering sectors (fallback.ts). */
 	fallback: Proof | null;
-	/** The last estimated gas limit of the proof with them. */
-	verifiedGas: number | null;
+	/** The full node's last gas estimates, newest first (gas.ts). */
+	estimates: readonly { readonly skipped: Bitfield; readonly gasLimit: number }[];
 	/** The lowest base fee since the challenge (holds.ts). */
 	lowestBaseFee: bigint | null;
 	/** The newest message that a submitter published from another address than the roster's (sender-change.ts). */
@@ -176,7 +176,7 @@ function createProgress(): Progress {
 		reason: 'no-result',
 		skipChecks: { open: null, attempts: new SortedMap() },
 		fallback: null,
-		verifiedGas: null,
+		estimates: [],
 		lowestBaseFee: null,
 		otherSender: null,
 		watched: false,

@@ -44,10 +44,10 @@ export const warn = (message: string, fix: string): Finding => ({ status: 'warn'
 export const fail = (message: string, fix: string): Finding => ({ status: 'fail', message, fix });
 export const bySeverity = (severity: Severity | undefined): typeof fail => (severity === 'critical' ? fail : warn);
 
-/** Rethrows anything but a `PosterError`. `fix` is used if the error has no advice. */
+/** Rethrows anything but a `PosterError`. An optional feature only warns. `fix` is used if the error has no advice. */
 export function failure(error: unknown, fix = 'Remove that cause, then run `poster-node doctor` again.'): Finding {
 	if (!isPosterError(error)) throw error;
-	return fail(error.message, error.advice || fix);
+	return (error.meta['optional'] === true ? warn : fail)(error.message, error.advice || fix);
 }
 
 export async function* run(check: string, findings: Findings): AsyncGenerator<CheckResult> {

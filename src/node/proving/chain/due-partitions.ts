@@ -5,6 +5,7 @@
 
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState, SectorOnChain, TipSetKey } from '../../../domain/chain.ts';
+import { countExpiryDays, type PartitionShape } from '../../../domain/gas.ts';
 import {
 	type ActorId,
 	type DeadlineIndex,
@@ -37,11 +38,13 @@ interface Known {
 	readonly toProve: Bitfield;
 	readonly due: DuePartition;
 	readonly newSectors: Bitfield;
+	readonly shape: PartitionShape;
 }
 
 interface Wanted {
 	readonly key: string;
 	readonly index: PartitionIndex;
+	readonly size: number;
 	readonly recovering: Bitfield;
 	readonly toProve: Bitfield;
 }
@@ -98,17 +101,18 @@ export class DuePartitions {
 		return this.#known.get(`${miner}/${open}/${deadline}/${partition}`)?.recovering.size === 0;
 	}
 
-	/** The recovering and the new sectors of the partitions that `read` returned for the deadline. */
+	/** The recovering sectors, the new sectors and the shapes of the partitions that `read` returned for the deadline. */
 	sectorSets(
 		{ miner, deadline, openEpoch }: DueQuery,
 		due: readonly DuePartition[],
-	): Pick<Known, 'recovering' | 'newSectors'> {
+	): Pick<Known, 'recovering' | 'newSectors'> & { readonly shapes: readonly PartitionShape[] } {
 		const known = due.flatMap(
 			({ partition }) => this.#known.get(`${miner}/${openEpoch}/${deadline}/${partition}`) ?? [],
 		);
 		return {
 			recovering: unionOf(known.map(({ recovering }) => recovering)),
 			newSectors: unionOf(known.map(({ newSectors }) => newSectors)),
+			shapes: known.map(({ shape }) => shape),
 		};
 	}
 
@@ -133,6 +137,7 @@ export class DuePartitions {
 		return partitions.map((state, index) => ({
 			key: `${miner}/${openEpoch}/${deadline}/${index}`,
 			index: partitionIndex(index),
+			size: state.all.size,
 			recovering: state.recovering,
 			toProve: select(state),
 		}));
@@ -150,7 +155,7 @@ export class DuePartitions {
 			const some = partitions.slice(from, from + limits.chainPartitionsPerCall);
 			const union = some.reduce((all, { toProve }) => all.union(toProve), Bitfield.empty);
 			const sectors = await this.#chain.sectors(miner, union, at);
-			for (const { key, index, toProve, recovering } of some) {
+			for (const { key, index, size, toProve, recovering } of some) {
 				const own = sectors.filter(({ number }) => toProve.has(number));
 				const manifest = manifestOf(own);
 				const root = await this.#book.put(manifest);
@@ -160,6 +165,7 @@ export class DuePartitions {
 					recovering,
 					due: { partition: index, sectorCount: manifest.length, sectorRoot: root },
 					newSectors: newSectorsOf(own, openEpoch),
+					shape: { size, expiryDays: countExpiryDays(own) },
 				};
 				this.#known.set(key, known);
 				found.set(key, known);

@@ -59,6 +59,8 @@ export class ChainFollower {
 	#refreshes = 0;
 	#lost = true;
 	#lastError: string | undefined;
+	/** The error of the last read of the market. It is logged when it changes. */
+	#marketCode: string | undefined;
 	#tasks: Promise<unknown> = Promise.resolve();
 
 	constructor(ports: FollowerPorts, options: FollowerOptions) {
@@ -230,9 +232,13 @@ export class ChainFollower {
 			pool = await readPool(
 				this.#ports.chain,
 				senders,
-				head.key,
+				head,
 				senders.filter((sender) => busy.has(sender)),
 			);
+			const { marketError: error } = pool;
+			if (error !== undefined && error.code !== this.#marketCode)
+				this.#ports.log.warn({ code: error.code, error }, 'failed to read what other messages pay');
+			this.#marketCode = error?.code;
 		});
 		if (pool === null) this.#poolRead = undefined;
 		return pool;

@@ -39,10 +39,10 @@ export function startFullNodeChecks(
 			alarms.raise('chain-permission', url, { permission, ...facts, ...severity, ...fix });
 		} else if (!chain.hasFallback && error.meta['methods'] === undefined) alarms.clear('full-node-unusable', url);
 		else if (failing.has(url)) {
-			const { methods } = error.meta;
+			const { methods, optional } = error.meta;
 			const extra = {
 				...(typeof methods === 'string' && { methods }),
-				...(!chain.hasFallback && { severity: 'critical' }),
+				...(!chain.hasFallback && optional !== true && { severity: 'critical' }),
 			};
 			alarms.raise('full-node-unusable', url, { ...facts, ...extra });
 		}

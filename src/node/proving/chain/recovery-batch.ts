@@ -3,6 +3,7 @@ import { encodeBitfield } from '../../../codec/rle-plus.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { type PartitionShape, proofGas } from '../../../domain/gas.ts';
 import { type DeadlineIndex, partitionIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Gas, SectorDeclaration } from '../../../domain/message.ts';
@@ -21,6 +22,16 @@ const MAX_ESTIMATES = 15;
 /** Faulty sectors that nobody has declared recovered. */
 export function undeclared(partitions: readonly PartitionState[]): Bitfield {
 	return unionOf(partitions.map(({ faulty, recovering }) => faulty.subtract(recovering)));
+}
+
+/** The gas limit of the partition's next proof, once these sectors are declared recovered too. */
+export function recoveringProofGas(
+	{ live, faulty, recovering }: Pick<PartitionState, 'live' | 'faulty' | 'recovering'>,
+	shape: PartitionShape,
+	declared: Bitfield,
+): number {
+	const recovered = recovering.union(declared);
+	return proofGas(live.subtract(faulty).union(recovered), shape, { recovered });
 }
 
 /** Merges pairwise, because adding hundreds of scattered sets one by one takes quadratic time. */

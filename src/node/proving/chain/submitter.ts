@@ -7,6 +7,7 @@ import type { EffectOf, Event, EventOf, PoolMessage } from '../../../core/api.ts
 import type { Bitfield } from '../../../domain/bitfield.ts';
 import type { MessageLookup, PartitionState, TipSet, TipSetKey } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
+import { max } from '../../../domain/fees.ts';
 import { type ActorId, type AttoFil, attoFil, epoch, type WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Gas, Message, MinerCall, PostParams } from '../../../domain/message.ts';
@@ -18,8 +19,9 @@ import type { Wallet } from '../../../ports/wallet.ts';
 import { actorRefusal, isOutOfGas } from './actor-refusal.ts';
 import { readClosedDeadline } from './closed-deadline.ts';
 import { messageFee } from './message-fee.ts';
+import { PartitionShapes } from './partition-shapes.ts';
 import { PendingRecoveries } from './pending-recoveries.ts';
-import { acceptedPart, type BatchLimits, nextBatch, undeclared } from './recovery-batch.ts';
+import { acceptedPart, type BatchLimits, nextBatch, recoveringProofGas, undeclared } from './recovery-batch.ts';
 import { nextNonceOf, poolOf } from './view-reader.ts';
 
 export interface SubmitterPorts {
@@ -40,6 +42,7 @@ export interface SubmitterOptions {
 }
 
 export class Submitter {
+	readonly shapes: PartitionShapes;
 	readonly #ports: SubmitterPorts;
 	readonly #options: SubmitterOptions;
 	/** Each miner's last gas estimate for an optimistically accepted proof. */
@@ -50,6 +53,7 @@ export class Submitter {
 		this.#ports = ports;
 		this.#options = options;
 		this.#pending = new PendingRecoveries(ports.chain);
+		this.shapes = new PartitionShapes(ports.chain);
 	}
 
 	lastEstimate(miner: ActorId): Gas | undefined {
@@ -60,13 +64,14 @@ export class Submitter {
 	 * Effect `prepare`. Reads fresh state, because a reorg may have changed the randomness or the partition may have been
 	 * posted.
 	 */
-	async prepare({ work, proof, skipped, nonce, readsPool }: EffectOf<'prepare'>): Promise<void> {
+	async prepare(effect: EffectOf<'prepare'>): Promise<void> {
+		const { work, readsPool } = effect;
 		const { chain } = this.#ports;
 		try {
 			const head = await chain.head();
 			// With a busy mpool both reads are slow, so run them concurrently.
 			const [prepared, queue] = await Promise.all([
-				this.#readChainState(work, { skipped, proof }, nonce, head),
+				this.#readChainState(effect, head),
 				this.#readPending(this.#options.sender(work.miner) ?? '', readsPool),
 			]);
 			this.#options.enqueue({ type: 'prepared', work: work.id, epoch: head.height, ...prepared, ...queue });
@@ -118,8 +123,13 @@ export class Submitter {
 				const batch = await acceptedPart(declarations, (part) =>
 					this.#estimate(work.miner, { kind: 'declare-recovered', declarations: part }, head.key),
 				);
-				const partitionSectors = batch.declarations.map(({ partition }) => partitions[partition]?.all.size ?? 0);
-				if (batch.gas.limit <= limits.recoveryGas || maxSectors === 0) return { ...batch, partitionSectors };
+				if (batch.gas.limit > limits.recoveryGas && maxSectors > 0) continue;
+				const proofGas: number[] = [];
+				for (const { partition, sectors } of batch.declarations) {
+					const state = partitions[partition] as PartitionState;
+					proofGas.push(recoveringProofGas(state, await this.shapes.read(work.miner, state, head), sectors));
+				}
+				return { ...batch, proofGas };
 			} catch (error) {
 				if (maxSectors === 0 || !isOutOfGas(error)) throw error;
 			}
@@ -136,7 +146,8 @@ export class Submitter {
 		this.#options.enqueue({ type: 'prepare-failed', work, code, refused: code === 'chain-rpc', detail, ...cause });
 	}
 
-	async #readChainState(work: WorkItem, result: Pick<PostParams, 'skipped' | 'proof'>, nonce: number, head: TipSet) {
+	async #readChainState(effect: EffectOf<'prepare'>, head: TipSet) {
+		const { work, skipped, proof } = effect;
 		const { chain } = this.#ports;
 		const commitEpoch = work.challenge;
 		const [randomness, commitRandomness, before, now] = await Promise.all([
@@ -146,11 +157,11 @@ export class Submitter {
 			this.#isPosted(work, head.key),
 		]);
 		const { deadline, partition, proofType } = work;
-		const params: PostParams = { deadline, partition, proofType, commitEpoch, commitRandomness, ...result };
+		const params: PostParams = { deadline, partition, proofType, commitEpoch, commitRandomness, skipped, proof };
 		const posted = before || now;
 		const gas = posted
 			? { limit: 0, feeCap: attoFil(0n), premium: attoFil(0n) }
-			: await this.#gas(work, params, nonce, head);
+			: await this.#gas(effect, params, head);
 		return { randomness, posted, commitEpoch, commitRandomness, gas };
 	}
 
@@ -266,27 +277,23 @@ export class Submitter {
 	}
 
 	/**
-	 * A full node that is too busy to estimate gas can still accept a message. On a timeout, this uses the miner's last
-	 * estimate plus 25 %, with a fee cap that covers twice the base fee. A proof with recovering sectors is verified on
-	 * chain and needs over seven times the gas, so it neither uses nor replaces that estimate. Skipping two sectors
-	 * nearly doubles the gas, so a proof with skips gets four times the estimate.
+	 * A full node that is too busy to estimate gas can still accept a message. On a timeout, this uses the core's expected
+	 * gas limit, and at least the miner's last estimate of a plain proof plus 25%. The fee cap covers twice the base fee.
 	 */
-	async #gas(work: WorkItem, params: PostParams, nonce: number, { key, parentBaseFee }: TipSet): Promise<Gas> {
-		const isOptimistic = this.#options.isOptimistic(work);
-		const known = isOptimistic ? this.#estimates.get(work.miner) : undefined;
+	async #gas({ work, nonce, gasLimit }: EffectOf<'prepare'>, params: PostParams, head: TipSet): Promise<Gas> {
 		try {
-			const gas = await this.#estimate(work.miner, { kind: 'submit-post', params }, key, nonce);
-			if (isOptimistic && params.skipped.size === 0) this.#estimates.set(work.miner, gas);
+			const gas = await this.#estimate(work.miner, { kind: 'submit-post', params }, head.key, nonce);
+			if (this.#options.isOptimistic(work) && params.skipped.size === 0) this.#estimates.set(work.miner, gas);
 			return gas;
 		} catch (error) {
-			if (known === undefined || !isPosterError(error, 'chain-timeout')) throw error;
-			this.#ports.log.warn(
-				{ error, code: error.code, work: work.id },
-				'gas estimation timed out; using the previous estimate',
-			);
-			const least = 2n * parentBaseFee + known.premium;
-			const feeCap = attoFil(known.feeCap > least ? known.feeCap : least);
-			return { limit: Math.ceil(known.limit * (params.skipped.size === 0 ? 1.25 : 4)), feeCap, premium: known.premium };
+			if (!isPosterError(error, 'chain-timeout')) throw error;
+			this.#ports.log.warn({ error, code: error.code, work: work.id }, 'gas estimation timed out; predicting the gas');
+			const { limit = 0, feeCap = 0n, premium = limits.postPremium } = this.#estimates.get(work.miner) ?? {};
+			return {
+				limit: Math.max(gasLimit, Math.ceil(limit * 1.25)),
+				feeCap: attoFil(max(feeCap, 2n * head.parentBaseFee + premium)),
+				premium: attoFil(premium),
+			};
 		}
 	}
 

@@ -5,13 +5,14 @@ import { decodeMinerCall } from '../../../codec/miner-params.ts';
 import type { ChainView, ChallengeView, PoolMessage } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { DeadlineState, TipSet, TipSetKey } from '../../../domain/chain.ts';
-import { expected, isPosterError } from '../../../domain/errors.ts';
+import { expected, isPosterError, type PosterError } from '../../../domain/errors.ts';
 import type { ActorId, AttoFil } from '../../../domain/ids.ts';
 import type { MinerCall, SignedMessage } from '../../../domain/message.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { type DeadlineWindow, dueDeadlines } from './due-deadlines.ts';
 import type { DuePartitions } from './due-partitions.ts';
+import { marketPremiumOf } from './market.ts';
 import type { SenderCheck } from './sender-check.ts';
 
 export interface ViewQuery {
@@ -29,7 +30,9 @@ export interface PoolRead {
 	readonly messages: readonly SignedMessage[];
 	/** MpoolGetNonce by sender, for the calls that succeeded. */
 	readonly nextNonces: ReadonlyMap<string, number>;
-	readonly marketPremium?: AttoFil;
+	readonly marketPremium?: AttoFil | undefined;
+	/** Why one of the two reads of the market failed. */
+	readonly marketError?: PosterError | undefined;
 }
 
 export const EMPTY_POOL: PoolRead = { messages: [], nextNonces: new Map() };
@@ -38,22 +41,26 @@ export const EMPTY_POOL: PoolRead = { messages: [], nextNonces: new Map() };
 export async function readPool(
 	chain: Chain,
 	senders: readonly string[],
-	at: TipSetKey,
+	head: TipSet,
 	busy = senders,
 ): Promise<PoolRead> {
 	const nextNonces = new Map<string, number>();
-	const [premium] = await Promise.all([
-		chain.marketPremium(senders[0] ?? '', at).catch(expected),
+	const [estimate, included] = await Promise.all([
+		chain.marketPremium(senders[0] ?? '', head.key).catch(expected),
+		// The head's messages matter only to a sender that has something to send.
+		busy.length === 0 ? [] : chain.includedGas(head.key).catch(expected),
 		...busy.map(async (sender) => {
 			const nonce = await nextNonceOf(chain, sender);
 			if (nonce !== null) nextNonces.set(sender, nonce);
 		}),
 	]);
-	return {
-		messages: await chain.pending(senders),
-		nextNonces,
-		...(typeof premium === 'bigint' && { marketPremium: premium }),
-	};
+	const marketPremium = marketPremiumOf(
+		isPosterError(estimate) ? undefined : estimate,
+		isPosterError(included) ? undefined : included,
+		head.parentBaseFee,
+	);
+	const marketError = [estimate, included].find((answer) => isPosterError(answer));
+	return { messages: await chain.pending(senders), nextNonces, marketPremium, marketError };
 }
 
 export class ViewReader {

@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { recoveryItem } from '../../../../src/codec/recovery.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import { skippingProofGas } from '../../../../src/domain/fees.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { DUE_CHALLENGE as challenge, MINER } from '../../../support/core.ts';
 import { FIL, Market, NANO_FIL, PLAIN_GAS, VERIFIED_GAS } from '../../../support/market.ts';
@@ -97,6 +96,14 @@ test('if the full node does not tell the market, the last epochs use the limit',
 	assert.deepEqual(market.posted, []);
 	run(market, close - limits.hurryEpochs, close, { premium: NANO_FIL, marketPremium: null, maxFee: FIL });
 	assert.deepEqual(market.posted, [0, 1]);
+});
+
+test('if the full node never tells the market, a held proof outbids ordinary congestion, and the alarm says so', () => {
+	const prices = { premium: NANO_FIL / 5n, marketPremium: null, maxFee: FIL };
+	assert.deepEqual(run(new Market([0]), close - limits.doubtfulEpochs, close - 5, prices).posted, [0]);
+	const { reason, advice } = run(new Market([0]), NOW, NOW + 12, prices).alarm('submission-stuck');
+	assert.match(reason, /does not tell what other messages pay/);
+	assert.match(advice, /GasEstimateGasPremium/);
 });
 
 test('a message that cannot pay is not signed, and the limit that its alarm names is enough', () => {
@@ -234,7 +241,7 @@ test('an expensive proof leaves the balance that a plain one needs', () => {
 });
 
 test('a recovery is declared only if the limit and the balance pay twice for its proof', () => {
-	const declare = (partitionSectors, budget) => {
+	const declare = (proofGas, budget) => {
 		const bench = new SubmitBench();
 		const work = recoveryItem(MINER, challenge.deadline + 2, close + 50);
 		const sectors = Bitfield.of([7]);
@@ -245,11 +252,11 @@ test('a recovery is declared only if the limit and the balance pay twice for its
 			...bench.second(),
 		]);
 		assert.equal(of([...offered, ...prepared], 'prepare-recovery').length, 1);
-		const declarations = partitionSectors.map((_, partition) => ({ deadline: work.deadline, partition, sectors }));
+		const declarations = proofGas.map((_, partition) => ({ deadline: work.deadline, partition, sectors }));
 		const gas = { limit: 20_000_000 * declarations.length, feeCap: 2n * NANO_FIL, premium: 100n };
 		const answer = {
 			settled: Bitfield.empty,
-			batch: { declarations, partitionSectors, gas },
+			batch: { declarations, proofGas, gas },
 			actorNonce: 0,
 			nextNonce: 0,
 		};
@@ -258,17 +265,16 @@ test('a recovery is declared only if the limit and the balance pay twice for its
 	};
 	const milli = (count) => BigInt(count) * (FIL / 1_000n);
 	const funded = (count) => ({ maxFee: FIL, actor: { nonce: 0, balance: milli(count) } });
-	// The proof of a full partition needs 320 M gas, and that of two sectors 191 M.
-	assert.equal(declare([2_349], { maxFee: milli(640) }), 'declared');
-	assert.equal(declare([2_349], { maxFee: milli(639) }), 'wallet-fee-cap');
-	assert.equal(declare([2], { maxFee: milli(383) }), 'declared');
-	assert.equal(declare([2], { maxFee: milli(382) }), 'wallet-fee-cap');
-	assert.equal(declare([2_349, 2_349], funded(1_359)), 'declared');
-	assert.equal(declare([2_349, 2_349], funded(1_358)), 'not-enough-funds');
+	assert.equal(declare([320e6], { maxFee: milli(640) }), 'declared');
+	assert.equal(declare([320e6], { maxFee: milli(639) }), 'wallet-fee-cap');
+	assert.equal(declare([191e6], { maxFee: milli(382) }), 'declared');
+	assert.equal(declare([191e6], { maxFee: milli(381) }), 'wallet-fee-cap');
+	assert.equal(declare([320e6, 320e6], funded(1_360)), 'declared');
+	assert.equal(declare([320e6, 320e6], funded(1_359)), 'not-enough-funds');
 });
 
 test('a hold ends once the base fee has risen by an eighth, if the budget does not pay twice for the proof', () => {
-	const roomy = limits.feeRoom * BigInt(skippingProofGas(2)) * 900n;
+	const roomy = limits.feeRoom * BigInt(PLAIN_GAS) * 900n;
 	for (const [lowest, budget, signed] of [
 		[800n, { maxFee: roomy, balance: roomy }, 0],
 		[800n, { maxFee: roomy - 1n }, 1],

@@ -409,7 +409,11 @@ test('doubtful skips delay signing, and an objection delays it until the safety 
 		const objection = { work: workOf(0).id, sector: sectorNumber(1), holder: bench.id('p') };
 		if (objected) bench.receive('p', { kind: 'rec', body: idleRecord({ objections: [objection] }) }, NOW);
 		let at: number = NOW;
-		while (of([...bench.see(at), ...bench.second()], 'prepare').length === 0) at++;
+		const signsAt = (): boolean =>
+			of([...bench.see(at), ...bench.second()], 'prepare').some(
+				(prepare) => of(bench.give({ ...preparedFor(prepare), epoch: at }), 'sign').length > 0,
+			);
+		while (!signsAt()) at++;
 		return at;
 	};
 	assert.equal(epochOf(false), challenge.close - limits.doubtfulEpochs);

@@ -118,7 +118,12 @@ test('views are read again at the same head after an outage', async (t) => {
 
 test('a failed mpool read shows in the view, and a successful one is reused', async (t) => {
 	const pools: unknown[] = [];
-	const waiting = { messages: [], nextNonces: new Map([['t01001', 7]]), marketPremium: 5n };
+	const waiting = {
+		messages: [],
+		nextNonces: new Map([['t01001', 7]]),
+		marketPremium: 500_000n,
+		marketError: undefined,
+	};
 	let asked = 0;
 	const chain: Partial<Chain> = {
 		async *heads(signal) {
@@ -130,7 +135,8 @@ test('a failed mpool read shows in the view, and a successful one is reused', as
 			return asked === 1 ? Promise.reject(new PosterError('chain-rpc', 'no')) : Promise.resolve(waiting.messages);
 		},
 		nextNonce: () => Promise.resolve(7),
-		marketPremium: () => Promise.resolve(5n),
+		marketPremium: () => Promise.resolve(500_000n),
+		includedGas: () => Promise.resolve([]),
 	};
 	const reader: Partial<ViewReader> = {
 		read: async ({ pool }) => {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { rpcCall } from '../../../../../src/adapters/chain/json-rpc.ts';
 import { LotusChain } from '../../../../../src/adapters/chain/lotus-chain.ts';
+import { RpcEndpoint } from '../../../../../src/adapters/chain/rpc-endpoint.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
@@ -97,3 +98,20 @@ test('a sole full node that is a gateway raises a critical alarm that names the 
 	await setGateway(false);
 	assert.deepEqual(alarms.list(), []);
 });
+
+for (const method of ['GasEstimateGasPremium', 'ChainGetMessagesInTipset']) {
+	test(`a submitter warns while a proxy blocks ${method}`, async (t) => {
+		const call = RpcEndpoint.prototype.call;
+		const blocked = t.mock.method(RpcEndpoint.prototype, 'call', function (request, signal) {
+			return call.call(this, request.method === method ? { ...request, method: 'Blocked' } : request, signal);
+		});
+		const { alarms, nextCheck } = await watch(t, submitter('key'), 'write');
+		await nextCheck();
+		const [{ code, facts }] = alarms.list();
+		assert.deepEqual([code, facts['methods'], facts['severity'] === 'critical'], ['full-node-unusable', method, false]);
+		assert.match(facts['reason'], /may not see what other messages pay/);
+		blocked.mock.restore();
+		await nextCheck();
+		assert.deepEqual(alarms.list(), []);
+	});
+}

@@ -83,6 +83,7 @@ const PREPARE = {
 	work,
 	proof: new Uint8Array(192),
 	skipped: Bitfield.empty,
+	gasLimit: 22,
 	readsPool: true,
 } as const;
 
@@ -133,11 +134,11 @@ test('a gas estimation timeout falls back to the previous estimate plus a margin
 		feeCap: 2n * BASE_FEE + 100n,
 		premium: 100n,
 	});
-	assert.equal((await answers(0)).type, 'prepare-failed', 'nobody knows what it needs');
+	assert.equal(((await answers(0)) as EventOf<'prepared'>).gas.limit, PREPARE.gasLimit);
 });
 
 test('a recovering or skipping partition does not reuse or replace the estimate of a plain one', async () => {
-	const recovering = { ...PREPARE, work: { ...work, partition: work.partition + 1 } };
+	const recovering = { ...PREPARE, gasLimit: 160, work: { ...work, partition: work.partition + 1 } };
 	const after = (effects, gasLimits: number[]) =>
 		look(
 			[],
@@ -151,10 +152,10 @@ test('a recovering or skipping partition does not reuse or replace the estimate 
 				},
 			},
 		);
-	assert.equal((await after([PREPARE, recovering], [20])).type, 'prepare-failed');
+	assert.equal((await after([PREPARE, recovering], [20])).gas.limit, 160);
 	assert.equal((await after([PREPARE, recovering, PREPARE], [20, 145])).gas.limit, 25);
-	const skipping = { ...PREPARE, skipped: Bitfield.of([1]) };
-	assert.equal((await after([PREPARE, skipping], [20])).gas.limit, 80);
+	const skipping = { ...PREPARE, gasLimit: 45, skipped: Bitfield.of([1]) };
+	assert.equal((await after([PREPARE, skipping], [20])).gas.limit, 45);
 	assert.equal((await after([PREPARE, skipping, PREPARE], [20, 38])).gas.limit, 25);
 });
 

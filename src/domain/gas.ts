@@ -1,0 +1,76 @@
+/**
+ * Predicts the gas limit of a proof that the full node has not estimated. The prediction errs upwards.
+ * docs/benchmarks.md has the measurements that the constants cover.
+ */
+
+import { Bitfield } from './bitfield.ts';
+import type { SectorOnChain } from './chain.ts';
+import { limits } from './limits.ts';
+
+/** Lotus sets a gas limit this far above the gas used. */
+const OVERESTIMATION = 1.25;
+const BLOCK_GAS_LIMIT = 10_000_000_000;
+const EPOCHS_PER_DAY = 2_880;
+/** Every proof decodes and writes the partition's bitfields. */
+const RUN_GAS = 10_000;
+/** The actor loads sectors from a tree of width 32. */
+const LOAD = { leaf: 1_200_000, branch: 500_000, sector: 20_000 };
+const RETRACTION = { first: 1_000_000, sector: 35_000 };
+/** A sector that loses or regains its power moves in the expiration queue, which has one entry per day. */
+const POWER_CHANGE = { first: 16_000_000, day: 3_800_000, sector: 90_000 };
+/** The FVM's price of verifying a WindowPoSt (ref-fvm `price_list.rs`). */
+const VERIFICATION = { first: 117_680_921, sector: 43_780 };
+
+/** What the gas of a partition's proof depends on, besides its sector numbers. */
+export interface PartitionShape {
+	/** The number of its sectors, including faulty and terminated ones. */
+	readonly size: number;
+	/** The number of days on which its sectors expire. */
+	readonly expiryDays: number;
+}
+
+/** What a proof does to its partition. A number stands for that many sectors in the most expensive places. */
+export interface ProofEffects {
+	/** Healthy sectors that it skips. */
+	readonly faults?: Bitfield | number;
+	/** Recovering sectors that it skips. */
+	readonly retracted?: Bitfield;
+	/** Recovering sectors that it proves. The chain verifies a proof that has any. */
+	readonly recovered?: Bitfield;
+}
+
+/** `sectors` are the partition's due sectors, including the skipped ones. */
+export function proofGas(sectors: Bitfield, { size, expiryDays }: PartitionShape, effects: ProofEffects = {}): number {
+	const { faults = 0, retracted = Bitfield.empty, recovered = Bitfield.empty } = effects;
+	const powerChange = (count: number): number =>
+		count === 0 ? 0 : POWER_CHANGE.first + POWER_CHANGE.day * Math.min(count, expiryDays) + POWER_CHANGE.sector * count;
+	let gas = RUN_GAS * sectors.runCount + powerChange(typeof faults === 'number' ? faults : faults.size);
+	if (retracted.size > 0) gas += RETRACTION.first + RETRACTION.sector * retracted.size;
+	if (recovered.size > 0)
+		gas += loadGas(sectors) + powerChange(recovered.size) + VERIFICATION.first + VERIFICATION.sector * size;
+	else if (typeof faults === 'number') gas += loadGas(sectors, faults) + loadGas(retracted);
+	else gas += loadGas(faults.union(retracted));
+	return Math.min(BLOCK_GAS_LIMIT, limits.postGas + Math.ceil(OVERESTIMATION * gas));
+}
+
+export function countExpiryDays(sectors: readonly Pick<SectorOnChain, 'expiration'>[]): number {
+	return new Set(sectors.map(({ expiration }) => Math.floor(expiration / EPOCHS_PER_DAY))).size;
+}
+
+/** The most gas that loading `count` of the sectors uses. */
+function loadGas(sectors: Bitfield, count: number = sectors.size): number {
+	if (count === 0) return 0;
+	const nodes = (width: number): number => Math.min(count, countNodes(sectors, width));
+	return LOAD.sector * count + LOAD.leaf * nodes(32) + LOAD.branch * nodes(32 * 32);
+}
+
+/** The number of tree nodes that hold the sectors, if each node covers `width` sector numbers. */
+function countNodes({ runs }: Bitfield, width: number): number {
+	let [count, counted] = [0, 0];
+	for (const { start, end } of runs) {
+		const until = Math.ceil(end / width);
+		count += until - Math.max(counted, Math.floor(start / width));
+		counted = until;
+	}
+	return count;
+}

@@ -1,0 +1,43 @@
+/** Remembers the shapes of partitions, for pricing their proofs before they are due. Reading one lists all its sectors. */
+import { setBounded } from '../../../domain/bounded-map.ts';
+import type { PartitionState, TipSet } from '../../../domain/chain.ts';
+import { countExpiryDays, type PartitionShape } from '../../../domain/gas.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Chain } from '../../../ports/chain.ts';
+
+/** An extension changes the expiry days and not the sectors, so a shape is read again after a day. */
+const VALID_EPOCHS = 2_880;
+
+export class PartitionShapes {
+	readonly #chain: Pick<Chain, 'sectors'>;
+	readonly #known = new Map<string, { readonly shape: PartitionShape; readonly epoch: number }>();
+
+	constructor(chain: Pick<Chain, 'sectors'>) {
+		this.#chain = chain;
+	}
+
+	/** The last shape that was read, however old. */
+	known(miner: ActorId, partition: PartitionState): PartitionShape | undefined {
+		return this.#known.get(keyOf(miner, partition))?.shape;
+	}
+
+	isFresh(miner: ActorId, partition: PartitionState, head: TipSet): boolean {
+		const known = this.#known.get(keyOf(miner, partition));
+		return known !== undefined && head.height < known.epoch + VALID_EPOCHS;
+	}
+
+	async read(miner: ActorId, partition: PartitionState, head: TipSet): Promise<PartitionShape> {
+		const known = this.known(miner, partition);
+		if (known !== undefined && this.isFresh(miner, partition, head)) return known;
+		const sectors = await this.#chain.sectors(miner, partition.live, head.key);
+		const shape = { size: partition.all.size, expiryDays: countExpiryDays(sectors) };
+		setBounded(this.#known, keyOf(miner, partition), { shape, epoch: head.height }, limits.works);
+		return shape;
+	}
+}
+
+/** A sector belongs to one partition, so the first sector identifies it. */
+function keyOf(miner: ActorId, { all }: PartitionState): string {
+	return `${miner}/${all.bounds[0]}/${all.size}`;
+}
