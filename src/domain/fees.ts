@@ -1,12 +1,7 @@
-/** What proofs cost, and how a fee limit or balance falls short of that. Signing, alarms and `doctor` share these figures. */
+/** How a fee limit or a balance falls short of what a message costs. Signing, alarms and `doctor` share these figures. */
 
 import { limits } from './limits.ts';
 
-/** The FVM's price of verifying a WindowPoSt (ref-fvm `price_list.rs`). */
-const VERIFY_GAS = 117_680_921;
-const VERIFY_GAS_PER_SECTOR = 43_780;
-/** Lotus sets a gas limit this far above the gas used. */
-const OVERESTIMATION = 1.25;
 const FIL_DIGITS = 18;
 const ONE_FIL = 10n ** BigInt(FIL_DIGITS);
 const NANO_DIGITS = 9;
@@ -50,20 +45,6 @@ export type Shortfall = {
 	readonly neededFil: string;
 };
 
-/**
- * The gas limit of a proof that recovers sectors, which the chain verifies. Such a proof loads each recovering sector as
- * the declaration did, so `declarationGas` stands for that part.
- */
-export function verifiedProofGas(partitionSectors: number, declarationGas: number = limits.postGas): number {
-	const verification = OVERESTIMATION * (VERIFY_GAS + VERIFY_GAS_PER_SECTOR * partitionSectors);
-	return Math.ceil(limits.postGas + verification + declarationGas);
-}
-
-/** The gas limit of a proof that makes this many sectors faulty. The first skip doubles it. */
-export function skippingProofGas(skips: number): number {
-	return skips === 0 ? limits.postGas : 2 * limits.postGas + skips * limits.skipGas;
-}
-
 /** The price per gas that the last tipsets paid. */
 export function marketPrice({ baseFee, marketPremium = limits.postPremium }: Prices): bigint {
 	return baseFee + marketPremium;
@@ -98,8 +79,9 @@ export function findShortfall(expense: Expense, prices: Prices, { address, maxFe
 	};
 }
 
-export function pricesText({ baseFee, marketPremium = limits.postPremium }: Prices): string {
-	return `a base fee of ${priceText(baseFee)} and a premium of ${priceText(marketPremium)}`;
+export function pricesText({ baseFee, marketPremium }: Prices): string {
+	const premium = marketPremium === undefined ? '' : ` and a premium of ${priceText(marketPremium)}`;
+	return `a base fee of ${priceText(baseFee)}${premium}`;
 }
 
 /** A price per gas with two significant digits, such as `100 attoFIL` or `0.2 nanoFIL`. */

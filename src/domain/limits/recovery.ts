@@ -25,11 +25,9 @@ export const recoveryLimits = {
 	topUpPeriods: 30,
 	/** Lifetime of a submitter's published balance. It is published again after half of that, or when it changes. */
 	fundsEpochs: 120,
-	/** Assumed gas limit and premium (attoFIL) of a proof that has no estimate yet: 19 M measured on Lotus, plus 25%. */
-	postGas: 24_000_000,
+	/** Assumed gas limit and premium (attoFIL) of a plain proof that has no estimate yet. The limit covers consecutive sector numbers. */
+	postGas: 26_000_000,
 	postPremium: 100_000n,
-	/** Assumed gas limit for each sector that a proof makes faulty. It decides waits and warnings, never a message's gas. */
-	skipGas: 125_000,
 	/** The mesh declares a recovery, or holds a proof through rising prices, only while the fee limit and the balance pay this many times for the proof. */
 	feeRoom: 2n,
 	/** `low-balance` is raised below this many proving periods of fees, and cleared at `fundedPeriods`. */

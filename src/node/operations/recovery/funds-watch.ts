@@ -2,21 +2,18 @@
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
 import type { ChainView } from '../../../core/api.ts';
-import {
-	type Expense,
-	filText,
-	findShortfall,
-	STAYS_FAULTY,
-	skippingProofGas,
-	verifiedProofGas,
-} from '../../../domain/fees.ts';
-import { type ActorId, attoFil } from '../../../domain/ids.ts';
+import type { PartitionState, TipSet } from '../../../domain/chain.ts';
+import { expected } from '../../../domain/errors.ts';
+import { type Expense, filText, findShortfall, max, STAYS_FAULTY } from '../../../domain/fees.ts';
+import { type PartitionShape, proofGas } from '../../../domain/gas.ts';
+import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Gas } from '../../../domain/message.ts';
 import { sendsNothing } from '../../../domain/mode.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import type { AlarmFacts, NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { DeadlineSectors } from '../../monitoring/health/api.ts';
+import type { PartitionShapes } from '../../proving/chain/partition-shapes.ts';
 import type { RecoveryPorts } from './check-faults.ts';
 
 const Funds = z.object({
@@ -34,26 +31,60 @@ export const FUNDS: ValueType<Funds> = { name: 'funds', schema: Funds, epochs: l
 
 const LOW_LIMIT_CLEARS_AT = 1.125;
 
-/** The dearest message that the deadline needs next, if its faulty sectors recover and its `lost` ones are skipped. */
-function expensesOf({ index, partitions }: DeadlineSectors, lost: number): readonly Expense[] {
-	const room = limits.feeRoom;
-	return partitions
-		.filter(({ live }) => live.size > 0)
-		.flatMap(({ all, live, faulty }) => {
-			const skips = Math.min(lost, live.size - 1);
-			const what = skips === 0 ? 'a proof' : `the proof that skips the unreadable sectors of deadline ${index}`;
-			const plain = { what, gas: skippingProofGas(skips), room };
-			const recovers = `the proof that recovers the faulty sectors of deadline ${index}`;
-			const verified = { what: recovers, gas: verifiedProofGas(all.size), room, otherwise: STAYS_FAULTY };
-			return faulty.size === 0 ? [plain] : [plain, verified];
-		});
+/** No partition has more expiry days than sectors. */
+const WORST_DAYS = Number.POSITIVE_INFINITY;
+
+/** A partition's next proof, if its faulty sectors recover and its unreadable ones are skipped. */
+interface NextProof extends Expense {
+	readonly partition: PartitionState;
+	readonly plainGas: number;
+	/** The gas limit beyond `plainGas`, if the deadline's partitions share its unreadable sectors evenly. */
+	readonly extraGas: number;
+}
+
+/** What a period's plain proofs cost, and what its skips and recoveries add once. */
+interface PeriodCost {
+	readonly daily: bigint;
+	readonly once: bigint;
+}
+
+export interface GasSources {
+	readonly shapes: PartitionShapes;
+	lastEstimate(miner: ActorId): Gas | undefined;
+}
+
+/** `lost` counts the deadline's unreadable sectors. They may all be in this partition. */
+function nextProofOf(
+	deadline: DeadlineSectors,
+	partition: PartitionState,
+	shape: PartitionShape,
+	lost: number,
+): NextProof {
+	const { live, faulty } = partition;
+	const gasWith = (count: number): number =>
+		proofGas(live, shape, { faults: Math.min(count, live.size - 1), recovered: faulty });
+	const plainGas = proofGas(live, shape);
+	const extraGas = gasWith(Math.ceil(lost / deadline.partitions.length)) - plainGas;
+	const proof = { partition, gas: gasWith(lost), plainGas, extraGas, room: limits.feeRoom };
+	const does = [lost > 0 && 'skips the unreadable sectors', faulty.size > 0 && 'recovers the faulty sectors'].filter(
+		Boolean,
+	);
+	const what = does.length === 0 ? 'a proof' : `the proof that ${does.join(' and ')} of deadline ${deadline.index}`;
+	return { ...proof, what, ...(faulty.size > 0 && lost === 0 && { otherwise: STAYS_FAULTY }) };
+}
+
+/** A proving period is one day on public networks. */
+function fundsOf({ sender: { address, actor } }: ChainView, { daily, once }: PeriodCost): Funds | null {
+	if (actor === undefined) return null;
+	const daysLeft = daily === 0n ? null : Number((10n * max(0n, actor.balance - once)) / daily) / 10;
+	return { sender: address, balanceFil: filText(actor.balance), dailyFil: filText(daily), daysLeft };
 }
 
 export class FundsWatch {
 	readonly #ports: RecoveryPorts;
 	readonly #alarms: NodeAlarms;
 	readonly #values: Pick<SharedValues, 'publish'>;
-	readonly #lastEstimate: (miner: ActorId) => Gas | undefined;
+	readonly #gas: GasSources;
 	#low = new Map<string, AlarmFacts>();
 	#lowLimits = new Map<string, AlarmFacts>();
 	readonly #published = new Map<ActorId, { readonly epoch: number; readonly balanceFil: string }>();
@@ -61,37 +92,59 @@ export class FundsWatch {
 	constructor(
 		ports: RecoveryPorts,
 		{ alarms, values }: { readonly alarms: NodeAlarms; readonly values: Pick<SharedValues, 'publish'> },
-		lastEstimate: (miner: ActorId) => Gas | undefined,
+		gas: GasSources,
 	) {
 		this.#ports = ports;
 		this.#alarms = alarms;
 		this.#values = values;
-		this.#lastEstimate = lastEstimate;
+		this.#gas = gas;
 	}
 
-	update(miners: readonly ActorId[]): void {
-		const low = new Map<string, AlarmFacts>();
-		const views = miners.flatMap((miner) => this.#ports.core.chainView(miner) ?? []);
-		this.#lowLimits = new Map(views.flatMap((view) => this.#lowFeeLimit(view)));
-		this.#alarms.replace('low-fee-limit', this.#lowLimits);
-		for (const view of views) {
-			const funds = this.#funds(view);
+	async update(miners: readonly ActorId[], head: TipSet): Promise<void> {
+		const [low, lowLimits] = [new Map<string, AlarmFacts>(), new Map<string, AlarmFacts>()];
+		for (const view of miners.flatMap((miner) => this.#ports.core.chainView(miner) ?? [])) {
+			const [miner, sends] = [minerAddress(view.miner), !sendsNothing(view.mode?.mode)];
+			if (sends) await this.#readShape(view, head);
+			const proofs = this.#nextProofs(view.miner);
+			const lowLimit = sends && this.#lowFeeLimit(view, proofs[0]);
+			if (lowLimit) lowLimits.set(miner, lowLimit);
+			const cost = this.#periodCost(view, proofs);
+			const funds = fundsOf(view, cost);
 			if (funds === null) continue;
 			this.#publish(view, funds);
-			const facts = sendsNothing(view.mode?.mode) ? null : this.#lowBalance(minerAddress(view.miner), funds);
-			if (facts) low.set(minerAddress(view.miner), facts);
+			const lowBalance = sends && this.#lowBalance(miner, funds, filText(cost.once));
+			if (lowBalance) low.set(miner, lowBalance);
 		}
-		this.#low = low;
+		[this.#low, this.#lowLimits] = [low, lowLimits];
+		this.#alarms.replace('low-fee-limit', lowLimits);
 		this.#alarms.replace('low-balance', low);
 	}
 
-	/** A proving period is one day on public networks. */
-	#funds(view: ChainView): Funds | null {
-		const { address: sender, actor } = view.sender;
-		if (actor === undefined) return null;
-		const daily = this.#periodCost(view);
-		const daysLeft = daily === 0n ? null : Number((10n * actor.balance) / daily) / 10;
-		return { sender, balanceFil: filText(actor.balance), dailyFil: filText(attoFil(daily)), daysLeft };
+	/** The miner's proofs in the coming proving period, dearest first. A partition that was not read gets `expiryDays`. */
+	#nextProofs(miner: ActorId, expiryDays = 1): readonly NextProof[] {
+		const { health } = this.#ports;
+		const summary = health.summaries().find(({ minerId }) => minerId === miner);
+		const proofs = (health.state(miner)?.deadlines ?? []).flatMap((deadline) =>
+			deadline.partitions.flatMap((partition) => {
+				if (partition.live.size === 0) return [];
+				const shape = this.#gas.shapes.known(miner, partition) ?? { size: partition.all.size, expiryDays };
+				return nextProofOf(deadline, partition, shape, summary?.deadlines[deadline.index]?.atRisk ?? 0);
+			}),
+		);
+		return proofs.sort((a, b) => b.gas - a.gas);
+	}
+
+	/** Reads the expiry days of one partition per head, and only while they could decide an alarm. */
+	async #readShape(view: ChainView, head: TipSet): Promise<void> {
+		const { miner, sender } = view;
+		const proofs = this.#nextProofs(miner, WORST_DAYS);
+		const dearest = proofs.find(
+			({ extraGas, partition }) => extraGas > 0 && !this.#gas.shapes.isFresh(miner, partition, head),
+		);
+		const totalGas = proofs.reduce((sum, { gas }) => sum + gas, 0);
+		if (dearest === undefined || findShortfall({ ...dearest, totalGas }, view, sender) === null) return;
+		// A failed read is repeated at the next head.
+		await this.#gas.shapes.read(miner, dearest.partition, head).catch(expected);
 	}
 
 	/** The base fee changes in every epoch, which alone is not worth a statement. */
@@ -103,10 +156,11 @@ export class FundsWatch {
 		this.#values.publish(FUNDS, minerAddress(miner), funds);
 	}
 
-	#lowBalance(miner: string, { sender, balanceFil, dailyFil, daysLeft }: Funds): AlarmFacts | null {
+	#lowBalance(miner: string, { sender, balanceFil, dailyFil, daysLeft }: Funds, onceFil: string): AlarmFacts | null {
 		const wanted = this.#low.has(miner) ? limits.fundedPeriods : limits.lowBalancePeriods;
 		if (daysLeft === null || daysLeft >= wanted) return null;
-		const amount = Math.ceil(Number(dailyFil) * limits.topUpPeriods);
+		const amount = Math.ceil(Number(dailyFil) * limits.topUpPeriods + Number(onceFil));
+		const extra = onceFil === '0' ? '' : ` The coming skips and recoveries add up to ${onceFil} FIL.`;
 		return {
 			miner,
 			sender,
@@ -114,31 +168,25 @@ export class FundsWatch {
 			dailyFil,
 			daysLeft,
 			reason: `${sender} has ${balanceFil} FIL, which pays for about ${daysLeft} days of proofs at the current base fee`,
-			advice: `Fund it, for example with \`lotus send ${sender} ${amount}\`. Its proofs cost about ${dailyFil} FIL a day.`,
+			advice: `Fund it, for example with \`lotus send ${sender} ${amount}\`. Its proofs cost about ${dailyFil} FIL a day.${extra}`,
 		};
 	}
 
-	/** Prices the dearest proof of the coming proving period. */
-	#lowFeeLimit(view: ChainView): readonly [string, AlarmFacts][] {
+	#lowFeeLimit(view: ChainView, dearest: Expense | undefined): AlarmFacts | undefined {
 		const { address, maxFee } = view.sender;
 		const miner = minerAddress(view.miner);
-		const { health } = this.#ports;
-		const summary = health.summaries().find((each) => each.minerId === view.miner);
-		const [dearest] = (health.state(view.miner)?.deadlines ?? [])
-			.flatMap((deadline) => expensesOf(deadline, summary?.deadlines[deadline.index]?.atRisk ?? 0))
-			.sort((a, b) => b.gas - a.gas);
-		if (dearest === undefined || maxFee === undefined || sendsNothing(view.mode?.mode)) return [];
+		if (dearest === undefined) return undefined;
 		const facts = findShortfall(dearest, view, { address, maxFee });
-		if (facts !== null) return [[miner, { miner, ...facts }]];
+		if (facts !== null) return { miner, ...facts };
 		// The alarm outlasts the base fee's ordinary swings.
-		const raised = this.#lowLimits.get(miner);
 		const gas = Math.ceil(dearest.gas * LOW_LIMIT_CLEARS_AT);
-		return raised && findShortfall({ ...dearest, gas }, view, { address, maxFee }) ? [[miner, raised]] : [];
+		return findShortfall({ ...dearest, gas }, view, { address, maxFee }) ? this.#lowLimits.get(miner) : undefined;
 	}
 
-	#periodCost({ miner, baseFee }: ChainView): bigint {
-		const partitions = this.#ports.health.state(miner)?.deadlines.flatMap((deadline) => deadline.partitions) ?? [];
-		const { limit, premium } = this.#lastEstimate(miner) ?? { limit: limits.postGas, premium: limits.postPremium };
-		return BigInt(partitions.filter(({ live }) => live.size > 0).length * limit) * (baseFee + premium);
+	#periodCost({ miner, baseFee }: ChainView, proofs: readonly NextProof[]): PeriodCost {
+		const { limit, premium = limits.postPremium } = this.#gas.lastEstimate(miner) ?? {};
+		const cost = (gasOf: (proof: NextProof) => number): bigint =>
+			BigInt(proofs.reduce((sum, proof) => sum + gasOf(proof), 0)) * (baseFee + premium);
+		return { daily: cost(({ plainGas }) => limit ?? plainGas), once: cost(({ extraGas }) => extraGas) };
 	}
 }

@@ -73,7 +73,7 @@ export function startRecovery(
 	};
 	if (config.submitter !== undefined) queries.handle(RECOVER, recover);
 	const debts = new FeeDebtWatch(ports, node.alarms);
-	const funds = new FundsWatch(ports, node, (miner) => chain.submitter.lastEstimate(miner));
+	const funds = new FundsWatch(ports, node, chain.submitter);
 	const automatic = new AutomaticRecovery(ports);
 	let seen = -1;
 	tasks.onChange('recovery', limits.recoveryPollMs, async (signal) => {
@@ -81,7 +81,7 @@ export function startRecovery(
 		if (head === undefined || head.height === seen) return;
 		seen = head.height;
 		// These are separate tasks, so that a failure of one leaves the others running. Each runs again at the next head.
-		await tasks.run('funds', () => funds.update(miners()));
+		void tasks.run('funds', () => funds.update(miners(), head));
 		const followed = minerIds(roster()).filter((miner) => chain.follower.follows(miner));
 		await tasks.run('fee-debt', () => debts.update(followed, head));
 		for (const miner of settings.current.recovery.enabled ? miners() : []) {

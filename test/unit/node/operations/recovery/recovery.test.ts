@@ -13,8 +13,10 @@ import { FeeDebtWatch } from '../../../../../src/node/operations/recovery/fee-de
 import { forwardRecover } from '../../../../../src/node/operations/recovery/forward.ts';
 import { FundsWatch } from '../../../../../src/node/operations/recovery/funds-watch.ts';
 import { ManualRecovery } from '../../../../../src/node/operations/recovery/manual.ts';
+import { PartitionShapes } from '../../../../../src/node/proving/chain/partition-shapes.ts';
 import { nextBatch } from '../../../../../src/node/proving/chain/recovery-batch.ts';
 import { CoreBench, MINER } from '../../../../support/core.ts';
+import { GAS_TABLE } from '../../../../support/gas-table.ts';
 import { silentLog as log } from '../../../../support/silent-log.ts';
 
 const { signal } = new AbortController();
@@ -47,6 +49,7 @@ function setup({ faulty = [], recovering = [], bad = [] }) {
 		head: async () => ({ height: view.epoch }),
 		provingDeadline: async () => current,
 		partitions: async (_, index) => partitions(index),
+		sectors: async (_, numbers) => [...numbers].map(() => ({ expiration: 0 })),
 		availableBalance: async () => world.available,
 	};
 	const health = {
@@ -88,7 +91,8 @@ function setup({ faulty = [], recovering = [], bad = [] }) {
 		await settle();
 		return manual.poll(request);
 	};
-	return { world, ports, offered, recover };
+	const gas = { shapes: new PartitionShapes(chain), lastEstimate: () => undefined };
+	return { world, ports, gas, offered, recover };
 }
 
 test('only good, undeclared sectors near their cutoff are offered, and a late repair still counts', async () => {
@@ -154,16 +158,20 @@ test('recover moves on from a submitter that does not answer', async () => {
 });
 
 test('fee debt and a balance of under seven days raise alarms until they are fixed', async () => {
-	const { world, ports } = setup({});
+	const { world, ports, gas } = setup({});
 	const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
 	const published = [];
 	const values = { publish: (_type, miner, { daysLeft }) => published.push(`${miner} ${daysLeft}`) };
-	const funds = new FundsWatch(ports, { alarms, values }, () => undefined);
+	const funds = new FundsWatch(
+		ports,
+		{ alarms, values },
+		{ ...gas, lastEstimate: () => ({ limit: 24_000_000, premium: 100_000n }) },
+	);
 	const debts = new FeeDebtWatch(ports, alarms);
 	const alarmsAt = async (days, available = 0n) => {
 		world.view.sender.actor.balance = days * 10n * 24_000_000n * 1_000_000n;
 		world.available = available;
-		funds.update([MINER]);
+		await funds.update([MINER], { height: 0 });
 		await debts.update([MINER], {});
 		return alarms.list().map(({ code, facts }) => `${code} ${facts.daysLeft ?? facts.debtFil}`);
 	};
@@ -182,29 +190,61 @@ test('fee debt and a balance of under seven days raise alarms until they are fix
 
 test('low-fee-limit prices the dearest proof of the period, and outlasts a small fall in prices', async () => {
 	const watch = (sectors) => {
-		const { ports, world } = setup(sectors);
+		const { ports, world, gas: sources } = setup(sectors);
 		const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
-		const funds = new FundsWatch(ports, { alarms, values: { publish: () => undefined } }, () => undefined);
+		const funds = new FundsWatch(ports, { alarms, values: { publish: () => undefined } }, sources);
 		world.view.sender.actor.balance = 10n ** 20n;
 		// Gas costs 1,000,000 attoFIL, and the limit pays twice for this much.
 		const reasonAt = async (gas) => {
 			world.view.sender.maxFee = 2_000_000n * BigInt(gas);
-			funds.update([MINER]);
+			await funds.update([MINER], { height: 0 });
 			return alarms.list().find(({ code }) => code === 'low-fee-limit')?.facts.reason;
 		};
 		return { world, reasonAt };
 	};
 	const healthy = watch({});
-	assert.equal(await healthy.reasonAt(24_000_000), undefined);
-	assert.match(await healthy.reasonAt(23_999_999), /a proof costs up to 0.000024 FIL/);
-	assert.notEqual(await healthy.reasonAt(26_999_999), undefined);
-	assert.equal(await healthy.reasonAt(27_000_000), undefined);
+	assert.equal(await healthy.reasonAt(26_100_000), undefined);
+	assert.match(await healthy.reasonAt(26_000_000), /a proof costs up to 0.000027 FIL/);
+	assert.notEqual(await healthy.reasonAt(29_000_000), undefined);
+	assert.equal(await healthy.reasonAt(29_500_000), undefined);
 	healthy.world.atRisk = [0, 0, 4];
-	assert.equal(await healthy.reasonAt(48_500_000), undefined);
-	assert.match(await healthy.reasonAt(48_499_999), /skips the unreadable sectors of deadline 2/);
+	assert.equal(await healthy.reasonAt(60_000_000), undefined);
+	assert.match(await healthy.reasonAt(50_000_000), /skips the unreadable sectors of deadline 2/);
 	const faulty = watch({ faulty: [31] });
-	assert.equal(await faulty.reasonAt(196_000_000), undefined);
-	assert.match(await faulty.reasonAt(195_000_000), /recovers the faulty sectors of deadline 3/);
+	assert.equal(await faulty.reasonAt(210_000_000), undefined);
+	assert.match(await faulty.reasonAt(190_000_000), /recovers the faulty sectors of deadline 3/);
+});
+
+test('after a lost disk, both funds alarms name what the real actor charges, from one read of the sectors', async () => {
+	const { sectors, dayOf, used } = GAS_TABLE.find(
+		({ name }) => name === '74 of 2349 sectors, stride 1, 60 expiry days',
+	);
+	const { ports, world, gas } = setup({});
+	const partitions = [{ all: sectors, live: sectors, faulty: Bitfield.empty }];
+	ports.health.state = () => ({ deadlines: [{ index: 0, partitions }] });
+	let reads = 0;
+	ports.chain.sectors = async () => {
+		reads++;
+		return [...sectors].map((sector) => ({ expiration: 2_880 * dayOf(sector) }));
+	};
+	const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
+	const funds = new FundsWatch(ports, { alarms, values: { publish: () => undefined } }, gas);
+	const factsWith = async (fil) => {
+		const amount = BigInt(fil * 1e18);
+		Object.assign(world.view, { baseFee: 10n ** 9n, sender: { maxFee: amount, actor: { balance: amount } } });
+		await funds.update([MINER], { height: 0 });
+		return Object.fromEntries(alarms.list().map(({ code, facts }) => [code, facts]));
+	};
+	assert.deepEqual([await factsWith(0.3), reads], [{}, 0]);
+	world.atRisk = [74];
+	assert.deepEqual([await factsWith(5), reads], [{}, 0], 'an ample budget needs no read');
+	const raised = await factsWith(0.3);
+	const realFil = (1.25 * used.skip) / 1e9;
+	const [named] = /(?<=costs up to )[\d.]+/.exec(raised['low-fee-limit'].reason);
+	assert.ok(named >= realFil && named < 1.5 * realFil, `${named} FIL for ${realFil}`);
+	assert.equal(raised['low-balance'].daysLeft, 0);
+	assert.equal((await factsWith(Number(raised['low-fee-limit'].neededFil)))['low-fee-limit'], undefined);
+	assert.equal(reads, 1);
 });
 
 test('a batch keeps to the limits on partitions, sectors and bytes', () => {

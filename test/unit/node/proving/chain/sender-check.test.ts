@@ -114,8 +114,8 @@ test('only a signing node requires funds for one message', async (t) => {
 	assert.equal((await check(attoFil(2n * balance)).read(ask(worker))).fault, null, 'the limit may exceed the balance');
 	const expensive = { ...ask(worker), baseFee: balance / 1_000_000n };
 	const { fault } = await check(100n * balance).read(expensive);
-	assert.match(fault.reason, /one proof costs up to 250000 FIL. The balance of \w+, 10000 FIL, does not pay for that/);
-	assert.match(fault.advice, /^Fund the sender, for example with `lotus send \w+ 610000`/);
+	assert.match(fault.reason, /one proof costs up to 270000 FIL. The balance of \w+, 10000 FIL, does not pay for that/);
+	assert.match(fault.advice, /^Fund the sender, for example with `lotus send \w+ 660000`/);
 	assert.equal((await check().read(expensive)).fault, null);
 });
 
@@ -144,7 +144,7 @@ test('a fee limit below the price of one proof is a fault', async (t) => {
 	assert.equal((await check(cost).read(ask(worker))).fault, null);
 	const { fault } = await check(cost - 1n).read(ask(worker));
 	assert.match(fault.reason, /^At a base fee of 100 attoFIL/);
-	assert.match(fault.advice, /max_fee_fil .* at least "0.0000061"/);
+	assert.match(fault.advice, /max_fee_fil .* at least "0.0000066"/);
 });
 
 test('a trial message shows a hung wallet and a failing estimate', async (t) => {
