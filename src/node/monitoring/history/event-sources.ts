@@ -40,7 +40,8 @@ export class EventSources {
 
 	onEvent({ type, wallMs, facts }: ControlEvent): void {
 		const item = type === 'included' ? this.#parts.core.itemOf(facts['work'] as WorkId) : undefined;
-		if (item?.kind === 'recovery') {
+		// An empty declaration only fills a gap in the nonces.
+		if (item?.kind === 'recovery' && facts['declarations'] !== 0) {
 			const miner = minerAddress(item.miner);
 			const summary = `Sectors of ${miner} deadline ${item.deadline} were declared recovered at epoch ${facts['height']}`;
 			this.#add({ kind: 'recovery', id: facts['cid'], wallMs, endWallMs: wallMs, summary, miners: [miner], nodes: [] });

@@ -43,6 +43,8 @@ test('an incident that has ended and a recovery show in the history, also after 
 		clock.advance(60_000);
 	}
 	for (const work of ['recovery', 'post']) hub.emit('included', { work, cid: `bafy-${work}`, height: 70 });
+	// An empty declaration fills a gap in the nonces, and recovers nothing.
+	hub.emit('included', { work: 'recovery', cid: 'bafy-empty', height: 69, declarations: 0 });
 	journal.update([]);
 	await sources.save();
 	const { events } = await open(store);
