@@ -63,19 +63,14 @@ const SEEDS: readonly (readonly [seed: number, about: string, ...rules: (keyof t
 	[1, 'full nodes that do not relay', 'only the lost sectors are skipped'],
 	[4, 'a limit that is too low for a recovery', 'no recovery is declared'],
 	[12, 'competing premiums', 'no sector is skipped'],
-	[14, 'a verified proof', 'every faulty sector recovers'],
+	[3, 'a verified proof', 'every faulty sector recovers'],
 	[35, 'prices that rise after the declaration', 'every recovery is declared', 'a fallback skips recovering sectors'],
-	[45, 'full blocks that leave no room to hold a proof', 'the late sectors are skipped'],
+	[62, 'full blocks and late files', 'the late sectors are skipped'],
 	[101, 'late files in a full partition', 'the late sectors are proven', 'every faulty sector recovers'],
 	[303, 'a verified proof that must leave its nonce', 'every recovery is declared', 'no sector is skipped'],
 	[532, 'running out of gas at the limit', 'no sector is skipped'],
 	[1_062, 'a held proof while the base fee climbs', 'only the lost sectors are skipped'],
 	[3_198, 'late files that make the proof payable', 'the late sectors are proven'],
-	[
-		4_700_116,
-		'a fallback just below the base fee, ahead of a plain proof that pays',
-		'a fallback skips recovering sectors',
-	],
 ];
 
 for (const [seed, about, ...rules] of SEEDS) {

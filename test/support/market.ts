@@ -22,6 +22,8 @@ export class Market {
 	requests = [];
 	/** The first partition's recovering sectors. */
 	recovering = Bitfield.empty;
+	/** The gas limit of the first partition's proof, unless the chain verifies it. */
+	firstGas = PLAIN_GAS;
 	pool = [];
 	nonce = 0;
 
@@ -79,7 +81,8 @@ export class Market {
 			case 'prepare': {
 				const isVerified = effect.work.partition === 0 && !this.recovering.isSubsetOf(effect.skipped);
 				const { baseFee, epoch } = bench.state.chain.views.get(MINER);
-				const gas = { limit: isVerified ? VERIFIED_GAS : PLAIN_GAS, feeCap: 10n * baseFee + 100n, premium: 100n };
+				const plain = effect.work.partition === 0 ? this.firstGas : PLAIN_GAS;
+				const gas = { limit: isVerified ? VERIFIED_GAS : plain, feeCap: 10n * baseFee + 100n, premium: 100n };
 				return bench.give({ ...preparedFor(effect), epoch, gas });
 			}
 			case 'sign': {

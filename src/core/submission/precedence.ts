@@ -19,14 +19,15 @@ import { carriesProof, isPosted, isRecovery, targetOf } from './targets.ts';
 
 /** Frees the nonces of stuck messages. Their targets get new messages afterwards. */
 export function yieldNonces(state: SubmissionContext, view: ChainView, sender: Sender): void {
+	const byNonce = Map.groupBy(messagesFrom(state, sender.address), ({ nonce }) => nonce);
 	for (const message of pendingMessages(state, view)) {
 		const { nonce, submission, seenEpoch } = message;
-		const { limit: gasLimit, feeCap, premium } = gasOf(message);
-		// Another submitter has changed the intent. A rival with a similar premium stays, because either may land.
+		const { limit: gasLimit, feeCap } = gasOf(message);
+		const versions = byNonce.get(nonce) ?? [];
+		// Another submitter may have changed the intent.
 		endVersions(
 			state,
-			message,
-			(other) => !isSameCall(other, message) && premium >= replacingPremium(gasOf(other).premium),
+			versions.filter((other) => isDisplacedBy(other, message)),
 		);
 		const isUnderpriced = feeCap < view.baseFee;
 		if (!isUnderpriced && view.epoch < seenEpoch + limits.turnEpochs) continue;
@@ -39,29 +40,25 @@ export function yieldNonces(state: SubmissionContext, view: ChainView, sender: S
 		const pays = feeCap >= marketPrice(view) && !exceedsBalance(state, view, message);
 		if (!isInTheWay && (pays || !mustYield(state, view, sender, { target, nonce, gasLimit }, submission.call)))
 			continue;
-		endVersions(state, message, () => true);
+		endVersions(state, versions);
 	}
 }
 
-/** Ends the chosen pending messages at the nonce of `current`. The turns of their targets start again. */
-function endVersions(
-	state: SubmissionContext,
-	{ sender, nonce }: Message,
-	isChosen: (other: Message) => boolean,
-): void {
-	const ended = messagesFrom(state, sender).filter(
-		(other) => other.nonce === nonce && isLive(other) && isChosen(other),
-	);
+/** Ends those that are live. The turns of their targets start again. */
+function endVersions(state: SubmissionContext, versions: readonly Message[]): void {
+	const ended = versions.filter(isLive);
 	for (const message of ended) markDead(state, message, { name: 'yielded' });
-	for (const work of new Set(ended.map(({ submission }) => submission.work))) {
+	for (const [work, nonce] of new Map(ended.map((message) => [message.submission.work, message.nonce]))) {
 		const target = targetOf(state, work);
 		if (target !== undefined) progressOf(state, target).readyEpoch = null;
 		logDecision(state, 'displaced', 'yielded', { work, facts: { nonce } });
 	}
 }
 
-function isSameCall(a: Message, b: Message): boolean {
-	return a.submission.work === b.submission.work && a.hash === b.hash;
+/** True if `current` makes another call, and replaces the message in every mpool. With similar premiums, either may land. */
+function isDisplacedBy(message: Message, current: Message): boolean {
+	const isSameCall = message.submission.work === current.submission.work && message.hash === current.hash;
+	return !isSameCall && gasOf(current).premium >= replacingPremium(gasOf(message).premium);
 }
 
 /** True if the message cannot pay the market, and a proof that can pay more would wait behind it. */

@@ -215,6 +215,15 @@ for (const [cause, dear] of [
 	});
 }
 
+test('a proof just below the base fee leaves its nonce to a slightly cheaper one that pays', () => {
+	const market = new Market();
+	market.firstGas = PLAIN_GAS + 2_000_000;
+	const maxFee = BigInt(PLAIN_GAS + 1_000_000) * NANO_FIL;
+	run(market, NOW, NOW + 2, { maxFee, relays: false });
+	run(market, NOW + 2, NOW + 20, { baseFee: NANO_FIL, maxFee });
+	assert.equal(market.posted[0], 1);
+});
+
 test('a message that pays the market keeps its nonce, although this node has a lower limit', () => {
 	const market = new Market();
 	market.recovering = Bitfield.of([2]);

@@ -36,6 +36,23 @@ test("another submitter's message is pushed unchanged, and no second one is sign
 	assert.deepEqual(push?.signed, theirs.signed);
 });
 
+test('all versions at a nonce end when another submitter outbids them with another partition', () => {
+	const signsAgain = (gasPremium: bigint): boolean => {
+		const bench = new SubmitBench();
+		bench.prove(0);
+		bench.prove(1);
+		const versions = [100n, 200n].map((premium) => messageOf(bench, paramsOf(0), { gasPremium: attoFil(premium) }));
+		for (const theirs of [...versions, messageOf(bench, paramsOf(1), { gasPremium: attoFil(gasPremium) })]) {
+			bench.receive('other', { kind: 'sub', body: theirs }, NOW);
+			bench.give({ type: 'message-checked', cid: theirs.cid, verdict: 'good' });
+		}
+		const effects = [NOW, NOW + 1, NOW + 2].flatMap((at) => [...bench.see(at), ...bench.second()]);
+		return of(effects, 'prepare').some(({ work, nonce }) => work.partition === 0 && nonce === 1);
+	};
+	// A similar premium replaces nothing, so the first partition may still land at this nonce.
+	assert.deepEqual([signsAgain(251n), signsAgain(201n)], [true, false]);
+});
+
 /** The operator names another sender for the miner. */
 function changeSender(bench: SubmitBench): void {
 	const { roster } = bench.state.roster;
