@@ -1,7 +1,9 @@
 /** The gas model against the measurements of the real miner actor. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { countExpiryDays, proofGas } from '../../../src/domain/gas.ts';
+import { MAX_FEE } from '../../../src/node/setup/discovery/draft.ts';
 import { GAS_TABLE } from '../../support/gas-table.ts';
 
 /** The measurements leave out the call to the power actor. */
@@ -24,3 +26,26 @@ for (const { name, sectors, stride, faulty, dayOf, used } of GAS_TABLE) {
 		}
 	});
 }
+
+test('at 1 nanoFIL, the limit that `init` writes pays twice for every measured proof of consecutive sectors', () => {
+	for (const { sectors, faulty, expiryDays } of GAS_TABLE.filter(({ stride }) => stride === 1)) {
+		const gas = proofGas(sectors, { size: sectors.size, expiryDays }, { recovered: faulty });
+		assert.ok(2 * gas <= Number.parseFloat(MAX_FEE) * 1e9);
+	}
+});
+
+test("the manual's prices are those of the model", () => {
+	const manual = readFileSync(new URL('../../../docs/miners.md', import.meta.url), 'utf8');
+	for (const [row, count, days, effect, room] of [
+		['a plain one lands', 1, 1, 'none', 1],
+		['skips 74 sectors lands', 74, 60, 'faults', 1],
+		['skips 1,000 sectors lands', 1_000, 300, 'faults', 1],
+		['of 1 sector is declared', 1, 1, 'recovered', 2],
+		['of 1,000 sectors is declared', 1_000, 300, 'recovered', 2],
+	] as const) {
+		const { sectors, faulty } = GAS_TABLE.find(({ name }) => name.startsWith(`${count} of 2349 sectors, stride 1,`));
+		const gas = room * proofGas(sectors, { size: sectors.size, expiryDays: days }, { [effect]: faulty });
+		const prices = [0.5, 5].map((fil) => Number(((fil * 1e9) / gas).toPrecision(2)));
+		assert.match(manual, new RegExp(`${row} \\| \\w+ \\| ${prices.join(' \\| ')} \\|`));
+	}
+});
