@@ -69,7 +69,8 @@ export function noteFailedAttempt(state: Uses<'slots'>, slot: string): void {
 export function noteSlotFailure(state: Uses<'slots'>, slot: string, why: string, isHung: boolean): void {
 	const failures = (state.slots.failures.get(slot) ?? 0) + 1;
 	state.slots.failures.set(slot, failures);
-	if (failures >= FAILURES_TO_ALARM || isHung) raiseAlarm(state, 'slot-fails', slot, { failures, code: why });
+	if (failures < FAILURES_TO_ALARM && !isHung) return;
+	raiseAlarm(state, 'slot-fails', slot, { failures, code: why, ...(isHung && { severity: 'critical' }) });
 }
 
 export function noteSlotSuccess(state: Uses<'slots'>, slot: string): void {

@@ -45,7 +45,12 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 		// A pass that throws must not leave an old "safe" behind. It also stops the heartbeat, which the operator notices.
 		status = undefined;
 		alerts.silences.sync();
-		const mesh = meshAlarms.update({ ...observe(), relayed: relay.list(), notifies: alerts.notified().length > 0 });
+		const mesh = meshAlarms.update({
+			...observe(),
+			relayed: relay.list(),
+			notifies: alerts.notified().length > 0,
+			clockOffsetsMs: observers.members.clockOffsetsMs,
+		});
 		status = { ...mesh, ...verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh.incidents) }) };
 		notify();
 	};

@@ -59,8 +59,15 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		return isEnough && cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
 	},
 
-	/** A spare covers the cause, but may be too slow. Such a cause explains only an effect that began with it. */
-	(pair) => precedes(pair) && pair.isTogether && pair.cause.severity === 'warning' && endingOf(pair.cause) !== 'close',
+	/**
+	 * A spare covers the cause, but may be too slow. Such a cause explains only an effect that began with it. A critical
+	 * effect first waits for the verdict, which may find a cause without a spare.
+	 */
+	(pair) => {
+		const { effect, cause, isTogether } = pair;
+		const isRated = effect.severity === 'warning' || effect.endangers?.length !== 0;
+		return precedes(pair) && isTogether && isRated && cause.severity === 'warning' && endingOf(cause) !== 'close';
+	},
 
 	/** Of incidents with one code, the oldest explains the others if they share a component or one member raised them at once. */
 	({ effect, cause, gapMs, isTogether, delays }) => {

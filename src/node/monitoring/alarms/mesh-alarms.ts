@@ -69,6 +69,8 @@ export interface Observation {
 	readonly relayed?: readonly Incident[];
 	/** True for another member's incident that this node knows to be a past event. */
 	readonly isPast?: (incident: Incident) => boolean;
+	/** How far each member's clock is ahead, if it was measured. */
+	readonly clockOffsetsMs?: ReadonlyMap<NodeId, number>;
 }
 
 /**
@@ -123,7 +125,11 @@ export class MeshAlarms {
 		const isReplaced = (author: NodeId): boolean =>
 			down.has(author) && up.some(({ roles }) => members.get(author)?.roles.every((role) => roles.includes(role)));
 		const reported = shared
-			.flatMap(({ author, value }) => value.incidents.filter(({ scope }) => scope === 'node' || !isReplaced(author)))
+			.flatMap(({ author, value }) =>
+				value.incidents
+					.filter(({ scope }) => scope === 'node' || !isReplaced(author))
+					.map((incident) => onOwnClock(incident, observation.clockOffsetsMs?.get(author))),
+			)
 			.filter((incident) => !isPast?.(incident));
 		const reports = [{ author: self, value: report }, ...shared];
 		const namesWith = (flag: 'starting' | 'notifies'): string[] =>
@@ -155,6 +161,12 @@ export class MeshAlarms {
 		this.#published = { key, atMs: clock.now() };
 		values.publish(REPORT, 'all', { ...report, incidents });
 	}
+}
+
+/** Start times tell causes from effects, so a wrong clock must not shift them. */
+function onOwnClock(incident: Incident, offsetMs = 0): Incident {
+	if (Math.abs(offsetMs) <= limits.clockToleranceMs) return incident;
+	return { ...incident, sinceWallMs: Math.max(0, incident.sinceWallMs - offsetMs) };
 }
 
 /** A lost full node is critical once no running submitter has one. */

@@ -54,8 +54,8 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const { incidents, summary } = path;
 	const checks = wholePath(path, standing.fitsWithReserve);
 	const whole = allOf(...checks);
-	const doubts = doubtsIn([ownDoubt(standing), ...checks]);
 	const byId = new Map(incidents.map((incident) => [incident.id, incident]));
+	const doubts = doubtsIn([ownDoubt(standing), unseenSectors(path, byId), ...checks]);
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
 	const threats = standing.inRoster ? threatsTo(path, whole, byId) : [];
 	const isSplit = threats.length > 0 && mayBeProvenElsewhere(path);
@@ -118,13 +118,23 @@ function threatsTo(path: MinerPath, whole: Check, all: ById): readonly Incident[
 	const critical = path.incidents
 		.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident))
 		// A block that was lost says nothing about the next deadline.
-		.filter((incident) => incident.component !== 'block')
+		.filter((incident) => incident.component !== 'block' && !isUnseen(incident, all))
 		.sort((a, b) => urgencyOf(b, all) - urgencyOf(a, all));
 	const threats = [...(whole.state === 'failed' ? whole.incidents : []), ...critical].filter((one) =>
 		canHarm(path, one),
 	);
 	const roots = threats.map((incident) => all.get(incident.causedBy ?? '') ?? incident);
 	return [...new Set([...roots, ...threats])];
+}
+
+/** A chain node misses the sectors of a member to which it cannot connect. The provers may still reach them. */
+function isUnseen({ component, causedBy = '' }: Incident, all: ById): boolean {
+	return (component === 'sectors' || component === 'plan') && all.get(causedBy)?.component === 'connection';
+}
+
+function unseenSectors({ incidents }: MinerPath, all: ById): Unknown | undefined {
+	const cause = all.get(incidents.find((incident) => isUnseen(incident, all))?.causedBy ?? '');
+	return cause && { ...unknown('state-unread', `${headline(cause)}.`, cause.fix), incidents: [cause] };
 }
 
 function splitDoubt({ address }: MinerPath, [root]: readonly Incident[]): Unknown {

@@ -19,12 +19,17 @@ export function rate(
 		if (concerned.length === 0) return incident;
 		const has = (wanted: Severity | null): boolean => concerned.some(({ severities }) => severities.get(id) === wanted);
 		const severity = has('critical') ? 'critical' : has(null) ? (kept.get(id) ?? raisedSeverity) : 'warning';
-		const staked = concerned.flatMap(({ verdict, hasStake }) => (hasStake ? verdict : []));
-		const endangered = staked.filter((verdict) => verdict.state === 'unknown' || causes.get(verdict)?.has(id));
+		const staked = concerned.filter(({ hasStake }) => hasStake);
+		const endangered = staked.filter(
+			({ verdict, severities }) =>
+				verdict.state === 'unknown' ||
+				causes.get(verdict)?.has(id) ||
+				(verdict.state === 'at-risk' && severities.get(id) !== 'warning'),
+		);
 		return {
 			...incident,
 			...(severity !== raisedSeverity && { severity, raisedSeverity }),
-			endangers: endangered.map(({ miner }) => miner),
+			endangers: endangered.map(({ verdict }) => verdict.miner),
 			...(staked.length === 0 && minersOf(incident) !== undefined && { hasNoStake: true }),
 		};
 	});

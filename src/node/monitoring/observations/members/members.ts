@@ -32,6 +32,10 @@ export class MemberDirectory {
 		this.#ports = ports;
 	}
 
+	get clockOffsetsMs(): ReadonlyMap<NodeId, number> {
+		return this.#offsetsMs;
+	}
+
 	list(): readonly Member[] {
 		const { core, values } = this.#ports;
 		const profiles = new Map(values.list(PROFILE).map(({ author, value }) => [author, value]));

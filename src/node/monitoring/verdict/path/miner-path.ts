@@ -105,7 +105,15 @@ export class MinerPath {
 			({ code, subject }) => subject === name && !(isSpared && code === 'slot-fails'),
 		);
 		const untested = unknown('rehearsal-pending', `${member.name} has no slot that has proved for ${this.address}.`);
-		return failedBy(faults) ?? anyOf(outcomes.map((outcome) => this.#judge(member, outcome))) ?? untested;
+		const checks = outcomes.map((outcome) => this.#judge(member, this.#sinceHang(member, outcome)));
+		return failedBy(faults) ?? anyOf(checks) ?? untested;
+	}
+
+	/** A hang often lies in the driver or the machine, so the member's other slots must prove again before they count. */
+	#sinceHang(member: Member, outcome: Outcome): OwedStep {
+		const ranWallMs = outcome.wallMs - (member.clockOffsetMs ?? 0);
+		const isLater = ({ error, sinceWallMs }: Incident): boolean => error === 'prover-hung' && sinceWallMs > ranWallMs;
+		return this.faults('slot', member).some(isLater) ? { step: outcome.step, target: outcome.target } : outcome;
 	}
 
 	/** The slots that the member rehearses for the miner. */
