@@ -8,6 +8,7 @@ import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { isAftermath } from '../alarms/faults.ts';
+import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { type Change, Changes } from './changes.ts';
 import type { Notification } from './notification.ts';
@@ -102,12 +103,12 @@ export class Notifier {
 		const now = this.#clock.now();
 		const { causeMs, downMs } = mesh.delays;
 		const changes = new Map(list.map((change) => [change.receipt.incident.id, change]));
-		for (const [id, { kind, dueMs, follows }] of this.#pending) {
+		for (const [id, { kind, receipt, dueMs, follows }] of this.#pending) {
 			const isDone = newest.has(id) && newest.get(id)?.wallMs !== follows;
 			if (isDone && dueMs <= now && kind !== 'note') this.#progressMs = now;
 			// An incident that ends while the receiver is down is still reported.
 			const isLate = kind === 'fire' && rank < limits.alertSenders && now > dueMs + limits.alertFireMs;
-			const isOwed = isLate && !mesh.incidents.some((incident) => incident.id === id);
+			const isOwed = isLate && !mesh.incidents.some((incident) => incident.id === id) && !isTold(receipt, newest);
 			if (isDone || !(changes.has(id) || isOwed)) this.#pending.delete(id);
 		}
 		for (const [id, change] of changes) {
@@ -176,6 +177,12 @@ function rankOf({ kind, receipt: { incident } }: Change, { incidents }: MeshStat
 	if (kind !== 'fire') return 3;
 	if (isAftermath(incident) || !incidents.some(({ id }) => id === incident.id)) return 2;
 	return incident.severity === 'critical' ? 0 : 1;
+}
+
+/** True if the other members notified the absence of a member that could not notify its own fault. */
+function isTold({ incident }: ReceiptBody, newest: ReadonlyMap<string, Receipt>): boolean {
+	const isSame = (other: Incident): boolean => other.component === 'member' && other.subject === incident.subject;
+	return isSame(incident) && newest.values().some((one) => isSame(one.incident) && one.wallMs >= incident.sinceWallMs);
 }
 
 function bodyOf({ author: _author, wallMs: _wallMs, ...body }: Receipt): ReceiptBody {
