@@ -11,7 +11,7 @@ import type { MembershipState } from '../membership/index.ts';
 import type { ProofsState } from '../proofs/index.ts';
 import { type Runtime, SortedMap, type StatementOf } from '../runtime/index.ts';
 import type { FailedAttempts, SectorsState } from '../sectors/index.ts';
-import type { Check, MessageStatus } from './status.ts';
+import type { CheckProgress, MessageStatus } from './status.ts';
 
 export interface Recovery {
 	readonly item: RecoveryItem;
@@ -40,9 +40,9 @@ export interface Message {
 	/** Signed here in a previous run and possibly unknown to everyone else (withheld.ts). */
 	withheld: boolean;
 	status: MessageStatus;
-	signatureCheck: Check;
+	signatureCheck: CheckProgress;
 	/** Passed from the start if the message carries no proof. */
-	proofCheck: Check;
+	proofCheck: CheckProgress;
 	/** When a check may be repeated after the verifier was unavailable. */
 	retryAt: number;
 	/** When this node first saw the message; -1 until an epoch is known. */

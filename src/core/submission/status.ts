@@ -23,7 +23,7 @@ export type MessageStatus =
 	| { readonly name: 'misencoded' };
 
 /** The progress of checking a message's signature or proof. A failed check makes the message `invalid`. */
-export type Check = 'unchecked' | 'running' | 'passed';
+export type CheckProgress = 'unchecked' | 'running' | 'passed';
 
 type WithStatus = { readonly status: MessageStatus };
 
