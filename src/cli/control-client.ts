@@ -6,6 +6,7 @@ import { isPosterError, PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import { readSecretFile } from '../node/base/home/files.ts';
 import { homePaths } from '../node/base/home/home.ts';
+import { lockHolder } from '../node/base/home/lock.ts';
 import type { ControlEvent } from '../node/operations/control/api.ts';
 
 /** Both `fetch` and an import of node:http load undici, which is a large part of a short command's time. */
@@ -34,11 +35,39 @@ export interface ControlClient {
 	events(signal: AbortSignal): Promise<AsyncIterable<ControlEvent>>;
 }
 
+/**
+ * Why no node answers. `starting`: a process holds the home but does not listen. `busy`: the node took too long.
+ * All three have the code `node-not-running`, because scripts treat them alike.
+ */
+export type Silence = 'stopped' | 'starting' | 'busy';
+
+/** Undefined for any other error. */
+export function silenceOf(error: unknown): Silence | undefined {
+	return isPosterError(error, 'node-not-running') ? (error.meta['silence'] as Silence) : undefined;
+}
+
 /** Rejects `node-not-running` if no node answers in the home. */
 export async function connectControl(home: string): Promise<ControlClient> {
+	try {
+		return await connect(home);
+	} catch (error) {
+		const holder = silenceOf(error) === 'stopped' && (await lockHolder(homePaths(home).lock).catch(() => undefined));
+		throw holder ? notListening(home, holder.pid) : error;
+	}
+}
+
+/** Returns undefined if no node listens in the home. Rejects `node-not-running` for a busy node. */
+export function findControl(home: string): Promise<ControlClient | undefined> {
+	return connect(home).catch((error: unknown) => {
+		if (silenceOf(error) !== 'stopped') throw error;
+		return undefined;
+	});
+}
+
+async function connect(home: string): Promise<ControlClient> {
 	const bytes = await readSecretFile(homePaths(home).control, limits.keyFileBytes);
-	if (bytes === undefined) throw notRunning(home);
-	const file = parseFile(bytes.toString('utf8'), home);
+	const file = bytes && ControlFileShape.safeParse(parseJson(bytes.toString('utf8'))).data;
+	if (file === undefined) throw notRunning(home);
 	const client = new HttpClient(file, home);
 	// A killed node leaves the file behind, and another program or node may have taken its port.
 	const status = await client.get('/status').catch((error: unknown) => {
@@ -46,14 +75,6 @@ export async function connectControl(home: string): Promise<ControlClient> {
 	});
 	if (StatusShape.safeParse(status).data?.pid !== file.pid) throw notRunning(home);
 	return client;
-}
-
-/** Returns undefined if no node answers in the home. */
-export function findControl(home: string): Promise<ControlClient | undefined> {
-	return connectControl(home).catch((error: unknown) => {
-		if (!isPosterError(error, 'node-not-running')) throw error;
-		return undefined;
-	});
 }
 
 /** For `catch`: a node of an older release, which lacks the route, gives undefined. */
@@ -116,15 +137,20 @@ class HttpClient implements ControlClient {
 		body?: string | Buffer,
 		timeoutMs: number = limits.controlAnswerMs,
 	): Promise<string> {
-		return this.#read(await this.#send(method, path, body, AbortSignal.timeout(timeoutMs)));
+		const signal = AbortSignal.timeout(timeoutMs);
+		return this.#read(await this.#send(method, path, body, signal), signal);
 	}
 
-	async #read(response: IncomingMessage): Promise<string> {
+	async #read(response: IncomingMessage, signal: AbortSignal): Promise<string> {
 		try {
 			return Buffer.concat(await response.toArray()).toString();
 		} catch (error) {
-			throw notRunning(this.#home, error);
+			throw this.#connectionError(error, signal);
 		}
+	}
+
+	#connectionError(cause: unknown, signal: AbortSignal): PosterError {
+		return signal.aborted ? notAnswering(this.#home, this.#file.pid, cause) : notRunning(this.#home, cause);
 	}
 
 	#controlError(answer: unknown): PosterError {
@@ -145,10 +171,10 @@ class HttpClient implements ControlClient {
 		const response = await new Promise<IncomingMessage>((resolve, reject) => {
 			request(url, { method, headers, signal }, resolve).on('error', reject).end(body);
 		}).catch((error: unknown) => {
-			throw signal.aborted ? notAnswering(this.#home, this.#file.pid, error) : notRunning(this.#home, error);
+			throw this.#connectionError(error, signal);
 		});
 		if ((response.statusCode ?? 0) < 300) return response;
-		throw this.#controlError(parseJson(await this.#read(response)));
+		throw this.#controlError(parseJson(await this.#read(response, signal)));
 	}
 }
 
@@ -166,28 +192,25 @@ async function* serverSentEvents(body: AsyncIterable<Uint8Array>): AsyncGenerato
 	}
 }
 
-function parseFile(text: string, home: string): z.infer<typeof ControlFileShape> {
-	try {
-		return ControlFileShape.parse(JSON.parse(text));
-	} catch (error) {
-		if (error instanceof SyntaxError || error instanceof z.ZodError) throw notRunning(home, error);
-		throw error;
-	}
-}
-
 function notRunning(home: string, cause?: unknown): PosterError {
 	return new PosterError('node-not-running', `no running node found in ${homePaths(home).root}`, {
 		cause,
 		advice: `Start it with \`poster-node start --home ${homePaths(home).root}\`, or pass another --home.`,
-		meta: { home },
+		meta: { home, silence: 'stopped' },
 	});
 }
 
-/** It has the code of `notRunning`, because scripts treat both cases alike. */
+function notListening(home: string, pid: number): PosterError {
+	return new PosterError('node-not-running', `process ${pid} uses ${homePaths(home).root}, but does not answer`, {
+		advice: 'The node may be starting or stopping, or a benchmark runs. Try again, and check its log.',
+		meta: { home, silence: 'starting' },
+	});
+}
+
 function notAnswering(home: string, pid: number, cause: unknown): PosterError {
 	return new PosterError('node-not-running', `the node in ${homePaths(home).root} did not answer in time`, {
 		cause,
-		advice: `Its process ${pid} may be busy or suspended. Try again, and check its log and the machine's load.`,
-		meta: { home },
+		advice: `Its process ${pid} may be busy or suspended. Try again, and check its log and the machine's load. If that process has ended, delete ${homePaths(home).control}.`,
+		meta: { home, silence: 'busy' },
 	});
 }

@@ -47,8 +47,8 @@ export async function backup({ home: root, json }: CommonOptions, target = '.'):
 
 /** The keys matter most, so a store that cannot be read does not fail the backup. */
 async function* storedItems(home: Home): AsyncGenerator<Item> {
-	const node = await findControl(home.paths.root);
 	try {
+		const node = await findControl(home.paths.root);
 		if (node === undefined) yield* itemsOfStoppedNode(home);
 		else yield* readItems(linesOf(await node.stream('/backup/store')), "the node's answer");
 	} catch (error) {

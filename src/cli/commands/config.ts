@@ -7,7 +7,7 @@ import { listSettings, type Setting, type SettingsReport } from '../../node/base
 import { optionLine } from '../../node/base/config/template.ts';
 import { homePaths } from '../../node/base/home/home.ts';
 import type { ReloadReport } from '../../node/operations/reload/reloader.ts';
-import { findControl, unlessOlder } from '../control-client.ts';
+import { findControl, silenceOf, unlessOlder } from '../control-client.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 
 interface ConfigOptions extends CommonOptions {
@@ -30,7 +30,9 @@ export async function configShow(options: ConfigOptions): Promise<void> {
 
 /** Asks the running node, unless `config` names a file other than the node's. */
 export async function readSettings({ home, config }: ConfigOptions, redaction?: Redaction): Promise<ShownSettings> {
-	const control = await findControl(home);
+	const found = await findControl(home).catch(expected);
+	if (found instanceof Error && silenceOf(found) !== 'busy') throw found;
+	const control = found instanceof Error ? undefined : found;
 	const report = await control?.get<SettingsReport>('/config').catch(unlessOlder);
 	if (control !== undefined && report !== undefined && resolve(config ?? report.file) === report.file) {
 		const edits = await control.get<ReloadReport>('/reload').catch(expected);
@@ -39,6 +41,7 @@ export async function readSettings({ home, config }: ConfigOptions, redaction?: 
 	const file = resolve(config ?? homePaths(home).config);
 	const settings = listSettings(await loadWithOrigins(file), redaction);
 	const notes = ['The flags and variables that the node is started with can change these settings.'];
+	if (found instanceof Error) notes.push(`The settings in force are unknown, because ${found.message}.`);
 	return { file, settings, running: false, notes };
 }
 

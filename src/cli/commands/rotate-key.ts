@@ -14,7 +14,7 @@ const POLL_MS = 200;
 export interface MeshKeyStatus {
 	readonly generation: number;
 	readonly graceEndsAt: string;
-	/** Member names. Both are null if no node is running. */
+	/** Member names. Both are null if no node answers. */
 	readonly have: readonly string[] | null;
 	readonly lack: readonly string[] | null;
 }
@@ -79,7 +79,7 @@ export function meshKeyLines({ generation, graceEndsAt, have, lack }: MeshKeySta
 	const endsMs = Date.parse(graceEndsAt);
 	const isOver = endsMs <= Date.now();
 	const head = `Mesh key: generation ${generation}. The grace period ${isOver ? 'ended' : 'ends'} at ${timeText(endsMs)}.`;
-	if (have === null || lack === null) return [head, 'Start this node to see which members have the key.'];
+	if (have === null || lack === null) return [head, 'Only a node that runs and answers can list who has the key.'];
 	if (lack.length === 0) return [head, `Every member has the key: ${have.join(', ')}.`];
 	const fix = isOver
 		? wayBack(lack.length === 1 ? lack.join() : 'each of them')

@@ -8,7 +8,7 @@ import { homePaths } from '../../node/base/home/home.ts';
 import { lockHolder } from '../../node/base/home/lock.ts';
 import type { MaintenanceReport } from '../../node/monitoring/verdict/planning/maintenance.ts';
 import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/operations/control/api.ts';
-import { type ControlClient, connectControl } from '../control-client.ts';
+import { type ControlClient, connectControl, silenceOf } from '../control-client.ts';
 import { printJson, printRemark, printText } from '../output.ts';
 import { stopWarning } from '../render/plan.ts';
 
@@ -71,7 +71,7 @@ async function stopWhenIdle(node: ControlClient, onWait: (proofs: number) => voi
 		while ((await leases()) > 0) await sleep(limits.watchMs);
 		await node.post('/stop', {});
 	} catch (error) {
-		if (!isPosterError(error, 'node-not-running')) throw error;
+		if (silenceOf(error) !== 'stopped') throw error;
 	}
 	return proofs;
 }

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { openStore } from '../../adapters/level/store.ts';
 import { parseJson } from '../../codec/json-read.ts';
+import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { loadWithOrigins } from '../../node/base/config/config.ts';
 import { Redaction } from '../../node/base/config/redaction.ts';
@@ -22,7 +23,7 @@ import { ProofTimes } from '../../node/proving/prover/proof-times.ts';
 import { thisMachine } from '../../node/proving/workers/resources.ts';
 import type { Log } from '../../ports/log.ts';
 import { readSettings } from '../commands/config.ts';
-import { type ControlClient, findControl } from '../control-client.ts';
+import { type ControlClient, findControl, silenceOf } from '../control-client.ts';
 import { usageError } from '../exit.ts';
 import { renderReplayed } from '../render/replay.ts';
 import { openScratch } from '../scratch.ts';
@@ -50,16 +51,17 @@ export async function requireReportFile(file: string): Promise<void> {
 export async function writeReport(file: string, target: Target, findings: object, log: Log): Promise<void> {
 	const paths = homePaths(target.home);
 	const redaction = new Redaction();
-	const control = await findControl(target.home).catch(() => undefined);
+	const found = await findControl(target.home).catch(expected);
+	const running = found instanceof Error ? silenceOf(found) === 'busy' : found !== undefined;
 	const [settings, hardware, node, decisions] = await Promise.all([
 		part(readSettings(target, redaction)),
 		part(readHardware()),
-		part(control === undefined ? readStore(paths, log) : askNode(control)),
+		found instanceof Error ? { error: found.message } : part(found ? askNode(found) : readStore(paths, log)),
 		part(recentDecisions(paths.recorder)),
 		learnSecrets(redaction, paths, target.config ?? paths.config),
 	]);
 	const versions = { program: programVersion(), nodejs: process.version, system: `${type()} ${release()} ${arch()}` };
-	const head = { written: new Date().toISOString(), versions, hardware, running: control !== undefined };
+	const head = { written: new Date().toISOString(), versions, hardware, running };
 	const report = redaction.json({ ...head, ...findings, node, config: settings, decisions });
 	await writeFileAtomic(file, `${JSON.stringify(report, null, '\t')}\n`, 0o600);
 }

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { createServer, type RequestListener } from 'node:http';
@@ -6,10 +7,12 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { compute } from '../../../src/cli/commands/compute.ts';
 import { connectControl, findControl } from '../../../src/cli/control-client.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { homePaths } from '../../../src/node/base/home/home.ts';
+import { lockHome } from '../../../src/node/base/home/lock.ts';
 
 /** A home whose control.json names a port where `listener` answers. */
 async function home(t: TestContext, listener: RequestListener): Promise<string> {
@@ -50,11 +53,47 @@ for (const [what, listener] of Object.entries(others)) {
 	});
 }
 
-test('a node that does not answer in time is not said to be stopped', async (t) => {
-	const timeout = new AbortController();
-	t.mock.method(AbortSignal, 'timeout', () => timeout.signal);
-	const root = await home(t, () => timeout.abort());
-	await assert.rejects(connectControl(root), { code: 'node-not-running', message: /did not answer/, advice: /4711/ });
+/** A node whose time to answer ends as soon as it has begun its response with `begin`. */
+function busyHome(t: TestContext, begin: RequestListener = () => undefined): Promise<string> {
+	let timeout = new AbortController();
+	t.mock.method(AbortSignal, 'timeout', () => {
+		timeout = new AbortController();
+		return timeout.signal;
+	});
+	return home(t, async (request, response) => {
+		await begin(request, response);
+		timeout.abort();
+	});
+}
+
+const BUSY = { code: 'node-not-running', message: /did not answer/, advice: /4711/ };
+
+test('a node that does not answer in time is not taken for a stopped one', async (t) => {
+	const root = await busyHome(t);
+	await assert.rejects(connectControl(root), BUSY);
+	await assert.rejects(findControl(root), BUSY);
+});
+
+test('a node that pauses within its answer is not taken for a stopped one', async (t) => {
+	const root = await busyHome(t, async (_, response) => {
+		const received = Promise.withResolvers<void>();
+		const onResponse = (): void => received.resolve();
+		subscribe('http.client.response.finish', onResponse);
+		response.writeHead(200, { 'content-length': '100' }).write('{');
+		await received.promise;
+		unsubscribe('http.client.response.finish', onResponse);
+		await setImmediate();
+	});
+	await assert.rejects(findControl(root), BUSY);
+});
+
+test('nobody is told to start a node that is starting', async (t) => {
+	const root = await home(t, assert.fail);
+	await rm(homePaths(root).control);
+	await lockHome(homePaths(root).lock);
+	await assert.rejects(connectControl(root), { code: 'node-not-running', advice: /may be starting/ });
+	// A start can fetch parameters for hours, and the roster must stay editable meanwhile.
+	assert.equal(await findControl(root), undefined);
 });
 
 test('the client finds the node that wrote control.json and passes its errors through', async (t) => {
