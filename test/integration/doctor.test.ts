@@ -2,17 +2,25 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { chmod, cp, mkdir, mkdtemp, readdir, rm, stat, symlink, truncate, writeFile } from 'node:fs/promises';
+import { chmod, cp, mkdir, mkdtemp, readdir, readFile, rm, stat, symlink, truncate, writeFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { promisify } from 'node:util';
+import { parseApiInfo } from '../../src/adapters/chain/endpoint-url.ts';
+import { backup } from '../../src/cli/commands/backup.ts';
 import { makeMeshHomes } from '../../src/cli/demo/mesh-homes.ts';
+import { withIncident } from '../../src/cli/doctor/causes.ts';
 import { examine } from '../../src/cli/doctor/examine.ts';
 import { checkClock, checkPeers } from '../../src/cli/doctor/mesh.ts';
+import { writeReport } from '../../src/cli/doctor/report.ts';
+import { editRoster } from '../../src/cli/roster-edit.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
+import { limits } from '../../src/domain/limits.ts';
 import { withoutSender } from '../../src/domain/roster.ts';
+import { openHome } from '../../src/node/base/home/home.ts';
+import { lockHome } from '../../src/node/base/home/lock.ts';
 import { CLI_MAIN } from '../support/cli.ts';
 import { TagVerifier } from '../support/fakes/tag-verifier.ts';
 import { SENDER } from '../support/founder.ts';
@@ -62,6 +70,7 @@ async function makeHome({
 	network = 'poster-devnet',
 	roles = ROLES,
 	wallet = 'node',
+	listen = ['/ip4/127.0.0.1/tcp/0'],
 	...config
 }) {
 	const homes = await makeMeshHomes({
@@ -69,7 +78,7 @@ async function makeHome({
 		network,
 		miners: [{ miner, sender: sender ?? devnet.workers.get(miner).address }],
 		config: {
-			network: { listen: ['/ip4/127.0.0.1/tcp/0'] },
+			network: { listen },
 			chain: { url: devnet.url, token_file: at('chain/token-sign') },
 			storage: { paths: [sealed.dir] },
 			submitter: { miners: [{ miner: `f0${miner}`, wallet }] },
@@ -150,30 +159,123 @@ test('doctor warns of a configured reserve slot that does not fit in memory', as
 	assert.deepEqual(await warnings(60e6), []);
 });
 
-test("a running node runs its own checks, with its alarms' severity, and doctor runs them for an older one", async (t) => {
-	const paths = await makeHome({ spool: { path: at('bad-token') } });
-	const status = { pid: 1, name: 'one', slots: [], slotsOut: [], proofTimes: [], alarms: [], meshAlarms: [] };
+/** Plays the node of a home. */
+async function serve(t, paths, listener) {
+	const server = createServer(listener).listen(0, '127.0.0.1');
+	t.after(() => server.close().closeAllConnections());
+	await once(server, 'listening');
+	const { port } = server.address();
+	const file = { url: `http://127.0.0.1:${port}`, token: 'test', pid: 1 };
+	await writeFile(paths.control, JSON.stringify(file), { mode: 0o600 });
+}
+
+/** Plays a node that has only the routes in `answers`, which the test may change. */
+async function serveAnswers(t, paths) {
+	const { id } = (await openHome(paths.root)).identity;
+	const status = { pid: 1, id, name: 'one', slots: [], slotsOut: [], proofTimes: [], alarms: [], meshAlarms: [] };
 	const answers = { '/status': status, '/nodes': { nodes: [] } };
-	const server = createServer((request, response) => {
+	await serve(t, paths, (request, response) => {
 		const answer = answers[request.url.split('?')[0]];
 		response.statusCode = answer ? 200 : 404;
 		response.end(JSON.stringify(answer ?? { error: { code: 'control-not-found', message: '', advice: null } }));
-	}).listen(0, '127.0.0.1');
+	});
+	return { status, answers };
+}
+
+const linesOf = async (home, wanted) =>
+	(await Array.fromAsync(examine({ home }, memoryLog())))
+		.filter(({ check }) => wanted.includes(check))
+		.map(({ status, message, incident }) => `${status} ${message}${incident ? ` [${incident}]` : ''}`)
+		.join('\n');
+const warning = (id, code, subject) => ({ id, code, subject, fix: 'Fix it.', nodes: ['one'], severity: 'warning' });
+
+test("a running node runs its own checks, with its alarms' severity, and doctor runs them for an older one", async (t) => {
+	const paths = await makeHome({ spool: { path: at('bad-token') } });
+	const { status, answers } = await serveAnswers(t, paths);
+	const disk = () => linesOf(paths.root, ['disk']);
+	assert.match(await disk(), /^ok the home.*\nfail cannot write to/);
+	const facts = { reason: 'it is full', advice: 'Free space.' };
+	const problems = [
+		{ code: 'spool-unusable', subject: '/spool', facts },
+		{ code: 'store-stalled', subject: status.id, facts },
+	];
+	Object.assign(answers, {
+		'/config': { file: paths.config },
+		'/reload': { applied: [], needsRestart: [] },
+		'/doctor': { checks: [] },
+		'/checks': { checks: [{ name: 'disk', shows: '', problems, isComplete: true }] },
+	});
+	assert.equal(await disk(), 'fail it is full\nfail it is full');
+	status.meshAlarms.push(warning('a', 'spool-unusable', '/spool'), warning('b', 'store-stalled', 'one'));
+	assert.equal(await disk(), 'warn it is full [a]\nwarn it is full [b]');
+});
+
+test('a full node, a sender, a path and a slot have the severity of their alarms', async (t) => {
+	const paths = await makeHome({
+		miner: POOR,
+		chain: { fallback: [{ url: deadUrl }] },
+		storage: { paths: [at('none')] },
+	});
+	const { status } = await serveAnswers(t, paths);
+	status.slotsOut.push({ slot: 'gpu-0', reason: 'it crashes' });
+	const problems = async () =>
+		(await linesOf(paths.root, ['full-node', 'sender', 'storage', 'slots'])).replace(/^ok .*\n?| .*?(?=\[|$)/gm, '');
+	assert.equal(await problems(), 'fail\nfail\nfail\nfail');
+	status.meshAlarms.push(
+		warning('a', 'full-node-unusable', parseApiInfo(deadUrl).label),
+		warning('b', 'sender-refused', 'f01002'),
+		warning('c', 'storage-unavailable', at('none')),
+		warning('d', 'slot-out-of-service', 'gpu-0'),
+	);
+	assert.equal(await problems(), 'warn[a]\nwarn[b]\nwarn[c]\nwarn[d]');
+});
+
+/** A home whose configured port is taken, as it is by a node that runs. */
+async function homeWithTakenPort(t) {
+	const server = createServer().listen(0, '127.0.0.1');
 	t.after(() => server.close());
 	await once(server, 'listening');
-	const file = { url: `http://127.0.0.1:${server.address().port}`, token: 'test', pid: 1 };
-	await writeFile(paths.control, JSON.stringify(file), { mode: 0o600 });
-	const disk = async () =>
-		(await Array.fromAsync(examine({ home: paths.root }, memoryLog())))
-			.filter(({ check }) => check === 'disk')
-			.map(({ status, message }) => `${status} ${message}`)
-			.join();
-	assert.match(await disk(), /^ok the home.*,fail cannot write to/);
-	const problem = { code: 'spool-unusable', subject: '/spool', facts: { reason: 'it is full', advice: 'Free space.' } };
-	answers['/checks'] = { checks: [{ name: 'disk', shows: '', problems: [problem], isComplete: true }] };
-	assert.equal(await disk(), 'fail it is full');
-	status.meshAlarms.push({ ...problem, id: 'a', fix: 'Free space.', nodes: ['one'], severity: 'warning' });
-	assert.equal(await disk(), 'warn it is full');
+	return makeHome({ listen: [`/ip4/127.0.0.1/tcp/${server.address().port}`] });
+}
+
+test('only a stopped node is told to free its port', async (t) => {
+	const paths = await homeWithTakenPort(t);
+	assert.match(await linesOf(paths.root, ['node']), /^warn not running.*\nfail cannot listen/);
+	await lockHome(paths.lock);
+	assert.match(await linesOf(paths.root, ['node']), /^warn process \d+ uses .* does not answer$/);
+});
+
+test('a busy node is not taken for a stopped one', async (t) => {
+	const paths = await homeWithTakenPort(t);
+	const { timeout } = AbortSignal;
+	let wait = new AbortController();
+	t.mock.method(AbortSignal, 'timeout', (ms) => {
+		if (ms !== limits.controlAnswerMs) return timeout(ms);
+		if (wait.signal.aborted) wait = new AbortController();
+		return wait.signal;
+	});
+	await serve(t, paths, () => wait.abort());
+
+	await t.test('doctor says so, and still checks the config file', async () => {
+		assert.match(await linesOf(paths.root, ['node', 'sender']), /^fail the node .* in time\nok \S+ can send[^\n]*$/);
+	});
+	await t.test('the report and `config show` say so too', async () => {
+		await writeReport(at('busy.json'), { home: paths.root }, {}, memoryLog());
+		const { running, node, config } = JSON.parse(await readFile(at('busy.json'), 'utf8'));
+		assert.equal(running, true);
+		assert.match(node.error, /did not answer/);
+		assert.match(config.notes.join(), /did not answer/);
+	});
+	await t.test('a roster edit is refused, because the node would overwrite it', async () => {
+		await assert.rejects(editRoster({ home: paths.root }, { evolve: assert.fail }), { message: /did not answer/ });
+	});
+	await t.test('a backup still saves the keys', async (t) => {
+		const printed = [];
+		t.mock.method(process.stderr, 'write', (text) => printed.push(text));
+		await backup({ home: paths.root }, at('busy.backup'));
+		assert.match(printed.join(), /lacks some or all of the history.*did not answer/);
+		assert.ok((await stat(at('busy.backup'))).size > 0);
+	});
 });
 
 for (const [name, change, expected, pattern] of CASES) {
@@ -197,7 +299,7 @@ test('the command prints every failure with its fix and exits with 1', async () 
 	const args = ['-c', 'ulimit -n 250; exec "$@"', 'sh', process.execPath, CLI_MAIN, 'doctor', '--home', home];
 	await assert.rejects(promisify(execFile)('sh', args), {
 		code: 1,
-		stdout: /FAIL +sender .*Fix: Fund.*FAIL +open-files .*Fix: Raise the limit.*Failures: 2/s,
+		stdout: /FAIL +open-files .*Fix: Raise the limit.*FAIL +sender .*Fix: Fund.*Failures: 2/s,
 	});
 });
 
@@ -207,8 +309,11 @@ const statuses = (findings) => [...findings].map(({ status }) => status);
 
 test('an unreachable member is a failure only if its alarm is critical', () => {
 	const nodes = [self, member('a', { state: 'down' })];
-	const alarm = (severity) => [{ code: 'member-down', subject: 'a', severity }];
-	const found = [[], alarm('warning'), alarm('critical')].flatMap((alarms) => statuses(checkPeers(nodes, alarms)));
+	const alarm = (severity) => [{ code: 'member-down', subject: 'a', scope: 'mesh', severity }];
+	const [finding] = checkPeers(nodes);
+	const found = statuses(
+		[[], alarm('warning'), alarm('critical')].map((meshAlarms) => withIncident(finding, { meshAlarms })),
+	);
 	assert.deepEqual(found, ['warn', 'warn', 'fail']);
 });
 

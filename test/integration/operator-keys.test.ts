@@ -90,7 +90,7 @@ describe('operator keys', { skip: release.skip }, () => {
 
 	test('a spare key is refused until every member is known to run this release', async () => {
 		await createMesh();
-		assert.match((await doctorSays(op)).message, /only one operator key.*roster operator add/s);
+		assert.match((await doctorSays(op)).fix, /roster operator add/);
 		assert.match((await refused(4, ...addSpare)).message, /only a running node knows the releases/);
 		await start(op);
 		await start(a, oldMain);

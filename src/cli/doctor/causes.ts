@@ -1,29 +1,29 @@
-/** Links a finding to the incident that describes the same fault. The node's grouping of incidents gives the cause. */
-import type { Component } from '../../domain/path.ts';
-import { hostsOf, minersOf } from '../../node/monitoring/alarms/faults.ts';
+/** Gives a finding the severity and the cause of its alarm, so that `doctor` and the alarms agree. */
+import type { Code } from '../../domain/alarms.ts';
 import type { Incident } from '../../node/monitoring/alarms/incident.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
-import type { CheckResult } from '../../node/operations/doctor/finding.ts';
+import { bySeverity, type CheckResult } from '../../node/operations/doctor/finding.ts';
 
-/** The components that a check tests. */
-const COMPONENTS: Readonly<Record<string, readonly (Component | null)[]>> = {
-	'full-node': ['token', 'full-node', 'head'],
-	token: ['token'],
-	miner: ['debt'],
-	sender: ['sender', 'submitter'],
-	storage: ['path'],
-	coverage: ['sectors', 'power'],
+/** Release 0.6 does not name the alarm of a finding. Its subject is the finding's path or miner, or else the node. */
+const ALARM_OF_CHECK: Readonly<Record<string, Code>> = {
+	'full-node': 'chain-lost',
+	miner: 'fee-debt',
+	sender: 'sender-refused',
+	storage: 'storage-unavailable',
 };
 
-export function withCause(result: CheckResult, status: StatusReport | undefined): CheckResult {
-	const { check, miner, path } = result;
-	if (status === undefined || result.fix === null || result.incident !== undefined) return result;
-	const isSame = (incident: Incident): boolean => {
-		if (miner !== undefined) return minersOf(incident)?.includes(miner) === true;
-		// Other findings about storage and senders name their own alarm.
-		if (check === 'sender' || (check === 'storage' && incident.subject !== path)) return false;
-		return hostsOf(incident).includes(status.name);
+/** The verdict lowers an alarm's severity if a spare covers the fault. */
+export function withIncident({ alarm, ...result }: CheckResult, status: StatusReport | undefined): CheckResult {
+	if (status === undefined || result.fix === null) return result;
+	const { code, subject } = alarm ?? {
+		code: ALARM_OF_CHECK[result.check],
+		subject: result.path ?? result.miner ?? status.id,
 	};
-	const alarm = status.meshAlarms?.find((one) => COMPONENTS[check]?.includes(one.component) && isSame(one));
-	return alarm === undefined ? result : { ...result, incident: alarm.causedBy ?? alarm.id };
+	// An incident has a member's name in place of its peer id.
+	const shown = subject === status.id ? status.name : subject;
+	const isOwn = ({ scope, nodes }: Incident): boolean => scope === 'mesh' || nodes.includes(status.name);
+	const incident = status.meshAlarms?.find((one) => one.code === code && one.subject === shown && isOwn(one));
+	if (incident === undefined) return result;
+	const finding = bySeverity(incident.severity)(result.message, result.fix);
+	return { ...result, ...finding, incident: incident.causedBy ?? incident.id };
 }

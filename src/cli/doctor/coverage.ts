@@ -2,6 +2,7 @@
 import { minerAddress } from '../../codec/address.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { Roster } from '../../domain/roster.ts';
+import { servedMinerIds } from '../../node/base/config/served-miners.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import type { ChainChecks } from '../../node/operations/doctor/chain.ts';
 import {
@@ -18,19 +19,23 @@ import type { VanillaSource } from '../../ports/vanilla.ts';
 const storageNodes = ({ peers }: Roster): number => peers.filter(({ roles }) => roles.includes('storage')).length;
 
 /** A running node knows the whole mesh. */
-export function checkMeshCoverage(roster: Roster, { miners = [] }: StatusReport): readonly Finding[] {
-	return storageNodes(roster) === 0 ? [] : miners.map(({ miner, live, noHolder }) => coverage(miner, live, noHolder));
+export function checkMeshCoverage(roster: Roster, { miners = [], meshAlarms }: StatusReport): readonly Finding[] {
+	const lost = meshAlarms?.filter(({ component }) => component === 'sectors' || component === 'power');
+	return (storageNodes(roster) === 0 ? [] : miners).map(({ miner, live, noHolder }) => {
+		const incident = noHolder > 0 && lost?.find((one) => one.miners?.includes(miner));
+		return { ...coverage(miner, live, noHolder), ...(incident && { incident: incident.causedBy ?? incident.id }) };
+	});
 }
 
 /** A stopped node can only compare its own storage with the chain. */
 export async function* checkOwnCoverage(
-	{ roster, miners }: ExaminedNode,
+	{ home, roster }: ExaminedNode,
 	chain: ChainChecks,
 	source: VanillaSource | undefined,
 ): Findings {
 	if (source === undefined) return;
 	const reported = new Set<string>();
-	for (const { miner } of miners) {
+	for (const miner of servedMinerIds(roster, home.identity.id)) {
 		const address = minerAddress(miner);
 		const [{ pages, problems }, live] = await Promise.all([
 			source.holdings(miner),

@@ -1,4 +1,4 @@
-/** Checks a config file in this process: for a stopped node, for an older one, and for a file that the node does not use. */
+/** Checks a config file in this process: for a node that does not answer, for an older one, and for a file that the node does not use. */
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import { createClock } from '../../adapters/observe/clock.ts';
@@ -8,7 +8,6 @@ import { expected } from '../../domain/errors.ts';
 import { type Config, checkNetwork, type LoadedConfig, loadWithOrigins } from '../../node/base/config/config.ts';
 import { overridesOf } from '../../node/base/config/origins.ts';
 import { ownRoles } from '../../node/base/config/roles.ts';
-import { servedMiners } from '../../node/base/config/served-miners.ts';
 import { homePaths } from '../../node/base/home/home.ts';
 import { ownEntry } from '../../node/base/membership/roster-file.ts';
 import { type OpenedWorkers, openWorkers } from '../../node/compose/open-workers.ts';
@@ -16,6 +15,7 @@ import { listChecks } from '../../node/monitoring/observations/rehearsal/checks.
 import type { LocalParts } from '../../node/monitoring/observations/rehearsal/parts.ts';
 import { type CheckReport, runChecks } from '../../node/monitoring/observations/rehearsal/run-checks.ts';
 import { ChainChecks } from '../../node/operations/doctor/chain.ts';
+import { checkSettings } from '../../node/operations/doctor/checks.ts';
 import {
 	attempt,
 	type CheckResult,
@@ -26,20 +26,17 @@ import {
 	ok,
 	run,
 	skip,
-	warn,
+	stepResults,
 } from '../../node/operations/doctor/finding.ts';
-import { checkPaths } from '../../node/operations/doctor/paths.ts';
-import { checkRoles } from '../../node/operations/doctor/roles.ts';
 import type { DoctorReport } from '../../node/operations/doctor/start.ts';
-import { checkWorkers } from '../../node/operations/doctor/workers.ts';
 import { gpuCommand, nativeCommand } from '../../node/proving/workers/native-command.ts';
 import type { Log } from '../../ports/log.ts';
+import { silenceOf } from '../control-client.ts';
 import { openScratch } from '../scratch.ts';
-import { checkEdits, overrideFinding } from './config.ts';
+import { overrideFinding } from './config.ts';
 import { checkOwnCoverage } from './coverage.ts';
 import type { Member } from './member.ts';
 import { checkService } from './service.ts';
-import { askForSteps, stepResults } from './steps.ts';
 
 /** The check that reports an error of the start, by the error's code. The first match counts. */
 const START_CHECKS = [
@@ -57,57 +54,31 @@ export async function* examineFile(
 	file: string,
 	log: Log,
 ): AsyncGenerator<CheckResult, DoctorReport['head']> {
-	const { running } = member;
-	await using stack = new AsyncDisposableStack();
-	const { node, head, started } = (yield* examineWith(stack, member, file, log)) ?? {};
-	if (node === undefined) return undefined;
-	if (running !== undefined) yield* run('config', checkEdits(file, running));
-	const steps = async (): Promise<readonly CheckReport[] | undefined> =>
-		(running && (await askForSteps(running.control))) ?? (started && runStepsHere(node, started));
-	const reports = yield* attempt('node', steps());
-	if (reports === undefined) yield { check: 'disk', ...skip('needs a node that can start') };
-	else yield* stepResults(reports, running?.status);
-	return head;
-}
-
-/** Like `examineFile`, without the steps of the rehearsal. */
-export async function* examineSettings(member: Member, file: string, log: Log): AsyncGenerator<CheckResult> {
-	await using stack = new AsyncDisposableStack();
-	yield* examineWith(stack, member, file, log);
-}
-
-async function* examineWith(
-	stack: AsyncDisposableStack,
-	member: Member,
-	file: string,
-	log: Log,
-): AsyncGenerator<
-	CheckResult,
-	{ node: ExaminedNode; head: DoctorReport['head']; started: Started | undefined } | undefined
-> {
-	const { home, roster, running } = member;
+	const { home, roster, running, silence } = member;
 	const loaded = yield* attempt('config', load(file, roster.network));
 	if (loaded === undefined) return undefined;
 	const { config, origins } = loaded;
-	const node = { ...member, config, miners: servedMiners(roster, home.identity.id) };
+	const node = { home, roster, config, isStopped: silenceOf(silence) === 'stopped' };
 	yield* run('config', [ok(`${file} is valid`), ...overridesOf(origins).map(overrideFinding)]);
-	if (running === undefined) yield* run('node', checkPorts(config));
+	if (node.isStopped) yield* run('node', checkPorts(config));
 	yield* run('service', checkService(node, file));
-	yield* run('roles', checkRoles(node));
+	await using stack = new AsyncDisposableStack();
 	const ports = { clock: createClock(), random: systemRandom, log, metrics: createMetrics() };
 	const chain = stack.use(new ChainChecks(node, ports));
-	yield* chain.all();
-	yield* run('storage', checkPaths(config.storage?.paths ?? [], running !== undefined));
 	const opened = yield* startInScratch(node, ports, stack);
-	const needed = chain.neededTypes(running?.status.miners ?? []);
-	if (opened === undefined) return { node, head: chain.head, started: undefined };
-	if (running === undefined) {
+	yield* checkSettings(node, chain, opened, running?.status);
+	if (opened === undefined) {
+		yield { check: 'disk', ...skip('needs a node that can start') };
+		return chain.head;
+	}
+	if (node.isStopped) {
 		yield* run('coverage', checkOwnCoverage(node, chain, opened.workers.source));
 		yield* run('slots', probeSlots(config, opened));
 	}
-	yield* checkWorkers(config, opened, needed);
+	const needed = chain.neededTypes(running?.status.miners ?? []);
 	const health = { summaries: () => [...needed].map(([minerId, proofType]) => ({ minerId, proofType })) };
-	return { node, head: chain.head, started: { ...ports, ...opened, health } };
+	yield* stepResults((yield* attempt('node', runStepsHere(node, { ...ports, ...opened, health }))) ?? []);
+	return chain.head;
 }
 
 async function load(file: string, network: string): Promise<LoadedConfig> {
@@ -118,7 +89,6 @@ async function load(file: string, network: string): Promise<LoadedConfig> {
 
 /** A stopped node must be able to bind its ports. */
 async function* checkPorts(config: Config): Findings {
-	yield warn('not running, so peers and alarms are not checked', 'Run `poster-node start`, then `doctor` again.');
 	for (const address of config.network.listen) {
 		const [, , host, , port] = address.split('/');
 		const server = createServer().listen(Number(port), host);
@@ -136,14 +106,14 @@ async function* checkPorts(config: Config): Findings {
 
 /** Opens the workers as a start does, and so ends at the first error that would stop the node. */
 async function* startInScratch(
-	{ home, config, roster, running }: ExaminedNode,
+	{ home, config, roster, isStopped }: ExaminedNode,
 	ports: Parameters<typeof openWorkers>[2],
 	stack: AsyncDisposableStack,
 ): AsyncGenerator<CheckResult, OpenedWorkers | undefined> {
 	const { signal } = new AbortController();
 	if (!(yield* attempt('worker', nativeCommand(config, ports.log, signal)))) return undefined;
 	if (
-		!running &&
+		isStopped &&
 		!(yield* attempt(
 			'gpu',
 			gpuCommand(config, ports.log, signal).then(() => true),
@@ -151,7 +121,7 @@ async function* startInScratch(
 	)
 		return undefined;
 	const { path: root } = stack.adopt(await openScratch('poster-doctor-'), (folder) => folder.remove());
-	const options = { home: { ...home, paths: homePaths(root) }, config, signal, isBesideNode: running !== undefined };
+	const options = { home: { ...home, paths: homePaths(root) }, config, signal, isBesideNode: !isStopped };
 	const opened = await openWorkers(options, roster, ports, stack).catch(expected);
 	if (!(opened instanceof Error)) return opened;
 	yield { check: START_CHECKS.find(([codes]) => codes.test(opened.code))?.[1] ?? 'storage', ...failure(opened) };
@@ -168,7 +138,7 @@ async function* probeSlots(config: Config, { workers }: OpenedWorkers): Findings
 }
 
 function runStepsHere(
-	{ home, config, roster, running }: ExaminedNode,
+	{ home, config, roster, isStopped }: ExaminedNode,
 	started: Started,
 ): Promise<readonly CheckReport[]> {
 	const self = home.identity.id;
@@ -176,6 +146,6 @@ function runStepsHere(
 	const core: LocalParts['core'] = { self, nameOf: () => entry.name, hasRole: (role) => roles.includes(role) };
 	const checks = listChecks({ ...started, home, config, settings: { current: config }, roster: () => roster, core });
 	// From here, the memory of a running node's workers would look like that of other programs.
-	const wanted = checks.filter(({ name }) => running === undefined || name !== 'memory');
+	const wanted = checks.filter(({ name }) => isStopped || name !== 'memory');
 	return runChecks(started.clock, wanted, new AbortController());
 }

@@ -1,8 +1,11 @@
 /** The node that `doctor` examines, apart from its config. */
+import { expected, type PosterError } from '../../domain/errors.ts';
 import type { Roster } from '../../domain/roster.ts';
-import type { Home } from '../../node/base/home/home.ts';
+import { type Home, openHome } from '../../node/base/home/home.ts';
+import { loadRoster } from '../../node/base/membership/roster-file.ts';
+import { withPlace } from '../../node/monitoring/alarms/earlier-releases.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
-import type { ControlClient } from '../control-client.ts';
+import { type ControlClient, connectControl, silenceOf } from '../control-client.ts';
 
 export interface Running {
 	readonly control: ControlClient;
@@ -12,6 +15,23 @@ export interface Running {
 export interface Member {
 	readonly home: Home;
 	readonly roster: Roster;
-	/** Undefined while the node is stopped. */
-	readonly running: Running | undefined;
+	/** Set if the node answers. Otherwise `silence` says why it does not. */
+	readonly running?: Running;
+	readonly silence?: PosterError;
+}
+
+export async function openMember(root: string): Promise<Member> {
+	const home = await openHome(root);
+	const { roster } = await loadRoster(home);
+	const found = await askNode(root).catch(expected);
+	if (!(found instanceof Error)) return { home, roster, running: found };
+	if (silenceOf(found) === undefined) throw found;
+	return { home, roster, silence: found };
+}
+
+export async function askNode(root: string): Promise<Running> {
+	const control = await connectControl(root);
+	const status = await control.get<StatusReport>('/status');
+	const meshAlarms = status.meshAlarms?.map((incident) => ({ ...incident, ...withPlace(incident) }));
+	return { control, status: { ...status, ...(meshAlarms && { meshAlarms }) } };
 }

@@ -6,43 +6,51 @@ import { duration } from '../../domain/text.ts';
 import { operatorKeys } from '../../node/base/home/operator-keys.ts';
 import { programVersion } from '../../node/base/runtime/version.ts';
 import { minersOf } from '../../node/monitoring/alarms/faults.ts';
-import { fixOf, groupsOf } from '../../node/monitoring/alarms/group.ts';
-import { headline, type Incident } from '../../node/monitoring/alarms/incident.ts';
+import { fixOf, groupsOf, leadOf, severityOf } from '../../node/monitoring/alarms/group.ts';
+import { headline } from '../../node/monitoring/alarms/incident.ts';
 import type { NodeRow } from '../../node/monitoring/observations/members/report.ts';
-import type { StatusReport } from '../../node/operations/control/api.ts';
-import { bySeverity, type Finding, type Findings, ok, skip, warn } from '../../node/operations/doctor/finding.ts';
+import {
+	bySeverity,
+	type Finding,
+	type Findings,
+	failure,
+	ok,
+	skip,
+	warn,
+} from '../../node/operations/doctor/finding.ts';
+import { silenceOf } from '../control-client.ts';
 import type { Member } from './member.ts';
 
 const EVERY_MINER = '';
 const CLOCK_FIX = 'Run `timedatectl set-ntp true` on the machine whose clock is wrong.';
 
-/** A single key puts no deadline at risk, so the finding is never a warning. */
 export function* checkOperatorKeys({ home, roster }: Pick<Member, 'home' | 'roster'>): Findings {
 	const keys = operatorKeys(roster, home.operatorId).map(({ name }) => name);
-	yield ok(
-		keys.length > 1
-			? `the mesh has ${keys.length} operator keys: ${keys.join(', ')}`
-			: 'the mesh has only one operator key. If it is lost, the roster and the modes cannot change.\nCreate a spare with `poster-node roster operator add spare --out FILE`.',
-	);
+	yield keys.length > 1
+		? ok(`the mesh has ${keys.length} operator keys: ${keys.join(', ')}`)
+		: warn(
+				'the mesh has only one operator key. If it is lost, the roster and the modes cannot change.',
+				'Create a spare with `poster-node roster operator add spare --out FILE`.',
+			);
 }
 
-export function checkVersion({ pid, version }: StatusReport): Finding {
+export function checkProcess({ running, silence }: Member): Finding {
+	if (silenceOf(silence) === 'stopped')
+		return warn('not running, so peers and alarms are not checked', 'Run `poster-node start`, then `doctor` again.');
+	if (running === undefined) return { ...failure(silence), status: silenceOf(silence) === 'busy' ? 'fail' : 'warn' };
+	const { pid, version } = running.status;
 	return version === programVersion()
 		? ok(`running as process ${pid}`)
 		: warn(`the running node is version ${version}, and this command is ${programVersion()}`, 'Restart the node.');
 }
 
-/** The alarm knows whether the mesh can do without a member. */
-export function* checkPeers(nodes: readonly NodeRow[], alarms: readonly Incident[] = []): Findings {
+export function* checkPeers(nodes: readonly NodeRow[]): Findings {
 	const peers = nodes.filter(({ self }) => !self);
 	const up = nodes.filter(({ state }) => state !== 'down');
 	const fix = 'Start that node. If it runs, check its --bootstrap address and the firewalls between the machines.';
 	if (peers.length > 0 && up.length === nodes.length) yield ok(`all ${nodes.length} members are up`);
-	for (const { name } of peers.filter(({ state }) => state === 'down')) {
-		const alarm = alarms.find(({ code, subject }) => code === 'member-down' && subject === name);
-		const finding = bySeverity(alarm?.severity)(`${name} is unreachable`, fix);
-		yield { ...finding, ...(alarm && { incident: alarm.causedBy ?? alarm.id }) };
-	}
+	for (const { name } of peers.filter(({ state }) => state === 'down'))
+		yield { ...warn(`${name} is unreachable`, fix), alarm: { code: 'member-down', subject: name } };
 	const own = nodes.find(({ self }) => self)?.version;
 	for (const { name, version } of up.filter((node) => node.version !== own)) {
 		yield warn(`${name} runs ${version ?? 'an older release'}, and this node runs ${own}`, 'Upgrade the older one.');
@@ -71,13 +79,12 @@ export function* checkClock(
 
 export function* checkAlarms({ running }: Member): Findings {
 	const alarms = running?.status.meshAlarms;
-	// `checkPeers` reports members that are down.
-	const groups = groupsOf(alarms ?? []).filter(({ cause }) => cause.code !== 'member-down');
-	if (alarms !== undefined && groups.length === 0) yield ok('no other alarm is active in the mesh');
+	const groups = groupsOf(alarms ?? []);
+	if (alarms !== undefined && groups.length === 0) yield ok('no alarm is active in the mesh');
 	for (const group of groups) {
 		const { cause, consequences } = group;
 		const [miner, ...others] = new Set([cause, ...consequences].flatMap((one) => minersOf(one) ?? EVERY_MINER));
-		const finding = bySeverity(cause.severity)(`${cause.code}: ${headline(cause)}`, fixOf(group));
+		const finding = bySeverity(severityOf(group))(`${cause.code}: ${headline(leadOf(group))}`, fixOf(group));
 		yield { ...finding, ...(miner && others.length === 0 && { miner }), incident: cause.id };
 	}
 }

@@ -10,7 +10,10 @@ export function* checkSlots(
 	nodes: readonly NodeRow[],
 ): Findings {
 	if (slots.length > 0) yield ok(`${slots.length} in service`);
-	for (const { slot, reason, advice } of slotsOut) yield fail(`${slot}: ${reason}`, advice ?? "See the node's log.");
+	for (const { slot, reason, advice } of slotsOut) {
+		const alarm = { code: 'slot-out-of-service', subject: slot } as const;
+		yield { ...fail(`${slot}: ${reason}`, advice ?? "See the node's log."), alarm };
+	}
 	// `checkAlarms` reports a WinningPoSt that is too slow.
 	for (const { proof, engine, whole } of proofTimes) {
 		if (!proof.startsWith('winning') || alarms.some(({ subject }) => subject === proof)) continue;

@@ -77,9 +77,8 @@ function capped(statements: readonly (Statement & { readonly onlyMiner: string |
 }
 
 function statementOf(group: readonly CheckResult[], summary: ((count: number) => string) | undefined): Statement {
-	// An alarm or an absent member is the cause of the other findings of its incident.
-	const cause = group.find(({ check }) => check === 'alarms') ?? group.find(({ check }) => check === 'peers');
-	const lead = cause ?? (group[0] as CheckResult);
+	// An alarm is the cause of the other findings of its incident.
+	const lead = group.find(({ check }) => check === 'alarms') ?? (group[0] as CheckResult);
 	const verdicts = shownVerdicts(
 		group.flatMap(({ verdict }) => verdict ?? []),
 		{},

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkAlarms } from '../../../src/cli/doctor/mesh.ts';
+import { checkAlarms, checkOperatorKeys } from '../../../src/cli/doctor/mesh.ts';
 import { checkVerdicts } from '../../../src/cli/doctor/verdict.ts';
+import { renderDoctor } from '../../../src/cli/render/doctor.ts';
 
 test('doctor names the subject and the node of an alarm', () => {
 	const alarm = { code: 'storage-slow', summary: 'Slow', subject: '/mnt/a', scope: 'node', nodes: ['disks'] };
@@ -14,4 +15,30 @@ test('doctor fails for a miner at risk, warns of an unknown one, and skips a nod
 	const verdicts = ['safe', 'at-risk', 'unknown'].map((state) => ({ ...figures, state }));
 	const statuses = (status) => checkVerdicts(status).map((finding) => finding.status);
 	assert.deepEqual([{ verdicts }, {}, undefined].map(statuses), [['ok', 'fail', 'warn'], ['skip'], ['skip']]);
+});
+
+const down = (node, more) => ({
+	...{ id: node, code: 'member-down', subject: node, node, site: 'east', severity: 'warning', scope: 'mesh' },
+	...{ nodes: ['one'], summary: 'A member is down', fix: 'Check the site.', ...more },
+});
+
+test('members that are down together are one finding, with the severity of their notification', () => {
+	const meshAlarms = [down('a'), down('b', { causedBy: 'a', severity: 'critical' })];
+	const [finding, ...others] = checkAlarms({ running: { status: { meshAlarms } } });
+	assert.partialDeepStrictEqual(finding, { status: 'fail', fix: 'Check the site.', incident: 'a' });
+	assert.match(finding.message, /at the site east: a, b$/);
+	assert.deepEqual(others, []);
+});
+
+test('a safe verdict names the critical alarm beside it', () => {
+	const figures = { reason: '', powerBytes: null, leftMs: null, evidenceAgeMs: null, warnings: ['a'], causes: [] };
+	const [finding] = checkVerdicts({
+		verdicts: [{ ...figures, miner: 'f01000', state: 'safe', despite: 'Block lost' }],
+	});
+	assert.match(renderDoctor([{ check: 'verdict', ...finding }]), /^ok +verdict +f01000: safe.*Block lost/);
+});
+
+test('a single operator key is a warning with a fix', () => {
+	const [{ status, fix }] = checkOperatorKeys({ home: { operatorId: 'key' }, roster: {} });
+	assert.match(`${status} ${fix}`, /^warn .*roster operator add/);
 });

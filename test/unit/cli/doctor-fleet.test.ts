@@ -1,7 +1,7 @@
 /** The text of `doctor` for 40 miners and 2,000 paths. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { withCause } from '../../../src/cli/doctor/causes.ts';
+import { withIncident } from '../../../src/cli/doctor/causes.ts';
 import { checkMeshCoverage } from '../../../src/cli/doctor/coverage.ts';
 import { checkAlarms } from '../../../src/cli/doctor/mesh.ts';
 import { checkVerdicts } from '../../../src/cli/doctor/verdict.ts';
@@ -33,12 +33,13 @@ function findings({ meshAlarms = [], lostPath = '', poor = [] }) {
 	const path = (name) => (name === lostPath ? fail(`cannot read ${name}`, 'Mount it.') : ok(`${name} is readable`));
 	const checks = {
 		sender: MINERS.map((miner) => ({ ...sender(miner), miner })),
+		// Like those of release 0.6, these findings do not name their alarm.
 		storage: PATHS.map((name) => ({ ...path(name), path: name })),
 		coverage: checkMeshCoverage({ peers: [{ roles: ['storage'] }] }, status),
 		alarms: [...checkAlarms({ running: { status } })],
 		verdict: checkVerdicts(status),
 	};
-	return Object.entries(checks).flatMap(([check, list]) => list.map((one) => withCause({ check, ...one }, status)));
+	return Object.entries(checks).flatMap(([check, list]) => list.map((one) => withIncident({ check, ...one }, status)));
 }
 const lines = (...args) =>
 	renderDoctor(...args)
@@ -50,7 +51,7 @@ test('healthy miners and paths take one line for each check, and --all shows eac
 		'ok sender the senders of 40 miners can send',
 		'ok storage 2000 paths are readable',
 		'ok coverage all live sectors of 40 miners are stored',
-		'ok alarms no other alarm is active in the mesh',
+		'ok alarms no alarm is active in the mesh',
 		'ok verdict f01000, f01001, f01002 and 37 more miners: safe. Why.',
 		'Failures: 0. Warnings: 0.',
 		'Add --miner ID for the details of a miner, or --all for everything.',
@@ -59,7 +60,9 @@ test('healthy miners and paths take one line for each check, and --all shows eac
 });
 
 test('a lost shared disk comes first, as one statement with one fix', () => {
-	const effects = MINERS.map((miner) => alarm(miner, 'sectors-at-risk', miner, { miners: [miner], causedBy: 'disk' }));
+	const effects = MINERS.map((miner) =>
+		alarm(miner, 'sectors-at-risk', miner, { component: 'sectors', miners: [miner], causedBy: 'disk' }),
+	);
 	const meshAlarms = [alarm('disk', 'storage-unavailable', '/mnt/7'), ...effects];
 	const text = lines(findings({ meshAlarms, lostPath: '/mnt/7' }));
 	assert.deepEqual(text.slice(0, 2), ['FAIL alarms storage-unavailable: Broken: /mnt/7 on one', 'cannot read /mnt/7']);

@@ -2,11 +2,12 @@
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
 import { minerAddress } from '../../../codec/address.ts';
+import type { Alarm } from '../../../domain/alarms.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { expected } from '../../../domain/errors.ts';
 import { filText } from '../../../domain/fees.ts';
-import { type ActorId, actorId, attoFil, deadlineIndex } from '../../../domain/ids.ts';
+import { type ActorId, actorId, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isPublicNetwork } from '../../../domain/network.ts';
 import { sectorSizeOf } from '../../../domain/parameters.ts';
@@ -15,32 +16,24 @@ import { hasSender } from '../../../domain/roster.ts';
 import { duration } from '../../../domain/text.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import { configuredEpochMs } from '../../base/config/config.ts';
-import { walletsOf } from '../../base/config/served-miners.ts';
+import { servedMiners, walletsOf } from '../../base/config/served-miners.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { endpointOptions, type FullNodePorts } from '../../proving/chain/open-full-node.ts';
 import { SenderCheck } from '../../proving/chain/sender-check.ts';
 import { requiredPermission, type SubmitterConfig, Wallets } from '../../proving/chain/wallets.ts';
-import {
-	type CheckResult,
-	type ExaminedNode,
-	type Finding,
-	type Findings,
-	fail,
-	failure,
-	ok,
-	run,
-	skip,
-} from './finding.ts';
+import { feeDebtFacts } from '../recovery/fee-debt.ts';
+import { type ExaminedNode, type Finding, type Findings, fail, failure, findingOf, ok, skip } from './finding.ts';
 
 const SYNC_FIX = "Run `lotus sync status` on the full node. If it is in sync, correct this machine's clock.";
 /** The longest wait for a new head. */
 const HEAD_WAIT_MS = 15_000;
 
-/** Call `all` first. The other methods use the full nodes that answered it. */
+/** Call `fullNodes` and `miners` first. The other methods use the full nodes that answered and the miners that were read. */
 export class ChainChecks implements AsyncDisposable {
 	/** The WindowPoSt type of each miner that `miners` found. */
 	readonly #proofTypes = new Map<ActorId, PoStProofType>();
 	readonly #node: ExaminedNode;
+	readonly #served: ReturnType<typeof servedMiners>;
 	readonly #ports: Omit<FullNodePorts, 'verifier'>;
 	readonly #turns = new Semaphore(limits.doctorMiners);
 	readonly #stack = new AsyncDisposableStack();
@@ -48,6 +41,7 @@ export class ChainChecks implements AsyncDisposable {
 
 	constructor(node: ExaminedNode, ports: Omit<FullNodePorts, 'verifier'>) {
 		this.#node = node;
+		this.#served = servedMiners(node.roster, node.home.identity.id);
 		this.#ports = ports;
 	}
 
@@ -55,16 +49,9 @@ export class ChainChecks implements AsyncDisposable {
 		return this.#reachable[0]?.head;
 	}
 
-	async *all(): AsyncGenerator<CheckResult> {
-		yield* run('full-node', this.#fullNodes());
-		yield* run('token', this.#tokens());
-		yield* run('miner', this.#miners());
-		yield* run('sender', this.#senders());
-	}
-
 	/** The WindowPoSt type of each served miner, from the full node or else from what the mesh has `reported`. */
 	neededTypes(reported: readonly Pick<MinerSummary, 'minerId' | 'proofType'>[]): Map<ActorId, PoStProofType> {
-		const served = reported.filter(({ minerId }) => this.#node.miners.some(({ miner }) => miner === minerId));
+		const served = reported.filter(({ minerId }) => this.#served.some(({ miner }) => miner === minerId));
 		return new Map([
 			...served.map(({ minerId, proofType }) => [actorId(minerId), proofType] as const),
 			...this.#proofTypes,
@@ -72,19 +59,21 @@ export class ChainChecks implements AsyncDisposable {
 	}
 
 	/** Each full node gets its own client, because failover would hide a broken one. */
-	async *#fullNodes(): Findings {
+	async *fullNodes(): Findings {
 		const { config, roster } = this.#node;
 		const reached = await Promise.all(
 			(config.chain === undefined ? [] : [config.chain, ...config.chain.fallback]).map(async (entry) => {
+				const { label } = parseApiInfo(entry.url);
 				try {
 					const endpoints = [await endpointOptions(entry)];
 					const chain = new LotusChain(this.#ports, { endpoints, network: roster.network });
 					this.#stack.defer(() => chain.close());
 					await chain.admit();
 					const head = await chain.head();
-					return { node: { chain, head }, finding: await this.#sync(chain, head, parseApiInfo(entry.url).label) };
+					const alarm = this.#alarm('chain-stalled', label);
+					return { node: { chain, head }, finding: { ...(await this.#sync(chain, head, label)), alarm } };
 				} catch (error) {
-					return { finding: failure(error, 'Start the full node, or correct its URL in [chain].') };
+					return { finding: this.#failure(error, label, 'Start the full node, or correct its URL in [chain].') };
 				}
 			}),
 		);
@@ -92,39 +81,37 @@ export class ChainChecks implements AsyncDisposable {
 		yield* reached.map(({ finding }) => finding);
 	}
 
-	async *#tokens(): Findings {
+	async *tokens(): Findings {
 		const permission = requiredPermission(this.#node.config);
 		// The sender check covers the key in a single full node.
 		const senders = this.#reachable.length > 1 ? await this.#sendersInFullNode() : [];
 		const checks = this.#reachable.flatMap(({ chain }) => [...chain.checks(permission, senders)]);
-		yield* await Promise.all(
-			checks.map(([url, check]) => check().then(() => ok(`${url} grants ${permission}`), failure)),
-		);
+		yield* await this.#each(checks, async ([url, check]) => {
+			const error = await check().catch(expected);
+			return error ? this.#failure(error, url) : ok(`${url} grants ${permission}`);
+		});
 	}
 
-	async *#miners(): Findings {
+	async *miners(): Findings {
 		const [first] = this.#reachable;
 		if (first === undefined) return;
-		yield* await this.#each(this.#node.miners, async ({ miner }) => {
-			const address = minerAddress(miner);
+		yield* await this.#each(this.#served, async ({ miner: id }) => {
+			const miner = minerAddress(id);
 			try {
-				const { windowPoStProofType } = await first.chain.minerInfo(miner, first.head.key);
-				this.#proofTypes.set(miner, windowPoStProofType);
-				const available = await first.chain.availableBalance(miner, first.head.key);
-				const finding =
-					available >= 0n
-						? ok(`${address} has ${sectorSizeOf(windowPoStProofType)} sectors and no fee debt`)
-						: fail(`${address} has ${filText(attoFil(-available))} FIL of fee debt`, `Send that amount to ${address}.`);
-				return { ...finding, miner: address };
+				const { windowPoStProofType } = await first.chain.minerInfo(id, first.head.key);
+				this.#proofTypes.set(id, windowPoStProofType);
+				const debt = feeDebtFacts(id, await first.chain.availableBalance(id, first.head.key));
+				if (debt !== null) return findingOf({ code: 'fee-debt', subject: miner, facts: debt });
+				return { ...ok(`${miner} has ${sectorSizeOf(windowPoStProofType)} sectors and no fee debt`), miner };
 			} catch (error) {
-				const { message } = failure(error);
-				const fix = 'Correct the miner with `poster-node roster miner`.';
-				return { ...fail(`cannot read ${address}: ${message}`, fix), miner: address };
+				const reason = `cannot read ${miner}: ${expected(error).message}`;
+				const advice = 'Correct the miner with `poster-node roster miner`.';
+				return findingOf({ code: 'miner-unread', subject: miner, facts: { reason, advice, miner } });
 			}
 		});
 	}
 
-	async *#senders(): Findings {
+	async *senders(): Findings {
 		const { submitter } = this.#node.config;
 		const [first] = this.#reachable;
 		if (submitter === undefined) return;
@@ -132,18 +119,35 @@ export class ChainChecks implements AsyncDisposable {
 		const { chain, head } = first;
 		const wallet = await this.#wallets(submitter, chain);
 		const check = new SenderCheck(chain, () => submitter.maxFeeFil, wallet);
-		const sending = this.#node.miners.filter(
+		const sending = this.#served.filter(
 			(entry) => hasSender(entry) && this.#proofTypes.has(entry.miner) && walletsOf(submitter, entry.miner).length > 0,
 		);
 		yield* await this.#each(sending, async ({ miner: id, sender }) => {
 			const miner = minerAddress(id);
 			const query = { miner: id, sender, periodStart: head.height, at: head.key, baseFee: head.parentBaseFee };
 			const { fault, balance } = await check.read(query);
-			if (fault !== null) return { ...fail(fault.reason, fault.advice), miner };
+			if (fault !== null)
+				return findingOf({ code: 'sender-refused', subject: miner, facts: { ...fault, miner, sender } });
 			if (!wallet.signs(id))
 				return { ...skip(`this node has no key for ${sender}, so others must send for ${miner}`), miner };
 			return { ...ok(`${sender} can send for ${miner} and has ${filText(balance)} FIL`), miner };
 		});
+	}
+
+	#failure(error: unknown, url: string, fix?: string): Finding {
+		const { code, meta } = expected(error);
+		const finding = failure(error, fix);
+		if (code === 'chain-permission' || code === 'chain-token')
+			return { ...finding, alarm: { code: 'chain-permission', subject: url } };
+		return { ...finding, alarm: this.#alarm(meta['methods'] === undefined ? 'chain-lost' : undefined, url) };
+	}
+
+	/** The fault of a member's only full node may have an alarm about the member. Otherwise the alarm names the full node. */
+	#alarm(ofMember: 'chain-lost' | 'chain-stalled' | undefined, url: string): Pick<Alarm, 'code' | 'subject'> {
+		const { config, home } = this.#node;
+		return ofMember !== undefined && config.chain?.fallback.length === 0
+			? { code: ofMember, subject: home.identity.id }
+			: { code: 'full-node-unusable', subject: url };
 	}
 
 	/** Reads several miners at once, but leaves the full node room for a deadline's reads. */
@@ -202,7 +206,7 @@ export class ChainChecks implements AsyncDisposable {
 			return ageMs < stallMs ? synced : fail(`the head of ${label} is ${duration(ageMs)} old`, SYNC_FIX);
 		}
 		// A running node has an alarm for a stalled head.
-		if (stallMs > HEAD_WAIT_MS || this.#node.running) return ok(`${label} answers at epoch ${head.height}`);
+		if (stallMs > HEAD_WAIT_MS || !this.#node.isStopped) return ok(`${label} answers at epoch ${head.height}`);
 		for (let epochs = 0; epochs < limits.chainStallEpochs; epochs++) {
 			await clock.sleep(epochMs);
 			if ((await chain.head()).height > head.height) return synced;

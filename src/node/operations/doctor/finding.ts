@@ -1,11 +1,12 @@
 /** The input and output of the checks behind `doctor`. */
-import type { Severity } from '../../../domain/alarms.ts';
+import type { Alarm, Severity } from '../../../domain/alarms.ts';
 import { isPosterError } from '../../../domain/errors.ts';
-import type { ActorId } from '../../../domain/ids.ts';
 import type { Roster } from '../../../domain/roster.ts';
 import type { Config } from '../../base/config/config.ts';
-import type { OwnRoles } from '../../base/config/roles.ts';
 import type { Home } from '../../base/home/home.ts';
+import { severityOf } from '../../monitoring/alarms/describe.ts';
+import type { CheckReport } from '../../monitoring/observations/rehearsal/run-checks.ts';
+import type { Problem } from '../../monitoring/observations/rehearsal/step.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
 
 export interface Finding {
@@ -16,6 +17,8 @@ export interface Finding {
 	/** The one miner or storage path that it concerns. */
 	readonly miner?: string;
 	readonly path?: string;
+	/** The alarm that reports the same fault. While that alarm is active, it decides the status. */
+	readonly alarm?: Pick<Alarm, 'code' | 'subject'>;
 	/** The id of the incident that is its cause. */
 	readonly incident?: string;
 }
@@ -32,10 +35,8 @@ export interface ExaminedNode {
 	readonly home: Home;
 	readonly config: Config;
 	readonly roster: Roster;
-	/** The miners that this node serves. */
-	readonly miners: readonly { readonly miner: ActorId; readonly sender: string }[];
-	/** Undefined while the node is stopped. */
-	readonly running: { readonly status: Partial<OwnRoles> } | undefined;
+	/** False if a process uses the home, whether or not it answers. */
+	readonly isStopped: boolean;
 }
 
 export const ok = (message: string): Finding => ({ status: 'ok', message, fix: null });
@@ -48,6 +49,22 @@ export const bySeverity = (severity: Severity | undefined): typeof fail => (seve
 export function failure(error: unknown, fix = 'Remove that cause, then run `poster-node doctor` again.'): Finding {
 	if (!isPosterError(error)) throw error;
 	return (error.meta['optional'] === true ? warn : fail)(error.message, error.advice || fix);
+}
+
+/** The finding for a problem, whether a step of the rehearsal or another check has found it. */
+export function findingOf(problem: Problem): Finding {
+	const { code, subject, facts } = problem;
+	const [miner, ...others] = facts.miner?.split(',') ?? [];
+	const finding = bySeverity(severityOf(problem))(facts.reason, facts.advice);
+	return { ...finding, ...(miner && others.length === 0 && { miner }), alarm: { code, subject } };
+}
+
+export function stepResults(reports: readonly CheckReport[]): readonly CheckResult[] {
+	return reports.flatMap(({ name: check, shows, problems, isComplete }) =>
+		problems.length > 0
+			? problems.map((problem) => ({ check, ...findingOf(problem) }))
+			: { check, ...(isComplete ? ok(shows) : skip(`cannot show now that ${shows}`)) },
+	);
 }
 
 export async function* run(check: string, findings: Findings): AsyncGenerator<CheckResult> {

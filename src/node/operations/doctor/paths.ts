@@ -3,18 +3,20 @@ import { join } from 'node:path';
 import { probeStorage } from '../../../adapters/native/probe-storage.ts';
 import type { Listing } from '../../../adapters/native/storage-probes.ts';
 import { limits } from '../../../domain/limits.ts';
-import { type Finding, type Findings, fail, ok } from './finding.ts';
+import { type ExaminedNode, type Finding, type Findings, fail, ok } from './finding.ts';
 
 const MOUNT_FIX = 'Mount the disk, or correct [storage] paths. A path contains sealed/ and cache/.';
 
 /** A running node samples its files anyway, so most of its paths only have to show their sealed/ directory. */
-export async function* checkPaths(paths: readonly string[], isRunning: boolean): Findings {
-	const others = isRunning ? paths.slice(limits.doctorOpenedPaths) : [];
+export async function* checkPaths({ config, isStopped }: ExaminedNode): Findings {
+	const paths = config.storage?.paths ?? [];
+	const others = isStopped ? [] : paths.slice(limits.doctorOpenedPaths);
 	const found = await probeStorage('exist', [others.map((path) => join(path, 'sealed'))]);
 	const present = new Set(others.filter((_, i) => found[i] === true));
 	const opened = paths.filter((path) => !present.has(path));
 	const listings = await probeStorage('inspect', [opened]);
-	yield* opened.map((path, i) => ({ ...pathFinding(path, listings[i] ?? null), path }));
+	for (const [i, path] of opened.entries())
+		yield { ...pathFinding(path, listings[i] ?? null), path, alarm: { code: 'storage-unavailable', subject: path } };
 	for (const path of present) yield { ...ok(`${path} has its sealed/ directory`), path };
 }
 

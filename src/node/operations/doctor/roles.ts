@@ -1,16 +1,17 @@
 /** Compares the roles in the config with those that the roster grants. */
 import { minerAddress } from '../../../codec/address.ts';
 import { hasSender } from '../../../domain/roster.ts';
-import { missingRoles, ownRoles } from '../../base/config/roles.ts';
+import { missingRoles, type OwnRoles, ownRoles } from '../../base/config/roles.ts';
 import { unnamedMiners } from '../../base/config/served-miners.ts';
 import { ownEntry } from '../../base/membership/roster-file.ts';
 import { type ExaminedNode, type Findings, fail, ok, warn } from './finding.ts';
 
-export function* checkRoles({ home, config, roster, running }: ExaminedNode): Findings {
+/** `reported` comes from a running node, whose flags may add roles that the config file lacks. */
+export function* checkRoles({ home, config, roster, isStopped }: ExaminedNode, reported?: Partial<OwnRoles>): Findings {
 	const { id } = home.identity;
 	const { name, roles: granted, slots } = ownEntry(roster, id);
-	// Flags of `start` may have added roles that the config file lacks. Release 0.1 reports no inactive roles.
-	const { roles, inactiveRoles } = { ...ownRoles(config, roster, id), ...running?.status };
+	// Release 0.1 reports no inactive roles.
+	const { roles, inactiveRoles } = { ...ownRoles(config, roster, id), ...reported };
 	const set = (flag: string): string => `On the operator's machine, run \`poster-node roster set ${name} ${flag}\`.`;
 	// `roster miner senders` enables the submitter first, and grants the role with the first sender.
 	const awaitsSender = inactiveRoles.includes('submitter') && !roster.miners.some(hasSender);
@@ -44,6 +45,6 @@ export function* checkRoles({ home, config, roster, running }: ExaminedNode): Fi
 		);
 	}
 	// A running node reports these as alarms.
-	if (running !== undefined) return;
+	if (!isStopped) return;
 	for (const { reason, advice } of missingRoles(config, roster, id).values()) yield fail(reason, advice);
 }

@@ -1,15 +1,12 @@
 /** Serves the checks of `doctor` that depend on the settings. Only the node knows its flags, variables and mounts. */
 import { PrometheusMetrics } from '../../../adapters/observe/metrics.ts';
 import type { Log } from '../../../ports/log.ts';
-import { ownRoles } from '../../base/config/roles.ts';
-import { servedMiners } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { ChainChecks } from './chain.ts';
-import { type CheckResult, type ExaminedNode, run } from './finding.ts';
-import { checkPaths } from './paths.ts';
-import { checkRoles } from './roles.ts';
-import { checkWorkers, type StartedWorkers } from './workers.ts';
+import { checkSettings } from './checks.ts';
+import type { CheckResult } from './finding.ts';
+import type { StartedWorkers } from './workers.ts';
 
 /** The response of `POST /doctor`. */
 export interface DoctorReport {
@@ -36,21 +33,9 @@ export function startDoctor(node: DoctorParts, health: Summaries): void {
 }
 
 async function examine(node: DoctorParts, health: Summaries): Promise<DoctorReport> {
-	const [{ home, clock }, config, roster] = [node, node.settings.current, node.roster()];
-	const miners = servedMiners(roster, home.identity.id);
-	const running = { status: ownRoles(config, roster, home.identity.id) };
-	const examined: ExaminedNode = { home, config, roster, miners, running };
-	await using chain = new ChainChecks(examined, {
-		clock,
-		http: node.http,
-		log: SILENT,
-		metrics: new PrometheusMetrics(),
-	});
-	const checks = await Promise.all([
-		Array.fromAsync(run('roles', checkRoles(examined))),
-		Array.fromAsync(chain.all()),
-		Array.fromAsync(run('storage', checkPaths(config.storage?.paths ?? [], true))),
-	]);
-	const workers = await Array.fromAsync(checkWorkers(config, node, chain.neededTypes(health.summaries())));
-	return { checks: [...checks.flat(), ...workers], head: chain.head && { timestamp: chain.head.timestamp } };
+	const { home, clock, http } = node;
+	const examined = { home, config: node.settings.current, roster: node.roster(), isStopped: false };
+	await using chain = new ChainChecks(examined, { clock, http, log: SILENT, metrics: new PrometheusMetrics() });
+	const checks = await Array.fromAsync(checkSettings(examined, chain, node, { miners: health.summaries() }));
+	return { checks, head: chain.head && { timestamp: chain.head.timestamp } };
 }

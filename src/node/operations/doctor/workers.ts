@@ -10,7 +10,7 @@ import type { ProofKeys, WinningTypes } from '../../proving/params/proof-keys.ts
 import { reserveSlotNames } from '../../proving/workers/builtin-provers.ts';
 import { verifies } from '../../proving/workers/native-command.ts';
 import type { Workers } from '../../proving/workers/workers.ts';
-import { type CheckResult, type Findings, fail, ok, run, warn } from './finding.ts';
+import { type Findings, fail, ok, warn } from './finding.ts';
 
 export interface StartedWorkers extends Pick<ProofKeys, 'proofTypes'> {
 	readonly workers: Pick<Workers, 'slots'>;
@@ -19,17 +19,7 @@ export interface StartedWorkers extends Pick<ProofKeys, 'proofTypes'> {
 }
 
 /** `needed` has the WindowPoSt type of each miner that this node serves. */
-export async function* checkWorkers(
-	config: Config,
-	started: StartedWorkers,
-	needed: ReadonlyMap<ActorId, PoStProofType>,
-): AsyncGenerator<CheckResult> {
-	yield* run('parameters', checkParameters(config, started, needed));
-	yield* run('memory', checkMemory(config, started));
-	yield { check: 'open-files', ...ok('the limit is high enough') };
-}
-
-function* checkParameters(
+export function* checkParameters(
 	config: Config,
 	{ keys, proofTypes, winningTypes }: StartedWorkers,
 	needed: ReadonlyMap<ActorId, PoStProofType>,
@@ -55,7 +45,7 @@ function* checkParameters(
 	}
 }
 
-function* checkMemory(config: Config, { workers }: StartedWorkers): Findings {
+export function* checkMemory(config: Config, { workers }: StartedWorkers): Findings {
 	if (config.prover === undefined) return;
 	yield reserveSlotNames(config).every((reserve) => workers.slots.some(({ name }) => name === reserve))
 		? ok('the slots fit in memory')

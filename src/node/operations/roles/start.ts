@@ -4,14 +4,18 @@ import type { Needs } from '../../base/node-base.ts';
 import { incidentsOf } from '../../monitoring/alarms/describe.ts';
 import { stoppedRoles } from '../../monitoring/alarms/faults.ts';
 import type { MemberDirectory } from '../../monitoring/observations/members/members.ts';
-import { type Check, type CheckReport, runChecks } from '../../monitoring/observations/rehearsal/run-checks.ts';
+import {
+	type CheckReport,
+	type RehearsalCheck,
+	runChecks,
+} from '../../monitoring/observations/rehearsal/run-checks.ts';
 import { serveMinerRoles } from './miner-roles.ts';
 import { type RoleCheck, type RoleCheckParts, serveRoleChecks } from './role-check.ts';
 
 export function startRoleChecks(
 	node: Omit<RoleCheckParts, 'checkRoles'> & Needs<'control'>,
 	members: Pick<MemberDirectory, 'list'>,
-	checks: readonly Check[],
+	checks: readonly RehearsalCheck[],
 ): void {
 	const { clock, core } = node;
 	const checkRoles: RoleCheckParts['checkRoles'] = async (miner, signal) =>

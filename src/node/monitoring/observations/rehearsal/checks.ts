@@ -11,7 +11,7 @@ import { paramsSteps } from './params-step.ts';
 import type { LocalParts } from './parts.ts';
 import { ProofStep, type ProofStepParts } from './proof-step.ts';
 import { resourceSteps } from './resources-step.ts';
-import type { Check } from './run-checks.ts';
+import type { RehearsalCheck } from './run-checks.ts';
 import { type PoolParts, SectorPools } from './sector-pools.ts';
 import { SpoolStep } from './spool-step.ts';
 import type { Step, StepSource } from './step.ts';
@@ -33,7 +33,7 @@ export type MeshParts = Omit<
 };
 
 /** Without `mesh`, only the checks of this machine have steps, and they change nothing in the home. */
-export function listChecks(local: LocalParts, mesh?: MeshParts): readonly Check[] {
+export function listChecks(local: LocalParts, mesh?: MeshParts): readonly RehearsalCheck[] {
 	const params = paramsSteps(local);
 	const spool = new SpoolStep(local, mesh?.gatherer);
 	const storage =

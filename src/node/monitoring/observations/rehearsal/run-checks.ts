@@ -6,7 +6,7 @@ import type { Clock } from '../../../../ports/clock.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import type { Problem, Step, StepResult, StepSource } from './step.ts';
 
-export interface Check {
+export interface RehearsalCheck {
 	/** Its name in `doctor`, and what a pass shows. */
 	readonly name: string;
 	readonly shows: string;
@@ -14,7 +14,7 @@ export interface Check {
 }
 
 /** `POST /checks` returns one for each check that has a step. */
-export interface CheckReport extends Omit<Check, 'steps'> {
+export interface CheckReport extends Omit<RehearsalCheck, 'steps'> {
 	readonly problems: readonly Problem[];
 	/** False if a step gave way to real work, met a fault that has its own alarm, or took too long. */
 	readonly isComplete: boolean;
@@ -23,7 +23,7 @@ export interface CheckReport extends Omit<Check, 'steps'> {
 /** With `miner`, it omits the steps of other miners. */
 export function runChecks(
 	clock: Clock,
-	checks: readonly Check[],
+	checks: readonly RehearsalCheck[],
 	{ signal, waitMs = limits.checksWaitMs, miner }: { signal: AbortSignal; waitMs?: number; miner?: ActorId },
 ): Promise<readonly CheckReport[]> {
 	return withTimeout(clock, { signal, timeoutMs: waitMs }, async (signal) => {

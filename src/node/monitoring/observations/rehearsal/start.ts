@@ -2,13 +2,13 @@
 
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import { type Check, runChecks } from './run-checks.ts';
+import { type RehearsalCheck, runChecks } from './run-checks.ts';
 import { RehearsalRunner } from './runner.ts';
 
 /** The network must be running. */
 export function startRehearsal(
 	node: Needs<'settings' | 'clock' | 'log' | 'roster' | 'core' | 'alarms' | 'tasks' | 'values' | 'control'>,
-	checks: readonly Check[],
+	checks: readonly RehearsalCheck[],
 ): void {
 	const miners = () => servedMinerIds(node.roster(), node.core.self);
 	const sources = checks.flatMap(({ steps }) => steps ?? []);

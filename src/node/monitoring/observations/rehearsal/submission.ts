@@ -37,7 +37,7 @@ export function submissionSteps(
 		const fault = await chain.senders.rehearse({ miner, sender, at: head.key }).catch(expected);
 		if (fault instanceof Error) return 'later';
 		if (fault === null) return blockedSender(view, wallet?.sendersInFiles().includes(sender) === true);
-		return [ownProblem({ core }, 'submitter-fails', minerAddress(miner), { ...fault })];
+		return [ownProblem({ core }, 'submitter-fails', minerAddress(miner), { ...fault, miner: minerAddress(miner) })];
 	};
 	return () =>
 		roster()
@@ -83,5 +83,5 @@ function blockedSender(view: ChainView, isInFile: boolean): readonly Problem[] {
 		reason: `Message ${nonce} of ${address} has a fee cap of ${gasFeeCap} attoFIL, below the base fee of ${baseFee}. Proofs would wait behind it.`,
 		advice: `${fix} Then give the mesh a control address of its own.`,
 	};
-	return [{ code: 'sender-blocked', subject: minerAddress(miner), facts }];
+	return [{ code: 'sender-blocked', subject: minerAddress(miner), facts: { ...facts, miner: minerAddress(miner) } }];
 }

@@ -44,7 +44,7 @@ test('a fault that has its own alarm is not a pass', async () => {
 test('a failed trial message names the submitter and the miner', async () => {
 	const { chain, run } = setup();
 	chain.senders.rehearse = async () => ({ reason: 'locked', advice: 'unlock' });
-	const facts = { reason: 'locked', advice: 'unlock', node: 'chain-1' };
+	const facts = { reason: 'locked', advice: 'unlock', node: 'chain-1', miner: 'f01000' };
 	assert.deepEqual(await run(), [{ code: 'submitter-fails', subject: 'f01000', facts }]);
 });
 

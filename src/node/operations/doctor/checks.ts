@@ -1,0 +1,36 @@
+/** The one list of the checks of a node's settings. A running node runs it itself, and `doctor` runs it for a config file. */
+import type { OwnRoles } from '../../base/config/roles.ts';
+import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
+import type { ChainChecks } from './chain.ts';
+import { type CheckResult, type ExaminedNode, ok, run } from './finding.ts';
+import { checkPaths } from './paths.ts';
+import { checkRoles } from './roles.ts';
+import { checkMemory, checkParameters, type StartedWorkers } from './workers.ts';
+
+/** What a running node knows beyond its config file. */
+interface Reported extends Partial<OwnRoles> {
+	readonly miners?: readonly Pick<MinerSummary, 'minerId' | 'proofType'>[];
+}
+
+/** `started` is undefined if the workers cannot start. */
+export async function* checkSettings(
+	node: ExaminedNode,
+	chain: ChainChecks,
+	started: StartedWorkers | undefined,
+	reported: Reported | undefined,
+): AsyncGenerator<CheckResult> {
+	// A hung path and a hung full node must not add up their timeouts.
+	const parallel = [run('roles', checkRoles(node, reported)), checkChain(chain), run('storage', checkPaths(node))];
+	yield* (await Promise.all(parallel.map((results) => Array.fromAsync(results)))).flat();
+	if (started === undefined) return;
+	yield* run('parameters', checkParameters(node.config, started, chain.neededTypes(reported?.miners ?? [])));
+	yield* run('memory', checkMemory(node.config, started));
+	yield* run('open-files', [ok('the limit is high enough')]);
+}
+
+async function* checkChain(chain: ChainChecks): AsyncGenerator<CheckResult> {
+	yield* run('full-node', chain.fullNodes());
+	yield* run('token', chain.tokens());
+	yield* run('miner', chain.miners());
+	yield* run('sender', chain.senders());
+}
