@@ -52,6 +52,8 @@ interface Channel {
 	notifier?: Notifier;
 	receipts?: Receipts;
 	failures: number;
+	/** When the receiver's server first answered again, while this node was cut off. */
+	answeredMs?: number | undefined;
 	row: ReceiverRow;
 }
 
@@ -145,12 +147,23 @@ export class Alerts {
 			row: { receiver: receiver.label, error: null, deliveredWallMs: null },
 		};
 		if (receiver.kind === 'heartbeat') return channel;
-		const send: Receiver['send'] = (notifications) => this.#send(channel, notifications);
+		const send: Receiver['send'] = async (notifications) =>
+			(await this.#mayBeRejoining(channel)) ? channel.row.error : this.#send(channel, notifications);
 		const minSeverity = (): Severity => this.#config.minSeverity;
 		channel.receipts = new Receipts(values, self, receiver.id, inTurn);
 		const isReady = (): boolean => channel.receiver.isReady();
 		channel.notifier = new Notifier({ kind: receiver.kind, isReady, send }, channel.receipts, self, clock, minSeverity);
 		return channel;
+	}
+
+	/** A node that was cut off reaches its receivers before it has reconnected. It must not page with its old view. */
+	async #mayBeRejoining(channel: Channel): Promise<boolean> {
+		const { clock, latest } = this.#options;
+		const { incidents, delays } = latest();
+		const isCutOff = channel.failures > 0 && incidents.some(({ code }) => code === 'node-isolated');
+		if (!isCutOff) channel.answeredMs = undefined;
+		else if (channel.answeredMs === undefined && (await channel.receiver.answers())) channel.answeredMs = clock.now();
+		return isCutOff && clock.now() < (channel.answeredMs ?? Infinity) + delays.downMs;
 	}
 
 	/** True if time alone can make a request to a receiver due soon. */

@@ -37,6 +37,8 @@ export interface Receiver {
 	readonly label: string;
 	/** False while a request would exceed the service's rate limit, or come before the time that it has asked for. */
 	isReady(): boolean;
+	/** Resolves with true if its server gives any HTTP response. It sends no message and no secret. */
+	answers(): Promise<boolean>;
 	/** Resolves with the cause of a failure, or with null. A heartbeat takes no notifications. */
 	send(notifications: readonly Notification[]): Promise<string | null>;
 }
@@ -97,7 +99,12 @@ export function httpReceiver(kind: ReceiverKind, address: string, options: Recei
 	};
 	const label = `${kind} ${url.host}`;
 	const isReady = (): boolean => options.clock.now() >= readyMs;
-	return { kind, id: hash('sha256', `${kind} ${url.href}`).slice(0, 16), server: label, label, isReady, send };
+	const { clock, http, signal } = options;
+	const head = (late: AbortSignal) =>
+		http.fetch(new URL(url.origin), { method: 'HEAD', redirect: 'manual', signal: late });
+	const answers = (): Promise<boolean> =>
+		withTimeout(clock, { signal, timeoutMs: limits.alertRequestMs }, head, 'alert-timeout').then(Boolean, () => false);
+	return { kind, id: hash('sha256', `${kind} ${url.href}`).slice(0, 16), server: label, label, isReady, answers, send };
 }
 
 /** Returns only a status or an error code, because a response or an error message may quote the URL. */

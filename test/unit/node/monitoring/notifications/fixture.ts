@@ -137,7 +137,15 @@ export class AlertsFixture {
 			if (failure === null) this.last.push(...notifications.map((one) => ({ ...one, receiver: id })));
 			return failure;
 		};
-		return { kind: this.kind, id, server: 'receiver', label: 'receiver', isReady: () => true, send };
+		return {
+			kind: this.kind,
+			id,
+			server: 'receiver',
+			label: 'receiver',
+			isReady: () => true,
+			answers: async () => true,
+			send,
+		};
 	}
 }
 

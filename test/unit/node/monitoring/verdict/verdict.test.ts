@@ -472,3 +472,23 @@ test('a slot that fails for the sector size of one miner still counts for anothe
 	const states = mesh.verdicts().map(({ state }) => state);
 	assert.deepEqual(states, ['safe', 'at-risk']);
 });
+
+test('a safe verdict names the critical alarm beside it', () => {
+	const mesh = meshOf();
+	mesh.raise('a', 'block-lost', 'f01000', { reason: 'The proof was late.' });
+	assert.equal(mesh.verdict().state, 'safe');
+	assert.match(mesh.verdict().despite, /block.*f01000/i);
+});
+
+test("the mesh's own sender cannot harm a watched miner", () => {
+	const mesh = meshOf();
+	mesh.state.modeOf = () => 'watch';
+	attach(mesh, 'a', 'lotus');
+	const { id } = mesh.raise('chain', 'sender-refused', 'f01000', { reason: 'The wallet is locked.' });
+	assert.deepEqual([mesh.verdict().state, mesh.severityOf(id)], ['safe', 'warning']);
+});
+
+test('a member from which the holders are withheld cannot know', () => {
+	const mesh = meshOf(undefined, [{ ...minerWith(1000, { 0: 1 }), paths: [], lostWith: {} }]);
+	assert.equal(mesh.verdict().state, 'unknown');
+});
