@@ -38,7 +38,7 @@ export const STAGES: Stages = {
 	attached: { command: 'npm run sim -- --seeds 50 --jobs 2 --attached' },
 	gpu: { command: 'node scripts/test-gpu.ts', needs: POCL },
 	arm64: { ...tests('test/long/arm64.check.ts'), needs: ARM64 },
-	prometheus: { ...tests('test/long/prometheus.check.ts'), needs: PROMETHEUS },
+	prometheus: { ...tests('test/long/{alert-rules,prometheus}.check.ts'), needs: PROMETHEUS },
 	conformance: { command: 'node test/conformance/main.ts' },
 	'conformance-control': tests('test/conformance/control.test.ts'),
 };

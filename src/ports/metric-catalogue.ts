@@ -52,6 +52,24 @@ export const METRICS = {
 		labels: { code: 'the alarm code' },
 		help: 'Active alarms.',
 	},
+	poster_incident: {
+		kind: 'gauge',
+		unit: '1',
+		labels: {
+			id: 'as in `alerts`',
+			code: 'the alarm code of the cause',
+			severity: '`critical` or `warning`',
+			node: 'the member at fault, if it is known',
+			summary: "the alarm's title",
+		},
+		help: 'A fault of the mesh for which a receiver in [alerts] would now hold a notification.',
+	},
+	poster_incidents_known: {
+		kind: 'gauge',
+		unit: '0 or 1',
+		labels: {},
+		help: '1 while this node reports poster_incident. 0 while it syncs, is not in the roster, or fails to judge.',
+	},
 	poster_slots: {
 		kind: 'gauge',
 		unit: 'slots',
@@ -113,6 +131,24 @@ export const METRICS = {
 		unit: 'seconds',
 		labels: { miner: 'the miner address' },
 		help: "Age of the oldest rehearsal on the miner's tested path. +Inf while no whole path has passed.",
+	},
+	poster_miner_margin_seconds: {
+		kind: 'gauge',
+		unit: 'seconds',
+		labels: { miner: 'the miner address' },
+		help: "Smallest time between inclusion and close in the miner's last deadline that the mesh submitted or missed. A miss counts as 0.",
+	},
+	poster_miner_sender_balance_fil: {
+		kind: 'gauge',
+		unit: 'FIL',
+		labels: { miner: 'the miner address' },
+		help: "Balance of the miner's sender. Miners that share a sender report the same balance.",
+	},
+	poster_miner_sender_left_seconds: {
+		kind: 'gauge',
+		unit: 'seconds',
+		labels: { miner: 'the miner address' },
+		help: "Time for which the sender's balance pays at the current base fee. Absent if the miner has nothing to prove.",
 	},
 	poster_miner_state_epoch: {
 		kind: 'gauge',

@@ -76,7 +76,7 @@ test('an alarm fires and resolves in Alertmanager, both directly and through Pro
 			.map(({ status }) => status);
 	const routes = [
 		{ alertname: 'storage-unavailable', instance: 'storage-1' },
-		{ alertname: 'PosterAlarmCritical', code: 'storage-unavailable', instance: node },
+		{ alertname: 'PosterIncident', code: 'storage-unavailable', node: 'storage-1' },
 	];
 	await bench.waitFor('both fire', async () => routes.every((labels) => statuses(labels).length > 0));
 	await bench.storage('late', { 1100: [0, 1] });

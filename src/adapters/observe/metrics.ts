@@ -19,6 +19,8 @@ type Labels = Readonly<Record<string, string>>;
 export interface NodeMetrics extends Metrics {
 	/** For libraries that register metrics of their own. */
 	readonly registry: Registry;
+	/** Removes all series of a gauge. */
+	clear(name: GaugeName): void;
 	/** All metrics in the Prometheus text format. */
 	text(): Promise<string>;
 }
@@ -62,6 +64,11 @@ export class PrometheusMetrics implements NodeMetrics {
 			(config) => new Histogram({ ...config, buckets: BUCKETS_SECONDS }),
 		);
 		family.metric.observe(bounded(family, labels), seconds);
+	}
+
+	clear(name: GaugeName): void {
+		this.#gauges.get(name)?.metric.reset();
+		this.#gauges.get(name)?.series.clear();
 	}
 
 	text(): Promise<string> {

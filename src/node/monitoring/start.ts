@@ -16,6 +16,8 @@ import { type Observers, situations } from './verdict/situations.ts';
 
 export interface Monitors extends Observers {
 	readonly alerts: Pick<Alerts, 'report'>;
+	/** What a receiver is told about. Undefined while this node must not notify. */
+	readonly notifiable: () => Status | undefined;
 }
 
 export function startMonitoring(node: NotificationNeeds, observers: Observers, state: () => OwnState): Monitors {
@@ -66,7 +68,11 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 
 	node.control.routes.get('/verdicts', (context) => context.json({ verdicts: latest().verdicts }));
 	startPlanning(node, situation, latest);
-	return { ...observers, alerts };
+	const notifiable = (): Status | undefined =>
+		status?.synced && isInRoster()
+			? { ...status, incidents: alerts.report().incidents.filter(({ hasNoStake }) => !hasNoStake) }
+			: undefined;
+	return { ...observers, alerts, notifiable };
 }
 
 function fail(): never {

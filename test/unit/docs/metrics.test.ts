@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { RULE_FILES } from '../../../scripts/alert-rules.ts';
 import { metricsPage } from '../../../scripts/docs-metrics.ts';
 import { createMetrics } from '../../../src/adapters/observe/metrics.ts';
 import { METRICS, type MetricName } from '../../../src/ports/metric-catalogue.ts';
@@ -9,8 +10,8 @@ import { alarmCodes, unionOf } from './source.ts';
 
 const repository = join(import.meta.dirname, '../../..');
 const read = (file: string): string => readFileSync(join(repository, file), 'utf8');
-/** Names that Prometheus itself provides. */
-const SCRAPED = ['up', 'instance', 'job', 'le'];
+/** Names that Prometheus or its config provides. */
+const SCRAPED = ['up', 'instance', 'job', 'mesh', 'le'];
 
 function labelsOf(name: string): readonly string[] | undefined {
 	if (name in METRICS) return Object.keys(METRICS[name as MetricName].labels);
@@ -43,6 +44,17 @@ test('docs/metrics.md is up to date and lists every metric', () => {
 	assert.equal(read('docs/metrics.md'), page, 'run npm run docs');
 });
 
+test('the alert rules are up to date', () => {
+	assert.equal(Object.keys(RULE_FILES).length, 2);
+	for (const [path, text] of Object.entries(RULE_FILES)) assert.equal(read(path), text, 'run npm run docs');
+});
+
+test("the dashboard's miner variable filters every metric of a miner", () => {
+	const selectors = dashboardQueries().flatMap((query) => query.match(/\bposter_miner_\w+(\{[^}]*\})?/g) ?? []);
+	assert.ok(selectors.length > 10);
+	for (const selector of selectors) assert.match(selector, /miner=~"\$miner"/);
+});
+
 test('every metric in the catalogue is used in the source', () => {
 	const sources = globSync('src/**/*.ts', { cwd: repository })
 		.filter((file) => !file.endsWith('metric-catalogue.ts'))
@@ -72,7 +84,7 @@ test('dashboard and alert rules query only existing metrics and labels', async (
 			}
 		}
 		assert.ok(metrics > 0, query);
-		for (const [, list = ''] of query.matchAll(/\b(?:by|on) \(([^)]*)\)/g)) {
+		for (const [, list = ''] of query.matchAll(/\b(?:by|on) \(([^)]+)\)/g)) {
 			for (const label of list.split(', ')) assert.ok(known.has(label), `no label ${label}: ${query}`);
 		}
 	}

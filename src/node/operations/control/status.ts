@@ -3,6 +3,8 @@
 import type { monitorLoop } from '../../../adapters/observe/loop-delay.ts';
 import type { NodeMetrics } from '../../../adapters/observe/metrics.ts';
 import { minerAddress } from '../../../codec/address.ts';
+import { limits } from '../../../domain/limits.ts';
+import { minerIds } from '../../../domain/roster.ts';
 import { ownRoles } from '../../base/config/roles.ts';
 import { unnamedMiners } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -14,10 +16,13 @@ import type { ChainFollower } from '../../proving/chain/follower.ts';
 import type { ProofTimes } from '../../proving/prover/proof-times.ts';
 import type { NodeFacts } from './api.ts';
 import { connectionsOf } from './connections.ts';
+import { exportFunds, exportMargins, latestFunds } from './miner-metrics.ts';
+import { ScrapedAlerts } from './scraped-alerts.ts';
 import { openPosts, ViewMetrics } from './view-metrics.ts';
 import { noItems, statusReport } from './views.ts';
 
-export interface StatusParts extends Pick<Monitors, 'members' | 'health' | 'alerts' | 'modes'> {
+export interface StatusParts
+	extends Pick<Monitors, 'members' | 'health' | 'history' | 'alerts' | 'notifiable' | 'modes'> {
 	readonly metrics: NodeMetrics;
 	readonly monitorLoop: typeof monitorLoop;
 	readonly loop: Pick<Loop, 'stalledMs'>;
@@ -37,12 +42,25 @@ export async function startStatus(
 		| 'roster'
 		| 'core'
 		| 'alarms'
+		| 'values'
 		| 'times'
 		| 'control'
 		| 'tasks'
 		| 'stack'
 	>,
-	{ members, health, alerts, modes, metrics, monitorLoop, loop, proofTimes, follower }: StatusParts,
+	{
+		members,
+		health,
+		history,
+		alerts,
+		notifiable,
+		modes,
+		metrics,
+		monitorLoop,
+		loop,
+		proofTimes,
+		follower,
+	}: StatusParts,
 ): Promise<void> {
 	const { config, clock, roster, core, alarms, stack } = node;
 	const { routes, publicRoutes } = node.control;
@@ -79,9 +97,20 @@ export async function startStatus(
 	routes.get('/peers', (context) => context.json({ peers: core.view(noItems).peers }));
 	routes.get('/times', (context) => context.json({ times: node.times.all() }));
 	const gauges = new ViewMetrics(metrics, (miner) => follower?.follows(miner) ?? false);
+	const startAlerts = (): ScrapedAlerts => {
+		const started = new ScrapedAlerts(node);
+		node.tasks.every('metrics/alerts', limits.alertTickMs, () => started.update(notifiable()));
+		return started;
+	};
+	// It starts with the first scrape, so that other nodes do no work for it.
+	let scraped: ScrapedAlerts | undefined;
 	// Metrics need no token: they contain no secrets, and a scraper cannot follow a token that changes on every start.
 	publicRoutes.get('/metrics', async (context) => {
 		gauges.update(nodeView(core, alarms, openPosts), facts(), roster().version);
+		exportFunds(metrics, latestFunds(node.values));
+		exportMargins(metrics, minerIds(roster()).map(minerAddress), history.byTime());
+		scraped ??= startAlerts();
+		scraped.export(metrics);
 		return context.text(await metrics.text());
 	});
 	const { address } = config.metrics;

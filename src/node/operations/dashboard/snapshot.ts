@@ -12,15 +12,14 @@ import type { Verdict } from '../../monitoring/verdict/api.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';
 import type { ClaimRow, ClaimsReport } from '../control/api.ts';
 import { type Connections, connectionsOf } from '../control/connections.ts';
-import type { Funds } from '../recovery/funds-watch.ts';
+import type { MinerFunds } from '../control/miner-metrics.ts';
 import { type Banner, bannerOf } from './banner.ts';
 
 export interface Reports {
 	readonly claims: ClaimsReport;
 	readonly alerts: AlertsReport;
 	readonly miners: readonly MinerSummary[];
-	/** The latest figures of each miner's sender. */
-	readonly funds: readonly (Funds & { readonly miner: string })[];
+	readonly funds: readonly MinerFunds[];
 	/** The name of the replaced holder, by work id. */
 	readonly takeovers: ReadonlyMap<string, string>;
 	readonly nodes: readonly NodeRow[];

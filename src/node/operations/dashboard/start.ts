@@ -4,7 +4,6 @@ import { PosterError } from '../../../domain/errors.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
-import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
@@ -12,9 +11,8 @@ import { chooseMiner, readDeadline } from '../../monitoring/observations/sectors
 import type { Monitors } from '../../monitoring/start.ts';
 import type { Blocks } from '../blocks/start.ts';
 import type { ClaimsReport } from '../control/api.ts';
-import { FUNDS } from '../recovery/funds-watch.ts';
+import { latestFunds } from '../control/miner-metrics.ts';
 import { type DashboardOptions, serveDashboard } from './server.ts';
-import type { Reports } from './snapshot.ts';
 
 /** Returns the page's URL, unless its address cannot be bound yet. */
 export async function startDashboard(
@@ -64,9 +62,4 @@ export async function startDashboard(
 		});
 	});
 	return dashboard()?.url;
-}
-
-function latestFunds(values: SharedValues): Reports['funds'] {
-	const oldestFirst = values.list(FUNDS).sort((a, b) => a.epoch - b.epoch);
-	return [...new Map(oldestFirst.map(({ subject, value }) => [subject, { miner: subject, ...value }])).values()];
 }

@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { ALARMS } from '../../../../../src/domain/alarms.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
 import { httpReceiver, httpReceivers } from '../../../../../src/node/monitoring/notifications/receivers.ts';
@@ -60,16 +58,6 @@ test('an error or a redirect is a failure, and no message shows the secret part 
 		() => parseConfig('[alerts]\nwebhook = "hooks.example.net/hunter2"', 'config.toml'),
 		({ message }) => /alerts\.webhook.*expected a URL/.test(message) && !message.includes('hunter2'),
 	);
-});
-
-test('the Prometheus rules treat the same alarms as critical as the notifications do', () => {
-	const rules = readFileSync(new URL('../../../../../bootstrap/alerts.yaml', import.meta.url), 'utf8');
-	// Other metrics cover these, so `poster_alarms` does not count them.
-	const derived = ['deadline-at-risk', 'node-isolated'];
-	const critical = Object.keys(ALARMS).filter(
-		(code) => ALARMS[code].severity === 'critical' && !derived.includes(code),
-	);
-	assert.deepEqual(rules.match(/(?<=code[=!]~")[^"]+/g), Array(2).fill(critical.sort().join('|')));
 });
 
 test('two webhooks on one host have different labels', () => {

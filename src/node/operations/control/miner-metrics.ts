@@ -1,0 +1,38 @@
+/** The gauges of each miner's sender and margin, computed on each scrape. Every member reports the whole mesh. */
+import type { NodeMetrics } from '../../../adapters/observe/metrics.ts';
+import type { SharedValues } from '../../base/messaging/shared-values.ts';
+import type { HistoryRow } from '../../monitoring/observations/history/row.ts';
+import { FUNDS, type Funds } from '../recovery/funds-watch.ts';
+
+export type MinerFunds = Funds & { readonly miner: string };
+
+const DAY_SECONDS = 86_400;
+
+/** The latest figures of each miner's sender. */
+export function latestFunds(values: SharedValues): MinerFunds[] {
+	const oldestFirst = values.list(FUNDS).sort((a, b) => a.epoch - b.epoch);
+	return [...new Map(oldestFirst.map(({ subject, value }) => [subject, { miner: subject, ...value }])).values()];
+}
+
+export function exportFunds(metrics: NodeMetrics, funds: readonly MinerFunds[]): void {
+	metrics.clear('poster_miner_sender_balance_fil');
+	metrics.clear('poster_miner_sender_left_seconds');
+	for (const { miner, balanceFil, daysLeft } of funds) {
+		metrics.gauge('poster_miner_sender_balance_fil', Number(balanceFil), { miner });
+		if (daysLeft !== null) metrics.gauge('poster_miner_sender_left_seconds', daysLeft * DAY_SECONDS, { miner });
+	}
+}
+
+/** The history also has the rows of removed miners, which are not among `miners`. */
+export function exportMargins(metrics: NodeMetrics, miners: readonly string[], rows: readonly HistoryRow[]): void {
+	const last = new Map(miners.map((miner) => [miner, { close: -Infinity, ms: 0 }]));
+	for (const { kind, miner, close, outcome, marginMs } of rows) {
+		const [ms, known] = [outcome === 'missed' ? 0 : marginMs, last.get(miner)];
+		if (kind !== 'post' || ms === null || known === undefined || close < known.close) continue;
+		known.ms = close > known.close ? ms : Math.min(ms, known.ms);
+		known.close = close;
+	}
+	metrics.clear('poster_miner_margin_seconds');
+	for (const [miner, { close, ms }] of last)
+		if (close > -Infinity) metrics.gauge('poster_miner_margin_seconds', ms / 1000, { miner });
+}

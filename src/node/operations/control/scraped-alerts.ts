@@ -1,0 +1,59 @@
+/**
+ * Lets Prometheus page when a receiver in `[alerts]` would. The node runs its usual notifier for a receiver that only
+ * remembers what is firing, and exports that. Each node keeps its own receipts, because any node may be scraped alone.
+ */
+import type { NodeMetrics } from '../../../adapters/observe/metrics.ts';
+import type { LabelsOf } from '../../../ports/metric-catalogue.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { alikeIn } from '../../monitoring/alarms/group.ts';
+import type { MeshStatus } from '../../monitoring/alarms/mesh-alarms.ts';
+import type { Notification } from '../../monitoring/notifications/notification.ts';
+import { Notifier } from '../../monitoring/notifications/notifier.ts';
+import { Receipts } from '../../monitoring/notifications/receipts.ts';
+
+const UNSHARED = { publish: (): void => undefined, retract: (): void => undefined, list: (): never[] => [] };
+
+export class ScrapedAlerts {
+	readonly #notifier: Notifier;
+	/** By the id of the notification. */
+	readonly #firing = new Map<string, LabelsOf<'poster_incident'>>();
+	#requests = 0;
+	#isKnown = false;
+
+	constructor({ core: { self }, clock }: Needs<'core' | 'clock'>) {
+		const send = async (notifications: readonly Notification[]): Promise<null> => {
+			this.#requests++;
+			for (const notification of notifications) this.#receive(notification);
+			return null;
+		};
+		const receipts = new Receipts(UNSHARED, self, 'prometheus', () => [self]);
+		const receiver = { kind: 'alertmanager', isReady: () => true, send } as const;
+		this.#notifier = new Notifier(receiver, receipts, self, clock, () => 'warning');
+	}
+
+	/** `mesh` is undefined while this node must not notify. */
+	async update(mesh: MeshStatus | undefined): Promise<void> {
+		this.#isKnown = mesh !== undefined;
+		if (mesh === undefined) return;
+		// A tick sends at most one notification.
+		for (let before = -1; before !== this.#requests; ) {
+			before = this.#requests;
+			await this.#notifier.tick(mesh);
+		}
+	}
+
+	export(metrics: NodeMetrics): void {
+		metrics.gauge('poster_incidents_known', Number(this.#isKnown));
+		metrics.clear('poster_incident');
+		if (this.#isKnown) for (const labels of this.#firing.values()) metrics.gauge('poster_incident', 1, labels);
+	}
+
+	#receive({ status, incident, consequences = [] }: Notification): void {
+		if (status === 'resolved') this.#firing.delete(incident.id);
+		if (status === 'resolved' || this.#firing.has(incident.id)) return;
+		// Nodes can see the members of a rack go down in different orders, and must still export equal labels.
+		const alike = alikeIn({ cause: incident, consequences });
+		const { id, code, node = '', summary } = alike.reduce((a, b) => (a.id < b.id ? a : b));
+		this.#firing.set(incident.id, { id, code, severity: incident.severity, node, summary });
+	}
+}
