@@ -1,7 +1,7 @@
 /** Runs a node against real `prometheus`, `promtool` and `prometheus-alertmanager` from the PATH, all on loopback. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { createMetrics } from '../../src/adapters/observe/metrics.ts';
@@ -26,7 +26,7 @@ test('promtool accepts the rules and every metric in the catalogue', async () =>
 	execFileSync('promtool', ['check', 'rules', ...RULES]);
 });
 
-test('an alarm fires and resolves in Alertmanager, both directly and through Prometheus', async (t) => {
+test('an alarm fires and resolves in Alertmanager, both directly and through Prometheus, which also runs each Grafana query', async (t) => {
 	const miners = [{ id: 1100, deadlines: { 1: [0, 1] } }];
 	const bench = await MeshBench.start(t, miners, EPOCH_MS, { prepareKeys: prepareStandInKey });
 	const { cluster, folder } = bench;
@@ -44,7 +44,7 @@ test('an alarm fires and resolves in Alertmanager, both directly and through Pro
 		);
 	};
 	const routing = {
-		route: { receiver: 'hook', group_by: ['alertname', 'code', 'miner'], group_wait: '1s', group_interval: '1s' },
+		route: { receiver: 'hook', group_by: ['alertname', 'id', 'severity'], group_wait: '1s', group_interval: '1s' },
 		receivers: [{ name: 'hook', webhook_configs: [{ url: hook.url }] }],
 	};
 	await run(
@@ -79,6 +79,15 @@ test('an alarm fires and resolves in Alertmanager, both directly and through Pro
 		{ alertname: 'PosterIncident', code: 'storage-unavailable', node: 'storage-1' },
 	];
 	await bench.waitFor('both fire', async () => routes.every((labels) => statuses(labels).length > 0));
+	const { panels } = JSON.parse(await readFile(resolve(import.meta.dirname, '../../bootstrap/dashboard.json'), 'utf8'));
+	for (const { title, targets = [] } of panels) {
+		for (const { expr } of targets) {
+			const query = new URLSearchParams({ query: expr.replaceAll(/\$(instance|miner)/g, '.*') });
+			const { status, error, data } = await (await fetch(`http://${prometheus}/api/v1/query?${query}`)).json();
+			assert.equal(status, 'success', `${title}: ${error}`);
+			if (['Open faults', 'Verdict'].includes(title)) assert.ok(data.result.length > 0, title);
+		}
+	}
 	await bench.storage('late', { 1100: [0, 1] });
 	assert.equal((await cli('alerts', 'test', '--home', cluster.node('storage-1').home.paths.root)).code, 0);
 	await bench.waitFor('the test arrives', async () => statuses({ alertname: 'test' }).length > 0);

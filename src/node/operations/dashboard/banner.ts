@@ -1,13 +1,17 @@
 /** Sums up the miners' verdicts for the top of the page. */
 import { minersText } from '../../../domain/miner-list.ts';
 import { countOf } from '../../../domain/text.ts';
-import type { Incident } from '../../monitoring/alarms/incident.ts';
+import { groupsOf, leadOf, severityOf } from '../../monitoring/alarms/group.ts';
+import { headline, type Incident } from '../../monitoring/alarms/incident.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';
 
 export interface Banner {
 	readonly level: 'ok' | 'warning' | 'critical' | 'unknown';
 	readonly title: string;
 	readonly reason: string;
+	/** The total and the least among the miners with the worst verdict, where they are known. */
+	readonly powerBytes?: number;
+	readonly leftMs?: number;
 }
 
 const POWER = {
@@ -33,21 +37,42 @@ export function bannerOf(all: readonly Verdict[], incidents: readonly Incident[]
 	});
 	// A miner without sectors has no power that could be in doubt.
 	const verdicts = all.filter(({ cause }) => cause !== 'no-sectors');
-	const reasonOf = ({ reason }: Verdict): string => {
-		const miners = verdicts.filter((one) => one.reason === reason).map(({ miner }) => miner);
-		return all.length > 1 ? `${minersText(miners)}: ${reason}` : reason;
-	};
-	const atRisk = verdicts.find(({ state }) => state === 'at-risk');
-	if (atRisk !== undefined) return banner('critical', reasonOf(atRisk));
-	const unknown = verdicts.find(({ state }) => state === 'unknown');
-	if (unknown !== undefined) return banner('unknown', reasonOf(unknown));
+	const atRisk = verdicts.filter(({ state }) => state === 'at-risk');
+	const worst = atRisk.length > 0 ? atRisk : verdicts.filter(({ state }) => state === 'unknown');
+	if (worst.length > 0)
+		return {
+			...banner(atRisk.length > 0 ? 'critical' : 'unknown', causeOf(worst, all.length > 1)),
+			...stakesOf(worst),
+		};
 	const [first] = verdicts;
 	if (first === undefined) return { level: 'unknown', title: 'Nothing to prove', reason: 'No miner has live sectors.' };
-	const warnings = incidents.filter(({ causedBy }) => causedBy === undefined).length;
+	const groups = groupsOf(incidents);
+	const critical = groups.find((group) => severityOf(group) === 'critical');
+	const despite = verdicts.find((one) => one.despite)?.despite ?? (critical && headline(leadOf(critical)));
+	if (despite !== undefined) {
+		const reason = `${despite}. This does not threaten the next deadline.`;
+		return { level: 'warning', title: `${titles.ok}, but an alarm is critical`, reason };
+	}
+	const warnings = groups.length;
 	if (warnings > 0) {
 		const reason = `${countOf(warnings, 'warning')} ${warnings === 1 ? 'needs' : 'need'} your attention.`;
 		return banner('warning', reason);
 	}
 	const isAlike = verdicts.every(({ reason }) => reason === first.reason);
 	return banner('ok', isAlike ? first.reason : 'Every miner has a tested path.');
+}
+
+/** The reason of the miner that has the least time left. */
+function causeOf(verdicts: readonly Verdict[], isFleet: boolean): string {
+	const { reason } = verdicts.reduce((a, b) => ((b.leftMs ?? Infinity) < (a.leftMs ?? Infinity) ? b : a));
+	const { same = [], other } = Object.groupBy(verdicts, (one) => (one.reason === reason ? 'same' : 'other'));
+	const names = (group: readonly Verdict[]): string => minersText(group.map(({ miner }) => miner));
+	const rest = other === undefined ? '' : ` Another cause affects ${names(other)}.`;
+	return isFleet ? `${reason} This affects ${names(same)}.${rest}` : reason;
+}
+
+function stakesOf(verdicts: readonly Verdict[]): Pick<Banner, 'powerBytes' | 'leftMs'> {
+	const powerBytes = verdicts.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
+	const leftMs = Math.min(...verdicts.flatMap((one) => one.leftMs ?? []));
+	return { ...(powerBytes > 0 && { powerBytes }), ...(leftMs < Infinity && { leftMs }) };
 }

@@ -1,7 +1,8 @@
 /** The data behind the dashboard. */
 import { limits } from '../../../domain/limits.ts';
-import { fixOf, groupsOf, severityOf } from '../../monitoring/alarms/group.ts';
-import type { Incident } from '../../monitoring/alarms/incident.ts';
+import { isLoss } from '../../monitoring/alarms/faults.ts';
+import { fixOf, type Group, groupsOf, leadOf, severityOf } from '../../monitoring/alarms/group.ts';
+import { headline, type Incident } from '../../monitoring/alarms/incident.ts';
 import type { AlertsReport } from '../../monitoring/notifications/alerts.ts';
 import { consequenceGroups, consequenceText, omittedLines } from '../../monitoring/notifications/notification.ts';
 import type { Member } from '../../monitoring/observations/members/members.ts';
@@ -38,8 +39,9 @@ export interface PartitionBar
 	readonly skipped: number;
 }
 
-/** A cause, with the severity and the fix of its whole group. */
+/** A cause, with the title, the severity and the fix of its whole group. */
 export interface Fault extends Incident {
+	readonly title: string;
 	readonly consequences: number;
 	readonly consequenceLines: readonly string[];
 }
@@ -67,6 +69,8 @@ export interface Snapshot
 	/** The first paths. `api/paths` has all of them. */
 	readonly paths: readonly FleetPath[];
 	readonly pathCount: number;
+	/** Those that are unavailable, or on a node that is down. */
+	readonly brokenPaths: number;
 	readonly partitions: readonly PartitionBar[];
 }
 
@@ -75,7 +79,9 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 	const { node, network, epoch, epochMs } = claims;
 	const { incidents, notifiers, verdicts } = alerts;
 	const groups = groupsOf(incidents);
-	const paths = fleetPaths(miners);
+	const down = new Set(nodes.flatMap(({ name, state }) => (state === 'down' ? name : [])));
+	const isBroken = (path: FleetPath): number => Number(path.problem !== null || down.has(path.node));
+	const paths = fleetPaths(miners).sort((a, b) => isBroken(b) - isBroken(a));
 	return {
 		node,
 		network,
@@ -92,13 +98,7 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 			};
 		}),
 		funds,
-		incidents: groups.map((group) => ({
-			...group.cause,
-			severity: severityOf(group),
-			fix: fixOf(group),
-			consequences: group.consequences.length,
-			consequenceLines: consequenceGroups(group.consequences).map(consequenceText),
-		})),
+		incidents: groups.map(faultOf),
 		omitted: omittedLines(incidents),
 		notifiers,
 		miners: miners.map((miner) => ({
@@ -109,10 +109,25 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 		})),
 		paths: paths.slice(0, limits.dashboardPaths),
 		pathCount: paths.length,
+		brokenPaths: paths.filter(isBroken).length,
 		nodes,
 		modes,
 		...connectionsOf(members, incidents),
 		partitions: claims.claims.map((row) => barOf(row, takeovers.get(row.work) ?? null)),
+	};
+}
+
+function faultOf(group: Group): Fault {
+	const lead = leadOf(group);
+	// A shared title already names the members.
+	const listed = group.consequences.filter((one) => lead.title === undefined || one.code !== lead.code || isLoss(one));
+	return {
+		...lead,
+		title: headline(lead),
+		severity: severityOf(group),
+		fix: fixOf(group),
+		consequences: listed.length,
+		consequenceLines: consequenceGroups(listed).map(consequenceText),
 	};
 }
 

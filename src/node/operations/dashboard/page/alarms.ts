@@ -22,15 +22,11 @@ function row(incident: Fault, wallMs: number): VNode {
 	return html`<li key=${id} class="alarm">
 		${tag(severity, severity)}
 		<div>
-			<h3>${headline(incident)} ${silence && tag('unknown', silence)}</h3>
+			<h3>${incident.title} ${silence && tag('unknown', silence)} ${incident.hasNoStake && tag('unknown', 'no power at stake')}</h3>
 			<p class="muted">${withCode(detail)}</p>
 			<p><b>Fix:</b> ${withCode(fix)}</p>
 			${consequences > 0 && list}
 		</div>
 		<small>${code} · ${duration(wallMs - sinceWallMs)}<br />reported by ${nodes.length > 2 ? count(nodes.length, 'node') : nodes.join(', ')}</small>
 	</li>`;
-}
-
-function headline({ summary, subject, scope, nodes }: Fault): string {
-	return `${summary}: ${subject}${scope === 'node' && nodes[0] !== subject ? ` on ${nodes[0]}` : ''}`;
 }

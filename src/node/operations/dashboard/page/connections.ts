@@ -4,13 +4,16 @@ import type { VNode } from 'preact';
 import type { Connection } from '../../control/connections.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { count, duration } from './format.ts';
-import { card, table, tag, useFirst } from './parts.ts';
+import { card, table, tag, tally, useFolded } from './parts.ts';
 
 const CALLERS = { lotus: 'lotus-miner', curio: 'Curio', damocles: 'Damocles' };
 
+export const isFailing = ({ state }: Connection): boolean => state !== 'ready';
+const stateText = ({ state }: Connection): string => state.replace('-', ' ');
+
 export function Adapters({ adapters, wallMs }: Snapshot): VNode | null {
-	const [shown, more] = useFirst(failingFirst(adapters), 8);
-	if (shown.length === 0) return null;
+	const [shown, more] = useFolded(failingFirst(adapters), isFailing);
+	if (adapters.length === 0) return null;
 	const rows = table('Adapter table', shown, {
 		Node: ({ node }) => html`<b>${node}</b>`,
 		State: stateTag,
@@ -22,22 +25,22 @@ export function Adapters({ adapters, wallMs }: Snapshot): VNode | null {
 		'Last request': ({ lastRequestWallMs: last }) =>
 			last === null ? 'none since the start' : `${duration(wallMs - last)} ago`,
 	});
-	return card('Adapters', null, [rows, more]);
+	return card('Adapters', tally(adapters.map(stateText)), [rows, more]);
 }
 
 export function FullNodes({ fullNodes }: Snapshot): VNode | null {
-	const [shown, more] = useFirst(failingFirst(fullNodes), 8);
-	if (shown.length === 0) return null;
+	const [shown, more] = useFolded(failingFirst(fullNodes), isFailing);
+	if (fullNodes.length === 0) return null;
 	const rows = table('Full node table', shown, {
 		Node: ({ node }) => html`<b>${node}</b>`,
 		State: stateTag,
 		URL: ({ url }) => url,
 	});
-	return card('Full nodes', null, [rows, more]);
+	return card('Full nodes', tally(fullNodes.map(stateText)), [rows, more]);
 }
 
 function failingFirst<Row extends Connection>(rows: readonly Row[]): Row[] {
-	return rows.toSorted((a, b) => Number(a.state === 'ready') - Number(b.state === 'ready'));
+	return rows.toSorted((a, b) => Number(isFailing(b)) - Number(isFailing(a)));
 }
 
 function stateTag({ state, alarm }: Connection): VNode {

@@ -8,8 +8,8 @@ import type { Snapshot } from '../snapshot.ts';
 import { legend, Timeline } from './deadlines.ts';
 import { duration, number, size } from './format.ts';
 import { copies, pathTable } from './machines.ts';
-import { daysText, minerFacts, type ShownVerdict, verdictTag } from './miners.ts';
-import { card, empty, tag, useFirst } from './parts.ts';
+import { daysText, minerFacts, type ShownVerdict, stateText, verdictTag } from './miners.ts';
+import { card, cell, empty, tag, tally, useFirst, useFolded } from './parts.ts';
 import { usePoll } from './poll.ts';
 
 interface Row {
@@ -64,7 +64,7 @@ export function Fleet(snapshot: Snapshot): VNode | null {
 	const sorted = rowsOf(snapshot).sort(
 		(a, b) => compare(order.by, order.sign, a, b) || compare('Time left', 1, a, b) || compare('Miner', 1, a, b),
 	);
-	const [shown, more] = useFirst(sorted, 50);
+	const [shown, more] = useFolded(sorted, ({ verdict }) => needsAttention(verdict) || verdict.miner === opened);
 	if (sorted.length < 2) return null;
 	const columns = Object.entries(COLUMNS) as [Title, Column][];
 	const heads = columns.map(([by, { isDescending }]) => {
@@ -77,7 +77,7 @@ export function Fleet(snapshot: Snapshot): VNode | null {
 		const isOpen = miner === opened;
 		const line = html`<tr key=${miner}>
 			<td><button class="plain" aria-expanded=${isOpen} onClick=${() => open(isOpen ? null : miner)}>${miner}</button></td>
-			${columns.slice(1).map(([, { cell }]) => html`<td>${cell(row) ?? '–'}</td>`)}
+			${columns.slice(1).map(([title, column]) => cell(title, column.cell(row)))}
 		</tr>`;
 		return isOpen
 			? [line, html`<tr key="detail"><td colspan=${columns.length}>${detail(row, snapshot)}</td></tr>`]
@@ -86,7 +86,11 @@ export function Fleet(snapshot: Snapshot): VNode | null {
 	const table = html`<div class="scroll fleet" tabindex="0" role="group" aria-label="Fleet table"><table>
 		<thead><tr>${heads}</tr></thead><tbody>${rows}</tbody>
 	</table></div>`;
-	return card('Miners', 'Click a title to sort, or a miner for its deadlines and storage', [table, more]);
+	return card('Miners', tally(sorted.map(({ verdict }) => stateText(verdict))), [rows.length > 0 && table, more]);
+}
+
+function needsAttention({ state, cause, alarms }: ShownVerdict): boolean {
+	return alarms > 0 || (state !== 'safe' && cause !== 'no-sectors');
 }
 
 function rowsOf({ verdicts, miners, modes, funds, epoch, epochMs }: Snapshot): Row[] {
@@ -110,18 +114,17 @@ function compare(title: Title, sign: number, a: Row, b: Row): number {
 }
 
 function detail({ verdict, summary }: Row, snapshot: Snapshot): VNode {
-	const { epoch, epochMs } = snapshot;
 	return html`<section class="opened" aria-label=${verdict.miner}>
 		${minerFacts(verdict, snapshot)}
-		${summary && html`<${Sectors} key=${summary.minerId} ...${{ id: summary.minerId, epoch, epochMs }} />`}
+		${summary && html`<${Sectors} key=${summary.minerId} id=${summary.minerId} ...${snapshot} />`}
 	</section>`;
 }
 
-function Sectors({ id, epoch, epochMs }: { id: number; epoch: number; epochMs: number }): VNode {
+function Sectors({ id, epoch, epochMs, nodes }: Snapshot & { id: number }): VNode {
 	const { state, data: miner } = usePoll<MinerSummary & { paths: readonly FleetPath[] }>(`api/miner/${id}`, REFRESH_MS);
 	const [paths, more] = useFirst<FleetPath>(miner?.paths ?? [], 4);
 	if (miner === undefined) return empty(state === 'loading' ? 'Loading.' : 'The node does not answer.');
 	return html`<${Timeline} ...${{ miner, epoch, epochMs }} />
 		<div class="aside">${legend()}</div>
-		${copies([miner])}${paths.length > 0 && pathTable(paths, [miner])}${more}`;
+		${copies([miner])}${pathTable(paths, [miner], nodes)}${more}`;
 }

@@ -6,6 +6,8 @@ export const count = (value: number, noun: string): string => `${number(value)} 
 export const sum = <T>(items: readonly T[], of: (item: T) => number): number =>
 	items.reduce((all, item) => all + of(item), 0);
 
+export const utc = (wallMs: number): string => `${new Date(wallMs).toISOString().slice(0, 16).replace('T', ' ')} UTC`;
+
 export function size(bytes: number): string {
 	const power = Math.floor(Math.log2(Math.max(1, bytes)) / 10);
 	return `${number(bytes / 1024 ** power)} ${['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB', 'EiB'][power]}`;

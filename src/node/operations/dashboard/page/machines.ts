@@ -6,17 +6,15 @@ import type { MinerSummary } from '../../../monitoring/observations/sectors/api.
 import type { FleetPath } from '../../../monitoring/observations/sectors/fleet-paths.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { count, duration, number, size, sum } from './format.ts';
-import { card, empty, moreButton, table, tag, useFirst } from './parts.ts';
+import { card, empty, folded, moreButton, table, tag, tally, useFolded } from './parts.ts';
 import { usePoll } from './poll.ts';
 
 const PATHS_REFRESH_MS = 10_000;
 const TONES = { up: 'ok', draining: 'warning', down: 'critical' };
 
 export function Nodes({ nodes, notifiers }: Snapshot): VNode {
-	const [shown, more] = useFirst(
-		nodes.toSorted((a, b) => Number(a.state === 'up') - Number(b.state === 'up')),
-		12,
-	);
+	const sorted = nodes.toSorted((a, b) => Number(a.state === 'up') - Number(b.state === 'up'));
+	const [shown, more] = useFolded(sorted, ({ state }) => state !== 'up');
 	const rows = table('Node table', shown, {
 		Node: ({ name }) => html`<b>${name}</b>`,
 		State: ({ state }) => tag(TONES[state], state),
@@ -38,32 +36,52 @@ export function Nodes({ nodes, notifiers }: Snapshot): VNode {
 		notifiers.length === 0
 			? 'No node sends notifications. Set up [alerts] in config.toml.'
 			: `Notifications are set up on ${count(notifiers.length, 'node')}`;
-	return card('Nodes', alerts, [rows, more]);
+	return card(
+		'Nodes',
+		[tally(sorted.map(({ state }) => state)), alerts].map((text) => html`<span>${text}</span>`),
+		[rows, more],
+	);
 }
 
-export function Storage({ miners, paths, pathCount }: Snapshot): VNode | null {
+type Mesh = Pick<Snapshot, 'miners' | 'nodes'>;
+
+/** Undefined while the path can be read. */
+function faultOf({ node, problem }: FleetPath, nodes: Snapshot['nodes']): string | undefined {
+	if (nodes.some(({ name, state }) => name === node && state === 'down')) return 'node down';
+	return problem === null ? undefined : 'unavailable';
+}
+
+export function Storage({ miners, nodes, paths, pathCount, brokenPaths }: Snapshot): VNode | null {
 	const [isOpen, setOpen] = useState(false);
 	if (miners.length === 0) return null;
-	const rows = isOpen ? html`<${AllPaths} first=${paths} miners=${miners} />` : pathTable(paths, miners);
-	return card('Storage coverage', null, [
+	const first = folded(paths, (path) => faultOf(path, nodes) !== undefined, pathCount);
+	const readable = `${pathCount - brokenPaths} of ${count(pathCount, 'path')} readable`;
+	const rows = isOpen ? html`<${AllPaths} ...${{ first, miners, nodes }} />` : pathTable(first, miners, nodes);
+	return card('Storage coverage', readable, [
 		copies(miners),
 		pathCount === 0 ? empty('No storage node reports a path with sectors.') : rows,
-		pathCount > paths.length && moreButton(pathCount, isOpen, setOpen),
+		pathCount > first.length && moreButton(pathCount, isOpen, setOpen),
 	]);
 }
 
-function AllPaths({ first, miners }: { first: readonly FleetPath[]; miners: readonly MinerSummary[] }): VNode {
-	return pathTable(usePoll<FleetPath[]>('api/paths', PATHS_REFRESH_MS).data ?? first, miners);
+function AllPaths({ first, miners, nodes }: Mesh & { first: readonly FleetPath[] }): VNode | null {
+	const all = usePoll<FleetPath[]>('api/paths', PATHS_REFRESH_MS).data ?? first;
+	const brokenFirst = all.toSorted((a, b) => Number(!faultOf(a, nodes)) - Number(!faultOf(b, nodes)));
+	return pathTable(brokenFirst, miners, nodes);
 }
 
-export function pathTable(paths: readonly FleetPath[], miners: readonly MinerSummary[]): VNode {
+export function pathTable(
+	paths: readonly FleetPath[],
+	miners: readonly MinerSummary[],
+	nodes: Mesh['nodes'],
+): VNode | null {
 	return table('Storage paths', paths, {
 		Node: ({ node }) => html`<b>${node}</b>`,
-		State: ({ problem }) => (problem === null ? tag('ok', 'readable') : tag('critical', 'unavailable')),
+		State: (path) => tag(faultOf(path, nodes) ? 'critical' : 'ok', faultOf(path, nodes) ?? 'readable'),
 		Miners: (path) => (path.miners.length > 2 ? count(path.miners.length, 'miner') : path.miners.join(', ') || null),
 		Path: ({ path }) => path,
 		Sectors: ({ sectors }) => number(sectors),
-		'Read time': ({ speed }) => speed && `${number(speed.readMs)} ms`,
+		'Read time': (path) => (path.speed && !faultOf(path, nodes) ? `${number(path.speed.readMs)} ms` : null),
 		'Lost if the node fails': ({ node }) =>
 			number(sum(miners, ({ lostWith }) => (Object.hasOwn(lostWith, node) ? (lostWith[node] ?? 0) : 0))),
 	});

@@ -6,10 +6,10 @@ import type { Banner } from '../banner.ts';
 import type { Snapshot } from '../snapshot.ts';
 import { Alarms } from './alarms.ts';
 import { Blocks } from './blocks.ts';
-import { Adapters, FullNodes } from './connections.ts';
+import { Adapters, FullNodes, isFailing } from './connections.ts';
 import { Deadlines } from './deadlines.ts';
 import { Fleet } from './fleet.ts';
-import { number } from './format.ts';
+import { number, utc } from './format.ts';
 import { Nodes, Storage } from './machines.ts';
 import { Miners } from './miners.ts';
 import { Overview } from './overview.ts';
@@ -37,9 +37,20 @@ function Page(): VNode {
 		</header>
 		<main class=${isLive ? '' : 'stale'}>
 			<${Overview} verdict=${verdict} snapshot=${isLive ? data : undefined} />
-			${data && [Miners, Alarms, Fleet, Adapters, Deadlines, Partitions, Nodes, FullNodes, Storage].map((Section) => html`<${Section} ...${data} />`)}
+			${data && sectionsOf(data).map((Section) => html`<${Section} key=${Section.name} ...${data} />`)}
 			${data && html`<${Plots} theme=${theme} /><${Blocks} theme=${theme} />`}
 		</main>`;
+}
+
+/** The alarms come first, and then the sections that show something broken. */
+function sectionsOf({ nodes, brokenPaths, fullNodes, adapters }: Snapshot): ((snapshot: Snapshot) => VNode | null)[] {
+	const broken = [
+		nodes.some(({ state }) => state === 'down') ? Nodes : [],
+		brokenPaths > 0 ? Storage : [],
+		fullNodes.some(isFailing) ? FullNodes : [],
+		adapters.some(isFailing) ? Adapters : [],
+	].flat();
+	return [...new Set([Alarms, ...broken, Miners, Fleet, Adapters, Deadlines, Partitions, Nodes, FullNodes, Storage])];
 }
 
 function currentVerdict({ state, data }: Polled<Snapshot>): Banner {
@@ -49,7 +60,7 @@ function currentVerdict({ state, data }: Polled<Snapshot>): Banner {
 		const reason = 'Run `poster-node dashboard` on the node and open the whole URL, including the part after #.';
 		return { level: 'unknown', title: 'This link has no valid token', reason };
 	}
-	const age = data === undefined ? '' : ` The data below is from ${new Date(data.wallMs).toLocaleString()}.`;
+	const age = data === undefined ? '' : ` The data below is from ${utc(data.wallMs)}.`;
 	const reason = `Check the node and your tunnel, or open another node's dashboard. This page keeps retrying.${age}`;
 	return { level: 'warning', title: `Disconnected from ${data?.node ?? 'the node'}`, reason };
 }

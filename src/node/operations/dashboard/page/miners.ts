@@ -22,8 +22,12 @@ export function Miners(snapshot: Snapshot): VNode | null {
 	return only === undefined || others.length > 0 ? null : card('Miners', null, minerFacts(only, snapshot));
 }
 
-export function verdictTag({ state, requestsOnly }: ShownVerdict): VNode {
-	return tag(TONES[state], state === 'safe' && requestsOnly ? 'ready' : state.replace('-', ' '));
+export function stateText({ state, requestsOnly }: ShownVerdict): string {
+	return state === 'safe' && requestsOnly ? 'ready' : state.replace('-', ' ');
+}
+
+export function verdictTag(verdict: ShownVerdict): ComponentChildren {
+	return [tag(TONES[verdict.state], stateText(verdict)), verdict.despite && [' ', tag('critical', 'critical alarm')]];
 }
 
 export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdict: banner }: Snapshot): VNode {
@@ -41,6 +45,7 @@ export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdic
 		<div>
 			${stakes.length > 0 && html`<p><b>${stakes.join(', ')}</b></p>`}
 			${reason !== banner.reason && html`<p>${withCode(reason)}</p>`}
+			${verdict.despite && html`<p>${verdict.despite}. This does not threaten the next deadline.</p>`}
 			${state === 'unknown' && advice !== null && html`<p class="muted">${withCode(advice)}</p>`}
 			${evidenceAgeMs !== null && html`<p class="muted">The oldest evidence is ${duration(evidenceAgeMs)} old.</p>`}
 		</div>

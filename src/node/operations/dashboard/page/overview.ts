@@ -18,7 +18,7 @@ export function Overview({ verdict, snapshot }: { verdict: Banner; snapshot: Sna
 	</section>`;
 }
 
-function figures({ miners, nodes, adapters, verdicts, epoch, epochMs, wallMs }: Snapshot): VNode {
+function figures({ verdict, miners, nodes, adapters, verdicts, epoch, epochMs, wallMs }: Snapshot): VNode {
 	const [next] = miners
 		.flatMap(({ miner, next }) => (next === null ? [] : { miner, ...next }))
 		.sort((a, b) => a.close - b.close);
@@ -44,8 +44,12 @@ function figures({ miners, nodes, adapters, verdicts, epoch, epochMs, wallMs }: 
 			next && `${next.miner} deadline ${next.deadline}`,
 		),
 	];
+	const usual = miners.length === 0 && verdicts.some(({ requestsOnly }) => requestsOnly) ? ofRequests : ofChain;
+	const { level, powerBytes, leftMs } = verdict;
+	const stake = level === 'critical' ? 'Power at risk' : 'Power in doubt';
 	return html`<dl>
-		${miners.length === 0 && verdicts.some(({ requestsOnly }) => requestsOnly) ? ofRequests : ofChain}
+		${powerBytes === undefined ? usual[0] : figure(stake, size(powerBytes), miners.length === 0 ? '' : `of ${power} raw`)}
+		${leftMs === undefined ? usual[1] : figure('Time left', duration(leftMs), 'to repair it')}
 		${figure('Nodes up', `${up.length} of ${nodes.length}`, slots)}
 	</dl>`;
 }

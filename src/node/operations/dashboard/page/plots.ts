@@ -1,16 +1,14 @@
 /** Margin and gas over time. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import { useEffect, useRef, useState } from 'preact/hooks';
-import uPlot from 'uplot';
+import type uPlot from 'uplot';
 import type { Trend, TrendPoint } from '../trend.ts';
+import { chart, useDays } from './chart.ts';
 import { duration, number } from './format.ts';
 import { card, empty } from './parts.ts';
 import { usePoll } from './poll.ts';
 
 const REFRESH_MS = 5_000;
-const HEIGHT = 190;
-const RANGES = { 1: '24 hours', 7: '7 days', 90: '90 days' };
 const COMPACT = new Intl.NumberFormat('en', { notation: 'compact', maximumSignificantDigits: 3 });
 
 interface Measure {
@@ -39,11 +37,8 @@ const MEASURES: readonly Measure[] = [
 ];
 
 export function Plots({ theme }: { theme: string }): VNode {
-	const [days, setDays] = useState('7');
+	const [days, ranges] = useDays();
 	const { data } = usePoll<Trend>(`api/trend/${days}`, REFRESH_MS);
-	const ranges = Object.entries(RANGES).map(
-		([range, label]) => html`<button aria-pressed=${range === days} onClick=${() => setDays(range)}>${label}</button>`,
-	);
 	if (data === undefined) return card('History', ranges, empty('Loading the history.'));
 	const { totals, feeFil, points } = data;
 	if (points.length === 0) return card('History', ranges, empty('No proof of this mesh has landed in this period.'));
@@ -51,58 +46,28 @@ export function Plots({ theme }: { theme: string }): VNode {
 		'History',
 		ranges,
 		html`<p class="muted">${number(totals.landed + totals.posted)} on chain · ${number(totals.missed)} missed · ${COMPACT.format(feeFil)} FIL in fees</p>
-		<div class="plots">${MEASURES.map((measure) => html`<${Plot} ...${{ measure, points, theme }} />`)}</div>`,
+		<div class="plots">${MEASURES.map((measure) => plot(measure, points, theme))}</div>`,
 	);
 }
 
-function Plot({ measure, points, theme }: { measure: Measure; points: readonly TrendPoint[]; theme: string }): VNode {
-	const box = useRef<HTMLDivElement>(null);
-	const values = points.map(measure.value);
-	useEffect(() => {
-		const element = box.current as HTMLDivElement;
-		const plot = new uPlot(optionsOf(measure, element), [points.map(({ wallMs }) => wallMs / 1000), values], element);
-		const observer = new ResizeObserver(() => plot.setSize({ width: element.clientWidth, height: HEIGHT }));
-		observer.observe(element);
-		return () => {
-			observer.disconnect();
-			plot.destroy();
-		};
-	}, [JSON.stringify(points), theme]);
-	const known = values.filter((value) => value !== null);
+function plot({ title, label, value, format, axis }: Measure, points: readonly TrendPoint[], theme: string): VNode {
+	const values = points.map(value);
+	const known = values.filter((one) => one !== null);
 	const range =
-		known.length === 0
-			? 'no data'
-			: [...new Set([Math.min(...known), Math.max(...known)].map(measure.format))].join(' to ');
-	return html`<div><h3>${measure.title} <small>${range}</small></h3><div class="plot" ref=${box} aria-hidden="true" /></div>`;
-}
-
-function optionsOf({ label, format, axis }: Measure, element: HTMLElement): uPlot.Options {
-	// A canvas cannot use CSS variables, so `.plot` resolves them into these properties.
-	const { color, borderTopColor, accentColor } = getComputedStyle(element);
-	const style = { stroke: color, grid: { stroke: borderTopColor, width: 1 }, ticks: { show: false }, gap: 10 };
-	return {
-		width: element.clientWidth,
-		height: HEIGHT,
-		padding: [10, 32, 0, 0],
-		cursor: { y: false, drag: { x: false } },
-		scales: {
-			x: { range: (plot) => [(plot.data[0][0] ?? 0) - 120, (plot.data[0].at(-1) ?? 0) + 120] },
-			y: { range: (_plot, _min, max) => [0, Math.max(1000, max * 1.15)] },
-		},
-		axes: [
-			{ ...style, grid: { show: false }, space: 70 },
-			{ ...style, ...axis, size: 64, values: (_plot, ticks) => ticks.map(format) },
-		],
-		series: [
-			{},
-			{
-				label,
-				stroke: accentColor,
-				width: 1.5,
-				spanGaps: true,
-				points: { show: (plot) => plot.data[0].length < 60, fill: accentColor },
-				value: (_plot, value) => (value === null ? '--' : format(value)),
-			},
-		],
+		known.length === 0 ? 'no data' : [...new Set([Math.min(...known), Math.max(...known)].map(format))].join(' to ');
+	const seriesIn = (element: HTMLElement): uPlot.Series[] => {
+		const stroke = getComputedStyle(element).accentColor;
+		const dots = { show: points.length < 60, fill: stroke };
+		const legend = (_plot: uPlot, one: number | null): string => (one === null ? '--' : format(one));
+		return [{ label, stroke, width: 1.5, spanGaps: true, points: dots, value: legend }];
 	};
+	const drawn = chart({
+		data: [points.map(({ wallMs }) => wallMs / 1000), values],
+		theme,
+		padSeconds: 120,
+		minTop: 1000,
+		axis: { ...axis, values: (_plot, ticks) => ticks.map(format) },
+		seriesIn,
+	});
+	return html`<div><h3>${title} <small>${range}</small></h3>${drawn}</div>`;
 }

@@ -36,6 +36,32 @@ test('the banner shows the worst verdict, and a miner without sectors casts no d
 	for (const verdicts of [[], [unknown('no-sectors')]]) assert.equal(level(verdicts), 'unknown');
 });
 
+test('the banner has the most urgent cause, and the power and the time of all miners in that state', () => {
+	const verdict = (miner, state, reason, powerBytes, leftMs) => ({ miner, state, reason, powerBytes, leftMs });
+	const split = verdict('f04', 'unknown', 'A split.', 800, 1);
+	const atRisk = [
+		verdict('f01', 'at-risk', 'Debt.', null, null),
+		verdict('f02', 'at-risk', 'A disk.', 100, 9),
+		verdict('f03', 'at-risk', 'A disk.', 200, 5),
+	];
+	assert.partialDeepStrictEqual(bannerOf([split, ...atRisk], []), {
+		reason: 'A disk. This affects f02 and f03. Another cause affects f01.',
+		powerBytes: 300,
+		leftMs: 5,
+	});
+	assert.partialDeepStrictEqual(bannerOf([split], []), { level: 'unknown', powerBytes: 800, leftMs: 1 });
+	assert.deepEqual(Object.keys(bannerOf(atRisk.slice(0, 1), [])), ['level', 'title', 'reason']);
+});
+
+test('a safe banner names a critical alarm, and does not call it a warning', () => {
+	const lost = { id: 'a', severity: 'critical', summary: 'A block was lost', subject: 'f01', scope: 'mesh' };
+	for (const verdict of [{ state: 'safe', despite: 'A block was lost: f01' }, { state: 'safe' }]) {
+		const { title, reason } = bannerOf([verdict], [lost]);
+		assert.match(title, /critical/);
+		assert.match(reason, /^A block was lost: f01\./);
+	}
+});
+
 test('without a chain node the headline makes no claim about power', () => {
 	for (const [state, incidents] of [
 		['safe', []],
