@@ -155,7 +155,7 @@ export async function serveFakeControl(
 		version: '0.0.0',
 		clock: source.clock,
 		log,
-		metrics: { gauge: ignore, text: async () => 'poster_x 1\n' },
+		metrics: { gauge: ignore, clear: ignore, text: async () => 'poster_x 1\n' },
 		mesh: source,
 		keeper: source,
 		roster,
@@ -163,6 +163,7 @@ export async function serveFakeControl(
 		hub: { subscribe: () => ignore },
 		alarms: { list: () => [] },
 		tasks: { every: ignore, onChange: ignore, guard: ignore },
+		values: { list: () => [] },
 		times: { all: () => ({}) },
 		queries: { handle: ignore },
 		operator: { handle: ignore, nextVersion: () => 1, submit: async () => ({ applied: [], unreached: [] }) },
@@ -172,7 +173,7 @@ export async function serveFakeControl(
 	const monitors = {
 		members: { list: () => [] },
 		health: { summaries: () => [] },
-		history: { get: ignore },
+		history: { get: ignore, byTime: () => [] },
 		alerts: { report: () => ({ incidents: [], verdicts: [] }) },
 		modes: { rows: () => [] },
 	};
