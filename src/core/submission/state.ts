@@ -11,7 +11,7 @@ import type { MembershipState } from '../membership/index.ts';
 import type { ProofsState } from '../proofs/index.ts';
 import { type Runtime, SortedMap, type StatementOf } from '../runtime/index.ts';
 import type { FailedAttempts, SectorsState } from '../sectors/index.ts';
-import type { Check, MessageStatus } from './status.ts';
+import type { CheckProgress, MessageStatus } from './status.ts';
 
 export interface Recovery {
 	readonly item: RecoveryItem;
@@ -40,9 +40,9 @@ export interface Message {
 	/** Signed here in a previous run and possibly unknown to everyone else (withheld.ts). */
 	withheld: boolean;
 	status: MessageStatus;
-	signatureCheck: Check;
+	signatureCheck: CheckProgress;
 	/** Passed from the start if the message carries no proof. */
-	proofCheck: Check;
+	proofCheck: CheckProgress;
 	/** When a check may be repeated after the verifier was unavailable. */
 	retryAt: number;
 	/** When this node first saw the message; -1 until an epoch is known. */
@@ -115,8 +115,8 @@ export interface Progress {
 	readonly skipChecks: SkipChecks;
 	/** A proof without the recovering sectors (fallback.ts). */
 	fallback: Proof | null;
-	/** The last estimated gas limit of the proof with them. */
-	verifiedGas: number | null;
+	/** The full node's last gas estimates, newest first (gas.ts). */
+	estimates: readonly { readonly skipped: Bitfield; readonly gasLimit: number }[];
 	/** The lowest base fee since the challenge (holds.ts). */
 	lowestBaseFee: bigint | null;
 	/** The newest message that a submitter published from another address than the roster's (sender-change.ts). */
@@ -176,7 +176,7 @@ function createProgress(): Progress {
 		reason: 'no-result',
 		skipChecks: { open: null, attempts: new SortedMap() },
 		fallback: null,
-		verifiedGas: null,
+		estimates: [],
 		lowestBaseFee: null,
 		otherSender: null,
 		watched: false,
