@@ -39,7 +39,7 @@ function figures({ verdict, miners, nodes, adapters, verdicts, epoch, epochMs, w
 	const ofChain = [
 		miners.length === 0 ? figure('Raw power') : figure('Raw power', power, sectors),
 		figure(
-			'Next proof due in',
+			'Next proof in',
 			next && duration((next.close - epoch) * epochMs),
 			next && `${next.miner} deadline ${next.deadline}`,
 		),
