@@ -78,7 +78,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		...host,
 		home: { paths: homePaths(home) },
 		config,
-		settings: { current: config },
+		settings: { current: config, follow: ignore },
 		metrics: createMetrics(),
 		clock,
 		log,
