@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { EXIT, exitCodeOf } from '../../../src/cli/exit.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
-import { DOUBTS } from '../../../src/node/monitoring/verdict/path/checks.ts';
+import { DOUBTS } from '../../../src/node/monitoring/verdict/path/evidence.ts';
 import { RELEASES } from '../../support/release.ts';
 import { alarmCodes, literalsIn, sourceOf, unionOf } from './source.ts';
 
