@@ -1,5 +1,6 @@
 /** What the operator reads for each alarm. No code reads these texts back. */
-import type { Code, Diagnosis, Facts } from './alarms.ts';
+import type { Alarm, Code, Diagnosis, Facts } from './alarms.ts';
+import { adviceOf, type Setup, type Step } from './setup.ts';
 import { shellCommand } from './shell.ts';
 import { coarseDuration, countOf } from './text.ts';
 
@@ -11,6 +12,7 @@ export interface Names {
 	readonly subject: string;
 	/** The value for `--miner` in a command that accepts a list. It is `all` in the fix for several miners. */
 	readonly miners: string;
+	readonly setup: Setup;
 }
 
 type Sentence<C extends Code> = (alarm: Facts<C> & Names) => string;
@@ -31,13 +33,17 @@ const run = (...words: readonly (string | number | undefined)[]): string =>
 	`\`${shellCommand(['poster-node', ...words.map(String)])}\``;
 
 /** Puts the advice of the check, if there is any, before a text of the catalogue. */
-const after = ({ advice }: { readonly advice?: string }, text: string): string =>
-	advice ? `${advice.replace(/\w$/, '$&.')} ${text}` : text;
+const after = ({ advice }: { readonly advice?: string }, text: string): string => (advice ? `${advice} ${text}` : text);
 
+/** A step already names the next command. */
 const doctor =
 	(purpose: string) =>
-	(alarm: Names & { readonly advice?: string }): string =>
-		after(alarm, `\`poster-node doctor\` on ${alarm.reporter} ${purpose}.`);
+	(alarm: Names & Step & { readonly advice?: string }): string =>
+		(alarm.step && alarm.advice) || after(alarm, `\`poster-node doctor\` on ${alarm.reporter} ${purpose}.`);
+
+/** Ends the advice with a step that every alarm of the code has. */
+const ending = (step: Step, advice: string | undefined, { setup }: Names): string =>
+	adviceOf({ ...step, advice }, setup);
 
 const badSectors = ({ miners, deadline }: Names & { readonly deadline?: number }): string =>
 	run('check', '--miner', miners, '--deadline', deadline, '--only-bad');
@@ -71,10 +77,10 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'chain-permission': { title: 'A full node rejects its API token' },
 	'chain-lost': { title: 'A member has no working full node', fix: (a) => `Start or repair the full node of ${a.reporter}, or add another to [chain] fallback. \`poster-node doctor\` on ${a.reporter} tests the connection.` },
 	'full-node-unusable': { title: 'A full node could not take over', fix: (a) => after(a, `Repair the full node, or remove it from [chain]. \`poster-node doctor\` on ${a.reporter} tests it.`) },
-	'full-nodes-disagree': { title: 'Full nodes follow different chains', fix: (a) => after(a, `Run \`lotus sync status\` for ${a.subject}.`) },
-	'chain-stalled': { title: 'A full node has stalled', fix: (a) => after(a, `Run \`lotus sync status\` for the full node of ${a.subject}.`) },
+	'full-nodes-disagree': { title: 'Full nodes follow different chains', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
+	'chain-stalled': { title: 'A full node has stalled', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
 	'miner-unread': { title: "A full node does not return a miner's state", cause: (a) => `The full node of ${a.reporter} delivers new heads, but fails to return the state of ${a.miner}. During a network upgrade, this lasts until the migration ends.`, fix: (a) => `Repair the state of the full node of ${a.reporter}. If the miner is wrong, run ${run('roster', 'miner', 'remove', a.miner)}.` },
-	'announcement-differs': { title: 'Chain nodes disagree about a deadline', cause: (a) => `${a.subject} announced other sectors or another challenge than the full node of ${a.reporter} shows.`, fix: (a) => `Run \`lotus sync status\` for the full nodes of ${a.subject} and ${a.reporter}. Resync the one that is behind or on a fork.` },
+	'announcement-differs': { title: 'Chain nodes disagree about a deadline', cause: (a) => `${a.subject} announced other sectors or another challenge than the full node of ${a.reporter} shows.`, fix: (a) => ending({ step: 'sync' }, `Compare the full nodes of ${a.subject} and ${a.reporter}, and resync the one that is behind or on a fork.`, a) },
 	'sender-refused': { title: 'The sender cannot submit proofs', fix: doctor('tests the sender') },
 	'submitter-fails': { title: 'A submitter cannot sign or estimate gas', fix: doctor('tests the wallet and the full node') },
 
@@ -105,7 +111,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'sender-blocked': { title: "Another program's message blocks the sender" },
 	'low-balance': { title: 'The sender runs out of funds within days' },
 	'low-fee-limit': { title: 'The fee limit is too low for a coming proof' },
-	'foreign-message': { title: "Another program uses the mesh's sender", fix: (a) => `Find the program with \`lotus chain getmessage ${a.subject}\`, and give it or the mesh another control address.` },
+	'foreign-message': { title: "Another program uses the mesh's sender", fix: (a) => ending({ step: 'message', target: a.subject }, 'Find the program, and give it or the mesh another control address.', a) },
 	'fee-debt': { title: 'Fee debt stops blocks and the recovery of sectors' },
 	'sectors-at-risk': { title: 'Sectors cannot be proven', fix: (a) => after(a, `Then run ${run('check', '--miner', a.miners, '--deadline', a.deadline)}.`) },
 	'requests-missing': { title: 'The other system does not request its proofs', fix: (a) => after(a, '`poster-node status` shows the last request of each adapter.') },
@@ -116,7 +122,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'unbacked-skip': { title: 'A proof skips sectors whose storage did not answer', cause: (a) => `${skips(a)}, and their storage node has not confirmed that they are lost.`, fix: (a) => `Restore the offline storage node or hung mount before the message is sent. ${badSectors(a)} names it.` },
 	'many-skips': { title: 'A proof skips many sectors', cause: (a) => `${skips(a)}.`, fix: (a) => `Restore the disks or mounts before the message is sent. ${badSectors(a)} lists the sectors.` },
 	'submission-stuck': { title: 'A message is stuck in the mpool' },
-	'submission-refused': { title: 'A message cannot be signed or pushed', fix: (a) => `${a.advice ?? 'Fund the sender, raise [submitter] max_fee_fil, or repair the wallet or full node.'} \`poster-node doctor\` on ${a.reporter} tests the sender.` },
+	'submission-refused': { title: 'A message cannot be signed or pushed', fix: (a) => doctor('tests the sender')({ advice: 'Fund the sender, raise [submitter] max_fee_fil, or repair the wallet or full node.', ...a }) },
 	'submission-fails': { title: 'Messages land on chain and fail', fix: (a) => `Fix the cause that the miner actor reports. \`poster-node claims --detail --json\` on ${a.reporter} has the message and its exit code.` },
 	'deadline-at-risk': { title: 'A deadline closes soon without a proof on chain', fix: (a) => a.advice ?? `Run \`poster-node claims --detail\` on ${a.reporter} to see what the partition waits for.` },
 	'deadline-missed': { title: 'A deadline was missed', many: (count) => `${count} deadlines were missed`, fix: (a) => `${a.advice ?? 'Find the cause in `poster-node history` and fix it.'} ${run('faults', '--miner', a.miners)} follows the recovery.` },
@@ -144,7 +150,9 @@ export function textsOf<C extends Code>(
 	names: Names,
 ): { readonly cause: string; readonly fix: string } {
 	const { title, cause, fix }: Text<C> = TEXTS[code];
-	const { reason = `${title}.`, advice = '' } = facts as Partial<Diagnosis>;
-	const alarm = { ...facts, ...names };
+	const { reason = `${title}.` } = facts as Partial<Diagnosis>;
+	const setup = { ...names.setup, fullNode: facts.program ?? names.setup.fullNode };
+	const advice = adviceOf(facts as Alarm['facts'], setup);
+	const alarm = { ...facts, ...names, setup, ...(advice && { advice }) };
 	return { cause: cause?.(alarm) ?? reason, fix: fix?.(alarm) ?? advice };
 }

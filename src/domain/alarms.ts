@@ -1,5 +1,6 @@
 /** The catalogue of alarms. A new alarm needs its raiser, a row here, and its text in alarm-texts.ts and docs/alarms.md. */
 import type { Component } from './path.ts';
+import type { FullNodeProgram, Step } from './setup.ts';
 
 /** `critical`: power is lost, or will be unless the operator acts. */
 export type Severity = 'critical' | 'warning';
@@ -15,7 +16,7 @@ export type Severity = 'critical' | 'warning';
 export type Ending = 'repair' | 'close' | 'loss' | 'event' | 'quiet' | 'recovery';
 
 /** The facts that any alarm can have. Reports show facts as a flat record, so a list is separated by commas. */
-type Common = {
+type Common = Step & {
 	/** These replace the columns of the same name. */
 	component?: Component;
 	severity?: Severity;
@@ -41,6 +42,8 @@ type Common = {
 	/** The code of the error behind the alarm, and the advice of that error or of the check that found it. */
 	code?: string;
 	advice?: string;
+	/** The program of the full node at fault, which may be a fallback of another kind than the one in use. */
+	program?: FullNodeProgram;
 	/** It began this long before the node learned of it. */
 	ageMs?: number;
 	/** The number of further alarms with this code that exceed a limit. */
@@ -49,7 +52,7 @@ type Common = {
 
 /** A check that can fail in many ways describes what it saw, and what repairs that. */
 type Reason = { reason: string };
-export type Diagnosis = { readonly reason: string; readonly advice: string };
+export type Diagnosis = Readonly<Step & { reason: string; advice: string }>;
 type OfMiner = { miner: string };
 type OfJob = { work: string };
 type Digests = { ours: string; theirs: string };

@@ -1,6 +1,7 @@
 /** How a fee limit or a balance falls short of what a message costs. Signing, alarms and `doctor` share these figures. */
 
 import { limits } from './limits.ts';
+import type { Step } from './setup.ts';
 
 const FIL_DIGITS = 18;
 const ONE_FIL = 10n ** BigInt(FIL_DIGITS);
@@ -36,7 +37,7 @@ export interface Expense {
 export const STAYS_FAULTY = 'Until then the faulty sectors stay faulty, and the healthy ones keep their power.';
 
 /** The facts of an alarm. */
-export type Shortfall = {
+export type Shortfall = Step & {
 	readonly code: 'wallet-fee-cap' | 'not-enough-funds';
 	readonly reason: string;
 	readonly advice: string;
@@ -63,7 +64,7 @@ export function findShortfall(expense: Expense, prices: Prices, { address, maxFe
 	const fixes = [
 		isCapped &&
 			`Set max_fee_fil under [submitter] to at least "${limit}" on each submitter, and run \`poster-node reload\` there.`,
-		isPoor && `Fund the sender, for example with \`lotus send ${address} ${funds}\`.`,
+		isPoor && `Fund the sender with ${funds} FIL.`,
 	];
 	const cost = filText(roundUp(BigInt(isCapped ? gas : totalGas) * price));
 	const bound = isCapped
@@ -74,6 +75,7 @@ export function findShortfall(expense: Expense, prices: Prices, { address, maxFe
 		code: isCapped ? 'wallet-fee-cap' : 'not-enough-funds',
 		reason: `At ${pricesText(prices)}, ${what} costs up to ${cost} FIL. ${bound} ${verdict}.${otherwise && ` ${otherwise}`}`,
 		advice: fixes.filter(Boolean).join(' '),
+		...(isPoor && { step: 'send', target: address, amountFil: funds }),
 		baseFee: String(prices.baseFee),
 		neededFil: isCapped ? limit : funds,
 	};

@@ -18,6 +18,8 @@ export interface StorageProblem {
 	/** `slow` or `unavailable`. An unknown kind counts as `unavailable`. */
 	readonly kind: string;
 	readonly reason: string;
+	/** `listing`: a listing outlasts the scan. */
+	readonly cause?: 'denied' | 'listing';
 }
 
 /** What the worker measured in its recent reads from one storage path. */

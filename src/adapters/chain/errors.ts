@@ -4,6 +4,7 @@
  */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import type { Step } from '../../domain/setup.ts';
 import { METHOD_NOT_FOUND } from './json-rpc.ts';
 
 /**
@@ -11,8 +12,9 @@ import { METHOD_NOT_FOUND } from './json-rpc.ts';
  * malformed request, which this client never sends.
  */
 const REFUSING_CODES: readonly number[] = [-32600, 401, 403];
-const NEW_TOKEN =
-	'Create a token with `lotus auth create-token --perm PERM` and save it in chain.token_file. PERM is read, or write for a submitter with a key file, or sign for wallet = "node". Forest tokens (`forest-cli auth create-token`) expire after two months unless you set --expire-in.';
+const TOKEN_SOURCES =
+	'Lotus has `lotus auth create-token`, Forest has `forest-cli auth create-token`, and Venus writes ~/.venus/token at every start.';
+const NEW_TOKEN = `Save a new token in chain.token_file. It needs read permission, or write for a submitter with a key file, or sign for wallet = "node". ${TOKEN_SOURCES} Forest's tokens expire after two months unless you set --expire-in.`;
 const ERROR_TEXT_MAX = 2000;
 /** The limiters of `lotus-gateway` (`gateway/node.go`). */
 const GATEWAY_LIMIT = /^(server busy|connection limited)\. /;
@@ -33,6 +35,11 @@ export function mayFailOver(error: unknown): boolean {
 
 export function isMissingMethod(error: unknown): boolean {
 	return isPosterError(error, 'chain-rpc') && error.meta['rpcCode'] === METHOD_NOT_FOUND;
+}
+
+/** The step that goes with the error's advice, if it has one. */
+export function stepOf({ meta: { step, target } }: PosterError): Step {
+	return { ...(step && { step }), ...(target && { target }) } as Step;
 }
 
 /** True if the full node's error text matches. */
@@ -109,15 +116,15 @@ export function hiddenMarket(url: string, methods: readonly string[]): PosterErr
 export function unusableState(url: string, method: string, cause: Error): PosterError {
 	return new PosterError('chain-rpc', `the full node at ${url} fails ${method}: ${cause.message}`, {
 		cause,
-		advice: "Check the full node's log and `lotus sync status`. A lite node cannot serve a deadline.",
-		meta: { url, methods: method },
+		advice: "Check the full node's log and its sync. A lite node cannot serve a deadline.",
+		meta: { url, methods: method, step: 'sync' },
 	});
 }
 
 export function behind(url: string, epochs: number): PosterError {
 	return new PosterError('chain-rpc', `the full node at ${url} is ${epochs} epochs behind another one`, {
-		advice: 'Run `lotus sync status` for it, and check its peers, disk and version.',
-		meta: { url },
+		advice: 'Check its sync, peers, disk and version.',
+		meta: { url, step: 'sync' },
 	});
 }
 
@@ -132,7 +139,7 @@ export function staleTokenFile(cause: PosterError): PosterError {
 }
 
 function tokenAdvice(needed: string): string {
-	return `Create a token with \`lotus auth create-token --perm ${needed}\` and save it in chain.token_file.`;
+	return `Save a token with ${needed} permission (--perm ${needed}) in chain.token_file. ${TOKEN_SOURCES}`;
 }
 
 function unauthorized(url: string): PosterError {
@@ -160,6 +167,11 @@ export function rpcError(method: string, error: { readonly code: number; readonl
 	}
 	if (REFUSING_CODES.includes(error.code)) {
 		return new PosterError('chain-permission', `the full node refused ${method}: ${text}`, { advice: NEW_TOKEN, meta });
+	}
+	// A start of Venus locks its wallet (`pkg/wallet/dsbackend.go`).
+	if (method === 'WalletSignMessage' && text.endsWith(' is locked')) {
+		const advice = 'Run `venus wallet unlock` on the full node. Venus locks its wallet at every start.';
+		return new PosterError('chain-rpc', text, { advice, meta: { ...meta, isLocked: true } });
 	}
 	const advice = 'Check that the URL points to a full node, and not to a miner or a Lotus gateway.';
 	return new PosterError('chain-rpc', text, { meta, ...(error.code === METHOD_NOT_FOUND && { advice }) });

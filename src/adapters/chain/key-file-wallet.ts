@@ -64,8 +64,8 @@ export class KeyFileWallet implements Wallet {
 		const name = directory === undefined ? ', name FILE under [submitter], and run `poster-node reload`' : '';
 		const held = [...this.#keys.keys()].slice(0, limits.sectorsNamed).join(', ') || 'no address';
 		throw new PosterError('wallet-no-key', `no key file holds the key of ${sender}`, {
-			advice: `Run \`lotus wallet export ${sender} > ${file}\` and \`chmod 600 ${file}\`${name}. The configured files hold the keys of: ${held}`,
-			meta: { sender },
+			advice: `Export the key to ${file}, and run \`chmod 600 ${file}\`${name}. The configured files hold the keys of: ${held}`,
+			meta: { sender, step: 'export', target: sender },
 		});
 	}
 }
@@ -142,7 +142,7 @@ function badMode(path: string, mode: number): PosterError {
 function malformed(path: string, why: string, cause?: unknown): PosterError {
 	return new PosterError('wallet-key-file', `${path} is not usable as a key file: ${why}`, {
 		cause,
-		advice: 'Write it with `lotus wallet export ADDRESS > FILE` and chmod 600.',
+		advice: 'Save the output of `wallet export` of Lotus, Venus or Forest in it, with mode 600.',
 		meta: { path },
 	});
 }

@@ -37,6 +37,7 @@ import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Gas, Message, SignedMessage } from '../../domain/message.ts';
 import { canonicalNetwork } from '../../domain/network.ts';
+import type { FullNodeProgram } from '../../domain/setup.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
@@ -134,6 +135,15 @@ export class LotusChain implements StateSource {
 		return this.#failover.endpoints.length > 1;
 	}
 
+	/** The program of the full node in use. Undefined until it has answered. */
+	get program(): FullNodeProgram | undefined {
+		return this.#failover.current.program;
+	}
+
+	programAt(url: string): FullNodeProgram | undefined {
+		return this.#failover.endpoints.find((endpoint) => endpoint.url === url)?.program;
+	}
+
 	/** True if this full node is in use, with this token. */
 	uses(options: EndpointOptions): boolean {
 		const { href, token } = this.#open(options);
@@ -221,8 +231,8 @@ export class LotusChain implements StateSource {
 					continue;
 				}
 				throw new PosterError('wallet-no-key', `the wallet of ${endpoint.url} has no key for ${sender}`, {
-					advice:
-						'Import the key into every full node with `lotus wallet import`, or name a key file under [submitter].',
+					advice: 'Import the key into every full node, or name a key file under [submitter].',
+					meta: { step: 'import', target: sender },
 				});
 			}
 			if (this.#failover.isSlow(endpoint)) throw timedOut(endpoint.url, 'a recent call', limits.chainCallMs);

@@ -82,7 +82,7 @@ function keyAddress(sender: string): string {
 	const address = parseAddress(sender);
 	if (address.protocol === 1 || address.protocol === 3) return addressText(address);
 	throw new PosterError('wallet-not-allowed', `${sender} is not a key address (f1 or f3)`, {
-		advice: "Use the sender's key address, which `lotus state account-key f0…` prints.",
+		advice: "Use the sender's f1 or f3 address, as the wallet that has its key lists it.",
 		meta: { sender },
 	});
 }

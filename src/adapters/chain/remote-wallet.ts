@@ -61,8 +61,8 @@ export class RemoteWallet implements Wallet {
 	async #checkKey(sender: string): Promise<void> {
 		if (await this.#components.chain.walletHas(sender)) return;
 		throw new PosterError('wallet-no-key', `the full node's wallet has no key for ${sender}`, {
-			advice: `Run \`lotus wallet export ${sender}\` where the key is, and \`lotus wallet import\` on the full node. Or name a key file under [submitter], and run \`poster-node reload\`.`,
-			meta: { sender },
+			advice: 'Import the key into the full node. Or name a key file under [submitter], and run `poster-node reload`.',
+			meta: { sender, step: 'import', target: sender },
 		});
 	}
 }

@@ -3,6 +3,7 @@
 import { raceSignal } from 'race-signal';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import type { FullNodeProgram } from '../../domain/setup.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { type Http, ResponseTooLarge } from '../../ports/http.ts';
 import type { Metrics } from '../../ports/metrics.ts';
@@ -48,6 +49,8 @@ export class RpcEndpoint {
 	readonly url: string;
 	/** For requests only: it may contain an API key. */
 	readonly href: string;
+	/** As of its last answer to Version. */
+	program: FullNodeProgram | undefined;
 	readonly #readToken: () => Promise<string | undefined>;
 	readonly #address: EndpointOptions;
 	readonly #components: RpcComponents;
@@ -162,7 +165,15 @@ export class RpcEndpoint {
 			const error = parseRpcMessage(body.toString())?.error;
 			throw error ? rpcError(method, error) : badStatus(this.url, status);
 		}
+		if (method === 'Version') this.program = decodeResponse(body, method, programOf);
 		if (typeof read === 'function') return decodeResponse(body, method, read);
 		return raceSignal(this.#components.reader.readBulk(body, { method, ...read }) as Promise<T>, signal);
 	}
+}
+
+/** Venus gives neither an agent nor a block delay. */
+function programOf(version: unknown): FullNodeProgram {
+	const { Agent, BlockDelay } = (version ?? {}) as Record<string, unknown>;
+	if (Agent === 'forest') return 'forest';
+	return BlockDelay === undefined ? 'venus' : 'lotus';
 }

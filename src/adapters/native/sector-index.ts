@@ -7,6 +7,7 @@ import { parseJson } from '../../codec/json-read.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { Holdings } from '../../ports/vanilla.ts';
 import { frameError, type NativeFrame } from './frame.ts';
+import { withCause } from './storage-texts.ts';
 
 /** u64 page number and u32 run count. */
 const PAGE_HEAD_BYTES = 12;
@@ -23,7 +24,9 @@ const PATH = z.object({
 
 const TABLE = z.object({
 	paths: z.array(PATH).optional(),
-	problems: z.array(z.object({ path: z.string(), kind: z.string(), reason: z.string() })).default([]),
+	problems: z
+		.array(z.object({ path: z.string(), kind: z.string(), reason: z.string() }).transform(withCause))
+		.default([]),
 });
 
 /** A worker that knows only the list format sends `folders` alone. One without `table` puts what fits into the header. */

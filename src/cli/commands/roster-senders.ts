@@ -13,12 +13,14 @@ import { shellCommand } from '../../domain/shell.ts';
 import { type Config, loadConfig } from '../../node/base/config/config.ts';
 import { inOneVersion, requireMiner, withChangedPeer, withSender } from '../../node/base/membership/roster-changes.ts';
 import { ownEntry } from '../../node/base/membership/roster-file.ts';
+import { toolOf } from '../../node/monitoring/observations/members/setup.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { fullNodesOf } from '../../node/proving/chain/chain-settings.ts';
 import type { ModeRow } from '../../node/proving/modes/miner-modes.ts';
 import { connectFullNode, readOnlyEndpoints } from '../../node/setup/discovery/probes.ts';
 import { addressIn, createKeyFile, keyFileOf } from '../../node/setup/senders/key-files.ts';
-import { ownerSteps, type Tool } from '../../node/setup/senders/owner-steps.ts';
+import type { Tool } from '../../domain/setup.ts';
+import { ownerSteps } from '../../node/setup/senders/owner-steps.ts';
 import { addKeyFolder, keyFolders } from '../../node/setup/senders/submitter-config.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
@@ -84,11 +86,6 @@ function chosenMiners(
 		`${self.name} does not serve ${minersText(foreign)}`,
 		`Name only its miners with --miner, or run \`poster-node roster set ${self.name} --miners all\`.`,
 	);
-}
-
-function toolOf({ curio, damoclesWorker, storage }: Config): Tool {
-	if (curio !== undefined) return 'sptool';
-	return (damoclesWorker ?? storage?.damoclesConfig) === undefined ? 'lotus-miner' : 'damocles-manager';
 }
 
 /** A miner that has a sender keeps it. An unusable key file or a full node that is down stops this before any key is made. */

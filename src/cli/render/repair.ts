@@ -64,7 +64,7 @@ export function renderRepair({
 	if (out !== null && repaired + intact > 0) {
 		lines.push(
 			`Storage is unchanged. Copy the content of ${out} into the storage path of each replica.`,
-			`Or add ${out} to storage.paths and run \`poster-node reload\`.`,
+			`Or add ${out} to the node's storage paths and run \`poster-node reload\`.`,
 		);
 	} else if (repaired > 0) {
 		lines.push(

@@ -1,5 +1,6 @@
 /** The chain state that the runner reports to the core. */
 
+import type { Diagnosis } from '../../domain/alarms.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorState } from '../../domain/chain.ts';
 import type { PartitionShape } from '../../domain/gas.ts';
@@ -33,7 +34,7 @@ export interface PoolMessage {
 }
 
 /** Text for the operator. A fault of the fee limit or the balance also has a `code`. */
-export type SenderFault = { readonly reason: string; readonly advice: string; readonly code?: string };
+export type SenderFault = Diagnosis & { readonly code?: string };
 
 /** One miner's state at one head. It replaces the miner's previous view. */
 export interface ChainView {

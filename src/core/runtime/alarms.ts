@@ -45,7 +45,10 @@ export function updateAlarm<C extends Code>(state: Runtime, code: C, subject: st
 	const [known, before] = [state.alarms.get(key), alarmFacts(state, code, subject)];
 	if (known === undefined || before === undefined) return;
 	if (Object.entries(facts).every(([name, value]) => before[name as keyof Facts<C>] === value)) return;
-	state.alarms.set(key, { ...known, alarm: alarmOf(code, subject, { ...before, ...facts }) });
+	// A step belongs to its advice.
+	const { step: _step, target: _target, amountFil: _amount, ...rest } = before;
+	const kept = ('advice' in facts ? rest : before) as Facts<C>;
+	state.alarms.set(key, { ...known, alarm: alarmOf(code, subject, { ...kept, ...facts }) });
 }
 
 /** Undefined unless the alarm is active. */

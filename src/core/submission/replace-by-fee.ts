@@ -57,8 +57,10 @@ export function replaceStuck(state: SubmissionContext, view: ChainView, sender: 
 	}
 }
 
-const RELAY_ADVICE =
-	"Check the full node's connections with `lotus net peers`, or add another full node to [chain] fallback.";
+const RELAY_FIX = {
+	advice: "Check the full node's connections, or add another full node to [chain] fallback.",
+	step: 'peers',
+} as const;
 
 /** The cause and the fix. `lotus mpool replace` is no fix, because the full node may not have the key. */
 function whyStuck(state: Uses<'messages'>, view: ChainView, message: Message): Diagnosis {
@@ -70,12 +72,14 @@ function whyStuck(state: Uses<'messages'>, view: ChainView, message: Message): D
 		if (messagesFrom(state, address).some(isOwn)) {
 			return {
 				reason: `The mesh's ${what} waits behind its own message ${next}, which did not land in time`,
-				advice: RELAY_ADVICE,
+				...RELAY_FIX,
 			};
 		}
 		return {
 			reason: `The mesh's ${what} waits for nonce ${next}, which the mesh has no message for`,
-			advice: `Look for another program's message with \`lotus mpool pending --from ${address}\`, and let that program raise its fee. The mesh takes that nonce ${limits.hurryEpochs} epochs before the close.`,
+			advice: `Look for another program's message, and let that program raise its fee. The mesh takes that nonce ${limits.hurryEpochs} epochs before the close.`,
+			step: 'pending',
+			target: address,
 		};
 	}
 	const gas = gasOf(message);
@@ -85,13 +89,14 @@ function whyStuck(state: Uses<'messages'>, view: ChainView, message: Message): D
 	if (view.marketPremium === undefined) {
 		return {
 			reason: `${paid}. The full node does not tell what other messages pay`,
-			advice: `Allow GasEstimateGasPremium and ChainGetMessagesInTipset in the full node's proxy. ${RELAY_ADVICE}`,
+			advice: `Allow GasEstimateGasPremium and ChainGetMessagesInTipset in the full node's proxy. ${RELAY_FIX.advice}`,
+			step: RELAY_FIX.step,
 		};
 	}
 	return tipOf(view, gas) > view.marketPremium
 		? {
 				reason: `${paid}. The full node probably does not relay the message`,
-				advice: RELAY_ADVICE,
+				...RELAY_FIX,
 			}
 		: { reason: paid, advice: 'The mesh keeps raising the premium. Follow it with `poster-node claims --detail`.' };
 }

@@ -27,6 +27,10 @@ export interface Fault extends Naming {
 	readonly meanwhile?: Fault;
 	/** A loss that must be notified after the repair. The mesh does not get healthy again. */
 	readonly loss?: Naming & { check(world: World): Promise<void> };
+	/** What the fix must not say, because this setup lacks it or it would not help. */
+	readonly foreign?: RegExp;
+	/** Changes the healthy mesh in a way that a layout cannot describe. */
+	prepare?(world: World): Promise<void>;
 	/** Causes the fault and returns its repair. */
 	inject(world: World): Promise<(operator: Operator) => Promise<void>>;
 }

@@ -64,6 +64,7 @@ export class Trial {
 	async #breakAndRepair(fault: Fault): Promise<void> {
 		const world = this.#world;
 		const outcome = this.#outcome;
+		await fault.prepare?.(world);
 		const earlier = world.notifications.length;
 		const repair = await fault.inject(world);
 		const brokenMs = world.time.now;
@@ -78,6 +79,7 @@ export class Trial {
 		await world.epochs(Math.max(0, NAMING_EPOCHS - this.#epochsSince(brokenMs)));
 		await this.#checkVerdicts(fault, 'before the repair');
 		if (this.#isResolved(cause)) outcome.problems.push('the alarm was resolved before the repair');
+		if (fault.foreign?.test(cause.fix)) outcome.problems.push(`the fix says ${fault.foreign}`);
 		try {
 			checkCommands(cause.fix);
 		} catch (error) {

@@ -139,6 +139,8 @@ export class FullNodeHost {
 	readonly server: RpcServer;
 	readonly index: number;
 	clock: ProcessClock;
+	/** By method. Each replaces the embedded chain's `result` or `error`, so that the node can pass for another program. */
+	answers: Record<string, object> = {};
 	/** While this is set, the node has no peers: its head stays, and it relays no message. */
 	#stalledHead: Answer | undefined;
 	readonly #parts: { readonly chain: SimChain; readonly time: VirtualTime; readonly web: Web };
@@ -181,6 +183,9 @@ export class FullNodeHost {
 			answer: async (request, signal) => {
 				const text = request.body.toString();
 				const answer = await server.answer(request, async () => text, signal);
+				const other = answer.status !== 401 && this.answers[/"Filecoin\.(\w+)"/.exec(text)?.[1]];
+				if (other)
+					return { type: 'application/json', status: 200, body: JSON.stringify({ jsonrpc: '2.0', id: 1, ...other }) };
 				const isHead = answer.status === 200 && text.includes('"Filecoin.ChainHead"');
 				return { type: 'application/json', ...((isHead && this.#stalledHead) || answer) };
 			},

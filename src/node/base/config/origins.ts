@@ -65,6 +65,17 @@ export function originsOf(config: Table, layers: readonly Layer[], flags: Table,
 		origins.set(key, { key, source: 'flag', origin: flagOf(key), overrides });
 		values.set(key, value);
 	}
+	// The files of Lotus and Damocles add to the paths.
+	const options = optionsOf(config);
+	const files = ['storage.lotusStorage', 'storage.damoclesConfig'].flatMap((key) => options.get(key) ?? []);
+	const { source = 'file', origin: given = [] } = origins.get('storage.paths') ?? {};
+	if (files.length > 0 && source === 'file')
+		origins.set('storage.paths', {
+			key: 'storage.paths',
+			source,
+			origin: [given, files].flat().join(', '),
+			overrides: null,
+		});
 	for (const [key, origin] of variablesOf(config, values, env))
 		origins.set(key, { key, source: 'variable', origin, overrides: null });
 	return [...origins.values()];

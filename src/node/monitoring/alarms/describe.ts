@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { TEXTS, textsOf } from '../../../domain/alarm-texts.ts';
 import { ALARMS, type Alarm, type Severity } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { SetupOf } from '../observations/members/setup.ts';
 import { type Incident, incidentSchema } from './incident.ts';
 
 /** The partitions of a deadline become one incident. `nameOf` translates peer ids. */
@@ -11,6 +12,7 @@ export function incidentsOf(
 	reporter: string,
 	nameOf: (id: string) => string,
 	nowWallMs: number,
+	setupOf: SetupOf = () => ({}),
 ): Incident[] {
 	const subjectOf = ({ subject, facts }: Alarm): string =>
 		// If the facts name a job, the subject is the member that caused the alarm.
@@ -21,8 +23,9 @@ export function incidentsOf(
 		const { scope, component, blames } = ALARMS[code];
 		const subject = subjectOf(first);
 		const alarm = { code, facts: { work: first.subject, ...facts } };
-		const { cause, fix } = textsOf(alarm, { reporter, subject, miners: facts.miner ?? 'all' });
-		const fleetFix = textsOf(alarm, { reporter, subject, miners: 'all' }).fix;
+		const setup = setupOf(facts.node?.split(',').map(nameOf) ?? [blames ? subject : reporter], facts.miner);
+		const { cause, fix } = textsOf(alarm, { reporter, subject, setup, miners: facts.miner ?? 'all' });
+		const fleetFix = textsOf(alarm, { reporter, subject, setup, miners: 'all' }).fix;
 		return incidentSchema.parse({
 			id: hash('sha256', scope === 'node' ? `${key}/${reporter}` : key).slice(0, 16),
 			code,

@@ -7,6 +7,7 @@ import type { Roster, RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import type { SetupOf } from '../observations/members/setup.ts';
 import { Absence, isolated, type Liveness, memberDown } from './absence.ts';
 import type { Delays } from './delays.ts';
 import { incidentsOf, keepStarts } from './describe.ts';
@@ -69,6 +70,7 @@ export interface Observation {
 	readonly relayed?: readonly Incident[];
 	/** True for another member's incident that this node knows to be a past event. */
 	readonly isPast?: (incident: Incident) => boolean;
+	readonly setupOf?: SetupOf;
 }
 
 /**
@@ -102,7 +104,7 @@ export class MeshAlarms {
 		const members = new Map<string, RosterPeer>(roster.peers.map((peer) => [peer.id, peer]));
 		const nameOf = (id: string): string => members.get(id)?.name ?? id;
 		const describe = (alarms: readonly Alarm[]): Incident[] =>
-			incidentsOf(alarms, nameOf(self), nameOf, clock.wallMs());
+			incidentsOf(alarms, nameOf(self), nameOf, clock.wallMs(), observation.setupOf);
 		const shared = values.list(REPORT).filter(({ author }) => author !== self);
 		const views = shared.map(({ author, value }) => ({ author, absent: value.absent }));
 		const away = this.#absence.update(isStoreStalled ? [] : peers, clock.now(), delays.downMs, views);

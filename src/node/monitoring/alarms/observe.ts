@@ -3,6 +3,7 @@ import { type Alarm, alarmOf } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
+import { setups } from '../observations/members/setup.ts';
 import { delaysFor } from './delays.ts';
 import { closingSoon, type OwnStatus, withDerivedAlarms } from './derived.ts';
 import { endingOf } from './faults.ts';
@@ -14,7 +15,7 @@ export type OwnState = Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLa
 };
 
 export function observations(
-	{ settings, core, alarms, roster }: Needs<'settings' | 'core' | 'alarms' | 'roster'>,
+	{ settings, core, alarms, roster, values }: Needs<'settings' | 'core' | 'alarms' | 'roster' | 'values'>,
 	state: () => OwnState,
 ): () => Omit<Observation, 'notifies' | 'relayed'> {
 	const past = new Past(core);
@@ -38,6 +39,7 @@ export function observations(
 			delays,
 			isStoreStalled,
 			isPast: (incident) => past.hasIncident(incident),
+			setupOf: setups({ core, values }),
 		};
 	};
 }

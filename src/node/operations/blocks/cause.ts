@@ -34,20 +34,30 @@ export function causeText(row: BlockRow): string {
 export function adviceFor(row: BlockRow): string {
 	if (!isOurFault(row)) return "Check the block producer's log and clock, and the sync and peers of its full node.";
 	if (isReadSlowest(row)) return `Check the disk that holds ${sectorText(row)}.`;
+	if (isCheckSlowest(row))
+		return `Check the load, the free memory and the spool disk of ${row.node}. \`poster-node doctor\` there tests them.`;
 	const doctor = `\`poster-node doctor\` on ${row.prover ?? `${row.node} and on the provers with [winning]`}`;
 	if (row.cause !== 'slow') return `Run ${doctor}.`;
 	return `If \`poster-node blocks\` shows several wins at that time, add another prover with [winning]. Otherwise, run ${doctor}.`;
 }
 
-function isReadSlowest({ sector, readMs, totalMs, error }: BlockRow): boolean {
-	if (readMs !== null) return readMs > totalMs / 2;
+function isReadSlowest({ sector, fetchMs, readMs, totalMs, error }: BlockRow): boolean {
+	const ms = fetchMs ?? readMs;
+	if (ms !== null) return ms > totalMs / 2;
 	return sector !== null && ['winning-timeout', 'winning-no-holder', 'cancelled'].includes(error?.code ?? '');
 }
 
+/** Also true for a check that failed. */
+function isCheckSlowest({ fetchMs, readMs, totalMs }: BlockRow): boolean {
+	return typeof fetchMs === 'number' && (readMs === null || readMs - fetchMs > totalMs / 2);
+}
+
 function slowStep(row: BlockRow): string {
-	const { readMs, totalMs, prover } = row;
-	if (isReadSlowest(row))
-		return `Reading ${sectorText(row)} ${readMs === null ? 'did not finish' : `took ${duration(readMs)}`}.`;
+	const { fetchMs = null, readMs, totalMs, prover } = row;
+	const took = (ms: number | null): string => (ms === null ? 'did not finish' : `took ${duration(ms)}`);
+	if (isReadSlowest(row)) return `Reading ${sectorText(row)} ${took(fetchMs ?? readMs)}.`;
+	if (isCheckSlowest(row))
+		return `The check of the vanilla proof on ${row.node} ${took(readMs && readMs - (fetchMs ?? 0))}.`;
 	if (prover === null) return 'No prover finished.';
 	return `The proof on ${prover} took ${duration(totalMs - (readMs ?? 0))}, including any wait in its queue.`;
 }

@@ -29,6 +29,8 @@ export const BlockRow = z.object({
 	source: text,
 	node: text,
 	sector: count.nullable(),
+	/** Until the vanilla proof arrived for its check. Absent before release 0.7. */
+	fetchMs: count.nullish(),
 	/** Until the vanilla proof was checked. Null if that never happened. */
 	readMs: count.nullable(),
 	/** From then until the proof was verified, including the wait for a prover. */

@@ -131,6 +131,7 @@ function rowOf(ended: EndedRequest, core: Needs<'core'>['core']): BlockRow | und
 		source: request.source,
 		node: core.nameOf(core.self),
 		sector: ended.sector ?? null,
+		fetchMs: whole(ended.fetchMs),
 		readMs: whole(ended.readMs),
 		proofMs: whole(ended.proofMs),
 		totalMs: whole(ended.totalMs),

@@ -12,10 +12,12 @@ import { isPublicNetwork } from '../../../domain/network.ts';
 import { sectorSizeOf } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import { hasSender } from '../../../domain/roster.ts';
+import { adviceOf } from '../../../domain/setup.ts';
 import { duration } from '../../../domain/text.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import { configuredEpochMs } from '../../base/config/config.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
+import { toolOf } from '../../monitoring/observations/members/setup.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { endpointOptions, type FullNodePorts } from '../../proving/chain/open-full-node.ts';
 import { SenderCheck } from '../../proving/chain/sender-check.ts';
@@ -32,7 +34,7 @@ import {
 	skip,
 } from './finding.ts';
 
-const SYNC_FIX = "Run `lotus sync status` on the full node. If it is in sync, correct this machine's clock.";
+const SYNC_FIX = "Check that the full node is in sync. If it is, correct this machine's clock.";
 /** The longest wait for a new head. */
 const HEAD_WAIT_MS = 15_000;
 
@@ -139,7 +141,8 @@ export class ChainChecks implements AsyncDisposable {
 			const miner = minerAddress(id);
 			const query = { miner: id, sender, periodStart: head.height, at: head.key, baseFee: head.parentBaseFee };
 			const { fault, balance } = await check.read(query);
-			if (fault !== null) return { ...fail(fault.reason, fault.advice), miner };
+			const setup = { fullNode: chain.program, tool: toolOf(this.#node.config) };
+			if (fault !== null) return { ...fail(fault.reason, adviceOf({ ...fault, miner }, setup)), miner };
 			if (!wallet.signs(id))
 				return { ...skip(`this node has no key for ${sender}, so others must send for ${miner}`), miner };
 			return { ...ok(`${sender} can send for ${miner} and has ${filText(balance)} FIL`), miner };

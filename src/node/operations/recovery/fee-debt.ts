@@ -19,7 +19,10 @@ export function feeDebtFacts(miner: ActorId, available: bigint): Facts<'fee-debt
 		debtFil,
 		// See `MinerEligibleToMine` in Lotus's chain/stmgr/actors.go.
 		reason: `${address} has ${debtFil} FIL of fee debt. Any fee debt makes a miner ineligible for blocks, and the chain refuses its recoveries`,
-		advice: `Send more than the debt, for example with \`lotus send ${address} ${Math.floor(Number(debtFil)) + 1}\`. The chain collects it when the current deadline ends. Fault fees and daily fees add to the debt.`,
+		advice: `Send ${address} more than the debt. The chain collects it when the current deadline ends. Fault fees and daily fees add to the debt.`,
+		step: 'send',
+		target: address,
+		amountFil: String(Math.floor(Number(debtFil)) + 1),
 	};
 }
 

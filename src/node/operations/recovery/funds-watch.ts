@@ -174,7 +174,10 @@ export class FundsWatch {
 			dailyFil,
 			daysLeft,
 			reason: `${sender} has ${balanceFil} FIL, which pays for about ${daysLeft} days of proofs at the current base fee`,
-			advice: `Fund it, for example with \`lotus send ${sender} ${amount}\`. Its proofs cost about ${dailyFil} FIL a day.${extra}`,
+			advice: `Fund it with ${amount} FIL. Its proofs cost about ${dailyFil} FIL a day.${extra}`,
+			step: 'send',
+			target: sender,
+			amountFil: String(amount),
 		};
 	}
 

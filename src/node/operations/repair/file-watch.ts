@@ -2,6 +2,7 @@
  * Without a chain node, nothing lists the sectors that a miner must prove. A storage node then watches the files that it
  * has held: it samples them for damage, and notices when they vanish.
  */
+import { isDenied } from '../../../adapters/native/storage-texts.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
@@ -16,6 +17,7 @@ import { withTimeout } from '../../base/runtime/with-timeout.ts';
 import type { Attempt, Problem, Step } from '../../monitoring/observations/rehearsal/step.ts';
 import { randomSectors } from '../../monitoring/observations/rehearsal/stored-sectors.ts';
 import { rangesText } from '../../monitoring/observations/sectors/text.ts';
+import { permissionAdvice } from '../../proving/storage/path-alarms.ts';
 import type { OwnSectors } from './own-sectors.ts';
 import type { Vanished, VanishedSectors } from './vanished-sectors.ts';
 
@@ -31,6 +33,7 @@ export interface FileWatchPorts extends Needs<'clock' | 'random' | 'core' | 'ros
 /** Sectors of one miner on one path that cannot be proven. */
 interface Loss extends Omit<Vanished, 'sinceWallMs'> {
 	readonly cause: string;
+	readonly isDenied?: boolean;
 }
 
 export class FileWatch {
@@ -107,14 +110,23 @@ export class FileWatch {
 		vanished.set({ ...entry, sectors });
 		if (sectors.size === 0) return [];
 		if (sectors.size >= Math.min(limits.vanishedSectors, Math.max(2, heldIn(pages).size))) {
-			return [{ miner, path, sectors, cause: 'the replica or the cache is gone' }];
+			return [await this.#explain({ miner, path, sectors, cause: 'the replica or the cache is gone' }, signal)];
 		}
 		// A sector that ends loses its replica too.
 		const cacheless = path === null ? Bitfield.empty : (await replicas(miner, path, signal))?.intersect(sectors);
-		if (cacheless?.size) return [{ miner, path, sectors: cacheless, cause: 'the cache is gone' }];
+		if (cacheless?.size)
+			return [await this.#explain({ miner, path, sectors: cacheless, cause: 'the cache is gone' }, signal)];
 		const isOld = clock.wallMs() - entry.sinceWallMs > limits.vanishedEpochs * core.longEpochMs();
 		if (cacheless && isOld && current()?.sectors === sectors) vanished.set({ ...entry, sectors: Bitfield.empty });
 		return [];
+	}
+
+	/** The worker also stops listing a sector whose cache it may not read. */
+	async #explain(loss: Loss, signal: AbortSignal): Promise<Loss> {
+		const read = await this.#ports.own?.read(loss.miner, loss.sectors.bounds[0] as number, signal).catch(expected);
+		return read && 'damage' in read && isDenied(read.damage)
+			? { ...loss, cause: safeText(read.damage), isDenied: true }
+			: loss;
 	}
 
 	async #sample(miner: ActorId, signal: AbortSignal): Promise<readonly Loss[]> {
@@ -132,7 +144,7 @@ export class FileWatch {
 		this.#damaged.set(miner, damaged);
 		return [...damaged].map(([sector, cause]) => {
 			const path = paths?.[source.folderOf(miner, sectorNumber(sector)) ?? -1]?.path ?? null;
-			return { miner, path, sectors: Bitfield.of([sector]), cause };
+			return { miner, path, sectors: Bitfield.of([sector]), cause, isDenied: isDenied(cause) };
 		});
 	}
 }
@@ -142,12 +154,15 @@ function heldIn(pages: Holdings['pages']): Bitfield {
 }
 
 function problemOf(node: string, path: string | null, losses: readonly Loss[]): Problem {
-	const { miner, sectors, cause } = losses[0] as Loss;
+	const { miner, sectors, cause, isDenied } = losses[0] as Loss;
 	const count = losses.reduce((sum, loss) => sum + loss.sectors.size, 0);
 	const first = rangesText(Iterator.from(sectors).take(limits.sectorsNamed).toArray(), sectors.size);
 	const facts = {
 		reason: `${countOf(count, 'sector')} that ${node} held${path === null ? '' : ` on ${path}`} cannot be proven. For ${minerAddress(miner)} (${first}): ${cause}.`,
-		advice: `Restore the files. With a chain node in watch mode, \`poster-node sectors repair\` can rebuild a cache. If the sectors have ended, remove what is left of their files, and run \`poster-node sectors forget\` on ${node}.`,
+		advice:
+			isDenied && path !== null
+				? permissionAdvice(node, path)
+				: `Restore the files. With a chain node in watch mode, \`poster-node sectors repair\` can rebuild a cache. If the sectors have ended, remove what is left of their files, and run \`poster-node sectors forget\` on ${node}.`,
 		miner: [...new Set(losses.map((loss) => minerAddress(loss.miner)))].join(),
 		node,
 		count,

@@ -1,5 +1,7 @@
 /** A member checks whether it can do its roles for one miner, which the roster may have gained a moment ago. */
+
 import { z } from 'zod';
+import { stepOf } from '../../../adapters/chain/errors.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
@@ -8,6 +10,7 @@ import { limits } from '../../../domain/limits.ts';
 import { sectorSizeOf } from '../../../domain/parameters.ts';
 import { isWindowProofType, type PoStProofType } from '../../../domain/proof.ts';
 import { hasSender, ROLES } from '../../../domain/roster.ts';
+import { adviceOf } from '../../../domain/setup.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
@@ -15,6 +18,7 @@ import type { RoleFault } from '../../base/config/roles.ts';
 import { count, list, text, u53 } from '../../base/messaging/bounds.ts';
 import { MINER_NODES, type Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
+import type { SetupOf } from '../../monitoring/observations/members/setup.ts';
 import type { Wallets } from '../../proving/chain/wallets.ts';
 
 /** `proofType` is null until a chain node has read it. */
@@ -35,6 +39,7 @@ export const ROLE_CHECK: Query<z.infer<typeof Request>, RoleCheck> = {
 export interface RoleCheckParts extends Needs<'clock' | 'roster' | 'core' | 'queries'> {
 	readonly chain: Pick<Chain, 'head' | 'minerInfo'> | undefined;
 	/** Runs the node's checks once, and returns the roles that their problems stop. */
+	readonly setupOf?: SetupOf;
 	readonly checkRoles: (miner: ActorId, signal: AbortSignal) => Promise<RoleCheck['faults']>;
 	readonly wallet: Wallets | undefined;
 	readonly workers: { readonly verifier: Pick<Verifier, 'keys'> };
@@ -60,9 +65,13 @@ export function serveRoleChecks(parts: RoleCheckParts): void {
 		const unmet = await Promise.all(roles.map(async (role) => needs[role]?.()));
 		// A member that has what a role needs must also pass the role's checks.
 		const failed = await parts.checkRoles(miner, signal);
+		const address = minerAddress(miner);
+		const setup = parts.setupOf?.([core.nameOf(core.self)], address) ?? {};
 		const faults = roles.flatMap((role, index) => {
 			const fault = unmet[index] ?? failed.find((one) => one.role === role);
-			return fault === undefined ? [] : [{ role, reason: fault.reason, advice: fault.advice }];
+			return fault === undefined
+				? []
+				: [{ role, reason: fault.reason, advice: adviceOf({ ...fault, miner: address }, setup) }];
 		});
 		return { proofType, faults };
 	});
@@ -95,7 +104,7 @@ function holdsSectors({ core }: RoleCheckParts, miner: ActorId): boolean {
 function noSectors(miner: ActorId): RoleFault {
 	return {
 		reason: `it has found no sector of ${minerAddress(miner)} so far`,
-		advice: `If its storage.paths lacks the miner's directories, add them and run \`poster-node reload\` on it. If they are listed and mounted, \`poster-node sectors repair --miner ${minerAddress(miner)}\` on it rebuilds lost or damaged cache files.`,
+		advice: `If its storage paths lack the miner's directories, add them and run \`poster-node reload\` on it. If they are listed and mounted, \`poster-node sectors repair --miner ${minerAddress(miner)}\` on it rebuilds lost or damaged cache files.`,
 	};
 }
 
@@ -130,7 +139,8 @@ async function submitterFault(
 		};
 	}
 	const error = await wallet.checkKey(miner).catch(expected);
-	if (error) return { reason: error.message, advice: error.advice ?? 'Run `poster-node doctor` on it.' };
+	if (error)
+		return { reason: error.message, advice: error.advice ?? 'Run `poster-node doctor` on it.', ...stepOf(error) };
 	if (await soon(() => core.chainView(miner)?.sender.address === entry.sender)) {
 		return core.chainView(miner)?.sender.fault ?? undefined;
 	}

@@ -4,12 +4,13 @@ import type { Needs } from '../../base/node-base.ts';
 import { incidentsOf } from '../../monitoring/alarms/describe.ts';
 import { stoppedRoles } from '../../monitoring/alarms/faults.ts';
 import type { MemberDirectory } from '../../monitoring/observations/members/members.ts';
+import { type SetupOf, setups } from '../../monitoring/observations/members/setup.ts';
 import { type Check, type CheckReport, runChecks } from '../../monitoring/observations/rehearsal/run-checks.ts';
 import { serveMinerRoles } from './miner-roles.ts';
 import { type RoleCheck, type RoleCheckParts, serveRoleChecks } from './role-check.ts';
 
 export function startRoleChecks(
-	node: Omit<RoleCheckParts, 'checkRoles'> & Needs<'control'>,
+	node: Omit<RoleCheckParts, 'checkRoles' | 'setupOf'> & Needs<'control' | 'values'>,
 	members: Pick<MemberDirectory, 'list'>,
 	checks: readonly Check[],
 ): void {
@@ -18,15 +19,16 @@ export function startRoleChecks(
 		roleFaults(
 			await runChecks(clock, checks, { signal, waitMs: limits.roleCheckWaitMs, miner }),
 			core.nameOf(core.self),
+			setups(node),
 		);
-	serveRoleChecks({ ...node, checkRoles });
+	serveRoleChecks({ ...node, checkRoles, setupOf: (...which) => setups(node)(...which) });
 	serveMinerRoles(node, members);
 }
 
 /** The roles that the model of the path would deny this member once the problems became alarms. */
-export function roleFaults(reports: readonly CheckReport[], node: string): RoleCheck['faults'] {
+export function roleFaults(reports: readonly CheckReport[], node: string, setupOf?: SetupOf): RoleCheck['faults'] {
 	const problems = reports.flatMap((report) => report.problems);
-	return incidentsOf(problems, node, String, 0).flatMap((incident) =>
+	return incidentsOf(problems, node, String, 0, setupOf).flatMap((incident) =>
 		(stoppedRoles(incident) ?? []).map((role) => ({ role, reason: incident.detail, advice: incident.fix })),
 	);
 }

@@ -82,6 +82,6 @@ function requireSuccessor(heads: readonly (TipSet | undefined)[], last: TipSet |
 	if (last === undefined || best >= last.height - limits.chainStallEpochs) return;
 	const state = best < 0 ? 'none answers' : `the best is at epoch ${best}, and the chain is at ${last.height}`;
 	throw new PosterError('chain-unreachable', `no full node of the new config can take over: ${state}`, {
-		advice: `Run \`lotus sync wait\` on ${first}, or keep the old full node in chain.fallback for now.`,
+		advice: `Wait until ${first} is in sync, or keep the old full node in chain.fallback for now.`,
 	});
 }

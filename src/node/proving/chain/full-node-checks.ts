@@ -1,7 +1,10 @@
 /** Reports a weak token, a full node that could not take over, and one on a fork, before the next proof needs them. */
+import { stepOf } from '../../../adapters/chain/errors.ts';
 import type { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
+import type { Alarm } from '../../../domain/alarms.ts';
 import { expected } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
+import { tokenAdvice } from '../../../domain/setup.ts';
 import { shellCommand } from '../../../domain/shell.ts';
 import type { NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { Tasks } from '../../base/runtime/tasks.ts';
@@ -27,15 +30,20 @@ export function startFullNodeChecks(
 		alarms.clear('chain-permission', url);
 		alarms.clear('full-node-unusable', url);
 	};
+	const programAt = (url: string): Pick<Alarm['facts'], 'program'> => {
+		const program = chain.programAt(url);
+		return program ? { program } : {};
+	};
 	const update = async (url: string, check: () => Promise<void>, tokenFile?: string): Promise<void> => {
 		const error = await check().catch(expected);
 		if (!error) return clear(url);
 		const permission = needed();
-		const facts = { reason: error.message, advice: error.advice ?? '' };
+		const facts = { reason: error.message, advice: error.advice ?? '', ...stepOf(error), ...programAt(url) };
 		// An outage says nothing about the token, so that alarm stays as it is.
 		if (error.code === 'chain-permission' || error.code === 'chain-token') {
 			const severity = error.code === 'chain-token' && ({ component: 'token-file', severity: 'warning' } as const);
-			const fix = tokenFile !== undefined && { path: tokenFile, advice: tokenFix(permission, tokenFile) };
+			const advice = tokenAdvice(facts.program, permission, tokenFile && shellCommand([tokenFile]));
+			const fix = { advice, ...(tokenFile !== undefined && { path: tokenFile }) };
 			alarms.raise('chain-permission', url, { permission, ...facts, ...severity, ...fix });
 		} else if (!chain.hasFallback && error.meta['methods'] === undefined) alarms.clear('full-node-unusable', url);
 		else if (failing.has(url)) {
@@ -62,13 +70,11 @@ export function startFullNodeChecks(
 		const advice = 'Reconnect, upgrade or resync the full node with the lighter chain.';
 		const forks = (await chain.compareHeads()).map(
 			([url, heavier]) =>
-				[url, { reason: `The full node at ${url} follows a lighter chain than ${heavier}`, advice }] as const,
+				[
+					url,
+					{ reason: `The full node at ${url} follows a lighter chain than ${heavier}`, advice, ...programAt(url) },
+				] as const,
 		);
 		alarms.replace('full-nodes-disagree', new Map(forks));
 	});
-}
-
-function tokenFix(permission: string, path: string): string {
-	const file = shellCommand([path]);
-	return `Run \`lotus auth create-token --perm ${permission} > ${file}\` and \`chmod 600 ${file}\`. No restart is needed.`;
 }

@@ -3,7 +3,7 @@
  * would first show as a failed gas estimate during an open deadline.
  */
 
-import { isUnreachable } from '../../../adapters/chain/errors.ts';
+import { isUnreachable, stepOf } from '../../../adapters/chain/errors.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import type { SenderFault } from '../../../core/api.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
@@ -39,8 +39,10 @@ type Signer = Pick<Wallet, 'checkKey' | 'sign'> & {
 	needsKey?(miner: ActorId): boolean;
 };
 
-const WALLET_ADVICE = "Check the full node's wallet with `lotus wallet list`, and its remote wallet if it has one.";
-const NODE_ADVICE = 'Check the full node with `lotus sync status`, and let any proxy pass GasEstimateMessageGas.';
+type Fix = Omit<SenderFault, 'reason'>;
+
+const WALLET_FIX: Fix = { advice: "Check the full node's wallet, and its remote wallet if it has one.", step: 'keys' };
+const NODE_FIX: Fix = { advice: 'Check the full node, and let any proxy pass GasEstimateMessageGas.', step: 'sync' };
 
 export class SenderCheck {
 	readonly #chain: Chain;
@@ -68,11 +70,12 @@ export class SenderCheck {
 		const [actor, keyFault] = await Promise.all([this.#actor(query), this.#keyFault(query)]);
 		if (actor === undefined) {
 			// A new account starts at nonce 0.
-			const advice = `Fund it, for example with \`lotus send ${query.sender} 1\`, or correct the miner's sender in the roster.`;
+			const advice = "Fund it, or correct the miner's sender in the roster.";
+			const step = { step: 'send', target: query.sender, amountFil: '1' } as const;
 			return {
 				nonce: 0,
 				balance: attoFil(0n),
-				fault: { reason: `${query.sender} does not exist on the chain`, advice },
+				fault: { reason: `${query.sender} does not exist on the chain`, advice, ...step },
 			};
 		}
 		const control = await this.#addressFault(query);
@@ -96,8 +99,8 @@ export class SenderCheck {
 			throw error;
 		});
 		return (
-			(await trialFault(signed, `${sender} cannot sign`, WALLET_ADVICE)) ??
-			trialFault(this.#estimate(miner, sender, maxFee, at), 'Gas estimation fails', NODE_ADVICE)
+			(await trialFault(signed, `${sender} cannot sign`, WALLET_FIX)) ??
+			trialFault(this.#estimate(miner, sender, maxFee, at), 'Gas estimation fails', NODE_FIX)
 		);
 	}
 
@@ -131,7 +134,7 @@ export class SenderCheck {
 		} catch (error) {
 			if (!isPosterError(error) || isUnreachable(error)) throw error;
 			if (error.code === 'wallet-no-key' && this.#wallet?.needsKey?.(miner) === false) return 'left-to-others';
-			return { reason: error.message, advice: error.advice ?? WALLET_ADVICE };
+			return { reason: error.message, ...(error.advice ? { advice: error.advice, ...stepOf(error) } : WALLET_FIX) };
 		}
 	}
 
@@ -147,13 +150,13 @@ export class SenderCheck {
 		const { worker, workerChange } = info;
 		if (id === worker && (workerChange === undefined || workerChange.to === id)) return null;
 		// The command replaces the whole list.
-		const control = [...info.controlAddresses, sender].join(' ');
-		const advice = `Run \`lotus-miner actor control set --really-do-it ${control}\`, or change the miner's sender in the roster.`;
+		const target = [...info.controlAddresses, sender].join(' ');
+		const advice = "Change the miner's sender in the roster, or make it a control address.";
 		const isPending = id === worker;
 		const reason = isPending
 			? `${sender} (${id}) stops being the worker of ${minerAddress(miner)} at epoch ${workerChange?.epoch}, and is not a control address`
 			: `${sender} (${id}) is not the owner, the worker or a control address of ${minerAddress(miner)}`;
-		return { fault: { reason, advice }, isPending };
+		return { fault: { reason, advice, step: 'control', target }, isPending };
 	}
 
 	/** A reorg can give a new account another ID, so one that the miner does not know is looked up again. */
@@ -175,9 +178,9 @@ export class SenderCheck {
 }
 
 /** A timeout is a fault, because a remote wallet may hang. Errors of the connection, token, key and verifier have their own alarms. */
-async function trialFault(trial: Promise<void>, what: string, advice: string): Promise<SenderFault | null> {
+async function trialFault(trial: Promise<void>, what: string, fix: Fix): Promise<SenderFault | null> {
 	const error = await trial.catch(expected);
 	if (!error) return null;
 	if (!['chain-rpc', 'chain-timeout', 'chain-bad-answer', 'wallet-not-allowed'].includes(error.code)) throw error;
-	return { reason: `${what}: ${error.message}`, advice };
+	return { reason: `${what}: ${error.message}`, ...(error.meta['isLocked'] ? { advice: error.advice ?? '' } : fix) };
 }

@@ -78,6 +78,11 @@ export class LocalSource implements VanillaSource {
 		void this.#switch();
 	}
 
+	/** The paths that came from Lotus and Damocles. */
+	get listed(): readonly string[] {
+		return this.#listed;
+	}
+
 	/** `listener` runs when other paths have come into service. */
 	onSwitch(listener: () => void): void {
 		this.#onSwitch = listener;

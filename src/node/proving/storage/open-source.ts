@@ -66,7 +66,7 @@ async function requireReplacements(before: readonly string[], after: readonly st
 	if (working === undefined || empty === undefined) return;
 	throw new PosterError(
 		'config-path',
-		`storage.paths: ${empty} has no sealed/ directory, so it cannot replace ${working}`,
+		`the storage path ${empty} has no sealed/ directory, so it cannot replace ${working}`,
 		{
 			advice: `Nothing was changed. Check the spelling and the mount. If both changes are intended, remove ${working} in a reload of its own.`,
 			meta: { option: 'storage.paths', path: empty },
@@ -75,7 +75,7 @@ async function requireReplacements(before: readonly string[], after: readonly st
 }
 
 /** A `storage.worker` finds its own paths. */
-function listerOf(storage: StorageConfig): ListPaths | undefined {
+export function listerOf(storage: StorageConfig): ListPaths | undefined {
 	const { worker, lotusStorage, lotusMiner, damoclesConfig } = storage;
 	if (worker !== undefined || (lotusStorage ?? lotusMiner ?? damoclesConfig) === undefined) return undefined;
 	return async () => [

@@ -1,7 +1,7 @@
 /** Describes the storage paths that are unavailable or slow. */
 
 import { minerAddress } from '../../../codec/address.ts';
-import type { Facts } from '../../../domain/alarms.ts';
+import type { Diagnosis, Facts } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { shellCommand } from '../../../domain/shell.ts';
 import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';
@@ -24,35 +24,37 @@ export function pathAlarms(
 		[...sectorsByPath(holdings)].map(([at, sectors]) => ({ miner, sectors, path: holdings.paths?.[at]?.path })),
 	);
 	const byPath = Map.groupBy(held, ({ path }) => path);
-	for (const { path, kind, reason } of problems.values()) {
+	for (const problem of problems.values()) {
+		const { path, kind, reason } = problem;
 		const stored = byPath.get(path) ?? [];
 		const count = stored.reduce((sum, { sectors }) => sum + sectors, 0);
 		// A path that was never indexed may belong to any miner of the node.
 		const size = count > 0 && { miner: stored.map(({ miner }) => minerAddress(miner)).join(), count };
-		const advice = adviceFor(node, { path, kind, reason }, count > 0);
-		alarms[kind === 'slow' ? 'slow' : 'unavailable'].set(path, { reason, advice, node, path, ...size });
+		const advice = adviceFor(node, problem, count > 0);
+		alarms[kind === 'slow' ? 'slow' : 'unavailable'].set(path, { reason, ...advice, node, path, ...size });
 	}
 	return alarms;
 }
 
-function adviceFor(node: string, { path, kind, reason }: StorageProblem, hasSectors: boolean): string {
+function adviceFor(
+	node: string,
+	{ path, kind, cause }: StorageProblem,
+	hasSectors: boolean,
+): Omit<Diagnosis, 'reason'> {
 	if (kind === 'slow') {
-		return `Check the load on the disk, file server and network behind ${path} on ${node}. \`poster-node sectors\` shows the latency, and \`poster-node plan\` shows whether the deadlines still fit.`;
+		const advice = `Check the load on the disk, file server and network behind ${path} on ${node}. \`poster-node sectors\` shows the latency, and \`poster-node plan\` shows whether the deadlines still fit.`;
+		return { advice };
 	}
 	// Proxy storage names the URL of a Lotus or Curio machine.
-	if (!path.startsWith('/')) return `Make ${path} reachable from ${node}.`;
-	if (isDenied(reason)) return permissionAdvice(node, path);
-	const restore = `On ${node}, restore the mount or disk of ${path}. If its sectors are gone for good,`;
-	if (!hasSectors)
-		return `${restore} remove it from storage.paths and run \`poster-node reload\`. If the path is new, create ${path}/sealed.`;
+	if (!path.startsWith('/')) return { advice: `Make ${path} reachable from ${node}.` };
+	if (cause === 'denied') return { advice: permissionAdvice(node, path) };
 	const giveUp = shellCommand(['poster-node', 'sectors', 'give-up', '--miner', 'all', '--node', node, '--path', path]);
 	// A later `proof-held` is grouped under this alarm and sends no notification of its own.
-	return `${restore} \`${giveUp}\` sends the other sectors' proofs without a wait. Once its sectors are faulty, remove it from storage.paths and run \`poster-node reload\`.`;
-}
-
-/** Recognizes EACCES and EPERM in the worker's text. */
-export function isDenied(reason: string): boolean {
-	return /Permission denied|Operation not permitted/.test(reason);
+	const before = hasSectors
+		? `If its sectors are gone for good, \`${giveUp}\` sends the other sectors' proofs without a wait. Once its sectors are faulty,`
+		: `If the path is new, create ${path}/sealed. If its sectors are gone for good,`;
+	const advice = `On ${node}, restore the mount or disk of ${path}. ${before} remove the path and run \`poster-node reload\`.`;
+	return { advice, step: 'paths' };
 }
 
 export function permissionAdvice(node: string, path: string): string {

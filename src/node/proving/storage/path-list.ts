@@ -12,9 +12,6 @@ export interface PathList {
 	readonly listing: boolean;
 }
 
-/** How the worker reports a listing that outlasts the scan. */
-const STILL_LISTING = 'a scan takes more than';
-
 /** `scans` are the latest of all miners. */
 export function listPaths({ paths = [], problems }: Holdings, scans: Iterable<Holdings>): PathList {
 	const outages = problems.filter(({ kind }) => kind !== 'slow');
@@ -30,6 +27,6 @@ export function listPaths({ paths = [], problems }: Holdings, scans: Iterable<Ho
 	return {
 		paths: rows,
 		digest: hash('sha256', JSON.stringify(rows)),
-		listing: problems.some(({ reason }) => reason.startsWith(STILL_LISTING)),
+		listing: problems.some(({ cause }) => cause === 'listing'),
 	};
 }

@@ -54,6 +54,8 @@ export interface WinningProof {
 /** What a request has done so far. It is filled in step by step, so it also describes a failure. */
 export interface WinningSteps {
 	sector?: number;
+	/** Until the first vanilla proof was here, unless that proved invalid. */
+	fetchMs?: number | undefined;
 	/** Until the vanilla proof was here and checked. */
 	readMs?: number;
 	/** Undefined if the caller read the sector. */
@@ -65,6 +67,7 @@ export interface WinningSteps {
 }
 
 type Vanilla = SectorRead & { readonly holder?: NodeId };
+type Check = (fetched: Vanilla) => Promise<Vanilla>;
 type Read = (signal: AbortSignal) => Promise<Uint8Array>;
 
 const SECOND_MS = 1000;
@@ -100,8 +103,15 @@ export class WinningRequests {
 		this.#running++;
 		let outcome = 'good';
 		try {
+			const check: Check = (fetched) => {
+				steps.fetchMs ??= clock.now() - startedMs;
+				return this.#check(challenge, fetched).catch((error: unknown) => {
+					if (isPosterError(error, 'winning-vanilla')) steps.fetchMs = undefined;
+					throw error;
+				});
+			};
 			const source =
-				supplied === undefined ? this.#vanilla(challenge, signal, read) : this.#check(challenge, { vanilla: supplied });
+				supplied === undefined ? this.#vanilla(challenge, check, signal, read) : check({ vanilla: supplied });
 			const checked = source.then(({ vanilla, ...from }) => {
 				Object.assign(steps, from, { readMs: clock.now() - startedMs });
 				return vanilla;
@@ -147,14 +157,14 @@ export class WinningRequests {
 	}
 
 	/** Fetches and checks the vanilla proof. An invalid one would waste a prover's time. */
-	#vanilla(challenge: WinningChallenge, signal: AbortSignal, read?: Read): Promise<Vanilla> {
+	#vanilla(challenge: WinningChallenge, check: Check, signal: AbortSignal, read?: Read): Promise<Vanilla> {
 		const own = read === undefined ? [] : [async (until: AbortSignal) => ({ vanilla: await read(until) })];
 		const holders = this.#parts.holders(challenge).map((holder) => async (until: AbortSignal) => ({
 			...(await this.#fetchVanilla(holder, challenge, until)),
 			holder,
 		}));
 		const attempts = [...own, ...holders].map((source) => ({
-			go: async (until: AbortSignal) => this.#check(challenge, await source(until)),
+			go: async (until: AbortSignal) => check(await source(until)),
 			patienceMs: limits.winningPatienceMs,
 		}));
 		const first = firstGood(this.#parts.clock, attempts, own.length + limits.winningHolders, signal);

@@ -6,15 +6,8 @@ import { readString } from '../../../codec/json-read.ts';
 import { actorFromJson, minerInfoFromJson } from '../../../codec/lotus-json-state.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { RosterMiner } from '../../../domain/roster.ts';
+import { CONTROL_COMMANDS, type Tool } from '../../../domain/setup.ts';
 import type { Call } from '../discovery/probes.ts';
-
-/** Each replaces the whole list (lotus `cli/spcli/actor.go`, curio `cmd/sptool`, damocles `internal/util_sealer_actor.go`). */
-const CONTROL_COMMANDS = {
-	'lotus-miner': (miner: string) => `lotus-miner --actor ${miner} actor control set`,
-	sptool: (miner: string) => `sptool --actor ${miner} actor control set`,
-	'damocles-manager': (miner: string) => `damocles-manager util sealer actor --miner ${miner} control set`,
-};
-export type Tool = keyof typeof CONTROL_COMMANDS;
 
 /** Both are from builtin-actors. */
 const MAX_CONTROL_ADDRESSES = 10;

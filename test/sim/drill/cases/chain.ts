@@ -24,15 +24,32 @@ const refusedSender = (miner: string) => ({
 	names: (world: World) => [senderOf(world, miner)],
 });
 
-const emptySender = (miner: string): Fault => ({
+export const emptySender = (miner: string, wallet = 'lotus'): Fault => ({
 	...refusedSender(miner),
 	async inject(world) {
 		await FAULTS['sender-empty'].inject(world, miner);
 		const sender = senderOf(world, miner);
 		return (operator) =>
-			operator.told(new RegExp(`lotus send ${sender} ([\\d.]+)`), ([, fil]) =>
+			operator.told(new RegExp(`${wallet} send ${sender} ([\\d.]+)`), ([, fil]) =>
 				world.chain.call('Devnet.SetBalance', sender, `${BigInt(Math.round(Number(fil) * 1e18))}`),
 			);
+	},
+});
+
+/** Another control address takes the sender's place, and the printed command must keep it. */
+export const dismissedSender = (tool: string): Fault => ({
+	...refusedSender(MINER),
+	async inject(world) {
+		const { chain } = world;
+		const control = (list) => chain.call('Devnet.SetAddresses', MINER, chain.workerOf(minerOf(MINER)), list);
+		const other = senderOf(world, SECOND_MINER);
+		const kept = new RegExp(`${other}|${await chain.call('Filecoin.StateLookupID', other, null)}`);
+		await control([other]);
+		return (operator) =>
+			operator.told(new RegExp(`${tool} actor control set --really-do-it ([^\`]+)`), ([, list]) => {
+				assert.match(list, kept, 'the printed command removes another control address');
+				return control(list.split(' '));
+			});
 	},
 });
 
@@ -88,22 +105,7 @@ export const CHAIN_FAULTS: Record<string, Fault> = {
 	// The node keeps its old token until it restarts.
 	'token-read-only': { ...badToken('token-read-only'), isHarmless: true },
 	'token-emptied': { ...badToken('token-emptied'), isHarmless: true },
-	// Another control address takes the sender's place, and the printed command must keep it.
-	'sender-dismissed': {
-		...refusedSender(MINER),
-		async inject(world) {
-			const { chain } = world;
-			const control = (list) => chain.call('Devnet.SetAddresses', MINER, chain.workerOf(minerOf(MINER)), list);
-			const other = senderOf(world, SECOND_MINER);
-			const kept = new RegExp(`${other}|${await chain.call('Filecoin.StateLookupID', other, null)}`);
-			await control([other]);
-			return (operator) =>
-				operator.told(/actor control set --really-do-it ([^`]+)`/, ([, list]) => {
-					assert.match(list, kept, 'the printed command removes another control address');
-					return control(list.split(' '));
-				});
-		},
-	},
+	'sender-dismissed': dismissedSender(`lotus-miner --actor ${MINER}`),
 	'sender-empty': emptySender(MINER),
 	'wallet-key-deleted': { ...refusedSender(MINER), inject: simulated('wallet-key-deleted', MINER, /import/i) },
 };

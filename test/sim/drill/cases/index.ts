@@ -7,6 +7,7 @@ import { MACHINE_FAULTS } from './machines.ts';
 import { NETWORK_FAULTS } from './network.ts';
 import { ROSTER_FAULTS } from './roster.ts';
 import { ROUTINES } from './routines.ts';
+import { SETUP_FAULTS } from './setups.ts';
 
 export const CASES: Readonly<Record<string, Case>> = {
 	...ROUTINES,
@@ -15,5 +16,6 @@ export const CASES: Readonly<Record<string, Case>> = {
 	...DISK_FAULTS,
 	...CHAIN_FAULTS,
 	...ROSTER_FAULTS,
+	...SETUP_FAULTS,
 	...ATTACHED_FAULTS,
 };

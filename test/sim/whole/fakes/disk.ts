@@ -1,5 +1,6 @@
 /** Disks with sectors, and the vanilla worker that reads them. Its texts and times are those of docs/worker-protocol.md. */
 import { hash } from 'node:crypto';
+import { withCause } from '../../../../src/adapters/native/storage-texts.ts';
 import { PAGE_SECTORS } from '../../../../src/codec/holdings-page.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { assert, PosterError } from '../../../../src/domain/errors.ts';
@@ -17,7 +18,7 @@ import type {
 import { fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
 
 export type Outage = 'unmounted' | 'denied' | 'stale' | 'hung';
-export type Damage = 'no-replica' | 'no-cache' | 'corrupt' | 'truncated' | 'arriving' | 'denied';
+export type Damage = 'no-replica' | 'no-cache' | 'corrupt' | 'truncated' | 'arriving' | 'denied' | 'cache-denied';
 
 const NO_FILES = 'no replica or no cache in any folder';
 const READ_MS = 10;
@@ -108,6 +109,7 @@ export class Disk {
 			truncated: { failure: 'short', detail: `${replica} is shorter than the sector` },
 			arriving: { failure: 'short', detail: `${replica} is shorter than the sector`, arriving: replica },
 			denied: { failure: 'unreadable', detail: `${replica}: Permission denied (os error 13)` },
+			'cache-denied': { failure: 'unreadable', detail: `${pAux}: Permission denied (os error 13)` },
 		};
 		return failures[files.get(sector) as Damage];
 	}
@@ -215,7 +217,7 @@ export class DiskSource implements VanillaSource {
 		}
 		disk.scannedMs ??= now;
 		const isPlain = outage !== 'hung' || now - (disk.noticedMs ?? now) >= STUCK_MS;
-		if (isPlain) return { path, kind: 'unavailable', reason: path + OUTAGES[outage] };
+		if (isPlain) return withCause({ path, kind: 'unavailable', reason: path + OUTAGES[outage] });
 		return now - disk.scannedMs < HUNG_MS ? undefined : { path, kind: 'slow', reason: `${path} is listed slowly` };
 	}
 
@@ -223,7 +225,8 @@ export class DiskSource implements VanillaSource {
 	#indexed(disk: Disk, miner: number): Bitfield {
 		const { index } = this.#parts;
 		if (disk.outage === undefined && index.get(disk.path)?.version !== disk.version) {
-			const complete = (id: number) => [id, Bitfield.of(disk.sectors(id, 'no-replica', 'no-cache'))] as const;
+			const complete = (id: number) =>
+				[id, Bitfield.of(disk.sectors(id, 'no-replica', 'no-cache', 'cache-denied'))] as const;
 			index.set(disk.path, { version: disk.version, sectors: new Map(disk.miners.map(complete)) });
 		}
 		return index.get(disk.path)?.sectors.get(miner) ?? Bitfield.empty;

@@ -8,6 +8,7 @@ import { parameterFiles } from '../../../../src/domain/parameters.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
 import type { Config } from '../../../../src/node/base/config/config.ts';
 import { LocalSource } from '../../../../src/node/proving/storage/local-source.ts';
+import { listerOf } from '../../../../src/node/proving/storage/open-source.ts';
 import { slotNames } from '../../../../src/node/proving/workers/builtin-provers.ts';
 import type { Workers } from '../../../../src/node/proving/workers/workers.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
@@ -106,7 +107,9 @@ export class Hardware {
 			if (this.starved.has('vanilla')) throw this.failureOf('vanilla');
 		};
 		const open = (paths) => new DiskSource({ clock, index: this.index, requireWorker }, paths.map(diskAt));
-		const source = storage?.paths.length ? new LocalSource({ open, clock, log }, [...storage.paths]) : undefined;
+		const source = storage?.paths.length
+			? new LocalSource({ open, clock, log }, [...storage.paths], listerOf(storage))
+			: undefined;
 		const names = (prover?.slots ?? []).flatMap((slot, index) => slotNames(config, slot, index));
 		let samples = 0;
 		return {

@@ -30,16 +30,15 @@ const CALLERS = {
 		asking: () =>
 			'Check that lotus-miner runs, that its full node is in sync, and that `lotus-miner proving workers` shows the mesh as enabled. It also requests nothing if it can read none of the sectors.',
 		sending:
-			'Look for `wdpost` errors in the log of lotus-miner. Check its balances with `lotus-miner actor control list`, and its messages with `lotus mpool pending --local`.',
+			'Look for `wdpost` errors in the log of lotus-miner. Check its balances with `lotus-miner actor control list`.',
 	},
 	curio: {
 		name: 'Curio',
 		askEpochs: 20,
 		severity: 'critical',
 		asking: (miner: string) =>
-			`Check that a Curio machine runs WindowPoSt for ${miner}, that its full node is in sync, and that its [Cuzk] Address names this mesh. Its WdPost tasks show the error.`,
-		sending:
-			"Look at Curio's WdPostSubmit and SendMessage tasks, the balance of its control addresses, and `lotus mpool pending --local`.",
+			`Check that a Curio machine runs WindowPoSt for ${miner}, that its full node is in sync, and that its [Cuzk] Address names this mesh. Its log shows the error under \`generating window PoSt failed\`.`,
+		sending: "Look at Curio's WdPostSubmit and SendMessage tasks, and at the balance of its control addresses.",
 	},
 	damocles: {
 		name: 'Damocles',
@@ -101,7 +100,8 @@ export class CallerWatch {
 		if (caller === undefined) {
 			return {
 				reason: `No proof has landed. ${miner} is in watch mode, and no adapter takes its WindowPoSt.`,
-				advice: `Check that the system that proves ${miner} runs, that its full node is in sync, and that its message is not stuck in \`lotus mpool pending --local\`.`,
+				advice: `Check that the system that proves ${miner} runs, that its full node is in sync, and that its message is not stuck in the mpool.`,
+				step: 'pending',
 			};
 		}
 		this.#noteRequests();
@@ -115,8 +115,11 @@ export class CallerWatch {
 				advice: 'Run `poster-node claims --detail` on a prover to see what the request waits for.',
 			};
 		}
+		// Damocles keeps its messages in sophon-messager, and their keys are not in the full node.
+		const mpool = caller !== CALLERS.damocles && ({ step: 'pending' } as const);
 		if (this.#requested.get(keyOf(challenge)) === true) {
-			return { reason: `The mesh has answered ${caller.name}, but the proof has not landed.`, advice: caller.sending };
+			const reason = `The mesh has answered ${caller.name}, but the proof has not landed.`;
+			return { reason, advice: caller.sending, ...mpool };
 		}
 		if (!this.#requested.has(keyOf(challenge))) {
 			return { reason: `${caller.name} has not requested the proof.`, advice: caller.asking(miner) };
@@ -124,6 +127,7 @@ export class CallerWatch {
 		return {
 			reason: `${caller.name} requested the proof, and has not landed it.`,
 			advice: `Look for \`requested proof failed\` in the log of the adapter's node. ${caller.sending}`,
+			...mpool,
 		};
 	}
 

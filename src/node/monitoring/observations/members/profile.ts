@@ -70,6 +70,9 @@ const Profile = z.object({
 	adapters: z.array(Adapter).optional(),
 	/** The URLs of its full nodes, without secrets. Absent before release 0.6. */
 	fullNodes: z.array(text).optional(),
+	/** The `FullNodeProgram` in use, and the `PathList`s of [storage]. Absent before release 0.7. */
+	fullNodeProgram: text.optional(),
+	pathLists: z.array(text).optional(),
 	draining: z.boolean(),
 	/** What `[rehearsal]` turns on. Absent before release 0.4. */
 	rehearsal: z.object({ enabled: z.boolean(), proves: z.boolean() }).optional(),

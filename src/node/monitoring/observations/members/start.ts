@@ -13,16 +13,23 @@ import { thisMachine } from '../../../proving/workers/resources.ts';
 import type { MemberDirectory } from './members.ts';
 import { PROFILE, type Profile } from './profile.ts';
 import type { NodeEngine } from './report.ts';
+import { pathListsOf } from './setup.ts';
 import { WALL_CLOCK } from './wall-clock.ts';
 
 /** `wallet` is undefined without the submitter role. */
 type Signing = { readonly wallet?: { miners(): readonly number[] } | undefined };
 
+type SetupParts = {
+	readonly chain?: { readonly program: string | undefined } | undefined;
+	readonly workers: { readonly local?: { readonly listed: readonly string[] } | undefined };
+};
+
 const NodesQuery = z.object({ clocks: queryFlag });
 
 export async function startInventory(
 	node: Needs<'config' | 'settings' | 'version' | 'clock' | 'core' | 'tasks' | 'values' | 'queries' | 'control'> &
-		Signing,
+		Signing &
+		SetupParts,
 	members: MemberDirectory,
 	slots: readonly ProverSlot[],
 	engines: () => readonly NodeEngine[],
@@ -34,6 +41,8 @@ export async function startInventory(
 			...profile(),
 			engines: engines().slice(0, limits.engineRows),
 			adapters: adapters.list(),
+			...(node.chain?.program && { fullNodeProgram: node.chain.program }),
+			pathLists: pathListsOf(node.settings.current, node.workers.local?.listed),
 		});
 	// The state of an adapter changes outside the core.
 	node.tasks.onChange('profile', limits.operationsPollMs, publish, () => adapters.list().length > 0);

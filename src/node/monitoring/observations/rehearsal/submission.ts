@@ -74,14 +74,13 @@ function blockedSender(view: ChainView, isInFile: boolean): readonly Problem[] {
 	const stuck = stuckMessage(view);
 	if (stuck === undefined || sendsNothing(mode?.mode)) return [];
 	const { nonce, gasFeeCap } = stuck.signed.message;
-	// Lotus signs the replacement with its own wallet (`cli/mpool.go`).
-	const replace = `\`lotus mpool replace --auto ${address} ${nonce}\``;
-	const fix = isInFile
-		? `Raise the fee in the program that sent the message. This node signs with a key file, so ${replace} works only after \`lotus wallet import\` of that file.`
-		: `Run ${replace} on the full node.`;
 	const facts = {
 		reason: `Message ${nonce} of ${address} has a fee cap of ${gasFeeCap} attoFIL, below the base fee of ${baseFee}. Proofs would wait behind it.`,
-		advice: `${fix} Then give the mesh a control address of its own.`,
-	};
+		advice: 'Raise its fee in the program that sent it, and give the mesh a control address of its own.',
+		// The full node signs the replacement with its own wallet (lotus `cli/mpool.go`).
+		step: isInFile ? 'import-and-replace' : 'replace',
+		target: address,
+		nonce,
+	} as const;
 	return [{ code: 'sender-blocked', subject: minerAddress(miner), facts }];
 }

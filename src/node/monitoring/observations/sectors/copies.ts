@@ -3,7 +3,7 @@ import { PAGE_SECTORS } from '../../../../codec/holdings-page.ts';
 import type { NodeId } from '../../../../domain/ids.ts';
 import type { Queries } from '../../../base/messaging/queries.ts';
 import { forEachRun, pageOf, pageRange } from '../../../proving/storage/pages.ts';
-import type { PathSummary } from './api.ts';
+import type { PathSummary, SectorProblem } from './api.ts';
 import { Inventory, type Wanted } from './inventory.ts';
 import type { StorageMember } from './members.ts';
 
@@ -26,6 +26,8 @@ export interface PageCopies {
 
 export class Copies {
 	inventories: readonly Inventory[] = [];
+	/** Why a check could not read a sector that no node lists, by sector. */
+	unlisted: ReadonlyMap<number, SectorProblem> = new Map();
 	readonly #places: Place[] = [];
 	/** Positions in `#places`, plus one. */
 	readonly #placeNumbers = new Map<string, number>();
@@ -86,6 +88,15 @@ export class Copies {
 
 	/** Every copy of the sector, ending with the last usable one. If there is none, its last place. */
 	of(sector: number): readonly Copy[] {
+		const [found, place] = [this.listed(sector), this.lastSeen(sector)];
+		const isLast = ({ node, path }: Place): number => Number(node === place?.node && path === place.path);
+		if (found.length > 0) return found.sort((a, b) => isLast(a) - isLast(b));
+		const { node, path = null, detail = null } = this.unlisted.get(sector) ?? {};
+		if (node) return [{ node, path, id: null, problem: detail }];
+		return place === null ? [] : [{ ...place, id: null, problem: FILES_GONE }];
+	}
+
+	listed(sector: number): Copy[] {
 		const offset = sector % PAGE_SECTORS;
 		const found: Copy[] = [];
 		for (const inventory of this.inventories) {
@@ -94,10 +105,7 @@ export class Copies {
 				if (copy !== undefined) found.push({ ...copy, problem: copy.problem ?? failureOf(inventory, sector) });
 			});
 		}
-		const place = this.lastSeen(sector);
-		const isLast = ({ node, path }: Place): number => Number(node === place?.node && path === place.path);
-		found.sort((a, b) => isLast(a) - isLast(b));
-		return found.length > 0 || place === null ? found : [{ ...place, id: null, problem: FILES_GONE }];
+		return found;
 	}
 
 	withSpeeds(paths: readonly PathSummary[]): readonly PathSummary[] {

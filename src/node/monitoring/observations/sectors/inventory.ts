@@ -1,5 +1,6 @@
 /** A chain node's copy of one storage node's index for one miner. */
 import { isDeepStrictEqual } from 'node:util';
+import { isDenied } from '../../../../adapters/native/storage-texts.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import { expected } from '../../../../domain/errors.ts';
@@ -13,6 +14,14 @@ import { INVENTORY } from '../../../proving/storage/sector-queries.ts';
 import type { StorageMember } from './members.ts';
 
 type Report = ResponseOf<typeof INVENTORY>;
+
+type Failure = Report['failed'][number];
+
+interface CopyFailure {
+	readonly cause: Failure['cause'] | 'denied' | undefined;
+	/** Another path, whose outage kept the node from looking for a better copy. */
+	readonly blocker?: string;
+}
 
 export interface Wanted {
 	readonly miner: ActorId;
@@ -46,6 +55,20 @@ export class Inventory {
 			this.#pages.set(page, runsOf(this.member.listed?.intersect(pageRange(page)) ?? Bitfield.empty, 0));
 		}
 		return this.#pages.get(page);
+	}
+
+	/**
+	 * Why the node cannot read its copy on `path`. `found` replaces the node's own record of failed checks. Released nodes
+	 * send the worker's texts without a class, so they are classified here.
+	 */
+	failureOf(sector: number, path: string | null, found?: Pick<Failure, 'cause' | 'detail'>): CopyFailure {
+		const { cause, detail = '' } = found ?? this.failed.find(({ sectors }) => sectors.has(sector)) ?? {};
+		const outage = this.paths.find((one) => one.path === path)?.problem ?? null;
+		// The search for another copy of a damaged sector ends at any path that hangs.
+		const named = this.paths.find((one) => [' ', '/'].some((next) => detail.startsWith(`${one.path}${next}`)))?.path;
+		if (isDenied(detail) || isDenied(outage ?? '')) return { cause: 'denied' };
+		if (outage !== null) return { cause: 'unavailable' };
+		return { cause, ...(cause === 'unavailable' && named && named !== path && { blocker: named }) };
 	}
 
 	/** Returns true if anything changed. */

@@ -4,6 +4,7 @@ import { PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
 import type { FullNodeWatch } from '../full-node/full-node-watch.ts';
+import type { Health } from './api.ts';
 import { locateSector, selectSectors } from './coverage.ts';
 import { type MinerReport, MinerWatch, type WatchPorts } from './miner-watch.ts';
 import { explainUnseen, type ReportedAlarm } from './sector-alarms.ts';
@@ -58,6 +59,10 @@ export class LocalMiners {
 	async poll(miner: ActorId): Promise<void> {
 		const head = this.fullNode.head() ?? this.report(miner)?.state.head;
 		if (head !== undefined && this.follows(miner)) await this.#watch(miner).refresh(head, false);
+	}
+
+	async checkUnlisted(health: Pick<Health, 'check'>): Promise<void> {
+		await Promise.all([...this.#watches].map(([miner, watch]) => watch.checkUnlisted(health, miner)));
 	}
 
 	async commitments({ miner, sectors }: RequestOf<typeof COMMITMENTS>): Promise<ResponseOf<typeof COMMITMENTS>> {

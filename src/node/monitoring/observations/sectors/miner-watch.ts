@@ -1,5 +1,6 @@
 /** Watches one miner on a chain node: its state, the copies of its sectors, and the resulting alarms. */
 
+import { Bitfield } from '../../../../domain/bitfield.ts';
 import type { TipSet } from '../../../../domain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
@@ -7,7 +8,7 @@ import { limits } from '../../../../domain/limits.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { Semaphore } from '../../../../ports/semaphore.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import type { MinerState, MinerSummary } from './api.ts';
+import type { Health, MinerState, MinerSummary } from './api.ts';
 import { Copies } from './copies.ts';
 import { type CoverageReport, measureCoverage } from './coverage.ts';
 import type { MinerMembers } from './members.ts';
@@ -41,6 +42,9 @@ export class MinerWatch {
 	#riskSince = new Map<string, number>();
 	#listingSince: number | undefined;
 	#speedsAt = Number.NEGATIVE_INFINITY;
+	/** The first sector of each risk, if no node lists it. */
+	#unlisted = Bitfield.empty;
+	#checkedAt = Number.NEGATIVE_INFINITY;
 
 	constructor(ports: WatchPorts, miner: ActorId) {
 		this.#ports = ports;
@@ -74,6 +78,17 @@ export class MinerWatch {
 		} finally {
 			release();
 		}
+	}
+
+	/** A node does not list a sector whose cache it cannot read. Only a check tells that from a cache that is gone. */
+	async checkUnlisted(health: Pick<Health, 'check'>, miner: ActorId): Promise<void> {
+		const { clock, members, signal } = this.#ports;
+		if (this.#unlisted.size === 0) this.copies.unlisted = new Map();
+		if (this.#unlisted.size === 0 || clock.now() - this.#checkedAt < limits.riskDelayEpochs * members.epochMs()) return;
+		this.#checkedAt = clock.now();
+		const { problems } = await health.check(miner, this.#unlisted, { signal });
+		const unreadable = problems.filter(({ cause }) => cause === 'unreadable');
+		this.copies.unlisted = new Map(unreadable.map((problem) => [problem.sector, problem]));
 	}
 
 	/** Speeds change with every read, and each change sends the whole list of paths to every member. */
@@ -115,6 +130,8 @@ export class MinerWatch {
 		const isAwaited = now - (this.#listingSince ?? Number.NEGATIVE_INFINITY) < limits.pathListingMs;
 		const shown = risks.filter(({ place }) => !isBlind && !(isAwaited && place === null));
 		const largest = shown.toSorted((a, b) => b.count - a.count).slice(0, limits.riskAlarms);
+		const firsts = largest.map(({ first }) => Math.min(...first));
+		this.#unlisted = Bitfield.of(firsts.filter((sector) => this.copies.listed(sector).length === 0));
 		const all = largest.map((risk) => riskAlarm(situation, risk));
 		this.#riskSince = new Map(
 			all.map(({ subject, isCertain }) => [

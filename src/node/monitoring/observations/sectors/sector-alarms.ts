@@ -3,15 +3,17 @@
 import type { Alarm, Diagnosis } from '../../../../domain/alarms.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { coarseDuration, countOf, powerText } from '../../../../domain/text.ts';
-import { isDenied, permissionAdvice } from '../../../proving/storage/path-alarms.ts';
+import { permissionAdvice } from '../../../proving/storage/path-alarms.ts';
 import type { DeadlineSummary, MinerState, MinerSummary, SectorProblem } from './api.ts';
-import { type Copies, type Copy, copyAt, FILES_GONE, type Place } from './copies.ts';
+import { type Copies, type Copy, copyAt, type Place } from './copies.ts';
 import type { Risk } from './coverage.ts';
 import { placeText, rangesText } from './text.ts';
 
 const MINUTE_MS = 60_000;
 
 export type ReportedAlarm = Alarm & { readonly facts: Diagnosis };
+
+type Fix = Omit<Diagnosis, 'reason'>;
 
 export interface Situation {
 	readonly summary: MinerSummary;
@@ -40,10 +42,10 @@ export function riskAlarm(
 	return {
 		code: 'sectors-at-risk',
 		subject: place === null ? miner : `${miner} ${placeText(place)}`,
-		isCertain: place !== null && !isDown && cause !== FILES_GONE,
+		isCertain: place !== null && !isDown && situation.copies.listed(Math.min(...first)).length > 0,
 		facts: {
 			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}${/[.?!]$/.test(cause) ? '' : '.'} ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${coarseDuration(epochsLeft * epochMs)}.`,
-			advice: droppedPathAdvice(situation, Math.min(...first)) ?? fixFor(situation, first, count),
+			...(droppedPathFix(situation, Math.min(...first)) ?? fixFor(situation, first, count)),
 			miner,
 			sectors,
 			count,
@@ -82,7 +84,7 @@ export function faultAlarm(situation: Situation, state: MinerState): ReportedAla
 	const next = isDeclared ? `Deadline ${deadline} closes` : `The cutoff for recoveries in deadline ${deadline} is`;
 	const lost = summary.noHolder - summary.atRisk;
 	const unusable = first.filter((sector) => situation.copies.of(sector).every(({ problem }) => problem !== null));
-	const fix = unusable.length > 0 ? `${fixFor(situation, unusable, lost)} ` : '';
+	const fix = unusable.length > 0 && !isDeclared ? fixFor(situation, unusable, lost) : undefined;
 	const declarer = ['active', 'unknown'].includes(situation.mode)
 		? 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.'
 		: `The mesh declares no recoveries in ${situation.mode} mode, so check that the other system declares the good ones.`;
@@ -91,9 +93,10 @@ export function faultAlarm(situation: Situation, state: MinerState): ReportedAla
 		subject: miner,
 		facts: {
 			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${countOf(faulty, 'sector')} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${next} in ${coarseDuration(epochsLeft * epochMs)}.`,
+			...fix,
 			advice: isDeclared
 				? 'Keep the sectors readable. Their next proof restores the power, if the fee limit pays for it.'
-				: `${fix}${declarer}`,
+				: [fix?.advice, declarer].filter(Boolean).join(' '),
 			miner,
 			sectors,
 			count: faulty,
@@ -124,44 +127,45 @@ export function precheckAlarms({
 }
 
 /** The fix for the first of `count` sectors without a usable copy. */
-function fixFor(situation: Situation, sectors: readonly number[], count: number): string {
+function fixFor(situation: Situation, sectors: readonly number[], count: number): Fix {
 	const { copies } = situation;
 	const sector = Math.min(...sectors);
 	const copy = copies.of(sector).at(-1);
-	if (copy === undefined) {
-		const listing = copies.inventories.find(({ isListing }) => isListing)?.member.name;
-		if (listing !== undefined)
-			return `Wait until ${listing} has listed its storage paths. If its disks are idle, run \`poster-node doctor\` there.`;
-		const { node, path } = explainUnseen(situation);
-		const suspect = node === null ? '' : `Start ${node} or restore its mount${path === null ? '' : ` ${path}`}, or `;
-		return `${suspect}${suspect ? 'add' : 'Add'} the sectors' directory to storage.paths of a storage node.`;
-	}
+	if (copy === undefined) return unseenFix(situation);
 	const { node, path } = copy;
 	const inventory = copies.inventories.find(({ member }) => member.name === node);
-	if (inventory === undefined) return `Add the disks of ${node} to storage.paths of a storage node.`;
+	if (inventory === undefined) return { advice: `Add the disks of ${node} to a storage node's paths.`, step: 'paths' };
 	if (inventory.outage !== null)
-		return `Run \`poster-node start\` on ${node}, or \`poster-node doctor\` if it is running.`;
+		return { advice: `Run \`poster-node start\` on ${node}, or \`poster-node doctor\` if it is running.` };
 	const where = `${path ?? 'the storage'} on ${node}`;
-	const { cause, detail } = inventory.failed.find((group) => group.sectors.has(sector)) ?? {};
-	if (path !== null && isDenied(`${copy.problem} ${detail}`)) return permissionAdvice(node, path);
-	const isPathDown = inventory.paths.some((one) => one.path === path && one.problem !== null);
-	// The search for another copy of a damaged sector ends at any path that hangs.
-	const blocker = inventory.paths.find((one) => [' ', '/'].some((next) => detail?.startsWith(`${one.path}${next}`)));
-	if (!isPathDown && cause === 'unavailable' && blocker !== undefined && blocker.path !== path) {
-		return `Restore the mount or disk of ${blocker.path} on ${node}. The copy on ${path} also failed. ${repairAdvice(situation, sectors, count, copy)}`;
+	const { cause, blocker } = inventory.failureOf(sector, path, copies.unlisted.get(sector));
+	const repair = repairAdvice(situation, sectors, count, copy);
+	if (blocker !== undefined)
+		return { advice: `Restore the mount or disk of ${blocker} on ${node}. The copy on ${path} also failed. ${repair}` };
+	if (cause === 'denied' && path !== null) return { advice: permissionAdvice(node, path) };
+	if (cause === 'unavailable') return { advice: `Restore the mount or disk of ${where}.` };
+	if (cause === 'unreadable') return { advice: `Check the disk of ${where} for errors (dmesg).` };
+	return { advice: cause === 'mismatch' ? `Restore the files that match the chain's CommR to ${where}.` : repair };
+}
+
+function unseenFix(situation: Situation): Fix {
+	const listing = situation.copies.inventories.find(({ isListing }) => isListing)?.member.name;
+	if (listing !== undefined) {
+		const advice = `Wait until ${listing} has listed its storage paths. If its disks are idle, run \`poster-node doctor\` there.`;
+		return { advice };
 	}
-	if (isPathDown || cause === 'unavailable') return `Restore the mount or disk of ${where}.`;
-	if (cause === 'unreadable') return `Check the disk of ${where} for errors (dmesg).`;
-	if (cause === 'mismatch') return `Restore the files that match the chain's CommR to ${where}.`;
-	return repairAdvice(situation, sectors, count, copy);
+	const { node, path } = explainUnseen(situation);
+	const add = node === null ? 'Add' : `Start ${node} or restore its mount${path === null ? '' : ` ${path}`}, or add`;
+	return { advice: `${add} the sectors' directory to a storage node's paths.`, step: 'paths' };
 }
 
 /** Names no miner, so that one fix covers all miners of the path. */
-function droppedPathAdvice({ copies }: Situation, sector: number): string | undefined {
+function droppedPathFix({ copies }: Situation, sector: number): Fix | undefined {
 	const { node, path } = copies.of(sector).at(-1) ?? {};
 	const inventory = copies.inventories.find(({ member }) => member.name === node);
 	if (!path || inventory?.outage !== null || inventory.paths.some((one) => one.path === path)) return undefined;
-	return `On ${node}, add ${path} to storage.paths again, or the directory that has its sectors now, and run \`poster-node reload\`. If they are gone for good, this alarm ends as they become faulty.`;
+	const advice = `On ${node}, add ${path} again, or the directory that has its sectors now, and run \`poster-node reload\`. If they are gone for good, this alarm ends as they become faulty.`;
+	return { advice, step: 'paths' };
 }
 
 function repairAdvice(
@@ -205,7 +209,7 @@ export function explainUnseen({
 	const unread = new Set<string | null>(lotusPaths);
 	for (const { paths } of inventories) for (const { path } of paths) unread.delete(path);
 	const named = [...unread].slice(0, limits.sectorsNamed).join(', ');
-	if (unread.size > 0) hints.push(`lotus-miner also has ${named}, which no node lists in storage.paths`);
+	if (unread.size > 0) hints.push(`lotus-miner also has ${named}, which no storage node reads`);
 	const names = (key: keyof Place): string | null =>
 		[...new Set(suspects.flatMap((one) => one[key] ?? []))].join(',') || null;
 	return { node: names('node'), path: names('path'), detail: ['no storage node has the files', ...hints].join('; ') };

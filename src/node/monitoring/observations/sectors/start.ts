@@ -86,6 +86,7 @@ export function startHealth(
 		poll('alarms', () => health.raiseAlarms());
 		if (chain) poll('network-version', () => local?.fullNode.readVersion(chain.client));
 		poll('precheck', () => precheck?.run());
+		poll('unlisted', () => local?.checkUnlisted(health));
 		poll('recheck', () => sectors?.recheck());
 		poll('damage', () => sectors?.save());
 		for (const miner of members.miners()) poll(minerAddress(miner), () => health.poll(miner, signal));

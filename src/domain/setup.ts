@@ -1,0 +1,91 @@
+/** The programs and settings that differ between providers, and how a fix names them. */
+
+export const FULL_NODE_PROGRAMS = ['lotus', 'venus', 'forest'] as const;
+export type FullNodeProgram = (typeof FULL_NODE_PROGRAMS)[number];
+
+/** The first words of each command (lotus `cli/`, venus `cmd/`, forest `src/cli` and `src/wallet`). */
+// biome-ignore format: one row per program
+const FULL_NODE_COMMANDS = {
+	lotus: { cli: 'lotus', wallet: 'lotus wallet', list: 'list', send: 'lotus send', peers: 'net peers', message: 'chain getmessage' },
+	venus: { cli: 'venus', wallet: 'venus wallet', list: 'ls', send: 'venus send', peers: 'swarm peers', message: 'chain get-message' },
+	forest: { cli: 'forest-cli', wallet: 'forest-wallet --remote-wallet', list: 'list', send: 'forest-wallet --remote-wallet send', peers: 'net peers', message: 'chain message -c' },
+} as const;
+
+/** Each replaces the whole list (lotus `cli/spcli/actor.go`, curio `cmd/sptool`, damocles `internal/util_sealer_actor.go`). */
+export const CONTROL_COMMANDS = {
+	'lotus-miner': (miner: string) => `lotus-miner --actor ${miner} actor control set`,
+	sptool: (miner: string) => `sptool --actor ${miner} actor control set`,
+	'damocles-manager': (miner: string) => `damocles-manager util sealer actor --miner ${miner} control set`,
+};
+export type Tool = keyof typeof CONTROL_COMMANDS;
+
+/** The options of [storage] that lead to sectors, and where each has its list. */
+export const PATH_LISTS = {
+	paths: 'storage.paths',
+	lotus_storage: 'the storage.json of storage.lotus_storage',
+	lotus_miner: 'the lotus-miner of storage.lotus_miner',
+	damocles_config: 'the sector-manager.cfg of storage.damocles_config',
+	proxy: 'the miner of storage.proxy',
+} as const;
+export type PathList = keyof typeof PATH_LISTS;
+
+/** A missing field is unknown. Commands are then those of Lotus, and no setting is named. */
+export interface Setup {
+	readonly fullNode?: FullNodeProgram | undefined;
+	/** The program that manages the miner's addresses. */
+	readonly tool?: Tool | undefined;
+	readonly pathLists?: readonly PathList[] | undefined;
+}
+
+/** The facts of a step whose words depend on the setup. The advice beside them says what to do, and the step says how. */
+export type Step = {
+	step?: keyof ReturnType<typeof stepTexts>;
+	/** The account or message that the step concerns. For `control`, the miner's new control addresses, with spaces between them. */
+	target?: string;
+	amountFil?: string;
+};
+
+type StepFacts = Omit<Step, 'step'> & { readonly miner?: string; readonly nonce?: number };
+
+function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool = 'lotus-miner', pathLists = [] }: Setup) {
+	const { target, amountFil, miner = '', nonce } = facts;
+	const { cli, wallet, list, send, peers, message } = FULL_NODE_COMMANDS[fullNode];
+	const position = fullNode === 'forest' ? `--from ${target} --nonce ${nonce}` : `${target} ${nonce}`;
+	const replace = `\`${cli} mpool replace --auto ${position}\``;
+	const lists = pathLists.map((name) => PATH_LISTS[name]).join(' and ');
+	return {
+		sync: `\`${cli} sync status\` shows whether the full node is in sync.`,
+		peers: `\`${cli} ${peers}\` lists the full node's peers.`,
+		pending: `\`${cli} mpool pending ${target ? `--from ${target}` : '--local'}\` lists the waiting messages.`,
+		message: `\`${cli} ${message} ${target}\` shows the message.`,
+		replace: `${replace} on the full node raises the fee.`,
+		'import-and-replace': `This node signs with a key file, so ${replace} works only after \`${wallet} import\` of that file.`,
+		send: `\`${send} ${target} ${amountFil}\` sends the funds.`,
+		keys: `\`${wallet} ${list}\` lists the full node's keys.`,
+		export: `\`${wallet} export ${target}\` prints the key, on the machine that has it.`,
+		import: `\`${wallet} export ${target}\` prints the key on the machine that has it, and \`${wallet} import\` adds it.`,
+		control: `\`${CONTROL_COMMANDS[tool](miner)} --really-do-it ${target}\` adds it, and keeps the others.`,
+		paths: `The paths are listed in ${lists || 'the [storage] section'}.`,
+	};
+}
+
+/** The advice, followed by its step. The step of a later release is left out. */
+export function adviceOf(facts: Step & StepFacts & { readonly advice?: string | undefined }, setup: Setup): string {
+	const step = facts.step && stepTexts(facts, setup)[facts.step];
+	return [facts.advice?.replace(/\w$/, '$&.'), step].filter(Boolean).join(' ');
+}
+
+/** How to replace a refused token. `file` is quoted for the shell. A full node that never accepted a token is unknown. */
+export function tokenAdvice(program: FullNodeProgram | undefined, permission: string, file?: string): string {
+	const { cli } = FULL_NODE_COMMANDS[program ?? 'lotus'];
+	const print = program === 'venus' ? 'cat ~/.venus/token' : `${cli} auth create-token --perm ${permission}`;
+	const save = file
+		? `Run \`${print} > ${file}\` and \`chmod 600 ${file}\`. poster-node needs no restart.`
+		: `Save the output of \`${print}\` in a file, name it as token_file under [chain], and run \`poster-node reload\`.`;
+	const notes = {
+		lotus: '',
+		venus: ' Venus replaces this token at every start.',
+		forest: ' The token expires after two months, unless you add --expire-in.',
+	};
+	return save + (program ? notes[program] : ' For Venus and Forest, see docs/alarms.md#chain-permission.');
+}
