@@ -1,4 +1,5 @@
 /** Inputs for `LocalMiners` and for checks: partitions, and the inventories of given disks. They can have any size. */
+import { withCause } from '../../src/adapters/native/storage-texts.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { PartitionState } from '../../src/domain/chain.ts';
 import { actorId, nodeId } from '../../src/domain/ids.ts';
@@ -51,7 +52,7 @@ function holdingsOf(disks: readonly Disk[]): Holdings {
 		copies: new Map(pages.map((page) => [page, Uint16Array.from(runs(page))])),
 		paths: disks.map(({ path, id = null, speed }) => ({ path, id, ...(speed && { speed }) })),
 		problems: disks.flatMap(({ path, problem, kind = 'unavailable' }) =>
-			problem ? [{ path, kind, reason: problem }] : [],
+			problem ? [withCause({ path, kind, reason: problem })] : [],
 		),
 	};
 }

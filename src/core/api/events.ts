@@ -1,5 +1,6 @@
 /** The events that the runner passes to the core. */
 
+import type { Diagnosis } from '../../domain/alarms.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { MessageLookup } from '../../domain/chain.ts';
 import type { Envelope, Extension } from '../../domain/envelope.ts';
@@ -242,7 +243,7 @@ export type Event =
 			readonly work: WorkId;
 			readonly nonce: number;
 			readonly code: string;
-			readonly cause?: { readonly reason: string; readonly advice: string };
+			readonly cause?: Diagnosis;
 	  }
 	/**
 	 * Answer to `push`. `code` is null if the mpool has the message. `detail` is the full node's reason for rejecting it.

@@ -1,17 +1,19 @@
 /** Faults that only a real kernel can stage. The drill shows what follows from each of these alarms. */
 import assert from 'node:assert/strict';
 import { execFileSync, execSync } from 'node:child_process';
-import { chmodSync, cpSync, mkdtempSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { chmodSync, cpSync, mkdtempSync, readdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { NativeChild } from '../../../src/adapters/native/native-child.ts';
+import { isDenied } from '../../../src/adapters/native/storage-texts.ts';
 import { NativeVanillaSource } from '../../../src/adapters/native/vanilla-source.ts';
 import { NativeVerifier } from '../../../src/adapters/native/verifier.ts';
 import { parameterFiles } from '../../../src/domain/parameters.ts';
 import { homeSteps } from '../../../src/node/monitoring/observations/rehearsal/home.ts';
 import { ParamsStep } from '../../../src/node/monitoring/observations/rehearsal/params-step.ts';
 import { SpoolStep } from '../../../src/node/monitoring/observations/rehearsal/spool-step.ts';
+import { NO_COMMITMENT } from '../../../src/node/monitoring/observations/rehearsal/stored-sectors.ts';
 import { lacksMemory } from '../../../src/node/monitoring/observations/rehearsal/worker-failure.ts';
 import { pathAlarms } from '../../../src/node/proving/storage/path-alarms.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -110,6 +112,27 @@ test('a forbidden storage path gets advice about permissions', async (t) => {
 	await until('the path is unavailable', async () => (await alarm()) !== undefined);
 	runPrintedChmod((await alarm()).advice);
 	await until('the path is available', async () => (await alarm()) === undefined);
+});
+
+test('a forbidden cache is not listed, and a read of its sector names the cause', async (t) => {
+	const path = join(root, 'cache-storage');
+	cpSync((await ensureSectors(1000, 4)).dir, path, { recursive: true });
+	const [name] = readdirSync(join(path, 'cache'));
+	const [cache, sector] = [join(path, 'cache', name), Number(name.split('-')[2])];
+	chmodSync(cache, 0);
+	t.after(() => chmodSync(cache, 0o700));
+	const source = new NativeVanillaSource(await nativeChild('vanilla', '--storage', path), systemClock);
+	t.after(() => source.close());
+	const listed = (await source.holdings(1000)).pages.get(0);
+	assert.deepEqual([listed.size, listed.has(sector)], [3, false]);
+	const request = {
+		miner: 1000,
+		proofType: 10,
+		randomness: NO_COMMITMENT,
+		sectors: [{ number: sector, commR: NO_COMMITMENT }],
+	};
+	const [{ failure, detail }] = await Array.fromAsync(source.generate(request, attempt.signal));
+	assert.deepEqual([failure, detail.startsWith(cache), isDenied(detail)], ['unreadable', true, true], detail);
 });
 
 test('the failure of a worker that cannot allocate counts as a lack of memory', async (t) => {

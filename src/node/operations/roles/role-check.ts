@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { stepOf } from '../../../adapters/chain/errors.ts';
 import { minerAddress } from '../../../codec/address.ts';
+import type { Diagnosis } from '../../../domain/alarms.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';
@@ -14,7 +15,6 @@ import { adviceOf } from '../../../domain/setup.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
-import type { RoleFault } from '../../base/config/roles.ts';
 import { count, list, text, u53 } from '../../base/messaging/bounds.ts';
 import { MINER_NODES, type Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -55,7 +55,7 @@ export function serveRoleChecks(parts: RoleCheckParts): void {
 		const read = await (chain && readProofType(chain, miner).catch(expected));
 		const known = typeof read === 'number' ? read : request.proofType;
 		const proofType = known !== null && isWindowProofType(known as PoStProofType) ? (known as PoStProofType) : null;
-		const needs: Record<string, () => Promise<RoleFault | undefined>> = {
+		const needs: Record<string, () => Promise<Diagnosis | undefined>> = {
 			chain: async () => (read instanceof Error ? unreadable(miner, read) : undefined),
 			storage: async () => ((await soon(() => holdsSectors(parts, miner))) ? undefined : noSectors(miner)),
 			prover: async () => proverFault(parts, miner, proofType),
@@ -90,7 +90,7 @@ async function readProofType(chain: Pick<Chain, 'head' | 'minerInfo'>, miner: Ac
 	return (await chain.minerInfo(miner, (await chain.head()).key)).windowPoStProofType;
 }
 
-function unreadable(miner: ActorId, error: Error): RoleFault {
+function unreadable(miner: ActorId, error: Error): Diagnosis {
 	return {
 		reason: `its full node cannot read ${minerAddress(miner)}: ${error.message}`,
 		advice: "Check the miner's address, and run `poster-node doctor` on it.",
@@ -101,14 +101,14 @@ function holdsSectors({ core }: RoleCheckParts, miner: ActorId): boolean {
 	return (core.holdingsOf(core.self, miner)?.intersect(ALL_SECTORS).size ?? 0) > 0;
 }
 
-function noSectors(miner: ActorId): RoleFault {
+function noSectors(miner: ActorId): Diagnosis {
 	return {
 		reason: `it has found no sector of ${minerAddress(miner)} so far`,
 		advice: `If its storage paths lack the miner's directories, add them and run \`poster-node reload\` on it. If they are listed and mounted, \`poster-node sectors repair --miner ${minerAddress(miner)}\` on it rebuilds lost or damaged cache files.`,
 	};
 }
 
-function proverFault({ core }: RoleCheckParts, miner: ActorId, proofType: PoStProofType | null): RoleFault | undefined {
+function proverFault({ core }: RoleCheckParts, miner: ActorId, proofType: PoStProofType | null): Diagnosis | undefined {
 	if (proofType !== null && !core.config.proofTypes.includes(proofType)) {
 		const size = sectorSizeOf(proofType);
 		return {
@@ -129,7 +129,7 @@ async function submitterFault(
 	{ core, wallet, roster }: RoleCheckParts,
 	miner: ActorId,
 	soon: (isTrue: () => boolean) => Promise<boolean>,
-): Promise<RoleFault | undefined> {
+): Promise<Diagnosis | undefined> {
 	const entry = roster().miners.find((each) => each.miner === miner);
 	if (wallet === undefined || entry === undefined || !hasSender(entry)) return undefined;
 	if (!wallet.offers(miner)) {
@@ -148,7 +148,7 @@ async function submitterFault(
 }
 
 /** A submitter verifies every proof before it signs. */
-async function verifierFault({ workers }: RoleCheckParts, type: PoStProofType | null): Promise<RoleFault | undefined> {
+async function verifierFault({ workers }: RoleCheckParts, type: PoStProofType | null): Promise<Diagnosis | undefined> {
 	if (type === null || (await workers.verifier.keys()).some(({ proofType }) => proofType === type)) return undefined;
 	const size = sectorSizeOf(type);
 	return {

@@ -1,5 +1,6 @@
 /** Runs the core's message effects: prepare, sign, push and search. */
 
+import { stepOf } from '../../../adapters/chain/errors.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import { encodeMinerCall } from '../../../codec/miner-params.ts';
 import { submissionOf } from '../../../codec/submission.ts';
@@ -183,7 +184,7 @@ export class Submitter {
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			this.#ports.log.error({ error, code: error.code, work }, 'signing failed');
-			const cause = { reason: `Signing failed: ${error.message}`, advice: error.advice ?? '' };
+			const cause = { reason: `Signing failed: ${error.message}`, advice: error.advice ?? '', ...stepOf(error) };
 			this.#options.enqueue({ type: 'sign-failed', work, nonce, code: error.code, cause });
 		}
 	}

@@ -1,4 +1,5 @@
 /** Faults whose fix depends on the full node, the caller or the setting that lists the storage paths. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { FAULTS } from '../../whole/faults/index.ts';
@@ -6,6 +7,7 @@ import type { Layout } from '../../whole/layout.ts';
 import type { World } from '../../whole/world.ts';
 import { type Fault, simulated } from '../case.ts';
 import { DISK, LEAN, MINER, watching, withoutChain } from '../layouts.ts';
+import { command } from '../operator.ts';
 import { dismissedSender, emptySender } from './chain.ts';
 
 /** The answers that differ from those of Lotus. Venus's are recorded, and Forest's follow `src/rpc/methods/common.rs`. */
@@ -63,7 +65,24 @@ const withLotusStorage = (fault: Fault): Fault => ({
 	},
 });
 
-const STANDBY = { ...LEAN, miners: [{ ...LEAN.miners[0], mode: 'standby' as const }, LEAN.miners[1]] };
+const WALLET_LOCKED = on('venus', {
+	codes: ['submitter-fails'],
+	names: ['chain-1', /is locked/],
+	async inject(world) {
+		const { answers } = world.chain.fullNodes[0];
+		// venus `pkg/wallet/dsbackend.go`
+		const message = `failed to sign message: ${world.chain.senderOf(1100)} is locked`;
+		answers.WalletSignMessage = { error: { code: 1, message } };
+		return (operator) => operator.told(/`venus wallet unlock`/, () => delete answers.WalletSignMessage);
+	},
+});
+
+const CURIO_STANDBY: Layout = {
+	...LEAN,
+	caller: 'curio',
+	machines: LEAN.machines.with(1, watching('curio').machines[1]),
+	miners: LEAN.miners.with(0, { ...LEAN.miners[0], mode: 'standby' }),
+};
 
 export const SETUP_FAULTS: Record<string, Fault> = {
 	'cache-denied': cacheDenied(LEAN, 'sectors-at-risk'),
@@ -85,17 +104,17 @@ export const SETUP_FAULTS: Record<string, Fault> = {
 			};
 		},
 	}),
-	'venus-wallet-locked': on('venus', {
-		codes: ['submitter-fails'],
-		names: ['chain-1', /is locked/],
-		async inject(world) {
-			const { answers } = world.chain.fullNodes[0];
-			// venus `pkg/wallet/dsbackend.go`
-			const message = `failed to sign message: ${world.chain.senderOf(1100)} is locked`;
-			answers.WalletSignMessage = { error: { code: 1, message } };
-			return (operator) => operator.told(/`venus wallet unlock`/, () => delete answers.WalletSignMessage);
+	'venus-wallet-locked': WALLET_LOCKED,
+	'venus-wallet-locked-in-watch-mode': {
+		...WALLET_LOCKED,
+		layout: CURIO_STANDBY,
+		names: [/^\[warning\]/, /is locked/],
+		isHarmless: true,
+		async prepare(world) {
+			await command(world, 'chain-1', 'mode', MINER, 'watch');
+			await WALLET_LOCKED.prepare(world);
 		},
-	}),
+	},
 	'venus-token-changed': on('venus', {
 		codes: ['chain-permission'],
 		names: ['chain-1'],
@@ -113,7 +132,7 @@ export const SETUP_FAULTS: Record<string, Fault> = {
 	'forest-sender-empty': on('forest', emptySender(MINER, 'forest-wallet --remote-wallet')),
 	'curio-sender-dismissed': {
 		...dismissedSender(`sptool --actor ${MINER}`),
-		layout: { ...STANDBY, caller: 'curio', machines: LEAN.machines.with(1, watching('curio').machines[1]) },
+		layout: CURIO_STANDBY,
 		foreign: /lotus-miner/,
 	},
 };

@@ -1,9 +1,11 @@
 /** The fee rules, at the gas and the prices of a real chain. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { recoveryItem } from '../../../../src/codec/recovery.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../src/domain/limits.ts';
+import { adviceOf } from '../../../../src/domain/setup.ts';
 import { DUE_CHALLENGE as challenge, MINER } from '../../../support/core.ts';
 import { FIL, Market, NANO_FIL, PLAIN_GAS, VERIFIED_GAS } from '../../../support/market.ts';
 import { NOW, of, SubmitBench, workOf } from '../../../support/submit-bench.ts';
@@ -306,7 +308,7 @@ test("the alarm blames another program only if the earlier nonce is not the mesh
 	const { messages } = market.bench.state;
 	for (const message of messages.values()) if (message.nonce === 0) message.status = { name: 'closed' };
 	run(market, NOW + limits.stuckAlarmEpochs, NOW + limits.stuckAlarmEpochs + 1, { relays: false });
-	const { reason, advice } = market.alarm('submission-stuck');
-	assert.match(reason, /^The mesh's message 1 .* waits behind its own message 0,/);
-	assert.match(advice, /`lotus net peers`/);
+	const facts = market.alarm('submission-stuck');
+	assert.match(facts.reason, /^The mesh's message 1 .* waits behind its own message 0,/);
+	assert.match(adviceOf(facts, {}), /`lotus net peers`/);
 });

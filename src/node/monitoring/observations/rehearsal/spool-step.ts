@@ -144,6 +144,6 @@ function accessFacts(folder: string, error: Error): Diagnosis {
 	const reason = hasCode(error, 'EROFS')
 		? `${folder} is on a read-only file system`
 		: `cannot write to ${folder}: ${error.message}`;
-	const advice = `Repair the disk of ${folder}, and mount it read-write. \`dmesg\` shows its errors. For a service, \`poster-node doctor\` checks that the unit lists this directory.`;
+	const advice = `Repair the disk of ${folder}, and mount it read-write. \`dmesg\` shows its errors. The unit of a service must list this directory.`;
 	return { reason, advice };
 }

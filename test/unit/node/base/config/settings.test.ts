@@ -47,6 +47,17 @@ test('each setting names its default, file, variable or flag', async () => {
 	assert.ok(texts.includes("chain.url comes from FULLNODE_API_INFO in the node's environment"));
 });
 
+test("paths from Lotus's storage.json name that file as their source", async () => {
+	const listing = join(root, 'storage.json');
+	await writeFile(listing, JSON.stringify({ StoragePaths: [{ Path: '/lotus' }] }));
+	const pathsOf = async (more) =>
+		listSettings(await load(`[storage]\nlotus_storage = ["storage.json"]\n${more}`)).find(
+			({ key }) => key === 'storage.paths',
+		);
+	assert.partialDeepStrictEqual(await pathsOf(''), { value: ['/lotus'], source: 'file', origin: listing });
+	assert.partialDeepStrictEqual(await pathsOf('paths = ["/own"]'), { origin: `${file}, ${listing}` });
+});
+
 test('a variable that the file makes unnecessary is no source', async () => {
 	const text = 'chain.url = "ws://c:1"\nproofs.params = "/own"\nproofs.sources = ["mesh"]';
 	const env = { FULLNODE_API_INFO: 'ws://a:1', FIL_PROOFS_PARAMETER_CACHE: '/params', IPFS_GATEWAY: 'http://g/' };

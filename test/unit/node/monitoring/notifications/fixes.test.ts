@@ -73,6 +73,26 @@ test('the commands in the advice of alarms have no placeholders', () => {
 	assert.deepEqual(wrong, []);
 });
 
+test('no fix names Lotus or storage.paths in a setup that has neither', () => {
+	const steps = [undefined, 'sync', 'peers', 'pending', 'replace', 'send', 'keys', 'import', 'control', 'paths'];
+	for (const fullNode of ['venus', 'forest']) {
+		const setupOf = () => ({ fullNode, tool: 'damocles-manager', pathLists: ['damocles_config'] });
+		for (const code of Object.keys(ALARMS)) {
+			for (const step of steps) {
+				const facts = { ...FACTS, step, target: 'f1a', amountFil: '1', nonce: 2 };
+				const [{ fix }] = incidentsOf([{ code, subject: 'f01000', facts }], 'a', String, 0, setupOf);
+				assert.doesNotMatch(fix, /lotus|storage\.paths|undefined/i, code);
+			}
+		}
+	}
+});
+
+test('a fix for a fallback names the commands of that full node', () => {
+	const alarm = { code: 'full-nodes-disagree', subject: 'ws://b', facts: { advice: 'Resync it.', program: 'forest' } };
+	const [{ fix }] = incidentsOf([alarm], 'a', String, 0, () => ({ fullNode: 'lotus' }));
+	assert.match(fix, /`forest-cli sync status`/);
+});
+
 test('a name in a command is quoted', () => {
 	const [{ fix }] = incidentsOf([{ code: 'member-down', subject: 'rack 1', facts: {} }], 'a', String, 0);
 	assert.match(fix, /`poster-node roster remove 'rack 1'`/);

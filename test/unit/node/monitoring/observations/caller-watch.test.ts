@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { adviceOf } from '../../../../../src/domain/setup.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { CallerWatch } from '../../../../../src/node/monitoring/observations/callers/caller-watch.ts';
 
@@ -120,7 +121,7 @@ test('a late proof is blamed on the step that is missing', () => {
 	request(1, {});
 	world.requests = [];
 	assert.match(watch.explain(1).reason, /has answered lotus-miner, but the proof has not landed/);
-	assert.match(watch.explain(1).advice, /lotus mpool pending/);
+	assert.match(adviceOf(watch.explain(1), {}), /lotus mpool pending/);
 	world.watched = [];
 	assert.equal(watch.explain(1), undefined);
 });

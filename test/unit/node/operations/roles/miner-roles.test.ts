@@ -94,7 +94,7 @@ test('a member that is down, unconfigured, empty, unfunded or older does not cou
 		{ name: 'old', roles: ['chain', 'submitter'], version: '0.4.0' },
 	]);
 	assert.match(storage, /^down: it is down.*\nbare: its config has no \[storage\].*\nempty: it has found no sector/);
-	assert.match(storage, /\nempty: .*storage\.paths.*`poster-node sectors repair --miner f02000`/);
+	assert.match(storage, /\nempty: .*storage paths.*`poster-node sectors repair --miner f02000`/);
 	assert.match(storage, /\nlate: it has not received the roster/);
 	assert.match(submitter, /^poor: no funds. Fund it.\nold: it runs release 0.4.0, .* restart it/);
 });

@@ -1,4 +1,5 @@
 /** A chain node with two full nodes, each of which mines its own copy of the chain. */
+
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { timedOut } from '../../../../../src/adapters/chain/errors.ts';
@@ -6,6 +7,7 @@ import { rpcCall } from '../../../../../src/adapters/chain/json-rpc.ts';
 import { LotusChain } from '../../../../../src/adapters/chain/lotus-chain.ts';
 import { RpcEndpoint } from '../../../../../src/adapters/chain/rpc-endpoint.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
+import { adviceOf } from '../../../../../src/domain/setup.ts';
 import { Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
 import { startFullNodeChecks } from '../../../../../src/node/proving/chain/full-node-checks.ts';
 import { recordedAlarms } from '../../../../support/alarms.ts';
@@ -141,7 +143,7 @@ test("a fallback without the sender's key raises an alarm until it has the key",
 	await compare();
 	await compare();
 	assert.partialDeepStrictEqual(alarms.list(), [{ code: 'full-node-unusable', subject: fallback.url }]);
-	assert.match(alarms.list()[0].facts.advice, /lotus wallet import/);
+	assert.match(adviceOf(alarms.list()[0].facts, {}), /lotus wallet import/);
 	missing.restore();
 	await compare();
 	assert.deepEqual(alarms.list(), []);

@@ -5,6 +5,7 @@ import { startDevnet } from '../../../../../src/devnet/devnet.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { type AttoFil, attoFil, epoch } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
+import { adviceOf } from '../../../../../src/domain/setup.ts';
 import { SenderCheck } from '../../../../../src/node/proving/chain/sender-check.ts';
 import type { Chain } from '../../../../../src/ports/chain.ts';
 import type { Wallet } from '../../../../../src/ports/wallet.ts';
@@ -67,7 +68,7 @@ test('a sender that the miner drops is a fault at the next head, and the fix kee
 	assert.equal((await senders.read(ask(worker))).fault, null);
 	world.info = { owner: 'f07', worker: 'f07', controlAddresses: ['f08', 'f09'] };
 	const { fault } = await senders.read(ask(worker));
-	assert.match(fault.advice, new RegExp(`control set --really-do-it f08 f09 ${worker}\``));
+	assert.match(adviceOf(fault, {}), new RegExp(`control set --really-do-it f08 f09 ${worker}\``));
 });
 
 test('a pending change of the worker is a fault only if the sender would lose control', async (t) => {
@@ -106,7 +107,7 @@ test('a sender that is not on chain is a fault and does not fail the read', asyn
 	const { nonce, fault } = await check().read(ask(ABSENT));
 	assert.equal(nonce, 0);
 	assert.match(fault?.reason ?? '', /does not exist on the chain/);
-	assert.match(fault?.advice ?? '', new RegExp(`lotus send ${ABSENT} 1`));
+	assert.match(adviceOf(fault, {}), new RegExp(`lotus send ${ABSENT} 1`));
 });
 
 test('only a signing node requires funds for one message', async (t) => {
@@ -115,7 +116,7 @@ test('only a signing node requires funds for one message', async (t) => {
 	const expensive = { ...ask(worker), baseFee: balance / 1_000_000n };
 	const { fault } = await check(100n * balance).read(expensive);
 	assert.match(fault.reason, /one proof costs up to 270000 FIL. The balance of \w+, 10000 FIL, does not pay for that/);
-	assert.match(fault.advice, /^Fund the sender, for example with `lotus send \w+ 660000`/);
+	assert.match(adviceOf(fault, {}), /^Fund the sender with 660000 FIL\. `lotus send \w+ 660000`/);
 	assert.equal((await check().read(expensive)).fault, null);
 });
 

@@ -1,4 +1,5 @@
 /** The current roster chooses the sender, and a nonce is never used for another address. */
+
 import assert from 'node:assert/strict';
 import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -10,6 +11,7 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { isPosterError, type PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, attoFil, hex32 } from '../../../../../src/domain/ids.ts';
 import type { Roster } from '../../../../../src/domain/roster.ts';
+import { adviceOf } from '../../../../../src/domain/setup.ts';
 import { Submitter } from '../../../../../src/node/proving/chain/submitter.ts';
 import { Wallets } from '../../../../../src/node/proving/chain/wallets.ts';
 import type { Chain } from '../../../../../src/ports/chain.ts';
@@ -70,7 +72,7 @@ test('a roster change switches the sender', async () => {
 	// This node lacks the new sender's key.
 	const { cause, ...failure } = await sign(foreign);
 	assert.deepEqual(failure, { ...refused, code: 'wallet-no-key' });
-	assert.ok(cause.advice.includes(`lotus wallet export ${foreign} > FILE`));
+	assert.match(adviceOf(cause, {}), new RegExp(`^Export the key to FILE.*\`lotus wallet export ${foreign}\``));
 	await writeFile(keyFile, lotusKeys.secp256k1.keyFile);
 	assert.equal((await sign(foreign))?.type, 'signed', 'the fix needs no restart');
 	await writeFile(keyFile, lotusKeys.bls.keyFile);

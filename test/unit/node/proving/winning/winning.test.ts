@@ -88,10 +88,11 @@ async function setUp({ perEpoch = 4, clock = systemClock } = {}) {
 		);
 		to.push(nodeId(name));
 	};
+	const checker = new FakeChecker();
 	const requests = new WinningRequests({
 		self: me,
 		streams,
-		checker: new FakeChecker(),
+		checker,
 		verifier: new FakeVerifier(),
 		local: undefined,
 		prover: undefined,
@@ -104,7 +105,7 @@ async function setUp({ perEpoch = 4, clock = systemClock } = {}) {
 		log,
 		metrics: memoryMetrics(),
 	});
-	return { requests, holders, provers, holder, serve, answering, streams, log };
+	return { requests, checker, holders, provers, holder, serve, answering, streams, log };
 }
 
 let slots = 0;
@@ -146,6 +147,19 @@ async function proverOf(clock: Clock = systemClock, manage = async (slot) => slo
 async function proveTwice(prover: WinningProver): Promise<void> {
 	for (let i = 0; i < 2; i++) await prover.prove(challenge, vanilla, never);
 }
+
+test('a request that ends during the check records that its sector had been read', async () => {
+	const { requests, checker, holder } = await setUp();
+	holder('holds', [sector]);
+	checker.hold();
+	const [steps, cancel] = [{}, new AbortController()];
+	const refused = assert.rejects(requests.prove(challenge, cancel.signal, undefined, undefined, steps));
+	await until('the check runs', () => checker.checking > 0);
+	cancel.abort();
+	assert.deepEqual(Object.keys(steps), ['sector', 'fetchMs']);
+	checker.release();
+	await refused;
+});
 
 test('a request succeeds despite faulty storage nodes and faulty, cold or missing provers', async () => {
 	const mesh = await setUp();

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { PosterError } from '../../../../../../src/domain/errors.ts';
+import { adviceOf } from '../../../../../../src/domain/setup.ts';
 import { submissionSteps } from '../../../../../../src/node/monitoring/observations/rehearsal/submission.ts';
 
 function setup() {
@@ -54,9 +55,9 @@ test("only another program's message below the base fee blocks the sender, and n
 	view.sender.pool = [pending(4, 100n), pending(5, 1n, { kind: 'submit-post' })];
 	assert.deepEqual(await run(), []);
 	view.sender.pool.push(pending(6, 99n));
-	assert.match((await run())[0].facts.advice, /^Run `lotus mpool replace --auto f1a 6`/);
+	assert.match(adviceOf((await run())[0].facts, {}), /`lotus mpool replace --auto f1a 6` on the full node/);
 	wallet.sendersInFiles = () => ['f1a'];
-	assert.match((await run())[0].facts.advice, /^Raise the fee in the program.*only after `lotus wallet import`/);
+	assert.match(adviceOf((await run())[0].facts, {}), /^Raise its fee in the program.*only after `lotus wallet import`/);
 	view.mode = { mode: 'shadow' };
 	assert.deepEqual(await run(), []);
 });

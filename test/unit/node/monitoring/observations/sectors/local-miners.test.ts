@@ -19,7 +19,7 @@ test('sectors that were never seen point to a path that only lotus-miner knows',
 	const miners = localMiners(layout(), [store]);
 	miners.inputs.lotusPaths = ['/a', '/b'];
 	const [{ facts }] = await miners.pass(4);
-	assert.match(facts.reason, /lotus-miner also has \/b, which no node lists/);
+	assert.match(facts.reason, /lotus-miner also has \/b, which no storage node reads/);
 });
 
 test('a deleted sector is reported with its last place', async () => {
@@ -114,7 +114,7 @@ test('the advice fits a failed read and a dropped path', async () => {
 		[failing('unavailable', '/b is not responding'), /^Restore the mount or disk of \/b on s1\. .* repair 1 2 /],
 		[failing('unavailable', '/a/sealed is not responding'), /^Restore the mount or disk of \/a on s1\. Then/],
 		[failing('unreadable'), /^Check the disk of \/a on s1/],
-		[(store) => store.scan(b), /^On s1, add \/a to storage\.paths again, .* `poster-node reload`\. If they[^`]*$/],
+		[(store) => store.scan(b), /^On s1, add \/a again, .* `poster-node reload`\. If they[^`]*$/],
 	] as const;
 	for (const [cause, advice] of causes) {
 		const store = holder('s1', a, b);
