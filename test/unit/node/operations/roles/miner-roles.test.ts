@@ -106,6 +106,6 @@ test('a failed check denies the roles that its alarm would stop, and no others',
 		{ name: 'spool', roles, problems: failing('spool-unusable', '/spool') },
 		{ name: 'wallet', roles, problems: failing('submitter-fails', 'f02000') },
 	]);
-	assert.equal(prover, 'wallet\nspool: it fails. Run `fix`.');
+	assert.equal(prover, 'wallet\nspool: it fails. Run `fix`. `poster-node doctor` on spool tests the spool.');
 	assert.equal(submitter, 'spool\nwallet: it fails. Run `fix`.');
 });

@@ -210,5 +210,13 @@ test('a request records its steps', async (t) => {
 	const proven = nodes.entry.requests.prove(challengeOf(1000), never, undefined, undefined, steps);
 	await pass(4_000);
 	await proven;
-	assert.deepEqual(steps, { sector: 7, holder: 'a', path: '/disk-7', readMs: 0, prover: 'a', proofMs: 4_000 });
+	assert.deepEqual(steps, {
+		sector: 7,
+		holder: 'a',
+		path: '/disk-7',
+		fetchMs: 0,
+		readMs: 0,
+		prover: 'a',
+		proofMs: 4_000,
+	});
 });

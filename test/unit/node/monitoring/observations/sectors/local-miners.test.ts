@@ -112,7 +112,7 @@ test('the advice fits a failed read and a dropped path', async () => {
 		};
 	const causes = [
 		[failing('unavailable', '/b is not responding'), /^Restore the mount or disk of \/b on s1\. .* repair 1 2 /],
-		[failing('unavailable', '/a/sealed is not responding'), /^Restore the mount or disk of \/a on s1\. Then/],
+		[failing('unavailable', '/a/sealed is not responding'), /^Restore the mount or disk of \/a on s1\.$/],
 		[failing('unreadable'), /^Check the disk of \/a on s1/],
 		[(store) => store.scan(b), /^On s1, add \/a again, .* `poster-node reload`\. If they[^`]*$/],
 	] as const;
