@@ -1,20 +1,29 @@
 /** Starts the continuous rehearsal, and serves `POST /checks`. */
 
+import { adviceOf } from '../../../../domain/setup.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import { type Check, runChecks } from './run-checks.ts';
+import { setups } from '../members/setup.ts';
+import { type RehearsalCheck, runChecks } from './run-checks.ts';
 import { RehearsalRunner } from './runner.ts';
+import type { Problem } from './step.ts';
 
 /** The network must be running. */
 export function startRehearsal(
 	node: Needs<'settings' | 'clock' | 'log' | 'roster' | 'core' | 'alarms' | 'tasks' | 'values' | 'control'>,
-	checks: readonly Check[],
+	checks: readonly RehearsalCheck[],
 ): void {
 	const miners = () => servedMinerIds(node.roster(), node.core.self);
 	const sources = checks.flatMap(({ steps }) => steps ?? []);
 	node.settings.follow(['rehearsal']);
 	new RehearsalRunner({ ...node, miners }, () => node.settings.current.rehearsal, sources).start();
-	node.control.routes.post('/checks', async (context) =>
-		context.json({ checks: await runChecks(node.clock, checks, node.tasks) }),
-	);
+	// The command line does not know this node's setup, so each step becomes part of its advice here.
+	const withStep = ({ facts, ...problem }: Problem): object => {
+		const advice = adviceOf(facts, setups(node)([node.core.nameOf(node.core.self)], facts.miner));
+		return { ...problem, facts: facts.step ? { ...facts, advice, step: undefined } : facts };
+	};
+	node.control.routes.post('/checks', async (context) => {
+		const reports = await runChecks(node.clock, checks, node.tasks);
+		return context.json({ checks: reports.map((report) => ({ ...report, problems: report.problems.map(withStep) })) });
+	});
 }

@@ -37,7 +37,7 @@ export function submissionSteps(
 		const fault = await chain.senders.rehearse({ miner, sender, at: head.key }).catch(expected);
 		if (fault instanceof Error) return 'later';
 		if (fault === null) return blockedSender(view, wallet?.sendersInFiles().includes(sender) === true);
-		return [ownProblem({ core }, 'submitter-fails', minerAddress(miner), { ...fault })];
+		return [ownProblem({ core }, 'submitter-fails', minerAddress(miner), { ...fault, miner: minerAddress(miner) })];
 	};
 	return () =>
 		roster()
@@ -81,6 +81,7 @@ function blockedSender(view: ChainView, isInFile: boolean): readonly Problem[] {
 		step: isInFile ? 'import-and-replace' : 'replace',
 		target: address,
 		nonce,
+		miner: minerAddress(miner),
 	} as const;
 	return [{ code: 'sender-blocked', subject: minerAddress(miner), facts }];
 }
