@@ -47,8 +47,8 @@ test('operator mistakes are reported with advice', async (t) => {
 	const noToken = { chain: { token_file: fileWith('no-token', 'not-a-token\n') } };
 
 	for (const [what, ...refusal] of [
-		['a token without the permission to sign', readToken, EXIT.refused, /no sign permission.*\n {2}Create a token/],
-		['a token that is none', noToken, EXIT.refused, /refused the token\n {2}Create a token/],
+		['a token without the permission to sign', readToken, EXIT.refused, /no sign permission.*\n {2}Save a token/],
+		['a token that is none', noToken, EXIT.refused, /refused the token\n {2}Save a new token/],
 		['a missing key file', wallet(join(world.folder, 'no-such-key')), EXIT.failed, /no-such-key cannot be read/],
 		['a key file that others can read', wallet(openKey), EXIT.refused, /chmod 600/],
 	] as const)

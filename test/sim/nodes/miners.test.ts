@@ -56,7 +56,8 @@ test('miners, fees, full nodes and senders change without a restart', async (t) 
 		const { mode, missingRoles, roles } = JSON.parse((await node.cli(...add)).stdout);
 		assert.deepEqual([mode, missingRoles], ['shadow', ['submitter']]);
 		const [{ member, advice }] = roles.at(-1).faults;
-		assert.deepEqual([member, advice.includes(`> ${keys}/${added}.key`)], ['one', true]);
+		assert.equal(member, 'one');
+		assert.match(advice, new RegExp(`^Export the key to ${keys}/${added}.key.*\`lotus wallet export ${added}\``));
 		secret('keys/1101.key', chain.exportSender(1101));
 		const { stdout } = await node.cli('roster', 'miner', 'show', 'f01101');
 		assert.match(stdout, /f01101: shadow.*\n {2}chain +one\n {2}storage +one\n {2}prover +one\n {2}submitter +one\n$/);
