@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../src/domain/limits.ts';
 import { World } from '../whole/world.ts';
-import { alarmsOf, epochsOf, TIMING, untilLanded, wasRaised } from './deadline-steps.ts';
+import { alarmsOf, epochsOf, incidentsOf, TIMING, untilLanded, wasRaised } from './deadline-steps.ts';
 
 const [GIVEN_UP, RETURNS, LEFT] = [1000, 1001, 1002];
 const MINERS = [GIVEN_UP, RETURNS, LEFT];
@@ -65,7 +65,8 @@ test('a proof without a lost disk is made early, held, and then released, replac
 			powerBytes: SECTOR_BYTES,
 			sendEpoch: close - limits.doubtfulEpochs,
 		});
-		const [, command] = /`poster-node (.+)`/.exec(facts.advice);
+		const { fix } = (await incidentsOf(submitter, 'proof-held')).find(({ subject }) => subject === `f0${GIVEN_UP}/1`);
+		const [, command] = /`poster-node ([^`]+)`/.exec(fix);
 		const { code, stdout } = await prover.cli(...command.split(' '));
 		assert.equal(code, 0);
 		assert.match(stdout, /^Gave up 1 sector of f01000 \(1\), 32 GiB of raw power/);
