@@ -13,10 +13,12 @@ import { isPublicNetwork } from '../../../domain/network.ts';
 import { sectorSizeOf } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import { hasSender } from '../../../domain/roster.ts';
+import { adviceOf, type Setup } from '../../../domain/setup.ts';
 import { duration } from '../../../domain/text.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import { configuredEpochMs } from '../../base/config/config.ts';
 import { servedMiners, walletsOf } from '../../base/config/served-miners.ts';
+import { toolOf } from '../../monitoring/observations/members/setup.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { endpointOptions, type FullNodePorts } from '../../proving/chain/open-full-node.ts';
 import { SenderCheck } from '../../proving/chain/sender-check.ts';
@@ -24,7 +26,7 @@ import { requiredPermission, type SubmitterConfig, Wallets } from '../../proving
 import { feeDebtFacts } from '../recovery/fee-debt.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, failure, findingOf, ok, skip } from './finding.ts';
 
-const SYNC_FIX = "Run `lotus sync status` on the full node. If it is in sync, correct this machine's clock.";
+const SYNC_FIX = "Resync the full node. If it is in sync, correct this machine's clock.";
 /** The longest wait for a new head. */
 const HEAD_WAIT_MS = 15_000;
 
@@ -101,7 +103,7 @@ export class ChainChecks implements AsyncDisposable {
 				const { windowPoStProofType } = await first.chain.minerInfo(id, first.head.key);
 				this.#proofTypes.set(id, windowPoStProofType);
 				const debt = feeDebtFacts(id, await first.chain.availableBalance(id, first.head.key));
-				if (debt !== null) return findingOf({ code: 'fee-debt', subject: miner, facts: debt });
+				if (debt !== null) return findingOf({ code: 'fee-debt', subject: miner, facts: debt }, this.#setup);
 				return { ...ok(`${miner} has ${sectorSizeOf(windowPoStProofType)} sectors and no fee debt`), miner };
 			} catch (error) {
 				const reason = `cannot read ${miner}: ${expected(error).message}`;
@@ -127,11 +129,15 @@ export class ChainChecks implements AsyncDisposable {
 			const query = { miner: id, sender, periodStart: head.height, at: head.key, baseFee: head.parentBaseFee };
 			const { fault, balance } = await check.read(query);
 			if (fault !== null)
-				return findingOf({ code: 'sender-refused', subject: miner, facts: { ...fault, miner, sender } });
+				return findingOf({ code: 'sender-refused', subject: miner, facts: { ...fault, miner, sender } }, this.#setup);
 			if (!wallet.signs(id))
 				return { ...skip(`this node has no key for ${sender}, so others must send for ${miner}`), miner };
 			return { ...ok(`${sender} can send for ${miner} and has ${filText(balance)} FIL`), miner };
 		});
+	}
+
+	get #setup(): Setup {
+		return { fullNode: this.#reachable[0]?.chain.program, tool: toolOf(this.#node.config) };
 	}
 
 	#failure(error: unknown, url: string, fix?: string): Finding {
@@ -203,7 +209,11 @@ export class ChainChecks implements AsyncDisposable {
 		const synced = ok(`${label} follows ${roster.network} at epoch ${head.height}`);
 		if (isPublicNetwork(roster.network)) {
 			const ageMs = clock.wallMs() - head.timestamp * 1000;
-			return ageMs < stallMs ? synced : fail(`the head of ${label} is ${duration(ageMs)} old`, SYNC_FIX);
+			if (ageMs < stallMs) return synced;
+			// The answer shows which program this is.
+			await chain.version();
+			const fix = adviceOf({ advice: SYNC_FIX, step: 'sync' }, { fullNode: chain.program });
+			return fail(`the head of ${label} is ${duration(ageMs)} old`, fix);
 		}
 		// A running node has an alarm for a stalled head.
 		if (stallMs > HEAD_WAIT_MS || !this.#node.isStopped) return ok(`${label} answers at epoch ${head.height}`);

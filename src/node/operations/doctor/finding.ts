@@ -2,6 +2,7 @@
 import type { Alarm, Severity } from '../../../domain/alarms.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { Roster } from '../../../domain/roster.ts';
+import { adviceOf, type Setup } from '../../../domain/setup.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { Home } from '../../base/home/home.ts';
 import { severityOf } from '../../monitoring/alarms/describe.ts';
@@ -52,10 +53,10 @@ export function failure(error: unknown, fix = 'Remove that cause, then run `post
 }
 
 /** The finding for a problem, whether a step of the rehearsal or another check has found it. */
-export function findingOf(problem: Problem): Finding {
+export function findingOf(problem: Problem, setup: Setup = {}): Finding {
 	const { code, subject, facts } = problem;
 	const [miner, ...others] = facts.miner?.split(',') ?? [];
-	const finding = bySeverity(severityOf(problem))(facts.reason, facts.advice);
+	const finding = bySeverity(severityOf(problem))(facts.reason, facts.step ? adviceOf(facts, setup) : facts.advice);
 	return { ...finding, ...(miner && others.length === 0 && { miner }), alarm: { code, subject } };
 }
 

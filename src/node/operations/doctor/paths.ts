@@ -5,7 +5,7 @@ import type { Listing } from '../../../adapters/native/storage-probes.ts';
 import { limits } from '../../../domain/limits.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, ok } from './finding.ts';
 
-const MOUNT_FIX = 'Mount the disk, or correct [storage] paths. A path contains sealed/ and cache/.';
+const MOUNT_FIX = 'Mount the disk, or correct the path. A path contains sealed/ and cache/.';
 
 /** A running node samples its files anyway, so most of its paths only have to show their sealed/ directory. */
 export async function* checkPaths({ config, isStopped }: ExaminedNode): Findings {

@@ -1,9 +1,12 @@
 /** Starts the continuous rehearsal, and serves `POST /checks`. */
 
+import { adviceOf } from '../../../../domain/setup.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
+import { setups } from '../members/setup.ts';
 import { type RehearsalCheck, runChecks } from './run-checks.ts';
 import { RehearsalRunner } from './runner.ts';
+import type { Problem } from './step.ts';
 
 /** The network must be running. */
 export function startRehearsal(
@@ -14,7 +17,13 @@ export function startRehearsal(
 	const sources = checks.flatMap(({ steps }) => steps ?? []);
 	node.settings.follow(['rehearsal']);
 	new RehearsalRunner({ ...node, miners }, () => node.settings.current.rehearsal, sources).start();
-	node.control.routes.post('/checks', async (context) =>
-		context.json({ checks: await runChecks(node.clock, checks, node.tasks) }),
-	);
+	// The command line does not know this node's setup, so each step becomes part of its advice here.
+	const withStep = ({ facts, ...problem }: Problem): object => {
+		const advice = adviceOf(facts, setups(node)([node.core.nameOf(node.core.self)], facts.miner));
+		return { ...problem, facts: facts.step ? { ...facts, advice, step: undefined } : facts };
+	};
+	node.control.routes.post('/checks', async (context) => {
+		const reports = await runChecks(node.clock, checks, node.tasks);
+		return context.json({ checks: reports.map((report) => ({ ...report, problems: report.problems.map(withStep) })) });
+	});
 }
