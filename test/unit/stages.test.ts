@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, matchesGlob } from 'node:path';
 import { test } from 'node:test';
 import { STAGES } from '../../scripts/gate.ts';
 import { type Outcomes, REPOSITORY, type Stages } from '../../scripts/stages.ts';
@@ -87,7 +87,7 @@ test('every harness in test/long is a stage of the gate', () => {
 	const harnesses = globSync('test/long/*', { cwd: REPOSITORY });
 	assert.ok(harnesses.length > 0);
 	assert.deepEqual(
-		harnesses.filter((path) => !commands.some((command) => command.includes(path))),
+		harnesses.filter((path) => !commands.some((command) => command.includes(path) || matchesGlob(path, command))),
 		[],
 	);
 });

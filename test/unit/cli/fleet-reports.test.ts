@@ -79,13 +79,13 @@ test('a lost shared disk is stated once, with one fix, in at most 40 lines', () 
 
 test("one miner's fault leads the report, and many separate faults do not lengthen it", () => {
 	const fleet = fleetSituation();
-	fleet.raise('chain-0', 'fee-debt', 'f01028', { reason: 'It owes 3 FIL.', debtFil: 3 });
+	fleet.raise('chain-0', 'fee-debt', 'f01028', { miner: 'f01028', reason: 'It owes 3 FIL.', advice: 'Repay it.' });
 	assert.match(
 		renderStatus(fleet.status(), 0),
 		/^Verdict +f01028: AT RISK.*\nVerdict +f01000, .* 36 more miners: safe.*\nalarm fee-debt/,
 	);
 	for (const [i, miner] of MINERS.entries()) {
-		fleet.raise(`prover-${i % 36}`, 'sender-blocked', miner, { reason: 'A foreign message waits.' });
+		fleet.raise(`prover-${i % 36}`, 'sender-blocked', miner, { miner, reason: 'A foreign message waits.' });
 		fleet.raise(`prover-${i % 36}`, 'task-failed', `task-${i}`, { reason: 'It throws.' });
 	}
 	fleet.loseDisk(7);
@@ -99,11 +99,16 @@ test("one miner's fault leads the report, and many separate faults do not length
 test('the fix of equal alarms names every miner, or says where the others are', () => {
 	const [unproven, poor] = [fleetSituation(), fleetSituation()];
 	for (const miner of MINERS) {
-		unproven.raise('chain-0', 'sectors-at-risk', miner, { miner, count: 1 });
-		poor.raise('chain-0', 'low-balance', miner, { miner, sender: `f3sender-of-${miner}` });
+		unproven.raise('chain-0', 'sectors-at-risk', miner, { miner, count: 1, deadline: 3 });
+		poor.raise('chain-0', 'low-balance', miner, {
+			miner,
+			step: 'send',
+			target: `f3sender-of-${miner}`,
+			amountFil: '1',
+		});
 	}
 	for (const text of [notificationOf(unproven), renderStatus(unproven.status(), 0)])
-		assert.ok(text.includes(`\`poster-node sectors --miner ${MINERS.join()} --no-holder\``), text);
+		assert.ok(text.includes('`poster-node check --miner all --deadline 3`'), text);
 	assert.match(notificationOf(poor), /Do the same for 39 similar alarms: `poster-node alerts show --all`/);
 	const all = renderIncidents(poor.situation.incidents, 0, { all: true }).join('\n');
 	for (const miner of MINERS) assert.ok(all.includes(`lotus send f3sender-of-${miner} 1`), miner);

@@ -9,12 +9,12 @@ import { CoreBench, DUE_CHALLENGE, MINER } from '../../../support/core.ts';
 
 test('a flood of one alarm code neither hides other alarms nor flaps', () => {
 	const { state } = new CoreBench({ self: ['prover'] });
-	raiseAlarm(state, 'bad-result', 'liar');
-	for (let i = 0; i < 2 * limits.alarms; i++) raiseAlarm(state, 'submission-refused', `item ${i}`);
+	raiseAlarm(state, 'bad-result', 'liar', {});
+	for (let i = 0; i < 2 * limits.alarms; i++) raiseAlarm(state, 'submission-refused', `item ${i}`, {});
 	state.out = { persist: [], after: [] };
-	raiseAlarm(state, 'submission-refused', 'one more');
+	raiseAlarm(state, 'submission-refused', 'one more', {});
 	assert.deepEqual(state.out.after, []);
-	raiseAlarm(state, 'key-cloned', 'self');
+	raiseAlarm(state, 'key-cloned', 'self', {});
 	assert.deepEqual(
 		state.out.after.map(({ type }) => type),
 		['alarm-cleared', 'alarm'],
@@ -24,7 +24,7 @@ test('a flood of one alarm code neither hides other alarms nor flaps', () => {
 	const marked = state.alarms.values().flatMap(({ alarm }) => (alarm.facts['omitted'] ? alarm.code : []));
 	assert.deepEqual(marked, ['submission-refused'], 'the reports can say that alarms are left out');
 	clearAlarm(state, 'submission-refused', 'item 1');
-	raiseAlarm(state, 'submission-refused', 'one more');
+	raiseAlarm(state, 'submission-refused', 'one more', {});
 	assert.ok(state.alarms.has('submission-refused/one more'), 'with room it is raised');
 });
 

@@ -129,7 +129,7 @@ test('holdings past the page limit raise an alarm that states the limit', () => 
 	assert.deepEqual(pageKeys(refused), []);
 	assert.deepEqual(
 		refused.flatMap((effect) => (effect.type === 'alarm' ? [[effect.alarm.code, effect.alarm.facts]] : [])),
-		[['holdings-too-large', { sectors: beyond.size, maxPages: limits.holdingsPages }]],
+		[['holdings-too-large', { miner: 'f01000', sectors: beyond.size, maxPages: limits.holdingsPages }]],
 	);
 	const accepted = hold(store, beyond.subtract(Bitfield.of([limits.holdingsPages * PAGE_SECTORS])));
 	assert.equal(pageKeys(accepted).length, limits.holdingsPages);

@@ -19,7 +19,7 @@ test("sender-refused is raised while the chain would reject the sender's message
 	const alarm = (fault: SenderFault): Alarm => ({
 		code: 'sender-refused',
 		subject: 'f01000',
-		facts: { miner: 'f01000', sender: 'f1a', ...fault },
+		facts: { miner: 'f01000', sender: 'f1a', component: 'submitter', ...fault },
 	});
 	assert.deepEqual(seen(null), []);
 	assert.deepEqual(seen(stranger), [alarm(stranger)]);
