@@ -5,7 +5,6 @@
 import { type Need, runStages, type Stage } from '../../../scripts/stages.ts';
 
 const GO: Need = { probe: 'command -v go', what: 'Go' };
-const OBJDUMP: Need = { probe: 'command -v objdump && test "$(uname -m)" = x86_64', what: 'objdump on x86-64' };
 
 const own = (file: string, ...flags: readonly string[]): string =>
 	['node', ...flags, `test/long/bench/${file}.ts`].join(' ');
@@ -18,7 +17,6 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 	prover: ['a whole proof, compared with bellperson', RUST, '--sectors 2 --repetitions 1'],
 	'gpu-host': ["the host's side of a GPU proof", `${RUST} gpu-host`, '--sectors 8'],
 	msm: ['MSMs, compared with blst and gnark-crypto', `${RUST} msm`, '--g1 12 --g2 10 --repetitions 1', GO],
-	ifma: ['the instruction counts of the IFMA arithmetic', own('ifma'), '', OBJDUMP],
 	winning: ['a 32 GiB WinningPoSt, compared with rust-fil-proofs, and through a mesh', own('winning'), '--mesh-only --requests 1'],
 	check: ['checking vanilla proofs', own('check'), '--sectors 50 --repetitions 1'],
 	verify: ['verifying a proof', own('verify'), '--count 20'],
