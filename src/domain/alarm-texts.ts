@@ -125,7 +125,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'submission-refused': { title: 'A message cannot be signed or pushed', fix: (a) => doctor('tests the sender')({ advice: 'Fund the sender, raise [submitter] max_fee_fil, or repair the wallet or full node.', ...a }) },
 	'submission-fails': { title: 'Messages land on chain and fail', fix: (a) => `Fix the cause that the miner actor reports. \`poster-node claims --detail --json\` on ${a.reporter} has the message and its exit code.` },
 	'deadline-at-risk': { title: 'A deadline closes soon without a proof on chain', fix: (a) => a.advice ?? `Run \`poster-node claims --detail\` on ${a.reporter} to see what the partition waits for.` },
-	'deadline-missed': { title: 'A deadline was missed', many: (count) => `${count} deadlines were missed`, fix: (a) => `${a.advice ?? 'Find the cause in `poster-node history` and fix it.'} ${run('faults', '--miner', a.miners)} follows the recovery.` },
+	'deadline-missed': { title: 'A deadline was missed', many: (count) => `${count} deadlines were missed`, fix: (a) => `${a.advice ?? 'Repair the cause. `poster-node history` shows it for each partition.'} ${run('faults', '--miner', a.miners)} follows the recovery.` },
 	'sectors-faulty': { title: 'Sectors are faulty', fix: (a) => after(a, `${run('check', '--miner', a.miners, '--deadline', a.deadline, '--faulty')} names the bad sectors.`) },
 	'block-lost': { title: 'A block was lost', many: (count) => `${count} blocks were lost`, fix: (a) => after(a, `${run('blocks', '--miner', a.miner)} shows the times of each request.`) },
 	'precheck-behind': { title: 'Pre-checks do not reach every sector' },

@@ -179,3 +179,8 @@ export type Alarm<C extends Code = Code> = {
 export function alarmOf<C extends Code>(code: C, subject: string, facts: Facts<C>): Alarm {
 	return { code, subject, facts } as Alarm;
 }
+
+/** Undefined for an alarm of a later release. */
+export function rowOf({ code }: { readonly code: string }): AlarmRow | undefined {
+	return Object.hasOwn(ALARMS, code) ? ALARMS[code as Code] : undefined;
+}

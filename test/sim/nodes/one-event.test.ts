@@ -39,6 +39,40 @@ test('a lost rack is one message, with its site, its members and all their power
 	await expectNone(world);
 });
 
+test('a lost rack is resolved only when its last member is back, in any order', async () => {
+	const names = ['s0', 's1', 's2'];
+	const ids = [1000, 1001, 1002];
+	for (const order of [names, names.toReversed()]) {
+		const rack = names.map((name, index) => storage(name, [ids[index]]));
+		using world = await startHealthy([NODE, RELAY, ...rack], { miners: minersOf(...ids) });
+		await inject(world, 'rack-lost s0 s1 s2');
+		await world.until('the rack is notified', () => world.notifications.length > 0);
+		const { fix } = await expectNext(world, 'critical member-down');
+		for (const name of order) {
+			assert.ok(fix.includes(name), fix);
+			await expectNone(world, NOTICE_EPOCHS + 2);
+			await world.machine(name).start();
+		}
+		await expectNext(world, 'resolved member-down');
+	}
+});
+
+test('the fix of a group names the member that costs power, and a mute of the other does not hide it', async () => {
+	using world = await startHealthy([NODE, RELAY, PROVER, storage('disks')]);
+	await inject(world, 'prover-killed prover');
+	await world.epochs(2);
+	await inject(world, 'storage-killed disks');
+	await world.until('the members are notified', () => world.notifications.length > 0);
+	assert.match((await expectNext(world, 'critical member-down')).fix, /^Run `poster-node start` on disks.*for prover/);
+	await world.machine('chain').cli('alerts', 'mute', '--node', 'prover', '--for', '1h');
+	await world.epochs(2);
+	const { incidents } = await world.machine('chain').get('/alerts');
+	assert.deepEqual(
+		incidents.filter(({ silenced }) => silenced).map(({ subject }) => subject),
+		['prover'],
+	);
+});
+
 test('a split between sites is called that, and nobody is told to start a node that runs', async () => {
 	const remote = [PROVER, storage('copy')].map((machine) => ({ ...machine, site: 'west' }));
 	const local = [complete('node'), RELAY].map((machine) => ({ ...machine, site: 'east' }));
@@ -46,7 +80,7 @@ test('a split between sites is called that, and nobody is told to start a node t
 	await inject(world, 'sites-split prover copy');
 	await world.until('the split is notified', () => world.notifications.length > 0);
 	const { text } = await expectNext(world, 'warning member-down');
-	assert.match(text, /split between sites, and east cannot reach west/);
+	assert.match(text, /east cannot reach west, so the mesh is split/);
 	assert.doesNotMatch(text, /poster-node start/);
 	await expectNone(world);
 });

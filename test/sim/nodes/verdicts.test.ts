@@ -76,13 +76,22 @@ test('a relay, which sees no storage paths, knows that a prover is cut off from 
 	assert.deepEqual(await statesOf(world), ['at-risk']);
 });
 
-test("one miner's lost disk leaves the other miner of its storage node safe", async () => {
-	const machines = [{ ...CHAIN, roles: [...CHAIN.roles, 'prover'] }, storage('a', [1000, 1001])];
-	using world = await startHealthy(machines, { miners: minersOf(1000, 1001) });
-	await inject(world, 'disk-unmounted /a/1000');
-	await world.until('the rehearsal fails', async () => (await world.troubles()).join().includes('rehearsal-failed'));
-	await world.epochs(2);
-	assert.deepEqual([await statesOf(world), await statesOf(world, 'f01001')], [['at-risk'], ['safe']]);
+for (const fault of ['disk-unmounted', 'disk-unreadable', 'mount-hangs']) {
+	test(`one miner's ${fault} leaves the other miner of its storage node safe`, async () => {
+		const machines = [{ ...CHAIN, roles: [...CHAIN.roles, 'prover'] }, storage('a', [1000, 1001])];
+		using world = await startHealthy(machines, { miners: minersOf(1000, 1001) });
+		await inject(world, `${fault} /a/1000`);
+		await world.find(async () => assert.ok(!(await statesOf(world, 'f01001')).includes('at-risk')), 2 * NOTICE_EPOCHS);
+		assert.deepEqual([await statesOf(world), await statesOf(world, 'f01001')], [['at-risk'], ['safe']]);
+	});
+}
+
+test('a miner is at risk if a dead member has half of its sectors, although that member has every role', async () => {
+	const half = (name, sectors) => ({ ...complete(name), disks: { [`/${name}`]: { 1000: sectors } } });
+	using world = await startHealthy([half('a', [1, 2]), half('b', [3, 4]), { name: 'relay', roles: ['bootstrap'] }]);
+	await inject(world, 'storage-killed b');
+	await world.epochs(NOTICE_EPOCHS);
+	assert.deepEqual(await statesOf(world), ['at-risk']);
 });
 
 const SHARED_DISK_FAULTS = {

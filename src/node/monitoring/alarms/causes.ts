@@ -187,6 +187,8 @@ export function explain(
 	for (const { id, causedBy, nodes } of earlier) {
 		const [effect, cause] = [byId.get(id), byId.get(causedBy ?? '')];
 		if (effect === undefined || cause === undefined || effect.nodes.length > nodes.length) continue;
+		// The maintenance of one member must not hide another that went down with it.
+		if (effect.code === cause.code && cause.silenced?.kind === 'mute' && !effect.silenced) continue;
 		if (isOpen(effect) && rootOf(cause) !== effect) effect.causedBy = cause.id;
 	}
 	return all.map((incident) => (incident.causedBy ? { ...incident, causedBy: rootOf(incident).id } : incident));

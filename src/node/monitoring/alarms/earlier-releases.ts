@@ -1,5 +1,5 @@
 /** Members before release 0.7 leave an incident's place on the path to its subject. Only this file reads a subject's form. */
-import { ALARMS, type AlarmRow, type Code } from '../../../domain/alarms.ts';
+import { type Code, rowOf } from '../../../domain/alarms.ts';
 import { COMPONENTS, type Component } from '../../../domain/path.ts';
 
 interface Received {
@@ -45,7 +45,7 @@ export function withPlace(incident: Received): Place {
 	const { code, subject, component, miners, node } = incident;
 	if (component !== undefined)
 		return { component: Object.hasOwn(COMPONENTS, component ?? '') ? (component as Component) : null };
-	const row: AlarmRow | undefined = Object.hasOwn(ALARMS, code) ? ALARMS[code as Code] : undefined;
+	const row = rowOf(incident);
 	const [, miner, deadline] = /^(f0\d+)(?: deadline (\d+)$|$|[ /])/.exec(subject) ?? [];
 	return {
 		component: row === undefined ? null : COMPONENT_OF[code as Code]?.(incident) || row.component,

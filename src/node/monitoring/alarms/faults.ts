@@ -1,13 +1,8 @@
 /** Places an incident on the proving path: its component, its members and its miners. */
-import { ALARMS, type AlarmRow, type Code, type Ending } from '../../../domain/alarms.ts';
+import { type Ending, rowOf } from '../../../domain/alarms.ts';
 import { COMPONENTS, type Component } from '../../../domain/path.ts';
 import type { Role } from '../../../domain/roster.ts';
 import type { Incident } from './incident.ts';
-
-/** Undefined for an alarm of a later release. */
-export function rowOf({ code }: Pick<Incident, 'code'>): AlarmRow | undefined {
-	return Object.hasOwn(ALARMS, code) ? ALARMS[code as Code] : undefined;
-}
 
 export function endingOf(incident: Pick<Incident, 'code'>): Ending {
 	return rowOf(incident)?.ends ?? 'repair';

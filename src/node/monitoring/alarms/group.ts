@@ -25,22 +25,22 @@ export function severityOf({ cause, consequences }: Group): Severity {
 	return [cause, ...consequences].some(({ severity }) => severity === 'critical') ? 'critical' : 'warning';
 }
 
-/** The cause, and the consequences that have the same code and so need the same repair. */
-export function alikeIn({ cause, consequences }: Group): readonly Incident[] {
-	return [cause, ...consequences.filter(({ code }) => code === cause.code)];
+/** The cause, and the consequences that have the same code and so need the same repair. Critical ones come first. */
+export function alikeIn({ cause, consequences }: Group): readonly [Incident, ...Incident[]] {
+	const alike: [Incident, ...Incident[]] = [cause, ...consequences.filter(({ code }) => code === cause.code)];
+	return alike.sort((a, b) => a.severity.localeCompare(b.severity));
 }
 
 /** One fix for all that are alike. */
 export function fixOf(group: Group): string {
-	const [{ cause }, alike] = [group, alikeIn(group)];
-	if (alike.every(({ fix }) => fix === cause.fix)) return cause.fix;
-	const { fleetFix = cause.fix } = cause;
-	if (alike.every((one) => one.fleetFix === fleetFix)) return fleetFix;
-	const others = countOf(alike.length - 1, 'similar alarm');
-	return `${cause.fix} Do the same for ${others}: \`poster-node alerts show --all\` prints each fix.`;
+	const [{ code, fix, fleetFix = fix }, ...others] = alikeIn(group);
+	if (others.every((one) => one.fix === fix)) return fix;
+	if (others.every((one) => one.fleetFix === fleetFix)) return fleetFix;
+	if (code === 'member-down') return `${fix} Do the same for ${others.map(({ subject }) => subject).join(', ')}.`;
+	return `${fix} Do the same for ${countOf(others.length, 'similar alarm')}: \`poster-node alerts show --all\` prints each fix.`;
 }
 
-/** The incident that stands for the group. Members that are down together, or several losses, get one title. */
+/** The incident that stands for the group. Members that are down together, or several losses, get one title and fix. */
 export function leadOf(group: Group): Incident {
 	const [{ cause }, alike] = [group, alikeIn(group)];
 	const many = alike.length > 1 && Object.hasOwn(TEXTS, cause.code) ? TEXTS[cause.code as Code].many : undefined;
@@ -49,10 +49,10 @@ export function leadOf(group: Group): Incident {
 	const names = alike.flatMap(({ node }) => node ?? []).sort();
 	const sites = [...new Set(alike.flatMap(({ site }) => site ?? []))];
 	const event = alike.every(({ ownSite }) => ownSite !== undefined)
-		? `The mesh is split between sites, and ${cause.ownSite} cannot reach ${sites.join(' and ')}`
+		? `The site ${cause.ownSite} cannot reach ${sites.join(' and ')}, so the mesh is split or a site is down`
 		: many(alike.length) + (sites.length === 1 ? ` at the site ${sites[0]}` : '');
 	const title = `${event}: ${names.length > 0 ? names.join(', ') : minersText(miners)}`;
-	return { ...cause, title, ...(miners.length > 0 && { miners }) };
+	return { ...cause, title, detail: alike[0].detail, fix: fixOf(group), ...(miners.length > 0 && { miners }) };
 }
 
 /** The sectors that are at risk or faulty. The sum stays the same while the first kind turns into the second. */

@@ -1,6 +1,6 @@
 /** An incident is one problem, however many nodes and partitions raise an alarm for it. */
 import { z } from 'zod';
-import { ALARMS, type Code } from '../../../domain/alarms.ts';
+import { rowOf } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Component } from '../../../domain/path.ts';
 import { inTurns } from '../../../domain/turns.ts';
@@ -67,7 +67,7 @@ export const incidentSchema: z.ZodType<Incident> = z.codec(incidentFields, z.cus
 
 /** Merges the reports of several nodes. Critical incidents come first, then those that can be repaired, then the oldest. */
 export function mergeIncidents(reports: readonly Incident[]): Incident[] {
-	const isEvent = (incident: Incident): number => Number(ALARMS[incident.code as Code]?.ends === 'event');
+	const isEvent = (incident: Incident): number => Number(rowOf(incident)?.ends === 'event');
 	const sorted = reports.toSorted(
 		(a, b) => a.severity.localeCompare(b.severity) || isEvent(a) - isEvent(b) || a.sinceWallMs - b.sinceWallMs,
 	);

@@ -1,6 +1,6 @@
 /** Shares this node's alarms with every member, and merges theirs into one list of incidents. */
 import { z } from 'zod';
-import { ALARMS, type Alarm } from '../../../domain/alarms.ts';
+import { ALARMS, type Alarm, rowOf } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Roster, RosterPeer } from '../../../domain/roster.ts';
@@ -11,7 +11,7 @@ import type { SetupOf } from '../observations/members/setup.ts';
 import { Absence, isolated, type Liveness, memberDown } from './absence.ts';
 import type { Delays } from './delays.ts';
 import { incidentsOf, keepStarts } from './describe.ts';
-import { brokenBy, endingOf, rowOf } from './faults.ts';
+import { brokenBy, endingOf } from './faults.ts';
 import { fairShare, type Incident, incidentSchema, mergeIncidents } from './incident.ts';
 
 const reportSchema = z.object({

@@ -100,8 +100,14 @@ export class Findings {
 			this.#minSeverity === 'warning' ||
 			(wasSent(receipt) && receipt.incident.severity === 'warning') ||
 			severityOf({ cause, consequences: heard }) === 'critical';
-		const isOpen = isPresent(cause) && isSevere;
 		const remaining = consequences.filter(isPresent);
+		// Incidents that need the same repair share a notification. It lasts until the last of them has ended.
+		const isUnfinished =
+			wasSent(receipt) &&
+			!isLoss(cause) &&
+			!cause.silenced &&
+			remaining.some(({ code, silenced }) => code === cause.code && !silenced);
+		const isOpen = (isPresent(cause) || isUnfinished) && isSevere;
 		const losses = receipt === undefined || isPresent(cause) ? [] : this.#lossesOf(receipt, remaining);
 		if (isOpen) this.#add(cause.silenced ? 'quiet' : 'open', cause, heard, root);
 		else if (losses.length > 0)

@@ -36,11 +36,8 @@ export function withVerdicts(notification: Notification, all: readonly Verdict[]
 	const powerBytes = total || Math.max(0, ...known('powerBytes', group));
 	const epochsLeft = Math.min(...known('epochsLeft', endangered.length > 0 ? endangered : group));
 	const figures = { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
-	return {
-		...notification,
-		incident: { ...incident, ...figures, fix: fixOf({ cause: incident, consequences }) },
-		verdicts,
-	};
+	const fix = incident.title === undefined ? fixOf({ cause: incident, consequences }) : incident.fix;
+	return { ...notification, incident: { ...incident, ...figures, fix }, verdicts };
 }
 
 export function notificationText(notification: Notification): string {

@@ -36,6 +36,9 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 
 /** True if the members that do not respond have all that the miner needs. They may be proving it behind a split. */
 export function mayBeProvenElsewhere(path: MinerPath): boolean {
+	const { noHolder = 0, live = 0 } = path.summary ?? {};
+	// Each side holds only a part of the sectors.
+	if (noHolder > 0 && noHolder < live) return false;
 	const isAway = ({ state }: Member): boolean => state === 'down';
 	const roles: Role[] = provesOnRequest(path) ? ['prover'] : ['prover', 'chain', 'storage'];
 	if (isSubmitting(path.situation, path.miner)) roles.push('submitter');

@@ -39,6 +39,7 @@ export class HoldingsWatch {
 	readonly #reported = new Map<ActorId, Pages>();
 	readonly #abort = new AbortController();
 	#unavailable: readonly string[] = [];
+	#slow: ReadonlyMap<string, Facts<'storage-slow'>> = new Map();
 	#scans: ReadonlyMap<ActorId, Holdings> = new Map();
 	#wake = (): void => undefined;
 	#running: Promise<void> = Promise.resolve();
@@ -112,7 +113,9 @@ export class HoldingsWatch {
 			if (!unavailable.has(subject)) alarms.clear('storage-unavailable', subject);
 		for (const [subject, facts] of unavailable) alarms.raise('storage-unavailable', subject, facts);
 		this.#unavailable = [...unavailable.keys()];
-		alarms.replace('storage-slow', slow);
+		// A mount that stops answering was often slow first. That warning must not resolve while the mount hangs.
+		this.#slow = new Map([...[...this.#slow].filter(([path]) => unavailable.has(path)), ...slow]);
+		alarms.replace('storage-slow', this.#slow);
 	}
 
 	async #report(miner: ActorId, pages: Pages): Promise<void> {

@@ -194,6 +194,7 @@ export class RehearsalRunner {
 }
 
 function passedFor({ passed, problems }: Progress, miner: ActorId): boolean | null {
+	if (problems.some(({ doubted }) => doubted?.includes(miner))) return null;
 	return passed === false ? problems.every(({ miners }) => miners?.includes(miner) === false) : passed;
 }
 

@@ -7,6 +7,8 @@ export type Problem = Alarm & {
 	readonly facts: Diagnosis;
 	/** The step passes for its other miners. @default the step's miners */
 	readonly miners?: readonly ActorId[];
+	/** The step has no result for these yet. */
+	readonly doubted?: readonly ActorId[];
 };
 
 /** An empty list is a pass. `later` decides nothing, for example because real work came first. */

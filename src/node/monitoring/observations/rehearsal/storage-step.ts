@@ -42,12 +42,16 @@ interface Holder {
 	holdingsChangedMs: number;
 	/** Counts the changes of the holdings that start a round. */
 	changes: number;
-	/** The miners take turns, because they share the link and the workers. A failure keeps the turn. */
-	passes: number;
+	/** The miners take turns, because they share the link and the workers. */
+	turns: number;
+	/** The miners whose last sample failed, the oldest failure first. */
+	readonly failures: Map<ActorId, Problem>;
+	/** The miners that have not been sampled since another one failed. They may share its disk. */
+	doubted: Set<ActorId>;
 	isFailing: boolean;
 	waitingSinceMs: number | undefined;
 	/** Without a chain node nothing else tracks damaged sectors, so their challenge is repeated until it passes. */
-	damaged: VanillaRequest | undefined;
+	readonly damaged: Map<ActorId, VanillaRequest>;
 }
 
 export class StorageStep {
@@ -102,20 +106,36 @@ export class StorageStep {
 		const mayWait = !holder.isFailing && clock.now() - holder.waitingSinceMs < attempt.timeoutMs;
 		if (gatherer.isFetching && mayWait) return 'later';
 		holder.waitingSinceMs = undefined;
-		const result = await this.#fetch(holder, attempt);
-		if (result === 'later') return result;
-		holder.isFailing = result.length > 0;
-		if (!holder.isFailing) holder.passes++;
+		const result = await this.#sample(holder, attempt);
+		if (result !== 'later') holder.isFailing = result.length > 0;
 		return result;
 	}
 
-	async #fetch(holder: Holder, attempt: Attempt): Promise<StepResult> {
+	/** Samples the doubted miners, the one whose turn it is and the failed ones, until one fails. */
+	async #sample(holder: Holder, attempt: Attempt): Promise<StepResult> {
+		const { miners, failures } = holder;
+		const turn = miners[holder.turns++ % miners.length] as ActorId;
+		for (const miner of new Set([...holder.doubted, turn, ...failures.keys()])) {
+			const result = miners.includes(miner) ? await this.#fetch(holder, miner, attempt) : [];
+			// A fault of the link or of this prover names no miner.
+			if (result === 'later' || result.some((problem) => problem.miners === undefined)) return result;
+			const [problem] = result;
+			const isNew = !failures.delete(miner) && !holder.doubted.delete(miner);
+			if (problem === undefined) continue;
+			failures.set(miner, problem);
+			if (isNew) holder.doubted = new Set(miners.filter((other) => !failures.has(other)));
+			break;
+		}
+		return [...failures.values()].map((problem) => ({ ...problem, doubted: [...holder.doubted] }));
+	}
+
+	async #fetch(holder: Holder, miner: ActorId, attempt: Attempt): Promise<StepResult> {
 		const { clock, gatherer, spool } = this.#parts;
 		const unusable = await spool.folderProblems(attempt);
 		if (unusable.length > 0) return unusable;
 		// A slow chain node must not use up the time of the storage node.
 		const search = { ...attempt, timeoutMs: attempt.timeoutMs / 3 };
-		const request = await withTimeout(clock, search, (signal) => this.#request(holder, signal));
+		const request = await withTimeout(clock, search, (signal) => this.#request(holder, miner, signal));
 		const peer = holder.member.id;
 		const result = await withTimeout(clock, attempt, (signal) => gatherer.probe({ peer, request, signal }));
 		const local = spool.localProblems(result);
@@ -129,12 +149,11 @@ export class StorageStep {
 		return [{ code: 'storage-unreachable', subject: name, facts: { ...facts, node: name } }];
 	}
 
-	async #request(holder: Holder, signal: AbortSignal): Promise<VanillaRequest> {
+	async #request(holder: Holder, miner: ActorId, signal: AbortSignal): Promise<VanillaRequest> {
 		const { core, settings, random, pools, proofTypes } = this.#parts;
-		const { member, miners, passes, damaged } = holder;
-		const repeated = damaged && pools.stillHeld(member.id, damaged.miner, damaged);
+		const [{ member }, damaged] = [holder, holder.damaged.get(miner)];
+		const repeated = damaged && pools.stillHeld(member.id, miner, damaged);
 		if (repeated !== undefined) return repeated;
-		const miner = miners[passes % miners.length] as ActorId;
 		const pool = await pools.of(member.id, miner, signal);
 		const challenge = { miner, randomness: randomChallenge(random) };
 		if (pool === undefined) {
@@ -195,7 +214,7 @@ export class StorageStep {
 			...result.failed.filter(({ sector }) => sector !== ABSENT_SECTOR.number),
 			...[...silent].map((sector) => ({ sector: sectorNumber(sector), code: NO_ANSWER })),
 		];
-		holder.damaged = undefined;
+		holder.damaged.delete(miner);
 		if (failed.length === 0) return [];
 		pools.forget(holder.member.id, miner);
 		if (core.members('chain', miner).length > 0 && silent.size === 0) {
@@ -208,19 +227,17 @@ export class StorageStep {
 			const sectors = request.sectors.filter(({ number }) =>
 				failed.some(({ sector, code }) => sector === number && DAMAGE.has(code)),
 			);
-			if (sectors.length > 0 && silent.size === 0) holder.damaged = { ...request, sectors };
+			if (sectors.length > 0 && silent.size === 0) holder.damaged.set(miner, { ...request, sectors });
 		}
-		if (result.ok.size > 0 && holder.damaged === undefined) return [];
-		// Absent files count against this miner alone, because the storage node reports them for each miner.
-		// Damage counts against all its miners, because their sectors are not read while this sample fails.
-		const isGone = failed.every(({ code }) => code === 'missing' || code === 'unavailable');
-		return [{ ...badSectors(holder.member.name, miner, failed), ...(isGone && { miners: [miner] }) }];
+		if (result.ok.size > 0 && !holder.damaged.has(miner)) return [];
+		return [{ ...badSectors(holder.member.name, miner, failed), miners: [miner] }];
 	}
 }
 
 function newHolder(member: MemberView, holdings: readonly unknown[]): Holder {
-	const idle = { changes: 0, passes: 0, isFailing: false, waitingSinceMs: undefined, damaged: undefined };
-	return { member, miners: [], holdings, holdingsChangedMs: Number.NEGATIVE_INFINITY, ...idle };
+	const idle = { changes: 0, turns: 0, isFailing: false, waitingSinceMs: undefined };
+	const sound = { failures: new Map(), doubted: new Set<ActorId>(), damaged: new Map() };
+	return { member, miners: [], holdings, holdingsChangedMs: Number.NEGATIVE_INFINITY, ...idle, ...sound };
 }
 
 /** A warning, because another copy may exist. */
