@@ -27,7 +27,11 @@ export interface PartitionShape {
 	readonly size: number;
 	/** The number of days on which its sectors expire. */
 	readonly expiryDays: number;
+	/** The same for the sectors that its next proof recovers, if they are known. */
+	readonly recoveryDays?: number;
 }
+
+type Expiring = Pick<SectorOnChain, 'number' | 'expiration'>;
 
 /** What a proof does to its partition. A number stands for that many sectors in the most expensive places. */
 export interface ProofEffects {
@@ -40,20 +44,28 @@ export interface ProofEffects {
 }
 
 /** `sectors` are the partition's due sectors, including the skipped ones. */
-export function proofGas(sectors: Bitfield, { size, expiryDays }: PartitionShape, effects: ProofEffects = {}): number {
+export function proofGas(sectors: Bitfield, shape: PartitionShape, effects: ProofEffects = {}): number {
+	const { size, expiryDays, recoveryDays = expiryDays } = shape;
 	const { faults = 0, retracted = Bitfield.empty, recovered = Bitfield.empty } = effects;
-	const powerChange = (count: number): number =>
-		count === 0 ? 0 : POWER_CHANGE.first + POWER_CHANGE.day * Math.min(count, expiryDays) + POWER_CHANGE.sector * count;
-	let gas = RUN_GAS * sectors.runCount + powerChange(typeof faults === 'number' ? faults : faults.size);
+	const powerChange = (count: number, days: number): number =>
+		count === 0 ? 0 : POWER_CHANGE.first + POWER_CHANGE.day * Math.min(count, days) + POWER_CHANGE.sector * count;
+	let gas = RUN_GAS * sectors.runCount + powerChange(typeof faults === 'number' ? faults : faults.size, expiryDays);
 	if (retracted.size > 0) gas += RETRACTION.first + RETRACTION.sector * retracted.size;
 	if (recovered.size > 0)
-		gas += loadGas(sectors) + powerChange(recovered.size) + VERIFICATION.first + VERIFICATION.sector * size;
+		gas +=
+			loadGas(sectors) + powerChange(recovered.size, recoveryDays) + VERIFICATION.first + VERIFICATION.sector * size;
 	else if (typeof faults === 'number') gas += loadGas(sectors, faults) + loadGas(retracted);
 	else gas += loadGas(faults.union(retracted));
 	return Math.min(BLOCK_GAS_LIMIT, limits.postGas + Math.ceil(OVERESTIMATION * gas));
 }
 
-export function countExpiryDays(sectors: readonly Pick<SectorOnChain, 'expiration'>[]): number {
+/** The shape of a partition of `size` sectors. `listed` are those that matter to its next proof. */
+export function shapeOf(size: number, listed: readonly Expiring[], recovering: Bitfield): PartitionShape {
+	const recovered = listed.filter(({ number }) => recovering.has(number));
+	return { size, expiryDays: countDays(listed), recoveryDays: countDays(recovered) };
+}
+
+function countDays(sectors: readonly Expiring[]): number {
 	return new Set(sectors.map(({ expiration }) => Math.floor(expiration / EPOCHS_PER_DAY))).size;
 }
 

@@ -7,6 +7,7 @@ import { encodeManifest, manifestRoot } from '../../src/codec/manifest.ts';
 import { sha256Hex } from '../../src/codec/work-id.ts';
 import type { ChainView, ChallengeView, PoolMessage } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
+import { shapeOf } from '../../src/domain/gas.ts';
 import {
 	type ActorId,
 	actorId,
@@ -23,7 +24,7 @@ import { marketPremiumOf } from '../../src/node/proving/chain/market.ts';
 import { messageFee } from '../../src/node/proving/chain/message-fee.ts';
 import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
 import { AMPLE_BALANCE, RECOVERY_AHEAD } from './fee-plan.ts';
-import { estimatePremium, gasUsed, LEAST_PREMIUM, messagesIn, PREMIUM, shapeOf } from './gas.ts';
+import { estimatePremium, gasUsed, LEAST_PREMIUM, listSectors, messagesIn, PREMIUM } from './gas.ts';
 import {
 	challengeEpoch,
 	closeEpoch,
@@ -64,6 +65,8 @@ export interface Slot {
 	readonly partitions: readonly Bitfield[];
 	/** Declared recoveries join before the challenge. */
 	due: ChallengeView['due'];
+	/** Absent without `--fees`. */
+	shapes?: ChallengeView['shapes'];
 	recovering: Bitfield;
 }
 
@@ -157,6 +160,10 @@ export class SimChain {
 	#makeDue(slot: Slot, recovering: Bitfield): void {
 		const faulty = (this.plan.fees?.faulty ?? Bitfield.empty).subtract(recovering);
 		slot.recovering = recovering;
+		if (this.plan.fees !== undefined)
+			slot.shapes = slot.partitions.map((all) =>
+				shapeOf(all.size, listSectors(this.plan, all.subtract(faulty)), recovering),
+			);
 		slot.due = slot.partitions.map((sectors, p) => ({
 			partition: partitionIndex(p),
 			...this.addManifest(sectors.subtract(faulty)),
@@ -362,7 +369,11 @@ export class SimChain {
 			sender: { address: sender, nonce: head.nonces.get(sender) ?? 0, pool, ...(actor && { actor }) },
 			baseFee: attoFil(head.baseFee),
 			marketPremium: actor
-				? marketPremiumOf(paid < LEAST_PREMIUM ? 2n * LEAST_PREMIUM : paid, messagesIn(head), head.baseFee)
+				? marketPremiumOf(
+						paid < LEAST_PREMIUM ? 2n * LEAST_PREMIUM : paid,
+						this.plan.fees?.isHeadHidden ? undefined : messagesIn(head),
+						head.baseFee,
+					)
 				: attoFil(max(paid, PREMIUM)),
 		};
 	}
@@ -381,7 +392,7 @@ export class SimChain {
 			// A head's state does not include its own messages.
 			const before = (tip.parent ?? tip).posted.get(slot.index) ?? Bitfield.empty;
 			const posted = slot.open <= tip.height ? before : null;
-			const shapes = this.plan.fees && slot.due.map(() => shapeOf(this.plan));
+			const { shapes } = slot;
 			return [
 				{
 					challenge,

@@ -5,6 +5,7 @@
  */
 import type { Effect } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
+import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
 import { EXIT_OUT_OF_GAS, nameOf, type Slot, skipsOf } from './chain.ts';
 import { endOf, type Fault } from './faults.ts';
 import { AMPLE_BALANCE, lateFilesOf } from './fee-plan.ts';
@@ -105,7 +106,7 @@ function wasWorthWaiting(world: World, slot: Slot): boolean {
 export function isBudgetTight({ plan, chain }: World, sender: string, skipped: Bitfield, epoch: number): boolean {
 	if (plan.fees === undefined) return false;
 	const sectors = chain.slots.flatMap(({ partitions }) => partitions).find((all) => skipped.isSubsetOf(all));
-	const gas = gasLimitFor(proofGas(plan, sectors, skipped, plan.fees.faulty.intersect(skipped)));
+	const gas = gasLimitFor(proofGas(plan, sectors, skipped, unionOf(chain.slots.map((slot) => slot.recovering))));
 	const recent = chain.prices.slice(Math.max(0, epoch - 3), epoch + 2);
 	const fee = 3n * BigInt(gas) * max(...recent.map((price) => priceOf(price) + LEAST_PREMIUM));
 	return recent.some(({ maxFee }) => fee > maxFee || fee > chain.balanceOf(sender, chain.tip));
@@ -143,9 +144,10 @@ function worstGas({ plan }: World, sectors: Bitfield, recovering: Bitfield): num
 	return gasLimitFor(proofGas(plan, sectors, plan.fees.lost.union(lateFilesOf(plan).sectors), recovering));
 }
 
-/** The gas limit of a proof that recovers nothing. It may name the faulty sectors among its skips. */
-function plainGas({ plan }: World, sectors: Bitfield, skipped: Bitfield): number {
-	return gasLimitFor(proofGas(plan, sectors, skipped.union(plan.fees.faulty), plan.fees.faulty));
+/** The gas limit of a proof that recovers nothing. It must skip the sectors that the chain shows as recovering. */
+function plainGas({ plan, chain }: World, sectors: Bitfield, skipped: Bitfield): number {
+	const recovering = unionOf(chain.slots.map((slot) => slot.recovering));
+	return gasLimitFor(proofGas(plan, sectors, skipped.union(recovering), recovering));
 }
 
 /** What one unit of gas must offer to get into the epoch's tipset. */

@@ -24,6 +24,8 @@ export interface FeePlan {
 	readonly faulty: Bitfield;
 	/** In congestion, the blocks of a tipset all hold the same messages. */
 	readonly isSparse?: boolean;
+	/** A proxy blocks the list of the head's messages. No seed draws this, because F3 does not hold then. */
+	readonly isHeadHidden?: boolean;
 	/** A full node lists its mpool as it was at the previous head. */
 	readonly isPoolLate?: boolean;
 }
@@ -89,11 +91,15 @@ export function withFees(plan: Plan, random: Random): Plan {
 	};
 	const struck = random.chance(350) ? partition() : null;
 	const lost = Bitfield.of(struck ? drawLost(struck, Math.min(random.pick(SKIPS), plan.sectors - 2 * few - 1)) : []);
-	const faulty = drawFaulty(plan, few, random);
+	// A disk that returns brings back many sectors. They follow the late ones.
+	const isLarge = plan.recoveries === true && plan.sectors >= 1_000 && other.chance(300);
+	const [count, step] = [other.pick([74, 74, 1_000]), other.pick([1, 2, 12])];
+	const returned = sectorsOf(plan, 0, RECOVERY_AHEAD, 0).filter((_, i) => isLarge && i > 2 * few && i % step === 0);
+	const faulty = drawFaulty(plan, few, random).union(Bitfield.of(returned.slice(0, count)).subtract(lost));
 
-	const priced = struck ?? sectorsOf(plan, 0, 0, 0);
+	const priced = struck ?? sectorsOf(plan, 0, deadline, 0);
 	const gas = (): number => {
-		const recovering = Bitfield.of(plan.recoveries === true && random.chance(500) ? [priced[0]] : []);
+		const recovering = Bitfield.of(plan.recoveries === true && random.chance(500) ? [priced[0], ...faulty] : []);
 		return gasLimitFor(proofGas(plan, Bitfield.of(priced), lost, recovering));
 	};
 	const near = (amount: number): number => Math.ceil((amount * random.pick(NEAR)) / 100);
@@ -160,5 +166,5 @@ export function lateFilesOf({ faults, stride = 1 }: Plan): { readonly sectors: B
 }
 
 export function describeFees({ fees, sectors, stride, expiry }: Plan): string {
-	return JSON.stringify({ ...fees, sectors, stride, expiry, lost: fees.lost.size, faulty: [...fees.faulty] });
+	return JSON.stringify({ ...fees, sectors, stride, expiry, lost: fees.lost.size, faulty: fees.faulty.size });
 }

@@ -1,7 +1,6 @@
 /** What messages cost in gas, and what a full node estimates for them. The gas is that of the embedded chain. */
 import { gasOf } from '../../src/devnet/actor/gas.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import type { PartitionShape } from '../../src/domain/gas.ts';
 import { attoFil } from '../../src/domain/ids.ts';
 import type { Gas, MinerCall } from '../../src/domain/message.ts';
 import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
@@ -32,9 +31,9 @@ export function expiryDayOf({ sectors, stride = 1, expiry }: Layout, sector: num
 	return isMixed ? place % days : Math.floor((place * days) / sectors);
 }
 
-/** What the runner reads about each partition. */
-export function shapeOf({ sectors, expiry }: Layout): PartitionShape {
-	return { size: sectors, expiryDays: Math.min(sectors, expiry?.days ?? 1) };
+/** The sectors as a full node lists them, as far as gas depends on it. */
+export function listSectors(plan: Layout, sectors: Bitfield) {
+	return [...sectors].map((number) => ({ number, expiration: 2_880 * expiryDayOf(plan, number) }));
 }
 
 /** What a proof of the partition uses if it skips these sectors while those are recovering. */

@@ -75,3 +75,25 @@ test('the mesh outbids full blocks that fill only 18% of their tipset', () => {
 test('while blocks have room, a balance that pays for three plain proofs is not spent on the premium of one', () => {
 	assert.equal(skipsOf(lastProof({ baseFee: 100, balance: 3.2 * 25e6 * 100_100 }, []).message).size, 0);
 });
+
+test('a hold for 12 lost sectors ends before the proof of 40 recovered ones becomes too dear', () => {
+	const [faulty, lost] = [SECTORS.slice(0, 40), SECTORS.slice(-12)].map((sectors) => Bitfield.of(sectors));
+	const spike: Fault = { kind: 'spike', at: afterOpen(30), until: CLOSE, baseFee: 1.5 * NANO_FIL };
+	const { message } = lastProof({ baseFee: NANO_FIL / 5, faulty, lost }, [spike], {
+		expiry: { days: 60, isMixed: false },
+	});
+	assert.deepEqual([...skipsOf(message)], [...lost]);
+});
+
+test('neighbours that expire together are recovered if the limit pays twice for their real proof', () => {
+	// Their proof needs 673 M gas, and would need 1,954 M if each expired on another day.
+	const fees = { baseFee: 0.3 * NANO_FIL, faulty: Bitfield.of(SECTORS.slice(0, 300)) };
+	const { message } = lastProof(fees, [], { expiry: { days: 300, isMixed: false } });
+	assert.deepEqual([skipsOf(message).size, message.signed.message.gasLimit > 600e6], [0, true]);
+});
+
+test('a mesh that cannot see the market lands a held proof in congestion', () => {
+	const congestion: Fault = { kind: 'congestion', at: afterOpen(-5), until: CLOSE, premium: NANO_FIL };
+	const fees = { maxFee: 5 * FIL, lost: Bitfield.of(SECTORS.slice(-74)), isSparse: true, isHeadHidden: true };
+	assert.equal(skipsOf(lastProof(fees, [congestion]).message).size, 74);
+});

@@ -10,7 +10,7 @@ import { nextBatch, recoveringProofGas, unionOf } from '../../src/node/proving/c
 import { cutoffOf, type SimChain, type Slot } from './chain.ts';
 import { isRecoveryCheap } from './fee-oracle.ts';
 import { RECOVERY_AHEAD } from './fee-plan.ts';
-import { estimateGas, shapeOf } from './gas.ts';
+import { estimateGas, listSectors } from './gas.ts';
 import type { SimNode } from './node.ts';
 import { couldDeclare } from './oracle.ts';
 import { Random } from './random.ts';
@@ -18,6 +18,9 @@ import type { Tipset } from './tipset.ts';
 import type { World } from './world.ts';
 
 const BATCH = { maxPartitions: 1, maxSectors: 4 };
+/** Few faults are split into several messages. That would take too long for many. */
+const FEW_FAULTS = 24;
+const LARGE_BATCH = { maxPartitions: 2, maxSectors: 25_000 };
 const CHECK_EPOCHS = 5;
 
 function faultsOf({ plan: { seed, fees }, chain }: World, slot: Slot) {
@@ -67,11 +70,11 @@ export function prepareRecovery(node: SimNode, { work, sectors }: EffectOf<'prep
 	const taken = pending.flatMap(({ call }) => (call?.kind === 'declare-recovered' ? call.declarations : []));
 	const wanted = sectors.subtract(unionOf(taken.map((declaration) => declaration.sectors)));
 	const states = partitions.map((all) => ({ faulty: faulty.intersect(all), recovering }));
-	const declarations = nextBatch(work.deadline, states, wanted, BATCH);
+	const declarations = nextBatch(work.deadline, states, wanted, faulty.size > FEW_FAULTS ? LARGE_BATCH : BATCH);
 	const proofGas = declarations.map(({ partition, sectors: declared }) => {
 		const live = partitions[partition];
-		const state = { live, faulty: faulty.intersect(live), recovering: recovering.intersect(live) };
-		return recoveringProofGas(state, shapeOf(world.plan), declared);
+		const state = { all: live, live, faulty: faulty.intersect(live), recovering: recovering.intersect(live) };
+		return recoveringProofGas(state, declared, listSectors(world.plan, state.recovering.union(declared)));
 	});
 	const gas = estimateGas(node, sender, { kind: 'declare-recovered', declarations });
 	node.give({

@@ -101,7 +101,7 @@ export function missingMethods(url: string, methods: readonly string[]): PosterE
 export function hiddenMarket(url: string, methods: readonly string[]): PosterError {
 	const message = `the full node at ${url} lacks ${methods.join(', ')}, so the mesh may not see what other messages pay`;
 	return new PosterError('chain-rpc', message, {
-		advice: `Allow ${methods.join(' and ')} in the full node's proxy. Until then, a stuck proof may pay up to the fee limit in the last ${limits.hurryEpochs} epochs of its deadline.`,
+		advice: `Allow ${methods.join(' and ')} in the full node's proxy. While the market is unknown, a stuck proof may pay up to the fee limit in the last ${limits.hurryEpochs} epochs of its deadline.`,
 		meta: { url, methods: methods.join(','), optional: true },
 	});
 }

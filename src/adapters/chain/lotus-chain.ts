@@ -381,11 +381,11 @@ export class LotusChain implements StateSource {
 	marketPremium(sender: string, at: TipSetKey): Promise<AttoFil> {
 		// The first parameter asks for inclusion in the next block, for which Lotus looks at the fewest tipsets.
 		const params = [1, sender, limits.postGas, key(at)];
-		return this.#call('GasEstimateGasPremium', params, (result) => lotus.tokensFromJson(result, 'premium'));
+		return this.#readMarket('GasEstimateGasPremium', params, (result) => lotus.tokensFromJson(result, 'premium'));
 	}
 
 	includedGas(at: TipSetKey): Promise<readonly Gas[]> {
-		return this.#call('ChainGetMessagesInTipset', [key(at)], lotus.includedGasFromJson);
+		return this.#readMarket('ChainGetMessagesInTipset', [key(at)], lotus.includedGasFromJson);
 	}
 
 	async pending(senders: readonly string[]): Promise<readonly SignedMessage[]> {
@@ -430,6 +430,11 @@ export class LotusChain implements StateSource {
 
 	#call<T>(method: string, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {
 		return this.#request({ method, params, read });
+	}
+
+	/** A submitter can do without the market, so the read is brief, and its failure causes no failover. */
+	#readMarket<T>(method: string, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {
+		return this.#failover.current.call({ method, params, read, timeoutMs: limits.marketCallMs }, this.#closing.signal);
 	}
 
 	#request<T>(request: RpcRequest<T>): Promise<T> {

@@ -41,6 +41,8 @@ export interface RpcRequest<T> {
 	readonly read: ((result: unknown) => T) | Omit<BulkResponse, 'method'>;
 	/** The call is meant to fail, so the metrics do not count its failure. */
 	readonly isProbe?: boolean;
+	/** Replaces the endpoint's timeout. */
+	readonly timeoutMs?: number;
 }
 
 export class RpcEndpoint {
@@ -87,10 +89,10 @@ export class RpcEndpoint {
 	/** Rejects with the errors of the chain port, or with the signal's reason. */
 	async call<T>(request: RpcRequest<T>, signal: AbortSignal): Promise<T> {
 		const { clock, metrics } = this.#components;
-		const { method } = request;
+		const { method, timeoutMs = this.#timeoutMs } = request;
 		const started = clock.now();
 		const timeout = new AbortController();
-		const cancel = clock.after(this.#timeoutMs, () => timeout.abort(timedOut(this.url, method, this.#timeoutMs)));
+		const cancel = clock.after(timeoutMs, () => timeout.abort(timedOut(this.url, method, timeoutMs)));
 		try {
 			const answer = await this.#callQueued(request, AbortSignal.any([signal, timeout.signal]));
 			metrics.observe('poster_chain_call_seconds', (clock.now() - started) / 1000, { method });

@@ -59,7 +59,7 @@ export interface ChainView {
 		readonly maxFee?: AttoFil;
 	};
 	readonly baseFee: AttoFil;
-	/** The premium that the last tipsets asked, or zero if they had room. Absent if the full node does not tell. */
+	/** The premium that the last tipsets asked, or zero without a sign of competition. Absent if the full node does not tell. */
 	readonly marketPremium?: AttoFil;
 	/** Absent means active. A node that has not learned the modes sends nothing. */
 	readonly mode?: MinerMode | { readonly mode: 'unknown' };

@@ -203,6 +203,8 @@ export type Event =
 			readonly nextNonce: number;
 			/** Estimated by executing the call at the head. */
 			readonly gas: Gas;
+			/** The estimate timed out, so `gas` rests on the expected gas. */
+			readonly isPredicted?: boolean;
 	  }
 	/** Answer to one entry of `request-proofs`. The proof is verified. */
 	| { readonly type: 'requested-proof'; readonly work: WorkId; readonly skipped: Bitfield; readonly proof: Uint8Array }

@@ -5,6 +5,7 @@
  */
 
 import { Bitfield } from '../../domain/bitfield.ts';
+import { findShortfall } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, EventOf, RequestedProof } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
@@ -35,13 +36,20 @@ export function proofToSend(state: SubmissionContext, view: ChainView, partition
 	return best ?? (isUrgent ? fallback : null);
 }
 
-/** The expected gas limit of the cheapest proof that keeps the power of the readable sectors. */
-export function cheapestGas(
+/**
+ * The expected gas limit of the proof that a hold must not make unpayable. That is the verified proof while it is payable
+ * and recovers more sectors than it skips, and otherwise the cheapest proof of the readable sectors.
+ */
+export function gasAtStake(
 	state: Uses<'manifests' | 'results' | 'submissions' | 'messages'>,
 	view: ChainView,
 	partition: Partition,
 ): number {
-	return expectedGas(state, view, partition, fallbackSkips(state, view, partition) ?? bestSkips(state, partition));
+	const [best, fallback] = [bestSkips(state, partition), fallbackSkips(state, view, partition)];
+	const bestGas = expectedGas(state, view, partition, best);
+	if (fallback === null) return bestGas;
+	const isPayable = findShortfall({ what: 'the proof', gas: bestGas }, view, view.sender) === null;
+	return isPayable && fallback.size > 2 * best.size ? bestGas : expectedGas(state, view, partition, fallback);
 }
 
 /** Keeps a request open for each fallback that may be needed. */

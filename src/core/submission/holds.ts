@@ -5,7 +5,7 @@ import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
 import { type Partition, partitionsOf } from '../deadlines/index.ts';
 import { type Hold, holdOf } from '../proofs/index.ts';
-import { cheapestGas } from './fallback.ts';
+import { gasAtStake } from './fallback.ts';
 import { firstSeen, pendingMessages } from './messages.ts';
 import { progressOf, type Uses } from './state.ts';
 
@@ -30,7 +30,7 @@ export function currentHold(
 }
 
 /**
- * True if the base fee has begun to rise, and twice the present price would leave the partition's cheapest proof unpaid.
+ * True if the base fee has begun to rise, and twice the present price would leave the held proof unpaid.
  * The base fee can double in 6 epochs. Before any rise, the budget must pay half as much base fee again, because
  * noticing a rise and landing take three epochs.
  */
@@ -40,7 +40,7 @@ export function isPriceEscaping(
 	partition: Partition,
 ): boolean {
 	const lowest = state.submissions.get(partition.item.id)?.lowestBaseFee ?? view.baseFee;
-	const gas = cheapestGas(state, view, partition);
+	const gas = gasAtStake(state, view, partition);
 	const isRising = view.baseFee >= lowest + lowest / 8n;
 	const prices = isRising ? view : { ...view, baseFee: (view.baseFee * 3n) / 2n };
 	return findShortfall({ what: 'the proof', gas, room: isRising ? limits.feeRoom : 1n }, prices, view.sender) !== null;

@@ -53,14 +53,17 @@ export function prepareNext(state: SubmissionContext, view: ChainView, sender: S
 		return;
 	}
 	const held = recentOf(state, view).find((partition) => needsEstimate(state, view, partition));
-	if (held !== undefined) prepare(state, held, view, sender, false);
+	if (held === undefined) return;
+	progressOf(state, held).estimateEpoch = view.epoch + limits.stuckEpochs;
+	prepare(state, held, view, sender, false);
+	sender.busy &&= { ...sender.busy, isEstimate: true };
 }
 
 /** True if the proof is held on a predicted price, and the full node could execute it by now. */
 function needsEstimate(state: SubmissionContext, view: ChainView, partition: Partition): boolean {
-	const { reason, rejections, retryEpoch } = progressOf(state, partition);
-	if (partition.posted || rejections > 0) return false;
-	if (view.epoch < Math.max(retryEpoch, partition.item.open + limits.submitDelayEpochs)) return false;
+	const { reason, estimateEpoch } = progressOf(state, partition);
+	if (partition.posted || view.epoch < Math.max(estimateEpoch, partition.item.open + limits.submitDelayEpochs))
+		return false;
 	const proof = reason === currentHold(state, view, partition)?.reason ? proofToSend(state, view, partition) : null;
 	return proof !== null && estimatedGas(state, partition, proof.skipped) === undefined;
 }
@@ -93,7 +96,7 @@ export function onPrepared(state: SubmissionContext, event: EventOf<'prepared'>)
 	}
 	const view = state.chain.views.get(partition.item.miner);
 	const { skipped = Bitfield.empty } = sender.busy ?? {};
-	if (!event.posted) noteEstimate(state, partition, skipped, event.gas.limit);
+	if (!event.posted && event.isPredicted !== true) noteEstimate(state, partition, skipped, event.gas.limit);
 	const chosen = view === undefined ? null : proofToSend(state, view, partition);
 	const changed =
 		event.randomness !== partition.item.randomness ||
@@ -197,9 +200,11 @@ export function onPrepareFailed(
 	{ work: id, code, refused, detail, actor }: EventOf<'prepare-failed'>,
 ): void {
 	const sender = senderBusyWith(state, id);
+	const isEstimate = sender?.busy?.isEstimate === true;
 	if (sender !== undefined) sender.busy = null;
 	const target = targetOf(state, id);
-	if (target === undefined) return;
+	// Nobody wanted to send a held proof, so its message was not refused.
+	if (target === undefined || isEstimate) return;
 	if (isRecovery(target)) target.preparing = false;
 	// A rejection is likely to repeat for a while. A full node that did not answer may be back at the next head.
 	progressOf(state, target).retryEpoch = viewEpoch(state, target) + (refused ? limits.refusedRetryEpochs : 1);

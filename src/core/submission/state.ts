@@ -77,6 +77,8 @@ export interface Sender {
 		readonly nonce: number | null;
 		readonly skipped?: Bitfield;
 		readonly readsPool?: boolean;
+		/** The proof is held, and only its gas is wanted. */
+		readonly isEstimate?: boolean;
 		readonly replaces?: CidText;
 	} | null;
 	/**
@@ -117,6 +119,8 @@ export interface Progress {
 	fallback: Proof | null;
 	/** The full node's last gas estimates, newest first (gas.ts). */
 	estimates: readonly { readonly skipped: Bitfield; readonly gasLimit: number }[];
+	/** When a held proof may be estimated again. */
+	estimateEpoch: number;
 	/** The lowest base fee since the challenge (holds.ts). */
 	lowestBaseFee: bigint | null;
 	/** The newest message that a submitter published from another address than the roster's (sender-change.ts). */
@@ -177,6 +181,7 @@ function createProgress(): Progress {
 		skipChecks: { open: null, attempts: new SortedMap() },
 		fallback: null,
 		estimates: [],
+		estimateEpoch: -1,
 		lowestBaseFee: null,
 		otherSender: null,
 		watched: false,

@@ -4,6 +4,8 @@ import { KIB } from './units.ts';
 export const fullNodeLimits = {
 	/** Timeout of one call. A loaded full node needs seconds to list the sectors of a full partition. */
 	chainCallMs: 30_000,
+	/** Timeout of a read of the market premium, for which every view waits. */
+	marketCallMs: 3_000,
 	/** After one full node answers a check or refuses a message, the others have this long to answer. */
 	chainOthersMs: 5_000,
 	/** Concurrent and queued calls per full node. A chain node follows at most a few hundred miners. */

@@ -41,7 +41,7 @@ test('no price costs a healthy sector its power while a plain proof can pay', as
 		for (const code of ['submission-refused', 'low-fee-limit']) {
 			const { reason, advice } = await world.until(code, () => alarm(code));
 			assert.match(reason, /base fee of 1 nanoFIL.*fee limit of 0.08 FIL/);
-			assert.match(advice, /max_fee_fil .* at least "0.4\d"/);
+			assert.match(advice, /max_fee_fil .* at least "0.5\d"/);
 		}
 		assert.equal((await alarm('submission-refused')).severity, 'warning');
 		await prove(4);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { countExpiryDays, proofGas } from '../../../src/domain/gas.ts';
+import { proofGas, shapeOf } from '../../../src/domain/gas.ts';
 import { MAX_FEE } from '../../../src/node/setup/discovery/draft.ts';
 import { GAS_TABLE } from '../../support/gas-table.ts';
 
@@ -11,8 +11,8 @@ const POWER_CALL_GAS = 3_200_000;
 
 for (const { name, sectors, stride, faulty, dayOf, used } of GAS_TABLE) {
 	test(`the model is never below the real gas limit${stride === 1 ? ', and at most twice as high' : ''}: ${name}`, () => {
-		const expirations = [...sectors].map((sector) => ({ expiration: 2_880 * dayOf(sector) }));
-		const shape = { size: sectors.size, expiryDays: countExpiryDays(expirations) };
+		const expirations = [...sectors].map((sector) => ({ number: sector, expiration: 2_880 * dayOf(sector) }));
+		const shape = shapeOf(sectors.size, expirations, faulty);
 		for (const [kind, effects, extra] of [
 			['plain', {}, 0],
 			['skip', { faults: faulty }, POWER_CALL_GAS],

@@ -13,8 +13,8 @@ import { sendsNothing } from '../../../domain/mode.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import type { AlarmFacts, NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { DeadlineSectors } from '../../monitoring/health/api.ts';
-import type { PartitionShapes } from '../../proving/chain/partition-shapes.ts';
 import type { RecoveryPorts } from './check-faults.ts';
+import { PartitionShapes } from './partition-shapes.ts';
 
 const Funds = z.object({
 	sender: z.string(),
@@ -48,11 +48,6 @@ interface PeriodCost {
 	readonly once: bigint;
 }
 
-export interface GasSources {
-	readonly shapes: PartitionShapes;
-	lastEstimate(miner: ActorId): Gas | undefined;
-}
-
 /** `lost` counts the deadline's unreadable sectors. They may all be in this partition. */
 function nextProofOf(
 	deadline: DeadlineSectors,
@@ -84,7 +79,8 @@ export class FundsWatch {
 	readonly #ports: RecoveryPorts;
 	readonly #alarms: NodeAlarms;
 	readonly #values: Pick<SharedValues, 'publish'>;
-	readonly #gas: GasSources;
+	readonly #lastEstimate: (miner: ActorId) => Gas | undefined;
+	readonly #shapes: PartitionShapes;
 	#low = new Map<string, AlarmFacts>();
 	#lowLimits = new Map<string, AlarmFacts>();
 	readonly #published = new Map<ActorId, { readonly epoch: number; readonly balanceFil: string }>();
@@ -92,12 +88,13 @@ export class FundsWatch {
 	constructor(
 		ports: RecoveryPorts,
 		{ alarms, values }: { readonly alarms: NodeAlarms; readonly values: Pick<SharedValues, 'publish'> },
-		gas: GasSources,
+		lastEstimate: (miner: ActorId) => Gas | undefined,
 	) {
 		this.#ports = ports;
 		this.#alarms = alarms;
 		this.#values = values;
-		this.#gas = gas;
+		this.#lastEstimate = lastEstimate;
+		this.#shapes = new PartitionShapes(ports.chain);
 	}
 
 	async update(miners: readonly ActorId[], head: TipSet): Promise<void> {
@@ -127,7 +124,7 @@ export class FundsWatch {
 		const proofs = (health.state(miner)?.deadlines ?? []).flatMap((deadline) =>
 			deadline.partitions.flatMap((partition) => {
 				if (partition.live.size === 0) return [];
-				const shape = this.#gas.shapes.known(miner, partition) ?? { size: partition.all.size, expiryDays };
+				const shape = this.#shapes.known(miner, partition) ?? { size: partition.all.size, expiryDays };
 				return nextProofOf(deadline, partition, shape, summary?.deadlines[deadline.index]?.atRisk ?? 0);
 			}),
 		);
@@ -139,12 +136,12 @@ export class FundsWatch {
 		const { miner, sender } = view;
 		const proofs = this.#nextProofs(miner, WORST_DAYS);
 		const dearest = proofs.find(
-			({ extraGas, partition }) => extraGas > 0 && !this.#gas.shapes.isFresh(miner, partition, head),
+			({ extraGas, partition }) => extraGas > 0 && !this.#shapes.isFresh(miner, partition, head),
 		);
 		const totalGas = proofs.reduce((sum, { gas }) => sum + gas, 0);
 		if (dearest === undefined || findShortfall({ ...dearest, totalGas }, view, sender) === null) return;
 		// A failed read is repeated at the next head.
-		await this.#gas.shapes.read(miner, dearest.partition, head).catch(expected);
+		await this.#shapes.read(miner, dearest.partition, head).catch(expected);
 	}
 
 	/** The base fee changes in every epoch, which alone is not worth a statement. */
@@ -184,7 +181,7 @@ export class FundsWatch {
 	}
 
 	#periodCost({ miner, baseFee }: ChainView, proofs: readonly NextProof[]): PeriodCost {
-		const { limit, premium = limits.postPremium } = this.#gas.lastEstimate(miner) ?? {};
+		const { limit, premium = limits.postPremium } = this.#lastEstimate(miner) ?? {};
 		const cost = (gasOf: (proof: NextProof) => number): bigint =>
 			BigInt(proofs.reduce((sum, proof) => sum + gasOf(proof), 0)) * (baseFee + premium);
 		return { daily: cost(({ plainGas }) => limit ?? plainGas), once: cost(({ extraGas }) => extraGas) };

@@ -73,7 +73,7 @@ export function startRecovery(
 	};
 	if (config.submitter !== undefined) queries.handle(RECOVER, recover);
 	const debts = new FeeDebtWatch(ports, node.alarms);
-	const funds = new FundsWatch(ports, node, chain.submitter);
+	const funds = new FundsWatch(ports, node, (miner) => chain.submitter.lastEstimate(miner));
 	const automatic = new AutomaticRecovery(ports);
 	let seen = -1;
 	tasks.onChange('recovery', limits.recoveryPollMs, async (signal) => {

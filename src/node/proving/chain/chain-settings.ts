@@ -5,7 +5,7 @@ import { isUnreachable } from '../../../adapters/chain/errors.ts';
 import { LotusChain, type LotusChainComponents } from '../../../adapters/chain/lotus-chain.ts';
 import type { EndpointOptions } from '../../../adapters/chain/rpc-endpoint.ts';
 import type { TipSet } from '../../../domain/chain.ts';
-import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { Commit } from '../../base/config/live-config.ts';
@@ -68,7 +68,11 @@ export function followChainSettings(parts: ChainSettingsParts, applied: () => vo
 async function testFullNode(trial: LotusChain, permission: string, isListed = false): Promise<TipSet | undefined> {
 	try {
 		await trial.admit();
-		for (const check of trial.checks(permission).values()) await check();
+		for (const check of trial.checks(permission).values()) {
+			const error = await check().catch(expected);
+			// A full node that hides the market still serves deadlines, and gets a warning.
+			if (error && error.meta['optional'] !== true) throw error;
+		}
 		return await trial.head();
 	} catch (error) {
 		if (isListed && isPosterError(error) && isUnreachable(error)) return undefined;

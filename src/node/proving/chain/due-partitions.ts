@@ -5,7 +5,7 @@
 
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState, SectorOnChain, TipSetKey } from '../../../domain/chain.ts';
-import { countExpiryDays, type PartitionShape } from '../../../domain/gas.ts';
+import { type PartitionShape, shapeOf } from '../../../domain/gas.ts';
 import {
 	type ActorId,
 	type DeadlineIndex,
@@ -165,7 +165,7 @@ export class DuePartitions {
 					recovering,
 					due: { partition: index, sectorCount: manifest.length, sectorRoot: root },
 					newSectors: newSectorsOf(own, openEpoch),
-					shape: { size, expiryDays: countExpiryDays(own) },
+					shape: shapeOf(size, own, recovering),
 				};
 				this.#known.set(key, known);
 				found.set(key, known);

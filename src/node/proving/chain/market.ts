@@ -9,8 +9,8 @@ const LEAST_ESTIMATE = 210_000n;
 const FULL_GAS = 8_000_000_000;
 
 /**
- * The higher of the full node's estimate and the price of the head's messages. It is zero if blocks have room, and
- * undefined if that is unknown. The estimate alone cannot show that they have: if the full blocks of a tipset hold the
+ * The higher of the full node's estimate and the price of the head's messages. It is zero if neither shows
+ * competition, and undefined if that is unknown. The estimate alone cannot rule competition out: if the full blocks of a tipset hold the
  * same messages, Lotus reports the cheapest of them (`medianGasPremium`).
  */
 export function marketPremiumOf(

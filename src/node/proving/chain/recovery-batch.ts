@@ -1,9 +1,9 @@
 /** Chooses the declarations of one DeclareFaultsRecovered message. */
 import { encodeBitfield } from '../../../codec/rle-plus.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
-import type { PartitionState } from '../../../domain/chain.ts';
+import type { PartitionState, SectorOnChain } from '../../../domain/chain.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
-import { type PartitionShape, proofGas } from '../../../domain/gas.ts';
+import { proofGas, shapeOf } from '../../../domain/gas.ts';
 import { type DeadlineIndex, partitionIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Gas, SectorDeclaration } from '../../../domain/message.ts';
@@ -24,14 +24,14 @@ export function undeclared(partitions: readonly PartitionState[]): Bitfield {
 	return unionOf(partitions.map(({ faulty, recovering }) => faulty.subtract(recovering)));
 }
 
-/** The gas limit of the partition's next proof, once these sectors are declared recovered too. */
+/** The gas limit of the partition's next proof. `listed` has the sectors that are recovering once the declaration lands. */
 export function recoveringProofGas(
-	{ live, faulty, recovering }: Pick<PartitionState, 'live' | 'faulty' | 'recovering'>,
-	shape: PartitionShape,
+	{ all, live, faulty, recovering }: Omit<PartitionState, 'active'>,
 	declared: Bitfield,
+	listed: readonly SectorOnChain[],
 ): number {
 	const recovered = recovering.union(declared);
-	return proofGas(live.subtract(faulty).union(recovered), shape, { recovered });
+	return proofGas(live.subtract(faulty).union(recovered), shapeOf(all.size, listed, recovered), { recovered });
 }
 
 /** Merges pairwise, because adding hundreds of scattered sets one by one takes quadratic time. */

@@ -19,7 +19,6 @@ import type { Wallet } from '../../../ports/wallet.ts';
 import { actorRefusal, isOutOfGas } from './actor-refusal.ts';
 import { readClosedDeadline } from './closed-deadline.ts';
 import { messageFee } from './message-fee.ts';
-import { PartitionShapes } from './partition-shapes.ts';
 import { PendingRecoveries } from './pending-recoveries.ts';
 import { acceptedPart, type BatchLimits, nextBatch, recoveringProofGas, undeclared } from './recovery-batch.ts';
 import { nextNonceOf, poolOf } from './view-reader.ts';
@@ -42,7 +41,6 @@ export interface SubmitterOptions {
 }
 
 export class Submitter {
-	readonly shapes: PartitionShapes;
 	readonly #ports: SubmitterPorts;
 	readonly #options: SubmitterOptions;
 	/** Each miner's last gas estimate for an optimistically accepted proof. */
@@ -53,7 +51,6 @@ export class Submitter {
 		this.#ports = ports;
 		this.#options = options;
 		this.#pending = new PendingRecoveries(ports.chain);
-		this.shapes = new PartitionShapes(ports.chain);
 	}
 
 	lastEstimate(miner: ActorId): Gas | undefined {
@@ -127,7 +124,8 @@ export class Submitter {
 				const proofGas: number[] = [];
 				for (const { partition, sectors } of batch.declarations) {
 					const state = partitions[partition] as PartitionState;
-					proofGas.push(recoveringProofGas(state, await this.shapes.read(work.miner, state, head), sectors));
+					const listed = await this.#ports.chain.sectors(work.miner, state.recovering.union(sectors), head.key);
+					proofGas.push(recoveringProofGas(state, sectors, listed));
 				}
 				return { ...batch, proofGas };
 			} catch (error) {
@@ -159,10 +157,10 @@ export class Submitter {
 		const { deadline, partition, proofType } = work;
 		const params: PostParams = { deadline, partition, proofType, commitEpoch, commitRandomness, skipped, proof };
 		const posted = before || now;
-		const gas = posted
-			? { limit: 0, feeCap: attoFil(0n), premium: attoFil(0n) }
+		const priced = posted
+			? { gas: { limit: 0, feeCap: attoFil(0n), premium: attoFil(0n) } }
 			: await this.#gas(effect, params, head);
-		return { randomness, posted, commitEpoch, commitRandomness, gas };
+		return { randomness, posted, commitEpoch, commitRandomness, ...priced };
 	}
 
 	/** Effect `sign`. */
@@ -278,22 +276,28 @@ export class Submitter {
 
 	/**
 	 * A full node that is too busy to estimate gas can still accept a message. On a timeout, this uses the core's expected
-	 * gas limit, and at least the miner's last estimate of a plain proof plus 25%. The fee cap covers twice the base fee.
+	 * gas limit. It adds the amount by which 1.25 times the miner's last plain estimate exceeds the model's plain proof.
+	 * The fee cap covers twice the base fee.
 	 */
-	async #gas({ work, nonce, gasLimit }: EffectOf<'prepare'>, params: PostParams, head: TipSet): Promise<Gas> {
+	async #gas(
+		{ work, nonce, gasLimit }: EffectOf<'prepare'>,
+		params: PostParams,
+		head: TipSet,
+	): Promise<Pick<EventOf<'prepared'>, 'gas' | 'isPredicted'>> {
 		try {
 			const gas = await this.#estimate(work.miner, { kind: 'submit-post', params }, head.key, nonce);
 			if (this.#options.isOptimistic(work) && params.skipped.size === 0) this.#estimates.set(work.miner, gas);
-			return gas;
+			return { gas };
 		} catch (error) {
 			if (!isPosterError(error, 'chain-timeout')) throw error;
 			this.#ports.log.warn({ error, code: error.code, work: work.id }, 'gas estimation timed out; predicting the gas');
 			const { limit = 0, feeCap = 0n, premium = limits.postPremium } = this.#estimates.get(work.miner) ?? {};
-			return {
-				limit: Math.max(gasLimit, Math.ceil(limit * 1.25)),
+			const gas = {
+				limit: gasLimit + Math.max(0, Math.ceil(limit * 1.25) - limits.postGas),
 				feeCap: attoFil(max(feeCap, 2n * head.parentBaseFee + premium)),
 				premium: attoFil(premium),
 			};
+			return { gas, isPredicted: true };
 		}
 	}
 

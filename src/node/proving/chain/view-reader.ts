@@ -45,14 +45,15 @@ export async function readPool(
 	busy = senders,
 ): Promise<PoolRead> {
 	const nextNonces = new Map<string, number>();
-	const [estimate, included] = await Promise.all([
+	const nonces = busy.map(async (sender) => {
+		const nonce = await nextNonceOf(chain, sender);
+		if (nonce !== null) nextNonces.set(sender, nonce);
+	});
+	const [messages, estimate, included] = await Promise.all([
+		Promise.all(nonces).then(() => chain.pending(senders)),
 		chain.marketPremium(senders[0] ?? '', head.key).catch(expected),
 		// The head's messages matter only to a sender that has something to send.
 		busy.length === 0 ? [] : chain.includedGas(head.key).catch(expected),
-		...busy.map(async (sender) => {
-			const nonce = await nextNonceOf(chain, sender);
-			if (nonce !== null) nextNonces.set(sender, nonce);
-		}),
 	]);
 	const marketPremium = marketPremiumOf(
 		isPosterError(estimate) ? undefined : estimate,
@@ -60,7 +61,7 @@ export async function readPool(
 		head.parentBaseFee,
 	);
 	const marketError = [estimate, included].find((answer) => isPosterError(answer));
-	return { messages: await chain.pending(senders), nextNonces, marketPremium, marketError };
+	return { messages, nextNonces, marketPremium, marketError };
 }
 
 export class ViewReader {

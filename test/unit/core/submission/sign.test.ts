@@ -420,6 +420,30 @@ test('doubtful skips delay signing, and an objection delays it until the safety 
 	assert.equal(epochOf(true), challenge.close - limits.marginEpochs);
 });
 
+test('a held proof is estimated again after a failure or a timeout, and neither raises an alarm', () => {
+	const bench = new SubmitBench();
+	bench.prove(0, Bitfield.of([1]));
+	const failed = {
+		type: 'prepare-failed',
+		work: workOf(0).id,
+		code: 'chain-rpc',
+		refused: true,
+		detail: 'no',
+	} as const;
+	const answers = [
+		() => failed,
+		() => failed,
+		(prepare) => ({ ...preparedFor(prepare), isPredicted: true }),
+		preparedFor,
+	];
+	const effects = [];
+	for (let at: number = NOW; at < challenge.close - limits.doubtfulEpochs; at++) {
+		for (const prepare of of([...bench.see(at), ...bench.second()], 'prepare'))
+			effects.push(...bench.give(answers.shift()(prepare)));
+	}
+	assert.deepEqual([answers, of(effects, 'alarm'), of(effects, 'sign')], [[], [], []]);
+});
+
 test('prepare is repeated for a result with fewer skips, but not for an equivalent proof', () => {
 	const bench = new SubmitBench();
 	const late = challenge.close - limits.doubtfulEpochs;

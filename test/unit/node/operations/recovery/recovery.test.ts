@@ -13,7 +13,6 @@ import { FeeDebtWatch } from '../../../../../src/node/operations/recovery/fee-de
 import { forwardRecover } from '../../../../../src/node/operations/recovery/forward.ts';
 import { FundsWatch } from '../../../../../src/node/operations/recovery/funds-watch.ts';
 import { ManualRecovery } from '../../../../../src/node/operations/recovery/manual.ts';
-import { PartitionShapes } from '../../../../../src/node/proving/chain/partition-shapes.ts';
 import { nextBatch } from '../../../../../src/node/proving/chain/recovery-batch.ts';
 import { CoreBench, MINER } from '../../../../support/core.ts';
 import { GAS_TABLE } from '../../../../support/gas-table.ts';
@@ -49,7 +48,7 @@ function setup({ faulty = [], recovering = [], bad = [] }) {
 		head: async () => ({ height: view.epoch }),
 		provingDeadline: async () => current,
 		partitions: async (_, index) => partitions(index),
-		sectors: async (_, numbers) => [...numbers].map(() => ({ expiration: 0 })),
+		sectors: async (_, numbers) => [...numbers].map((number) => ({ number, expiration: 0 })),
 		availableBalance: async () => world.available,
 	};
 	const health = {
@@ -91,8 +90,7 @@ function setup({ faulty = [], recovering = [], bad = [] }) {
 		await settle();
 		return manual.poll(request);
 	};
-	const gas = { shapes: new PartitionShapes(chain), lastEstimate: () => undefined };
-	return { world, ports, gas, offered, recover };
+	return { world, ports, offered, recover };
 }
 
 test('only good, undeclared sectors near their cutoff are offered, and a late repair still counts', async () => {
@@ -158,15 +156,11 @@ test('recover moves on from a submitter that does not answer', async () => {
 });
 
 test('fee debt and a balance of under seven days raise alarms until they are fixed', async () => {
-	const { world, ports, gas } = setup({});
+	const { world, ports } = setup({});
 	const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
 	const published = [];
 	const values = { publish: (_type, miner, { daysLeft }) => published.push(`${miner} ${daysLeft}`) };
-	const funds = new FundsWatch(
-		ports,
-		{ alarms, values },
-		{ ...gas, lastEstimate: () => ({ limit: 24_000_000, premium: 100_000n }) },
-	);
+	const funds = new FundsWatch(ports, { alarms, values }, () => ({ limit: 24_000_000, premium: 100_000n }));
 	const debts = new FeeDebtWatch(ports, alarms);
 	const alarmsAt = async (days, available = 0n) => {
 		world.view.sender.actor.balance = days * 10n * 24_000_000n * 1_000_000n;
@@ -190,9 +184,9 @@ test('fee debt and a balance of under seven days raise alarms until they are fix
 
 test('low-fee-limit prices the dearest proof of the period, and outlasts a small fall in prices', async () => {
 	const watch = (sectors) => {
-		const { ports, world, gas: sources } = setup(sectors);
+		const { ports, world } = setup(sectors);
 		const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
-		const funds = new FundsWatch(ports, { alarms, values: { publish: () => undefined } }, sources);
+		const funds = new FundsWatch(ports, { alarms, values: { publish: () => undefined } }, () => undefined);
 		world.view.sender.actor.balance = 10n ** 20n;
 		// Gas costs 1,000,000 attoFIL, and the limit pays twice for this much.
 		const reasonAt = async (gas) => {
@@ -219,7 +213,7 @@ test('after a lost disk, both funds alarms name what the real actor charges, fro
 	const { sectors, dayOf, used } = GAS_TABLE.find(
 		({ name }) => name === '74 of 2349 sectors, stride 1, 60 expiry days',
 	);
-	const { ports, world, gas } = setup({});
+	const { ports, world } = setup({});
 	const partitions = [{ all: sectors, live: sectors, faulty: Bitfield.empty }];
 	ports.health.state = () => ({ deadlines: [{ index: 0, partitions }] });
 	let reads = 0;
@@ -228,7 +222,7 @@ test('after a lost disk, both funds alarms name what the real actor charges, fro
 		return [...sectors].map((sector) => ({ expiration: 2_880 * dayOf(sector) }));
 	};
 	const alarms = new NodeAlarms({ alarm: () => undefined, alarmCleared: () => undefined });
-	const funds = new FundsWatch(ports, { alarms, values: { publish: () => undefined } }, gas);
+	const funds = new FundsWatch(ports, { alarms, values: { publish: () => undefined } }, () => undefined);
 	const factsWith = async (fil) => {
 		const amount = BigInt(fil * 1e18);
 		Object.assign(world.view, { baseFee: 10n ** 9n, sender: { maxFee: amount, actor: { balance: amount } } });

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { LotusChain } from '../../../../../src/adapters/chain/lotus-chain.ts';
+import { RpcEndpoint } from '../../../../../src/adapters/chain/rpc-endpoint.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { LiveConfig } from '../../../../../src/node/base/config/live-config.ts';
@@ -13,16 +14,17 @@ import { startChain } from '../../../../support/chain-bench.ts';
 import { BENCH_MINER } from '../../../../support/devnet-bench.ts';
 import { until } from '../../../../support/until.ts';
 
-async function setup(t: TestContext) {
+async function setup(t: TestContext, section = '') {
 	const benches = [await startChain(BENCH_MINER), await startChain(BENCH_MINER)];
 	const [first, second] = benches.map(({ devnet }) => devnet);
 	const folder = await mkdtemp(join(tmpdir(), 'poster-chain-settings-'));
+	const permission = section === '' ? 'read' : 'sign';
 	const saveToken = (name, token) => writeFile(join(folder, name), token, { mode: 0o600 });
-	await Promise.all([saveToken('0', first.tokens.read), saveToken('1', second.tokens.read)]);
+	await Promise.all([saveToken('0', first.tokens[permission]), saveToken('1', second.tokens[permission])]);
 	const entry = (devnet) => `url = "${devnet.url}", token_file = "${devnet === first ? 0 : 1}"`;
 	const configOf = (main, ...others) =>
 		parseConfig(
-			`chain = { ${entry(main)}, fallback = [${others.map((other) => `{ ${entry(other)} }`).join()}] }`,
+			`chain = { ${entry(main)}, fallback = [${others.map((other) => `{ ${entry(other)} }`).join()}] }\n${section}`,
 			join(folder, 'config.toml'),
 		);
 	const { ports } = benches[0];
@@ -87,4 +89,18 @@ test('a token file is read again, and a refused token changes nothing', async (t
 	await saveToken('0', first.tokens.write);
 	assert.deepEqual((await reload(first)).applied, ['chain.token_file']);
 	await follows(first);
+});
+
+test('a submitter may add a full node whose proxy hides the market', async (t) => {
+	const { first, second, reload } = await setup(t, '[submitter]\nwallets = ["node"]');
+	const { call } = RpcEndpoint.prototype;
+	const blocked = t.mock.method(RpcEndpoint.prototype, 'call', function (request, signal) {
+		return call.call(
+			this,
+			{ ...request, method: request.method.replace('ChainGetMessagesInTipset', 'Blocked') },
+			signal,
+		);
+	});
+	assert.ok((await reload(first, second)).applied.includes('chain.fallback'));
+	assert.ok(blocked.mock.calls.some(({ arguments: [{ method }] }) => method === 'ChainGetMessagesInTipset'));
 });

@@ -7,6 +7,7 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import type { TipSetKey } from '../../../../../src/domain/chain.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { attoFil, cidText, epoch, hex32 } from '../../../../../src/domain/ids.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
 import type { Message, SignedMessage } from '../../../../../src/domain/message.ts';
 import { Submitter } from '../../../../../src/node/proving/chain/submitter.ts';
 import type { Chain } from '../../../../../src/ports/chain.ts';
@@ -83,7 +84,7 @@ const PREPARE = {
 	work,
 	proof: new Uint8Array(192),
 	skipped: Bitfield.empty,
-	gasLimit: 22,
+	gasLimit: limits.postGas,
 	readsPool: true,
 } as const;
 
@@ -117,7 +118,7 @@ test('prepare succeeds when the mpool is unreadable', async () => {
 });
 
 test('a gas estimation timeout falls back to the previous estimate plus a margin', async () => {
-	const gas = { gasLimit: 1_000, gasFeeCap: attoFil(300n), gasPremium: attoFil(100n) };
+	const gas = { gasLimit: 40e6, gasFeeCap: attoFil(300n), gasPremium: attoFil(100n) };
 	const answers = async (count: number): Promise<Event> => {
 		let left = count;
 		const estimateGas = async (message: Message): Promise<Message> => {
@@ -130,7 +131,7 @@ test('a gas estimation timeout falls back to the previous estimate plus a margin
 		return look([], prepareTwice, { estimateGas });
 	};
 	assert.deepEqual(((await answers(1)) as EventOf<'prepared'>).gas, {
-		limit: 1_250,
+		limit: 50e6,
 		feeCap: 2n * BASE_FEE + 100n,
 		premium: 100n,
 	});
@@ -138,7 +139,7 @@ test('a gas estimation timeout falls back to the previous estimate plus a margin
 });
 
 test('a recovering or skipping partition does not reuse or replace the estimate of a plain one', async () => {
-	const recovering = { ...PREPARE, gasLimit: 160, work: { ...work, partition: work.partition + 1 } };
+	const recovering = { ...PREPARE, gasLimit: 160e6, work: { ...work, partition: work.partition + 1 } };
 	const after = (effects, gasLimits: number[]) =>
 		look(
 			[],
@@ -152,11 +153,12 @@ test('a recovering or skipping partition does not reuse or replace the estimate 
 				},
 			},
 		);
-	assert.equal((await after([PREPARE, recovering], [20])).gas.limit, 160);
-	assert.equal((await after([PREPARE, recovering, PREPARE], [20, 145])).gas.limit, 25);
-	const skipping = { ...PREPARE, gasLimit: 45, skipped: Bitfield.of([1]) };
-	assert.equal((await after([PREPARE, skipping], [20])).gas.limit, 45);
-	assert.equal((await after([PREPARE, skipping, PREPARE], [20, 38])).gas.limit, 25);
+	// The plain estimate is 4 M above the model, with its margin.
+	assert.equal((await after([PREPARE, recovering], [24e6])).gas.limit, 164e6);
+	assert.equal((await after([PREPARE, recovering, PREPARE], [24e6, 145e6])).gas.limit, 30e6);
+	const skipping = { ...PREPARE, gasLimit: 53e6, skipped: Bitfield.of([1]) };
+	assert.partialDeepStrictEqual(await after([PREPARE, skipping], [24e6]), { gas: { limit: 57e6 }, isPredicted: true });
+	assert.equal((await after([PREPARE, skipping, PREPARE], [24e6, 48e6])).gas.limit, 30e6);
 });
 
 test('the fee of a landed message has the base fee, the overestimation burn and the tip', async () => {

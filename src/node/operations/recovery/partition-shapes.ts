@@ -1,7 +1,7 @@
 /** Remembers the shapes of partitions, for pricing their proofs before they are due. Reading one lists all its sectors. */
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { PartitionState, TipSet } from '../../../domain/chain.ts';
-import { countExpiryDays, type PartitionShape } from '../../../domain/gas.ts';
+import { type PartitionShape, shapeOf } from '../../../domain/gas.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Chain } from '../../../ports/chain.ts';
@@ -27,17 +27,14 @@ export class PartitionShapes {
 		return known !== undefined && head.height < known.epoch + VALID_EPOCHS;
 	}
 
-	async read(miner: ActorId, partition: PartitionState, head: TipSet): Promise<PartitionShape> {
-		const known = this.known(miner, partition);
-		if (known !== undefined && this.isFresh(miner, partition, head)) return known;
+	async read(miner: ActorId, partition: PartitionState, head: TipSet): Promise<void> {
 		const sectors = await this.#chain.sectors(miner, partition.live, head.key);
-		const shape = { size: partition.all.size, expiryDays: countExpiryDays(sectors) };
+		const shape = shapeOf(partition.all.size, sectors, partition.faulty);
 		setBounded(this.#known, keyOf(miner, partition), { shape, epoch: head.height }, limits.works);
-		return shape;
 	}
 }
 
-/** A sector belongs to one partition, so the first sector identifies it. */
-function keyOf(miner: ActorId, { all }: PartitionState): string {
-	return `${miner}/${all.bounds[0]}/${all.size}`;
+/** A sector belongs to one partition, so the first sector identifies it. New sectors or faults make it another entry. */
+function keyOf(miner: ActorId, { all, faulty }: PartitionState): string {
+	return `${miner}/${all.bounds[0]}/${all.size}/${faulty.size}`;
 }
