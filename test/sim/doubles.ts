@@ -78,7 +78,7 @@ export class Doubles {
 		if (at >= (slot.close - limits.lastEpochs) * plan.epochMs) return 'late';
 		const isNewSender = first.message.signed.message.from !== second.message.signed.message.from;
 		const epoch = Math.floor(at / plan.epochMs);
-		const isTight = isBudgetTight(this.#world, slot.sender, skipsOf(first.message).size, epoch);
+		const isTight = isBudgetTight(this.#world, slot.sender, skipsOf(first.message), epoch);
 		if (isNewSender && (isTight || epoch >= slot.close - limits.oldSenderEpochs)) return 'sender';
 		const cut = (kinds: readonly FaultKind[], ms: number): boolean =>
 			plan.faults.some(
