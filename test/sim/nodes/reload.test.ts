@@ -62,8 +62,8 @@ test('a reload', async (t) => {
 		await run(node, 'reload', 3);
 		assert.deepEqual(await alarmsOf(node, 'reload-failed'), []);
 		node.hangUp();
-		await raised(world, node, 'reload-failed');
-		assert.match((await incidentsOf(node, 'reload-failed'))[0].detail, /log_level: expected one of/);
+		const { detail } = await world.until('the alarm', async () => (await incidentsOf(node, 'reload-failed'))[0]);
+		assert.match(detail, /log_level: expected one of/);
 		const before = world.notifications.length;
 		await node.post('/alerts/test');
 		assert.ok(world.notifications.length > before, 'the receiver stays');
