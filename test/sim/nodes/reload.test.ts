@@ -15,7 +15,7 @@ import {
 	untilLanded,
 	wasRaised,
 } from './deadline-steps.ts';
-import { isLogged, json, raised, run } from './operator-steps.ts';
+import { isLogged, json, run } from './operator-steps.ts';
 
 const MINER = 1100;
 

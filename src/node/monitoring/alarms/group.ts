@@ -28,7 +28,9 @@ export function severityOf({ cause, consequences }: Group): Severity {
 /** The cause, and the consequences that have the same code and so need the same repair. Critical ones come first. */
 export function alikeIn({ cause, consequences }: Group): readonly [Incident, ...Incident[]] {
 	const alike: [Incident, ...Incident[]] = [cause, ...consequences.filter(({ code }) => code === cause.code)];
-	return alike.sort((a, b) => a.severity.localeCompare(b.severity));
+	// The verdict gives the cause the severity of its whole group.
+	const own = ({ severity, raisedSeverity = severity }: Incident): Severity => raisedSeverity;
+	return alike.sort((a, b) => own(a).localeCompare(own(b)));
 }
 
 /** One fix for all that are alike. */
