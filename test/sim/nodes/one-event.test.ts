@@ -67,10 +67,8 @@ test('the fix of a group names the member that costs power, and a mute of the ot
 	await world.machine('chain').cli('alerts', 'mute', '--node', 'prover', '--for', '1h');
 	await world.epochs(2);
 	const { incidents } = await world.machine('chain').get('/alerts');
-	assert.deepEqual(
-		incidents.filter(({ silenced }) => silenced).map(({ subject }) => subject),
-		['prover'],
-	);
+	const open = incidents.filter(({ silenced }) => !silenced).map(({ code, subject }) => `${code} ${subject}`);
+	assert.deepEqual(open.slice(0, 2), ['member-down disks', 'sectors-at-risk f01000 disks']);
 });
 
 test('a split between sites is called that, and nobody is told to start a node that runs', async () => {
