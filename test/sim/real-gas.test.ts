@@ -97,3 +97,8 @@ test('a mesh that cannot see the market lands a held proof in congestion', () =>
 	const fees = { maxFee: 5 * FIL, lost: Bitfield.of(SECTORS.slice(-74)), isSparse: true, isHeadHidden: true };
 	assert.equal(skipsOf(lastProof(fees, [congestion]).message).size, 74);
 });
+
+test('at the lowest base fee, a recovery does not spend the balance that the next proofs need for their premiums', () => {
+	const fees = { baseFee: 100, balance: 3.2 * 25e6 * 100_100, faulty: Bitfield.of([SECTORS[0]]) };
+	assert.equal(skipsOf(lastProof(fees, []).message).size, 0);
+});

@@ -3,7 +3,7 @@
  * serves as a compare-and-swap: the faults and the nonce are read from one state, and the message takes that nonce.
  */
 
-import { findShortfall, STAYS_FAULTY } from '../../domain/fees.ts';
+import { findShortfall, max, STAYS_FAULTY } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, EventOf } from '../api.ts';
 import { isSynced, selfHasRole, senderOf } from '../membership/index.ts';
@@ -105,7 +105,9 @@ export function onRecoveryPrepared(state: SubmissionContext, event: EventOf<'rec
 		room: limits.feeRoom,
 		otherwise: STAYS_FAULTY,
 	};
-	const shortfall = findShortfall(expense, view, view.sender);
+	// Without competition, the messages still pay the estimated premium.
+	const prices = { baseFee: view.baseFee, marketPremium: max(view.marketPremium ?? 0n, gas.premium) };
+	const shortfall = findShortfall(expense, prices, view.sender);
 	if (shortfall !== null) noteShortfall(state, recovery, shortfall);
 	else signNew(state, view, recovery, { call: { kind: 'declare-recovered', declarations }, nonce, gas });
 }

@@ -262,7 +262,7 @@ test('a recovery is declared only if the limit and the balance pay twice for its
 		]);
 		assert.equal(of([...offered, ...prepared], 'prepare-recovery').length, 1);
 		const declarations = proofGas.map((_, partition) => ({ deadline: work.deadline, partition, sectors }));
-		const gas = { limit: 20_000_000 * declarations.length, feeCap: 2n * NANO_FIL, premium: 100n };
+		const gas = { limit: 20_000_000 * declarations.length, feeCap: 2n * NANO_FIL, premium: 0n };
 		const answer = {
 			settled: Bitfield.empty,
 			batch: { declarations, proofGas, gas },
