@@ -254,7 +254,6 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 		updateDeadlines(state, (usage) => deadlines.applyChainView(state, usage, view));
 		sectors.publishNewSectors(state, view);
 		submission.applyMpool(state, view);
-		submission.noteBaseFee(state, view);
 		submission.reportSenderFault(state, view);
 		submission.detectMissed(state, view);
 	},

@@ -76,7 +76,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	// Full nodes and submitters
 	'chain-permission': { title: 'A full node rejects its API token' },
 	'chain-lost': { title: 'A member has no working full node', fix: (a) => `Start or repair the full node of ${a.reporter}, or add another to [chain] fallback. \`poster-node doctor\` on ${a.reporter} tests the connection.` },
-	'full-node-unusable': { title: 'A full node could not take over', fix: (a) => doctor('tests it')({ ...a, advice: after(a, 'If it cannot be repaired, remove it from [chain].') }) },
+	'full-node-unusable': { title: 'A full node fails its checks', fix: (a) => doctor('tests it')({ ...a, advice: after(a, 'If it cannot be repaired, remove it from [chain].') }) },
 	'full-nodes-disagree': { title: 'Full nodes follow different chains', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
 	'chain-stalled': { title: 'A full node has stalled', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
 	'miner-unread': { title: "A full node does not return a miner's state", cause: (a) => `The full node of ${a.reporter} delivers new heads, but fails to return the state of ${a.miner}. During a network upgrade, this lasts until the migration ends.`, fix: (a) => `Repair the state of the full node of ${a.reporter}. If the miner is wrong, run ${run('roster', 'miner', 'remove', a.miner)}.` },

@@ -1,13 +1,13 @@
 /** A result with skips is held in the hope of a better one. These rules end that wait when fees make it dangerous. */
 
-import { findShortfall, min } from '../../domain/fees.ts';
+import { findShortfall } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
-import { type Partition, partitionsOf } from '../deadlines/index.ts';
+import type { Partition } from '../deadlines/index.ts';
 import { type Hold, holdOf } from '../proofs/index.ts';
 import { gasAtStake } from './fallback.ts';
 import { firstSeen, pendingMessages } from './messages.ts';
-import { progressOf, type Uses } from './state.ts';
+import type { Uses } from './state.ts';
 
 /** The hold on the partition's best result, as far as this node's view shows the fees. */
 export function currentHold(
@@ -30,28 +30,16 @@ export function currentHold(
 }
 
 /**
- * True if the base fee has begun to rise, and twice the present price would leave the held proof unpaid.
- * The base fee can double in 6 epochs. Before any rise, the budget must pay half as much base fee again, because
- * noticing a rise and landing take three epochs.
+ * True if twice the present price would leave the held proof unpaid. The base fee can double in 6 epochs. Noticing a rise
+ * and landing take three, and the turn of a dead submitter takes two more.
  */
 export function isPriceEscaping(
 	state: Uses<'manifests' | 'results' | 'submissions' | 'messages'>,
 	view: ChainView,
 	partition: Partition,
 ): boolean {
-	const lowest = state.submissions.get(partition.item.id)?.lowestBaseFee ?? view.baseFee;
 	const gas = gasAtStake(state, view, partition);
-	const isRising = view.baseFee >= lowest + lowest / 8n;
-	const prices = isRising ? view : { ...view, baseFee: (view.baseFee * 3n) / 2n };
-	return findShortfall({ what: 'the proof', gas, room: isRising ? limits.feeRoom : 1n }, prices, view.sender) !== null;
-}
-
-export function noteBaseFee(state: Uses<'partitions' | 'submissions'>, { miner, epoch, baseFee }: ChainView): void {
-	for (const partition of partitionsOf(state, miner)) {
-		if (partition.item.close <= epoch) continue;
-		const progress = progressOf(state, partition);
-		progress.lowestBaseFee = min(progress.lowestBaseFee ?? baseFee, baseFee);
-	}
+	return findShortfall({ what: 'the proof', gas, room: limits.feeRoom }, view, view.sender) !== null;
 }
 
 /** True if the sender's next message has waited longer than a turn, in which a message normally lands. */

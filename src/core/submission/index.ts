@@ -2,7 +2,7 @@
 
 export { onRecoveryPrepared } from './declare.ts';
 export { onRequestedProof } from './fallback.ts';
-export { currentHold, noteBaseFee } from './holds.ts';
+export { currentHold } from './holds.ts';
 export { onSearched } from './inclusion.ts';
 export {
 	awaitsValidation,

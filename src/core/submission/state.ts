@@ -121,8 +121,6 @@ export interface Progress {
 	estimates: readonly { readonly skipped: Bitfield; readonly gasLimit: number }[];
 	/** When a held proof may be estimated again. */
 	estimateEpoch: number;
-	/** The lowest base fee since the challenge (holds.ts). */
-	lowestBaseFee: bigint | null;
 	/** The newest message that a submitter published from another address than the roster's (sender-change.ts). */
 	otherSender: { readonly address: string; readonly epoch: number } | null;
 	/** The local view showed the partition as due and not posted, so check for a miss after the close. Persisted. */
@@ -182,7 +180,6 @@ function createProgress(): Progress {
 		fallback: null,
 		estimates: [],
 		estimateEpoch: -1,
-		lowestBaseFee: null,
 		otherSender: null,
 		watched: false,
 		lookBack: null,

@@ -8,7 +8,7 @@ import { limits } from '../../../../src/domain/limits.ts';
 import { adviceOf } from '../../../../src/domain/setup.ts';
 import { DUE_CHALLENGE as challenge, MINER } from '../../../support/core.ts';
 import { FIL, Market, NANO_FIL, PLAIN_GAS, VERIFIED_GAS } from '../../../support/market.ts';
-import { NOW, of, SubmitBench, workOf } from '../../../support/submit-bench.ts';
+import { NOW, of, SubmitBench } from '../../../support/submit-bench.ts';
 
 const { close } = challenge;
 const reserved = ({ gasLimit, gasFeeCap }) => BigInt(gasLimit) * gasFeeCap;
@@ -284,22 +284,16 @@ test('a recovery is declared only if the limit and the balance pay twice for its
 	assert.equal(declare([320e6, 320e6], funded(1_359)), 'not-enough-funds');
 });
 
-test('a hold ends once the base fee has risen by an eighth, if the budget does not pay twice for the proof', () => {
+test('a hold ends if the budget does not pay twice for the proof', () => {
 	const roomy = limits.feeRoom * BigInt(PLAIN_GAS) * 900n;
-	for (const [lowest, budget, signed] of [
-		[800n, { maxFee: roomy, balance: roomy }, 0],
-		[800n, { maxFee: roomy - 1n }, 1],
-		[800n, { maxFee: FIL, balance: roomy - 1n }, 1],
-		[801n, { maxFee: roomy - 1n }, 0],
-		// Without a rise, the budget must pay 1.5 times the base fee.
-		[900n, { maxFee: (roomy * 3n) / 4n }, 0],
-		[900n, { maxFee: (roomy * 3n) / 4n - 1n }, 1],
+	for (const [budget, signed] of [
+		[{ maxFee: roomy, balance: roomy }, 0],
+		[{ maxFee: roomy - 1n }, 1],
+		[{ maxFee: FIL, balance: roomy - 1n }, 1],
 	] as const) {
 		const market = new Market([]);
 		market.bench.prove(0, Bitfield.of([2, 3]));
-		market.bench.state.submissions.get(workOf(0).id).lowestBaseFee = null;
-		market.epoch(NOW, { baseFee: lowest, ...budget });
-		assert.equal(run(market, NOW + 1, NOW + 3, { baseFee: 900n, ...budget }).signed.length, signed);
+		assert.equal(run(market, NOW, NOW + 3, { baseFee: 900n, ...budget }).signed.length, signed);
 	}
 });
 
