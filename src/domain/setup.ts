@@ -72,7 +72,9 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool = 'lotus-miner',
 /** The advice, followed by its step. The step of a later release is left out. */
 export function adviceOf(facts: Step & StepFacts & { readonly advice?: string | undefined }, setup: Setup): string {
 	const step = facts.step && stepTexts(facts, setup)[facts.step];
-	return [facts.advice?.replace(/\w$/, '$&.'), step].filter(Boolean).join(' ');
+	// The advice of the Rust worker is a lowercase phrase.
+	const advice = facts.advice?.replace(/^[a-z](?=[a-z]+ )/, (letter) => letter.toUpperCase()).replace(/[\w)]$/, '$&.');
+	return [advice, step].filter(Boolean).join(' ');
 }
 
 /** How to replace a refused token. `file` is quoted for the shell. A full node that never accepted a token is unknown. */

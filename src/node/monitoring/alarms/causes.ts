@@ -95,7 +95,8 @@ function sameComponent(pair: Pair): boolean {
 	const { component } = cause;
 	if (component === null || component !== effect.component || effect.code === cause.code) return false;
 	if (component === 'proof' || component === 'deadline') return sameMiner(pair) && effect.deadline === cause.deadline;
-	return samePlace(pair) && (isTogether || (brokenBy(cause) !== null && effect.subject === cause.subject));
+	const isSamePart = effect.subject === cause.subject || effect.subject === hostsOf(effect)[0];
+	return samePlace(pair) && (isTogether || (brokenBy(cause) !== null && isSamePart));
 }
 
 function precedes(pair: Pair): boolean {
