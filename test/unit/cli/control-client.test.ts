@@ -54,16 +54,13 @@ for (const [what, listener] of Object.entries(others)) {
 }
 
 /** A node whose time to answer ends as soon as it has begun its response with `begin`. */
-function busyHome(t: TestContext, begin: RequestListener = () => undefined): Promise<string> {
+function busyHome(t: TestContext, begin: (...args: Parameters<RequestListener>) => unknown = () => undefined): Promise<string> {
 	let timeout = new AbortController();
 	t.mock.method(AbortSignal, 'timeout', () => {
 		timeout = new AbortController();
 		return timeout.signal;
 	});
-	return home(t, async (request, response) => {
-		await begin(request, response);
-		timeout.abort();
-	});
+	return home(t, (request, response) => void Promise.resolve(begin(request, response)).then(() => timeout.abort()));
 }
 
 const BUSY = { code: 'node-not-running', message: /did not answer/, advice: /4711/ };

@@ -73,7 +73,7 @@ export function originsOf(config: Table, layers: readonly Layer[], flags: Table,
 		origins.set('storage.paths', {
 			key: 'storage.paths',
 			source,
-			origin: [given, files].flat().join(', '),
+			origin: [given, files].flat().map(String).join(', '),
 			overrides: null,
 		});
 	for (const [key, origin] of variablesOf(config, values, env))

@@ -27,12 +27,12 @@ const clockOff = (kind: string, node: string): Fault => ({
 	inject: simulated(kind, node, /clock|NTP|timedatectl/i),
 });
 
-/** `params fetch` accepts only the published files, so the simulator's repair stands in for the download. */
+/** The simulator has test parameters, which `params fetch` cannot download. */
 const badParameters = (kind: string): Fault => ({
 	layout: KEY_FILES,
 	codes: ['params-unusable'],
 	names: (world) => ['prover-1', world.machine('prover-1').hardware.params],
-	inject: simulated(kind, 'prover-1', /params fetch/),
+	inject: simulated(kind, 'prover-1', /Copy the file from another member/),
 });
 
 export const MACHINE_FAULTS: Record<string, Fault> = {

@@ -90,6 +90,6 @@ for (const [form, [url, refusalAt]] of Object.entries(PAUSES)) {
 		await fixture.run(200);
 		assert.equal(accepted.length, 1);
 		assert.equal(times.length, 2);
-		assert.ok(times[1] - times[0] >= 120_000, `${times}`);
+		assert.ok(times[1] - times[0] >= 120_000, times.join());
 	});
 }
