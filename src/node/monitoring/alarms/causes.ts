@@ -35,7 +35,9 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 	/** The effect's component uses the cause's on the same member. A mere warning explains only what began with it. */
 	(pair) => {
 		const { effect, cause, isTogether } = pair;
-		const isInEffect = brokenBy(cause) !== null || cause.severity === 'critical' || isTogether;
+		// Another chain node may still see the sectors, so their alarm can show late.
+		const hidesSectors = cause.component === 'connection' && effect.error === 'stream-not-connected';
+		const isInEffect = brokenBy(cause) !== null || cause.severity === 'critical' || isTogether || hidesSectors;
 		return dependsOn(pair, 'uses') && isInEffect && samePlace(pair) && !hasOtherReporter(effect, cause);
 	},
 

@@ -50,6 +50,7 @@ export function riskAlarm(
 			sectors,
 			count,
 			...where,
+			...(isDown && { code: 'stream-not-connected' }),
 			...(isDown && paths.length > 0 && { path: paths.slice(0, limits.sectorsNamed).join(',') }),
 			powerBytes: count * sectorSize,
 			deadline,
