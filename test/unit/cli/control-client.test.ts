@@ -54,7 +54,10 @@ for (const [what, listener] of Object.entries(others)) {
 }
 
 /** A node whose time to answer ends as soon as it has begun its response with `begin`. */
-function busyHome(t: TestContext, begin: (...args: Parameters<RequestListener>) => unknown = () => undefined): Promise<string> {
+function busyHome(
+	t: TestContext,
+	begin: (...args: Parameters<RequestListener>) => unknown = () => undefined,
+): Promise<string> {
 	let timeout = new AbortController();
 	t.mock.method(AbortSignal, 'timeout', () => {
 		timeout = new AbortController();
