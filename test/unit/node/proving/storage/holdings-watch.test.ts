@@ -74,10 +74,11 @@ test('a storage problem raises an alarm until a scan shows its end, and the hold
 	assert.deepEqual(changes, [
 		'+storage-slow /nfs',
 		'+storage-unavailable /nfs',
-		'-storage-slow /nfs',
 		'+storage-unavailable worker',
 		'-storage-unavailable /nfs',
 		'-storage-unavailable worker',
+		// A resolve of this warning would mislead while the path is unavailable.
+		'-storage-slow /nfs',
 	]);
 	assert.equal(events.length, 1);
 });
