@@ -1,7 +1,7 @@
 /** Runs the action of each transition, and lists what would bring one receiver up to date. */
 import type { Severity } from '../../../domain/alarms.ts';
 import { mayBeEffect } from '../alarms/causes.ts';
-import { brokenBy, isAftermath, isLoss } from '../alarms/faults.ts';
+import { isAftermath, isLoss, stoppedRoles } from '../alarms/faults.ts';
 import { hasGrown, leadOf, sectorsOf, severityOf } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { hasEnded, type MeshStatus } from '../alarms/mesh-alarms.ts';
@@ -29,7 +29,6 @@ export class Changes {
 	/** What the receiver holds as firing and should keep. */
 	readonly firing: Notification[] = [];
 	readonly #mesh: MeshStatus;
-	readonly #wallMs: number;
 	readonly #open: ReadonlyMap<string, ReceiptBody>;
 	readonly #held: ReadonlySet<string>;
 
@@ -49,10 +48,9 @@ export class Changes {
 		stay: () => undefined,
 	};
 
-	constructor(mesh: MeshStatus, receipts: Iterable<ReceiptBody>, minSeverity: Severity, wallMs: number) {
+	constructor(mesh: MeshStatus, receipts: Iterable<ReceiptBody>, minSeverity: Severity) {
 		const open = [...receipts].filter((receipt) => stateOf(receipt) !== 'none');
 		this.#mesh = mesh;
-		this.#wallMs = wallMs;
 		this.#open = new Map(open.map((receipt) => [receipt.incident.id, receipt]));
 		const { cases, held } = new Findings(mesh, this.#open, minSeverity);
 		this.#held = held;
@@ -97,11 +95,9 @@ export class Changes {
 		const { incident, sectors = 0 } = this.#receiptFor(found, old);
 		const [before, { severity }] = [old.sectors ?? 0, old.incident];
 		this.firing.push({ ...old, incident: { ...incident, severity }, consequences: found.consequences });
-		// The checks need time to count the sectors behind a broken part.
-		const isCounting =
-			brokenBy(incident) !== null && this.#wallMs - incident.sinceWallMs <= this.#mesh.delays.togetherMs;
-		if (isNews || incident.severity !== severity || (!isCounting && hasGrown(before, sectors))) this.#fire(found, old);
-		else if (isCounting && before > 0 && sectors > before) this.#note({ ...old, sectors });
+		// A member that cannot do its role has lost all its sectors at once. Only their count grows, as the checks find them.
+		const isWorse = !stoppedRoles(incident)?.length && hasGrown(before, sectors);
+		if (isNews || incident.severity !== severity || isWorse) this.#fire(found, old);
 		else if (sectors > 0 && (before === 0 || hasGrown(sectors, before)) && this.#mesh.starting.size === 0) {
 			// After a partial repair, growth counts from what is left.
 			this.#note({ ...old, sectors }, before > 0);

@@ -69,7 +69,7 @@ export class Notifier {
 		const { senders, newest } = this.#receipts.read(this.#clock.wallMs());
 		const running = senders.filter((id) => id === this.#self || !mesh.idle.has(id));
 		const rank = running.indexOf(this.#self);
-		const changes = new Changes(mesh, [...newest.values()].map(bodyOf), this.#minSeverity(), this.#clock.wallMs());
+		const changes = new Changes(mesh, [...newest.values()].map(bodyOf), this.#minSeverity());
 		const authorOf = ({ receipt }: Change): NodeId | undefined => newest.get(receipt.incident.id)?.author;
 		const isOurs = (change: Change): boolean =>
 			!change.isForAuthor || !running.some((id) => id !== this.#self && id === authorOf(change));
