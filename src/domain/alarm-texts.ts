@@ -63,6 +63,17 @@ function downFix({ subject, site, ownSite }: Facts<'member-down'> & Names): stri
 	return `Run \`poster-node start\` on ${subject}, or repair its network. If it is gone for good, run ${run('roster', 'remove', subject)}.`;
 }
 
+/** From lotus `miner/miner.go`, curio `tasks/winning` and `apt/curio.service`, and sophon-miner `cmd/address.go`. */
+function miningFix({ miner, setup }: Facts<'blocks-missing'> & Names): string {
+	const checks = {
+		'lotus-miner':
+			'Check that `lotus-miner info` answers, and that its log has the line "completed mineOne" in every epoch. Fix the error of "mining block failed", or restart lotus-miner if the lines have stopped.',
+		sptool: `Check that a running Curio node has EnableWinningPost and the address ${miner} in its layers. \`grep curio/winning /var/log/curio/curio.log\` shows the wins and errors of the packaged service.`,
+		'damocles-manager': `\`sophon-miner address state ${miner}\` shows whether it mines, and its errors. \`sophon-miner address start ${miner}\` starts it.`,
+	};
+	return `${checks[setup.tool ?? 'lotus-miner']} ${run('blocks', '--miner', miner)} shows the requests that reached the mesh.`;
+}
+
 // biome-ignore format: one row per alarm
 export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	// Members
@@ -128,6 +139,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'deadline-missed': { title: 'A deadline was missed', many: (count) => `${count} deadlines were missed`, fix: (a) => `${a.advice ?? 'Repair the cause. `poster-node history` shows it for each partition.'} ${run('faults', '--miner', a.miners)} follows the recovery.` },
 	'sectors-faulty': { title: 'Sectors are faulty', fix: (a) => after(a, `${run('check', '--miner', a.miners, '--deadline', a.deadline, '--faulty')} names the bad sectors.`) },
 	'block-lost': { title: 'A block was lost', many: (count) => `${count} blocks were lost`, fix: (a) => after(a, `${run('blocks', '--miner', a.miner)} shows the times of each request.`) },
+	'blocks-missing': { title: 'A miner has stopped producing blocks', many: (count) => `${count} miners have stopped producing blocks`, fix: miningFix },
 	'precheck-behind': { title: 'Pre-checks do not reach every sector' },
 	'verdict-unknown': { title: 'The mesh cannot tell whether a miner is safe', fix: (a) => after(a, '`poster-node status` says which evidence is missing.') },
 
