@@ -1,6 +1,6 @@
 /** The adapters of one node, as its profile lists them, and their alarms. */
 import { minerAddress } from '../codec/address.ts';
-import type { Diagnosis, Facts } from '../domain/alarms.ts';
+import type { Facts } from '../domain/alarms.ts';
 import type { ActorId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -54,10 +54,10 @@ export class AdapterList {
 	}
 
 	/**
-	 * Without a worker, lotus-miner uses its own prover (storage/sealer/manager_post.go). Curio and Damocles do not.
+	 * Without a worker, lotus-miner may use its own prover, and the verdict knows whether it can. Curio and Damocles cannot.
 	 * An adapter that withdraws for lack of a prover is not at fault. No deadline depends on one for WinningPoSt.
 	 */
-	report({ caller, name, miners, window }: Adapter, problem?: Diagnosis & { readonly code?: string }): void {
+	report({ caller, name, miners, window }: Adapter, problem?: Omit<Facts<'adapter-disconnected'>, 'component'>): void {
 		const miner = miners && { miner: miners.map((id) => minerAddress(id)).join() };
 		const [own, provers] = window ? (['adapter', 'capacity'] as const) : (['winning-adapter', 'block'] as const);
 		const component = problem?.code === 'request-no-prover' ? provers : own;

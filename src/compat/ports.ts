@@ -1,5 +1,6 @@
 /** What the adapters need from a node. */
 import { isPosterError } from '../domain/errors.ts';
+import type { ActorId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import { safeText } from '../domain/safe-text.ts';
 import type { Clock } from '../ports/clock.ts';
@@ -15,7 +16,11 @@ export interface CompatPorts {
 	readonly http: Pick<Http, 'post' | 'listen'>;
 	readonly tasks: { every(name: string, pauseMs: () => number, task: () => Promise<void>, until: AbortSignal): void };
 	readonly adapters: AdapterList;
+	/** True if lotus-miner has neither its built-in prover nor another worker for this proof. */
+	readonly lacksFallback?: (miner: ActorId, kind: 'window' | 'winning') => boolean;
 }
+
+const PROGRAMS = { lotus: 'lotus-miner', curio: 'Curio', damocles: 'damocles-manager' } as const;
 
 /** One line for the other system's log. */
 export function errorText(error: unknown): string {
@@ -23,12 +28,13 @@ export function errorText(error: unknown): string {
 	return safeText(`${error.code}: ${error.message}${error.advice === undefined ? '' : `. ${error.advice}`}`);
 }
 
-/** Repeats `step` until the signal aborts, and keeps the adapter's alarm raised while it fails. */
+/** Repeats `step` until the signal aborts, and keeps the adapter's alarm raised while it fails. `effect` ends its reason. */
 export function poll(
 	{ clock, tasks, adapters }: CompatPorts,
 	adapter: Adapter,
 	step: () => Promise<void>,
 	signal: AbortSignal,
+	effect: () => string = () => '',
 ): void {
 	const startedMs = clock.now();
 	let pauseMs: number = limits.compatPollMs;
@@ -43,9 +49,12 @@ export function poll(
 		const { message, advice = 'See docs/adapters.md.' } = isPosterError(error) ? error : { message: errorText(error) };
 		const lacksProver = isPosterError(error, 'request-no-prover');
 		if (!lacksProver) pauseMs = limits.compatRetryMs;
+		const isSilent = isPosterError(error, 'adapter-unreachable') && error.meta['isAnswering'] !== true;
+		const what = isSilent ? `${PROGRAMS[adapter.caller]} does not answer` : 'The adapter takes no requests';
 		if (!lacksProver || clock.now() - startedMs >= limits.compatStartMs)
 			adapters.report(adapter, {
-				reason: `The adapter takes no requests: ${message.replace(/\.$/, '')}.`,
+				reason: `${what}: ${message.replace(/\.$/, '')}.${isSilent ? '' : effect()}`,
+				...(isSilent && { graceEpochs: limits.restartEpochs }),
 				advice,
 				...(isPosterError(error) && { code: error.code }),
 			});

@@ -14,7 +14,7 @@ import type { RecoveryItem } from '../domain/recovery.ts';
 import type { Role, RosterPeer } from '../domain/roster.ts';
 import type { WorkItem } from '../domain/work.ts';
 import type { ChainView, CoreConfig, ItemFilter, SlotFilter, StoredResult, View } from './api.ts';
-import { isClosed, type Partition, recentPartitions } from './deadlines/index.ts';
+import { isClosed, manifestOf, type Partition, recentPartitions } from './deadlines/index.ts';
 import { type RequestOutcome, requestOutcome, requestProgress } from './leases/index.ts';
 import * as membership from './membership/index.ts';
 import type { State } from './poster.ts';
@@ -186,6 +186,11 @@ export class CoreReader {
 
 	outcomeOf(partition: PartitionView): Outcome {
 		return outcomeOf(this.#state, this.#now(), partition as Partition);
+	}
+
+	/** Null until the partition's manifest has arrived. */
+	sectorsOf(partition: PartitionView): Bitfield | null {
+		return manifestOf(this.#state, partition as Partition);
 	}
 
 	requestOutcome(work: WorkId): RequestOutcome | null {

@@ -92,7 +92,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'chain-stalled': { title: 'A full node has stalled', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
 	'miner-unread': { title: "A full node does not return a miner's state", cause: (a) => `The full node of ${a.reporter} delivers new heads, but fails to return the state of ${a.miner}. During a network upgrade, this lasts until the migration ends.`, fix: (a) => `Repair the state of the full node of ${a.reporter}. If the miner is wrong, run ${run('roster', 'miner', 'remove', a.miner)}.` },
 	'announcement-differs': { title: 'Chain nodes disagree about a deadline', cause: (a) => `${a.subject} announced other sectors or another challenge than the full node of ${a.reporter} shows.`, fix: (a) => ending({ step: 'sync' }, `Compare the full nodes of ${a.subject} and ${a.reporter}, and resync the one that is behind or on a fork.`, a) },
-	'sender-refused': { title: 'The sender cannot submit proofs', fix: doctor('tests the sender') },
+	'sender-refused': { title: 'A sender cannot submit proofs', fix: (a) => (a.component === 'caller-sender' ? a.advice : doctor('tests the sender')(a)) },
 	'submitter-fails': { title: 'A submitter cannot sign or estimate gas', fix: doctor('tests the wallet and the full node') },
 
 	// Provers
@@ -124,7 +124,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'low-fee-limit': { title: 'The fee limit is too low for a coming proof' },
 	'foreign-message': { title: "Another program uses the mesh's sender", fix: (a) => ending({ step: 'message', target: a.subject }, 'Find the program, and give it or the mesh another control address.', a) },
 	'fee-debt': { title: 'Fee debt stops blocks and the recovery of sectors' },
-	'sectors-at-risk': { title: 'Sectors cannot be proven', fix: (a) => after(a, `Then run ${run('check', '--miner', a.miners, '--deadline', a.deadline)}.`) },
+	'sectors-at-risk': { title: 'Sectors cannot be proven', fix: (a) => (a.step === 'attach' ? a.advice : after(a, `Then run ${run('check', '--miner', a.miners, '--deadline', a.deadline)}.`)) },
 	'requests-missing': { title: 'The other system does not request its proofs', fix: (a) => after(a, '`poster-node status` shows the last request of each adapter.') },
 	'plan-does-not-fit': { title: 'A coming deadline does not fit the running members' },
 	infeasible: { title: 'The provers cannot finish before the close', cause: capacityText, fix: () => 'Restore or add provers or slots. `poster-node plan` shows what is missing.' },
@@ -135,7 +135,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'submission-stuck': { title: 'A message is stuck in the mpool' },
 	'submission-refused': { title: 'A message cannot be signed or pushed', fix: (a) => doctor('tests the sender')({ advice: 'Fund the sender, raise [submitter] max_fee_fil, or repair the wallet or full node.', ...a }) },
 	'submission-fails': { title: 'Messages land on chain and fail', fix: (a) => `Fix the cause that the miner actor reports. \`poster-node claims --detail --json\` on ${a.reporter} has the message and its exit code.` },
-	'deadline-at-risk': { title: 'A deadline closes soon without a proof on chain', fix: (a) => a.advice ?? `Run \`poster-node claims --detail\` on ${a.reporter} to see what the partition waits for.` },
+	'deadline-at-risk': { title: 'A deadline is about to be missed', fix: (a) => a.advice ?? `Run \`poster-node claims --detail\` on ${a.reporter} to see what the partition waits for.` },
 	'deadline-missed': { title: 'A deadline was missed', many: (count) => `${count} deadlines were missed`, fix: (a) => `${a.advice ?? 'Repair the cause. `poster-node history` shows it for each partition.'} ${run('faults', '--miner', a.miners)} follows the recovery.` },
 	'sectors-faulty': { title: 'Sectors are faulty', fix: (a) => after(a, `${run('check', '--miner', a.miners, '--deadline', a.deadline, '--faulty')} names the bad sectors.`) },
 	'block-lost': { title: 'A block was lost', many: (count) => `${count} blocks were lost`, fix: (a) => after(a, `${run('blocks', '--miner', a.miner)} shows the times of each request.`) },

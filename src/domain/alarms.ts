@@ -44,6 +44,8 @@ type Common = Step & {
 	advice?: string;
 	/** The program of the full node at fault, which may be a fallback of another kind than the one in use. */
 	program?: FullNodeProgram;
+	/** A restart of the other system looks the same. So it is not notified for this long, unless a deadline is near. */
+	graceEpochs?: number;
 	/** It began this long before the node learned of it. */
 	ageMs?: number;
 	/** The number of further alarms with this code that exceed a limit. */

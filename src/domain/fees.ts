@@ -103,7 +103,7 @@ function decimalText(amount: bigint, decimals: number): string {
 }
 
 /** Keeps two significant digits. */
-function roundUp(amount: bigint): bigint {
+export function roundUp(amount: bigint): bigint {
 	const unit = 10n ** BigInt(Math.max(0, amount.toString().length - 2));
 	return ((amount + unit - 1n) / unit) * unit;
 }

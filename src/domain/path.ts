@@ -22,6 +22,7 @@ export type Component =
 	| 'debt'
 	| 'sectors'
 	| 'caller'
+	| 'caller-sender'
 	| 'plan'
 	| 'capacity'
 	| 'proof'
@@ -91,13 +92,15 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	sectors: { uses: ['member', 'reader', 'path', 'connection'], follows: ['roles'] },
 	/** The system that requests the proofs. */
 	caller: { follows: [...PROVING, 'adapter', 'capacity'] },
+	/** The addresses from which that system sends. */
+	'caller-sender': { isOnChain: true },
 	/** The forecast of the coming deadlines. */
 	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'signers', 'sender', 'path', 'read', 'connection', 'sectors'] },
 	/** The slots in service. Without any, the adapters withdraw. */
 	capacity: { follows: [...PROVING, 'plan'] },
 	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'] },
 	message: { uses: CHAIN, follows: ['submitter', 'sender'], isOnChain: true },
-	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'signers', 'sender', 'plan', 'capacity', 'proof', 'message'], isOnChain: true },
+	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'caller-sender', 'signers', 'sender', 'plan', 'capacity', 'proof', 'message'], isOnChain: true },
 	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'], isOnChain: true },
 	/** WinningPoSt. */
 	block: { follows: ['member', 'params', 'slot'] },

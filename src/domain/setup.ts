@@ -1,4 +1,5 @@
 /** The programs and settings that differ between providers, and how a fix names them. */
+import { shellCommand } from './shell.ts';
 
 export const FULL_NODE_PROGRAMS = ['lotus', 'venus', 'forest'] as const;
 export type FullNodeProgram = (typeof FULL_NODE_PROGRAMS)[number];
@@ -18,6 +19,14 @@ export const CONTROL_COMMANDS = {
 	'damocles-manager': (miner: string) => `damocles-manager util sealer actor --miner ${miner} control set`,
 };
 export type Tool = keyof typeof CONTROL_COMMANDS;
+
+const ATTACH_STEPS: Record<Tool, (path: string) => string> = {
+	'lotus-miner': (path) =>
+		`\`lotus-miner storage attach ${path}\` does that. If lotus-miner still has the path, restore it in storage.json.`,
+	sptool: (path) => `Restore ${path} in Curio's storage.json, and restart Curio if it has started since.`,
+	'damocles-manager': (path) =>
+		`Restore ${path} in sector-manager.cfg, and restart the manager if it has started since.`,
+};
 
 /** The options of [storage] that lead to sectors, and where each has its list. */
 export const PATH_LISTS = {
@@ -51,7 +60,9 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool = 'lotus-miner',
 	const { target, amountFil, miner = '', nonce } = facts;
 	const { cli, wallet, list, send, peers, message } = FULL_NODE_COMMANDS[fullNode];
 	const position = fullNode === 'forest' ? `--from ${target} --nonce ${nonce}` : `${target} ${nonce}`;
-	const replace = `\`${cli} mpool replace --auto ${position}\``;
+	// Without a limit, Lotus spends at most its default of 0.07 FIL.
+	const limit = amountFil !== undefined && fullNode === 'lotus' ? `--fee-limit ${amountFil} ` : '';
+	const replace = `\`${cli} mpool replace --auto ${limit}${position}\``;
 	const lists = pathLists.map((name) => PATH_LISTS[name]).join(' and ');
 	return {
 		sync: `\`${cli} sync status\` shows whether the full node is in sync.`,
@@ -65,6 +76,7 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool = 'lotus-miner',
 		export: `\`${wallet} export ${target}\` prints the key, on the machine that has it.`,
 		import: `\`${wallet} export ${target}\` prints the key on the machine that has it, and \`${wallet} import\` adds it.`,
 		control: `\`${CONTROL_COMMANDS[tool](miner)} --really-do-it ${target}\` adds it, and keeps the others.`,
+		attach: ATTACH_STEPS[tool](shellCommand([target ?? ''])),
 		paths: `The paths are listed in ${lists || 'the [storage] section'}.`,
 	};
 }

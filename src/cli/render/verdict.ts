@@ -2,7 +2,7 @@
 import { styleText } from 'node:util';
 import { safeText } from '../../domain/safe-text.ts';
 import { countOf, duration, powerText } from '../../domain/text.ts';
-import type { Verdict } from '../../node/monitoring/verdict/api.ts';
+import { rescueSteps, type Verdict } from '../../node/monitoring/verdict/api.ts';
 import { alike, inScope, isBrief, namesOf, type Scope, total } from './fleet.ts';
 
 /** Worst first. */
@@ -47,6 +47,7 @@ function merged(group: readonly Verdict[]): Verdict {
 		miner: namesOf(group.toSorted((a, b) => a.miner.localeCompare(b.miner, 'en', { numeric: true }))),
 		reason: isAlike ? first.reason : example,
 		...(despite && { despite }),
+		...(first.rescue && { rescue: { ...first.rescue, advice: rescueSteps(group).join(' ') } }),
 		powerBytes: total(group, ({ powerBytes }) => powerBytes ?? 0) || null,
 		evidenceAgeMs: ages.length === 0 ? null : Math.max(...ages),
 		warnings: [...new Set(group.flatMap(({ warnings }) => warnings))],
@@ -58,7 +59,7 @@ export function verdictLine(verdict: Verdict): string {
 }
 
 export function verdictText(verdict: Verdict): string {
-	const { miner, state, reason, powerBytes, leftMs, evidenceAgeMs, warnings, despite } = verdict;
+	const { miner, state, reason, powerBytes, leftMs, evidenceAgeMs, warnings, despite, rescue } = verdict;
 	const figures = [
 		powerBytes === null ? [] : `${powerText(powerBytes)} of power`,
 		leftMs === null ? [] : `${duration(leftMs)} left`,
@@ -67,5 +68,7 @@ export function verdictText(verdict: Verdict): string {
 	].flat();
 	const text = state === 'safe' && verdict.requestsOnly ? 'ready' : STATES[state].text;
 	const beside = despite ? ` A critical alarm does not threaten the next deadline: ${despite}.` : '';
-	return safeText(`${miner}: ${text}${figures.length === 0 ? '' : ` (${figures.join(', ')})`}. ${reason}${beside}`);
+	return safeText(
+		`${miner}: ${text}${figures.length === 0 ? '' : ` (${figures.join(', ')})`}. ${reason}${beside}${rescue ? ` ${rescue.advice}` : ''}`,
+	);
 }

@@ -166,8 +166,9 @@ async function readSectors(
 /** Lotus may well read sectors whose machine this node cannot reach, so they are not reported as skipped. */
 function cannotReach(detail: string): PosterError {
 	return new PosterError('adapter-unreachable', `cannot read sectors through lotus-miner: ${detail}`, {
+		meta: { isAnswering: true },
 		advice:
-			'Lotus proves this deadline itself. Make the URLs of `lotus-miner storage list` reachable from this node, usually by setting RemoteListenAddress. Restart this node to register again at once.',
+			'The mesh leaves this deadline to Lotus. Make the URLs of `lotus-miner storage list` reachable from this node, usually by setting RemoteListenAddress. Restart this node to register again at once.',
 	});
 }
 

@@ -47,6 +47,10 @@ export class Registration {
 		this.adapter = ports.adapters.add('lotus', `lotus-${kind}/${new URL(rpc.label).host}`, [kind]);
 	}
 
+	get lacksFallback(): boolean {
+		return this.miner !== undefined && this.#ports.lacksFallback?.(this.miner, this.kind) === true;
+	}
+
 	/** Answers the miner's check of a session. */
 	heartbeat(session: string): string {
 		if (session === this.session) {
@@ -73,8 +77,9 @@ export class Registration {
 		await promise.finally(clock.after(waitMs, resolve));
 	}
 
-	/** Leaves a deadline to Lotus's own prover and throws the reason. Returns once Lotus has had its time. */
+	/** Leaves a deadline to Lotus's own prover and throws the reason. Returns if it has none, or has had its time. */
 	yieldDeadline(randomness: string, reason: PosterError): void {
+		if (this.lacksFallback) return;
 		const now = this.#ports.clock.now();
 		if (this.#yielded?.randomness !== randomness)
 			this.#yielded = { randomness, reason, untilMs: now + limits.lotusYieldMs };
@@ -167,7 +172,7 @@ export class Registration {
 		}
 		const proof = this.kind === 'window' ? 'WindowPoSt' : 'WinningPoSt';
 		return new PosterError('request-no-prover', `no ${proof} prover is in service for f0${miner}`, {
-			advice: `Start a prover${this.kind === 'window' ? '' : ' with [winning] that is fast enough for a block'} for its sector size, and check that this node has the verifying key (\`poster-node params fetch\`). Until then, lotus-miner uses its other workers or its built-in prover.`,
+			advice: `Start a prover${this.kind === 'window' ? '' : ' with [winning] that is fast enough for a block'} for its sector size, and check that this node has the verifying key (\`poster-node params fetch\`).`,
 		});
 	}
 }

@@ -5,6 +5,8 @@ export type WorkerKind = 'window' | 'winning';
 
 export const TASK_TYPES = { window: 'post/v0/windowproof', winning: 'post/v0/winningproof' } as const;
 
+export const WORKER_PREFIX = 'poster-node-';
+
 /** Lotus defines 20 seal proof types. For a type without an entry, it would demand up to 190 GiB per partition. */
 const SEAL_PROOFS = 40;
 const ONE_CORE = {
@@ -21,7 +23,7 @@ const ONE_CORE = {
 export function workerInfo(name: string, kind: WorkerKind, slots: number): object {
 	const table = Object.fromEntries(Array.from({ length: SEAL_PROOFS }, (_, sealProof) => [sealProof, ONE_CORE]));
 	return {
-		Hostname: `poster-node-${name}-${kind}`,
+		Hostname: `${WORKER_PREFIX}${name}-${kind}`,
 		// Calls must queue in the mesh. Lotus gives up a block instead of waiting for a busy worker, and never wakes a
 		// waiting partition when it enables a worker again.
 		IgnoreResources: true,

@@ -59,7 +59,10 @@ export async function startLotusWorker(ports: CompatPorts, options: LotusWorkerO
 			const host = (isWildcard ? rpc.localAddress : undefined) ?? listener.host;
 			return `http://${options.announce ?? hostPort(host, listener.port)}${path}/${session}/rpc/v0`;
 		};
-		poll(ports, adapter, () => registration.update(urlOf, signal), signal);
+		const setting = `DisableBuiltin${registration.kind === 'window' ? 'Window' : 'Winning'}PoSt`;
+		const effect = (): string =>
+			registration.lacksFallback ? ` ${setting} is set, so lotus-miner cannot prove without the mesh.` : '';
+		poll(ports, adapter, () => registration.update(urlOf, signal), signal, effect);
 	}
 	const close = async (): Promise<void> => {
 		if (!signal.aborted) {

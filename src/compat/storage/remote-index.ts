@@ -1,6 +1,6 @@
 /** A copy of the sector index of a lotus-miner or Curio cluster, from `StorageList`. */
 
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { setImmediate } from 'node:timers/promises';
 import { z } from 'zod';
 import { PAGE_SECTORS } from '../../codec/holdings-page.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
@@ -42,9 +42,9 @@ export class RemoteIndex {
 	}
 
 	/** A failure keeps the previous copy. */
-	async refresh(rpc: RpcClient, signal: AbortSignal): Promise<void> {
+	async refresh(rpc: RpcClient, signal: AbortSignal, nextTurn: () => Promise<void> = setImmediate): Promise<void> {
 		const text = await rpc.send('StorageList', [], signal, limits.proxyListBytes);
-		const miners = await parseEntries(text);
+		const miners = await parseEntries(text, nextTurn);
 		// A response without entries may be an error.
 		if (miners.size === 0) rpc.decode('StorageList', text, z.record(z.string(), z.array(ENTRY).nullable()));
 		const holdings = new Map<number, Map<number, Bitfield>>();
@@ -60,7 +60,7 @@ export class RemoteIndex {
 	}
 }
 
-async function parseEntries(text: string): Promise<Map<number, Pages>> {
+async function parseEntries(text: string, nextTurn: () => Promise<void>): Promise<Map<number, Pages>> {
 	const miners = new Map<number, Pages>();
 	let path = 0;
 	let count = 0;

@@ -24,6 +24,8 @@ export const monitoringLimits = {
 	memberDownMs: 45_000,
 	memberDownEpochs: 10,
 	/** Epochs count as at least this long in the delays of alerts, because restarts and gossip do not get faster. */
+	/** The time that a restart of the other system may take before it is notified. */
+	restartEpochs: 10,
 	alertEpochMinMs: 1_000,
 	/** An incident must last this long to be notified, so that a brief alarm pages nobody. The shorter one applies. */
 	alertFireMs: 10_000,

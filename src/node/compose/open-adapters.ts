@@ -14,6 +14,7 @@ import { assert } from '../../domain/errors.ts';
 import type { ProofService } from '../../ports/proof-service.ts';
 import { minerTargets, rpcTargets } from '../base/config/compat-targets.ts';
 import { followCurioSecret, liveTargets, lotusWorkerMiners } from '../base/config/live-targets.ts';
+import { lacksFallback, lotusSetupOf } from '../monitoring/observations/callers/lotus-setup.ts';
 import type { Storage } from '../proving/storage/start.ts';
 import type { Node } from './open-base.ts';
 import { followProxy } from './open-proxy.ts';
@@ -27,7 +28,15 @@ export async function openAdapters(
 	const { home, clock, log, http, core, tasks, stack, workers, settings } = node;
 	const { lotusWorker, remoteVanilla, curio, winning } = node.config;
 	const name = node.roster().peers.find(({ id }) => id === core.self)?.name ?? core.self.slice(-8);
-	const ports: CompatPorts = { service, clock, log, http, tasks, adapters };
+	const ports: CompatPorts = {
+		service,
+		clock,
+		log,
+		http,
+		tasks,
+		adapters,
+		lacksFallback: (miner, kind) => lacksFallback(lotusSetupOf(node.values, miner), kind),
+	};
 	followProxy(settings, workers.source);
 	const curioSecret = await followCurioSecret(settings);
 	if (lotusWorker !== undefined) {

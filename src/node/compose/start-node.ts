@@ -9,7 +9,7 @@ import { eventRoute } from '../base/control/events.ts';
 import { watchRosterEdits } from '../base/membership/edit-journal.ts';
 import { membershipRoutes } from '../base/membership/routes.ts';
 import { Shutdown } from '../base/runtime/shutdown.ts';
-import { watchCallers } from '../monitoring/observations/callers/caller-watch.ts';
+import { watchCallers } from '../monitoring/observations/callers/start.ts';
 import { startHistory } from '../monitoring/observations/history/start.ts';
 import { watchClocks } from '../monitoring/observations/members/clock-skew.ts';
 import { MemberDirectory } from '../monitoring/observations/members/members.ts';
@@ -128,7 +128,7 @@ export async function runNode(
 	startRoleChecks(node, members, checks);
 	watchClocks(node, members);
 	const history = startHistory(node, members, chain);
-	const explainLate = watchCallers(node, { members, history });
+	const explainLate = watchCallers(node, { members, history, health }, chain);
 	const ownStatus = () => ({
 		explainLate,
 		isChainLost: follower?.isUnreachable === true,

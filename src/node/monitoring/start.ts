@@ -4,6 +4,7 @@
  */
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { isNotifiable } from './alarms/incident.ts';
 import { MeshAlarms } from './alarms/mesh-alarms.ts';
 import { type OwnState, observations } from './alarms/observe.ts';
 import { StallRelay } from './alarms/relay.ts';
@@ -75,7 +76,7 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 	startPlanning(node, situation, latest);
 	const notifiable = (): Status | undefined =>
 		status?.synced && isInRoster()
-			? { ...status, incidents: alerts.report().incidents.filter(({ hasNoStake }) => !hasNoStake) }
+			? { ...status, incidents: alerts.report().incidents.filter(isNotifiable) }
 			: undefined;
 	return { ...observers, alerts, notifiable };
 }

@@ -51,6 +51,8 @@ export interface Layout {
 	readonly miners: readonly MinerLayout[];
 	/** The system that makes the blocks, and proves the miners that are not active. */
 	readonly caller?: CallerKind;
+	/** lotus-miner has `DisableBuiltinWindowPoSt`. Its repo must be on the adapter's machine, which then has disks. */
+	readonly hasNoBuiltin?: boolean;
 	/** The mesh makes WinningPoSt. */
 	readonly hasWinning?: boolean;
 	readonly startEpoch: number;

@@ -67,7 +67,9 @@ function drawLayout(random: Random, startEpoch: number): Layout {
 	});
 	const machines = withDuties(random, drawMachines(random, miners, hasChain), caller !== undefined);
 	const hasWinning = caller !== undefined && caller !== 'damocles' && random.chance(600);
-	return { machines, miners, caller, hasWinning, startEpoch, epochMs: EPOCH_MS };
+	const hasRepo = caller === 'lotus' && machines.some(({ hasAdapter, disks }) => hasAdapter && disks);
+	const hasNoBuiltin = hasRepo && random.chance(500);
+	return { machines, miners, caller, hasWinning, hasNoBuiltin, startEpoch, epochMs: EPOCH_MS };
 }
 
 const ATTACHED_MODES = ['watch', 'watch', 'watch', 'watch', 'shadow', 'standby', 'active'] as const;
@@ -144,7 +146,7 @@ function withDuties(random: Random, machines: readonly MachineLayout[], hasCalle
 }
 
 /** Two plans with the same text have the same layout. */
-export function describeLayout({ machines, miners, caller, hasWinning }: Layout): string {
+export function describeLayout({ machines, miners, caller, hasWinning, hasNoBuiltin }: Layout): string {
 	const modes = Object.entries(Object.groupBy(miners, ({ mode }) => mode)).map(
 		([mode, all]) => `${all.length} ${mode}`,
 	);
@@ -170,6 +172,7 @@ export function describeLayout({ machines, miners, caller, hasWinning }: Layout)
 	const traits = [
 		holders.length > 1 ? 'mirrored' : 'single copies',
 		caller ?? 'no caller',
+		...(hasNoBuiltin ? ['no built-in prover'] : []),
 		...(hasWinning ? ['blocks'] : []),
 	];
 	return [modes.join(' + '), ...traits, ...parts].join('; ');

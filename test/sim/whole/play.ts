@@ -4,7 +4,7 @@ import { Random } from '../random.ts';
 import { allOf, type Repair } from './faults/fault.ts';
 import { FAULTS } from './faults/index.ts';
 import type { Machine } from './machine.ts';
-import { type Finding, type Harm, judgeAftermath, judgeCount, judgeHarm } from './oracle.ts';
+import { ACTING_EPOCHS, type Finding, type Harm, judgeAftermath, judgeCount, judgeHarm } from './oracle.ts';
 import { DUE, type Plan, START_EPOCHS, VERDICT_EPOCHS } from './plan.ts';
 import { RECEIVER_HOST } from './receivers.ts';
 import { World } from './world.ts';
@@ -18,7 +18,7 @@ export interface Played {
 
 const REPAIR_EPOCHS = 40;
 /** This many miners win a block after the verdicts. */
-const WINNERS = 3;
+const WINNERS = 5;
 
 export async function play(plan: Plan): Promise<Played> {
 	const trace: string[] = [];
@@ -66,13 +66,19 @@ async function inject(world: World, { faults }: Plan): Promise<Repair> {
 
 async function watch(world: World, plan: Plan): Promise<Harm> {
 	const { chain, callers } = world;
-	const [verdicts, verdictEpoch, sides] = [await world.verdicts(), chain.height, sidesOf(world)];
+	const sides = sidesOf(world);
+	let [verdicts, verdictEpoch] = [await world.verdicts(), chain.height];
 	const { miners } = plan.layout;
 	const { close } = chain.deadline(miners[0].id, DUE);
 	const lostBlocks = await mineBlocks(world, plan);
+	const isHidden = plan.faults.some(({ kind }) => FAULTS[kind].showsInDeadline?.(plan.layout));
 	const landed = new Set<number>();
 	while (chain.height < close - 1 && landed.size < miners.length) {
 		await world.runTo(chain.height + 1);
+		if (isHidden && chain.height === close - ACTING_EPOCHS) {
+			const later = (await world.verdicts()).filter(({ state }) => state === 'safe');
+			[verdicts, verdictEpoch] = [[...verdicts.filter(({ state }) => state !== 'safe'), ...later], chain.height];
+		}
 		for (const { id } of miners) if (!landed.has(id) && chain.hasLanded(id, DUE)) landed.add(id);
 	}
 	const addresses = (ids: readonly { id: number }[]): string[] => ids.map(({ id }) => `f0${id}`);

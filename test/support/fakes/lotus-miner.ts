@@ -45,6 +45,14 @@ export async function fakeLotusMiner({ serve = jsonServer, call = callWorker } =
 			const kind = 'post/v0/windowproof' in (await call(url, 'TaskTypes')) ? 'window' : 'winning';
 			miner.workers.set(session, { url, session, info, kind, enabled: true });
 		},
+		WorkerStats: () =>
+			Object.fromEntries(
+				[...miner.workers.values()].map(({ session, info, kind, enabled }) => [
+					session,
+					{ Info: info, Tasks: [`post/v0/${kind}proof`], Enabled: enabled },
+				]),
+			),
+		ActorAddressConfig: () => miner.addresses,
 		StorageList: () => miner.index,
 		StorageFindSector: (id, files, _size, _fetch) =>
 			Object.values(miner.index)
@@ -67,6 +75,10 @@ export async function fakeLotusMiner({ serve = jsonServer, call = callWorker } =
 		target: { href: `${server.url}/rpc/v0`, label: `${server.url}/rpc/v0`, token: ADMIN_TOKEN },
 		session: randomUUID(),
 		workers: new Map(),
+		addresses: {
+			...{ PreCommitControl: null, CommitControl: null, TerminateControl: null, DealPublishControl: null },
+			...{ DisableOwnerFallback: false, DisableWorkerFallback: false },
+		},
 		index: recordedCall('miner-storage', 'StorageList').response.json.result,
 		machines: [`${server.url}/remote`],
 		/** Knows only the requests that Lotus's own worker sent, field for field. */

@@ -57,6 +57,9 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		const { effect, cause } = pair;
 		if (!precedes(pair)) return false;
 		if (endingOf(cause) === 'close') return effect.deadline === cause.deadline;
+		// In standby mode the other system's faults endanger nothing.
+		if (effect.severity === 'warning' && ['caller', 'deadline'].includes(effect.component ?? ''))
+			return brokenBy(cause) !== null;
 		const isEnough = cause.severity === 'critical' || effect.component === 'evidence';
 		return isEnough && cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
 	},
@@ -75,8 +78,9 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 	({ effect, cause, gapMs, isTogether, delays }) => {
 		if (effect.code !== cause.code || (gapMs || effect.id.localeCompare(cause.id)) <= 0) return false;
 		const { component } = cause;
-		// Members that go down together are one event. The maintenance of one must not hide the death of another.
-		if (cause.code === 'member-down') return gapMs <= delays.causeMs && effect.silenced?.kind === cause.silenced?.kind;
+		// Members that go down together are one event, and so are late deadlines. The silence of one must not hide another.
+		if (cause.code === 'member-down' || cause.code === 'deadline-at-risk')
+			return gapMs <= delays.causeMs && effect.silenced?.kind === cause.silenced?.kind;
 		if (component === 'member' || component === 'deadline') return false;
 		// Some subjects are only the name of a member.
 		const isSame = effect.subject === cause.subject || [effect, cause].every((one) => hostsOf(one)[0] === one.subject);

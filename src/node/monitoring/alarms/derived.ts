@@ -2,9 +2,10 @@
 
 import { minerAddress } from '../../../codec/address.ts';
 import type { ItemFilter, ItemView } from '../../../core/api.ts';
-import type { Alarm, Diagnosis } from '../../../domain/alarms.ts';
-import type { ActorId, WorkId } from '../../../domain/ids.ts';
+import type { Alarm } from '../../../domain/alarms.ts';
+import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Finding } from '../observations/callers/progress.ts';
 
 export const closingSoon: ItemFilter = ({ kind }, epochsLeft) =>
 	kind === 'post' && epochsLeft <= limits.atRiskEpochs && epochsLeft > -limits.atRiskEpochs;
@@ -15,12 +16,13 @@ export interface OwnStatus {
 	/** Why the full node is unreachable. */
 	readonly chainError?: string | undefined;
 	readonly isStoreStalled: boolean;
-	/** Filtered by `closingSoon`. Only partitions that this node's full node shows as due. */
+	/** Those that close soon or whose caller has stopped. Only partitions that this node's full node shows as due. */
 	readonly items: readonly ItemView[];
 	readonly alarms: readonly Alarm[];
-	readonly isShadowed: (miner: ActorId) => boolean;
-	/** Why a partition is late, if its miner is in watch mode. */
-	readonly explainLate?: (work: WorkId) => Diagnosis | undefined;
+	/** Why a partition has no proof on chain, if another system sends it. */
+	readonly explainLate?: (work: WorkId) => Finding | undefined;
+	/** True while the miner is in standby mode, and the mesh's own message is not overdue. */
+	readonly standsBy?: (work: WorkId) => boolean;
 }
 
 /** Returns the node's alarms together with the derived ones. */
@@ -39,19 +41,14 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 	for (const { work, miner, deadline, partition, posted, result } of items) {
 		if (posted || reported.has(work)) continue;
 		const reason = result === null ? 'No proof exists yet.' : 'The proof has not landed.';
-		const shadow = status.isShadowed(miner) && shadowFacts(minerAddress(miner));
+		const { isStopped = false, ...late } = status.explainLate?.(work) ?? {};
+		const isCovered = result !== null && status.standsBy?.(work) === true;
+		if (isCovered && !isStopped) continue;
 		all.push({
 			code: 'deadline-at-risk',
 			subject: work,
-			facts: { miner: minerAddress(miner), deadline, partition, reason, ...shadow, ...status.explainLate?.(work) },
+			facts: { miner: minerAddress(miner), deadline, partition, reason, ...late },
 		});
 	}
 	return all;
-}
-
-function shadowFacts(miner: string): Diagnosis {
-	return {
-		reason: `No proof has landed, and the mesh sends none, because ${miner} is in shadow mode.`,
-		advice: `Repair the system that submits for ${miner}, or let the mesh submit with \`poster-node mode ${miner} active\`.`,
-	};
 }

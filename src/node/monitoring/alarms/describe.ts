@@ -70,6 +70,7 @@ function figuresOf(group: readonly Alarm[], nameOf: (id: string) => string): Par
 		path: all('path')[0],
 		error: all('code')[0],
 		deadline: all('deadline')[0],
+		graceEpochs: all('graceEpochs')[0],
 		count: sum('count'),
 		powerBytes: sum('powerBytes'),
 		omitted: sum('omitted'),

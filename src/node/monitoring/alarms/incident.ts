@@ -52,6 +52,9 @@ export const incidentFields = z.object({
 	endangers: z.array(text).max(limits.rosterMiners).optional(),
 	/** Set if it concerns only miners without live sectors. It is listed, but not notified. */
 	hasNoStake: z.boolean().optional(),
+	/** A restart of the other system looks the same for this long. `isInGrace` is set meanwhile, and it is not notified. */
+	graceEpochs: z.number().optional(),
+	isInGrace: z.boolean().optional(),
 	/** The id of the incident that explains this one. Each node works it out for itself. */
 	causedBy: z.hex().length(16).optional(),
 	/** Set while an ack or a mute keeps the incident from being notified. */
@@ -93,6 +96,10 @@ export function fairShare(incidents: readonly Incident[], cut: (all: Incident[])
 		const omitted = lost.reduce((sum, one) => sum + 1 + (one.omitted ?? 0), incident.omitted ?? 0);
 		return lost.length === 0 ? incident : { ...incident, omitted };
 	});
+}
+
+export function isNotifiable({ hasNoStake, isInGrace }: Incident): boolean {
+	return !hasNoStake && !isInGrace;
 }
 
 /** One line that says what is wrong and where. */

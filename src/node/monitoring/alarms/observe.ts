@@ -1,6 +1,8 @@
 /** Collects what this node has observed: the alarms of the core and of the features, and who is alive. */
+
+import type { ItemFilter } from '../../../core/api.ts';
 import { type Alarm, alarmOf } from '../../../domain/alarms.ts';
-import type { ActorId } from '../../../domain/ids.ts';
+import type { WorkId } from '../../../domain/ids.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import { setups } from '../observations/members/setup.ts';
@@ -9,6 +11,9 @@ import { closingSoon, type OwnStatus, withDerivedAlarms } from './derived.ts';
 import { endingOf } from './faults.ts';
 import type { Observation } from './mesh-alarms.ts';
 import { Past } from './past.ts';
+
+/** The time that a message needs to land. */
+const SENDING_EPOCHS = 5;
 
 export type OwnState = Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLate'> & {
 	readonly storeStalledMs: number;
@@ -19,7 +24,11 @@ export function observations(
 	state: () => OwnState,
 ): () => Omit<Observation, 'notifies' | 'relayed'> {
 	const past = new Past(core);
-	const isShadowed = (miner: ActorId): boolean => core.chainView(miner)?.mode?.mode === 'shadow';
+	const standsBy = (work: WorkId): boolean => {
+		const item = core.partition(work)?.item;
+		const mode = item && core.chainView(item.miner)?.mode;
+		return mode?.mode === 'standby' && core.epoch() < (item?.close ?? 0) - mode.beforeCloseEpochs + SENDING_EPOCHS;
+	};
 	/** An event begins at the close of its deadline, however late this node learns of it. */
 	const dated = (alarm: Alarm): Alarm => {
 		const { code, subject, facts } = alarm;
@@ -29,8 +38,11 @@ export function observations(
 	return () => {
 		const delays = delaysFor(core.shortEpochMs(), settings.current.alerts.memberDownMs);
 		const isStoreStalled = state().storeStalledMs >= delays.storeMs;
-		const view = nodeView(core, alarms, (item, left) => closingSoon(item, left) && core.isWatched(item.id));
-		const all = withDerivedAlarms({ ...view, ...state(), isStoreStalled, isShadowed });
+		const { explainLate } = state();
+		const isLate: ItemFilter = (item, left) =>
+			closingSoon(item, left) || (item.kind === 'post' && left > 0 && explainLate?.(item.id)?.isStopped === true);
+		const view = nodeView(core, alarms, (item, left) => isLate(item, left) && core.isWatched(item.id));
+		const all = withDerivedAlarms({ ...view, ...state(), isStoreStalled, standsBy });
 		return {
 			alarms: all.filter((alarm) => !past.hasAlarm(alarm)).map(dated),
 			peers: core.members(),

@@ -7,7 +7,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { Incident } from '../alarms/incident.ts';
+import { type Incident, isNotifiable } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import type { InTurn } from '../observations/members/members.ts';
 import type { Judgment } from '../verdict/judge.ts';
@@ -186,7 +186,7 @@ export class Alerts {
 				const { notifier, receiver } = channel;
 				if (notifier === undefined && isHeartbeatDue) await this.#send(channel, []);
 				const incidents = mesh.incidents.filter(
-					({ code, subject, hasNoStake }) => !hasNoStake && (code !== 'alert-delivery' || subject !== receiver.label),
+					(one) => isNotifiable(one) && (one.code !== 'alert-delivery' || one.subject !== receiver.label),
 				);
 				if (mesh.synced && maySend(receiver.id)) await notifier?.tick({ ...mesh, incidents });
 			}),

@@ -5,7 +5,7 @@ import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
 import { isLoss, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
-import type { Verdict } from '../verdict/api.ts';
+import { rescueSteps, type Verdict } from '../verdict/api.ts';
 
 export interface Notification {
 	readonly status: 'firing' | 'resolved';
@@ -36,7 +36,9 @@ export function withVerdicts(notification: Notification, all: readonly Verdict[]
 	const powerBytes = total || Math.max(0, ...known('powerBytes', group));
 	const epochsLeft = Math.min(...known('epochsLeft', endangered.length > 0 ? endangered : group));
 	const figures = { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
-	const fix = incident.title === undefined ? fixOf({ cause: incident, consequences }) : incident.fix;
+	const repair = incident.title === undefined ? fixOf({ cause: incident, consequences }) : incident.fix;
+	const steps = rescueSteps(endangered);
+	const fix = steps.length === 0 ? repair : `${repair} The mesh can also land the deadline itself. ${steps.join(' ')}`;
 	return { ...notification, incident: { ...incident, ...figures, fix }, verdicts };
 }
 

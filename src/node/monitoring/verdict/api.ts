@@ -1,4 +1,5 @@
 /** The one answer to "is this miner's power safe?". Every report, the metrics and the notifications show it. */
+import { rescueAdvice } from '../../../domain/mode.ts';
 
 export const VERDICT_STATES = ['safe', 'at-risk', 'unknown'] as const;
 
@@ -21,8 +22,18 @@ export interface Verdict {
 	readonly requestsOnly?: true;
 	/** The headline of a critical incident that concerns a safe miner, but not its next deadline. */
 	readonly despite?: string;
+	/** Set if the other system will not land a deadline that the mesh could. `advice` has the commands. */
+	readonly rescue?: { readonly hasSender: boolean; readonly advice: string };
 	/** The ids of the incidents that put the miner at risk. The first is `cause`. */
 	readonly causes: readonly string[];
 	/** The ids of the miner's other incidents. */
 	readonly warnings: readonly string[];
+}
+
+/** One step for all miners that have a sender, and one for those without. */
+export function rescueSteps(verdicts: readonly Verdict[]): string[] {
+	const savable = verdicts.filter(({ rescue }) => rescue !== undefined);
+	return [...Map.groupBy(savable, ({ rescue }) => rescue?.hasSender === true)].map(([hasSender, all]) =>
+		rescueAdvice(all.map(({ miner }) => miner).join(), hasSender),
+	);
 }

@@ -2,6 +2,8 @@
 
 import type { Severity } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { rescueAdvice } from '../../../domain/mode.ts';
 import { COMPONENTS, type Dependencies } from '../../../domain/path.ts';
 import { brokenBy, isAftermath, stoppedRoles } from '../alarms/faults.ts';
 import { leadOf } from '../alarms/group.ts';
@@ -12,7 +14,7 @@ import { type Doubt, type Evidence, type Unknown, unknown } from './path/evidenc
 import { MinerPath } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed, type Situation } from './path/situation.ts';
 import { stakesOf } from './stakes.ts';
-import { mayBeProvenElsewhere, provesOnRequest, wholePath } from './whole-path.ts';
+import { canProveAlone, mayBeProvenElsewhere, provesOnRequest, wholePath } from './whole-path.ts';
 
 export interface Standing {
 	readonly inRoster: boolean;
@@ -29,6 +31,8 @@ export interface Decision {
 	readonly verdict: Verdict;
 	/** What each incident means for this miner, by id. Null while the path cannot tell whether a spare covers it. */
 	readonly severities: ReadonlyMap<string, Severity | null>;
+	/** The ids of the incidents that may still be a restart, which this miner can wait for. */
+	readonly excused: ReadonlySet<string>;
 	/** False for a miner without live sectors. */
 	readonly hasStake: boolean;
 	/** The verdict is unknown, and the operator has not chosen that. */
@@ -40,6 +44,8 @@ type ById = ReadonlyMap<string, Incident>;
 /** The operator has chosen these, or hears of them through another alarm. */
 const KNOWN_DOUBTS: readonly Doubt[] = ['rehearsal-off', 'earlier-release', 'no-adapter', 'no-sectors'];
 const UNCONFIRMED = unknown('unconfirmed', 'A part of the proving path fails.', 'Run `poster-node alerts`.');
+/** A deadline is near if it opens before a restart's grace ends. */
+const NEAR_EPOCHS = 60 + limits.restartEpochs;
 const NO_STAKES = { powerBytes: null, epochsLeft: null, leftMs: null };
 const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
 
@@ -79,6 +85,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		miner: path.address,
 		...conclusion(path, causes[0], evidence, standing),
 		...(costly.length === 0 ? NO_STAKES : stakesOf({ ...situation, epoch }, summary, costly, lost)),
+		...rescueOf(path, causes, standing),
 		evidenceAgeMs: whole.state === 'passed' && doubts.length === 0 ? Math.round(whole.ageMs) : null,
 		...(isUnfollowed(situation, miner) && { requestsOnly: true }),
 		causes: causes.map(({ id }) => id),
@@ -87,9 +94,34 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	return {
 		verdict,
 		severities: new Map(incidents.map((incident) => [incident.id, severityOf(incident)])),
+		excused: new Set(canWait(verdict) ? incidents.filter((one) => isYoung(one, situation)).map(({ id }) => id) : []),
 		hasStake: summary?.live !== 0,
 		isBlind: verdict.state === 'unknown' && !isSplit && !doubts.some((one) => KNOWN_DOUBTS.includes(one.doubt)),
 	};
+}
+
+function isYoung({ graceEpochs = 0, sinceWallMs }: Incident, { wallMs, epochMs }: Situation): boolean {
+	return graceEpochs > 0 && wallMs - sinceWallMs < graceEpochs * epochMs;
+}
+
+function canWait({ epochsLeft }: Verdict): boolean {
+	return (epochsLeft ?? Infinity) > NEAR_EPOCHS;
+}
+
+/** The mesh can send what the other system will not, if nothing else is wrong. Only the operator changes a mode. */
+function rescueOf(
+	path: MinerPath,
+	causes: readonly Incident[],
+	{ fitsWithReserve }: Standing,
+): Pick<Verdict, 'rescue'> {
+	const { situation, miner, address } = path;
+	const isCallers = (one: Incident): boolean => !sparesPower(one) && !isAftermath(one);
+	if (isSubmitting(situation, miner) || !causes.some(isCallers) || !canProveAlone(path, fitsWithReserve)) return {};
+	const hasSender = situation.hasSender(miner);
+	// Without a sender of its own, the mesh would send from the same empty addresses.
+	if (causes.some(({ component }) => component === 'capacity' || (component === 'caller-sender' && !hasSender)))
+		return {};
+	return { rescue: { hasSender, advice: rescueAdvice(address, hasSender) } };
 }
 
 function conclusion(
@@ -162,9 +194,13 @@ function stopsAll(incident: Incident, all: ById): boolean {
 	return brokenBy(incident) !== null && !isMemberFault(incident) && !all.has(incident.causedBy ?? '');
 }
 
+/** Says what the mesh cannot check about the other system before a deadline. */
 function untestedCallers(path: MinerPath): string {
-	const isUntested = path.callers().some((caller) => caller.isUntested && caller.needsWindow);
-	return isUntested ? " Curio has sent no request since its adapter started, so Curio's own setup is untested." : '';
+	const callers = path.callers().filter(({ needsWindow }) => needsWindow);
+	if (callers.some(({ isUntested }) => isUntested))
+		return " Curio has sent no request since its adapter started, so Curio's own setup is untested.";
+	if (callers.some(({ kind }) => kind === 'curio')) return ' Only its next request shows that Curio still runs.';
+	return callers.length > 0 ? ' Only a deadline shows that it requests and sends its proofs.' : '';
 }
 
 function safeReason(path: MinerPath): string {

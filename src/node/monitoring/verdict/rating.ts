@@ -12,13 +12,17 @@ export function rate(
 	before: readonly Incident[],
 ): Incident[] {
 	const kept = new Map(before.flatMap(({ id, severity, raisedSeverity }) => (raisedSeverity ? [[id, severity]] : [])));
+	const ended = new Set(before.flatMap(({ id, graceEpochs, isInGrace }) => (graceEpochs && !isInGrace ? id : [])));
 	const causes = new Map(decisions.map(({ verdict }) => [verdict, new Set(verdict.causes)]));
 	return incidents.map((incident) => {
 		const { id, severity: raisedSeverity } = incident;
 		const concerned = decisions.filter(({ severities }) => severities.has(id));
 		if (concerned.length === 0) return incident;
 		const has = (wanted: Severity | null): boolean => concerned.some(({ severities }) => severities.get(id) === wanted);
-		const severity = has('critical') ? 'critical' : has(null) ? (kept.get(id) ?? raisedSeverity) : 'warning';
+		// A grace that has ended does not begin again.
+		const isInGrace = !ended.has(id) && concerned.every(({ excused }) => excused.has(id));
+		const rated = has('critical') ? 'critical' : has(null) ? (kept.get(id) ?? raisedSeverity) : 'warning';
+		const severity = isInGrace ? 'warning' : rated;
 		const staked = concerned.filter(({ hasStake }) => hasStake);
 		const endangered = staked.filter(
 			({ verdict, severities }) =>
@@ -29,6 +33,7 @@ export function rate(
 		return {
 			...incident,
 			...(severity !== raisedSeverity && { severity, raisedSeverity }),
+			...(isInGrace && { isInGrace }),
 			endangers: endangered.map(({ verdict }) => verdict.miner),
 			...(staked.length === 0 && minersOf(incident) !== undefined && { hasNoStake: true }),
 		};

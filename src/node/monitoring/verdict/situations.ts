@@ -3,10 +3,11 @@ import { minerAddress } from '../../../codec/address.ts';
 import type { StoredResult } from '../../../core/api.ts';
 import { percentile } from '../../../core/slots/index.ts';
 import { limits } from '../../../domain/limits.ts';
-import { minerIds } from '../../../domain/roster.ts';
+import { hasSender, minerIds } from '../../../domain/roster.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { MinerModes } from '../../proving/modes/miner-modes.ts';
 import type { Incident } from '../alarms/incident.ts';
+import { lotusSetupOf } from '../observations/callers/lotus-setup.ts';
 import type { History } from '../observations/history/history.ts';
 import { gatherMs } from '../observations/history/row.ts';
 import type { MemberDirectory } from '../observations/members/members.ts';
@@ -48,6 +49,8 @@ export function situations(
 			incidents,
 			miners: minerIds(roster()),
 			modeOf: (miner) => modeOf.get(miner) ?? 'active',
+			hasSender: (miner) => roster().miners.some((entry) => entry.miner === miner && hasSender(entry)),
+			lotusOf: (miner) => lotusSetupOf(values, miner),
 			summaries: health.summaries(),
 			gatherMs: gather.ms,
 			proofsMade: (miner, close) => {

@@ -34,6 +34,13 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 	return isSubmitting(situation, miner) ? [...own, role('submitter'), stored] : own;
 }
 
+/** True if the mesh could prove every sector without the other system. */
+export function canProveAlone(path: MinerPath, countsReserves: boolean): boolean {
+	const provers = anyOf(path.members('prover').map((member) => prover(path, member, countsReserves, false)));
+	const chain = anyOf(path.members('chain').map((member) => allOf(...path.parts(member, 'chain'))));
+	return path.members('storage').length > 0 && [sectors(path), provers, chain].every((one) => one?.state === 'passed');
+}
+
 /** True if the members that do not respond have all that the miner needs. They may be proving it behind a split. */
 export function mayBeProvenElsewhere(path: MinerPath): boolean {
 	const { noHolder = 0, live = 0 } = path.summary ?? {};
@@ -67,7 +74,7 @@ function sectors(path: MinerPath): Check {
 }
 
 /** One prover needs every sector of a partition, so two provers that each reach a part of them are no path. */
-function prover(path: MinerPath, member: Member, countsReserves: boolean): Check {
+function prover(path: MinerPath, member: Member, countsReserves: boolean, countsCaller = true): Check {
 	const own = allOf(...path.parts(member, 'prover'));
 	if (member.state !== 'up') return own;
 	const { slots = [], reserves = [] } = member.profile ?? {};
@@ -77,18 +84,20 @@ function prover(path: MinerPath, member: Member, countsReserves: boolean): Check
 	const names = new Set([...path.rehearsedSlots(member), ...inService.map(({ name = '' }) => name)]);
 	// A slot that is out of service is in neither list if the member does not rehearse.
 	const slot = anyOf([...names].filter(isCounted).map((name) => path.slot(member, name)));
-	return allOf(own, slot ?? failedBy(path.faults('slot', member)) ?? path.slot(member, ''), reads(path, member));
+	const fetching = reads(path, member, countsCaller ? path.supply(member) : undefined);
+	return allOf(own, slot ?? failedBy(path.faults('slot', member)) ?? path.slot(member, ''), fetching);
 }
 
-/** Undefined if no storage node of the mesh serves a sector. `sectors` judges whether one should. */
-function reads(path: MinerPath, prover: Member): Check | undefined {
+/** Undefined if no storage node of the mesh serves a sector. `sectors` judges whether one should. `supply` replaces a broken link. */
+function reads(path: MinerPath, prover: Member, supply: Check | undefined): Check | undefined {
 	if (path.summary !== undefined && areHoldersWithheld(path.summary)) {
 		const reason = `The chain node does not tell this member who holds the sectors of ${path.address}.`;
 		return unknown('earlier-release', reason, 'Ask a member that works for the miner, or upgrade the chain nodes.');
 	}
 	const links = path.links(prover).map(({ holder, check }) => {
 		const [serving] = path.parts(holder, 'storage');
-		return { holder, check: serving.state === 'passed' ? check : serving };
+		const isCut = check.state === 'failed' && check.incidents.every(({ component }) => component === 'link');
+		return { holder, check: serving.state === 'passed' ? (isCut && supply) || check : serving };
 	});
 	const lost = path.sectorsLostWith(links.filter(({ check }) => check.state !== 'passed').map(({ holder }) => holder));
 	const working = links.filter(({ check }) => check.state === 'passed');
@@ -109,11 +118,15 @@ function winning(path: MinerPath): Check | undefined {
 function callers(path: MinerPath): readonly Check[] {
 	const { situation, address } = path;
 	const all = path.callers();
-	const checks = all.flatMap(({ name, provesItself, needsWindow, adapters, verifierFaults }): Check | never[] => {
+	const checks = all.flatMap(({ provesItself, needsWindow, adapters, verifierFaults }): Check | never[] => {
 		if (verifierFaults.length > 0) return failedBy(verifierFaults) as Check;
 		const check = anyOf(adapters.map((adapter) => adapter.check)) as Check;
 		if (check.state === 'passed' || !provesItself) return check;
-		const reason = `lotus-miner at ${name} cannot use the mesh, and falls back to a prover that the mesh cannot test.`;
+		const { hasBuiltin = null, otherWorkers = 0 } = situation.lotusOf(path.miner)?.window ?? {};
+		const reason =
+			hasBuiltin || otherWorkers > 0
+				? 'lotus-miner cannot use the mesh, and falls back to a prover that the mesh cannot test.'
+				: 'lotus-miner cannot use the mesh. If DisableBuiltinWindowPoSt is set, it proves nothing. No member can read its config.';
 		return needsWindow ? unknown('no-adapter', reason, 'Run `poster-node alerts` for the cause.') : [];
 	});
 	const silent = path.incidents.find((incident) => incident.component === 'caller');

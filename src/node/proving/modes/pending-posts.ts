@@ -6,6 +6,7 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import type { Message, SignedMessage } from '../../../domain/message.ts';
 import type { Challenge } from '../../../domain/work.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Log } from '../../../ports/log.ts';
@@ -41,7 +42,8 @@ export class PendingPosts {
 		if (open === undefined || epoch < open.challenge.close - beforeCloseEpochs - 1) return undefined;
 		const { close } = open.challenge;
 		try {
-			const pending = await this.#inMpool(open.challenge, head);
+			const messages = await this.#chain.pending([minerAddress(miner)]);
+			const pending = Bitfield.of((await proofsInMpool(this.#chain, messages, open.challenge, head)).keys());
 			const last = this.#last.get(miner);
 			const before = last?.close !== close ? Bitfield.empty : last.epoch === epoch ? last.before : last.pending;
 			this.#last.set(miner, { close, epoch, pending, before });
@@ -52,19 +54,24 @@ export class PendingPosts {
 			return undefined;
 		}
 	}
+}
 
-	/** Anyone can send a message to the miner, so only those from its own addresses count. */
-	async #inMpool({ miner, deadline }: Challenge, { key }: TipSet): Promise<Bitfield> {
-		const messages = await this.#chain.pending([minerAddress(miner)]);
-		if (messages.length === 0) return Bitfield.empty;
-		const { owner, worker, controlAddresses } = await this.#chain.minerInfo(miner, key);
-		const pending: number[] = [];
-		for (const [from, sent] of Map.groupBy(messages, ({ message }) => message.from)) {
-			if (![owner, worker, ...controlAddresses].includes(await this.#chain.lookupId(from, key))) continue;
-			pending.push(...sent.flatMap(({ message }) => partitionsIn(message.params, deadline)));
-		}
-		return Bitfield.of(pending);
+/** By partition. Anyone can send a message to the miner, so only those from its own addresses count. */
+export async function proofsInMpool(
+	chain: Chain,
+	mpool: readonly SignedMessage[],
+	{ miner, deadline }: Challenge,
+	{ key }: TipSet,
+): Promise<ReadonlyMap<number, Message>> {
+	const proofs = new Map<number, Message>();
+	const messages = mpool.map(({ message }) => message).filter(({ to }) => to === minerAddress(miner));
+	if (messages.length === 0) return proofs;
+	const { owner, worker, controlAddresses } = await chain.minerInfo(miner, key);
+	for (const [from, sent] of Map.groupBy(messages, (message) => message.from)) {
+		if (![owner, worker, ...controlAddresses].includes(await chain.lookupId(from, key))) continue;
+		for (const message of sent) for (const index of partitionsIn(message.params, deadline)) proofs.set(index, message);
 	}
+	return proofs;
 }
 
 function partitionsIn(params: Uint8Array, deadline: number): readonly number[] {

@@ -48,6 +48,8 @@ export class LocalSource implements VanillaSource {
 	#listed: readonly string[] = [];
 	/** Only a reload lets a listing remove paths. An unmounted store drops out of Damocles' scan, and needs its alarm. */
 	#mayUnlist = false;
+	/** The listed paths that the latest listing lacks. */
+	dropped: readonly string[] = [];
 	#isListing = false;
 	#hasWarned = false;
 	#isSwitching = false;
@@ -73,6 +75,7 @@ export class LocalSource implements VanillaSource {
 		this.#configured = paths;
 		this.#listPaths = listPaths;
 		this.#mayUnlist = true;
+		this.dropped = [];
 		if (listPaths === undefined) this.#listed = [];
 		void this.#list();
 		void this.#switch();
@@ -238,6 +241,7 @@ export class LocalSource implements VanillaSource {
 			// A reload has replaced the sources meanwhile.
 			if (listPaths !== this.#listPaths) return;
 			this.#listed = [...new Set(this.#mayUnlist ? paths : [...this.#listed, ...paths])];
+			this.dropped = [...new Set(this.#listed).difference(new Set(paths))];
 			this.#mayUnlist = false;
 			this.#hasWarned = false;
 			void this.#switch();

@@ -13,10 +13,11 @@ const LotusConfig = z.object({
 	fees: z.object({ maxwindowpostgasfee: feeLimit.optional() }).optional(),
 	chainstore: z.unknown().optional(),
 	sealing: z.unknown().optional(),
-	proving: z.unknown().optional(),
+	proving: z.object({ disablebuiltinwindowpost: z.unknown().optional() }).optional(),
 });
 
-const NOT_TAKEN = /^(proving\.|fees\.maximizewindowpostfeecap|addresses\.disable)/i;
+/** The running node reads `DisableBuiltin…` from the repo. */
+const NOT_TAKEN = /^(proving\.(?!disablebuiltin)|fees\.maximizewindowpostfeecap|addresses\.disable)/i;
 
 /** Returns undefined if the directory is not a repo. */
 export async function readLotusRepo(
@@ -32,6 +33,10 @@ export async function readLotusRepo(
 	const hasStorage = existsSync(storageFile);
 	// The repo of a lotus-worker or of Curio has a storage.json too, but an empty config.
 	const isMiner = (config.sealing ?? config.proving ?? (hasStorage ? config.api : undefined)) !== undefined;
+	if (config.proving?.disablebuiltinwindowpost === true)
+		findings.notes.push(
+			`${foreign.file} sets DisableBuiltinWindowPoSt, so lotus-miner proves nothing without a worker.`,
+		);
 	if (hasStorage || isMiner) {
 		findings.notes.push(
 			...notTaken(

@@ -14,7 +14,7 @@ import { tagProof } from '../../../support/fakes/tag-verifier.ts';
 import { commROf, WINDOW_TYPE, WINNING_TYPE } from '../fakes/disk.ts';
 import { ProcessClock } from '../fakes/time.ts';
 import type { Process } from '../fakes/web.ts';
-import type { MinerLayout } from '../layout.ts';
+import { type MinerLayout, submits } from '../layout.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
 
@@ -36,7 +36,13 @@ export abstract class Caller implements Process {
 	isIdle = false;
 	/** It proves, but its messages do not leave. */
 	isMute = false;
-	/** The miners for which it has made a proof without the mesh. */
+	/** It never begins the partition with this index. */
+	lostPartition: number | undefined;
+	/** Its limit for the fee of a message, in attoFIL. */
+	maxFee = 5n * 10n ** 18n;
+	/** The storage paths that it does not know. */
+	readonly unlisted = new Set<string>();
+	/** The miners for which it has made a proof without the mesh, or read a sector that the mesh cannot reach. */
 	readonly provedAlone = new Set<number>();
 	/** The partitions that it has begun, by miner, opening and index. */
 	protected readonly begun = new Set<string>();
@@ -44,6 +50,8 @@ export abstract class Caller implements Process {
 	protected abstract readonly startEpochs: number;
 	/** A failed partition starts again at the next head. */
 	protected readonly repeats: boolean = false;
+	/** It takes the first of its addresses that has this much. */
+	protected readonly wantedFunds: bigint = 10n ** 15n;
 	/** It can have the mesh prove its blocks. */
 	readonly sendsBlocks: boolean = true;
 
@@ -87,7 +95,16 @@ export abstract class Caller implements Process {
 	}
 
 	canRead(miner: number, sector: number): boolean {
-		return this.world.machines.some(({ disks }) => disks.some((disk) => !disk.failureOf(miner, sector)));
+		const { machines, running, web, network } = this.world;
+		const holders = machines.filter(
+			({ host, disks }) =>
+				(host === this.host || !web.isBlocked(this.host, host)) &&
+				disks.some((disk) => !this.unlisted.has(disk.path) && !disk.failureOf(miner, sector)),
+		);
+		const isInMesh = (holder: Machine): boolean =>
+			running.includes(holder) && running.filter(({ id }) => network.isSilent(id, holder.id)).length < 2;
+		if (holders.length > 0 && !holders.some(isInMesh)) this.provedAlone.add(miner);
+		return holders.length > 0;
 	}
 
 	/** The miner wins the next epoch. Resolves with whether its block is on the chain. */
@@ -113,7 +130,7 @@ export abstract class Caller implements Process {
 				const { partitions, posted } = chain.miner(id).deadlines[index];
 				for (const [partition, { sectors, faults, recoveries }] of partitions.entries()) {
 					const key = `${id}/${info.open}/${partition}`;
-					if (this.begun.has(key) || posted.has(partition)) continue;
+					if (this.begun.has(key) || posted.has(partition) || partition === this.lostPartition) continue;
 					this.begun.add(key);
 					const due = [...sectors.subtract(faults.subtract(recoveries))];
 					this.#provePartition(id, info, partition, due).catch((error: unknown) => {
@@ -156,11 +173,20 @@ export abstract class Caller implements Process {
 		const { method: Method, params } = encodeMinerCall(call);
 		const message = {
 			To: `f0${miner}`,
-			From: chain.workerOf(miner),
+			From: await this.#sender(miner),
 			Method,
 			Params: Buffer.from(params).toString('base64'),
 		};
-		await chain.call('Filecoin.MpoolPushMessage', { ...NO_GAS, ...message }, null);
+		await chain.call('Filecoin.MpoolPushMessage', { ...NO_GAS, ...message }, { MaxFee: `${this.maxFee}` });
+	}
+
+	/** `PickAddress` in Lotus's storage/ctladdr/addresses.go. The control address is the mesh's, if the mesh has a sender. */
+	async #sender(miner: number): Promise<string> {
+		const { chain } = this.world;
+		const [worker, control] = [chain.workerOf(miner), chain.senderOf(miner)];
+		if (submits(this.miners.find(({ id }) => id === miner))) return worker;
+		const { Balance } = await chain.call('Filecoin.StateGetActor', control, null);
+		return BigInt(Balance) >= this.wantedFunds ? control : worker;
 	}
 
 	#statement(proofType: number, miner: number, epoch: number, numbers: readonly number[]): PostStatement {

@@ -1,4 +1,6 @@
-/** One lotus-miner. Without a worker it uses its own prover, which always works. */
+/** One lotus-miner. Without a worker it uses its own prover, which always works unless it is disabled. */
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { encodeSector, leafChallenges } from '../../../../src/compat/lotus/wire.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
@@ -11,12 +13,15 @@ import { type Answer, Caller } from './caller.ts';
 const PORT = 2345;
 /** `HeartbeatInterval` in storage/paths/index.go. A check may take half of it. */
 const CHECK_MS = 10_000;
+const SEALED_AND_CACHE = 2 | 4;
 const OWN_BLOCK_MS = 2_000;
 
 export class LotusMiner extends Caller {
 	protected readonly startEpochs = 1;
 	protected override readonly repeats = true;
 	token = ADMIN_TOKEN;
+	/** `MaximizeWindowPoStFeeCap` is on by default. */
+	protected override readonly wantedFunds = 5n * 10n ** 18n;
 	server: Awaited<ReturnType<typeof fakeLotusMiner>>;
 	/** The proofs that it waits for. */
 	readonly #open = new Set<PostStatement>();
@@ -25,8 +30,27 @@ export class LotusMiner extends Caller {
 		return `${this.token}:/dns/${this.host}/tcp/${PORT}/http`;
 	}
 
+	get repo(): string {
+		return join(this.world.folder, 'repos', this.host);
+	}
+
+	/** An adapter's node with disks takes its paths from the repo, as after `init --attach`. */
 	adapterConfig(all: readonly LotusMiner[]): object {
-		return { lotus_worker: { api_info: all.map(({ apiInfo }) => apiInfo), listen: '0.0.0.0:3456' } };
+		const worker = { lotus_worker: { api_info: all.map(({ apiInfo }) => apiInfo), listen: '0.0.0.0:3456' } };
+		if (this.adapter.disks.length === 0) return worker;
+		for (const miner of all) miner.writeRepo();
+		return { ...worker, storage: { lotus_storage: all.map(({ repo }) => join(repo, 'storage.json')) } };
+	}
+
+	writeRepo(): void {
+		const paths = this.adapter.disks.flatMap(({ path }) => (this.unlisted.has(path) ? [] : { Path: path }));
+		const files = {
+			token: this.token,
+			'config.toml': `[Proving]\n  DisableBuiltinWindowPoSt = ${this.world.layout.hasNoBuiltin === true}\n`,
+			'storage.json': JSON.stringify({ StoragePaths: paths }),
+		};
+		mkdirSync(this.repo, { recursive: true });
+		for (const [name, text] of Object.entries(files)) writeFileSync(join(this.repo, name), text);
 	}
 
 	protected async open(): Promise<void> {
@@ -38,6 +62,7 @@ export class LotusMiner extends Caller {
 			ActorAddress: () => `f0${id}`,
 			ActorSectorSize: (_address) => SECTOR_BYTES,
 			StorageLocal: () => ({}),
+			StorageList: () => this.#index(id),
 			StorageFindSector: (_id, _files, _size, _fetch) => [{ BaseURLs: server.machines }],
 		});
 		this.clock.every(CHECK_MS, () => server.heartbeat());
@@ -47,6 +72,7 @@ export class LotusMiner extends Caller {
 		const { kind } = proofShape(wanted.proofType);
 		const worker = this.server.worker(kind);
 		if (worker === undefined) {
+			if (kind === 'window' && this.world.layout.hasNoBuiltin) throw new Error("can't find WindowPoSt post worker");
 			await this.clock.sleep(kind === 'window' ? this.world.layout.proveMs : OWN_BLOCK_MS);
 			const skipped = wanted.sectors.flatMap(({ number }) => (this.canRead(wanted.miner, number) ? [] : number));
 			this.provedAlone.add(wanted.miner);
@@ -66,6 +92,14 @@ export class LotusMiner extends Caller {
 		} finally {
 			this.#open.delete(wanted);
 		}
+	}
+
+	/** It learns of a path's sectors when it attaches the path. So the index keeps those whose files vanish later. */
+	#index(miner: number): object {
+		const paths = this.world.layout.machines.flatMap(({ disks = {} }) => Object.entries(disks));
+		const listed = paths.filter(([path]) => !this.unlisted.has(path));
+		const entry = (number: number) => ({ Miner: miner, Number: number, SectorFileType: SEALED_AND_CACHE });
+		return Object.fromEntries(listed.map(([path, sectors]) => [path, (sectors[miner] ?? []).map(entry)]));
 	}
 
 	/** `generateSingleVanillaProof` in storage/paths/http_handler.go. A fake proof needs the randomness behind the leaves. */

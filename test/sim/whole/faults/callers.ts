@@ -1,34 +1,91 @@
 /** Faults of the system for which an attached mesh proves. */
 import type { Caller } from '../callers/caller.ts';
 import type { LotusMiner } from '../callers/lotus.ts';
-import type { Layout } from '../layout.ts';
+import { type Layout, type MinerLayout, submits } from '../layout.ts';
+import type { World } from '../world.ts';
 import { empty } from './chain.ts';
-import { type FaultKind, type FaultKinds, minerOf, type Repair, set } from './fault.ts';
+import { allOf, type FaultKind, type FaultKinds, minerOf, type Repair, set, withRole } from './fault.ts';
+
+const addressOf = ({ id }: MinerLayout): string => `f0${id}`;
 
 /** The miners whose deadlines the caller proves. */
-const attached = ({ caller, miners }: Layout): string[] =>
-	miners.filter(({ mode = 'active' }) => caller !== undefined && mode !== 'active').map(({ id }) => `f0${id}`);
+const attached = ({ caller, miners }: Layout): MinerLayout[] =>
+	miners.filter(({ mode = 'active' }) => caller !== undefined && mode !== 'active');
 
-function onCaller(inject: (caller: Caller) => Repair, ...kinds: readonly string[]): FaultKind {
+/** Those that depend on the caller. Only a chain node sees their deadlines and their funds. */
+const followed = (layout: Layout): MinerLayout[] =>
+	attached(layout).filter((miner) => !submits(miner) && withRole('chain')(layout).length > 0);
+
+const callerOf = ({ callers }: World, miner: string): Caller =>
+	callers.find(({ miners }) => miners.some(({ id }) => id === minerOf(miner)));
+
+function onCaller(inject: (caller: Caller) => Repair | Promise<Repair>, ...kinds: readonly string[]): FaultKind {
+	const minersOf = (layout: Layout) => (layout.caller === 'curio' ? followed(layout) : attached(layout));
 	return {
 		places: (layout) =>
-			kinds.length === 0 || kinds.includes(layout.caller) ? attached(layout).map((miner) => `${miner} caller`) : [],
-		inject: ({ callers }, miner) =>
-			inject(callers.find(({ miners }) => miners.some(({ id }) => id === minerOf(miner)))),
+			kinds.length === 0 || kinds.includes(layout.caller) ? minersOf(layout).map((one) => `f0${one.id} caller`) : [],
+		inject: (world, miner) => inject(callerOf(world, miner)),
+		// The mesh only takes Curio's calls, and makes none.
+		showsInDeadline: ({ caller }) => caller === 'curio',
 	};
 }
+
+const inDeadline = (
+	inject: (caller: Caller) => Repair | Promise<Repair>,
+	has = (_: MinerLayout) => true,
+): FaultKind => ({
+	places: (layout) =>
+		followed(layout)
+			.filter(has)
+			.map(({ id }) => `f0${id} caller`),
+	inject: (world, miner) => inject(callerOf(world, miner)),
+	showsInDeadline: () => true,
+});
 
 export const CALLER_FAULTS: FaultKinds = {
 	'caller-killed': onCaller((caller) => {
 		caller.kill();
 		return () => caller.start();
 	}),
-	'caller-idle': onCaller((caller) => set(caller, 'isIdle', true)),
-	'caller-sends-nothing': onCaller((caller) => set(caller, 'isMute', true)),
+	'caller-idle': inDeadline((caller) => set(caller, 'isIdle', true)),
+	'caller-sends-nothing': inDeadline((caller) => set(caller, 'isMute', true)),
+	'caller-loses-partition': inDeadline(
+		(caller) => set(caller, 'lostPartition', 1),
+		({ partitionSectors }) => partitionSectors !== undefined,
+	),
+	// Its limit pays half the base fee.
+	'caller-underpays': inDeadline(async (caller) => {
+		const setBaseFee = (fee: number) => caller.world.chain.call('Devnet.SetBaseFee', `${fee}`);
+		await setBaseFee(1e9);
+		return allOf([set(caller, 'maxFee', 10n ** 16n), () => setBaseFee(100)]);
+	}),
 	'caller-firewall': onCaller((caller) => caller.world.firewall(caller, caller.adapter), 'lotus', 'curio', 'damocles'),
 	'caller-wallet-empty': {
-		places: attached,
-		inject: (world, miner) => empty(world, world.chain.workerOf(minerOf(miner))),
+		places: (layout) => followed(layout).map(addressOf),
+		async inject(world, address) {
+			const { chain } = world;
+			const miner = minerOf(address);
+			return allOf([await empty(world, chain.workerOf(miner)), await empty(world, chain.senderOf(miner))]);
+		},
+	},
+	// After a restore, lotus-miner starts without one of its paths.
+	'lotus-store-unlisted': {
+		places: (layout) =>
+			(layout.caller === 'lotus' ? followed(layout) : []).flatMap(({ id }) =>
+				layout.machines
+					.flatMap(({ disks = {} }) => Object.entries(disks))
+					.flatMap(([path, sectors]) => (sectors[id]?.length ? `f0${id} ${path} caller` : [])),
+			),
+		inject(world, miner, path) {
+			const caller = callerOf(world, miner) as LotusMiner;
+			const restart = (change: () => unknown): void => {
+				change();
+				caller.writeRepo();
+				caller.server.restart();
+			};
+			restart(() => caller.unlisted.add(path));
+			return () => restart(() => caller.unlisted.delete(path));
+		},
 	},
 	'lotus-token-changed': onCaller((caller) => {
 		const { server } = caller as LotusMiner;

@@ -15,6 +15,8 @@ export interface FaultKind {
 	readonly isRoutine?: boolean;
 	/** Only a whole proof shows it. By default a slot rehearses one a day, so the plan sets a shorter interval. */
 	readonly needsProof?: boolean;
+	/** Nothing shows it before the deadline opens. Until then a member may say "safe", and name what it cannot check. */
+	showsInDeadline?(layout: Layout): boolean;
 	/** It leaves a record, which a warning may show for long after the repair. */
 	readonly lingers?: boolean;
 }

@@ -1,207 +1,183 @@
-/**
- * Watches the other system of each miner in watch mode. It raises `requests-missing`, and explains why a proof is late.
- * Requests reach every member, and they have the randomness of their deadline.
- */
-
+/** Follows the open deadline of each miner whose proofs another system sends first, from its requests to its messages. */
 import { minerAddress } from '../../../../codec/address.ts';
-import type { ChallengeView } from '../../../../core/api.ts';
-import type { PartitionView } from '../../../../core/reader.ts';
-import type { Diagnosis, Facts } from '../../../../domain/alarms.ts';
-import { setBounded } from '../../../../domain/bounded-map.ts';
+import type { ChainView, ChallengeView } from '../../../../core/api.ts';
+import type { Facts } from '../../../../domain/alarms.ts';
+import { Bitfield } from '../../../../domain/bitfield.ts';
+import type { TipSet } from '../../../../domain/chain.ts';
+import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, WorkId } from '../../../../domain/ids.ts';
-import { limits } from '../../../../domain/limits.ts';
-import { isAssigned } from '../../../../domain/roster.ts';
 import { coarseDuration } from '../../../../domain/text.ts';
+import type { Chain } from '../../../../ports/chain.ts';
 import type { Needs } from '../../../base/node-base.ts';
+import { proofsInMpool } from '../../../proving/modes/pending-posts.ts';
 import type { History } from '../history/history.ts';
 import type { MemberDirectory } from '../members/members.ts';
+import type { Health } from '../sectors/api.ts';
+import { CALLERS, type Caller, callerOf, type Offer, offersFor } from './callers.ts';
+import { lotusSetupOf } from './lotus-setup.ts';
+import { diagnose, type Finding, type Unproven } from './progress.ts';
+import { RequestLog } from './request-log.ts';
 
-/**
- * `askEpochs` counts from the opening of the deadline, and leaves each caller 20 epochs or more to read its sectors.
- * Lotus starts 19 epochs before the opening (storage/wdpost/wdpost_changehandler.go), Damocles 10 epochs before it
- * (modules/poster/scheduler.go), and Curio at the opening (tasks/window/compute_task.go).
- */
-const CALLERS = {
-	lotus: {
-		name: 'lotus-miner',
-		askEpochs: 10,
-		// Without a worker, it uses its own prover.
-		severity: 'warning',
-		asking: () =>
-			'Check that lotus-miner runs, that its full node is in sync, and that `lotus-miner proving workers` shows the mesh as enabled. It also requests nothing if it can read none of the sectors.',
-		sending:
-			'Look for `wdpost` errors in the log of lotus-miner. Check its balances with `lotus-miner actor control list`.',
-	},
-	curio: {
-		name: 'Curio',
-		askEpochs: 20,
-		severity: 'critical',
-		asking: (miner: string) =>
-			`Check that a Curio machine runs WindowPoSt for ${miner}, that its full node is in sync, and that its [Cuzk] Address names this mesh. Its log shows the error under \`generating window PoSt failed\`.`,
-		sending: "Look at Curio's WdPostSubmit and SendMessage tasks, and at the balance of its control addresses.",
-	},
-	damocles: {
-		name: 'Damocles',
-		askEpochs: 10,
-		severity: 'critical',
-		asking: (miner: string) =>
-			`Check that damocles-manager runs with PoSt enabled for ${miner}, and that its full node is in sync. Its log shows errors under \`poster\`.`,
-		sending:
-			'Look for `poster` errors in the log of damocles-manager. Check the message in sophon-messager, and the balance of its sender.',
-	},
-} as const;
-
-type Caller = (typeof CALLERS)[keyof typeof CALLERS];
-type Ports = Needs<'core' | 'clock' | 'alarms'>;
-
-interface Sources {
+export interface CallerSources extends Needs<'core' | 'values' | 'alarms'> {
+	readonly chain: Chain;
 	readonly members: Pick<MemberDirectory, 'list'>;
-	readonly history: Pick<History, 'report'>;
+	readonly history: Pick<History, 'get'>;
+	readonly health: Pick<Health, 'state' | 'summaries'>;
 }
 
-/** Returns `CallerWatch.explain`. Its pause is short, because the core forgets a failed request at once. */
-export function watchCallers(node: Ports & Needs<'tasks'>, sources: Sources): CallerWatch['explain'] {
-	const watch = new CallerWatch(node, sources);
-	node.tasks.onChange('callers', limits.requestCheckMs, () => watch.update());
-	return (work) => watch.explain(work);
+/** What this node has seen of an open deadline. */
+interface Seen {
+	readonly close: number;
+	/** By partition. */
+	pending: ReadonlyMap<number, NonNullable<Unproven['pending']>>;
+	posted: number;
+	/** The last epoch in which a proof left the mpool or landed. */
+	sentEpoch?: number;
+	finding?: Finding | undefined;
 }
 
 export class CallerWatch {
-	readonly #ports: Ports;
-	readonly #sources: Sources;
-	readonly #startedWallMs: number;
-	/** The challenges that had a request, by miner and randomness. The value is true once a request got its proof. */
-	readonly #requested = new Map<string, boolean>();
+	readonly #sources: CallerSources;
+	readonly #requests: RequestLog;
+	readonly #seen = new Map<ActorId, Seen>();
+	/** The last epoch in which the miner's caller could have turned to another prover than the mesh. */
+	readonly #bypassEpochs = new Map<ActorId, number>();
 	/** An alarm outlasts its deadline, because a miss repairs nothing. It ends at the next request or landed proof. */
 	readonly #missing = new Map<ActorId, Facts<'requests-missing'>>();
 
-	constructor(ports: Ports, sources: Sources) {
-		this.#ports = ports;
+	constructor(sources: CallerSources) {
 		this.#sources = sources;
-		this.#startedWallMs = ports.clock.wallMs();
+		this.#requests = new RequestLog(sources.core, sources.history);
 	}
 
-	update(): void {
-		const { core, alarms } = this.#ports;
-		const watched = core.watchedMiners().filter((miner) => core.hasRole('chain', miner));
-		if (watched.length > 0) this.#noteRequests();
-		for (const miner of this.#missing.keys()) if (!watched.includes(miner)) this.#missing.delete(miner);
-		for (const miner of watched) this.#check(miner);
+	/** Why a partition lacks a proof on chain. Undefined in active mode. */
+	explain(work: WorkId): Finding | undefined {
+		const { miner, close } = this.#sources.core.partition(work)?.item ?? {};
+		const seen = miner === undefined ? undefined : this.#seen.get(miner);
+		return seen?.close === close ? seen?.finding : undefined;
+	}
+
+	/** Call this at every head. A failed read keeps the last one. */
+	async readMpool(views: readonly ChainView[], head: TipSet): Promise<void> {
+		const { chain } = this.#sources;
+		const open = views.flatMap((view) => unprovenIn(view)?.challenge ?? []);
+		if (open.length === 0) return;
+		const read = async (): Promise<void> => {
+			const messages = await chain.pending(open.map(({ miner }) => minerAddress(miner)));
+			for (const challenge of open) {
+				const proofs = await proofsInMpool(chain, messages, challenge, head);
+				const seen = this.#seenOf(challenge);
+				if (seen.pending.keys().some((partition) => !proofs.has(partition))) seen.sentEpoch = head.height;
+				const epochOf = (partition: number): number => seen.pending.get(partition)?.epoch ?? head.height;
+				seen.pending = new Map([...proofs].map(([at, message]) => [at, { message, epoch: epochOf(at) }]));
+			}
+		};
+		await read().catch(expected);
+	}
+
+	/** `views` are those of the miners for which another system sends first. */
+	update(views: readonly ChainView[]): void {
+		const { alarms, members } = this.#sources;
+		for (const known of [this.#seen, this.#missing, this.#bypassEpochs]) {
+			for (const miner of known.keys()) if (!views.some((view) => view.miner === miner)) known.delete(miner);
+		}
+		if (views.length > 0) this.#requests.update();
+		const all = views.length > 0 ? members.list() : [];
+		for (const view of views) this.#check(view, offersFor(all, view.miner));
 		alarms.replace('requests-missing', new Map([...this.#missing].map(([id, facts]) => [minerAddress(id), facts])));
 	}
 
-	/** Why a partition still lacks a proof on chain. Undefined unless its miner is in watch mode. */
-	explain(work: WorkId): Diagnosis | undefined {
-		const { core } = this.#ports;
-		const challenge = core.partition(work)?.item;
-		if (challenge === undefined || !core.watchedMiners().includes(challenge.miner)) return undefined;
-		const miner = minerAddress(challenge.miner);
-		const caller = this.#callerOf(challenge.miner);
-		if (caller === undefined) {
-			return {
-				reason: `No proof has landed. ${miner} is in watch mode, and no adapter takes its WindowPoSt.`,
-				advice: `Check that the system that proves ${miner} runs, that its full node is in sync, and that its message is not stuck in the mpool.`,
-				step: 'pending',
-			};
-		}
-		this.#noteRequests();
-		const isOpen = (request: PartitionView): boolean => {
-			const { result, rejected } = core.outcomeOf(request);
-			return keyOf(request.item) === keyOf(challenge) && result === null && !rejected;
-		};
-		if (this.#requests().some(isOpen)) {
-			return {
-				reason: `The mesh has not finished a proof that ${caller.name} requested.`,
-				advice: 'Run `poster-node claims --detail` on a prover to see what the request waits for.',
-			};
-		}
-		// Damocles keeps its messages in sophon-messager, and their keys are not in the full node.
-		const mpool = caller !== CALLERS.damocles && ({ step: 'pending' } as const);
-		if (this.#requested.get(keyOf(challenge)) === true) {
-			const reason = `The mesh has answered ${caller.name}, but the proof has not landed.`;
-			return { reason, advice: caller.sending, ...mpool };
-		}
-		if (!this.#requested.has(keyOf(challenge))) {
-			return { reason: `${caller.name} has not requested the proof.`, advice: caller.asking(miner) };
-		}
-		return {
-			reason: `${caller.name} requested the proof, and has not landed it.`,
-			advice: `Look for \`requested proof failed\` in the log of the adapter's node. ${caller.sending}`,
-			...mpool,
-		};
+	#check(view: ChainView, offers: readonly Offer[]): void {
+		const { miner, epoch, baseFee, challenges } = view;
+		const caller = callerOf(offers, miner);
+		if (!this.#bypassEpochs.has(miner) || this.#mayBypass(miner, offers)) this.#bypassEpochs.set(miner, epoch);
+		const hasSign = ({ challenge, posted }: ChallengeView): boolean =>
+			(posted?.size ?? 0) > 0 || this.#requests.of(challenge).length > 0;
+		if (offers.length === 0 || challenges.some(hasSign)) this.#missing.delete(miner);
+		const open = unprovenIn(view);
+		if (open === undefined) return;
+		const { challenge, due, posted } = open;
+		const seen = this.#seenOf(challenge);
+		if ((posted?.size ?? 0) > seen.posted) Object.assign(seen, { posted: posted?.size, sentEpoch: epoch });
+		const sectors = this.#sources.health.state(miner)?.deadlines[challenge.deadline]?.partitions;
+		const unproven = due
+			.filter(({ partition }) => !posted?.has(partition))
+			.map((one) => ({
+				...one,
+				request: this.#requests.find(challenge, one, sectors?.[one.partition]?.live),
+				pending: seen.pending.get(one.partition),
+			}));
+		const steps = [
+			...this.#requests.of(challenge).map((request) => request.epoch),
+			...unproven.flatMap(({ request, pending }) => pending?.epoch ?? request?.epoch ?? []),
+			...(seen.sentEpoch === undefined ? [] : [seen.sentEpoch]),
+		];
+		const stepEpoch = steps.length === 0 ? undefined : Math.max(...steps);
+		const canBypass = caller === CALLERS.lotus || offers.length === 0;
+		const mayBypass = canBypass && (this.#bypassEpochs.get(miner) as number) > challenge.challenge;
+		const busyEpoch = this.#busyEpoch(miner, caller);
+		const unreadable = this.#unreadable(challenge);
+		const finding = diagnose({
+			caller,
+			challenge,
+			epoch,
+			baseFee,
+			unproven,
+			unreadable,
+			stepEpoch,
+			busyEpoch,
+			mayBypass,
+		});
+		// A caller that has made no step at all will not make one for its next deadline either.
+		const isSilent = finding.isStopped && stepEpoch === undefined;
+		seen.finding = { ...finding, isStopped: finding.isStopped && !isSilent };
+		if (!isSilent) this.#missing.delete(miner);
+		else if (this.#missing.get(miner)?.close !== challenge.close) this.#raiseMissing(view, open, caller);
 	}
 
-	#noteRequests(): void {
-		const { core } = this.#ports;
-		for (const request of this.#requests()) {
-			const key = keyOf(request.item);
-			if (!this.#requested.has(key)) this.#missing.delete(request.item.miner);
-			const isAnswered = this.#requested.get(key) === true || core.outcomeOf(request).result !== null;
-			setBounded(this.#requested, key, isAnswered, limits.works);
-		}
-	}
-
-	#check(miner: ActorId): void {
-		const { core } = this.#ports;
-		const view = core.chainView(miner);
-		const open = view?.challenges.find(({ due, posted }) => posted !== null && due.length > 0);
-		if (view === undefined || (open === undefined && !this.#missing.has(miner))) return;
-		const caller = this.#callerOf(miner);
-		const isOverdue = open !== undefined && view.epoch >= open.challenge.open + (caller?.askEpochs ?? Infinity);
-		if (isOverdue && !hasLanded(open)) this.#recall(open.challenge);
-		if (
-			caller === undefined ||
-			(open !== undefined && (hasLanded(open) || this.#requested.has(keyOf(open.challenge))))
-		) {
-			this.#missing.delete(miner);
-			return;
-		}
-		if (!isOverdue) return;
-		const { deadline, close } = open.challenge;
-		if (this.#missing.get(miner)?.close === close) return;
-		const address = minerAddress(miner);
-		const left = coarseDuration((close - view.epoch) * core.longEpochMs());
-		this.#missing.set(miner, {
-			miner: address,
+	#raiseMissing({ miner: id, epoch, mode }: ChainView, { challenge, due }: ChallengeView, caller: Caller): void {
+		const [miner, { deadline, close }] = [minerAddress(id), challenge];
+		const left = coarseDuration((close - epoch) * this.#sources.core.longEpochMs());
+		const partitions = due.map(({ partition }) => partition);
+		this.#missing.set(id, {
+			miner,
 			deadline,
 			close,
-			severity: caller.severity,
-			reason: `With ${left} left, ${caller.name} had requested no proof for deadline ${deadline} of ${address}.`,
-			advice: caller.asking(address),
+			...(mode?.mode === 'standby' && { severity: 'warning' }),
+			reason: `With ${left} left, ${caller.name} had requested no proof for deadline ${deadline} of ${miner}.`,
+			advice: [caller.asking(miner), caller.again?.(challenge, partitions)].filter(Boolean).join(' '),
 		});
 	}
 
-	/** This node has not seen the requests from before its start, but the history has those that were answered. */
-	#recall(challenge: Challenged): void {
-		const { core, clock } = this.#ports;
-		const sinceWallMs = clock.wallMs() - (core.epoch() - challenge.challenge) * core.longEpochMs();
-		if (sinceWallMs > this.#startedWallMs || this.#requested.has(keyOf(challenge))) return;
-		const { rows } = this.#sources.history.report({ miner: minerAddress(challenge.miner), sinceWallMs });
-		if (rows.some(({ kind, wallMs }) => kind === 'request' && wallMs <= this.#startedWallMs))
-			setBounded(this.#requested, keyOf(challenge), true, limits.works);
+	#unreadable({ miner, deadline }: ChallengeView['challenge']): number {
+		const { health, values } = this.#sources;
+		const { atRisk = 0 } = health.summaries().find(({ minerId }) => minerId === miner)?.deadlines[deadline] ?? {};
+		const unindexed = lotusSetupOf(values, miner)?.unindexed ?? Bitfield.empty;
+		const partitions = health.state(miner)?.deadlines[deadline]?.partitions ?? [];
+		return partitions.reduce((sum, { live }) => sum + live.intersect(unindexed).size, atRisk);
 	}
 
-	/** The caller whose adapter takes the miner's WindowPoSt. An adapter that names the miner comes first. */
-	#callerOf(miner: ActorId): Caller | undefined {
-		const [adapter] = this.#sources.members
-			.list()
-			.flatMap((member) => (isAssigned(member, miner) ? (member.profile?.adapters ?? []) : []))
-			.filter(({ window, miners }) => window && (miners?.includes(miner) ?? true))
-			.sort((a, b) => Number(a.miners === null) - Number(b.miners === null));
-		return adapter && CALLERS[adapter.caller];
+	/** Lotus picks one of its enabled workers at random, and uses its own prover if there is none. */
+	#mayBypass(miner: ActorId, offers: readonly Offer[]): boolean {
+		const isConnected = offers.some(({ member, connecting }) => member.state === 'up' && !connecting);
+		return !isConnected || lotusSetupOf(this.#sources.values, miner)?.window.otherWorkers !== 0;
 	}
 
-	#requests(): readonly PartitionView[] {
-		return this.#ports.core.partitions().filter(({ item }) => item.kind === 'request');
+	/** A lotus-miner serves one miner. The other callers serve all. */
+	#busyEpoch(miner: ActorId, caller: Caller): number {
+		const own = this.#requests.list().filter(({ item }) => caller !== CALLERS.lotus || item.miner === miner);
+		return Math.max(0, ...own.map(({ epoch }) => epoch));
+	}
+
+	#seenOf({ miner, close }: ChallengeView['challenge']): Seen {
+		const known = this.#seen.get(miner);
+		const seen = known?.close === close ? known : { close, pending: new Map(), posted: 0 };
+		this.#seen.set(miner, seen);
+		return seen;
 	}
 }
 
-type Challenged = Pick<ChallengeView['challenge'], 'miner' | 'randomness' | 'challenge'>;
-
-function keyOf({ miner, randomness }: Challenged): string {
-	return `${miner}/${randomness}`;
-}
-
-function hasLanded({ due, posted }: ChallengeView): boolean {
-	return due.some(({ partition }) => posted?.has(partition));
+/** The open deadline, if one of its partitions lacks a proof. */
+function unprovenIn({ challenges }: ChainView): ChallengeView | undefined {
+	return challenges.find(({ due, posted }) => due.some(({ partition }) => posted?.has(partition) === false));
 }

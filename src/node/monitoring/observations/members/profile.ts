@@ -73,6 +73,8 @@ const Profile = z.object({
 	/** The `FullNodeProgram` in use, and the `PathList`s of [storage]. Absent before release 0.7. */
 	fullNodeProgram: text.optional(),
 	pathLists: z.array(text).optional(),
+	/** The storage paths that Lotus, Curio or Damocles has stopped listing, and that the node still reads. */
+	droppedPaths: z.array(text).optional(),
 	draining: z.boolean(),
 	/** What `[rehearsal]` turns on. Absent before release 0.4. */
 	rehearsal: z.object({ enabled: z.boolean(), proves: z.boolean() }).optional(),

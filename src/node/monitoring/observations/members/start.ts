@@ -21,7 +21,7 @@ type Signing = { readonly wallet?: { miners(): readonly number[] } | undefined }
 
 type SetupParts = {
 	readonly chain?: { readonly program: string | undefined } | undefined;
-	readonly workers: { readonly local?: { readonly listed: readonly string[] } | undefined };
+	readonly workers: { readonly local?: Record<'listed' | 'dropped', readonly string[]> | undefined };
 };
 
 const NodesQuery = z.object({ clocks: queryFlag });
@@ -43,6 +43,7 @@ export async function startInventory(
 			adapters: adapters.list(),
 			...(node.chain?.program && { fullNodeProgram: node.chain.program }),
 			pathLists: pathListsOf(node.settings.current, node.workers.local?.listed),
+			droppedPaths: node.workers.local?.dropped.slice(0, limits.riskAlarms) ?? [],
 		});
 	// The state of an adapter changes outside the core.
 	node.tasks.onChange('profile', limits.operationsPollMs, publish, () => adapters.list().length > 0);

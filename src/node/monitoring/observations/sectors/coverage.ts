@@ -175,7 +175,7 @@ async function forEachLive(
 	return [...byPage.keys()];
 }
 
-function pagesOf({ live: { bounds } }: PartitionState): readonly number[] {
+export function pagesOf({ live: { bounds } }: PartitionState): readonly number[] {
 	const pages: number[] = [];
 	for (let i = 0, next = 0; i < bounds.length; i += 2) {
 		next = Math.max(next, pageOf(bounds[i] as number));

@@ -1,6 +1,7 @@
 /** What this folder needs to know about the mesh. */
 import type { Bitfield } from '../../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
+import type { Unindexed } from './unindexed.ts';
 
 export interface StorageMember {
 	readonly id: NodeId;
@@ -21,6 +22,7 @@ export interface MinerMembers {
 	hasChain(miner: ActorId): boolean;
 	/** The storage paths of the miner's lotus-miner, if a member is attached to it. */
 	lotusPaths(miner: ActorId): readonly string[];
+	unindexed(miner: ActorId): Unindexed;
 	/** As of the last view of this node's full node. */
 	mode(miner: ActorId): string;
 	epochMs(): number;

@@ -5,6 +5,7 @@ import type { TipSet } from '../../../../domain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { sendsNothing } from '../../../../domain/mode.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { Semaphore } from '../../../../ports/semaphore.ts';
 import type { Needs } from '../../../base/node-base.ts';
@@ -14,8 +15,9 @@ import { type CoverageReport, measureCoverage } from './coverage.ts';
 import type { MinerMembers } from './members.ts';
 import { MinerReader } from './miner-reader.ts';
 import type { PrecheckCursors } from './precheck-cursors.ts';
-import { faultAlarm, precheckAlarms, type ReportedAlarm, riskAlarm } from './sector-alarms.ts';
+import { faultAlarm, precheckAlarms, type ReportedAlarm, riskAlarm, unindexedAlarm } from './sector-alarms.ts';
 import { summarize } from './summary.ts';
+import { unindexedRisks } from './unindexed.ts';
 
 export interface WatchPorts extends Needs<'queries' | 'clock'> {
 	readonly chain: Chain;
@@ -142,6 +144,14 @@ export class MinerWatch {
 		const raised = all.filter(({ subject }) => now - (this.#riskSince.get(subject) as number) >= delayMs);
 		const omitted = shown.length - largest.length;
 		if (raised[0] && omitted > 0) raised[0] = { ...raised[0], facts: { ...raised[0].facts, omitted } };
-		return [...raised, ...(summary.faulty > 0 ? [faultAlarm(situation, state)] : []), ...precheckAlarms(situation)];
+		const skipped = sendsNothing(situation.mode)
+			? unindexedRisks(state, this.copies, members.unindexed(state.miner))
+			: [];
+		return [
+			...raised,
+			...skipped.slice(0, limits.riskAlarms).map((risk) => unindexedAlarm(situation, risk)),
+			...(summary.faulty > 0 ? [faultAlarm(situation, state)] : []),
+			...precheckAlarms(situation),
+		];
 	}
 }

@@ -59,6 +59,22 @@ export function riskAlarm(
 	};
 }
 
+/** The mesh can read these sectors. The other system checks them in its own index first, and skips them. */
+export function unindexedAlarm(situation: Situation, risk: Risk): Alarm<'sectors-at-risk'> {
+	const { code, subject, facts } = riskAlarm(situation, risk);
+	const { step: _step, code: _error, ...figures } = facts;
+	const { node = '', path } = risk.place ?? {};
+	const store = `${path ?? 'a storage path'} on ${node}`;
+	const reason = `The other system no longer lists ${store}, so it will skip ${countOf(risk.count, 'sector')} of ${facts.miner} (${facts.sectors}) that are still there.`;
+	const advice = `If that system reads the path through another machine now, run \`poster-node reload\` on ${node}. Otherwise give it the path again.`;
+	const step = { step: 'attach', target: path ?? 'PATH', graceEpochs: limits.restartEpochs } as const;
+	return {
+		code,
+		subject: `${subject} (unlisted)`,
+		facts: { ...figures, node, path: path ?? 'unknown', reason, advice, ...step },
+	};
+}
+
 export function faultAlarm(situation: Situation, state: MinerState): ReportedAlarm {
 	const { summary, epochMs } = situation;
 	const { miner, epoch, faulty, recovering, provingPeriod, sectorSize } = summary;

@@ -1,5 +1,6 @@
 /** Starts the early warning: the health monitor, and its parts on storage nodes and chain nodes. */
 import { minerAddress } from '../../../../codec/address.ts';
+import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -12,10 +13,11 @@ import type { ChainFollower } from '../../../proving/chain/follower.ts';
 import { DamageStore } from '../../../proving/storage/damage-store.ts';
 import { SectorHealth } from '../../../proving/storage/local-sectors.ts';
 import type { Storage } from '../../../proving/storage/start.ts';
+import { lotusPathsOf, lotusSetupOf } from '../callers/lotus-setup.ts';
 import { FullNodeWatch } from '../full-node/full-node-watch.ts';
 import type { MemberDirectory } from '../members/members.ts';
+import { PROFILE } from '../members/profile.ts';
 import { LocalMiners } from './local-miners.ts';
-import { shareLotusPaths } from './lotus-paths.ts';
 import type { MinerMembers } from './members.ts';
 import type { WatchPorts } from './miner-watch.ts';
 import { HealthMonitor } from './monitor.ts';
@@ -39,7 +41,6 @@ export function startHealth(
 		| 'settings'
 		| 'clock'
 		| 'random'
-		| 'http'
 		| 'log'
 		| 'metrics'
 		| 'store'
@@ -55,7 +56,7 @@ export function startHealth(
 	{ directory, chain, storage }: HealthParts,
 ): { readonly health: HealthMonitor; readonly scanned: (miner: ActorId, holdings: Holdings) => void } {
 	const { settings, clock, log, core, tasks, queries } = node;
-	const members = { ...minerMembers(node), lotusPaths: shareLotusPaths(node) };
+	const members = minerMembers(node);
 	const ports = { queries, members, clock, cursors: new PrecheckCursors(node.values), signal: tasks.signal };
 	const local = chain && watchMiners(node, { ...ports, chain: chain.client }, chain.follower);
 	const health = new HealthMonitor({ ...node, members }, local);
@@ -95,7 +96,7 @@ export function startHealth(
 	return { health, scanned: tasks.guard('health/scans', (miner, holdings) => sectors?.scanned(miner, holdings)) };
 }
 
-function minerMembers({ core, roster }: Needs<'core' | 'roster'>): Omit<MinerMembers, 'lotusPaths'> {
+function minerMembers({ core, roster, values }: Needs<'core' | 'roster' | 'values'>): MinerMembers {
 	return {
 		self: core.self,
 		miners: () => minerIds(roster()),
@@ -110,6 +111,15 @@ function minerMembers({ core, roster }: Needs<'core' | 'roster'>): Omit<MinerMem
 				.sort((a, b) => b.epoch - a.epoch)
 				.map(({ id }) => id),
 		hasChain: (miner) => core.members('chain', miner).length > 0,
+		lotusPaths: (miner) => lotusPathsOf(values, miner),
+		unindexed: (miner) => ({
+			sectors: lotusSetupOf(values, miner)?.unindexed ?? Bitfield.empty,
+			paths: values
+				.list(PROFILE)
+				.flatMap(({ author, value }) =>
+					(value.droppedPaths ?? []).map((path) => ({ node: core.nameOf(author), path })),
+				),
+		}),
 		mode: (miner) => core.chainView(miner)?.mode?.mode ?? 'unknown',
 		epochMs: () => core.longEpochMs(),
 	};

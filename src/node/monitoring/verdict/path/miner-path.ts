@@ -1,10 +1,12 @@
 /** The state of each component on one miner's path. The verdict and the plans both read it, so they cannot disagree. */
 import { minerAddress } from '../../../../codec/address.ts';
+import type { Caller as CallerKind } from '../../../../compat/adapter-list.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Component } from '../../../../domain/path.ts';
 import { isAssigned, type Role } from '../../../../domain/roster.ts';
 import { brokenBy, hostsOf, minersOf, stoppedRoles } from '../../alarms/faults.ts';
 import type { Incident } from '../../alarms/incident.ts';
+import { lacksFallback } from '../../observations/callers/lotus-setup.ts';
 import { type Member, serves } from '../../observations/members/members.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
@@ -19,7 +21,8 @@ export const WINNING = 'winning';
 /** One of a miner's callers, with the members that can take its requests. One of them is enough. */
 export interface Caller {
 	readonly name: string;
-	/** Without the mesh, lotus-miner uses its own prover. Curio and Damocles cannot. */
+	readonly kind: CallerKind;
+	/** Without the mesh, a running lotus-miner may have its own prover or other workers. Curio and Damocles have neither. */
 	readonly provesItself: boolean;
 	/** Curio keeps no session, so only a request shows that it is set up to use the mesh. */
 	readonly isUntested: boolean;
@@ -171,9 +174,15 @@ export class MinerPath {
 					const verifierFaults = adapters.flatMap(({ member, check }) =>
 						check.state === 'passed' ? this.faults('verifier', member) : [],
 					);
+					const caller = all[0]?.caller as CallerKind;
+					// Only the alarm of a caller that does not answer has a grace.
+					const isSilent = adapters.some(
+						({ check }) => check.state === 'failed' && check.incidents.some(({ graceEpochs }) => graceEpochs),
+					);
 					return {
 						name,
-						provesItself: all[0]?.caller === 'lotus',
+						kind: caller,
+						provesItself: caller === 'lotus' && !isSilent && !lacksFallback(this.situation.lotusOf(this.miner), kind),
 						isUntested: used.length === 0,
 						needsWindow: kind === 'window',
 						adapters,
@@ -190,9 +199,19 @@ export class MinerPath {
 
 	/** Curio sends the vanilla proofs to its adapter, so no copy of the sectors replaces the link to that member. */
 	#cutFromCurio(prover: Member): readonly Incident[] {
-		if (this.faults('link').length === 0) return [];
-		const { adapters = [] } = this.callers().find(({ name, needsWindow }) => name === 'curio' && needsWindow) ?? {};
-		return adapters.flatMap(({ member }) => (member.state === 'up' ? this.#cut(prover, member) : []));
+		return this.faults('link').length === 0 ? [] : this.#suppliers('curio').flatMap((one) => this.#cut(prover, one));
+	}
+
+	/** Passes if the prover gets the vanilla proofs through an adapter: Curio sends them, and lotus-miner reads them on demand. */
+	supply(prover: Member): Check | undefined {
+		const suppliers = [...this.#suppliers('curio'), ...this.#suppliers('lotus')];
+		const isReached = suppliers.length > 0 && suppliers.every((one) => this.#cut(prover, one).length === 0);
+		return isReached ? anyOf(suppliers.map((one) => this.presence(one))) : undefined;
+	}
+
+	#suppliers(kind: CallerKind): readonly Member[] {
+		const callers = this.callers().filter((caller) => caller.kind === kind && caller.needsWindow);
+		return callers.flatMap(({ adapters }) => adapters.flatMap(({ member }) => (member.state === 'up' ? member : [])));
 	}
 
 	/** A prover's steps include those of later releases. */

@@ -1,0 +1,116 @@
+/** Checks that a caller can pay for its next proof. Its choice of address follows Lotus's storage/ctladdr/addresses.go. */
+import { minerAddress } from '../../../../codec/address.ts';
+import type { ChainView } from '../../../../core/api.ts';
+import type { Diagnosis, Facts } from '../../../../domain/alarms.ts';
+import type { MinerInfo, TipSetKey } from '../../../../domain/chain.ts';
+import { expected, isPosterError } from '../../../../domain/errors.ts';
+import { filText, findShortfall } from '../../../../domain/fees.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { hasSender } from '../../../../domain/roster.ts';
+import { parseFil } from '../../../../domain/values.ts';
+import type { CallerSources } from './caller-watch.ts';
+import { CALLERS, type Caller, callerOf, offersFor } from './callers.ts';
+import { type LotusSetup, lotusSetupOf } from './lotus-setup.ts';
+
+/** The default of `MaxWindowPoStGasFee` in Lotus and Curio. Damocles' default is lower. */
+const DEFAULT_MAX_FEE = parseFil('5');
+/** The epochs between two checks of a miner. */
+const CHECK_EPOCHS = 4;
+
+interface Account {
+	readonly address: string;
+	readonly balance: bigint;
+}
+
+export class CallerFunds {
+	readonly #sources: CallerSources;
+	readonly #checked = new Map<ActorId, { readonly epoch: number; readonly facts: Facts<'sender-refused'> | null }>();
+
+	constructor(sources: CallerSources) {
+		this.#sources = sources;
+	}
+
+	/** Call this at every head. A failed read keeps the last result. */
+	async update(views: readonly ChainView[], at: TipSetKey): Promise<void> {
+		for (const miner of this.#checked.keys())
+			if (!views.some((view) => view.miner === miner)) this.#checked.delete(miner);
+		// The miners are checked in the same epochs, so that one rise of the base fee is one event.
+		const turnOf = (epoch: number): number => Math.floor(epoch / CHECK_EPOCHS);
+		for (const view of views.filter(
+			({ miner, epoch }) => turnOf(epoch) !== turnOf(this.#checked.get(miner)?.epoch ?? -1),
+		)) {
+			const facts = await this.#check(view, at).catch(expected);
+			if (facts !== undefined && !isPosterError(facts)) this.#checked.set(view.miner, { epoch: view.epoch, facts });
+		}
+		const faults = this.#checked.values().flatMap(({ facts }) => (facts ? [facts] : []));
+		this.#sources.alarms.replace('sender-refused', new Map(faults.map((facts) => [facts.miner, facts])));
+	}
+
+	/** Undefined until the miner's state is known. */
+	async #check(view: ChainView, at: TipSetKey): Promise<Facts<'sender-refused'> | null | undefined> {
+		const { chain, health, members, values } = this.#sources;
+		const info = health.state(view.miner)?.info;
+		if (info === undefined) return undefined;
+		const caller = callerOf(offersFor(members.list(), view.miner), view.miner);
+		const setup = caller === CALLERS.lotus ? lotusSetupOf(values, view.miner) : undefined;
+		const maxFee = setup?.maxFee ? BigInt(setup.maxFee) : DEFAULT_MAX_FEE;
+		const ids = await this.#addresses(info, setup, at);
+		const read = async (address: string): Promise<Account> => ({ address, ...(await chain.actor(address, at)) });
+		const accounts = (await Promise.all(ids.map(read))).sort((a, b) => Number(b.balance - a.balance));
+		const keyless = await this.#keylessSender(view, at);
+		const own = accounts.filter(({ address }) => address !== keyless || address === info.worker);
+		const [richest = await read(info.worker)] = own;
+		const fault =
+			shortfallOf(view, caller, richest, maxFee) ??
+			(caller === CALLERS.lotus ? wrongChoice(accounts[0] ?? richest, richest, maxFee) : null);
+		return fault && { ...fault, component: 'caller-sender', miner: minerAddress(view.miner), sender: richest.address };
+	}
+
+	/** The owner does not count, because its key is usually kept offline. */
+	async #addresses(
+		{ worker, controlAddresses }: MinerInfo,
+		setup: LotusSetup | undefined,
+		at: TipSetKey,
+	): Promise<string[]> {
+		const lookUp = (address: string) => this.#sources.chain.lookupId(address, at).catch(expected);
+		const reserved = await Promise.all((setup?.reserved ?? []).map(lookUp));
+		const controls = controlAddresses.filter((id) => id !== worker && !reserved.includes(id));
+		return controls.length > 0 && setup?.usesWorker === false ? controls : [...controls, worker];
+	}
+
+	/** The ID of the mesh's sender, unless the full node has its key. */
+	async #keylessSender({ miner, sender: { address } }: ChainView, at: TipSetKey): Promise<string | undefined> {
+		const { chain } = this.#sources;
+		if (!hasSender({ miner, sender: address }) || (await chain.walletHas(address).catch(expected)) === true)
+			return undefined;
+		const id = await chain.lookupId(address, at).catch(expected);
+		return isPosterError(id) ? undefined : id;
+	}
+}
+
+function shortfallOf(view: ChainView, { name, feeSetting }: Caller, payer: Account, maxFee: bigint): Diagnosis | null {
+	const expense = { what: 'one proof', gas: limits.postGas };
+	const capped = findShortfall(expense, view, { address: payer.address, maxFee });
+	if (capped !== null) {
+		const advice = `Raise ${feeSetting} to allow ${capped.neededFil} FIL, and restart it.`;
+		return { reason: `${name} cannot send, unless its limit was raised. ${capped.reason}`, advice };
+	}
+	const poor = findShortfall(expense, view, { address: payer.address, actor: payer });
+	if (poor === null) return null;
+	const reason = `${name} cannot pay from the worker or any control address that it uses for proofs. ${poor.reason}`;
+	return { ...poor, reason, advice: `Fund ${payer.address} with ${poor.neededFil} FIL.` };
+}
+
+/** If no address has the whole fee limit, Lotus takes the richest one without looking for its key. */
+function wrongChoice(richest: Account, payer: Account, maxFee: bigint): Diagnosis | null {
+	if (richest.balance <= payer.balance || richest.balance >= maxFee) return null;
+	const amountFil = filText(2n * maxFee);
+	return {
+		reason: `No address has lotus-miner's fee limit of ${filText(maxFee)} FIL, so it will choose the richest. That is the mesh's sender ${richest.address}, whose key it lacks.`,
+		advice: `Fund ${payer.address} with ${amountFil} FIL.`,
+		step: 'send',
+		target: payer.address,
+		amountFil,
+	};
+}

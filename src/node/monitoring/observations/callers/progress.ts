@@ -1,0 +1,162 @@
+/** Says where a caller's proof of the open deadline has stopped, and whether it has stopped for too long. */
+import { minerAddress } from '../../../../codec/address.ts';
+import type { Diagnosis } from '../../../../domain/alarms.ts';
+import { filText, marketPrice, priceText, roundUp } from '../../../../domain/fees.ts';
+import type { Message } from '../../../../domain/message.ts';
+import type { Challenge } from '../../../../domain/work.ts';
+import { CALLERS, type Caller } from './callers.ts';
+import type { Request } from './request-log.ts';
+
+/** A caller that makes no step for this long has stopped. Lotus checks a partition's sectors and sends within that time. */
+const STALL_EPOCHS = 10;
+/** A message whose cap is below the base fee gets this long, because the base fee may fall again. */
+const UNDERPRICED_EPOCHS = 3;
+/** With this many epochs left, it no longer helps that the caller is busy with other deadlines. */
+const LATE_EPOCHS = 35;
+
+/** A partition without a proof on chain. */
+export interface Unproven {
+	readonly partition: number;
+	readonly sectorCount: number;
+	readonly request: Pick<Request, 'state' | 'epoch'> | undefined;
+	/** Its proof in the mpool, and the epoch in which this node first saw it. */
+	readonly pending: { readonly message: Message; readonly epoch: number } | undefined;
+}
+
+export interface Progress {
+	readonly caller: Caller;
+	readonly challenge: Challenge;
+	readonly epoch: number;
+	readonly baseFee: bigint;
+	readonly unproven: readonly Unproven[];
+	/** The deadline's sectors that have no usable copy, or that the caller's index lacks. */
+	readonly unreadable: number;
+	/** The last epoch with a request, a message or a landed proof for this deadline. Undefined without any. */
+	readonly stepEpoch: number | undefined;
+	/** The last epoch in which the caller had an open request for any deadline. */
+	readonly busyEpoch: number;
+	/** The caller may get the proof elsewhere: from its own prover, or from another worker. */
+	readonly mayBypass: boolean;
+}
+
+export interface Finding extends Diagnosis {
+	/** That of a message which must be replaced. */
+	readonly nonce?: number;
+	/** Set if the fault lies before the caller. */
+	readonly component?: 'proof';
+	/** False if the caller may still be at work. */
+	readonly isStopped: boolean;
+}
+
+export function diagnose(progress: Progress): Finding {
+	const { unproven, unreadable, caller } = progress;
+	const lacking = [...partitionsIn(progress, 'failed'), ...partitionsIn(progress, undefined)];
+	if (lacking.length > 0 && lacking.reduce((sum, { sectorCount }) => sum + sectorCount, 0) <= unreadable) {
+		const reason = `${caller.name} probably cannot read any sector of ${partitionsText(lacking)}.`;
+		const advice = withRetry(progress, lacking, 'Restore the sectors that `poster-node alerts` names.');
+		return { reason, advice, component: 'proof', isStopped: false };
+	}
+	const all = [
+		...unproven.flatMap(({ pending }) => (pending ? inMpool(progress, pending) : [])),
+		...[failed, unfinished, unrequested, unsent].flatMap((step) => step(progress) ?? []),
+	];
+	return all.find(({ isStopped }) => isStopped) ?? (all[0] as Finding);
+}
+
+function partitionsIn({ unproven }: Progress, state: Request['state'] | undefined): readonly Unproven[] {
+	return unproven.filter(({ request, pending }) => pending === undefined && request?.state === state);
+}
+
+function partitionsText(all: readonly Unproven[]): string {
+	return `partition${all.length === 1 ? '' : 's'} ${all.map(({ partition }) => partition).join(', ')}`;
+}
+
+function withRetry({ caller, challenge }: Progress, all: readonly Unproven[], advice: string): string {
+	const partitions = all.map(({ partition }) => partition);
+	return [advice, caller.again?.(challenge, partitions)].filter(Boolean).join(' ');
+}
+
+/** Lotus and Damocles request one batch after another, and Curio limits its tasks across all miners. */
+function hasStalled({ challenge, epoch, stepEpoch = 0, busyEpoch }: Progress): boolean {
+	const isIdle = epoch - busyEpoch >= STALL_EPOCHS || challenge.close - epoch <= LATE_EPOCHS;
+	return isIdle && epoch - Math.max(stepEpoch, challenge.open) >= STALL_EPOCHS;
+}
+
+function inMpool(
+	{ caller, epoch, baseFee }: Progress,
+	{ message, ...seen }: NonNullable<Unproven['pending']>,
+): Finding {
+	const { from, nonce, gasFeeCap, gasLimit } = message;
+	const isUnderpriced = gasFeeCap < baseFee;
+	const isStopped = epoch - seen.epoch >= (isUnderpriced ? UNDERPRICED_EPOCHS : STALL_EPOCHS);
+	const prices = `a fee cap of ${priceText(gasFeeCap)}, and the base fee is ${priceText(baseFee)}`;
+	const reason = `${caller.name} sent the proof from ${from} with nonce ${nonce}. It waits in the mpool with ${prices}.`;
+	// Damocles keeps its messages in sophon-messager, and their keys are not in the full node.
+	if (caller === CALLERS.damocles)
+		return {
+			reason,
+			isStopped,
+			advice: 'Raise its fee, and that of any earlier message, with `sophon-messager msg replace`.',
+		};
+	if (!isUnderpriced) {
+		const advice = 'Replace any earlier message of that address that waits, and then the proof, with a higher fee.';
+		return { reason, isStopped, advice, step: 'pending', target: from };
+	}
+	const amountFil = filText(roundUp(2n * BigInt(gasLimit) * marketPrice({ baseFee })));
+	const advice = `Replace the message. For later proofs, raise ${caller.feeSetting}.`;
+	return { reason, isStopped, advice, step: 'replace', target: from, nonce, amountFil };
+}
+
+function failed(progress: Progress): Finding | undefined {
+	const { caller, epoch, mayBypass } = progress;
+	const all = partitionsIn(progress, 'failed');
+	if (all.length === 0) return undefined;
+	return {
+		reason: `${caller.name} requested ${partitionsText(all)}, got no proof, and has not asked again.`,
+		advice: withRetry(
+			progress,
+			all,
+			"Look for `requested proof failed` in the log of the adapter's node, and fix the cause.",
+		),
+		isStopped: !mayBypass && all.some(({ request }) => epoch - (request?.epoch ?? epoch) >= STALL_EPOCHS),
+	};
+}
+
+/** The mesh's own alarms cover its provers. */
+function unfinished(progress: Progress): Finding | undefined {
+	if (partitionsIn(progress, 'open').length === 0) return undefined;
+	return {
+		reason: `The mesh has not finished a proof that ${progress.caller.name} requested.`,
+		advice: 'Run `poster-node claims --detail` on a prover to see what the request waits for.',
+		isStopped: false,
+	};
+}
+
+function unrequested(progress: Progress): Finding | undefined {
+	const { caller, challenge, epoch, mayBypass } = progress;
+	const all = partitionsIn(progress, undefined);
+	if (all.length === 0) return undefined;
+	const asking = caller.asking(minerAddress(challenge.miner));
+	if (mayBypass) {
+		const reason = `${caller.name} has not landed ${partitionsText(all)}, which it proves without the mesh.`;
+		return { reason, advice: caller.sending, isStopped: false };
+	}
+	return {
+		reason: `${caller.name} has not requested ${partitionsText(all)}.`,
+		advice: withRetry(progress, all, asking),
+		isStopped: epoch >= challenge.open + caller.askEpochs && hasStalled(progress),
+	};
+}
+
+/** Lotus sends its proofs only when it has them all. */
+function unsent(progress: Progress): Finding | undefined {
+	const { caller, unproven } = progress;
+	const all = partitionsIn(progress, 'answered');
+	if (all.length === 0) return undefined;
+	const isComplete = unproven.every(({ request, pending }) => pending !== undefined || request?.state === 'answered');
+	return {
+		reason: `The mesh has proven ${partitionsText(all)} for ${caller.name}, which has not sent the proof.`,
+		advice: withRetry(progress, all, caller.sending),
+		isStopped: isComplete && hasStalled(progress),
+	};
+}

@@ -1,0 +1,41 @@
+/** Watches the other system of each miner that is not active. */
+import type { ChainView } from '../../../../core/api.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { sendsNothing } from '../../../../domain/mode.ts';
+import { minerIds } from '../../../../domain/roster.ts';
+import type { Chain } from '../../../../ports/chain.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import type { ChainFollower } from '../../../proving/chain/follower.ts';
+import { CallerFunds } from './caller-funds.ts';
+import { type CallerSources, CallerWatch } from './caller-watch.ts';
+import { shareLotusSetups } from './lotus-setup.ts';
+
+/** `chain` is undefined without a full node. Returns `CallerWatch.explain`. */
+export function watchCallers(
+	node: Needs<'settings' | 'clock' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'>,
+	observers: Pick<CallerSources, 'members' | 'history' | 'health'>,
+	chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined,
+): CallerWatch['explain'] {
+	const { core, roster, tasks } = node;
+	shareLotusSetups(node);
+	if (chain === undefined) return () => undefined;
+	const sources = { ...node, ...observers, chain: chain.client };
+	const [watch, funds] = [new CallerWatch(sources), new CallerFunds(sources)];
+	let seen: unknown;
+	// The pause is short, because the core forgets a failed request at once.
+	tasks.onChange('callers', limits.requestCheckMs, () => {
+		const views = minerIds(roster())
+			.flatMap((miner): ChainView | never[] => core.chainView(miner) ?? [])
+			.filter(
+				({ miner, mode }) => (sendsNothing(mode?.mode) || mode?.mode === 'standby') && core.hasRole('chain', miner),
+			);
+		watch.update(views);
+		const { head } = chain.follower;
+		if (head === undefined || head === seen) return;
+		seen = head;
+		const dependent = views.filter(({ mode }) => sendsNothing(mode?.mode));
+		void tasks.run('callers/mpool', () => watch.readMpool(views, head));
+		void tasks.run('callers/funds', () => funds.update(dependent, head.key));
+	});
+	return (work) => watch.explain(work);
+}

@@ -1,0 +1,67 @@
+/** Finds the sectors that the mesh can read, but that the other system will skip because it no longer knows their path. */
+import { PAGE_SECTORS } from '../../../../codec/holdings-page.ts';
+import { Bitfield, type Run } from '../../../../domain/bitfield.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { forEachRun } from '../../../proving/storage/pages.ts';
+import type { MinerState } from './api.ts';
+import { type Copies, copyAt, type Place } from './copies.ts';
+import { pagesOf, type Risk } from './coverage.ts';
+
+export interface Unindexed {
+	/** The sectors that lotus-miner's index lacks. */
+	readonly sectors: Bitfield;
+	/** The paths that the other system's storage.json or config has stopped listing. They matter from its next start. */
+	readonly paths: readonly Place[];
+}
+
+export function unindexedRisks({ deadlines }: MinerState, copies: Copies, { sectors, paths }: Unindexed): Risk[] {
+	const partitions = deadlines.flatMap(({ index, partitions: all }) => all.map((sets) => ({ ...sets, index })));
+	if (paths.length === 0 && partitions.every(({ live }) => live.intersect(sectors).size === 0)) return [];
+	const places = readablePlaces(
+		copies,
+		[...new Set(partitions.flatMap(pagesOf))].sort((a, b) => a - b),
+	);
+	const isDropped = (place: Place): boolean =>
+		paths.some(({ node, path }) => node === place.node && path === place.path);
+	const storedOn = (dropped: boolean): Bitfield =>
+		places.reduce((all, one) => (isDropped(one.place) === dropped ? all.union(one.stored) : all), Bitfield.empty);
+	const lacking = sectors.union(storedOn(true).subtract(storedOn(false)));
+	const due = partitions
+		.map(({ index, live, faulty, recovering }) => ({
+			index,
+			left: live.subtract(faulty).union(recovering).intersect(lacking),
+		}))
+		.filter(({ left }) => left.size > 0);
+	return places.flatMap(({ place, stored }) => {
+		const risk: Risk = { place, count: 0, first: [], deadlines: new Set() };
+		for (const partition of due) {
+			const found = partition.left.intersect(stored);
+			if (found.size === 0) continue;
+			// A sector with two copies counts once.
+			partition.left = partition.left.subtract(found);
+			risk.count += found.size;
+			risk.first.push(...Iterator.from(found).take(limits.sectorsNamed - risk.first.length));
+			risk.deadlines.add(partition.index);
+		}
+		return risk.count > 0 ? risk : [];
+	});
+}
+
+/** A path that is unavailable has its own alarm. */
+function readablePlaces({ inventories }: Copies, pages: readonly number[]): { place: Place; stored: Bitfield }[] {
+	return inventories.flatMap((inventory) => {
+		const byPath = inventory.paths.map((): Run[] => []);
+		for (const page of pages) {
+			const start = page * PAGE_SECTORS;
+			forEachRun(inventory.runs(page), (first, last, index) =>
+				byPath[index]?.push({ start: start + first, end: start + last + 1 }),
+			);
+		}
+		return byPath.flatMap((runs, index) => {
+			const copy = copyAt(inventory, index);
+			return copy?.problem === null
+				? { place: { node: copy.node, path: copy.path }, stored: Bitfield.ofRuns(runs) }
+				: [];
+		});
+	});
+}
