@@ -4,7 +4,6 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { normalizeAddress, parseAddress } from '../codec/address.ts';
 import { isPosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
-import { parseMinerList } from '../domain/miner-list.ts';
 import { networkName } from '../domain/network.ts';
 import { ROLES, type Role } from '../domain/roster.ts';
 import {
@@ -23,6 +22,7 @@ import { parseParameterSource } from '../node/base/config/fields.ts';
 import { parsePath } from '../node/base/config/paths.ts';
 import { parseListenAddress, parsePeerAddress } from '../node/base/config/peer-address.ts';
 import { defaultHome } from '../node/base/home/home.ts';
+import { parseMinerList } from '../node/setup/discovery/miner-list.ts';
 
 /** Upper bound for deadline indexes, partition indexes and ports. */
 export const MAX_INDEX = 0xffff;

@@ -3,10 +3,11 @@
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { minersText, parseMinerList } from '../../domain/miner-list.ts';
+import { minersText } from '../../domain/miner-list.ts';
 import { type MinerMode, MODES, sendsNothing } from '../../domain/mode.ts';
 import type { Delivery } from '../../node/base/messaging/operator-commands.ts';
 import { MODE, type ModeRow } from '../../node/proving/modes/miner-modes.ts';
+import { parseMinerList } from '../../node/setup/discovery/miner-list.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { connectControl } from '../control-client.ts';
 import { chosenMiners, isSeveral, type MinersOptions } from '../for-miners.ts';

@@ -3,7 +3,6 @@ import { createReadStream, existsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import { parseMinerList } from '../../../domain/miner-list.ts';
 import { badValue, decodeText } from '../../../domain/values.ts';
 import { parseToml } from '../../base/config/layers.ts';
 import { fileError } from '../../base/home/files.ts';
@@ -13,13 +12,14 @@ import { isWorkerConfig, readDamoclesWorker } from './damocles-worker.ts';
 import type { Findings, Source } from './findings.ts';
 import { type ForeignFile, readForeignToml } from './foreign-file.ts';
 import { readLotusRepo, readStorageFile } from './lotus.ts';
+import { parseMinerList } from './miner-list.ts';
 
 export const STDIN = '-';
 
 const DAMOCLES_FILES = ['sector-manager.cfg', 'ext-prover.cfg'];
 const STORAGE_ENTRIES = ['sealed', 'update', 'sectorstore.json'];
-/** A section or an assignment. `[f01000]` is a list. */
-const TOML_LINE = /^\s*(\[+\s*(?![ft]0\d)[a-z][\w.]*\s*\]|[\w.]+\s*=)/im;
+/** A section or an assignment. `[f01000]` is a list, and `sep=;` starts a CSV file. */
+const TOML_LINE = /^\s*(\[+\s*(?![ft]0\d)[a-z][\w.]*\s*\]|(?!sep=)[\w.]+\s*=)/im;
 
 export interface PathContent {
 	readonly sources: readonly Source[];

@@ -1,0 +1,66 @@
+/** Finds the miners in one line of a list, or in one cell of a table. */
+import { isPosterError, type PosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { badValue, parseList, parseMiner } from '../../../domain/values.ts';
+
+export interface Line {
+	/** Absent if the whole list is one line. */
+	readonly number?: number;
+	readonly text: string;
+}
+
+/** `#1` is part of a name, and `#N/A` or `#REF!` is a spreadsheet's error in place of a miner. */
+export const COMMENT = /(#(?!\d|N\/?[AV]\b|[A-Z/0]+[!?])|(?<!:)\/\/).*/;
+/** A longer item is not quoted in an error, because it could be a secret. */
+const QUOTED_LENGTH = 20;
+/** Also matches a mistyped address, which must be refused and not skipped as a title. */
+const LIKE_ADDRESS = /\b([ft]o?\d\w{2}|[ft]0\d|[a-z]{1,2}0\d{3})/i;
+const MINER_TITLE =
+	/^((storage)?(miner|provider|sp|actor)s?(actor)?(ids?|addr|address(es)?|number|no)?|(矿工|节点|存储提供者)(号|编号|id|地址)?)$/;
+
+/** Replaces full-width characters, and removes quotes and the markup of chats and wikis. */
+export function plainText(text: string): string {
+	return text
+		.replace(/[\uff01-\uff5e]/g, (wide) => wide.normalize('NFKC'))
+		.replace(/\]\(https?:[^)]*\)/g, ']')
+		.replace(/=?"|['“”‘’]|\*\*|(?<!`)`(?!`)/g, '')
+		.trim();
+}
+
+export function isMinerTitle(text: string): boolean {
+	return MINER_TITLE.test(text.toLowerCase().replace(/\(.*\)|[^\p{L}\d]/gu, ''));
+}
+
+export const isComment = (text: string): boolean => text.search(COMMENT) === 0;
+export const isNumber = (text: string): boolean => /^\d+$/.test(text);
+export const hasAddress = (text: string): boolean => LIKE_ADDRESS.test(text);
+
+/** Returns the test that tells a miner from a title. Where miners are written as addresses, a title may have a number. */
+export function hasMiner(texts: readonly string[]): (text: string) => boolean {
+	const number = texts.some(hasAddress) ? /^\W*\d+\w?\W*($|[,;#])/ : /\b\d+\w?\b/;
+	return (text) => hasAddress(text) || number.test(text) || (/^#[A-Z]/.test(text) && !isComment(text));
+}
+
+/** Splits text into items, without a label such as "Miners:" and without remarks in parentheses. */
+export function itemsOf(line: Line, text: string): readonly string[] {
+	if (/^\d{1,3}([,\s]\d{3})+$/.test(text.trim())) {
+		throw refusal(line, `${text.trim()} could be one miner or several; write f01000 or f01000,f01001`);
+	}
+	const bare = text
+		.replace(/^([^:]*):/, (label, name: string) => (isMinerTitle(name) && !hasAddress(name) ? '' : label))
+		.replace(/(?<=\d\s*)\([^()]*\)/g, (remark) => (hasAddress(remark) ? remark : ' '));
+	return parseList(bare, /[\s,;、。[\]{}>&]+|\band\b|\.$/);
+}
+
+export function minerAt(line: Line, item: string): ActorId {
+	try {
+		return parseMiner(item);
+	} catch (error) {
+		if (!isPosterError(error, 'bad-value')) throw error;
+		throw refusal(line, `${error.message}${item.length > QUOTED_LENGTH ? '' : `, not "${item}"`}`);
+	}
+}
+
+export function refusal({ number }: Pick<Line, 'number'>, reason: string): PosterError {
+	return badValue(number === undefined ? reason : `line ${number}: ${reason}`);
+}

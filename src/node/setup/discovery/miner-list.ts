@@ -1,0 +1,59 @@
+/**
+ * Reads a list of miners as people paste it from a spreadsheet, a chat or a wiki. The list is a table if it has a header
+ * of several columns. Text that could be read in two ways is refused.
+ */
+import type { ActorId } from '../../../domain/ids.ts';
+import { badValue } from '../../../domain/values.ts';
+import {
+	COMMENT,
+	hasMiner,
+	isComment,
+	isNumber,
+	itemsOf,
+	type Line,
+	minerAt,
+	plainText,
+	refusal,
+} from './miner-items.ts';
+import { readMinerTable } from './miner-table.ts';
+
+/** Actor ids of miners start here. A smaller number among others is a row number, a count or a group of thousands. */
+const FIRST_MINER = 1000;
+const BULLET = /^[>\s]*([-*+•·–]\s*(\[[ x]\])?\s|•|\d{1,3}([.)]\s|、))/i;
+
+/** Returns each miner once, in the order of the text. Throws `bad-value` with the line and the reason. */
+export function parseMinerList(text: string): readonly ActorId[] {
+	const lines = text.replace(/\p{Cf}/gu, '').split(/\r\n?|[\n\u2028]/);
+	const miners = readMinerTable(lines.join('\n')) ?? readPlainList(lines);
+	if (miners.length === 0) throw badValue('expected a miner address such as "f01000"');
+	return [...new Set(miners)];
+}
+
+function readPlainList(texts: readonly string[]): readonly ActorId[] {
+	const all = texts.map((text, index) => ({ number: index + 1, text: plainText(text) }));
+	const lines = all.filter(({ text }) => /[\p{L}\d]/u.test(text) && !isComment(text) && !text.startsWith('```'));
+	if (all.filter(({ text }) => text !== '').length === 1) return lines.flatMap(({ text }) => readLine({ text }, true));
+	const isMiner = hasMiner(lines.map(({ text }) => text));
+	// The lines before the first miner are titles. Without any miner, the first line explains the refusal.
+	const titles = Math.max(
+		0,
+		lines.findIndex(({ text }) => isMiner(text)),
+	);
+	return lines.slice(titles).flatMap((line, _, rest) => readLine(line, rest.length === 1 && titles === 0));
+}
+
+function readLine(line: Line, isWholeList: boolean): readonly ActorId[] {
+	const text = line.text.replace(BULLET, '').replace(COMMENT, '');
+	const items = itemsOf(line, text);
+	const miners = items.map((item) => minerAt(line, item));
+	const isAlone = items.length === 1;
+	// On several lines, a number beside another item is more likely a column of a table without a header.
+	const unclear = items.find(
+		(item) => isNumber(item) && (Number(item) < FIRST_MINER ? !(isAlone && isWholeList) : !(isAlone || isWholeList)),
+	);
+	if (unclear === undefined) return miners;
+	throw refusal(
+		line,
+		`${unclear} could be a miner or another number; write miners like f01000, or add a header with a column "Miner"`,
+	);
+}

@@ -1,0 +1,152 @@
+/** Reads the miners' column of a table: CSV, TSV, Markdown, wiki markup or aligned columns. */
+import { parse } from 'csv-parse/sync';
+import type { ActorId } from '../../../domain/ids.ts';
+import {
+	COMMENT,
+	hasAddress,
+	hasMiner,
+	isComment,
+	isMinerTitle,
+	isNumber,
+	itemsOf,
+	minerAt,
+	plainText,
+	refusal,
+} from './miner-items.ts';
+
+interface Row {
+	readonly number: number;
+	/** Without the empty cells at the end. */
+	readonly cells: readonly string[];
+	/** The number of all cells. */
+	readonly width: number;
+	/** The row starts like a comment. A quoted cell does not. */
+	readonly isCommented: boolean;
+	/** A quote opens in this row and never closes. */
+	readonly isBroken?: boolean;
+}
+
+interface Table {
+	readonly header: Row;
+	readonly rows: readonly Row[];
+}
+
+const ALIGNED = '  ';
+const DELIMITERS = ['\t', '|', ';', ',', '，', ALIGNED];
+/** Columns of other actors, whose ids look like those of miners. */
+const OTHER_ACTOR = /owner|worker|control|beneficiary|sender|wallet|client|所有者|钱包|受益/i;
+const TOTAL = /^((grand |sub)?totals?|sum|合计|总计):?$/i;
+
+/** Returns undefined if the text is no table. Throws `bad-value`. */
+export function readMinerTable(text: string): readonly ActorId[] | undefined {
+	const tables = DELIMITERS.flatMap((delimiter) => findTable(rowsOf(text, delimiter)) ?? []);
+	const table = tables.find(({ header }) => header.cells.some(isMinerTitle)) ?? tables[0];
+	if (table === undefined) return undefined;
+	const broken = table.rows.find(({ isBroken }) => isBroken);
+	if (broken !== undefined) throw refusal(broken, 'a quote is never closed');
+	const column = minerColumn(table);
+	const hasAddresses = table.rows.some(({ cells }) => hasAddress(cells[column] ?? ''));
+	return table.rows.flatMap((row) => readRow(row, table.header, column, hasAddresses));
+}
+
+/** Leaves out empty rows and the rules between rows. */
+function rowsOf(text: string, delimiter: string): readonly Row[] {
+	const source = delimiter === '|' ? withSingleBars(text) : delimiter === ALIGNED ? withEvenGaps(text) : text;
+	const lines = source.split('\n');
+	const rows: Row[] = [];
+	let next = 1;
+	const rowAt = (number: number, record: readonly string[]): Row => {
+		const cells = record.map(plainText);
+		const isCommented = isComment(lines[number - 1]?.trim() ?? '');
+		const filled = cells.slice(0, cells.findLastIndex((cell) => cell !== '') + 1);
+		return { number, cells: filled, width: cells.length, isCommented };
+	};
+	parse(source, {
+		delimiter,
+		record_delimiter: '\n',
+		ltrim: true,
+		relax_quotes: true,
+		relax_column_count: true,
+		skip_records_with_error: true,
+		on_record: (record: string[], { lines: last }) => {
+			rows.push(rowAt(next, record));
+			next = last + 1;
+			return null;
+		},
+		on_skip: () => void rows.push({ ...rowAt(next, lines[next - 1]?.split(delimiter) ?? []), isBroken: true }),
+	});
+	return rows.filter(({ cells, isBroken }) => isBroken || /[\p{L}\d]/u.test(cells.join('').replace(/^```.*/, '')));
+}
+
+/** Jira doubles the bars of a header. MediaWiki doubles those between cells, and writes `!` in a header. */
+function withSingleBars(text: string): string {
+	const doubled = /^\{\|/m.test(text) ? /^[!|].*/gm : /^\|\|.*\|\|\s*$/gm;
+	return text.replace(doubled, (line) => line.replace(/\|\||!!|^!/g, '|')).replaceAll('│', '|');
+}
+
+function withEvenGaps(text: string): string {
+	return text.replace(/^ +/gm, '').replace(/ {2,}/g, ALIGNED);
+}
+
+/** The header is above the first miner. Rows above the header are titles. */
+function findTable(all: readonly Row[]): Table | undefined {
+	const live = all.filter(({ isCommented }) => !isCommented);
+	const isMiner = hasMiner(live.flatMap(({ cells }) => cells));
+	const first = live.find(({ cells, isBroken }) => isBroken || cells.some(isMiner));
+	const above = all.filter(({ number, cells }) => number < (first?.number ?? 0) && cells.length > 1);
+	const header =
+		above.findLast(({ cells }) => cells.some(isMinerTitle) && !cells.some(isMiner)) ??
+		// A comment, or a sentence that introduces the list, can contain the delimiter too.
+		above.findLast(({ cells, isCommented }) => cells[0] === '#' || !(isCommented || cells.at(-1)?.endsWith(':')));
+	const rows = all.filter(({ number }) => number > (header?.number ?? 0));
+	const hasColumns = rows.some(({ cells, isCommented, isBroken }) => isBroken || (cells.length > 1 && !isCommented));
+	return header && hasColumns ? { header, rows } : undefined;
+}
+
+/** A column of addresses needs no known title. A column of plain numbers does. */
+function minerColumn({ header, rows }: Table): number {
+	const columns = header.cells.map((title, index) => {
+		const cells = rows.map((row) => row.cells[index] ?? '');
+		const hasAddresses = cells.some((cell) => /^\W*[ft]0\d/i.test(cell));
+		return {
+			index,
+			title,
+			isNamed: isMinerTitle(title),
+			hasAddresses,
+			hasNumbers: cells.some((cell) => /^\d/.test(cell)),
+		};
+	});
+	const certain = columns.filter(({ isNamed, hasAddresses }) => isNamed && hasAddresses);
+	const possible = columns.filter(({ title, isNamed, hasAddresses, hasNumbers }) =>
+		isNamed ? hasNumbers : hasAddresses && !OTHER_ACTOR.test(title),
+	);
+	const named = columns.filter(({ isNamed }) => isNamed);
+	const [found, other] = [certain, possible, named].find((some) => some.length > 0) ?? [];
+	if (found === undefined) throw refusal(header, 'no column holds the miners; give their column the title "Miner"');
+	if (other === undefined) return found.index;
+	throw refusal(
+		header,
+		`columns ${found.index + 1} and ${other.index + 1} could both hold the miners; delete one of them`,
+	);
+}
+
+function readRow(row: Row, header: Row, column: number, hasAddresses: boolean): readonly ActorId[] {
+	const { cells } = row;
+	const line = { number: row.number, text: cells[column] ?? '' };
+	const isTotal = cells.some((cell) => TOTAL.test(cell)) && !cells.some(hasAddress);
+	if (isTotal || cells.join() === header.cells.join()) return [];
+	if (row.isCommented) {
+		if (column === 0 || !(hasAddress(line.text) || isNumber(line.text))) return [];
+		throw refusal(row, 'this could be a comment or a row; delete the line, or put its first cell in quotes');
+	}
+	// An unquoted delimiter or a missing cell moves another value into the column. Only an address is safe from that.
+	const extra = cells.slice(header.cells.length);
+	if (extra.some(hasAddress) || (!hasAddresses && row.width !== header.width)) {
+		throw refusal(row, `the cells do not match the header in line ${header.number}; check the separators and quotes`);
+	}
+	const items = itemsOf(line, line.text.replace(COMMENT, ''));
+	if (items.length === 0) throw refusal(row, `column ${column + 1} has no miner; add it, or delete the line`);
+	const number = hasAddresses ? items.find(isNumber) : undefined;
+	if (number !== undefined) throw refusal(row, `${number} is among addresses; if it is a miner, write f0${number}`);
+	return items.map((item) => minerAt(line, item));
+}
