@@ -79,6 +79,13 @@ test('a machine gets exactly the invited roles and the settings of the mesh', as
 	assert.ok(config.winning);
 });
 
+test('a note names each flag that the invitation overrules', async () => {
+	const flags = { site: 'oslo', network: 'mainnet', gpus: 'all', storage: [root] };
+	const { notes } = await joinAs('overruled', await invite('overruled', 'storage'), flags);
+	for (const flag of ['--site oslo', '--network mainnet', '--gpus'])
+		assert.match(notes.join(), RegExp(`${flag} is not taken`));
+});
+
 test('of two machines that race for one invitation, one is admitted, and other joins are not lost', async () => {
 	const [ticket, other] = [await invite('race', 'prover'), await invite('other', 'prover')];
 	const results = await Promise.allSettled([

@@ -78,6 +78,7 @@ export async function joinMesh(options: JoinOptions, fileOrText: string, signal:
 	if (options.name !== undefined || options.roles !== undefined) {
 		throw usageError('this invitation fixes the name and the roles', 'Omit --name and --roles.');
 	}
+	if (isUnused) survey.findings.notes.push('--gpus is not taken, because the invitation has no prover role.');
 	if (invitation.roles.includes('storage')) await surveyMiner(survey);
 	return joinAtOnce(options, invitation, survey, signal);
 }
@@ -165,7 +166,10 @@ async function joinAtOnce(
 	const identity = await pendingIdentity(paths);
 	const welcome = await redeem(ticket, { identity, slots, bootstrap, clock: createClock(), signal });
 	const { roster } = welcome.roster;
-	const { id, name, roles } = ownEntry(roster, identity.id);
+	const { id, name, roles, site } = ownEntry(roster, identity.id);
+	// The flag's default cannot be told from a typed value.
+	if (![undefined, 'main', site].includes(options.site))
+		survey.findings.notes.push(`--site ${options.site} is not taken, because the invitation names the site ${site}.`);
 	const draft = await draftMember(survey, paths, welcome, { id, roles: drafted, sources: trial.config.proofs.sources });
 	const { chosen, notes } =
 		options.config === undefined ? await writeConfig(paths.config, draft, roster, survey) : { chosen: [], notes: [] };
@@ -237,7 +241,9 @@ function flagRoles({ fullNode, storage, gpus, slots, wallet }: JoinOptions): Rol
 	return Object.entries(flags).flatMap(([role, flag]) => (flag === undefined ? [] : [role as Role]));
 }
 
-function addRoster({ findings }: Survey, { network, miners }: Roster): void {
+function addRoster({ flags, findings }: Survey, { network, miners }: Roster): void {
+	if ((flags.network ?? network) !== network)
+		findings.notes.push(`--network ${flags.network} is not taken, because the mesh is on ${network}.`);
 	findings.override({ origin: 'the mesh', network, miners: miners.map(({ miner }) => miner) });
 }
 

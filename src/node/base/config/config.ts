@@ -8,7 +8,7 @@ import { limits } from '../../../domain/limits.ts';
 import { isPublicNetwork } from '../../../domain/network.ts';
 import { mounts } from '../../../mounts/index.ts';
 import { endpointsFromEnv, fromEnv } from './environment.ts';
-import { PUBLIC_GATEWAY } from './fields.ts';
+import { PUBLIC_GATEWAYS } from './fields.ts';
 import { defaultMessage, explainIssues, redact } from './issues.ts';
 import { overlay, parseLayer, readLayer, withBases, withoutDisabled } from './layers.ts';
 import type { Table } from './normalize.ts';
@@ -105,7 +105,7 @@ function validate(table: Table, file: string, origin: string): Config {
 		proofs: {
 			...parsed.proofs,
 			params: parsed.proofs.params ?? resolve(folder, defaultParams(process.env)),
-			sources: parsed.proofs.sources.map((source) => (source === PUBLIC_GATEWAY ? defaultGateway() : source)),
+			sources: withOwnGateway(parsed.proofs.sources),
 		},
 	};
 	const problems = [...crossSectionProblems(config), ...adapterProblems(config)];
@@ -114,8 +114,9 @@ function validate(table: Table, file: string, origin: string): Config {
 }
 
 /** Only downloads use the variable, so a wrong value fails there and does not stop the node. */
-function defaultGateway(): string {
-	return fromEnv(process.env, 'IPFS_GATEWAY', String) ?? PUBLIC_GATEWAY;
+function withOwnGateway(sources: readonly string[]): string[] {
+	const own = fromEnv(process.env, 'IPFS_GATEWAY', String);
+	return [...new Set(sources.map((source) => (PUBLIC_GATEWAYS.includes(source) ? (own ?? source) : source)))];
 }
 
 /** The other full nodes of FULLNODE_API_INFO come before the configured fallbacks. */

@@ -100,7 +100,11 @@ export const address = parsed(parsePeerAddress).pipe(z.string().max(limits.multi
 export const listenAddress = parsed(parseListenAddress).pipe(z.string().max(limits.multiaddrChars));
 export const path = checked(parsePath);
 export const wallet = checked(parseWallet).transform(parseWallet);
-export const PUBLIC_GATEWAY = 'https://proofs.filecoin.io/ipfs/';
+/** The default gateways of Lotus (go-paramfetch) and of Curio (`lib/fastparamfetch`). Either can be down. */
+export const PUBLIC_GATEWAYS: readonly string[] = [
+	'https://proofs.filecoin.io/ipfs/',
+	'https://pub-08ae819c828244bdbe5f615fd8c5e144.r2.dev/ipfs/',
+];
 export const parameterSource = checked(parseParameterSource).transform(parseParameterSource);
 
 /** True if the text of this unwrapped field names a file or directory. The loader makes it absolute. */

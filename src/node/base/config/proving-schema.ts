@@ -12,7 +12,7 @@ import {
 	MIB,
 	miner,
 	optionDocs,
-	PUBLIC_GATEWAY,
+	PUBLIC_GATEWAYS,
 	parameterSource,
 	parsed,
 	path,
@@ -187,13 +187,18 @@ export const proofs = z
 				'A node only reads it, so it can be shared with Lotus or Curio. Every node needs the verifying keys. Only provers need the parameters.',
 			example: '"/var/tmp/filecoin-proof-parameters"',
 		}),
-		sources: z.array(parameterSource).min(1).max(limits.paramsSources).default([PUBLIC_GATEWAY]).register(optionDocs, {
-			what: 'Sources that `poster-node params fetch` tries, in order. IPFS_GATEWAY replaces the public gateway, and HTTPS_PROXY applies.',
-			unit: 'IPFS gateway URLs, directories, or "mesh" for the connected provers',
-			trade:
-				'A local copy is faster. For `params fetch`, "mesh" needs a running node. Every file is checked against its published digest.',
-			example: '["/mnt/share/filecoin-proof-parameters", "https://proofs.filecoin.io/ipfs/"]',
-		}),
+		sources: z
+			.array(parameterSource)
+			.min(1)
+			.max(limits.paramsSources)
+			.default([...PUBLIC_GATEWAYS])
+			.register(optionDocs, {
+				what: 'Sources that `poster-node params fetch` tries, in order. The defaults are the public gateways of Lotus and Curio. IPFS_GATEWAY replaces both, and HTTPS_PROXY applies.',
+				unit: 'IPFS gateway URLs, directories, or "mesh" for the connected provers',
+				trade:
+					'A local copy is faster. For `params fetch`, "mesh" needs a running node. Every file is checked against its published digest.',
+				example: '["/mnt/share/filecoin-proof-parameters", "https://proofs.filecoin.io/ipfs/"]',
+			}),
 		sector_sizes: z.array(parsed(parseSectorSize)).min(1).max(5).optional().register(optionDocs, {
 			what: 'Sector sizes to fetch parameters for.',
 			unit: 'sector sizes (default: 32GiB)',

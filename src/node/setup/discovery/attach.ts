@@ -1,5 +1,6 @@
 /** What `init --attach` adds to the config, and what the operator then changes in the other system. */
 import { existsSync } from 'node:fs';
+import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import type { Caller } from '../../../compat/adapter-list.ts';
@@ -73,12 +74,15 @@ async function lotus(findings: Findings): Promise<Attachment> {
 	};
 }
 
+/** The costs are those of `TypeDetails` in Curio's `tasks/window` and `tasks/winning`. Neither task can be preempted. */
 function curio(): Attachment {
+	const fullAt = Math.min(availableParallelism(), Math.floor(totalmem() / 2 ** 30), limits.curioWindowCalls);
 	return {
 		sections: { curio: { listen: CURIO_ADDRESS } },
 		steps: [
-			`Save this as poster.toml, and run \`curio config set poster.toml\`:\n[Cuzk]\nAddress = "${CURIO_ADDRESS}"\nMaxPending = ${limits.curioWindowCalls}\nProveTimeout = "30m"`,
-			'Add poster to the --layers of Curio on this machine, and restart Curio. Keep the layer off machines that seal: the mesh refuses PoRep and SnapDeals, and Curio has no local fallback.',
+			`With Curio v1.28.1 or later, save this as poster.toml, and run \`curio config set poster.toml\`:\n[Cuzk]\nAddress = "${CURIO_ADDRESS}"\nMaxPending = ${limits.curioWindowCalls}\nProveTimeout = "30m"`,
+			'Add poster to the layers of Curio on this machine, and restart Curio. Its packaged service takes them from CURIO_LAYERS in /etc/curio.env, and `curio run` from --layers. Keep the layer off machines that seal: the mesh refuses PoRep and SnapDeals, and Curio has no local fallback.',
+			`Curio reserves 1 CPU thread and 1 GiB for each open partition, and needs the same to start a block. If ${fullAt} partitions can be open at once on this machine, or fewer with little free memory, run WinningPoSt on another Curio machine. See docs/adapters.md#room-for-blocks.`,
 		],
 	};
 }

@@ -1,5 +1,7 @@
 /** Collects what the given files, the environment and the usual repos say about this machine. */
+import { minerAddress } from '../../../codec/address.ts';
 import type { Caller } from '../../../compat/adapter-list.ts';
+import { minersText } from '../../../domain/miner-list.ts';
 import type { Role } from '../../../domain/roster.ts';
 import { endpointsFromEnv, fromEnv } from '../../base/config/environment.ts';
 import { expandPath } from '../../base/config/paths.ts';
@@ -38,6 +40,13 @@ export async function addSources(
 	const needsStorage = findings.get('storage') === undefined && (roles?.includes('storage') ?? true);
 	const needsMiners = findings.get('miners') === undefined && join === undefined;
 	const given = await addFleet(findings, from, { env, needsMiners });
+	const taken = findings.get('miners') ?? [];
+	const skipped = new Set(given.flatMap(({ miners = [] }) => miners).filter((miner) => !taken.includes(miner)));
+	if (!needsMiners && skipped.size > 0) {
+		findings.notes.push(
+			`Skipped ${minersText([...skipped].map(minerAddress))} of --from, because the miners come from ${findings.origin('miners')}. To add miners, run \`poster-node roster miner import\`.`,
+		);
+	}
 	if (needsStorage) findings.requireReadable(STORAGE_ADVICE);
 	const system = attach ?? (given.some(({ kind }) => kind === 'curio') ? 'curio' : undefined);
 	// The machine's default miner may not be the one that --from names. A Curio layer lacks the repo's storage paths.

@@ -60,7 +60,13 @@ test('a malformed proxy is named without its value', async (t) => {
 	await assert.rejects(download('https://gateway.invalid/'), { message: /^HTTPS_PROXY is not a URL(?!.*s3cret)/ });
 });
 
-test('IPFS_GATEWAY replaces the public gateway and no other source', (t) => {
+test('the default sources are on two hosts', (t) => {
+	setEnv(t, { IPFS_GATEWAY: '' });
+	const hosts = parseConfig('', '/config.toml').proofs.sources.map((source) => new URL(source).host);
+	assert.equal(new Set(hosts).size, 2);
+});
+
+test('IPFS_GATEWAY replaces the public gateways and no other source', (t) => {
 	setEnv(t, { IPFS_GATEWAY: 'https://mirror.invalid/ipfs/' });
 	const sources = (text) => parseConfig(text, '/config.toml').proofs.sources;
 	assert.deepEqual(sources(''), ['https://mirror.invalid/ipfs/']);

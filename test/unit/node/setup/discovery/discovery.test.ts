@@ -299,6 +299,7 @@ test('init --attach sets up the adapter, the sectors, WinningPoSt and watch mode
 	);
 	assert.equal(lotusWorkerMiners({ current: lotus.config, follow() {} })[0].token, TOKEN);
 	assert.ok(curio.steps[0].includes(`Address = "${curio.config.curio.listen}"`));
+	assert.match(curio.steps.join(), /v1\.28\.1.*CURIO_LAYERS in \/etc\/curio\.env.*If \d+ partitions can be open/s);
 	assert.ok(extProver.steps[0].includes(`"winning_post", "--home", "${extProver.home}"`));
 });
 

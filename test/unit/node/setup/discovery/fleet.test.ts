@@ -74,6 +74,12 @@ test('several lotus-miner repos and a list add up', async () => {
 	assert.match(notes, /MaxWindowPoStGasFee \(10\) is not taken/);
 });
 
+test('a note names the miners of --from that --miner overrules', async () => {
+	const flags = { miner: [5000], from: [at('list.txt')] };
+	const { findings } = await surveyMachine(flags, NOTHING_TO_DISCOVER, at('config.toml'));
+	assert.match(findings.notes.join(), /Skipped f05001 and f05002 of --from/);
+});
+
 test('storage paths name the miners only if nothing else does', async () => {
 	assert.deepEqual((await read('a', 'b')).get('miners'), [1001, 1002]);
 	assert.deepEqual((await read('curio/storage.json')).get('miners'), [1001]);
