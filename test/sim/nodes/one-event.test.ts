@@ -149,3 +149,20 @@ test('a failed WinningPoSt is notified without a chain node', async () => {
 	await assert.rejects(world.machine('node').post('/winning-post', request), { code: 'winning-no-holder' });
 	await world.until('the block is notified', () => world.notifications.some(({ code }) => code === 'block-lost'));
 });
+
+test('a hung mount that no prover reads is notified once', async () => {
+	using world = await startHealthy([CHAIN, storage('disks'), PROVER], { epochMs: 6000 });
+	await inject(world, 'prover-storage-firewall prover disks');
+	await expectNext(world, 'critical storage-unreachable');
+	await inject(world, 'mount-hangs /disks/1000');
+	await expectNext(world, 'critical storage-unavailable');
+});
+
+test('the late rehearsal of a slot that is out of service is no new event', async () => {
+	const config = { rehearsal: { proof_interval_epochs: 6 } };
+	using world = await startHealthy([CHAIN, storage('disks'), { ...PROVER, slots: 2, config }], { epochMs: 6000 });
+	const repair = await inject(world, 'prover-out-of-memory prover');
+	await expectNext(world, 'critical slot-out-of-service');
+	await expectNone(world, 25);
+	await repair();
+});

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { withoutPeer } from '../../../src/node/base/membership/roster-changes.ts';
 import { loadRoster, saveRoster } from '../../../src/node/base/membership/roster-file.ts';
+import { range } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
 import {
 	CHAIN,
@@ -207,4 +208,15 @@ test('a mesh that has no adapter and sends nothing is never safe', async () => {
 		assert.equal(await world.find(async () => (await statesOf(world)).includes('safe'), NOTICE_EPOCHS), undefined);
 		assert.partialDeepStrictEqual(await world.verdicts(), [{ cause }]);
 	}
+});
+
+test('the remaining copy is checked again when its mirror is lost', async () => {
+	const sectors = range(200);
+	const mirror = (name: string) => ({ ...storage(name), disks: { [`/${name}`]: { 1000: sectors } } });
+	const miners = [{ id: 1000, deadlines: { 2: sectors } }];
+	using world = await startHealthy([CHAIN, mirror('a'), mirror('b'), PROVER], { miners, epochMs: 6000 });
+	await world.epochs(8);
+	world.machine('a').disks[0].write(1000, [150], 'corrupt');
+	await inject(world, 'disk-unmounted /b');
+	await world.until('at risk', async () => (await statesOf(world)).join() === 'at-risk', 20);
 });

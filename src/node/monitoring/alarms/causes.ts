@@ -93,7 +93,7 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 	},
 
 	/** A slot can report its failure, and be notified, before the rehearsal does. */
-	(pair) => brokenBy(pair.cause) === 'slot' && pair.isTogether && pair.gapMs > 0 && sameComponent(pair),
+	(pair) => brokenBy(pair.cause) === 'slot' && pair.gapMs > 0 && sameComponent(pair),
 ];
 
 function sameComponent(pair: Pair): boolean {

@@ -218,7 +218,8 @@ export class DiskSource implements VanillaSource {
 		disk.scannedMs ??= now;
 		const isPlain = outage !== 'hung' || now - (disk.noticedMs ?? now) >= STUCK_MS;
 		if (isPlain) return withCause({ path, kind: 'unavailable', reason: path + OUTAGES[outage] });
-		return now - disk.scannedMs < HUNG_MS ? undefined : { path, kind: 'slow', reason: `${path} is listed slowly` };
+		if (now - disk.scannedMs < HUNG_MS) return undefined;
+		return withCause({ path, kind: 'slow', reason: `a scan takes more than ${HUNG_MS / 1000} s` });
 	}
 
 	/** A path with an outage keeps its last known sectors. */

@@ -45,6 +45,10 @@ export class LocalMiners {
 		return this.follows(miner) ? this.#watches.get(miner)?.report : undefined;
 	}
 
+	doubtEpoch(miner: ActorId): number {
+		return this.#watches.get(miner)?.doubtEpoch ?? -1;
+	}
+
 	async answer(miner: ActorId, fresh: boolean): Promise<MinerAnswer> {
 		const { summary, alarms } = await (fresh ? this.#readNow(miner) : this.#latest(miner));
 		return { summary, epochMs: this.#ports.members.epochMs(), alarms: [...alarms, ...this.fullNodeAlarms()] };

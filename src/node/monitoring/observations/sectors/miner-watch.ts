@@ -33,9 +33,16 @@ export interface MinerReport {
 	readonly alarms: readonly ReportedAlarm[];
 }
 
+const sparesIn = ({ live, oneHolder, noHolder }: MinerSummary): number => live - oneHolder - noHolder;
+
 export class MinerWatch {
 	readonly copies = new Copies();
 	report: MinerReport | undefined;
+	/**
+	 * The last epoch in which sectors lost their spare copy, or a path's listing stalled. Only a read shows whether the
+	 * remaining copy is whole, and whether the path hangs.
+	 */
+	doubtEpoch = -1;
 	readonly #ports: WatchPorts;
 	readonly #reader: MinerReader;
 	readonly #lock = new Semaphore(1);
@@ -75,6 +82,8 @@ export class MinerWatch {
 			const precheck = cursors.coverage(state);
 			const extras = { ...(precheck && { precheck }), ...(await this.#power(state, changed)) };
 			const summary = summarize(state, { ...this.#coverage, paths }, extras);
+			const hasStalled = this.#listingSince === undefined && this.copies.inventories.some(({ isListing }) => isListing);
+			if (hasStalled || sparesIn(summary) < sparesIn(this.report?.summary ?? summary)) this.doubtEpoch = head.height;
 			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage) };
 			return this.report;
 		} finally {

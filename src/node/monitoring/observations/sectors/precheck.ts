@@ -17,6 +17,8 @@ import { PRECHECKS } from './wire.ts';
 const MINUTE_MS = 60_000;
 /** A batch holds this share of a minute's sectors, so that the disks see no bursts. */
 const BATCHES_PER_MINUTE = 10;
+/** This many coming deadlines are checked again when their last check is in doubt. */
+const DOUBTED_DEADLINES = 2;
 
 interface Due {
 	readonly state: MinerState;
@@ -29,6 +31,8 @@ export interface PrecheckOptions {
 	readonly health: Pick<Health, 'state' | 'check'>;
 	readonly sectorsPerMinute: () => number;
 	readonly isFollowing: () => boolean;
+	/** See `MinerWatch.doubtEpoch`. */
+	readonly doubtEpoch: (miner: ActorId) => number;
 	readonly inTurn: InTurn;
 }
 
@@ -87,12 +91,15 @@ export class Precheck {
 	#due(state: MinerState, minAge: number): readonly Due[] {
 		const cursors = this.#ports.cursors.of(state.miner);
 		const [epoch, lead] = [state.head.height, limits.precheckLeadEpochs];
-		return state.deadlines.flatMap((deadline) => {
+		const coming = state.deadlines
+			.filter((deadline) => liveSectors(deadline) > 0 && deadline.challenge > epoch)
+			.sort((a, b) => a.challenge - b.challenge);
+		return coming.flatMap((deadline, position) => {
 			const [sectors, left] = [liveSectors(deadline), deadline.challenge - epoch];
-			if (sectors === 0 || left <= 0) return [];
 			const pass = cursors.get(deadline.index)?.pass;
 			const age = pass?.whole ? epoch - pass.at : Number.POSITIVE_INFINITY;
-			if (left <= lead && age + left > lead) return [{ state, deadline, rank: left }];
+			const isDoubted = position < DOUBTED_DEADLINES && (pass?.at ?? 0) < this.#options.doubtEpoch(state.miner);
+			if (isDoubted || (left <= lead && age + left > lead)) return [{ state, deadline, rank: left }];
 			if (age < Math.max(minAge, sectors * limits.precheckEpochsPerSector)) return [];
 			return [{ state, deadline, rank: lead + 1 + (pass?.whole === false ? 0 : 1 + 1 / age) }];
 		});

@@ -71,6 +71,7 @@ export function startHealth(
 			health,
 			sectorsPerMinute: () => settings.current.precheck.sectorsPerMinute,
 			isFollowing: () => core.hasRole('chain') && local.fullNode.isHealthy,
+			doubtEpoch: (miner) => local.doubtEpoch(miner),
 			inTurn: (key, ids) => directory.inTurn(key, ids),
 		});
 	/** A poll is skipped while it is still running, so a hung disk or full node delays only its own poll. */

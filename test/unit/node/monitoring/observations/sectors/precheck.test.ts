@@ -47,6 +47,7 @@ function setup(ids = [MINER]) {
 					},
 				},
 				sectorsPerMinute: () => sectorsPerMinute,
+				doubtEpoch: () => -1,
 				isFollowing: () => miners.inputs.height < end,
 				inTurn: (_key, all) => all,
 			},
@@ -121,7 +122,7 @@ test('pre-checks take the nearest deadline first, keep to the rate, and run on o
 			ask: async (peer, _query, miner) => answers.get(peer)(miner),
 		};
 		const inTurn = (_key, ids) => ids.toSorted();
-		const options = { health, sectorsPerMinute: () => rate, isFollowing: () => true, inTurn };
+		const options = { health, sectorsPerMinute: () => rate, isFollowing: () => true, doubtEpoch: () => -1, inTurn };
 		return new Precheck({ queries, members, clock, cursors: cursorsOf(self), signal }, options);
 	};
 	await on('a', 'b', 0).run();
