@@ -1,4 +1,5 @@
 /** Shares this node's alarms with every member, and merges theirs into one list of incidents. */
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { ALARMS, type Alarm, rowOf } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -13,6 +14,9 @@ import type { Delays } from './delays.ts';
 import { incidentsOf, keepStarts } from './describe.ts';
 import { brokenBy, endingOf } from './faults.ts';
 import { fairShare, type Incident, incidentSchema, mergeIncidents } from './incident.ts';
+
+/** The texts of unchanged alarms are reused for this long. They also depend on the members' names and setups. */
+const TEXTS_MS = 5_000;
 
 const reportSchema = z.object({
 	/** The node started recently, so its checks may not have raised every alarm again. */
@@ -93,6 +97,7 @@ export class MeshAlarms {
 	readonly #startedMs: number;
 	readonly #absence = new Absence();
 	#own: readonly Incident[] = [];
+	#described: { readonly alarms: readonly Alarm[]; readonly untilMs: number } = { alarms: [], untilMs: 0 };
 	#published = { key: '', atMs: 0 };
 
 	constructor(options: MeshAlarmsOptions) {
@@ -115,7 +120,10 @@ export class MeshAlarms {
 			[...ids].flatMap((id) => members.get(id) ?? []).map((peer) => memberDown(peer, self, roster, away));
 		const observed = observation.alarms.filter(({ code }) => ALARMS[code].source !== 'verdict');
 		const alarms = [...observed, ...isolated(self, absences, roster, delays.downMs), ...outages(down)];
-		this.#own = mergeIncidents(keepStarts(describe(alarms), this.#own));
+		if (clock.now() >= this.#described.untilMs || !isDeepStrictEqual(alarms, this.#described.alarms)) {
+			this.#own = mergeIncidents(keepStarts(describe(alarms), this.#own));
+			this.#described = { alarms, untilMs: clock.now() + TEXTS_MS };
+		}
 		const uptimeMs = clock.now() - this.#startedMs;
 		const missed = [...absences].flatMap(([id, ms]) => (ms >= delays.downMs / 2 ? id : []));
 		const absent = delays.downMs < limits.memberDownMs && { absent: missed };
