@@ -117,6 +117,7 @@ export function localMiners(deadlines: Record<number, readonly PartitionState[]>
 		// `Inventory` compares each member with that of the last poll.
 		storage: () => holders.map((one) => ({ ...one })),
 		lotusPaths: () => inputs.lotusPaths,
+		unindexed: () => ({ sectors: Bitfield.empty, paths: [] }),
 		mode: () => inputs.mode,
 		epochMs: () => EPOCH_MS,
 	};

@@ -74,6 +74,8 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 		members,
 		miners,
 		modeOf: () => 'active',
+		hasSender: () => true,
+		lotusOf: () => undefined,
 		incidents: [],
 		summaries,
 		gatherMs: 0,

@@ -34,7 +34,7 @@ test('watch mode proves only requests, and reports what the other system fails t
 		await pushPost(world, MINER, 1);
 		await world.epochs(2);
 		await world.skipTo(close - 20);
-		assert.match(await raised('deadline-at-risk'), /has answered Curio, but the proof has not landed/);
+		assert.match(await raised('deadline-at-risk'), /Curio has not requested partition 1/);
 		await world.skipTo(close + 10);
 		await raised('deadline-missed');
 		await world.until('the history', async () => {

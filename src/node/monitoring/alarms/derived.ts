@@ -47,7 +47,14 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 		all.push({
 			code: 'deadline-at-risk',
 			subject: work,
-			facts: { miner: minerAddress(miner), deadline, partition, reason, ...late },
+			facts: {
+				miner: minerAddress(miner),
+				deadline,
+				partition,
+				reason,
+				...late,
+				...(isCovered && { severity: 'warning' }),
+			},
 		});
 	}
 	return all;

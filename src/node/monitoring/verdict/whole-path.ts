@@ -84,20 +84,19 @@ function prover(path: MinerPath, member: Member, countsReserves: boolean, counts
 	const names = new Set([...path.rehearsedSlots(member), ...inService.map(({ name = '' }) => name)]);
 	// A slot that is out of service is in neither list if the member does not rehearse.
 	const slot = anyOf([...names].filter(isCounted).map((name) => path.slot(member, name)));
-	const fetching = reads(path, member, countsCaller ? path.supply(member) : undefined);
+	const fetching = reads(path, member, countsCaller);
 	return allOf(own, slot ?? failedBy(path.faults('slot', member)) ?? path.slot(member, ''), fetching);
 }
 
-/** Undefined if no storage node of the mesh serves a sector. `sectors` judges whether one should. `supply` replaces a broken link. */
-function reads(path: MinerPath, prover: Member, supply: Check | undefined): Check | undefined {
+/** Undefined if no storage node of the mesh serves a sector. `sectors` judges whether one should. */
+function reads(path: MinerPath, prover: Member, countsCaller: boolean): Check | undefined {
 	if (path.summary !== undefined && areHoldersWithheld(path.summary)) {
 		const reason = `The chain node does not tell this member who holds the sectors of ${path.address}.`;
 		return unknown('earlier-release', reason, 'Ask a member that works for the miner, or upgrade the chain nodes.');
 	}
-	const links = path.links(prover).map(({ holder, check }) => {
+	const links = path.links(prover, countsCaller).map(({ holder, check }) => {
 		const [serving] = path.parts(holder, 'storage');
-		const isCut = check.state === 'failed' && check.incidents.every(({ component }) => component === 'link');
-		return { holder, check: serving.state === 'passed' ? (isCut && supply) || check : serving };
+		return { holder, check: serving.state === 'passed' ? check : serving };
 	});
 	const lost = path.sectorsLostWith(links.filter(({ check }) => check.state !== 'passed').map(({ holder }) => holder));
 	const working = links.filter(({ check }) => check.state === 'passed');
@@ -129,8 +128,10 @@ function callers(path: MinerPath): readonly Check[] {
 				: 'lotus-miner cannot use the mesh. If DisableBuiltinWindowPoSt is set, it proves nothing. No member can read its config.';
 		return needsWindow ? unknown('no-adapter', reason, 'Run `poster-node alerts` for the cause.') : [];
 	});
+	// Release 0.6 only warns of a lotus-miner that requests nothing.
 	const silent = path.incidents.find((incident) => incident.component === 'caller');
-	if (silent !== undefined) checks.push(unknown('no-adapter', silent.detail, silent.fix));
+	if (silent !== undefined && !isSubmitting(situation, path.miner))
+		checks.push(unknown('no-adapter', silent.detail, silent.fix));
 	// Members before release 0.6 do not list their adapters.
 	const unlisted = situation.members.filter(({ profile }) => profile?.adapters === undefined);
 	const faults = unlisted.flatMap((member) => path.faults('adapter', member));

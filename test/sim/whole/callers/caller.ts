@@ -94,6 +94,11 @@ export abstract class Caller implements Process {
 		this.begun.clear();
 	}
 
+	/** Does what deleting Curio's row of the partition does. */
+	askAgain(miner: number, open: number, partition: number): void {
+		this.begun.delete(`${miner}/${open}/${partition}`);
+	}
+
 	canRead(miner: number, sector: number): boolean {
 		const { machines, running, web, network } = this.world;
 		const holders = machines.filter(

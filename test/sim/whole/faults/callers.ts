@@ -32,7 +32,7 @@ function onCaller(inject: (caller: Caller) => Repair | Promise<Repair>, ...kinds
 
 const inDeadline = (
 	inject: (caller: Caller) => Repair | Promise<Repair>,
-	has = (_: MinerLayout) => true,
+	has: (miner: MinerLayout) => boolean = () => true,
 ): FaultKind => ({
 	places: (layout) =>
 		followed(layout)

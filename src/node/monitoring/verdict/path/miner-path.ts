@@ -124,15 +124,20 @@ export class MinerPath {
 		return this.#outcomes(member, 'proof').map(({ target }) => target);
 	}
 
-	/** The prover's link to each storage node that holds sectors. Without the chain's list, that may be any. */
-	links(prover: Member): readonly { readonly holder: Member; readonly check: Check }[] {
+	/**
+	 * The prover's link to each storage node that holds sectors. Without the chain's list, that may be any. A caller that
+	 * supplies the vanilla proofs replaces a broken link.
+	 */
+	links(prover: Member, countsCaller = true): readonly { readonly holder: Member; readonly check: Check }[] {
 		const outcomes = this.#outcomes(prover, 'storage');
 		const names = this.summary && holdersOf(this.summary);
 		const holders = names ? this.situation.members.filter(({ name }) => names.includes(name)) : this.members('storage');
 		return holders.map((holder) => {
 			const { passed = null, wallMs = 0, validMs = 0 } = outcomes.find(({ target }) => target === holder.id) ?? {};
 			const outcome = { step: 'storage', target: holder.name, passed, wallMs, validMs };
-			return { holder, check: failedBy(this.#cut(prover, holder)) ?? this.#judge(prover, outcome) };
+			const cut = failedBy(this.#cut(prover, holder));
+			const supply = cut && countsCaller ? this.#supply(prover) : undefined;
+			return { holder, check: supply ?? cut ?? this.#judge(prover, outcome) };
 		});
 	}
 
@@ -203,7 +208,7 @@ export class MinerPath {
 	}
 
 	/** Passes if the prover gets the vanilla proofs through an adapter: Curio sends them, and lotus-miner reads them on demand. */
-	supply(prover: Member): Check | undefined {
+	#supply(prover: Member): Check | undefined {
 		const suppliers = [...this.#suppliers('curio'), ...this.#suppliers('lotus')];
 		const isReached = suppliers.length > 0 && suppliers.every((one) => this.#cut(prover, one).length === 0);
 		return isReached ? anyOf(suppliers.map((one) => this.presence(one))) : undefined;

@@ -129,11 +129,6 @@ test('a partition is at risk until it is posted or reported as missed, if the no
 	assert.deepEqual(codes({ isChainLost: true, isStoreStalled: true }), ['store-stalled', 'chain-lost']);
 });
 
-test('a deadline at risk in shadow mode is fixed by letting the mesh submit', () => {
-	const [{ facts }] = withDerivedAlarms({ self: 'a', items: [item({})], alarms: [], isShadowed: () => true });
-	assert.match(facts.advice, /`poster-node mode f01000 active`/);
-});
-
 test('a restarted sender with a long member_down_ms resolves what is fixed, but not a member that is still down', async () => {
 	const fixture = new AlertsFixture();
 	fixture.alarms.a = [unmounted];

@@ -301,7 +301,7 @@ test('a few faulty sectors hide neither the cause nor the stakes of a fault that
 	}
 });
 
-test('a lotus-miner that requests nothing leaves the verdict unknown', () => {
+test('the warning of release 0.6 about a silent lotus-miner leaves the verdict unknown', () => {
 	const mesh = meshOf();
 	mesh.state.modeOf = () => 'watch';
 	attach(mesh, 'a', 'lotus');
@@ -371,7 +371,7 @@ test('shadow mode needs no submitter, and a mesh without a chain node needs its 
 	assert.equal(mesh.verdict().state, 'safe');
 	Object.assign(mesh.state, { epoch: -1, summaries: [], members: mesh.state.members.slice(1) });
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause: 'no-adapter' });
-	attach(mesh, 'a', 'curio');
+	attach(mesh, 'a', 'damocles');
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'safe', evidenceAgeMs: MINUTE, requestsOnly: true });
 	cutOff(mesh, 'a', 'store');
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', powerBytes: null, leftMs: null });

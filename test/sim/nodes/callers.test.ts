@@ -1,0 +1,243 @@
+/** The other system is part of a watched miner's path. Each test breaks it, and reads what the operator is told. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { LotusMiner } from '../whole/callers/lotus.ts';
+import type { Layout, MachineLayout } from '../whole/layout.ts';
+import { World } from '../whole/world.ts';
+import { incidentsOf, windowRequest } from './deadline-steps.ts';
+import {
+	complete,
+	DUE,
+	expectNext,
+	expectNone,
+	inject,
+	layoutOf,
+	SECTORS,
+	startHealthy,
+	statesOf,
+	storage,
+} from './monitored.ts';
+
+const FIL = 10n ** 18n;
+const ONE: MachineLayout = { ...complete('one'), roles: ['chain', 'storage', 'prover'], hasAdapter: true };
+const MINER = { id: 1000, mode: 'watch', deadlines: { [DUE]: SECTORS }, partitionSectors: 2 } as const;
+
+const watching = (caller: Layout['caller'], more: Partial<Layout> = {}, machines = [ONE]): Promise<World> =>
+	startHealthy(machines, { caller, miners: [MINER], epochMs: 3000, ...more });
+
+const lotusOf = (world: World): LotusMiner => world.callers[0] as LotusMiner;
+const dueOf = (world: World) => world.chain.deadline(1000, DUE);
+const setBalance = (world: World, address: string, amount: bigint) =>
+	world.chain.call('Devnet.SetBalance', address, `${amount}`);
+const untilAtRisk = (world: World, epochs: number) =>
+	world.until('at risk', async () => (await statesOf(world)).join() === 'at-risk', epochs);
+
+test('a dead lotus-miner is a risk at once, and pages after the time of a restart unless a deadline is near', async () => {
+	using world = await watching('lotus');
+	let repair = await inject(world, 'caller-killed f01000');
+	await untilAtRisk(world, 3);
+	await world.epochs(5);
+	await repair();
+	await expectNone(world);
+
+	repair = await inject(world, 'caller-killed f01000');
+	await expectNone(world, 9);
+	const { text } = await expectNext(world, 'critical adapter-disconnected');
+	assert.match(text, /lotus-miner does not answer.*f01000 is at risk.*`poster-node mode f01000 active`/s);
+	await repair();
+	await expectNext(world, 'resolved adapter-disconnected');
+
+	await world.skipTo(dueOf(world).open - 8);
+	const killedAt = world.chain.height;
+	await inject(world, 'caller-killed f01000');
+	assert.ok((await expectNext(world, 'critical adapter-disconnected')).epoch <= killedAt + 6);
+});
+
+test('only the addresses from which lotus-miner sends proofs count as its funds', async () => {
+	using world = await watching('lotus');
+	const [{ chain }, { server }] = [world, lotusOf(world)];
+	await setBalance(world, chain.workerOf(1000), 0n);
+	await expectNone(world);
+
+	server.addresses.CommitControl = [chain.senderOf(1000)];
+	server.restart();
+	const { text } = await expectNext(world, 'critical sender-refused');
+	const [, address, amount] = /`lotus send (\w+) (\d+)`/.exec(text);
+	assert.equal(address, await chain.call('Filecoin.StateLookupID', chain.workerOf(1000), null));
+	await setBalance(world, address, BigInt(amount) * FIL);
+	await expectNext(world, 'resolved sender-refused');
+});
+
+test('a prepared sender that lotus-miner would choose without having its key is reported', async () => {
+	using world = await watching('lotus', { miners: [{ ...MINER, mode: 'standby' }] }, [
+		{ ...complete('one'), hasAdapter: true, hasKeyFiles: true },
+	]);
+	const { chain } = world;
+	await world.setMode(1000, 'watch');
+	await chain.call('Devnet.SetKeyHeld', chain.senderOf(1000), false);
+	await setBalance(world, chain.workerOf(1000), 2n * FIL);
+	await expectNone(world);
+	await setBalance(world, chain.senderOf(1000), 3n * FIL);
+	assert.match((await expectNext(world, 'critical sender-refused')).text, /whose key it lacks/);
+});
+
+test('a proof that waits below the base fee is reported within a few epochs, with both prices', async () => {
+	using world = await watching('lotus');
+	await inject(world, 'caller-underpays f01000');
+	await world.skipTo(dueOf(world).open - 8);
+	const { text, epoch } = await expectNext(world, 'critical deadline-at-risk');
+	assert.ok(epoch <= dueOf(world).open + 8, `at ${epoch}`);
+	assert.match(text, /fee cap of 0\.\d+ nanoFIL, and the base fee is 1 nanoFIL/);
+	assert.match(text, /`lotus mpool replace --auto --fee-limit [\d.]+ \w+ 0`/);
+});
+
+test('a store that storage.json or the index of lotus-miner has lost is a risk', async () => {
+	const disks = (path: string, sectors: number[]) => ({ [path]: { 1000: sectors } });
+	const machines = [
+		{ ...ONE, disks: { ...disks('/a', [1]), ...disks('/b', [2, 3]) } },
+		{ ...storage('far'), disks: disks('/c', [4]) },
+	];
+	using world = await watching('lotus', {}, machines);
+	const lotus = lotusOf(world);
+	// The running lotus-miner still has the path.
+	lotus.unlisted.add('/b');
+	lotus.writeRepo();
+	lotus.unlisted.clear();
+	await untilAtRisk(world, 25);
+	const { text } = await expectNext(world, 'critical sectors-at-risk');
+	assert.match(text, /\/b on one, so it will skip 2 sectors of f01000 \(2-3\).*`lotus-miner storage attach \/b`/s);
+	lotus.writeRepo();
+	await world.untilHealthy();
+	await expectNext(world, 'resolved sectors-at-risk');
+
+	await inject(world, 'lotus-store-unlisted f01000 /c');
+	await untilAtRisk(world, 10);
+	assert.match((await expectNext(world, 'critical sectors-at-risk')).text, /\/c on far, so it will skip 1 sector/);
+});
+
+test('a lotus-miner that cannot use the mesh is critical only without its built-in prover', async () => {
+	for (const hasNoBuiltin of [false, true]) {
+		using world = await watching('lotus', { hasNoBuiltin });
+		await inject(world, 'lotus-token-changed f01000');
+		const { text } = await expectNext(world, `${hasNoBuiltin ? 'critical' : 'warning'} adapter-disconnected`);
+		const [{ reason }] = await world.verdicts();
+		assert.equal(/falls back/.test(reason + text), !hasNoBuiltin);
+		assert.equal(/DisableBuiltinWindowPoSt is set/.test(text), hasNoBuiltin);
+	}
+});
+
+test('a lotus-miner with another worker need not ask the mesh', async () => {
+	using world = await watching('lotus');
+	const lotus = lotusOf(world);
+	const other = { Info: { Hostname: 'gpu' }, Tasks: ['post/v0/windowproof'], Enabled: true };
+	lotus.server.methods.WorkerStats = () => ({ other });
+	lotus.server.restart();
+	lotus.isIdle = true;
+	await world.epochs(8);
+	await world.skipTo(dueOf(world).open + 5);
+	await expectNone(world, 15);
+});
+
+test('a partition that Curio has given up is named in time, and the printed statement saves it', async () => {
+	const machines = [{ ...ONE, roles: ['chain', 'prover'], disks: undefined, hasAdapter: false }, storage('adapter')];
+	using world = await watching('curio', {}, [machines[0], { ...machines[1], hasAdapter: true }] as MachineLayout[]);
+	const [[curio], adapter, { open, close, periodStart }] = [world.callers, world.machine('adapter'), dueOf(world)];
+	await world.skipTo(open - 2);
+	await world.until(
+		'the first proof',
+		() => world.logs.find(({ message }) => message === 'requested proof delivered'),
+		10,
+	);
+	adapter.kill();
+	await world.epochs(1);
+	await adapter.start();
+	await world.runTo(open + 10);
+	const { text, epoch } = await expectNext(world, 'critical deadline-at-risk');
+	assert.ok(epoch <= close - 30);
+	const row = `sp_id = 1000 AND proving_period_start = ${periodStart} AND deadline_index = ${DUE}`;
+	const [, partition] = new RegExp(
+		`DELETE FROM curio.wdpost_partition_tasks WHERE ${row} AND partition_index IN \\((\\d)\\);`,
+	).exec(text);
+	curio.askAgain(1000, open, Number(partition));
+	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 10);
+	await expectNext(world, 'resolved deadline-at-risk');
+});
+
+for (const [caller, advice] of [
+	['lotus', /lotus-miner proving workers/],
+	['damocles', /damocles-manager/],
+	['curio', /\[Cuzk\]/],
+] as const) {
+	test(`a deadline that ${caller} does not request is notified in time, until it does`, async () => {
+		using world = await watching(caller);
+		const { challenge, open, close } = dueOf(world);
+		const repair = await inject(world, 'caller-idle f01000');
+		await world.skipTo(challenge);
+		await world.machine('one').post('/window-post', windowRequest(1000, [1, 2], '01'.repeat(32)));
+		await world.skipTo(open + 7);
+		const { text, epoch } = await expectNext(world, 'critical requests-missing');
+		assert.ok(epoch <= close - 30);
+		assert.match(text, advice);
+		await repair();
+		await expectNext(world, 'resolved requests-missing');
+	});
+}
+
+test('a silent caller stays reported after its miss', async () => {
+	using world = await watching('curio');
+	const [{ open, close }, node] = [dueOf(world), world.machine('one')];
+	await inject(world, 'caller-idle f01000');
+	await world.skipTo(open + 20);
+	await expectNext(world, 'critical requests-missing');
+	await world.skipTo(close + 10);
+	await expectNext(world, 'critical deadline-missed');
+	assert.equal((await incidentsOf(node, 'requests-missing')).length, 1);
+});
+
+test('no request is expected from a system that has no adapter', async () => {
+	using world = await World.start(layoutOf([{ ...ONE, hasAdapter: false }], { miners: [MINER] }));
+	await world.skipTo(dueOf(world).open + 20);
+	await expectNone(world);
+	const { text } = await expectNext(world, 'critical deadline-at-risk');
+	assert.match(text, /has not landed partitions 0, 1, which it proves without the mesh/);
+});
+
+test('a proof that the caller does not send is blamed on that step, also after a restart of the node', async () => {
+	using world = await watching('curio');
+	await inject(world, 'caller-sends-nothing f01000');
+	await world.skipTo(dueOf(world).open);
+	await world.epochs(7);
+	await world.machine('one').restart();
+	const { text } = await expectNext(world, 'critical deadline-at-risk');
+	assert.match(text, /has proven partitions 0, 1 for Curio, which has not sent the proof/);
+});
+
+test('a deadline at risk in shadow mode is fixed by letting the mesh submit', async () => {
+	using world = await startHealthy([complete('one')]);
+	await world.setMode(1000, 'shadow');
+	await world.skipTo(dueOf(world).close - 26);
+	assert.match((await expectNext(world, 'critical deadline-at-risk')).text, /`poster-node mode f01000 active`/);
+});
+
+test('a silent caller is a warning in standby mode, and the miner stays safe', async () => {
+	const machine = { ...complete('one'), hasAdapter: true };
+	using world = await watching('damocles', { miners: [{ ...MINER, mode: 'standby' }] }, [machine]);
+	await inject(world, 'caller-idle f01000');
+	await world.skipTo(dueOf(world).open);
+	await expectNext(world, 'warning requests-missing');
+	assert.deepEqual(await statesOf(world), ['safe']);
+});
+
+test('a link from a prover to the storage is no risk while lotus-miner can read the sectors for it', async () => {
+	const machines = [
+		{ ...ONE, roles: ['chain'], disks: undefined },
+		storage('disks'),
+		{ name: 'gpu', roles: ['prover'] },
+	];
+	using world = await watching('lotus', { hasNoBuiltin: true }, machines as MachineLayout[]);
+	await inject(world, 'prover-storage-firewall gpu disks');
+	await expectNext(world, 'warning storage-unreachable');
+	assert.deepEqual(await statesOf(world), ['safe'], (await world.troubles()).join('\n'));
+	await world.skipTo(dueOf(world).challenge);
+	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 40);
+});
