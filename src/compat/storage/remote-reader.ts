@@ -1,5 +1,6 @@
 /** Fetches vanilla proofs from Lotus or Curio machines, as `GenerateSingleVanillaProof` in Lotus's storage/paths does. */
 
+import { raceSignal } from 'race-signal';
 import { z } from 'zod';
 import { setBounded } from '../../domain/bounded-map.ts';
 import { isPosterError } from '../../domain/errors.ts';
@@ -90,7 +91,10 @@ export class RemoteReader {
 			const json = { Miner: miner, Sector: encodeSector(challenge, sector), ProofType: proofType };
 			const maxBytes = proofShape(proofType).vanillaBytes;
 			const post = { url: `${url}/vanilla/single`, headers: this.#index.headers, json, maxBytes };
-			const { status, body } = await postJson(post, signal, this.#index.http);
+			signal.throwIfAborted();
+			// A request that was sent runs to its end or its timeout. If it were cancelled, Lotus would log an error and
+			// read on regardless (`GenerateSingleVanillaProof` in storage/paths/local.go).
+			const { status, body } = await raceSignal(postJson(post, new AbortController().signal, this.#index.http), signal);
 			if (![200, 404, 500].includes(status))
 				return markDown(status === 401 ? 'the token was refused' : `HTTP ${status}`);
 			this.#down.delete(url);
