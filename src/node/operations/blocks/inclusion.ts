@@ -33,8 +33,8 @@ export class InclusionCheck {
 				: null;
 		const arrivals = [byClock, row.seenEpoch].filter((height) => height !== null);
 		const confirmed = head.height - limits.blockConfirmEpochs;
-		// Waiting for the likely epoch saves the calls for the unlikely ones.
-		if (Math.min(...arrivals) >= confirmed) return undefined;
+		// Waiting for the likely epoch saves the calls for the unlikely ones. The known epoch can be one behind the clock.
+		if (Math.min(...arrivals) >= confirmed || byClock === confirmed) return undefined;
 		const heights = OFFSETS.flatMap((offset) => arrivals.map((height) => height + offset)).filter(
 			(height) => height > 0,
 		);
