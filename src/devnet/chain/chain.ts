@@ -53,6 +53,8 @@ export class Chain {
 	competingPremium: bigint | undefined;
 	/** The miners of chosen heights' blocks. */
 	readonly winners = new Map<number, string>();
+	/** In elections the network has this many times the miners' power. The rest belongs to the author of the other blocks. */
+	networkPowerFactor = 1_000_000n;
 	readonly #options: ChainOptions;
 	readonly #byCid = new Map<CidText, TipSetNode>();
 	#head: TipSetNode;

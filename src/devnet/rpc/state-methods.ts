@@ -169,7 +169,7 @@ function baseInfo(node: FullNode, at: TipSetNode, text: string, epoch: number): 
 	const sector = winningSector(miner, (entries.at(-1) ?? beaconEntry(node.chain.seed, at.height)).data, epoch);
 	return {
 		MinerPower: rawPower(miner).toString(),
-		NetworkPower: totalPower(at).toString(),
+		NetworkPower: (totalPower(at) * node.chain.networkPowerFactor).toString(),
 		Sectors: [
 			{
 				SealProof: sector.sealProof,
