@@ -46,6 +46,8 @@ type Common = Step & {
 	program?: FullNodeProgram;
 	/** A restart of the other system looks the same. So it is not notified for this long, unless a deadline is near. */
 	graceEpochs?: number;
+	/** Alarms of one code that share this number are one event, however far apart they show. */
+	outage?: number;
 	/** It began this long before the node learned of it. */
 	ageMs?: number;
 	/** The number of further alarms with this code that exceed a limit. */

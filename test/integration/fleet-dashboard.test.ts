@@ -47,6 +47,7 @@ async function openFleet(t, browser) {
 		summaries: () => summaries,
 		history: () => ({ totals: { landed: rows.length, posted: 0, missed: 0 }, rows }),
 		blocks: () => ({
+			blocks: [],
 			sinceWallMs: WALL_MS,
 			untilWallMs: WALL_MS + 60 * HOUR_MS,
 			miners: [],

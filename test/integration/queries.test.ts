@@ -129,6 +129,7 @@ const TABLE = {
 	batch: [MEMBERS, () => []],
 	clock: [MEMBERS, () => null],
 	history: [MEMBERS, () => 0],
+	'history-block-gaps': [MEMBERS, () => 0],
 	'history-blocks': [MEMBERS, () => 0],
 	'history-events': [MEMBERS, () => 0],
 	'mesh-keys': [MEMBERS, () => null],

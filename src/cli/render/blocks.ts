@@ -34,7 +34,13 @@ const minerColumns: readonly Column<MinerBlocks>[] = [
 	{ title: 'Included', align: 'right', cell: ({ included }) => String(included) },
 	{ title: 'Lost', align: 'right', cell: ({ lost }) => String(lost) },
 	{ title: 'Unknown', align: 'right', cell: ({ unknown }) => String(unknown) },
+	{ title: 'On chain', align: 'right', cell: ({ onChain }) => String(onChain ?? '-') },
 	{ title: 'Expected', align: 'right', cell: ({ expected }) => expected?.toFixed(1) ?? '-' },
+	{
+		title: 'Count',
+		align: 'left',
+		cell: ({ tooFew }) => (tooFew ? { text: 'too few', style: 'red' } : tooFew === null ? '-' : 'plausible'),
+	},
 ];
 
 const csvColumns: CsvColumns<BlockRow> = {
@@ -62,7 +68,14 @@ export function blocksCsv({ rows }: BlocksReport): string {
 
 export function renderBlocks({ sinceWallMs, untilWallMs, miners, requests, rows }: BlocksReport): string {
 	const lost = perChallenge(rows).filter(({ outcome }) => outcome === 'lost');
+	const { shown = [], quiet = [] } = Object.groupBy(miners, (one) =>
+		miners.length === 1 || one.included || one.lost || one.unknown || one.onChain || (one.expected ?? 0) >= 1
+			? 'shown'
+			: 'quiet',
+	);
 	const notes = [
+		quiet.length > 0 && `Not shown: ${countOf(quiet.length, 'miner')} with no known win and no expected block.`,
+		miners.some(({ tooFew }) => tooFew) && "Bad luck does not explain so few blocks. Check the block producer's log.",
 		...miners.flatMap(({ miner, ineligibleReason: why }) =>
 			why === null ? [] : `Warning: ${miner} is not eligible for blocks. ${safeText(why)}`,
 		),
@@ -77,7 +90,7 @@ export function renderBlocks({ sinceWallMs, untilWallMs, miners, requests, rows 
 		rows.length === 0 ? '' : renderTable(columns, rows),
 		lost.map((row) => `${row.miner} lost epoch ${row.epoch}. ${safeText(causeText(row))}`).join('\n'),
 		`${countOf(requests, 'WinningPoSt request')} ${period}.`,
-		renderTable(minerColumns, miners),
+		shown.length === 0 ? '' : renderTable(minerColumns, shown),
 		notes.filter(Boolean).join('\n'),
 	]
 		.filter(Boolean)

@@ -18,7 +18,7 @@ import { startInventory } from '../monitoring/observations/members/start.ts';
 import { listChecks } from '../monitoring/observations/rehearsal/checks.ts';
 import { startRehearsal } from '../monitoring/observations/rehearsal/start.ts';
 import { startHealth } from '../monitoring/observations/sectors/start.ts';
-import { startMonitoring } from '../monitoring/start.ts';
+import { type Monitors, startMonitoring } from '../monitoring/start.ts';
 import { startBackup } from '../operations/backup/start.ts';
 import { startBlocks } from '../operations/blocks/start.ts';
 import { startCompute } from '../operations/compute/start.ts';
@@ -92,7 +92,8 @@ export async function runNode(
 	const { health, scanned } = startHealth(node, { directory: members, chain, storage });
 	startCompute(node, health, chain);
 	const repair = await startRepair(node, health, storage);
-	const blocks = startBlocks(node, members, requests.winningLog, chain);
+	let notifiable: Monitors['notifiable'] | undefined;
+	const blocks = startBlocks(node, members, requests.winningLog, chain, () => notifiable?.()?.incidents ?? []);
 	await watchRosterEdits(node);
 
 	// The network, and the parts of the proving path that need it.
@@ -136,6 +137,7 @@ export async function runNode(
 		storeStalledMs: loop.stalledMs(),
 	});
 	const monitors = startMonitoring(node, { members, health, history, modes }, ownStatus);
+	notifiable = monitors.notifiable;
 
 	// Operations.
 	startRecovery(node, health, chain);

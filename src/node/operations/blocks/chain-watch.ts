@@ -1,14 +1,17 @@
-/** The part of a chain node: it checks each request, and reads each miner's chance. */
+/** The part of a chain node: it checks each request, reads each miner's chance, and counts the blocks on chain. */
 import { minerAddress } from '../../../codec/address.ts';
+import type { TipSet } from '../../../domain/chain.ts';
 import { expected } from '../../../domain/errors.ts';
-import type { ActorId } from '../../../domain/ids.ts';
+import { type ActorId, epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
+import type { Incident } from '../../monitoring/alarms/incident.ts';
 import type { Table } from '../../monitoring/observations/history/table.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
-import { CHANCES, readChance } from './chances.ts';
+import { CHANCES, expectedBlocks, readChance } from './chances.ts';
+import { extendGaps, type Gap, openGap, openGaps } from './gaps.ts';
 import { InclusionCheck } from './inclusion.ts';
 import type { BlockRow } from './row.ts';
 
@@ -17,11 +20,15 @@ export interface FollowedChain {
 	readonly follower: Pick<ChainFollower, 'head' | 'status'>;
 }
 
+/** Older epochs stay uncounted after a pause. The outage that hid them may have stopped the mining too. */
+const CATCH_UP_EPOCHS = 10;
+
 /** Returns a task that works once for each head. Its calls run one after another, and an error leaves a row unknown. */
 export function watchChain(
 	node: Needs<'clock' | 'log' | 'roster' | 'core' | 'values'>,
 	{ client, follower }: FollowedChain,
-	table: Table<BlockRow>,
+	{ table, gaps }: { readonly table: Table<BlockRow>; readonly gaps: Table<Gap> },
+	incidents: () => readonly Incident[],
 ): (signal: AbortSignal) => Promise<void> {
 	const { clock, log, roster, core, values } = node;
 	const inclusion = new InclusionCheck(client);
@@ -29,6 +36,23 @@ export function watchChain(
 	let [done, epochMs] = [follower.head, 0];
 	const failed = (error: unknown): undefined => {
 		log.debug({ error, code: expected(error).code }, 'cannot read the chain for the history of blocks');
+	};
+	const chances = new Map<string, number>();
+	let counted = 0;
+	const countBlocks = async (head: TipSet, miners: readonly string[], signal: AbortSignal): Promise<void> => {
+		const [confirmed, nowMs] = [head.height - limits.blockConfirmEpochs, Math.round(clock.wallMs())];
+		const watched = new Set(openGaps(gaps.byTime(), miners).map(({ miner }) => miner));
+		for (const miner of miners) if (!watched.has(miner)) gaps.add(openGap(miner, 0, head.height, nowMs));
+		if (watched.size === 0) counted = head.height;
+		for (counted = Math.max(counted, confirmed - CATCH_UP_EPOCHS); counted < confirmed && !signal.aborted; counted++) {
+			const height = epoch(counted + 1);
+			const winners = (await client.blockMiners(height, head.key)).map(minerAddress);
+			// A null round says nothing about a miner, because the whole chain may have halted.
+			if (winners.length === 0) continue;
+			const wallMs = nowMs - (head.height - height) * epochMs;
+			const round = { epoch: height, wallMs, winners, chances, incidents: incidents() };
+			for (const gap of extendGaps(openGaps(gaps.byTime(), miners), round)) gaps.add(gap);
+		}
 	};
 	return async (signal) => {
 		const { head } = follower;
@@ -56,7 +80,11 @@ export function watchChain(
 				miner,
 				head.height + (chance === undefined ? limits.blockConfirmEpochs : limits.blockChanceEpochs),
 			);
-			if (chance !== undefined) values.publish(CHANCES, minerAddress(miner), chance);
+			if (chance === undefined) continue;
+			values.publish(CHANCES, minerAddress(miner), chance);
+			chances.set(minerAddress(miner), expectedBlocks(chance, epochMs));
 		}
+		// After a start, the count waits until every miner has had its turn.
+		if (miners.every((miner) => nextChance.has(miner))) await countBlocks(head, addresses, signal).catch(failed);
 	};
 }

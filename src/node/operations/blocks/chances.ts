@@ -11,7 +11,7 @@ import type { ValueType } from '../../base/messaging/shared-values.ts';
 const WINS_PER_EPOCH = 5;
 const DAY_MS = 86_400_000;
 /** Shared values hold only integers. */
-export const MILLION = 1_000_000;
+const MILLION = 1_000_000;
 
 const Chance = z.object({
 	/** Millionths of a block per day that the miner's power leads one to expect. */
@@ -28,6 +28,10 @@ export const CHANCES: ValueType<Chance> = {
 	epochs: 3 * limits.blockChanceEpochs,
 	renew: false,
 };
+
+export function expectedBlocks({ microBlocksPerDay, ineligible }: Chance, periodMs: number): number {
+	return ineligible === null ? ((microBlocksPerDay / MILLION) * periodMs) / DAY_MS : 0;
+}
 
 /** Asks about the head's own election, whose beacon entry the full node has already. Rejects with `chain-…`. */
 export async function readChance(

@@ -4,11 +4,13 @@ import { actorIdOfAddress, minerAddress } from '../../../codec/address.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
+import { servedMinerIds } from '../../base/config/served-miners.ts';
 import { queryAmount, queryMiner, readQuery } from '../../base/control/body.ts';
 import { list, u53 } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Task } from '../../base/runtime/tasks.ts';
+import type { Incident } from '../../monitoring/alarms/incident.ts';
 import { fetchChanges, historySources } from '../../monitoring/observations/history/replication.ts';
 import { jsonBody } from '../../monitoring/observations/history/start.ts';
 import { type Changes, Table } from '../../monitoring/observations/history/table.ts';
@@ -16,18 +18,21 @@ import type { MemberDirectory } from '../../monitoring/observations/members/memb
 import type { EndedRequest, WinningLog } from '../../proving/winning/request-log.ts';
 import { type FollowedChain, watchChain } from './chain-watch.ts';
 import { CHANCES } from './chances.ts';
+import { GAPS, Gap, missingBlocks, openGaps } from './gaps.ts';
 import { failedRequests, lostBlocks } from './lost-alarm.ts';
 import { type BlocksFilter, type BlocksReport, blocksReport } from './report.ts';
 import { BLOCKS, BlockRow } from './row.ts';
 
 export type Blocks = (filter: BlocksFilter) => BlocksReport;
 
-const BLOCK_CHANGES: Query<number, Changes<BlockRow>> = {
-	name: 'history-blocks',
+const changesQuery = <Row>(name: string, row: z.ZodType<Row>): Query<number, Changes<Row>> => ({
+	name,
 	callers: 'members',
 	request: u53,
-	response: z.object({ rows: list(BlockRow, limits.historyPage), cursor: u53 }),
-};
+	response: z.object({ rows: list(row, limits.historyPage), cursor: u53 }),
+});
+const BLOCK_CHANGES = changesQuery('history-blocks', BlockRow);
+const GAP_CHANGES = changesQuery('history-block-gaps', Gap);
 const BlocksQuery = z
 	.strictObject({ miner: queryMiner, sinceWallMs: queryAmount, untilWallMs: queryAmount, limit: queryAmount.int() })
 	.partial();
@@ -51,19 +56,27 @@ export function startBlocks(
 	members: Pick<MemberDirectory, 'list'>,
 	requests: WinningLog,
 	chain: FollowedChain | undefined,
+	incidents: () => readonly Incident[],
 ): Blocks {
 	const { clock, log, metrics, roster, core, tasks, queries } = node;
 	const table = new Table(BLOCKS, node.store, clock);
+	const gaps = new Table(GAPS, node.store, clock);
 	const warn = (error: unknown): void =>
 		log.warn({ error, code: expected(error).code }, 'cannot read or write the history of blocks');
-	const loaded = table.load().catch(warn);
+	const loaded = Promise.all([table.load().catch(warn), gaps.load().catch(warn)]);
+	const save = (): Promise<void> =>
+		table
+			.save()
+			.then(() => gaps.save())
+			.catch(warn);
 	const startedWallMs = Math.floor(clock.wallMs());
 	const miners = (): readonly string[] => minerIds(roster()).map(minerAddress);
 	const report: Blocks = (filter) => {
 		const oldestFirst = node.values.list(CHANCES).sort((a, b) => a.epoch - b.epoch);
 		const chances = new Map(oldestFirst.map(({ subject, value }) => [subject, value]));
 		const wallMs = Math.ceil(clock.wallMs());
-		return blocksReport({ rows: table.byTime(), miners: miners(), chances, startedWallMs, wallMs }, filter);
+		const records = { rows: table.byTime(), gaps: gaps.byTime(), miners: miners(), chances, startedWallMs, wallMs };
+		return blocksReport(records, filter);
 	};
 	requests.listener = tasks.guard('blocks/record', async (ended) => {
 		const row = rowOf(ended, core);
@@ -75,7 +88,7 @@ export function startBlocks(
 	});
 	const every = (name: string, pauseMs: number, task: Task): void =>
 		tasks.every(`blocks/${name}`, pauseMs, (signal) => loaded.then(() => task(signal)));
-	const check = chain && watchChain(node, chain, table);
+	const check = chain && watchChain(node, chain, { table, gaps }, incidents);
 	if (check) tasks.onChange('blocks/chain', limits.operationsPollMs, (signal) => loaded.then(() => check(signal)));
 	every('exchange', limits.historyPollMs, async (signal) => {
 		// A request can enter at any member, so the sources collect from all of them.
@@ -86,24 +99,30 @@ export function startBlocks(
 				!self && state !== 'down' && profile !== null && (sources.has(core.self) || sources.has(id)),
 		);
 		await Promise.all(from.map(({ id }) => fetchChanges(table, BLOCK_CHANGES, queries, id, signal)));
+		const counters = from.filter(({ profile }) => profile?.roles.includes('chain'));
+		await Promise.all(counters.map(({ id }) => fetchChanges(gaps, GAP_CHANGES, queries, id, signal)));
 	});
-	every('save', limits.historyPollMs, () => table.save().catch(warn));
-	node.stack.defer(() => loaded.then(() => table.save()).catch(warn));
+	every('save', limits.historyPollMs, save);
+	node.stack.defer(() => loaded.then(save));
 	every('report', limits.historyPollMs, () => {
 		const lastDay = report({ sinceWallMs: clock.wallMs() - DAY_MS });
 		const isUnchecked = ({ miner, node: taker }: BlockRow): boolean =>
 			taker === core.nameOf(core.self) && core.members('chain', actorIdOfAddress(miner)).length === 0;
 		const failed = failedRequests(lastDay.rows.filter(isUnchecked), clock.wallMs(), core.longEpochMs());
 		node.alarms.replace('block-lost', new Map([...failed, ...(chain ? lostBlocks(lastDay.rows, clock.wallMs()) : [])]));
+		if (chain) {
+			const served = servedMinerIds(roster(), core.self).map(minerAddress);
+			node.alarms.replace('blocks-missing', missingBlocks(openGaps(gaps.byTime(), served)));
+		}
 		for (const { miner, expected: blocks, eligible, ...totals } of lastDay.miners) {
 			for (const outcome of ['included', 'lost', 'unknown'] as const)
 				metrics.gauge('poster_miner_blocks', totals[outcome], { miner, outcome });
-			if (blocks === null) continue;
-			metrics.gauge('poster_miner_blocks_expected', blocks, { miner });
-			metrics.gauge('poster_miner_eligible', Number(eligible), { miner });
+			if (blocks !== null) metrics.gauge('poster_miner_blocks_expected', blocks, { miner });
+			if (eligible !== null) metrics.gauge('poster_miner_eligible', Number(eligible), { miner });
 		}
 	});
 	queries.handle(BLOCK_CHANGES, (cursor) => loaded.then(() => table.changesAfter(cursor)));
+	queries.handle(GAP_CHANGES, (cursor) => loaded.then(() => gaps.changesAfter(cursor)));
 	node.control.routes.get('/blocks', async (context) => {
 		const filter = readQuery(context, BlocksQuery);
 		await loaded;

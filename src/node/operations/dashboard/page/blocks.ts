@@ -44,7 +44,10 @@ export function Blocks({ theme }: { theme: string }): VNode | null {
 		([why, group]) =>
 			why && html`<p>${tag('warning', 'Not eligible')} ${group.map(({ miner }) => miner).join(', ')}: ${why}</p>`,
 	);
-	if (requests === 0) return card('Blocks', ranges, [warnings, empty('No WinningPoSt was requested in this period.')]);
+	const few = miners.flatMap(({ miner, tooFew }) => (tooFew ? miner : []));
+	if (few.length > 0) warnings.push(html`<p>${tag('critical', 'Too few blocks')} ${few.join(', ')}</p>`);
+	if (requests === 0 && !miners.some(({ onChain }) => onChain))
+		return card('Blocks', ranges, [warnings, empty('No WinningPoSt was requested in this period.')]);
 	const totals = COUNTS.toReversed()
 		.filter(({ value }) => bars.some((bar) => value(bar) !== null))
 		.map(({ label, tone, value }) => [

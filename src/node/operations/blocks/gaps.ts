@@ -1,0 +1,130 @@
+/**
+ * The gaps between a miner's blocks on chain, whoever proved them. Chain nodes extend each miner's open gap epoch by
+ * epoch, in a replicated table. An epoch that none of them watched adds neither a block nor an expectation.
+ */
+import { z } from 'zod';
+import type { Facts } from '../../../domain/alarms.ts';
+import { u53 } from '../../base/messaging/bounds.ts';
+import type { Incident } from '../../monitoring/alarms/incident.ts';
+import type { TableKind } from '../../monitoring/observations/history/table.ts';
+import { BlockRow } from './row.ts';
+
+/** Queries hold only integers, so fractions are in billionths. */
+export const BILLION = 1e9;
+/** We allow a healthy miner one orphan in 20 blocks. */
+export const LANDING_SHARE = 0.95;
+/** One false alarm a year among 40 miners. */
+const EPOCHS_PER_FALSE_ALARM = 40 * 365 * 2880;
+/** This outlasts a restart of the block producer, and the wait for the next reading of the miner's eligibility. */
+const MIN_ALARM_EPOCHS = 60;
+
+export const Gap = z.object({
+	miner: BlockRow.shape.miner,
+	/** The epoch of the block before it, or 0 for the miner's first gap. */
+	after: u53,
+	sinceWallMs: BlockRow.shape.wallMs,
+	/** The last epoch that was counted, and its time. A block in that epoch has ended the gap. */
+	epoch: u53,
+	wallMs: BlockRow.shape.wallMs,
+	hasBlock: z.boolean(),
+	/** Blocks, in billionths. */
+	expected: u53,
+	/** The part of the time to the alarm that has passed, in billionths. */
+	overdue: u53,
+	/** Set while the alarm lasts: the epoch of the first alarm among the miners that stopped together. */
+	alarmEpoch: u53.nullable(),
+});
+export type Gap = Readonly<z.infer<typeof Gap>>;
+
+export const GAPS: TableKind<Gap> = {
+	prefix: 'history/block-gaps/',
+	schema: Gap,
+	key: ({ miner, after }) => `${miner}/${after}`,
+	/** The earliest block ends a gap. Otherwise the node that has watched more of it is right. */
+	merge: (known, other) => {
+		const lead = (of: (gap: Gap) => number): number => of(other) - of(known);
+		const byBlock = lead(({ hasBlock, epoch }) => (hasBlock ? 1 / epoch : 0));
+		return (byBlock || lead((gap) => gap.expected) || lead((gap) => gap.epoch)) > 0 ? other : known;
+	},
+};
+
+export function openGap(miner: string, after: number, epoch: number, wallMs: number): Gap {
+	return {
+		miner,
+		after,
+		sinceWallMs: wallMs,
+		epoch,
+		wallMs,
+		hasBlock: false,
+		expected: 0,
+		overdue: 0,
+		alarmEpoch: null,
+	};
+}
+
+/** The open gap of each of these miners that has been watched. */
+export function openGaps(gaps: readonly Gap[], miners: readonly string[]): Gap[] {
+	const latest = new Map<string, Gap>();
+	for (const gap of gaps) if (gap.after >= (latest.get(gap.miner)?.after ?? 0)) latest.set(gap.miner, gap);
+	return miners
+		.flatMap((miner) => latest.get(miner) ?? [])
+		.map((gap) => (gap.hasBlock ? openGap(gap.miner, gap.epoch, gap.epoch, gap.wallMs) : gap));
+}
+
+/**
+ * A miner that lands a block with chance p per epoch has pT gaps in T epochs. Each reaches n epochs with chance (1 - p)^n.
+ * So one false alarm in T epochs needs n = ln(pT) / -ln(1 - p). Adding 1 to pT keeps n positive.
+ */
+function alarmEpochs(chance: number): number {
+	const p = chance * LANDING_SHARE;
+	return Math.max(MIN_ALARM_EPOCHS, Math.log1p(p * EPOCHS_PER_FALSE_ALARM) / -Math.log1p(-p));
+}
+
+export interface Round {
+	readonly epoch: number;
+	readonly wallMs: number;
+	readonly winners: readonly string[];
+	/** Each miner's chance of a block in one epoch. It is 0 for an ineligible miner. */
+	readonly chances: ReadonlyMap<string, number>;
+	readonly incidents: readonly Incident[];
+}
+
+/** Adds an epoch to the open gaps, and returns those that have changed. */
+export function extendGaps(open: readonly Gap[], { epoch, wallMs, winners, chances, incidents }: Round): Gap[] {
+	const stopped = open.filter(({ alarmEpoch }) => alarmEpoch !== null);
+	return open.flatMap((gap) => {
+		const chance = chances.get(gap.miner);
+		if (chance === undefined || gap.epoch >= epoch) return [];
+		const hasBlock = winners.includes(gap.miner);
+		const next = { ...gap, epoch, wallMs, hasBlock, expected: gap.expected + Math.round(chance * BILLION) };
+		if (hasBlock || chance === 0) return { ...next, overdue: 0, alarmEpoch: null };
+		if (gap.alarmEpoch !== null) return next;
+		// One stopped producer explains every miner that has had no block since the first alarm.
+		const together = stopped.filter(({ alarmEpoch }) => gap.after < (alarmEpoch ?? 0));
+		// The wait begins again after a known fault, or else its repair could be followed by an alarm.
+		if (together.some(({ miner }) => winners.includes(miner)) || incidents.some((one) => stopsBlocks(one, gap.miner)))
+			return { ...next, overdue: 0 };
+		const overdue = gap.overdue + Math.round(BILLION / alarmEpochs(chance));
+		return { ...next, overdue, alarmEpoch: overdue < BILLION ? null : (together[0]?.alarmEpoch ?? epoch) };
+	});
+}
+
+/** True if the operator is already notified of a fault that can stop the miner's blocks. */
+function stopsBlocks({ code, component, severity, error, miners }: Incident, miner: string): boolean {
+	const isOnPath = ['member', 'adapter', 'winning-adapter', 'caller', 'block'].includes(component ?? '');
+	// A dead lotus-miner is only a warning once the mesh has taken over its deadlines.
+	const isSerious = severity === 'critical' || error === 'adapter-unreachable';
+	return isOnPath && isSerious && code !== 'blocks-missing' && (miners?.includes(miner) ?? true);
+}
+
+/** The `blocks-missing` alarms, by miner. */
+export function missingBlocks(open: readonly Gap[]): ReadonlyMap<string, Facts<'blocks-missing'>> {
+	const alarms = new Map<string, Facts<'blocks-missing'>>();
+	for (const { miner, after, expected, alarmEpoch } of open) {
+		if (alarmEpoch === null) continue;
+		const since = after === 0 ? 'it began to watch' : `epoch ${after}`;
+		const reason = `The mesh has seen no block of ${miner} on chain since ${since}. Its power should have won about ${Math.round(expected / BILLION)}.`;
+		alarms.set(miner, { miner, reason, outage: alarmEpoch });
+	}
+	return alarms;
+}
