@@ -77,6 +77,7 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 	/** Of incidents with one code, the oldest explains the others if they share a component or one member raised them at once. */
 	({ effect, cause, gapMs, isTogether, delays }) => {
 		if (effect.code !== cause.code || (gapMs || effect.id.localeCompare(cause.id)) <= 0) return false;
+		if (cause.outage !== undefined) return effect.outage === cause.outage;
 		const { component } = cause;
 		// Members that go down together are one event, and so are late deadlines. The silence of one must not hide another.
 		if (cause.code === 'member-down' || cause.code === 'deadline-at-risk')

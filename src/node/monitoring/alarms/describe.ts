@@ -71,6 +71,7 @@ function figuresOf(group: readonly Alarm[], nameOf: (id: string) => string): Par
 		error: all('code')[0],
 		deadline: all('deadline')[0],
 		graceEpochs: all('graceEpochs')[0],
+		outage: all('outage')[0],
 		count: sum('count'),
 		powerBytes: sum('powerBytes'),
 		omitted: sum('omitted'),

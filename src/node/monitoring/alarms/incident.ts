@@ -43,6 +43,8 @@ export const incidentFields = z.object({
 	deadline: z.number().optional(),
 	/** The size of the problem, such as a number of sectors. */
 	count: z.number().optional(),
+	/** Incidents of one code that share this number are one event. */
+	outage: z.number().optional(),
 	/** Raw power. */
 	powerBytes: z.number().optional(),
 	epochsLeft: z.number().optional(),
