@@ -227,6 +227,10 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 		slots.drainSlots(state);
 		leases.releaseSlotless(state);
 	},
+	'submitter-enabled': (state) => {
+		state.config = { ...state.config, roles: [...state.config.roles, 'submitter'] };
+		state.dirty = true;
+	},
 	'shadow-miners': leases.onShadowMiners,
 	'claims-reset': leases.resetClaims,
 	'set-aside': onSetAside,

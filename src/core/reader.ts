@@ -77,13 +77,11 @@ export interface SlotView extends Pick<SlotFilter, 'miners'> {
 }
 
 export class CoreReader {
-	readonly config: CoreConfig;
 	readonly self: NodeId;
 	readonly #state: State;
 	readonly #now: () => number;
 
 	constructor(state: State, now: () => number) {
-		this.config = state.config;
 		this.self = state.config.self;
 		this.#state = state;
 		this.#now = now;
@@ -110,6 +108,10 @@ export class CoreReader {
 
 	longEpochMs(): number {
 		return longEpochMs(this.#state.clock);
+	}
+
+	get config(): CoreConfig {
+		return this.#state.config;
 	}
 
 	/** `maxGuessMs` caps the result until an epoch has been measured or configured. */

@@ -46,6 +46,8 @@ export type Event =
 	| { readonly type: 'stopping' }
 	/** The node finishes its running proofs and takes no others. */
 	| { readonly type: 'drain' }
+	/** A reload has added the submitter role to the config. */
+	| { readonly type: 'submitter-enabled' }
 	/** All miners that are known to be in shadow mode, and those in watch mode. */
 	| { readonly type: 'shadow-miners'; readonly miners: readonly ActorId[]; readonly watched?: readonly ActorId[] }
 	/** The operator clears the failures of these partitions. */

@@ -15,7 +15,8 @@ export interface ActiveAlarm {
 }
 
 export interface Runtime {
-	readonly config: CoreConfig;
+	/** Only the roles can change. */
+	config: CoreConfig;
 	/** Monotonic time of the current step, in milliseconds. */
 	now: number;
 	readonly clock: EpochClock;

@@ -2,7 +2,7 @@
 
 import { shareChain } from '../../adapters/chain/share-chain.ts';
 import { minerAddress } from '../../codec/address.ts';
-import { type ActorId, attoFil } from '../../domain/ids.ts';
+import type { ActorId } from '../../domain/ids.ts';
 import type { Chain } from '../../ports/chain.ts';
 import { servedMiners } from '../base/config/served-miners.ts';
 import { followChainSettings, fullNodesOf } from '../proving/chain/chain-settings.ts';
@@ -32,15 +32,15 @@ export interface ChainParts {
 /** Returns undefined without a [chain] section. The caller starts the follower. */
 export function buildChain(node: Node, modes: MinerModes): ChainParts | undefined {
 	const { settings, chain, wallet, clock, log, metrics, roster, core, enqueue, alarms, tasks, manifestStore } = node;
-	if (chain === undefined) return undefined;
+	if (chain === undefined || wallet === undefined) return undefined;
 	const tokenFiles = () => fullNodesOf(settings.current).map(({ tokenFile }) => tokenFile);
 	startFullNodeChecks(
 		{ chain, tasks, alarms, tokenFiles },
 		() => requiredPermission(settings.current),
-		() => wallet?.sendersInFullNode() ?? [],
+		() => wallet.sendersInFullNode(),
 	);
 	const miners = () => servedMiners(roster(), core.self);
-	const signs = (miner: ActorId): boolean => wallet?.signs(miner) === true;
+	const signs = (miner: ActorId): boolean => wallet.signs(miner);
 	// Another submitter may have pushed the message, or this one before a restart.
 	chain.mayRelay = ({ from, to }) =>
 		miners().some(
@@ -51,18 +51,16 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 	const partitions = new DuePartitions(following, manifestStore, (root, sectors) =>
 		enqueue({ type: 'manifest-held', root, sectors }),
 	);
-	const maxFee = (id: ActorId) => (wallet?.offers(id) ? wallet.maxFee : undefined);
+	const maxFee = (id: ActorId) => (wallet.offers(id) ? wallet.maxFee : undefined);
 	const senders = new SenderCheck(following, maxFee, wallet, monitoring);
 	const follower = new ChainFollower(
 		{ chain: following, clock, log, metrics },
 		{
-			views: withModes(
-				new ViewReader(following, partitions, senders),
-				modes,
-				wallet && new PendingPosts(following, log),
-			),
+			views: withModes(new ViewReader(following, partitions, senders), modes, new PendingPosts(following, log)),
 			miners,
-			readsPool: wallet !== undefined,
+			get readsPool() {
+				return wallet.isEnabled;
+			},
 			hasMessages: (miner) => core.hasPendingMessages(miner),
 			epochMs: () => chain.blockDelaySeconds * 1000,
 			enqueue,
@@ -71,6 +69,7 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 	modes.onChange(() => follower.refresh());
 	node.keeper.onChange(() => follower.refresh());
 	followChainSettings({ ...node, chain, head: () => follower.head }, () => {
+		if (wallet.isEnabled && !core.config.roles.includes('submitter')) enqueue({ type: 'submitter-enabled' });
 		senders.forgetKeys();
 		follower.refresh();
 	});
@@ -79,7 +78,7 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 		{
 			sender: (id) => miners().find(({ miner }) => miner === id)?.sender,
 			get maxFee() {
-				return wallet?.maxFee ?? attoFil(0n);
+				return wallet.maxFee;
 			},
 			get batch() {
 				return settings.current.recovery;

@@ -130,8 +130,9 @@ async function buildGathering(node: Node, local: LocalVanilla): Promise<Pick<Eff
 		config.prover &&
 		new Gatherer({ ...ports, local, spools: await SpoolFolder.open(folder, config.spool.maxBytes) }, { self, enqueue });
 	stack.defer(() => gatherer?.close());
+	// A reload can make any chain node a submitter.
 	const questions =
-		config.submitter && (await HolderQuestions.create(ports, { self, folder: join(folder, 'questions'), enqueue }));
+		config.chain && (await HolderQuestions.create(ports, { self, folder: join(folder, 'questions'), enqueue }));
 	stack.defer(() => questions?.close());
 	return { gatherer, questions };
 }

@@ -70,8 +70,8 @@ export class LiveConfig {
 			if (isDeepStrictEqual(old, value)) return old;
 			const isSection = !key.includes('.') && (isTable(old) || isTable(value));
 			if (isSection && isTable(old) && isTable(value)) return mergeTables(`${key}.`, old, value);
-			// A section that appears or disappears starts or ends a role.
-			const isApplied = !isSection && this.#canApply(key, wanted);
+			// A section that appears or disappears starts or ends a role. Only the submitter can start in a running node.
+			const isApplied = (!isSection || (key === 'submitter' && old === undefined)) && this.#canApply(key, wanted);
 			(isApplied ? applied : needsRestart).push(key);
 			return isApplied ? value : old;
 		};

@@ -34,6 +34,7 @@ export interface StatusParts
 export async function startStatus(
 	node: Needs<
 		| 'config'
+		| 'settings'
 		| 'version'
 		| 'clock'
 		| 'log'
@@ -71,10 +72,10 @@ export async function startStatus(
 		version: node.version,
 		pid: process.pid,
 		name: core.nameOf(core.self),
-		...ownRoles(config, roster(), core.self),
+		...ownRoles(node.settings.current, roster(), core.self),
 		addresses: node.mesh.addresses(),
 		startedWallMs,
-		unnamedMiners: unnamedMiners(config.submitter?.miners ?? [], roster()).map(minerAddress),
+		unnamedMiners: unnamedMiners(node.settings.current.submitter?.miners ?? [], roster()).map(minerAddress),
 		chain: follower?.status ?? 'none',
 		loopDelayP99Ms: monitor.current().p99Ms,
 		proofTimes: proofTimes.all(),

@@ -46,7 +46,7 @@ export function startRecovery(
 		  }
 		| undefined,
 ): void {
-	const { config, settings, roster, core, tasks, queries } = node;
+	const { settings, roster, core, tasks, queries } = node;
 	settings.follow(['recovery']);
 	// Repeating a request with the same id reports its progress.
 	node.control.routes.post('/recover', async (context) => {
@@ -71,7 +71,7 @@ export function startRecovery(
 			advice: 'Set the sender in the roster, and give this node its key.',
 		});
 	};
-	if (config.submitter !== undefined) queries.handle(RECOVER, recover);
+	queries.handle(RECOVER, recover);
 	const debts = new FeeDebtWatch(ports, node.alarms);
 	const funds = new FundsWatch(ports, node, (miner) => chain.submitter.lastEstimate(miner));
 	const automatic = new AutomaticRecovery(ports);

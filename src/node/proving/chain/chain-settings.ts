@@ -40,7 +40,7 @@ export function followChainSettings(parts: ChainSettingsParts, applied: () => vo
 		const isListed = entries.map(({ url }) => before.some((entry) => entry.url === url));
 		const isUsed = endpoints.map((endpoint) => chain.uses(endpoint));
 		const needed = requiredPermission(next);
-		const needsMore = needed === 'sign' && requiredPermission(settings.current) !== 'sign';
+		const needsMore = ![needed, 'sign'].includes(requiredPermission(settings.current));
 		const isChanged = isUsed.includes(false) || !isDeepStrictEqual(before, entries);
 		// Removing a full node is a change for the others, because they must take over.
 		const isRemoved = before.some(({ url }) => !entries.some((entry) => entry.url === url));

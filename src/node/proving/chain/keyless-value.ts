@@ -14,5 +14,7 @@ const KEYLESS_MINERS: ValueType<readonly number[]> = {
 };
 
 export function publishKeyless({ tasks, values }: Needs<'tasks' | 'values'>, wallet: Wallets): void {
-	tasks.onChange('keyless', limits.operationsPollMs, () => values.publish(KEYLESS_MINERS, '', wallet.keylessMiners()));
+	tasks.onChange('keyless', limits.operationsPollMs, () => {
+		if (wallet.isEnabled) values.publish(KEYLESS_MINERS, '', wallet.keylessMiners());
+	});
 }

@@ -11,7 +11,7 @@ import type { Verifier } from '../../../ports/verifier.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { StartOptions } from '../../base/config/start-options.ts';
 import { readToken } from '../../base/config/token-file.ts';
-import { requiredPermission, Wallets } from './wallets.ts';
+import { NO_WALLETS, requiredPermission, Wallets } from './wallets.ts';
 
 export interface FullNodePorts extends LotusChainComponents {
 	readonly verifier: Verifier;
@@ -25,7 +25,6 @@ interface FullNodeEntry {
 export interface OpenedFullNode {
 	/** All three are undefined without the chain role. */
 	readonly chain: LotusChain | undefined;
-	/** Also undefined without the submitter role. */
 	readonly wallet: Wallets | undefined;
 	/** Also undefined if no full node was usable at startup. */
 	readonly blockDelaySeconds: number | undefined;
@@ -51,7 +50,7 @@ export async function openFullNode(
 	const chain = new LotusChain(ports, { endpoints, network: roster.network });
 	stack.defer(() => chain.close());
 	const signing = { chain, verifier, log: ports.log };
-	const wallet = config.submitter && (await Wallets.open(config.submitter, roster, home.identity.id, signing));
+	const wallet = await Wallets.open(config.submitter ?? NO_WALLETS, roster, home.identity.id, signing);
 	const hasOtherRoles = config.storage !== undefined || config.prover !== undefined;
 	const fatalCodes = mustStart ? [] : ['chain-network', ...(hasOtherRoles ? [] : ['chain-permission'])];
 	const met = checkFullNodes(chain, requiredPermission(config) === 'sign', ports.log, fatalCodes);

@@ -3,7 +3,7 @@ import { KeyFileWallet } from '../../../adapters/chain/key-file-wallet.ts';
 import { RemoteWallet } from '../../../adapters/chain/remote-wallet.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
-import type { ActorId, AttoFil } from '../../../domain/ids.ts';
+import { type ActorId, type AttoFil, attoFil } from '../../../domain/ids.ts';
 import type { Gas, MinerCall, SignedMessage } from '../../../domain/message.ts';
 import { hasSender, minerIds, type Roster } from '../../../domain/roster.ts';
 import type { Chain } from '../../../ports/chain.ts';
@@ -16,6 +16,9 @@ import { servedMiners, unnamedMiners, walletsOf } from '../../base/config/served
 export const IN_FULL_NODE = 'node';
 
 export type SubmitterConfig = NonNullable<Config['submitter']>;
+
+/** A chain node has these until a reload adds [submitter]. */
+export const NO_WALLETS: SubmitterConfig = { wallets: [], miners: [], maxFeeFil: attoFil(0n) };
 
 interface WalletPorts {
 	readonly chain: Chain;
@@ -83,6 +86,10 @@ export class Wallets implements Wallet {
 			this.#config = config;
 			this.#sources = sources;
 		};
+	}
+
+	get isEnabled(): boolean {
+		return this.#config !== NO_WALLETS;
 	}
 
 	get maxFee(): AttoFil {

@@ -5,15 +5,17 @@ import type { PendingPosts } from './pending-posts.ts';
 
 type Views = Pick<ViewReader, 'read'>;
 
-/** `pending` is undefined without the submitter role. */
-export function withModes(views: Views, modes: MinerModes, pending: PendingPosts | undefined): Views {
+export function withModes(views: Views, modes: MinerModes, pending: PendingPosts): Views {
 	return {
 		async read(query) {
 			const view = await views.read(query);
 			if (!modes.isKnown) return { ...view, mode: { mode: 'unknown' } };
 			const before = modes.of(query);
+			// Only a submitter's view has a fee limit.
 			const pendingPosts =
-				before.mode === 'standby' ? await pending?.read(view, before.beforeCloseEpochs, query.head) : undefined;
+				before.mode === 'standby' && view.sender.maxFee !== undefined
+					? await pending.read(view, before.beforeCloseEpochs, query.head)
+					: undefined;
 			// The mode may have changed during that read.
 			return { ...view, mode: modes.of(query), ...(pendingPosts && { pendingPosts }) };
 		},

@@ -59,7 +59,7 @@ export interface WorkersOptions extends NativeCommands {
 
 export function startWorkers(components: NativeComponents, options: WorkersOptions): Workers {
 	const { config, command, scratch } = options;
-	const { storage, prover, submitter, winning, chain } = config;
+	const { storage, prover, winning, chain } = config;
 	const { clock } = components;
 	const open = openerOf(components, options);
 	const verifying = [...command, 'verify', ...keyArguments(config)];
@@ -74,7 +74,7 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 		entries,
 	);
 	const winningSlot = prover && winning && openWinning(options, winning.worker, open, clock);
-	const takesSectors = [prover, submitter, winning, config.lotusWorker, storage?.proxy].some(Boolean);
+	const takesSectors = [prover, chain, winning, config.lotusWorker, storage?.proxy].some(Boolean);
 	const checker = takesSectors
 		? new NativeChecker(open('check', [...command, 'check'], { isReplaceable: true }), clock)
 		: undefined;
