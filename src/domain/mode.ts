@@ -4,9 +4,13 @@
  */
 export const MODES = ['watch', 'shadow', 'standby', 'active'] as const;
 
-export type MinerMode =
+export type MinerMode = (
 	| { readonly mode: 'watch' | 'shadow' | 'active' }
-	| { readonly mode: 'standby'; readonly beforeCloseEpochs: number };
+	| { readonly mode: 'standby'; readonly beforeCloseEpochs: number }
+) & {
+	/** The sender, if it is a key that the other system uses too. Release 0.6 ignores this. */
+	readonly borrowed?: string | undefined;
+};
 
 /** True for the modes in which only another system submits. They need no sender. */
 export function sendsNothing(mode: string | undefined): boolean {
@@ -17,6 +21,12 @@ export function sendsNothing(mode: string | undefined): boolean {
 export function rescueAdvice(miners: string, hasSender: boolean): string {
 	const send = `\`poster-node mode ${miners} active\``;
 	return hasSender
-		? `To let the mesh send the proofs, run ${send}.`
-		: `To let the mesh send the proofs with a key of the full node, run \`poster-node roster miner senders --miner ${miners} --borrow\` on a chain node, and then ${send}.`;
+		? `To let the mesh send the proofs, run ${send} on the operator's machine.`
+		: `To let the mesh send the proofs with a key of the full node, run \`poster-node roster miner senders --miner ${miners} --borrow\` and then ${send} on the operator's machine. If the chain node's machine has no token that can sign, add --token-file FILE to the first.`;
+}
+
+/** Standby mode covers the deadline that is open when the other system returns. */
+export function wayBackAdvice(miners: string, flags: string): string {
+	const set = (mode: string): string => `\`poster-node mode ${miners} ${mode}${flags}\``;
+	return `The way back: when the other system proves again, run ${set('standby')}, or both may pay for a proof. Once its proofs land, run ${set('watch')}.`;
 }

@@ -6,7 +6,7 @@ export type FullNodeProgram = (typeof FULL_NODE_PROGRAMS)[number];
 
 /** The first words of each command (lotus `cli/`, venus `cmd/`, forest `src/cli` and `src/wallet`). */
 // biome-ignore format: one row per program
-const FULL_NODE_COMMANDS = {
+export const FULL_NODE_COMMANDS = {
 	lotus: { cli: 'lotus', wallet: 'lotus wallet', list: 'list', send: 'lotus send', peers: 'net peers', message: 'chain getmessage' },
 	venus: { cli: 'venus', wallet: 'venus wallet', list: 'ls', send: 'venus send', peers: 'swarm peers', message: 'chain get-message' },
 	forest: { cli: 'forest-cli', wallet: 'forest-wallet --remote-wallet', list: 'list', send: 'forest-wallet --remote-wallet send', peers: 'net peers', message: 'chain message -c' },
@@ -89,10 +89,15 @@ export function adviceOf(facts: Step & StepFacts & { readonly advice?: string | 
 	return [advice, step].filter(Boolean).join(' ');
 }
 
+/** The command that prints a token. */
+export function tokenCommand(program: FullNodeProgram | undefined, permission: string): string {
+	const { cli } = FULL_NODE_COMMANDS[program ?? 'lotus'];
+	return program === 'venus' ? 'cat ~/.venus/token' : `${cli} auth create-token --perm ${permission}`;
+}
+
 /** How to replace a refused token. `file` is quoted for the shell. A full node that never accepted a token is unknown. */
 export function tokenAdvice(program: FullNodeProgram | undefined, permission: string, file?: string): string {
-	const { cli } = FULL_NODE_COMMANDS[program ?? 'lotus'];
-	const print = program === 'venus' ? 'cat ~/.venus/token' : `${cli} auth create-token --perm ${permission}`;
+	const print = tokenCommand(program, permission);
 	const save = file
 		? `Run \`${print} > ${file}\` and \`chmod 600 ${file}\`. poster-node needs no restart.`
 		: `Save the output of \`${print}\` in a file, name it as token_file under [chain], and run \`poster-node reload\`.`;

@@ -105,8 +105,7 @@ test('senders creates the keys once, and enters those that are ready without cha
 		second.miners,
 		first.miners.map((row) => ({ ...row, created: false })),
 	);
-	assert.deepEqual([second.version, /Restart/.test(second.steps.join())], [3, true]);
-	await restart();
+	assert.deepEqual([second.version, second.steps], [3, []]);
 
 	for (const { fund } of first.miners) {
 		const message = { From: other, To: fund.split(' ')[2], Value: `${10n ** 18n}`, Method: 0, Params: null };
@@ -135,4 +134,16 @@ test('senders creates the keys once, and enters those that are ready without cha
 	const { roles } = await miner('show', 'f01039');
 	assert.equal(roles.find(({ role }) => role === 'submitter').ready.length, 1, JSON.stringify(roles));
 	assert.doesNotMatch(JSON.stringify(await ask('/status')), /roster-edit-lost|sender-refused/);
+});
+
+test('a submitter with key files can borrow, and its own key replaces the borrowed one in the same mode', async () => {
+	const row = async () => (await ask('/modes')).miners.at(-1);
+	const before = await row();
+	await miner('remove', 'f01039');
+	await miner('add', 'f01039');
+	await miner('senders', '--miner', 'all', '--borrow', '--token-file', at('chain/token-sign'));
+	assert.partialDeepStrictEqual(await row(), { mode: 'shadow', borrowed: devnet.workers.get(1039).address });
+	await succeeds('mode', 'f01039', 'active', '--home', home);
+	await miner('senders', '--miner', 'f01039');
+	assert.deepEqual(await row(), { ...before, mode: 'active' });
 });

@@ -1,19 +1,23 @@
 /** `mode` shows or changes what the mesh sends for a miner. */
 
+import { actorIdOfAddress } from '../../codec/address.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { minersText } from '../../domain/miner-list.ts';
-import { type MinerMode, MODES, sendsNothing } from '../../domain/mode.ts';
+import { type MinerMode, MODES, sendsNothing, wayBackAdvice } from '../../domain/mode.ts';
+import { withoutSender } from '../../domain/roster.ts';
+import { inOneVersion, withSender } from '../../node/base/membership/roster-changes.ts';
 import type { Delivery } from '../../node/base/messaging/operator-commands.ts';
 import { MODE, type ModeRow } from '../../node/proving/modes/miner-modes.ts';
 import { parseMinerList } from '../../node/setup/discovery/miner-list.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { connectControl } from '../control-client.ts';
 import { chosenMiners, isSeveral, type MinersOptions } from '../for-miners.ts';
+import { homeFlag } from '../home-flag.ts';
 import { deliveryText, type SigningOptions, sendOperatorCommand } from '../operator.ts';
 import { printJson, printResult, printText } from '../output.ts';
-import { known, requireUpgradedMembers } from '../roster-edit.ts';
+import { editRoster, known, requireUpgradedMembers } from '../roster-edit.ts';
 
 interface ModeOptions extends SigningOptions, MinersOptions {
 	readonly beforeClose?: number;
@@ -55,15 +59,19 @@ async function change(options: ModeOptions, rows: readonly ModeRow[], name: Mine
 	const senderless = rows.flatMap(({ miner, sender }) => (sender === null ? miner : []));
 	if (senderless.length > 0 && !sendsNothing(name)) {
 		const advice =
-			'Nothing was changed. Add senders with `poster-node roster miner senders --miner all`, then repeat this command.';
+			'Nothing was changed. Add senders with `poster-node roster miner senders --miner all`, then repeat this command. In an emergency, add --borrow to use keys of the full node.';
 		const verb = senderless.length === 1 ? 'has' : 'have';
 		throw usage(`${name} mode needs a sender, and ${minersText(senderless)} ${verb} none`, advice);
 	}
 	const changed = await mapAtOnce(rows, limits.minersPerCommand, async (row) => {
 		const beforeCloseEpochs = options.beforeClose ?? row.beforeCloseEpochs ?? limits.standbyEpochs;
 		const setting: MinerMode = name === 'standby' ? { mode: name, beforeCloseEpochs } : { mode: name };
-		return { ...row, beforeCloseEpochs: null, ...setting, ...(await setMode(options, row.miner, setting)) };
+		const { borrowed } = row;
+		const delivery = await setMode(options, row.miner, { ...setting, ...(borrowed && { borrowed }) });
+		const returned = borrowed && sendsNothing(name) && { sender: null, borrowed: undefined };
+		return { ...row, beforeCloseEpochs: null, ...setting, ...returned, ...delivery };
 	});
+	if (sendsNothing(name)) await giveKeysBack(options, rows);
 	if (options.json) return printJson(isSeveral(options) ? { miners: changed } : changed[0]);
 	const unreached = [...new Set(changed.flatMap((row) => row.unreached))];
 	const applied = changed[0]?.applied.filter((member) => !unreached.includes(member)) ?? [];
@@ -72,6 +80,18 @@ async function change(options: ModeOptions, rows: readonly ModeRow[], name: Mine
 	if (unreached.length > 0) {
 		printText('A node that is down gets the mode when it returns. A submitter of release 0.1 is always active.');
 	}
+	const taken = rows.flatMap((row) => (name === 'active' && sendsNothing(row.mode) ? row.miner : []));
+	if (taken.length > 0) printText(wayBackAdvice(taken.join(), homeFlag(options.home)));
+}
+
+async function giveKeysBack(options: ModeOptions, rows: readonly ModeRow[]): Promise<void> {
+	const miners = rows.flatMap(({ miner, borrowed }) => (borrowed ? miner : []));
+	if (miners.length === 0) return;
+	const { text } = await editRoster(options, {
+		what: `gave back the borrowed sender of ${minersText(miners)}`,
+		evolve: (roster) => inOneVersion(roster, miners.map(actorIdOfAddress).map(withoutSender), withSender),
+	});
+	if (!options.json) printText(text);
 }
 
 /** An older member would ignore watch mode, and keep proving or sending. */
@@ -86,7 +106,14 @@ function describeModes(rows: readonly ModeRow[]): string {
 	return groups.map(([text, group]) => `${group.map(({ miner }) => miner).join(', ')}${text}`).join('\n');
 }
 
-export function describeMode({ miner, mode: name, beforeCloseEpochs, sender, known: isKnown }: ModeRow): string {
+export function describeMode({
+	miner,
+	mode: name,
+	beforeCloseEpochs,
+	sender,
+	borrowed,
+	known: isKnown,
+}: ModeRow): string {
 	if (isKnown === false) return `${miner}: not known yet. This node sends nothing until it has synced with a peer.`;
 	const meaning = {
 		watch: 'follows the miner and proves only on request, so another system must submit the proofs',
@@ -94,7 +121,7 @@ export function describeMode({ miner, mode: name, beforeCloseEpochs, sender, kno
 		standby: `sends what the other system has not landed, from ${beforeCloseEpochs} epochs before the close`,
 		active: 'sends every proof',
 	};
-	return `${miner}: ${name}. The mesh ${meaning[name]}.`;
+	return `${miner}: ${name}. The mesh ${meaning[name]}.${borrowed ? ' The sender is borrowed.' : ''}`;
 }
 
 function usage(message: string, advice = 'For example: `poster-node mode f01000 standby`.'): PosterError {

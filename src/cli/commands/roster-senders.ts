@@ -8,11 +8,11 @@ import { actorIdOfAddress, minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { minersText } from '../../domain/miner-list.ts';
-import { hasSender, isAssigned, type RosterMiner, type RosterPeer } from '../../domain/roster.ts';
+import { hasSender, isAssigned, type RosterMiner, type RosterPeer, withoutSender } from '../../domain/roster.ts';
 import type { Tool } from '../../domain/setup.ts';
 import { shellCommand } from '../../domain/shell.ts';
 import { type Config, loadConfig } from '../../node/base/config/config.ts';
-import { inOneVersion, requireMiner, withChangedPeer, withSender } from '../../node/base/membership/roster-changes.ts';
+import { inOneVersion, requireMiner, withSender, withSubmitter } from '../../node/base/membership/roster-changes.ts';
 import { ownEntry } from '../../node/base/membership/roster-file.ts';
 import { toolOf } from '../../node/monitoring/observations/members/setup.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
@@ -21,20 +21,18 @@ import type { ModeRow } from '../../node/proving/modes/miner-modes.ts';
 import { connectFullNode, readOnlyEndpoints } from '../../node/setup/discovery/probes.ts';
 import { addressIn, createKeyFile, keyFileOf } from '../../node/setup/senders/key-files.ts';
 import { ownerSteps } from '../../node/setup/senders/owner-steps.ts';
-import { addKeyFolder, keyFolders } from '../../node/setup/senders/submitter-config.ts';
+import { addWallet, keyFolders } from '../../node/setup/senders/submitter-config.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
-import { homeFlag } from '../home-flag.ts';
-import type { SigningOptions } from '../operator.ts';
 import { printResult } from '../output.ts';
 import { renderSenders, type SenderRow } from '../render/senders.ts';
 import { type Edited, editRoster, type Known, known } from '../roster-edit.ts';
 import { setMode } from './mode.ts';
+import { type BorrowOptions, borrowSenders } from './roster-borrow.ts';
 
-interface SendersOptions extends SigningOptions {
-	/** Empty means all. */
-	readonly miner: readonly ActorId[];
+interface SendersOptions extends BorrowOptions {
+	readonly borrow?: boolean;
 	readonly keys?: string;
 	readonly tool?: Tool;
 }
@@ -47,19 +45,25 @@ interface Submitter {
 }
 
 export async function rosterMinerSenders(options: SendersOptions): Promise<void> {
+	if (options.borrow) return borrowSenders(options);
+	if (options.tokenFile !== undefined) throw usageError('--token-file needs --borrow', 'Add --borrow, or omit it.');
 	const node = await connectControl(options.home);
 	const mesh = await known(options.home);
 	const { paths, identity } = mesh.home;
 	const config = await loadConfig(paths.config);
 	const self = ownEntry(mesh.newest.roster, identity.id);
-	const chosen = chosenMiners(mesh, self, config, options.miner);
+	const { miners: modes } = await node.get<{ miners: readonly ModeRow[] }>('/modes');
+	// A key of the mesh's own replaces a borrowed one.
+	const chosen = chosenMiners(mesh, self, config, options.miner).map((entry) =>
+		modes.some(({ borrowed }) => borrowed === entry.sender) ? withoutSender(entry.miner) : entry,
+	);
 	const keys = resolve(options.keys ?? keyFolders(config)[0] ?? join(paths.root, 'keys'));
 	const miners = await senderRows(chosen, keys, config, options.tool ?? toolOf(config));
 	const { isConfigured, changes, steps } = miners.some(({ keyFile }) => keyFile !== null)
 		? await prepareSubmitter(mesh, node, config, keys)
 		: { isConfigured: false, changes: [], steps: [] };
 	const usable = miners.filter(({ keyFile, fund, control }) => isConfigured && keyFile !== null && !fund && !control);
-	const edited = await enterSenders(options, node, self, usable);
+	const edited = await enterSenders(options, modes, self, usable);
 	const rows = miners.map((row) => ({ ...row, inRoster: row.inRoster || usable.includes(row) }));
 	const report = { keys, miners: rows, steps };
 	const json = { version: mesh.newest.roster.version, ...edited?.json, changed: edited !== undefined, ...report };
@@ -128,17 +132,18 @@ async function prepareSubmitter(
 		return { isConfigured: false, changes: [], steps };
 	}
 	const wasConfigured = keyFolders(config).includes(folder);
-	if (!wasConfigured && !(await addKeyFolder(paths.config, config, folder))) {
+	if (!wasConfigured && !(await addWallet(paths.config, folder))) {
 		const step = `Add ${JSON.stringify(folder)} to submitter.wallets in ${paths.config}, and remove submitter.miners if it is set.`;
 		return { isConfigured: false, changes: [], steps: [step] };
 	}
+	await node.post('/reload', {}, limits.reloadMs + limits.controlAnswerMs);
 	const { roles, inactiveRoles } = await node.get<StatusReport>('/status');
-	const reload = wasConfigured ? [] : [`Run \`poster-node reload${homeFlag(paths.root)}\`.`];
 	return {
 		isConfigured: true,
-		changes: wasConfigured ? [] : [`Added ${folder} to submitter.wallets in ${paths.config}.`],
+		changes: wasConfigured ? [] : [`Added ${folder} to submitter.wallets in ${paths.config}, and reloaded it.`],
+		// A node of release 0.6 cannot start the role at a reload.
 		steps: [...roles, ...inactiveRoles].includes('submitter')
-			? reload
+			? []
 			: ['Restart the node while no deadline is due, so that it can submit.'],
 	};
 }
@@ -146,7 +151,7 @@ async function prepareSubmitter(
 /** One roster change adds the new senders, and gives this node the submitter role. */
 async function enterSenders(
 	options: SendersOptions,
-	node: ControlClient,
+	modes: readonly ModeRow[],
 	self: RosterPeer,
 	usable: readonly SenderRow[],
 ): Promise<Edited | undefined> {
@@ -161,14 +166,10 @@ async function enterSenders(
 	];
 	return editRoster(options, {
 		what: parts.filter(Boolean).join(', and '),
-		evolve(roster) {
-			const roles = [...ownEntry(roster, self.id).roles, 'submitter' as const];
-			return { ...inOneVersion(roster, entries, withSender), peers: withChangedPeer(roster, self.id, { roles }).peers };
-		},
+		evolve: (roster) => ({ ...inOneVersion(roster, entries, withSender), peers: withSubmitter(roster, self.id).peers }),
 		// Without a sender, a miner is in shadow mode whatever its setting. With one, it would become active.
 		async prepare() {
-			const { miners } = await node.get<{ miners: readonly ModeRow[] }>('/modes');
-			const shadowed = miners.filter(({ miner, mode }) => addresses.includes(miner) && mode !== 'watch');
+			const shadowed = modes.filter(({ miner, mode }) => addresses.includes(miner) && mode === 'shadow');
 			await mapAtOnce(shadowed, limits.minersPerCommand, ({ miner }) => setMode(options, miner, { mode: 'shadow' }));
 		},
 	});

@@ -148,9 +148,11 @@ Examples:
 
 const SENDERS_HELP = `
 Run it on the node that will submit, and repeat it when the owners are done. It sends no funds, and no miner starts to send.
+With --borrow, run it once on the machine that has the operator key. Watch mode gives the keys back.
 
-Example:
-  poster-node roster miner senders --miner all`;
+Examples:
+  poster-node roster miner senders --miner all
+  poster-node roster miner senders --miner f01000 --borrow`;
 
 function addFleetCommands(miner: Command): void {
 	miner
@@ -186,6 +188,13 @@ function addFleetCommands(miner: Command): void {
 				'damocles-manager',
 			]),
 		)
+		.addOption(
+			new Option('--borrow', "in an emergency, use control or worker keys of the full node's wallet").conflicts([
+				'keys',
+				'tool',
+			]),
+		)
+		.option('--token-file <file>', 'with --borrow: a full node token that can sign, if the node finds none', pathText)
 		.addOption(operatorKeyOption())
 		.addOption(jsonOption())
 		.addHelpText('after', SENDERS_HELP)

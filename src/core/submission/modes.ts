@@ -13,6 +13,11 @@ export function maySend({ mode }: ChainView): boolean {
 	return !sendsNothing(mode?.mode) && mode?.mode !== 'unknown';
 }
 
+/** True if the other system sends from the miner's sender too. */
+export function isBorrowed({ mode }: ChainView): boolean {
+	return mode?.mode !== 'unknown' && mode?.borrowed !== undefined;
+}
+
 /** Why the miner's mode forbids a message for the partition now, or null. */
 export function whyModeHolds(
 	state: Uses<'partitions' | 'results'>,

@@ -9,6 +9,8 @@ import type { Partition } from '../deadlines/index.ts';
 import { senderOf } from '../membership/index.ts';
 import { alarmFacts, clearAlarm, emit, logDecision, type Runtime, raiseAlarm, updateAlarm } from '../runtime/index.ts';
 import { addMessage, messagesFrom, pendingMessages } from './messages.ts';
+import { isBorrowed } from './modes.ts';
+import { isLendersNonce } from './nonces.ts';
 import { type Message, progressOf, type SubmissionContext, type Target, type Uses } from './state.ts';
 import { includedAt } from './status.ts';
 import { isRecovery, raiseTargetAlarm, recentOf, targetOf } from './targets.ts';
@@ -83,11 +85,11 @@ export function noteShortfall(state: Uses<'partitions' | 'submissions'>, target:
  * Pushes messages that the mpool lacks: the signer at once, other submitters by rank. Pushing the same bytes is free.
  */
 export function repushMissing(
-	state: Uses<'roster' | 'peers' | 'extensions' | 'partitions' | 'recoveries' | 'messages'>,
+	state: Uses<'roster' | 'peers' | 'extensions' | 'chain' | 'partitions' | 'recoveries' | 'messages'>,
 	view: ChainView,
 ): void {
 	for (const message of pendingMessages(state, view)) {
-		if (message.inMpool || message.pushing) continue;
+		if (message.inMpool || message.pushing || isLendersNonce(state, view, message.nonce)) continue;
 		const target = targetOf(state, message.submission.work);
 		if (target === undefined || includedAt(message) !== null) continue;
 		const isOwn = message.statement?.envelope.from === state.config.self;
@@ -140,7 +142,7 @@ function adoptFromMpool(
 			return;
 		}
 	}
-	if (known !== undefined) return;
+	if (known !== undefined || isBorrowed(view)) return;
 	const { from, nonce, method } = signed.message;
 	const reason = `The mpool holds message ${nonce} of ${from}, which calls method ${method}. No known member signed it.`;
 	raiseAlarm(state, 'foreign-message', cid, { miner: minerAddress(view.miner), nonce, method, reason });

@@ -3,11 +3,14 @@
  */
 
 import { minerAddress } from '../../codec/address.ts';
+import { minerMethod } from '../../codec/miner-params.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, PoolMessage } from '../api.ts';
 import { connectedPeers, isPresent } from '../membership/index.ts';
+import { tipOf } from './fee-policy.ts';
 import { awaitsValidation, currentMessages, messagesFrom, messageWithHash } from './messages.ts';
+import { isBorrowed } from './modes.ts';
 import type { Message, Sender, Uses } from './state.ts';
 import { isDead } from './status.ts';
 
@@ -15,9 +18,27 @@ import { isDead } from './status.ts';
 export function mpoolNonces(state: Uses<'chain' | 'messages'>, view: ChainView): readonly number[] {
 	const standing = (view.sender.pool ?? []).filter((waiting) => {
 		const known = state.messages.get(waiting.cid);
-		return known === undefined ? !isForClosedDeadline(state, waiting) : !isDead(known);
+		return known === undefined ? !isForClosedDeadline(state, waiting) && !isStuckProof(view, waiting) : !isDead(known);
 	});
 	return standing.map(({ signed }) => signed.message.nonce);
+}
+
+/** True if the other system has a message at this nonce of a borrowed sender, which the mesh must not replace. */
+export function isLendersNonce(state: Uses<'chain' | 'messages'>, view: ChainView, nonce: number): boolean {
+	const isTheirs = ({ cid, signed }: PoolMessage): boolean =>
+		signed.message.nonce === nonce && !state.messages.has(cid);
+	return isBorrowed(view) && view.sender.pool?.some(isTheirs) === true && mpoolNonces(state, view).includes(nonce);
+}
+
+/**
+ * Detects the other system's underpriced proof that the mesh cannot adopt, such as one for several partitions. No proof
+ * can queue behind it, because a gas estimate executes it first (lotus `node/impl/gasutils/gasutils.go`).
+ */
+function isStuckProof(view: ChainView, { signed: { message } }: PoolMessage): boolean {
+	if (!isBorrowed(view) || message.to !== minerAddress(view.miner) || message.method !== minerMethod.submitWindowedPoSt)
+		return false;
+	const { gasLimit: limit, gasFeeCap: feeCap, gasPremium: premium } = message;
+	return tipOf(view, { limit, feeCap, premium }) < (view.marketPremium ?? 0n);
 }
 
 /** Detects a leftover WindowPoSt message, for example from the software that the mesh replaced. */

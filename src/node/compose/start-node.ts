@@ -9,6 +9,7 @@ import { eventRoute } from '../base/control/events.ts';
 import { watchRosterEdits } from '../base/membership/edit-journal.ts';
 import { membershipRoutes } from '../base/membership/routes.ts';
 import { Shutdown } from '../base/runtime/shutdown.ts';
+import { lotusSetupOf } from '../monitoring/observations/callers/lotus-setup.ts';
 import { watchCallers } from '../monitoring/observations/callers/start.ts';
 import { startHistory } from '../monitoring/observations/history/start.ts';
 import { watchClocks } from '../monitoring/observations/members/clock-skew.ts';
@@ -36,6 +37,7 @@ import { publishKeyless } from '../proving/chain/keyless-value.ts';
 import { MinerModes } from '../proving/modes/miner-modes.ts';
 import { listAdapters } from '../proving/requests/adapters.ts';
 import { watchHoldings } from '../proving/storage/start.ts';
+import { startBorrow } from '../setup/borrow/start.ts';
 import { startSetup } from '../setup/start.ts';
 import { buildChain } from './build-chain.ts';
 import { buildProving } from './build-proving.ts';
@@ -148,7 +150,8 @@ export async function runNode(
 	await startStatus(node, { ...monitors, metrics, monitorLoop: services.monitorLoop, loop, proofTimes, follower });
 	const finishAndStop = startStop(node, requests, stop);
 	startDoctor(node, health);
-	startReload(node, options.configSource);
+	const reloader = startReload(node, options.configSource);
+	startBorrow({ ...node, reloader, reserved: (miner) => lotusSetupOf(node.values, miner)?.reserved ?? [] });
 	membershipRoutes(node);
 	eventRoute(node.control, node);
 

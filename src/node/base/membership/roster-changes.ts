@@ -42,6 +42,11 @@ export function withChangedPeer(roster: Roster, idOrName: string, change: PeerCh
 }
 
 /** Throws `roster-unknown-peer`. */
+export function withSubmitter(roster: Roster, idOrName: string): Roster {
+	return withChangedPeer(roster, idOrName, { roles: [...requirePeer(roster, idOrName).roles, 'submitter'] });
+}
+
+/** Throws `roster-unknown-peer`. */
 export function withoutPeer(roster: Roster, idOrName: string): Roster {
 	const { id } = requirePeer(roster, idOrName);
 	return { ...roster, version: roster.version + 1, peers: roster.peers.filter((peer) => peer.id !== id) };

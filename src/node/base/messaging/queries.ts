@@ -199,8 +199,9 @@ export class Queries {
 }
 
 function refusal<Request, Response>({ name, callers }: Query<Request, Response>, request: Request): PosterError {
-	const wanted =
-		callers === 'members' ? 'a member' : `a node of f0${callers.miner(request)} (${callers.roles.join(', ')})`;
+	let wanted = callers === 'members' ? 'a member' : "the operator's node";
+	if (callers !== 'members' && callers.roles.length > 0)
+		wanted = `a node of f0${callers.miner(request)} (${callers.roles.join(', ')})`;
 	return new PosterError(`${name}-refused`, `only ${wanted} may send ${name} requests`, {
 		advice:
 			'Run the command on such a node, or on a node that has operator.key and runs release 0.3 or later. `poster-node roster show` lists the roles and miners.',

@@ -10,7 +10,7 @@ type ReloadParts = Needs<'home' | 'settings' | 'clock' | 'core' | 'alarms' | 'ta
 };
 
 /** Call this after every feature has declared what it follows. Without `source`, the home's config file is read. */
-export function startReload(node: ReloadParts, source: ConfigSource | undefined): void {
+export function startReload(node: ReloadParts, source: ConfigSource | undefined): Reloader {
 	const { settings, log, core, tasks, control } = node;
 	const file = node.home.paths.config;
 	const ports = { ...node, log: log.unfiltered, name: () => core.nameOf(core.self) };
@@ -26,4 +26,5 @@ export function startReload(node: ReloadParts, source: ConfigSource | undefined)
 		// The reloader logs a failure and raises its alarm.
 		else reloader.reload('SIGHUP').catch(() => undefined);
 	});
+	return reloader;
 }

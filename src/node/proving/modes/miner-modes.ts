@@ -6,12 +6,14 @@ import type { MinerMode } from '../../../domain/mode.ts';
 import { hasSender, type Roster, type RosterMiner } from '../../../domain/roster.ts';
 import type { OperatorCommand, OperatorCommands } from '../../base/messaging/operator-commands.ts';
 
+const borrowed = z.string().optional();
+
 /** The subject is the miner's address. */
 export const MODE: OperatorCommand<MinerMode> = {
 	name: 'mode',
 	schema: z.union([
-		z.object({ mode: z.enum(['watch', 'shadow', 'active']) }),
-		z.object({ mode: z.literal('standby'), beforeCloseEpochs: z.int().positive() }),
+		z.object({ mode: z.enum(['watch', 'shadow', 'active']), borrowed }),
+		z.object({ mode: z.literal('standby'), beforeCloseEpochs: z.int().positive(), borrowed }),
 	]),
 	durable: true,
 };
@@ -22,6 +24,7 @@ export interface ModeRow {
 	/** Null unless the mode is standby. */
 	readonly beforeCloseEpochs: number | null;
 	readonly sender: string | null;
+	readonly borrowed?: MinerMode['borrowed'];
 	/** False while the node is learning the modes. It sends nothing meanwhile. */
 	readonly known: boolean;
 }
@@ -56,7 +59,10 @@ export class MinerModes {
 
 	/** A miner without a sender is in shadow mode, unless it is watched. */
 	of(entry: RosterMiner): MinerMode {
-		const setting = this.#settings.get(minerAddress(entry.miner)) ?? { mode: 'active' };
+		const { borrowed: key, ...setting }: MinerMode = this.#settings.get(minerAddress(entry.miner)) ?? {
+			mode: 'active',
+		};
+		if (key === entry.sender) return { ...setting, borrowed: key };
 		return hasSender(entry) || setting.mode === 'watch' ? setting : { mode: 'shadow' };
 	}
 

@@ -5,7 +5,7 @@ import { minersText } from '../../../domain/miner-list.ts';
 import type { Role } from '../../../domain/roster.ts';
 import { endpointsFromEnv, fromEnv } from '../../base/config/environment.ts';
 import { expandPath } from '../../base/config/paths.ts';
-import type { Findings, Source } from './findings.ts';
+import { type Endpoint, Findings, type Source } from './findings.ts';
 import { addFleet } from './fleet.ts';
 import { SECTOR_FILES } from './probes.ts';
 import { readPath } from './read-path.ts';
@@ -29,6 +29,13 @@ export interface SourceFlags {
 	readonly attach?: Caller;
 	readonly roles?: readonly Role[];
 	readonly join?: string;
+}
+
+/** The full nodes of FULLNODE_API_INFO and of the Lotus daemon's repo. */
+export async function localFullNodes(env: NodeJS.ProcessEnv): Promise<readonly Endpoint[]> {
+	const [findings, repo] = [new Findings(), fromEnv(env, DAEMON_REPO[1], expandPath) ?? expandPath(DAEMON_REPO[0])];
+	const { sources = [] } = (await findings.optional(repo, () => readPath(repo, findings, env))) ?? {};
+	return [...(endpointsFromEnv(env, 'FULLNODE_API_INFO') ?? []), ...sources.flatMap(({ fullNodes = [] }) => fullNodes)];
 }
 
 /** Rejects `config-…` if a path in `from` or a variable is unusable. A problem with a default repo is only recorded. */

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { DUE_CHALLENGE, MINER } from '../../../support/core.ts';
-import { NOW, of, SubmitBench, signedOnce } from '../../../support/submit-bench.ts';
+import { messageOf, NOW, of, paramsOf, SubmitBench, signedOnce } from '../../../support/submit-bench.ts';
 
 const { close } = DUE_CHALLENGE;
 const shadow = { mode: { mode: 'shadow' } };
@@ -36,6 +36,17 @@ test('shadow mode neither pushes nor replaces a message that was signed before',
 	const sends = (effects) => effects.some(({ type }) => type === 'push' || type === 'sign');
 	assert.equal(sends(see(bench, NOW + 10, shadow)), false);
 	assert.equal(sends(see(bench, NOW + 10, { mode: { mode: 'active' } })), true);
+});
+
+test("a proof whose nonce the other system took does not replace a borrowed sender's message", () => {
+	const { bench, submission } = signedOnce();
+	bench.give({ type: 'pushed', cid: submission.cid, code: 'chain-outbid' });
+	const sealing = { ...messageOf(bench, paramsOf(1), { to: bench.sender }), call: null };
+	const sender = { ...bench.state.chain.views.get(MINER).sender, pool: [sealing] };
+	const sends = (mode) =>
+		see(bench, close - 5, { sender, mode }).some(({ type }) => type === 'push' || type === 'sign');
+	assert.equal(sends({ mode: 'active', borrowed: bench.sender }), false);
+	assert.equal(sends({ mode: 'active' }), true);
 });
 
 test('standby mode starts at its epoch, and leaves pending partitions alone', () => {

@@ -9,7 +9,7 @@ import { PosterError } from '../../../../../src/domain/errors.ts';
 import { loadConfig } from '../../../../../src/node/base/config/config.ts';
 import { createKeyFile } from '../../../../../src/node/setup/senders/key-files.ts';
 import { ownerSteps } from '../../../../../src/node/setup/senders/owner-steps.ts';
-import { addKeyFolder } from '../../../../../src/node/setup/senders/submitter-config.ts';
+import { addWallet } from '../../../../../src/node/setup/senders/submitter-config.ts';
 import { SENDER } from '../../../../support/founder.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-senders-'));
@@ -32,7 +32,7 @@ test("the key directory joins the config's wallets, and the comments stay", asyn
 	]) {
 		const text = `# why\n[chain]\nurl = "http://127.0.0.1:1/rpc/v1"\n${String(submitter)}`;
 		await writeFile(file, text);
-		assert.equal(await addKeyFolder(file, await loadConfig(file), keys), wallets !== undefined);
+		assert.equal((await addWallet(file, keys)) !== undefined, wallets !== undefined);
 		const written = await readFile(file, 'utf8');
 		assert.deepEqual(written.match(/#.*/g), text.match(/#.*/g));
 		if (wallets === undefined) assert.equal(written, text);

@@ -1,0 +1,89 @@
+/** `roster miner senders --borrow` makes keys of the full node's wallet the senders, until `mode` gives them back. */
+import { readFile } from 'node:fs/promises';
+import { parseToken } from '../../adapters/chain/endpoint-url.ts';
+import { actorIdOfAddress, minerAddress } from '../../codec/address.ts';
+import { PosterError } from '../../domain/errors.ts';
+import { type ActorId, actorId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { minersText } from '../../domain/miner-list.ts';
+import { wayBackAdvice } from '../../domain/mode.ts';
+import type { Roster, RosterMiner } from '../../domain/roster.ts';
+import { safeText } from '../../domain/safe-text.ts';
+import { fileError } from '../../node/base/home/files.ts';
+import { inOneVersion, withSender, withSubmitter } from '../../node/base/membership/roster-changes.ts';
+import { MODE, type ModeRow } from '../../node/proving/modes/miner-modes.ts';
+import type { Offer } from '../../node/setup/borrow/start.ts';
+import { mapAtOnce } from '../../ports/semaphore.ts';
+import { connectControl } from '../control-client.ts';
+import { chosenMiners } from '../for-miners.ts';
+import { homeFlag } from '../home-flag.ts';
+import { requireOperator, type SigningOptions, sendOperatorCommand } from '../operator.ts';
+import { printResult, printText } from '../output.ts';
+import { type Edited, editRoster } from '../roster-edit.ts';
+
+export interface BorrowOptions extends SigningOptions {
+	/** Empty means all. */
+	readonly miner: readonly ActorId[];
+	readonly tokenFile?: string;
+}
+
+type Loan = Offer & RosterMiner;
+
+/** Each chain node that hangs takes one call's time. */
+const ANSWER_MS = 4 * limits.callHandlerMs;
+
+export async function borrowSenders(options: BorrowOptions): Promise<void> {
+	await requireOperator(options);
+	const node = await connectControl(options.home);
+	const rows = await chosenMiners(node, options.miner);
+	const miners = rows.flatMap(({ miner, sender }) => (sender === null ? actorIdOfAddress(miner) : []));
+	const token = options.tokenFile && (await tokenIn(options.tokenFile));
+	const { offers } = await node.post<{ offers: readonly Offer[] }>('/borrow', { miners, token }, ANSWER_MS);
+	const loans = offers.flatMap(({ miner, sender, ...rest }) =>
+		sender ? { miner: actorId(miner), sender, ...rest } : [],
+	);
+	const edited = loans.length > 0 ? await enterLoans(options, rows, loans) : undefined;
+	const now = await chosenMiners(node, options.miner);
+	const ready = now.flatMap(({ miner, sender }) => (sender === null ? [] : miner)).join();
+	const text = [
+		...loans.map(
+			({ miner, sender, member, reason }) => `${minerAddress(miner)} borrows ${sender} on ${member}. ${reason}`,
+		),
+		...(edited ? [edited.text] : []),
+		`No mode has changed. To send the proofs, run \`poster-node mode ${ready} active${homeFlag(options.home)}\`.`,
+		wayBackAdvice(ready, homeFlag(options.home)),
+	].join('\n');
+	const left = miners.filter((miner) => !loans.some((loan) => loan.miner === miner));
+	if (left.length === 0)
+		return printResult(options.json, { ...edited?.json, changed: edited !== undefined, miners: now }, () => text);
+	if (ready !== '' && !options.json) printText(text);
+	const reasons = offers.flatMap(({ miner, member, reason }) =>
+		left.includes(actorId(miner)) ? safeText(`${member}: ${reason}`) : [],
+	);
+	throw new PosterError('wallet-no-key', `cannot borrow a key for ${minersText(left.map(minerAddress))}`, {
+		advice: [...new Set(reasons)].join('\n') || 'Start a chain node, and repeat the command.',
+	});
+}
+
+/** The file may be a pipe. */
+async function tokenIn(file: string): Promise<string> {
+	const text = await readFile(file, 'utf8').catch((error: unknown) => Promise.reject(fileError(file, error)));
+	return parseToken(text);
+}
+
+function enterLoans(options: BorrowOptions, rows: readonly ModeRow[], loans: readonly Loan[]): Promise<Edited> {
+	const enter = (roster: Roster, loan: Loan): Roster => withSubmitter(withSender(roster, loan), loan.member);
+	const members = [...new Set(loans.map(({ member }) => member))].join(', ');
+	return editRoster(options, {
+		what: `set the borrowed senders, and let ${members} sign with the full node's wallet`,
+		evolve: (roster) => inOneVersion(roster, loans, enter),
+		// The settings go first, so that no submitter has a sender without knowing that it is borrowed.
+		async prepare() {
+			await mapAtOnce(loans, limits.minersPerCommand, ({ miner, sender }) => {
+				const address = minerAddress(miner);
+				const mode = rows.some((row) => row.miner === address && row.mode === 'watch') ? 'watch' : 'shadow';
+				return sendOperatorCommand(options, MODE, address, { mode, borrowed: sender });
+			});
+		},
+	});
+}

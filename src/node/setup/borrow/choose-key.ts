@@ -1,0 +1,72 @@
+/** Chooses the key of the full node's wallet with which the mesh sends a miner's proofs during a rescue. */
+import { minerAddress } from '../../../codec/address.ts';
+import { minerMethod } from '../../../codec/miner-params.ts';
+import type { TipSet } from '../../../domain/chain.ts';
+import { isPosterError } from '../../../domain/errors.ts';
+import { filText } from '../../../domain/fees.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Message } from '../../../domain/message.ts';
+import type { Chain } from '../../../ports/chain.ts';
+
+/** A key that cannot pay for this many plain proofs is the last choice. */
+const AMPLE_PROOFS = 100n;
+
+export interface Key {
+	readonly id: string;
+	readonly address: string;
+	readonly balance: bigint;
+	readonly isHeld: boolean;
+	/** The other system uses it for sealing or deals. */
+	readonly isBusy: boolean;
+}
+
+/** The miner's control keys and its worker key. `reserved` are the addresses that lotus-miner keeps for other messages. */
+export async function keysOf(chain: Chain, miner: ActorId, head: TipSet, reserved: readonly string[]): Promise<Key[]> {
+	const { worker, controlAddresses } = await chain.minerInfo(miner, head.key);
+	const keys: Key[] = [];
+	for (const id of new Set([...controlAddresses, worker])) {
+		// A control address can be a multisig or a contract.
+		const address = await chain.accountKey(id, head.key).catch((error: unknown) => {
+			if (!isPosterError(error, 'chain-rpc')) throw error;
+			return id;
+		});
+		if (!/^f[13]/.test(address)) continue;
+		const [{ balance }, isHeld] = await Promise.all([chain.actor(id, head.key), chain.walletHas(address)]);
+		const isBusy = id === worker || reserved.some((one) => [id, address].includes(`f${one.slice(1)}`));
+		keys.push({ id, address, balance, isHeld, isBusy });
+	}
+	return keys;
+}
+
+/** The best key, or why each is unusable. `taken` are the senders of other miners. */
+export function chooseKey(
+	miner: ActorId,
+	keys: readonly Key[],
+	{ mpool, baseFee, taken }: { mpool: readonly Message[]; baseFee: bigint; taken: ReadonlySet<string> },
+): { sender: string | null; reason: string } {
+	const price = BigInt(limits.postGas) * (baseFee + limits.postPremium);
+	const pending = ({ address }: Key) => mpool.filter(({ from }) => from === address);
+	const isProof = ({ to, method }: Message): boolean =>
+		to === minerAddress(miner) && method === minerMethod.submitWindowedPoSt;
+	const whyNot = (key: Key): string | undefined => {
+		if (!key.isHeld) return "is not in the full node's wallet";
+		if (taken.has(key.address)) return 'is the sender of another miner';
+		if (key.balance < price) return `needs at least ${filText(price)} FIL`;
+		const stuck = pending(key).find((message) => !isProof(message) && message.gasFeeCap < baseFee);
+		return stuck && `is blocked until its message ${stuck.nonce} gets a fee cap above the base fee`;
+	};
+	// Only its own key can replace a waiting proof. That proof would otherwise fail later, and cost its gas.
+	const preferences: readonly ((key: Key) => boolean | bigint)[] = [
+		(key) => pending(key).every(isProof),
+		(key) => key.balance >= AMPLE_PROOFS * price,
+		(key) => pending(key).some(isProof),
+		(key) => !key.isBusy,
+		(key) => key.balance,
+	];
+	const [best] = keys
+		.filter((key) => whyNot(key) === undefined)
+		.sort((a, b) => preferences.map((of) => Number(of(b)) - Number(of(a))).find(Boolean) ?? 0);
+	if (best !== undefined) return { sender: best.address, reason: `${best.id} has ${filText(best.balance)} FIL.` };
+	return { sender: null, reason: keys.map((key) => `${key.id} ${whyNot(key)}.`).join(' ') };
+}

@@ -1,0 +1,122 @@
+/** Makes a running chain node sign with its full node's wallet. */
+import { networkInterfaces } from 'node:os';
+import { dirname, join, relative } from 'node:path';
+import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+import { isUnreachable } from '../../../adapters/chain/errors.ts';
+import { LotusChain, type LotusChainComponents } from '../../../adapters/chain/lotus-chain.ts';
+import type { EndpointOptions } from '../../../adapters/chain/rpc-endpoint.ts';
+import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { tokenCommand } from '../../../domain/setup.ts';
+import { mapAtOnce } from '../../../ports/semaphore.ts';
+import { walletsOf } from '../../base/config/served-miners.ts';
+import { writeFileAtomic } from '../../base/home/files.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
+import { endpointOptions } from '../../proving/chain/open-full-node.ts';
+import { IN_FULL_NODE } from '../../proving/chain/wallets.ts';
+import { localFullNodes } from '../discovery/sources.ts';
+import { addWallet } from '../senders/submitter-config.ts';
+import { chooseKey, keysOf } from './choose-key.ts';
+
+export interface LendParts extends LotusChainComponents, Needs<'home' | 'settings' | 'roster'> {
+	readonly chain: LotusChain | undefined;
+	readonly reloader: { settings(): { readonly file: string }; reload(cause: 'command'): Promise<unknown> };
+	/** The addresses that lotus-miner keeps for other messages than proofs. */
+	readonly reserved: (miner: ActorId) => readonly string[];
+}
+
+export interface Choice {
+	readonly miner: number;
+	/** Null if no key is usable. */
+	readonly sender: string | null;
+	readonly reason: string;
+}
+
+type Access = EndpointOptions & { readonly tokenFile?: string | undefined };
+
+/** The config changes only if some miner gets a key. `token` is for the first full node. */
+export async function lendKeys(
+	parts: LendParts,
+	miners: readonly ActorId[],
+	taken: Set<string>,
+	token: string | undefined,
+): Promise<Choice[]> {
+	await using trials = new AsyncDisposableStack();
+	const connect = (...endpoints: EndpointOptions[]): LotusChain =>
+		trials.adopt(new LotusChain(parts, { endpoints, network: parts.roster().network }), (trial) => trial.close());
+	const endpoints = await Promise.all(fullNodesOf(parts.settings.current).map(endpointOptions));
+	const stronger = await strongerAccess(parts, endpoints[0] as EndpointOptions, token, connect);
+	const chain = stronger ? connect(stronger) : connect(...endpoints);
+	const head = await chain.head();
+	const found = await mapAtOnce(miners, limits.minersPerCommand, async (miner) => ({
+		miner,
+		keys: await keysOf(chain, miner, head, parts.reserved(miner)),
+	}));
+	const pending = await chain.pending(found.flatMap(({ keys }) => keys.map(({ address }) => address)));
+	const facts = { mpool: pending.map(({ message }) => message), baseFee: head.parentBaseFee, taken };
+	// Miners can have keys in common, so those with the fewest choose first.
+	const choices = found
+		.toSorted((a, b) => a.keys.length - b.keys.length)
+		.map(({ miner, keys }) => {
+			const choice = chooseKey(miner, keys, facts);
+			if (choice.sender !== null) taken.add(choice.sender);
+			return { miner, ...choice };
+		});
+	if (choices.some(({ sender }) => sender !== null)) await enableWallet(parts, miners, stronger);
+	return choices;
+}
+
+/** Undefined if the token in use can sign, or if that full node is down. Rejects `chain-permission` if no token can. */
+async function strongerAccess(
+	{ chain }: LendParts,
+	current: EndpointOptions,
+	token: string | undefined,
+	connect: (endpoint: EndpointOptions) => LotusChain,
+): Promise<Access | undefined> {
+	const { url } = current;
+	const maySign = async (access: Access): Promise<boolean> => {
+		const granted = await connect(access).permissions().catch(expected);
+		return isPosterError(granted) ? access === current && isUnreachable(granted) : granted.includes('sign');
+	};
+	if (await maySign(current)) return undefined;
+	if (token !== undefined && (await maySign({ url, token }))) return { url, token };
+	// Never send one full node's token to another.
+	for (const local of (await localFullNodes(process.env)).filter((one) => serverOf(one.url) === serverOf(url))) {
+		const read = await endpointOptions(local).catch(expected);
+		const found = !isPosterError(read) && (read.token ?? parseApiInfo(local.url).token);
+		if (found && (await maySign({ url, token: found }))) return { ...local, url, token: found };
+	}
+	throw new PosterError('chain-permission', `No token for ${parseApiInfo(url).label} has sign permission`, {
+		advice: `Repeat the command with --token-file FILE. \`${tokenCommand(chain?.program, 'sign')}\` on that full node prints the token.`,
+	});
+}
+
+/** All addresses of this machine count as one. */
+function serverOf(url: string): string {
+	const { hostname, port } = new URL(parseApiInfo(url).href);
+	const own = Object.values(networkInterfaces()).flatMap((all = []) => all.map(({ address }) => address));
+	return `${['localhost', '0.0.0.0', ...own].includes(hostname) ? '' : hostname}:${port}`;
+}
+
+async function enableWallet(
+	{ home, settings, reloader }: LendParts,
+	miners: readonly ActorId[],
+	access: Access | undefined,
+): Promise<void> {
+	const isEnabled = () => miners.every((miner) => walletsOf(settings.current.submitter, miner).includes(IN_FULL_NODE));
+	const { file } = reloader.settings();
+	const saved = join(home.paths.root, 'chain-token-sign');
+	if (access && !access.tokenFile) await writeFileAtomic(saved, `${access.token}\n`, 0o600);
+	const undo = await addWallet(file, IN_FULL_NODE, access && (access.tokenFile ?? relative(dirname(file), saved)));
+	await reloader.reload('command').catch(async (error: unknown) => {
+		await undo?.();
+		throw error;
+	});
+	if (isEnabled() && (undo || !access)) return;
+	throw new PosterError('wallet-not-allowed', `The node cannot add the full node's wallet to ${file}`, {
+		advice:
+			'Add "node" to submitter.wallets, remove submitter.miners, and name a token that can sign in chain.token_file. Then repeat the command.',
+	});
+}

@@ -1,0 +1,60 @@
+/** Serves `roster miner senders --borrow`. The operator's node asks the chain nodes in turn for keys of their full nodes. */
+import { z } from 'zod';
+import { parseToken } from '../../../adapters/chain/endpoint-url.ts';
+import { expected, isPosterError } from '../../../domain/errors.ts';
+import { actorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { readJson } from '../../base/control/body.ts';
+import { list, shownText, text, u53 } from '../../base/messaging/bounds.ts';
+import type { Query } from '../../base/messaging/queries.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { type Choice, type LendParts, lendKeys } from './lend.ts';
+
+const Body = z.object({ miners: list(u53, limits.rosterMiners), token: z.string().optional() });
+const Request = Body.extend({ taken: list(text, limits.rosterMiners) });
+
+const BORROW: Query<z.infer<typeof Request>, readonly Choice[]> = {
+	name: 'borrow',
+	// No role is enough, so the caller needs an operator key.
+	callers: { roles: [], miner: ({ miners }) => miners[0] ?? 0 },
+	request: Request,
+	response: list(z.object({ miner: u53, sender: text.nullable(), reason: shownText }), limits.rosterMiners),
+};
+
+/** A chain node's answer for a miner. */
+export interface Offer extends Choice {
+	readonly member: string;
+}
+
+type Parts = LendParts & Needs<'core' | 'queries' | 'control'>;
+
+export function startBorrow(node: Parts): void {
+	node.control.routes.post('/borrow', async (context) =>
+		context.json({ offers: await askChainNodes(node, await readJson(context, Body)) }),
+	);
+	if (node.chain === undefined) return;
+	node.queries.handle(BORROW, ({ miners, taken, token }) => {
+		const senders = node.roster().miners.map(({ sender }) => sender);
+		return lendKeys(node, miners.map(actorId), new Set([...taken, ...senders]), token && parseToken(token));
+	});
+}
+
+async function askChainNodes({ core, queries, roster }: Parts, { miners, token }: z.infer<typeof Body>) {
+	const offers: Offer[] = [];
+	const ownFirst = roster().peers.toSorted((a, b) => Number(b.id === core.self) - Number(a.id === core.self));
+	for (const { id, name } of ownFirst) {
+		const open = miners
+			.filter((miner) => !offers.some((offer) => offer.miner === miner && offer.sender !== null))
+			.filter((miner) => core.members('chain', actorId(miner)).some((one) => one.id === id && one.isUp));
+		if (open.length === 0) continue;
+		const taken = offers.flatMap(({ sender }) => sender ?? []);
+		// The token belongs to one full node, so only the first member gets it.
+		const request = { miners: open, taken, ...(offers.length === 0 && token !== undefined && { token }) };
+		const answer = await queries.ask(id, BORROW, request).catch(expected);
+		const choices = isPosterError(answer)
+			? open.map((miner) => ({ miner, sender: null, reason: `${answer.message}. ${answer.advice ?? ''}` }))
+			: answer.filter(({ miner }) => open.includes(miner));
+		offers.push(...choices.map((choice) => ({ ...choice, member: name })));
+	}
+	return offers;
+}

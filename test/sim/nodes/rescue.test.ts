@@ -1,0 +1,249 @@
+/** The other system fails, and the operator runs the commands that the notification prints. The chain is the judge. */
+import assert from 'node:assert/strict';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { encodeSubmitWindowedPoSt } from '../../../src/codec/miner-params.ts';
+import { drawTag } from '../../../src/devnet/chain/randomness.ts';
+import { Bitfield } from '../../../src/domain/bitfield.ts';
+import { PROOF_BYTES } from '../../../src/domain/proof.ts';
+import { NOTHING_TO_DISCOVER } from '../../support/cli.ts';
+import { WINDOW_TYPE } from '../whole/fakes/disk.ts';
+import type { Layout } from '../whole/layout.ts';
+import { World } from '../whole/world.ts';
+import { epochsOf } from './deadline-steps.ts';
+
+// The nodes run in this process, and look for a token in its environment.
+Object.assign(process.env, NOTHING_TO_DISCOVER);
+
+const [MINER, OTHER] = [1100, 1101];
+const { challenge, open, close } = epochsOf(1);
+const BORROW = ['roster', 'miner', 'senders', '--miner', 'all', '--borrow'];
+
+/** As after `init --attach` with a read-only token. Without the chain role, the first node gets a chain node beside it. */
+async function attached({ ids = [MINER], roles = ['chain'], mode = 'watch', caller = 'lotus' } = {}): Promise<World> {
+	const disks = { '/disk': Object.fromEntries(ids.map((id) => [id, [0, 1, 2, 3, 4]])) };
+	const world = await World.start({
+		epochMs: 6_000,
+		startEpoch: challenge - 20,
+		caller,
+		machines: [
+			{ name: 'first', roles: [...roles, 'storage', 'prover'], slots: 2, disks, hasAdapter: true, receivers: ['ops'] },
+			...(roles.includes('chain') ? [] : [{ name: 'chain', roles: ['chain'] }]),
+		],
+		miners: ids.map((id) => ({ id, mode, deadlines: { 1: [0, 1, 2], 2: [3], 3: [4] }, partitionSectors: 2 })),
+	} as Layout);
+	await world.untilHealthy();
+	return world;
+}
+
+const commandsIn = (text: string): string[][] =>
+	[...text.matchAll(/`poster-node ((?:mode|roster) [^`]+)`/g)].map(([, words]) => words.split(' '));
+
+function notifiedCommands(world: World): Promise<string[][]> {
+	const all = () => world.notifications.map(({ text }) => commandsIn(text));
+	return world.until('a notification with the rescue', () => all().findLast(({ length }) => length > 0));
+}
+
+/** Returns the output of the last command. */
+async function run(world: World, ...commands: readonly string[][]): Promise<string> {
+	let output = '';
+	for (const words of commands) {
+		const { code, stdout, stderr } = await world.machine('first').cli(...words);
+		assert.equal(code, 0, stderr);
+		output = stdout + stderr;
+	}
+	return output;
+}
+
+const lands = (world: World, deadline = 1, epochs = 10) =>
+	world.until(
+		'the proofs land',
+		() => world.layout.miners.every(({ id }) => world.chain.hasLanded(id, deadline)),
+		epochs,
+	);
+
+async function assertPaidOnce({ chain }: World, acceptedPartitions: number): Promise<void> {
+	assert.partialDeepStrictEqual(await chain.call('Devnet.Stats'), {
+		acceptedPartitions,
+		missedPartitions: 0,
+		paidTwice: 0,
+	});
+}
+
+const sendersOf = async (world: World) =>
+	(await world.machine('first').get('/modes')).miners.map(({ sender }) => sender);
+
+/** Leaves a message in the mpool whose fee cap is half the base fee. Returns its CID. */
+async function pushStuck({ chain }: World, From: string, call: object = { Method: 28, Params: null }) {
+	const gas = { Version: 0, Nonce: 0, Value: '0', GasLimit: 50_000_000, GasFeeCap: '500000000', GasPremium: '1000' };
+	await chain.call('Devnet.SetBaseFee', '1000000000');
+	return (await chain.call('Filecoin.MpoolPushMessage', { ...gas, From, To: `f0${MINER}`, ...call }, null)).CID;
+}
+
+async function writeLotusRepo(world: World, url: string): Promise<string> {
+	const [repo, token] = [join(world.folder, 'lotus'), await world.chain.newToken('sign')];
+	mkdirSync(repo, { recursive: true });
+	for (const [name, text] of Object.entries({ api: url, token, 'config.toml': '[Chainstore]\n' }))
+		writeFileSync(join(repo, name), text, { mode: 0o600 });
+	process.env.LOTUS_PATH = repo;
+	return token;
+}
+
+test('two commands rescue two miners in the open deadline, and the printed way back is safe', async () => {
+	using world = await attached({ ids: [MINER, OTHER] });
+	await writeLotusRepo(world, world.chain.fullNodes[0].url);
+	for (const caller of world.callers) caller.kill();
+	await world.runTo(open + 30);
+	const commands = await notifiedCommands(world);
+	assert.equal(commands.length, 2);
+	await run(world, commands[0]);
+	assert.deepEqual(
+		await sendersOf(world),
+		[MINER, OTHER].map((id) => world.chain.senderOf(id)),
+	);
+	await world.epochs(10);
+	await assertPaidOnce(world, 0);
+	const [standby, watch] = commandsIn(await run(world, commands[1]));
+	await lands(world);
+	const rescued = world.notifications.length;
+
+	for (const caller of world.callers) await caller.start();
+	await run(world, standby);
+	await world.runTo(epochsOf(2).open);
+	await lands(world, 2);
+	await run(world, watch);
+	assert.deepEqual(await sendersOf(world), [null, null]);
+	await world.runTo(epochsOf(3).open + 10);
+	await assertPaidOnce(world, 8);
+	await world.untilHealthy(10);
+	assert.deepEqual(
+		world.notifications.slice(rescued).filter(({ status }) => status === 'firing'),
+		[],
+	);
+});
+
+test('with a prepared sender, one command is enough, and watch mode keeps the sender', async () => {
+	using world = await attached({ roles: ['chain', 'submitter'], mode: 'standby' });
+	await run(world, ['mode', 'watch']);
+	world.callers[0].kill();
+	await world.runTo(open + 30);
+	const commands = await notifiedCommands(world);
+	assert.equal(commands.length, 1);
+	await assertPaidOnce(world, 0);
+	await run(world, ...commands);
+	await lands(world);
+	await run(world, ['mode', 'watch']);
+	assert.deepEqual(await sendersOf(world), [world.chain.senderOf(MINER)]);
+});
+
+test("the operator's machine rescues Curio's miner through another node, with a token that it supplies", async () => {
+	using world = await attached({ roles: [], caller: 'curio' });
+	const node = world.machine('chain');
+	// The repo belongs to another full node, so the node must not try its token.
+	const token = await writeLotusRepo(world, world.chain.fullNodes[1].url);
+	world.callers[0].kill();
+	const [borrow, activate] = await notifiedCommands(world);
+	const config = readFileSync(node.home.paths.config, 'utf8');
+	assert.match((await world.machine('first').cli(...borrow)).stderr, /--token-file FILE.*--perm sign/);
+	assert.match((await node.cli(...borrow)).stderr, /only the operator/);
+	assert.equal(readFileSync(node.home.paths.config, 'utf8'), config);
+	const output = await run(world, [...borrow, '--token-file', join(world.folder, 'lotus/token')]);
+	await run(world, activate);
+	await lands(world);
+	assert.ok(
+		!(output + JSON.stringify(world.logs, (_, value) => (typeof value === 'bigint' ? 0 : value))).includes(token),
+	);
+	await node.restart();
+	await world.runTo(epochsOf(2).open);
+	await lands(world, 2);
+});
+
+test('a member without an operator key cannot make a chain node sign', async () => {
+	const machines = [
+		{ name: 'first', roles: ['chain'] },
+		{ name: 'prover', roles: ['prover'] },
+	];
+	using world = await World.start({
+		machines,
+		miners: [{ id: MINER, mode: 'watch', deadlines: {} }],
+		startEpoch: open,
+	});
+	await world.machine('first').installToken('sign');
+	await world.epochs(2);
+	const { offers } = await world.machine('prover').post('/borrow', { miners: [MINER] });
+	assert.match(offers[0].reason, /only the operator's node/);
+});
+
+for (const isBatch of [false, true]) {
+	test(`a stuck proof for ${isBatch ? 'both partitions' : 'each partition'} is replaced, and not paid twice`, async () => {
+		using world = await attached();
+		const { chain } = world;
+		await world.machine('first').installToken('sign');
+		await chain.call('Devnet.SetBaseFee', '1000000000');
+		Object.assign(world.callers[0], { maxFee: 10n ** 16n, isMute: isBatch });
+		await world.runTo(open + 5);
+		if (isBatch) {
+			const { Cids } = await chain.call('Filecoin.ChainHead');
+			const ticket = await chain.call(
+				'Filecoin.StateGetRandomnessFromTickets',
+				drawTag.postCommit,
+				challenge,
+				null,
+				Cids,
+			);
+			const params = encodeSubmitWindowedPoSt({
+				deadline: 1,
+				partitions: [0, 1].map((index) => ({ index, skipped: Bitfield.empty })),
+				proofs: [{ type: WINDOW_TYPE, bytes: new Uint8Array(2 * PROOF_BYTES) }],
+				commitEpoch: challenge,
+				commitRandomness: Buffer.from(ticket, 'base64').toString('hex'),
+			});
+			await pushStuck(world, chain.workerOf(MINER), { Method: 5, Params: Buffer.from(params).toString('base64') });
+		}
+		await run(world, ...(await notifiedCommands(world)));
+		await lands(world);
+		await chain.call('Devnet.SetBaseFee', '100');
+		await world.epochs(5);
+		await assertPaidOnce(world, 2);
+	});
+}
+
+test('a blocked, empty, absent or taken key is not borrowed, and the other miners are rescued', async () => {
+	using world = await attached({ ids: [MINER, OTHER] });
+	const [{ chain }, node] = [world, world.machine('first')];
+	await node.installToken('sign');
+	const controls = [chain.senderOf(MINER), chain.senderOf(OTHER), chain.workerOf(MINER)];
+	await chain.call('Devnet.SetAddresses', `f0${OTHER}`, chain.workerOf(OTHER), controls);
+	await chain.call('Devnet.SetBalance', chain.senderOf(OTHER), '0');
+	await chain.call('Devnet.SetKeyHeld', chain.workerOf(OTHER), false);
+	await chain.call('Devnet.SetBaseFee', '1000000000');
+	await world.epochs(3);
+	await pushStuck(world, chain.senderOf(MINER));
+	const { code, stdout, stderr } = await node.cli(...BORROW);
+	assert.notEqual(code, 0);
+	assert.match(
+		stderr,
+		/for f01101.*is blocked.*needs at least.*sender of another miner.*not in the full node's wallet/s,
+	);
+	assert.deepEqual(await sendersOf(world), [chain.workerOf(MINER), null]);
+	await run(world, commandsIn(stdout)[0]);
+});
+
+test('a sealing message of the borrowed key is never replaced, and the operator hears that it blocks', async () => {
+	using world = await attached();
+	const { chain } = world;
+	await world.machine('first').installToken('sign');
+	await chain.call('Devnet.SetBaseFee', '1000000000');
+	world.callers[0].kill();
+	await run(world, ...(await notifiedCommands(world)));
+	await world.runTo(open);
+	const sealing = await pushStuck(world, chain.senderOf(MINER));
+	await world.runTo(close - 20);
+	assert.match(world.notifications.map(({ text }) => text).join(), /lotus mpool replace/);
+	await world.runTo(close - 3);
+	await chain.call('Devnet.SetBaseFee', '100');
+	await world.runTo(close + 2);
+	assert.deepEqual((await chain.call('Filecoin.StateSearchMsg', [], sealing, 100, false)).Message, sealing);
+	await assertPaidOnce(world, 2);
+});
