@@ -12,7 +12,7 @@ import { decodeCbor, encodeCbor } from '../../src/codec/cbor.ts';
 import { configuredRoles, loadConfig } from '../../src/node/base/config/config.ts';
 import { createHome, homePaths, isHome, openHome } from '../../src/node/base/home/home.ts';
 import { writeInvite } from '../../src/node/base/membership/invite.ts';
-import { withoutPeer } from '../../src/node/base/membership/roster-changes.ts';
+import { withMiner, withoutPeer } from '../../src/node/base/membership/roster-changes.ts';
 import { signRoster } from '../../src/node/base/membership/roster-file.ts';
 import { RosterKeeper } from '../../src/node/base/membership/roster-keeper.ts';
 import { Queries } from '../../src/node/base/messaging/queries.ts';
@@ -84,6 +84,16 @@ test('a note names each flag that the invitation overrules', async () => {
 	const { notes } = await joinAs('overruled', await invite('overruled', 'storage'), flags);
 	for (const flag of ['--site oslo', '--network mainnet', '--gpus'])
 		assert.match(notes.join(), RegExp(`${flag} is not taken`));
+});
+
+test('a note names the submitter role and --wallet while no miner has a sender', async () => {
+	const { roster } = keeper.current;
+	await keeper.offer(signRoster(withMiner(roster, { miner: 1001, sender: 'f01001' }), operator, keeper.current).bytes);
+	const member = { ...entry, name: 'early', roles: ['chain', 'submitter'], miners: [1001] };
+	const terms = { member, expiresWallMs: Date.now() + HOUR_MS, addresses: host.mesh.addresses() };
+	const ticket = await createInvitation(home, keeper.current.roster, terms, Date.now());
+	const { notes } = await joinAs('early', ticket, { fullNode: ['ws://lotus.invalid/rpc/v1'], wallet: ['node'] });
+	assert.match(notes.join(), /submitter role is not enabled yet.*--wallet is not taken/);
 });
 
 test('of two machines that race for one invitation, one is admitted, and other joins are not lost', async () => {

@@ -201,6 +201,11 @@ async function draftMember(
 	};
 	const miners = servedMiners(roster, id);
 	const usable = roles.filter((role) => role !== 'submitter' || miners.some(hasSender));
+	if (usable.length < roles.length) {
+		survey.findings.notes.push(
+			'The submitter role is not enabled yet, because no miner of this node has a sender. To enable it, see docs/miners.md#create-the-senders.',
+		);
+	}
 	return draftConfig(survey, { file: paths.config, roles: usable, miners, defaults });
 }
 

@@ -25,7 +25,7 @@ import { programVersion } from '../../node/base/runtime/version.ts';
 import { missingParameters } from '../../node/proving/params/required.ts';
 import { verifies } from '../../node/proving/workers/native-command.ts';
 import { gpuSlots } from '../../node/setup/discovery/gpus.ts';
-import { flagLayer, type MachineFlags } from '../../node/setup/discovery/machine-flags.ts';
+import { flagLayer, type MachineFlags, walletNotes } from '../../node/setup/discovery/machine-flags.ts';
 import { secondSignal, untilShutdown } from '../end-signals.ts';
 import { onHangup, surviveHangups } from '../hangups.ts';
 import { homeFlag } from '../home-flag.ts';
@@ -203,6 +203,7 @@ async function prepare(options: StartCommandOptions, signal: AbortSignal): Promi
 	remarkOnSources(loaded, home);
 	checkNetwork(config, roster.roster.network);
 	try {
+		for (const note of walletNotes(options, servedMiners(roster.roster, home.identity.id))) printRemark(note);
 		remarkOnRoles(ownEntry(roster.roster, home.identity.id), config);
 	} catch (error) {
 		if (!isPosterError(error, 'not-in-roster')) throw error;

@@ -12,7 +12,7 @@ import { hasRoomForReserve } from '../../proving/workers/reserve-memory.ts';
 import { type Machine, thisMachine } from '../../proving/workers/resources.ts';
 import { freeListenAddress } from './free-port.ts';
 import { RESERVE_SLOT } from './gpus.ts';
-import { chainSection, compact, flagLayer } from './machine-flags.ts';
+import { chainSection, compact, flagLayer, walletNotes } from './machine-flags.ts';
 import { STORAGE_ADVICE } from './sources.ts';
 import type { Survey } from './survey.ts';
 
@@ -52,7 +52,7 @@ export async function draftConfig(
 	const { flags, shared, env, findings } = survey;
 	if (findings.get('storage') === undefined && (roles?.includes('storage') ?? true))
 		findings.requireReadable(STORAGE_ADVICE);
-	const notes = [...new Set(findings.notes)];
+	const notes = [...new Set(findings.notes), ...walletNotes(flags, miners)];
 	const given = await flagLayer(flags, miners, env);
 	const winning = findings.get('winning');
 	const found = overlay({ ...defaults, ...(winning && { winning }) }, await foundLayer(survey, miners, roles, notes));

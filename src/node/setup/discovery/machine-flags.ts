@@ -47,6 +47,14 @@ export async function flagLayer(
 	});
 }
 
+/** `flagLayer` leaves --wallet out while no miner has a sender. */
+export function walletNotes({ wallet }: MachineFlags, miners: readonly RosterMiner[]): string[] {
+	if (wallet === undefined || miners.some(hasSender)) return [];
+	return [
+		'--wallet is not taken, because no miner of this node has a sender. Once one has, add the wallet to submitter.wallets, and run `poster-node reload`.',
+	];
+}
+
 export function chainSection(endpoints: readonly Endpoint[] = []): Table | undefined {
 	const [first, ...fallback] = endpoints.map(({ url, tokenFile }) => compact({ url, token_file: tokenFile }));
 	return fallback.length === 0 ? first : { ...first, fallback };
