@@ -174,7 +174,7 @@ export class RpcEndpoint {
 }
 
 /** Venus gives neither an agent nor a block delay. */
-function programOf(version: unknown): FullNodeProgram {
+export function programOf(version: unknown): FullNodeProgram {
 	const { Agent, BlockDelay } = (version ?? {}) as Record<string, unknown>;
 	if (Agent === 'forest') return 'forest';
 	return BlockDelay === undefined ? 'venus' : 'lotus';

@@ -4,12 +4,13 @@
  */
 
 import { join, resolve } from 'node:path';
+import { programOf } from '../../adapters/chain/rpc-endpoint.ts';
 import { actorIdOfAddress, minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { minersText } from '../../domain/miner-list.ts';
 import { hasSender, isAssigned, type RosterMiner, type RosterPeer, withoutSender } from '../../domain/roster.ts';
-import type { Tool } from '../../domain/setup.ts';
+import { type FullNodeProgram, type Tool, tokenCommand } from '../../domain/setup.ts';
 import { shellCommand } from '../../domain/shell.ts';
 import { type Config, loadConfig } from '../../node/base/config/config.ts';
 import { inOneVersion, requireMiner, withSender, withSubmitter } from '../../node/base/membership/roster-changes.ts';
@@ -18,7 +19,7 @@ import { toolOf } from '../../node/monitoring/observations/members/setup.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { fullNodesOf } from '../../node/proving/chain/chain-settings.ts';
 import type { ModeRow } from '../../node/proving/modes/miner-modes.ts';
-import { connectFullNode, readOnlyEndpoints } from '../../node/setup/discovery/probes.ts';
+import { type Call, connectFullNode, readOnlyEndpoints } from '../../node/setup/discovery/probes.ts';
 import { addressIn, createKeyFile, keyFileOf } from '../../node/setup/senders/key-files.ts';
 import { ownerSteps } from '../../node/setup/senders/owner-steps.ts';
 import { addWallet, keyFolders } from '../../node/setup/senders/submitter-config.ts';
@@ -58,9 +59,11 @@ export async function rosterMinerSenders(options: SendersOptions): Promise<void>
 		modes.some(({ borrowed }) => borrowed === entry.sender) ? withoutSender(entry.miner) : entry,
 	);
 	const keys = resolve(options.keys ?? keyFolders(config)[0] ?? join(paths.root, 'keys'));
-	const miners = await senderRows(chosen, keys, config, options.tool ?? toolOf(config));
+	const { call } = await connectFullNode(fullNodesOf(config));
+	const program = await call('Version', [], programOf);
+	const miners = await senderRows(chosen, keys, call, options.tool ?? toolOf(config), program);
 	const { isConfigured, changes, steps } = miners.some(({ keyFile }) => keyFile !== null)
-		? await prepareSubmitter(mesh, node, config, keys)
+		? await prepareSubmitter(mesh, node, config, keys, program)
 		: { isConfigured: false, changes: [], steps: [] };
 	const usable = miners.filter(({ keyFile, fund, control }) => isConfigured && keyFile !== null && !fund && !control);
 	const edited = await enterSenders(options, modes, self, usable);
@@ -92,15 +95,15 @@ function chosenMiners(
 	);
 }
 
-/** A miner that has a sender keeps it. An unusable key file or a full node that is down stops this before any key is made. */
+/** A miner that has a sender keeps it. An unusable key file stops this before any key is made. */
 async function senderRows(
 	chosen: readonly RosterMiner[],
 	folder: string,
-	config: Config,
+	call: Call,
 	tool: Tool,
+	program: FullNodeProgram,
 ): Promise<SenderRow[]> {
 	const held = await Promise.all(chosen.map(({ miner }) => addressIn(keyFileOf(folder, miner))));
-	const { call } = await connectFullNode(fullNodesOf(config));
 	const rows: SenderRow[] = [];
 	for (const [i, entry] of chosen.entries()) {
 		const [miner, keyFile] = [minerAddress(entry.miner), keyFileOf(folder, entry.miner)];
@@ -110,7 +113,7 @@ async function senderRows(
 			continue;
 		}
 		const sender = held[i] ?? (await createKeyFile(keyFile));
-		const steps = await ownerSteps(call, { ...entry, sender }, tool);
+		const steps = await ownerSteps(call, { ...entry, sender }, tool, program);
 		rows.push({ miner, sender, keyFile, created: held[i] === undefined, inRoster: false, ...steps });
 	}
 	return rows;
@@ -121,13 +124,14 @@ async function prepareSubmitter(
 	node: ControlClient,
 	config: Config,
 	folder: string,
+	program: FullNodeProgram,
 ): Promise<Submitter> {
 	// A submitter refuses a full node whose token cannot push, so the config waits for the tokens.
 	const readOnly = await readOnlyEndpoints(fullNodesOf(config));
 	if (readOnly.length > 0) {
 		const steps = readOnly.map(
 			({ label, tokenFile }) =>
-				`The token for ${label} cannot send. Save the output of \`lotus auth create-token --perm write\` in ${tokenFile ? shellCommand([tokenFile]) : 'a file, and name it as token_file under [chain]'}.`,
+				`The token for ${label} cannot send. Save the output of \`${tokenCommand(program, 'write')}\` in ${tokenFile ? shellCommand([tokenFile]) : 'a file, and name it as token_file under [chain]'}.`,
 		);
 		return { isConfigured: false, changes: [], steps };
 	}

@@ -23,11 +23,10 @@ export interface SendersReport {
 export function renderSenders({ keys, miners, steps }: SendersReport, changes: readonly string[]): string {
 	const created = miners.filter((row) => row.created).length;
 	const waiting = miners.filter((row) => !row.inRoster).map(({ miner }) => miner);
-	const open = miners.filter(({ fund, control }) => fund || control);
 	return [
 		...(created > 0 ? [`Created ${countOf(created, 'key file')} in ${keys}. Back them up before they get funds.`] : []),
 		...changes,
-		...[...Map.groupBy(open, ({ owner }) => owner)].flatMap(([owner, rows]) => ownerLines(`${owner}`, rows)),
+		...ownerLines(miners),
 		...(steps.length > 0 ? ['', 'On this node:', ...steps.map((step) => `  ${step}`)] : []),
 		'',
 		waiting.length > 0
@@ -39,19 +38,21 @@ export function renderSenders({ keys, miners, steps }: SendersReport, changes: r
 		.trimStart();
 }
 
-function ownerLines(owner: string, rows: readonly SenderRow[]): string[] {
+function ownerLines(rows: readonly SenderRow[]): string[] {
 	const funds = rows.flatMap(({ fund, miner }) => (fund ? `${fund}    # ${miner}` : []));
-	const controls = rows.flatMap(({ control }) => control ?? []);
+	const byOwner = [...Map.groupBy(rows, ({ owner }) => owner).values()].flat();
+	const controls = byOwner.flatMap(({ control, owner }) => (control ? `${control}    # owner ${owner}` : []));
+	const notes = [...Map.groupBy(rows, ({ warning }) => warning)].flatMap(([warning, group]) =>
+		warning ? `Note on ${minersText(group.map(({ miner }) => miner))}: ${warning}` : [],
+	);
 	const block = (title: string, commands: readonly string[]): string[] =>
-		commands.length === 0 ? [] : [`  ${title}`, ...commands.map((command) => `    ${command}`)];
+		commands.length === 0 ? [] : ['', title, ...commands.map((command) => `  ${command}`)];
 	return [
-		'',
-		`Owner ${owner} of ${minersText(rows.map(({ miner }) => miner))}:`,
 		...block(
 			`Send ${funds.length * FIRST_FUNDS_FIL} FIL in all, from any wallet, and wait until it has arrived:`,
 			funds,
 		),
-		...block('Add the senders as control addresses. The commands keep the current ones:', controls),
-		...[...new Set(rows.flatMap(({ warning }) => warning ?? []))].map((warning) => `  Note: ${warning}`),
+		...block('Let each owner add its senders as control addresses. The commands keep the current ones:', controls),
+		...notes,
 	];
 }

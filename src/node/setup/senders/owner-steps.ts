@@ -6,7 +6,7 @@ import { readString } from '../../../codec/json-read.ts';
 import { actorFromJson, minerInfoFromJson } from '../../../codec/lotus-json-state.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { RosterMiner } from '../../../domain/roster.ts';
-import { CONTROL_COMMANDS, type Tool } from '../../../domain/setup.ts';
+import { CONTROL_COMMANDS, FULL_NODE_COMMANDS, type FullNodeProgram, type Tool } from '../../../domain/setup.ts';
 import type { Call } from '../discovery/probes.ts';
 
 /** Both are from builtin-actors. */
@@ -14,6 +14,10 @@ const MAX_CONTROL_ADDRESSES = 10;
 const CHANGE_WORKER_ADDRESS = 3;
 /** The amount that the `sender-refused` alarm suggests too. */
 export const FIRST_FUNDS_FIL = 1;
+
+/** The limit is from glif `cmd/agent_miners_change_worker.go`. */
+const CONTRACT_NOTE =
+	'The owner is a contract. The command is for a GLIF agent, and takes at most 3 control addresses. The worker stays, so skip confirm-worker. Any other contract must call ChangeWorkerAddress with these addresses.';
 
 export interface OwnerSteps {
 	readonly owner: string;
@@ -24,13 +28,20 @@ export interface OwnerSteps {
 }
 
 /** Rejects `chain-…`. */
-export async function ownerSteps(call: Call, { miner, sender }: RosterMiner, tool: Tool): Promise<OwnerSteps> {
+export async function ownerSteps(
+	call: Call,
+	{ miner, sender }: RosterMiner,
+	tool: Tool,
+	program: FullNodeProgram = 'lotus',
+): Promise<OwnerSteps> {
 	const address = minerAddress(miner);
 	const { owner, worker, controlAddresses } = await call('StateMinerInfo', [address, []], minerInfoFromJson);
 	const ask = (method: string, actor: string): Promise<string> =>
 		call(method, [actor, []], (result) => normalizeAddress(readString(result, 'address')));
-	const actor = await unless(/actor not found/, call('StateGetActor', [sender, []], actorFromJson));
-	const fund = actor?.balance ? null : `lotus send ${sender} ${FIRST_FUNDS_FIL}`;
+	// For an unknown actor, Forest returns null and Lotus returns an error.
+	const read = (result: unknown) => (result === null ? undefined : actorFromJson(result));
+	const actor = await unless(/actor not found/, call('StateGetActor', [sender, []], read));
+	const fund = actor?.balance ? null : `${FULL_NODE_COMMANDS[program].send} ${sender} ${FIRST_FUNDS_FIL}`;
 	const id = actor && (await ask('StateLookupID', sender));
 	if (id !== undefined && [owner, worker, ...controlAddresses].includes(id))
 		return { owner, fund, control: null, warning: null };
@@ -39,7 +50,13 @@ export async function ownerSteps(call: Call, { miner, sender }: RosterMiner, too
 		control.length > MAX_CONTROL_ADDRESSES
 			? `${address} has the maximum of ${MAX_CONTROL_ADDRESSES} control addresses. Remove an unused one from the command.`
 			: null;
-	if ((await unless(/account actor state/, ask('StateAccountKey', owner))) !== undefined)
+	// The second text is Forest's.
+	const key = await unless(/account actor state|Unknown actor code/, ask('StateAccountKey', owner));
+	if (key?.startsWith('f4')) {
+		const command = `glif agent miners change-worker ${address} ${worker} ${control.join(' ')}`;
+		return { owner, fund, control: command, warning: warning ?? CONTRACT_NOTE };
+	}
+	if (key !== undefined)
 		return { owner, fund, control: `${CONTROL_COMMANDS[tool](address)} --really-do-it ${control.join(' ')}`, warning };
 	// The three tools send from the owner, which a multisig cannot do.
 	const bytes = (text: string): Uint8Array => addressBytes(parseAddress(text));

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { addressBytes, parseAddress } from '../../../../../src/codec/address.ts';
+import { addressBytes, addressText, parseAddress } from '../../../../../src/codec/address.ts';
 import { toHex } from '../../../../../src/codec/hex.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { loadConfig } from '../../../../../src/node/base/config/config.ts';
@@ -67,4 +67,22 @@ test("each owner's command keeps the control addresses", async () => {
 	assert.equal(control, `lotus msig propose f0100 f01000 0 3 ${params}`);
 	const full = Array.from({ length: 10 }, (_, i) => `f0${200 + i}`);
 	assert.match((await ownerSteps(fullNode(full), entry, 'sptool')).warning, /maximum of 10/);
+});
+
+test("a contract gets GLIF's command, and Forest's answers are read", async () => {
+	const onForest = (ownerKey) => {
+		const answers = { StateGetActor: () => null, StateAccountKey: ownerKey };
+		const call = async (method, params, read) =>
+			method in answers ? read(await answers[method]()) : fullNode(['f0102'])(method, params, read);
+		return ownerSteps(call, entry, 'sptool', 'forest');
+	};
+	assert.partialDeepStrictEqual(
+		await onForest(() => addressText({ protocol: 4, payload: new Uint8Array(21).fill(10) })),
+		{
+			fund: `forest-wallet --remote-wallet send ${SENDER} 1`,
+			control: `glif agent miners change-worker f01000 f0101 f0102 ${SENDER}`,
+		},
+	);
+	const multisig = await onForest(() => Promise.reject(new PosterError('chain-rpc', 'Unknown actor code bafk2bzace')));
+	assert.match(multisig.control, /msig propose/);
 });
