@@ -140,6 +140,7 @@ const TABLE = {
 	partitions: [MEMBERS, () => ({ miner, deadline: 0 })],
 	'store-stalled': [MEMBERS, () => incident],
 	prechecks: [['chain'], () => miner],
+	borrow: [['operator'], () => ({ miners: [miner], taken: [] })],
 	'cancel-dry-run': [MINER_NODES, () => challenge],
 	check: [MINER_NODES, () => ({ miner, proofType: 10, randomness: HASH, sectors: [{ number: 1, commR: HASH }] })],
 	commitments: [MINER_NODES, () => ({ miner, sectors: Bitfield.of([0, 1]) })],
