@@ -100,7 +100,7 @@ export class Hardware {
 
 	/** The workers that the config asks for. `disks` are those that the machine can mount. */
 	workers(config: Config, disks: readonly Disk[], { clock, log }: { clock: Clock; log: Log }): Workers {
-		const { storage, prover, submitter, winning, lotusWorker } = config;
+		const { storage, prover, chain, winning, lotusWorker } = config;
 		const diskAt = (path: string): Disk =>
 			disks.find((disk) => disk.path === path) ?? Object.assign(new Disk(path), { outage: 'unmounted' });
 		const requireWorker = (): void => {
@@ -118,7 +118,7 @@ export class Hardware {
 			winning: prover && winning && new TimedSlot('winning', this, clock),
 			builtIn: new Map(),
 			sample: async (proofType) => sampleAt(join(this.#folder, `sample-${samples++}`), proofType),
-			checker: [prover, submitter, winning, lotusWorker].some(Boolean) ? new SpoolChecker(this, clock) : undefined,
+			checker: [prover, chain, winning, lotusWorker].some(Boolean) ? new SpoolChecker(this, clock) : undefined,
 			source,
 			local: source,
 			files: {

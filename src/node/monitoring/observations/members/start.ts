@@ -16,7 +16,7 @@ import type { NodeEngine } from './report.ts';
 import { pathListsOf } from './setup.ts';
 import { WALL_CLOCK } from './wall-clock.ts';
 
-/** `wallet` is undefined without the submitter role. */
+/** `wallet` is undefined without the chain role. */
 type Signing = { readonly wallet?: { miners(): readonly number[] } | undefined };
 
 type SetupParts = {

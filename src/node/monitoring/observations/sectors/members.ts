@@ -1,7 +1,13 @@
 /** What this folder needs to know about the mesh. */
 import type { Bitfield } from '../../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
-import type { Unindexed } from './unindexed.ts';
+
+export interface Unindexed {
+	/** The sectors that lotus-miner's index lacks. */
+	readonly sectors: Bitfield;
+	/** The paths that the other system's storage.json or config has stopped listing. They matter from its next start. */
+	readonly paths: readonly { readonly node: string; readonly path: string }[];
+}
 
 export interface StorageMember {
 	readonly id: NodeId;

@@ -6,13 +6,7 @@ import { forEachRun } from '../../../proving/storage/pages.ts';
 import type { MinerState } from './api.ts';
 import { type Copies, copyAt, type Place } from './copies.ts';
 import { pagesOf, type Risk } from './coverage.ts';
-
-export interface Unindexed {
-	/** The sectors that lotus-miner's index lacks. */
-	readonly sectors: Bitfield;
-	/** The paths that the other system's storage.json or config has stopped listing. They matter from its next start. */
-	readonly paths: readonly Place[];
-}
+import type { Unindexed } from './members.ts';
 
 export function unindexedRisks({ deadlines }: MinerState, copies: Copies, { sectors, paths }: Unindexed): Risk[] {
 	const partitions = deadlines.flatMap(({ index, partitions: all }) => all.map((sets) => ({ ...sets, index })));
