@@ -54,7 +54,7 @@ export function poll(
 		if (!lacksProver || clock.now() - startedMs >= limits.compatStartMs)
 			adapters.report(adapter, {
 				reason: `${what}: ${message.replace(/\.$/, '')}.${isSilent ? '' : effect()}`,
-				...(isSilent && { graceEpochs: limits.restartEpochs }),
+				...(isSilent && { title: what, graceEpochs: limits.restartEpochs }),
 				advice,
 				...(isPosterError(error) && { code: error.code }),
 			});

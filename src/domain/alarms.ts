@@ -48,6 +48,8 @@ type Common = Step & {
 	graceEpochs?: number;
 	/** Alarms of one code that share this number are one event, however far apart they show. */
 	outage?: number;
+	/** Replaces the title of the code, if the raiser knows a plainer one. */
+	title?: string;
 	/** It began this long before the node learned of it. */
 	ageMs?: number;
 	/** The number of further alarms with this code that exceed a limit. */

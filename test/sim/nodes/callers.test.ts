@@ -43,11 +43,11 @@ test('a dead lotus-miner is a risk at once, and pages after the time of a restar
 	repair = await inject(world, 'caller-killed f01000');
 	await expectNone(world, 9);
 	const { text } = await expectNext(world, 'critical adapter-disconnected');
-	assert.match(text, /lotus-miner does not answer.*f01000 is at risk.*`poster-node mode f01000 active`/s);
+	assert.match(text, /^\[critical\] lotus-miner does not answer.*f01000 is at risk.*`poster-node mode f01000 active`/s);
 	await repair();
 	await expectNext(world, 'resolved adapter-disconnected');
 
-	await world.skipTo(dueOf(world).open - 8);
+	await world.skipTo(dueOf(world).challenge);
 	const killedAt = world.chain.height;
 	await inject(world, 'caller-killed f01000');
 	assert.ok((await expectNext(world, 'critical adapter-disconnected')).epoch <= killedAt + 6);
@@ -68,11 +68,47 @@ test('only the addresses from which lotus-miner sends proofs count as its funds'
 	await expectNext(world, 'resolved sender-refused');
 });
 
+test('lotus-miner needs its whole fee limit on one address, and lands the proof after the printed fix', async () => {
+	using world = await watching('lotus');
+	const { chain } = world;
+	await setBalance(world, chain.senderOf(1000), 0n);
+	await setBalance(world, chain.workerOf(1000), FIL);
+	const [, address, amount] = /`lotus send (\w+) (\d+)`/.exec(
+		(await expectNext(world, 'critical sender-refused')).text,
+	);
+	await setBalance(world, address, BigInt(amount) * FIL);
+	await world.skipTo(dueOf(world).open);
+	await world.until('the deadline lands', () => chain.hasLanded(1000, DUE), 15);
+});
+
+test("the fix for a base fee above the caller's limit also replaces the proof that waits", async () => {
+	using world = await watching('lotus');
+	const { chain } = world;
+	await chain.call('Devnet.SetBaseFee', `${4e11}`);
+	const { text } = await expectNext(world, 'critical sender-refused');
+	await world.skipTo(dueOf(world).open);
+	const { Message } = await world.until('a proof', async () => (await chain.call('Filecoin.MpoolPending', null))?.[0]);
+	const from = await chain.call('Filecoin.StateLookupID', Message.From, null);
+	assert.match(text, new RegExp(`lotus mpool replace --auto --fee-limit \\d+ ${from} ${Message.Nonce}`));
+});
+
+test('a request that a shadow proof answers has not failed', async () => {
+	using world = await watching('damocles', { miners: [{ ...MINER, mode: 'shadow' }] });
+	await inject(world, 'caller-sends-nothing f01000');
+	await world.skipTo(dueOf(world).challenge);
+	await world.runTo(dueOf(world).open);
+	assert.match((await expectNext(world, 'critical deadline-at-risk')).text, /which has not sent the proof/);
+});
+
 test('a prepared sender that lotus-miner would choose without having its key is reported', async () => {
 	using world = await watching('lotus', { miners: [{ ...MINER, mode: 'standby' }] }, [
 		{ ...complete('one'), hasAdapter: true, hasKeyFiles: true },
 	]);
-	const { chain } = world;
+	const [{ chain }, lotus] = [world, lotusOf(world)];
+	lotus.maximizesCap = false;
+	lotus.writeRepo();
+	await world.machine('one').restart();
+	await world.untilHealthy();
 	await world.setMode(1000, 'watch');
 	await chain.call('Devnet.SetKeyHeld', chain.senderOf(1000), false);
 	await setBalance(world, chain.workerOf(1000), 2n * FIL);

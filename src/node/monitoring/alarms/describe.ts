@@ -34,7 +34,7 @@ export function incidentsOf(
 			severity: severityOf(first),
 			scope,
 			nodes: [reporter],
-			summary: TEXTS[code].title,
+			summary: facts.title ?? TEXTS[code].title,
 			detail: detailOf(cause, first, group.length),
 			fix,
 			...(fleetFix !== fix && { fleetFix }),

@@ -44,8 +44,8 @@ type ById = ReadonlyMap<string, Incident>;
 /** The operator has chosen these, or hears of them through another alarm. */
 const KNOWN_DOUBTS: readonly Doubt[] = ['rehearsal-off', 'earlier-release', 'no-adapter', 'no-sectors'];
 const UNCONFIRMED = unknown('unconfirmed', 'A part of the proving path fails.', 'Run `poster-node alerts`.');
-/** A deadline is near if it opens before a restart's grace ends. */
-const NEAR_EPOCHS = 60 + limits.restartEpochs;
+/** A deadline is near if its challenge, 80 epochs before the close, comes before a restart's grace ends. */
+const NEAR_EPOCHS = 80 + limits.restartEpochs;
 const NO_STAKES = { powerBytes: null, epochsLeft: null, leftMs: null };
 const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
 

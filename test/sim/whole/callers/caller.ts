@@ -50,8 +50,8 @@ export abstract class Caller implements Process {
 	protected abstract readonly startEpochs: number;
 	/** A failed partition starts again at the next head. */
 	protected readonly repeats: boolean = false;
-	/** It takes the first of its addresses that has this much. */
-	protected readonly wantedFunds: bigint = 10n ** 15n;
+	/** Each message reserves the whole fee limit. */
+	maximizesCap = false;
 	/** It can have the mesh prove its blocks. */
 	readonly sendsBlocks: boolean = true;
 
@@ -182,6 +182,8 @@ export abstract class Caller implements Process {
 			Method,
 			Params: Buffer.from(params).toString('base64'),
 		};
+		const { Balance } = await chain.call('Filecoin.StateGetActor', message.From, null);
+		if (this.maximizesCap && BigInt(Balance) < this.maxFee) throw new Error('mpool push: not enough funds');
 		await chain.call('Filecoin.MpoolPushMessage', { ...NO_GAS, ...message }, { MaxFee: `${this.maxFee}` });
 	}
 
@@ -191,7 +193,7 @@ export abstract class Caller implements Process {
 		const [worker, control] = [chain.workerOf(miner), chain.senderOf(miner)];
 		if (submits(this.miners.find(({ id }) => id === miner))) return worker;
 		const { Balance } = await chain.call('Filecoin.StateGetActor', control, null);
-		return BigInt(Balance) >= this.wantedFunds ? control : worker;
+		return BigInt(Balance) >= (this.maximizesCap ? this.maxFee : 10n ** 15n) ? control : worker;
 	}
 
 	#statement(proofType: number, miner: number, epoch: number, numbers: readonly number[]): PostStatement {

@@ -21,7 +21,7 @@ export class LotusMiner extends Caller {
 	protected override readonly repeats = true;
 	token = ADMIN_TOKEN;
 	/** `MaximizeWindowPoStFeeCap` is on by default. */
-	protected override readonly wantedFunds = 5n * 10n ** 18n;
+	override maximizesCap = true;
 	server: Awaited<ReturnType<typeof fakeLotusMiner>>;
 	/** The proofs that it waits for. */
 	readonly #open = new Set<PostStatement>();
@@ -44,9 +44,10 @@ export class LotusMiner extends Caller {
 
 	writeRepo(): void {
 		const paths = this.adapter.disks.flatMap(({ path }) => (this.unlisted.has(path) ? [] : { Path: path }));
+		const fees = this.maximizesCap ? '' : '[Fees]\n  MaximizeWindowPoStFeeCap = false\n';
 		const files = {
 			token: this.token,
-			'config.toml': `[Proving]\n  DisableBuiltinWindowPoSt = ${this.world.layout.hasNoBuiltin === true}\n`,
+			'config.toml': `[Proving]\n  DisableBuiltinWindowPoSt = ${this.world.layout.hasNoBuiltin === true}\n${fees}`,
 			'storage.json': JSON.stringify({ StoragePaths: paths }),
 		};
 		mkdirSync(this.repo, { recursive: true });

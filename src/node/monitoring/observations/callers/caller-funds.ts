@@ -1,7 +1,7 @@
 /** Checks that a caller can pay for its next proof. Its choice of address follows Lotus's storage/ctladdr/addresses.go. */
 import { minerAddress } from '../../../../codec/address.ts';
 import type { ChainView } from '../../../../core/api.ts';
-import type { Diagnosis, Facts } from '../../../../domain/alarms.ts';
+import type { Facts } from '../../../../domain/alarms.ts';
 import type { MinerInfo, TipSetKey } from '../../../../domain/chain.ts';
 import { expected, isPosterError } from '../../../../domain/errors.ts';
 import { filText, findShortfall } from '../../../../domain/fees.ts';
@@ -17,10 +17,14 @@ import { type LotusSetup, lotusSetupOf } from './lotus-setup.ts';
 const DEFAULT_MAX_FEE = parseFil('5');
 /** The epochs between two checks of a miner. */
 const CHECK_EPOCHS = 4;
+const ONE_PROOF = { what: 'one proof', gas: limits.postGas };
+
+type Fault = Omit<Facts<'sender-refused'>, 'miner' | 'sender'>;
 
 interface Account {
 	readonly address: string;
 	readonly balance: bigint;
+	readonly nonce: number;
 }
 
 export class CallerFunds {
@@ -57,14 +61,18 @@ export class CallerFunds {
 		const maxFee = setup?.maxFee ? BigInt(setup.maxFee) : DEFAULT_MAX_FEE;
 		const ids = await this.#addresses(info, setup, at);
 		const read = async (address: string): Promise<Account> => ({ address, ...(await chain.actor(address, at)) });
-		const accounts = (await Promise.all(ids.map(read))).sort((a, b) => Number(b.balance - a.balance));
+		// The caller takes the first address that has the whole limit, or else the richest.
+		const fundsOf = ({ balance }: Account): bigint => (balance < maxFee ? balance : maxFee);
+		const accounts = (await Promise.all(ids.map(read))).sort((a, b) => Number(fundsOf(b) - fundsOf(a)));
 		const keyless = await this.#keylessSender(view, at);
 		const own = accounts.filter(({ address }) => address !== keyless || address === info.worker);
-		const [richest = await read(info.worker)] = own;
+		const [payer = await read(info.worker)] = own;
 		const fault =
-			shortfallOf(view, caller, richest, maxFee) ??
-			(caller === CALLERS.lotus ? wrongChoice(accounts[0] ?? richest, richest, maxFee) : null);
-		return fault && { ...fault, component: 'caller-sender', miner: minerAddress(view.miner), sender: richest.address };
+			lowLimit(view, caller, payer, maxFee) ??
+			lowBalance(view, caller, payer, maxFee) ??
+			(caller === CALLERS.lotus ? wrongChoice(accounts[0] ?? payer, payer, maxFee) : null) ??
+			belowLimit(caller, setup, payer, maxFee);
+		return fault && { ...fault, component: 'caller-sender', miner: minerAddress(view.miner), sender: payer.address };
 	}
 
 	/** The owner does not count, because its key is usually kept offline. */
@@ -89,28 +97,48 @@ export class CallerFunds {
 	}
 }
 
-function shortfallOf(view: ChainView, { name, feeSetting }: Caller, payer: Account, maxFee: bigint): Diagnosis | null {
-	const expense = { what: 'one proof', gas: limits.postGas };
-	const capped = findShortfall(expense, view, { address: payer.address, maxFee });
-	if (capped !== null) {
-		const advice = `Raise ${feeSetting} to allow ${capped.neededFil} FIL, and restart it.`;
-		return { reason: `${name} cannot send, unless its limit was raised. ${capped.reason}`, advice };
-	}
-	const poor = findShortfall(expense, view, { address: payer.address, actor: payer });
+/** A message that waits has the nonce of its sender's actor. */
+function lowLimit(view: ChainView, { name, feeSetting }: Caller, payer: Account, maxFee: bigint): Fault | null {
+	const capped = findShortfall(ONE_PROOF, view, { address: payer.address, maxFee });
+	if (capped === null) return null;
+	return {
+		reason: `${name} cannot land a proof, unless its limit was raised. ${capped.reason}`,
+		advice: `Raise ${feeSetting} to allow ${capped.neededFil} FIL, and restart ${name}. A proof that it has already sent keeps its low cap, so replace that too.`,
+		step: 'replace',
+		target: payer.address,
+		nonce: payer.nonce,
+		amountFil: capped.neededFil,
+	};
+}
+
+function lowBalance(view: ChainView, { name }: Caller, payer: Account, maxFee: bigint): Fault | null {
+	const poor = findShortfall(ONE_PROOF, view, { address: payer.address, actor: payer });
 	if (poor === null) return null;
 	const reason = `${name} cannot pay from the worker or any control address that it uses for proofs. ${poor.reason}`;
-	return { ...poor, reason, advice: `Fund ${payer.address} with ${poor.neededFil} FIL.` };
+	return { reason, ...funding(payer, maxFee) };
+}
+
+/** With a maximized fee cap, the mpool refuses a sender that lacks the whole limit (`CapGasFee` in Lotus). */
+function belowLimit(caller: Caller, setup: LotusSetup | undefined, payer: Account, maxFee: bigint): Fault | null {
+	const { name, feeSetting, maximizeSetting } = caller;
+	if (maximizeSetting === undefined || setup?.maximizesCap === false || payer.balance >= maxFee) return null;
+	const need = `${name} needs the whole ${feeSetting} of ${filText(maxFee)} FIL on one address, because ${maximizeSetting} is set. Its richest address ${payer.address} has ${filText(payer.balance)} FIL.`;
+	if (setup?.maximizesCap) return { reason: need, ...funding(payer, maxFee) };
+	const reason = `The mesh cannot read the config of ${name}. With its defaults, ${need}`;
+	return { reason, severity: 'warning', ...funding(payer, maxFee) };
+}
+
+/** Twice the limit leaves the whole limit after the next proofs are paid. */
+function funding({ address }: Account, maxFee: bigint): Omit<Fault, 'reason'> {
+	const amountFil = filText(2n * maxFee);
+	return { advice: `Fund ${address} with ${amountFil} FIL.`, step: 'send', target: address, amountFil };
 }
 
 /** If no address has the whole fee limit, Lotus takes the richest one without looking for its key. */
-function wrongChoice(richest: Account, payer: Account, maxFee: bigint): Diagnosis | null {
+function wrongChoice(richest: Account, payer: Account, maxFee: bigint): Fault | null {
 	if (richest.balance <= payer.balance || richest.balance >= maxFee) return null;
-	const amountFil = filText(2n * maxFee);
 	return {
 		reason: `No address has lotus-miner's fee limit of ${filText(maxFee)} FIL, so it will choose the richest. That is the mesh's sender ${richest.address}, whose key it lacks.`,
-		advice: `Fund ${payer.address} with ${amountFil} FIL.`,
-		step: 'send',
-		target: payer.address,
-		amountFil,
+		...funding(payer, maxFee),
 	};
 }

@@ -13,6 +13,8 @@ export interface Caller {
 	readonly askEpochs: number;
 	/** The setting that limits the fee of a proof. */
 	readonly feeSetting: string;
+	/** The setting that makes each proof reserve that whole limit. It is on by default. */
+	readonly maximizeSetting?: string;
 	/** What to do if it requests no proof. */
 	asking(miner: string): string;
 	/** What to do if it has a proof and does not send it. */
@@ -27,6 +29,7 @@ export const CALLERS: Readonly<Record<Kind, Caller>> = {
 		name: 'lotus-miner',
 		askEpochs: 10,
 		feeSetting: 'Fees.MaxWindowPoStGasFee',
+		maximizeSetting: 'Fees.MaximizeWindowPoStFeeCap',
 		asking: () =>
 			'Check that lotus-miner runs, that its full node is in sync, and that `lotus-miner proving workers` shows the mesh as enabled. It also requests nothing if it can read none of the sectors.',
 		sending:
@@ -37,6 +40,7 @@ export const CALLERS: Readonly<Record<Kind, Caller>> = {
 		name: 'Curio',
 		askEpochs: 20,
 		feeSetting: 'Fees.MaxWindowPoStGasFee',
+		maximizeSetting: 'Fees.MaximizeFeeCap',
 		asking: (miner) =>
 			`Check that a Curio machine runs WindowPoSt for ${miner}, that its full node is in sync, and that its [Cuzk] Address names this mesh. Its log shows the error under \`generating window PoSt failed\`.`,
 		sending: "Look at Curio's WdPostSubmit and SendMessage tasks, and at the balance of its control addresses.",

@@ -41,6 +41,8 @@ const LotusSetup = z.object({
 	winning: Fallback,
 	/** `MaxWindowPoStGasFee` in attoFIL. Null if the config does not set it, or cannot be read. */
 	maxFee: z.string().regex(/^\d+$/).nullable(),
+	/** `MaximizeWindowPoStFeeCap`. Null if the config cannot be read. */
+	maximizesCap: z.boolean().nullable(),
 	/** The control addresses that it keeps for other messages than proofs. */
 	reserved: z.array(z.string()),
 	usesWorker: z.boolean(),
@@ -76,7 +78,12 @@ const ConfigFile = z.object({
 		.object({ disablebuiltinwindowpost: z.boolean(), disablebuiltinwinningpost: z.boolean() })
 		.partial()
 		.prefault({}),
-	fees: z.object({ maxwindowpostgasfee: z.string().transform(parseFil).optional() }).prefault({}),
+	fees: z
+		.object({
+			maxwindowpostgasfee: z.string().transform(parseFil).optional(),
+			maximizewindowpostfeecap: z.boolean().default(true),
+		})
+		.prefault({}),
 });
 
 type Ports = Needs<'settings' | 'clock' | 'http' | 'core' | 'tasks' | 'values'>;
@@ -152,6 +159,7 @@ class SetupReader {
 			window: fallback('window'),
 			winning: fallback('winning'),
 			maxFee: config?.fees.maxwindowpostgasfee?.toString() ?? null,
+			maximizesCap: config?.fees.maximizewindowpostfeecap ?? null,
 			reserved: Object.values(lists).flatMap((list) => list ?? []),
 			usesWorker: !DisableWorkerFallback,
 			unindexed: await this.#unindexed(miner, signal),

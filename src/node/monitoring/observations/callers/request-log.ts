@@ -1,5 +1,6 @@
 /** Which partitions a caller has requested. Requests reach every member, with their randomness and their sectors. */
 import { requestItem } from '../../../../codec/requests.ts';
+import { workItem } from '../../../../codec/work-id.ts';
 import type { CoreReader } from '../../../../core/reader.ts';
 import type { Bitfield } from '../../../../domain/bitfield.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
@@ -72,8 +73,13 @@ export class RequestLog {
 		const [best] = this.of(challenge)
 			.filter(isSame)
 			.sort((a, b) => BEST_FIRST.indexOf(a.state) - BEST_FIRST.indexOf(b.state) || b.epoch - a.epoch);
+		const { network } = this.#core.config;
+		const own = this.#core.partition(workItem(network, challenge, due).id);
+		// In shadow and standby mode the mesh's own proof answers a request, which then ends without a result.
+		if (best?.state === 'failed' && own && this.#core.outcomeOf(own).result?.skipped === 0)
+			return { state: 'answered', epoch: best.epoch };
 		// This node has not seen the requests from before its start, but the history has those that were answered.
-		const { id } = requestItem(this.#core.config.network, { ...challenge, ...due });
+		const { id } = requestItem(network, { ...challenge, ...due });
 		return best ?? (this.#history.get(id) && { state: 'answered', epoch: challenge.challenge });
 	}
 
