@@ -264,6 +264,19 @@ test('a silent caller is a warning in standby mode, and the miner stays safe', a
 	assert.deepEqual(await statesOf(world), ['safe']);
 });
 
+test('a shadow miner with a caller is unknown without its chain node, and its deadline lands', async () => {
+	const machines = [
+		{ ...ONE, roles: ['storage', 'prover'] },
+		{ name: 'chain', roles: ['chain'] },
+	];
+	using world = await watching('curio', { miners: [{ ...MINER, mode: 'shadow' }] }, machines as MachineLayout[]);
+	world.machine('chain').kill();
+	await world.epochs(20);
+	assert.deepEqual(await statesOf(world), ['unknown']);
+	await world.skipTo(dueOf(world).open);
+	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 15);
+});
+
 test('a link from a prover to the storage is no risk while lotus-miner can read the sectors for it', async () => {
 	const machines = [
 		{ ...ONE, roles: ['chain'], disks: undefined },

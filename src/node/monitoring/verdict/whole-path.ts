@@ -24,8 +24,7 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 		return [...proving, failedBy(path.faults('path')), ...nodes];
 	}
 	const chain = role('chain');
-	const isCalled = situation.modeOf(miner) === 'watch' || path.callers().some(({ needsWindow }) => needsWindow);
-	if (isCalled && chain.state === 'failed') {
+	if (!path.needsChain() && chain.state === 'failed') {
 		const reason = `The mesh cannot see the chain for ${path.address}. It still answers requests.`;
 		return [{ ...unknown('state-unread', reason, chain.incidents[0]?.fix), incidents: chain.incidents }, ...proving];
 	}

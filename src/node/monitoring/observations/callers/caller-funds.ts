@@ -19,7 +19,7 @@ const DEFAULT_MAX_FEE = parseFil('5');
 const CHECK_EPOCHS = 4;
 const ONE_PROOF = { what: 'one proof', gas: limits.postGas };
 
-type Fault = Omit<Facts<'sender-refused'>, 'miner' | 'sender'>;
+type Fault = Omit<Facts<'sender-refused'>, 'miner' | 'sender'> & { readonly nonce?: number };
 
 interface Account {
 	readonly address: string;

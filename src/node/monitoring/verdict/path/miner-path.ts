@@ -154,6 +154,11 @@ export class MinerPath {
 		return this.#callers;
 	}
 
+	/** False if another system follows the chain and requests the proofs. */
+	needsChain(): boolean {
+		return this.situation.modeOf(this.miner) !== 'watch' && !this.callers().some(({ needsWindow }) => needsWindow);
+	}
+
 	#findCallers(): readonly Caller[] {
 		const offers = this.situation.members.flatMap((member) =>
 			(isAssigned(member, this.miner) ? (member.profile?.adapters ?? []) : [])

@@ -145,8 +145,7 @@ function minerWith(path: PlannedPath): {
 	const isServing = (holder: string): boolean =>
 		situation.members.some((member) => member.name === holder && path.can(member, 'storage'));
 	const unserved: Problem[] = [];
-	// Another system follows the chain for a watched miner.
-	if (situation.modeOf(miner) !== 'watch' && path.inRole('chain').length === 0) unserved.push('no-chain');
+	if (path.needsChain() && path.inRole('chain').length === 0) unserved.push('no-chain');
 	if (isSubmitting(situation, miner) && path.inRole('submitter').length === 0) unserved.push('no-submitter');
 	if (path.lacksAdapter()) unserved.push('no-adapter');
 	return { whole, absent: holdersOf(whole).filter((holder) => !isServing(holder)), unserved };
