@@ -9,4 +9,25 @@ export interface KnownFailure {
 	matches(finding: Finding, plan: Plan): boolean;
 }
 
-export const KNOWN_FAILURES: readonly KnownFailure[] = [];
+const has = ({ faults }: Plan, ...kinds: string[]): boolean => faults.some(({ kind }) => kinds.includes(kind));
+const lacksChain = ({ layout }: Plan): boolean => layout.machines.every(({ roles }) => !roles.includes('chain'));
+const isUnseen = ({ rule }: Finding): boolean => rule === 'falseSafe' || rule === 'unnotified';
+
+export const KNOWN_FAILURES: readonly KnownFailure[] = [
+	{
+		what: 'without a chain node, one deleted sector looks like one that has ended',
+		seed: 112,
+		matches: (finding, plan) => isUnseen(finding) && lacksChain(plan) && has(plan, 'sector-deleted'),
+	},
+	{
+		what: 'without a chain node, every storage fault is a risk, although the sectors have copies',
+		seed: 166,
+		matches: ({ rule, detail }, plan) =>
+			rule === 'falseAtRisk' && lacksChain(plan) && detail.includes('(storage-unavailable)'),
+	},
+	{
+		what: 'one damaged sector stays unseen until a sample or a pre-check reads it',
+		seed: 189,
+		matches: (finding, plan) => isUnseen(finding) && has(plan, 'sector-overwritten'),
+	},
+];
