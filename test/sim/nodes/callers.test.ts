@@ -53,6 +53,19 @@ test('a dead lotus-miner is a risk at once, and pages after the time of a restar
 	assert.ok((await expectNext(world, 'critical adapter-disconnected')).epoch <= killedAt + 6);
 });
 
+test('after a take-over the deadlines are safe, and the dead lotus-miner stays critical for its blocks', async () => {
+	const more = { miners: [{ ...MINER, mode: 'standby' }], hasWinning: true } as const;
+	using world = await watching('lotus', more, [{ ...complete('one'), hasAdapter: true }]);
+	await world.setMode(1000, 'watch');
+	await inject(world, 'caller-killed f01000');
+	await expectNext(world, 'critical adapter-disconnected');
+	await world.setMode(1000, 'active');
+	await expectNone(world);
+	const [{ state, despite }] = await world.verdicts();
+	assert.equal(state, 'safe');
+	assert.match(despite, /lotus-miner does not answer/);
+});
+
 test('only the addresses from which lotus-miner sends proofs count as its funds', async () => {
 	using world = await watching('lotus');
 	const [{ chain }, { server }] = [world, lotusOf(world)];

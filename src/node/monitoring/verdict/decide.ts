@@ -14,7 +14,7 @@ import { type Doubt, type Evidence, type Unknown, unknown } from './path/evidenc
 import { MinerPath } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed, type Situation } from './path/situation.ts';
 import { stakesOf } from './stakes.ts';
-import { canProveAlone, mayBeProvenElsewhere, provesOnRequest, wholePath } from './whole-path.ts';
+import { canProveAlone, deadCallerFaults, mayBeProvenElsewhere, provesOnRequest, wholePath } from './whole-path.ts';
 
 export interface Standing {
 	readonly inRoster: boolean;
@@ -69,7 +69,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const isStopped = threats.some((threat) => stopsAll(threat, byId));
 	// A fault that stops all proofs also stops some rehearsals, and their old evidence must not make other faults critical.
 	const isTested = isStopped || doubts.length === 0;
-	const uncovered = [...threats, ...doubts.flatMap((doubt) => doubt.incidents ?? [])];
+	const uncovered = [...threats, ...deadCallerFaults(path), ...doubts.flatMap((doubt) => doubt.incidents ?? [])];
 	const severityOf = (incident: Incident): Severity | null => {
 		if (!canHarm(path, incident)) return 'warning';
 		if (!isMemberFault(incident)) return incident.severity;

@@ -1,5 +1,6 @@
 /** Combines a miner's components into what "safe" requires: a tested path for every sector. */
 import type { Role } from '../../../domain/roster.ts';
+import type { Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
 import { areHoldersWithheld } from '../observations/sectors/holders.ts';
 import { allOf, anyOf, type Check, type Checks, failedBy } from './path/checks.ts';
@@ -39,6 +40,14 @@ export function canProveAlone(path: MinerPath, countsReserves: boolean): boolean
 	const provers = anyOf(path.members('prover').map((member) => prover(path, member, countsReserves, false)));
 	const chain = anyOf(path.members('chain').map((member) => allOf(...path.parts(member, 'chain'))));
 	return path.members('storage').length > 0 && [sectors(path), provers, chain].every((one) => one?.state === 'passed');
+}
+
+/** A dead caller costs blocks, also after the mesh has taken over the deadlines. */
+export function deadCallerFaults(path: MinerPath): readonly Incident[] {
+	return path.callers().flatMap(({ isSilent, adapters }) => {
+		const check = anyOf(adapters.map((adapter) => adapter.check));
+		return isSilent && check?.state === 'failed' ? check.incidents : [];
+	});
 }
 
 /** True if the members that do not respond have all that the miner needs. They may be proving it behind a split. */
@@ -117,9 +126,10 @@ function winning(path: MinerPath): Check | undefined {
 function callers(path: MinerPath): readonly Check[] {
 	const { situation, address } = path;
 	const all = path.callers();
-	const checks = all.flatMap(({ provesItself, needsWindow, adapters, verifierFaults }): Check | never[] => {
+	const checks = all.flatMap(({ provesItself, isSilent, needsWindow, adapters, verifierFaults }): Check | never[] => {
 		if (verifierFaults.length > 0) return failedBy(verifierFaults) as Check;
 		const check = anyOf(adapters.map((adapter) => adapter.check)) as Check;
+		if (check.state === 'failed' && isSilent && !needsWindow) return [];
 		if (check.state === 'passed' || !provesItself) return check;
 		const { hasBuiltin = null, otherWorkers = 0 } = situation.lotusOf(path.miner)?.window ?? {};
 		const reason =

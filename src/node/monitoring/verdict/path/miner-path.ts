@@ -24,6 +24,8 @@ export interface Caller {
 	readonly kind: CallerKind;
 	/** Without the mesh, a running lotus-miner may have its own prover or other workers. Curio and Damocles have neither. */
 	readonly provesItself: boolean;
+	/** It does not answer the mesh's calls. */
+	readonly isSilent: boolean;
 	/** Curio keeps no session, so only a request shows that it is set up to use the mesh. */
 	readonly isUntested: boolean;
 	/** The miner's deadlines depend on it, and not only its blocks. */
@@ -193,6 +195,7 @@ export class MinerPath {
 						name,
 						kind: caller,
 						provesItself: caller === 'lotus' && !isSilent && !lacksFallback(this.situation.lotusOf(this.miner), kind),
+						isSilent,
 						isUntested: used.length === 0,
 						needsWindow: kind === 'window',
 						adapters,
