@@ -97,12 +97,22 @@ test('lotus-miner needs its whole fee limit on one address, and lands the proof 
 test("the fix for a base fee above the caller's limit also replaces the proof that waits", async () => {
 	using world = await watching('lotus');
 	const { chain } = world;
+	await setBalance(world, chain.senderOf(1000), 20n * FIL);
 	await chain.call('Devnet.SetBaseFee', `${4e11}`);
 	const { text } = await expectNext(world, 'critical sender-refused');
 	await world.skipTo(dueOf(world).open);
 	const { Message } = await world.until('a proof', async () => (await chain.call('Filecoin.MpoolPending', null))?.[0]);
-	const from = await chain.call('Filecoin.StateLookupID', Message.From, null);
-	assert.match(text, new RegExp(`lotus mpool replace --auto --fee-limit \\d+ ${from} ${Message.Nonce}`));
+	// Lotus compares the address literally, and its mpool refuses a limit above the balance.
+	assert.ok(text.includes(`lotus mpool replace --auto --fee-limit 20 ${Message.From} ${Message.Nonce}`), text);
+
+	await chain.call('Devnet.SetBaseFee', '100');
+	for (const address of [chain.senderOf(1000), chain.workerOf(1000)]) await setBalance(world, address, 4n * FIL);
+	const next = await world.until(
+		'a page about the funds',
+		() => world.notifications.find((one) => /Fund /.test(one.text)),
+		20,
+	);
+	assert.match(next.text, /--borrow/);
 });
 
 test('a request that a shadow proof answers has not failed', async () => {

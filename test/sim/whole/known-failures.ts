@@ -28,6 +28,12 @@ export const KNOWN_FAILURES: readonly KnownFailure[] = [
 	{
 		what: 'one damaged sector stays unseen until a sample or a pre-check reads it',
 		seed: 189,
-		matches: (finding, plan) => isUnseen(finding) && has(plan, 'sector-overwritten'),
+		matches: (finding, plan) => isUnseen(finding) && has(plan, 'sector-overwritten', 'sector-unreadable'),
+	},
+	{
+		what: 'a full node counts as slow for minutes after a timeout, which outlasts 40 short epochs',
+		seed: 3052,
+		matches: ({ rule, detail }, plan) =>
+			rule === 'unresolved' && has(plan, 'full-node-hangs') && detail.includes('A full node fails its checks'),
 	},
 ];

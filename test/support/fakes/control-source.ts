@@ -156,6 +156,7 @@ export async function serveFakeControl(
 		clock: source.clock,
 		log,
 		metrics: { gauge: ignore, clear: ignore, text: async () => 'poster_x 1\n' },
+		settings: { current: { prover: {} } },
 		mesh: source,
 		keeper: source,
 		roster,

@@ -118,9 +118,9 @@ function rescueOf(
 	const isCallers = (one: Incident): boolean => !sparesPower(one) && !isAftermath(one);
 	if (isSubmitting(situation, miner) || !causes.some(isCallers) || !canProveAlone(path, fitsWithReserve)) return {};
 	const hasSender = situation.hasSender(miner);
-	// Without a sender of its own, the mesh would send from the same empty addresses.
-	if (causes.some(({ component }) => component === 'capacity' || (component === 'caller-sender' && !hasSender)))
-		return {};
+	// Without a sender of its own, the mesh would meet the same shortfall. Only a shortfall has an error code.
+	const isShortfall = ({ component, error }: Incident): boolean => component === 'caller-sender' && error !== undefined;
+	if (causes.some((one) => one.component === 'capacity' || (isShortfall(one) && !hasSender))) return {};
 	return { rescue: { hasSender, advice: rescueAdvice(address, hasSender) } };
 }
 

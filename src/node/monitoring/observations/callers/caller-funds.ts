@@ -48,7 +48,10 @@ export class CallerFunds {
 			if (facts !== undefined && !isPosterError(facts)) this.#checked.set(view.miner, { epoch: view.epoch, facts });
 		}
 		const faults = this.#checked.values().flatMap(({ facts }) => (facts ? [facts] : []));
-		this.#sources.alarms.replace('sender-refused', new Map(faults.map((facts) => [facts.miner, facts])));
+		// A low limit and low funds need different repairs, so one that follows the other is a new incident.
+		const subjectOf = ({ miner, code }: Facts<'sender-refused'>): string =>
+			code === 'wallet-fee-cap' ? `${miner} (fee limit)` : miner;
+		this.#sources.alarms.replace('sender-refused', new Map(faults.map((facts) => [subjectOf(facts), facts])));
 	}
 
 	/** Undefined until the miner's state is known. */
@@ -68,11 +71,15 @@ export class CallerFunds {
 		const own = accounts.filter(({ address }) => address !== keyless || address === info.worker);
 		const [payer = await read(info.worker)] = own;
 		const fault =
-			lowLimit(view, caller, payer, maxFee) ??
 			lowBalance(view, caller, payer, maxFee) ??
+			lowLimit(view, caller, payer, maxFee) ??
 			(caller === CALLERS.lotus ? wrongChoice(accounts[0] ?? payer, payer, maxFee) : null) ??
 			belowLimit(caller, setup, payer, maxFee);
-		return fault && { ...fault, component: 'caller-sender', miner: minerAddress(view.miner), sender: payer.address };
+		// `lotus mpool replace` finds a message only by its key address.
+		const key = fault?.step === 'replace' && { target: await chain.accountKey(payer.address, at) };
+		return (
+			fault && { ...fault, ...key, component: 'caller-sender', miner: minerAddress(view.miner), sender: payer.address }
+		);
 	}
 
 	/** The owner does not count, because its key is usually kept offline. */
@@ -101,13 +108,14 @@ export class CallerFunds {
 function lowLimit(view: ChainView, { name, feeSetting }: Caller, payer: Account, maxFee: bigint): Fault | null {
 	const capped = findShortfall(ONE_PROOF, view, { address: payer.address, maxFee });
 	if (capped === null) return null;
+	const needed = parseFil(capped.neededFil);
 	return {
+		code: capped.code,
 		reason: `${name} cannot land a proof, unless its limit was raised. ${capped.reason}`,
-		advice: `Raise ${feeSetting} to allow ${capped.neededFil} FIL, and restart ${name}. A proof that it has already sent keeps its low cap, so replace that too.`,
+		advice: `Raise ${feeSetting} to allow ${capped.neededFil} FIL, keep more than that on ${payer.address}, and restart ${name}. A proof that it has already sent keeps its low cap, so replace that too.`,
 		step: 'replace',
-		target: payer.address,
 		nonce: payer.nonce,
-		amountFil: capped.neededFil,
+		amountFil: filText(payer.balance < needed ? payer.balance : needed),
 	};
 }
 
@@ -115,7 +123,8 @@ function lowBalance(view: ChainView, { name }: Caller, payer: Account, maxFee: b
 	const poor = findShortfall(ONE_PROOF, view, { address: payer.address, actor: payer });
 	if (poor === null) return null;
 	const reason = `${name} cannot pay from the worker or any control address that it uses for proofs. ${poor.reason}`;
-	return { reason, ...funding(payer, maxFee) };
+	const needed = parseFil(poor.neededFil);
+	return { code: poor.code, reason, ...funding(payer, needed > maxFee ? needed : maxFee) };
 }
 
 /** With a maximized fee cap, the mpool refuses a sender that lacks the whole limit (`CapGasFee` in Lotus). */
