@@ -9,6 +9,7 @@ import type { Home } from '../../src/node/base/home/home.ts';
 import { loadRoster } from '../../src/node/base/membership/roster-file.ts';
 import { openServices } from '../../src/node/compose/services.ts';
 import { runNode } from '../../src/node/compose/start-node.ts';
+import { NO_WALLETS, Wallets } from '../../src/node/proving/chain/wallets.ts';
 import { BENCH_MINER, SHORT_POLICY } from './devnet-bench.ts';
 import { FakeChecker } from './fakes/fake-vanilla.ts';
 import { TagVerifier } from './fakes/tag-verifier.ts';
@@ -45,6 +46,7 @@ export async function startServingNode(home: Home, bootstrap: readonly string[] 
 		verifier: new TagVerifier(),
 	};
 	const winningTypes = { provable: [], verifiable: [0] };
-	const node = await runNode(options, { ...services, workers, winningTypes, chain }, stack);
+	const wallet = await Wallets.open(NO_WALLETS, roster.roster, home.identity.id, { ...workers, chain, log });
+	const node = await runNode(options, { ...services, workers, winningTypes, chain, wallet }, stack);
 	return { ...node, stop: () => end.abort(), id: home.identity.id, net: services.net, metrics };
 }
