@@ -238,9 +238,10 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 
 	connected: (state, { peer }) => {
 		// Dialing a peer that was already reachable is no reason to forget its failures.
-		if (!membership.isReachable(state, peer)) leases.retryHolder(state, peer);
+		const wasReachable = membership.isReachable(state, peer);
+		if (!wasReachable) leases.retryHolder(state, peer);
 		membership.onConnected(state, peer);
-		sync.requestSync(state, peer);
+		if (!wasReachable || membership.isNeighbour(state, peer)) sync.requestSync(state, peer);
 	},
 	disconnected: membership.onDisconnected,
 	probed: membership.onProbed,

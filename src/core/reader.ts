@@ -341,7 +341,7 @@ function memberView(state: State, entry: RosterPeer): MemberView {
 	const silentMs = record && (peer === undefined || self ? 0 : state.now - peer.recordAt);
 	const isReachable = membership.isReachable(state, entry.id);
 	// A frozen process keeps its connections.
-	const isGone = peer?.dead === true || (silentMs ?? 0) > limits.rankMs;
+	const isGone = peer?.dead === true || (peer?.record != null && state.now > membership.recordExpiresAt(peer));
 	// A member without a connection to this node is up if others still relay its heartbeats.
 	const isRelayed = peer !== undefined && peer.recordAt > peer.disconnectedAt + limits.lastHeartbeatMs;
 	// An idle member's next heartbeat is far off, but the probe that follows a reset reaches it through others at once.

@@ -18,6 +18,12 @@ export interface MeshMember {
 	readonly id: NodeId;
 	/** Multiaddrs to dial, may be empty for a member that dials us. */
 	readonly addresses: readonly string[];
+	/**
+	 * - `neighbour`, the default: the node stays connected to it.
+	 * - `on-demand`: a request dials it. The idle connection is closed when the node has more than `limits.fullMeshPeers`.
+	 * - `kept`: a request dials it, and the connection stays. Releases before 0.7 ask only connected peers for a block.
+	 */
+	readonly link?: 'neighbour' | 'on-demand' | 'kept';
 }
 
 export interface MeshHandlers {
@@ -54,9 +60,12 @@ export interface Mesh {
 	publish(bytes: Uint8Array, topic?: Topic): Promise<void>;
 	/** Connected members. */
 	peers(): readonly NodeId[];
-	/** Replaces the member list. Members are dialled. Other peers are disconnected and refused. */
+	/**
+	 * Replaces the member list. Other peers are disconnected and refused. Neighbours are dialled, and so are other members
+	 * while the node has fewer connections than neighbours.
+	 */
 	setMembers(members: readonly MeshMember[]): void;
-	/** True if the peer answers a ping within `timeoutMs`. */
+	/** True if the peer answers a ping within `timeoutMs`. A member that is no neighbour is dialled if necessary. */
 	probe(peer: NodeId, timeoutMs: number): Promise<boolean>;
 	hangUp(peer: NodeId): Promise<void>;
 	/** The current bans. A restart clears them. */

@@ -45,10 +45,8 @@ const first = {
 	peers: [{ ...entry, id: identity.id, name: 'host', slots: 0, roles: ['bootstrap'] }],
 };
 const ignore = () => undefined;
-const keeper = new RosterKeeper(
-	{ home, mesh: host.mesh, log, enqueue: ignore, changed: ignore, moved: ignore },
-	signRoster(first, operator),
-);
+const keeper = new RosterKeeper({ home, log, enqueue: ignore, moved: ignore }, signRoster(first, operator));
+keeper.onChange(({ peers }) => host.mesh.setMembers(peers.map(({ id }) => ({ id, addresses: [] }))));
 const clock = { wallMs: () => Date.now() };
 const settings = async () => ({ sectorSizes: ['64GiB'], testParameters: false, winning: true, epochMs: 4000 });
 await host.serveGuests(admission({ home, keeper, clock, log, settings }));

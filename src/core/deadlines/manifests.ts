@@ -4,7 +4,7 @@ import type { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { EventOf } from '../api.ts';
-import { connectedPeers, hasRole } from '../membership/index.ts';
+import { connectedPeers, hasQuietRoles, hasRole, isReachable } from '../membership/index.ts';
 import { emit, isReached, rotate } from '../runtime/index.ts';
 import { byRoot, isClosed } from './partitions.ts';
 import { isConfirmed, isRejected, orderingClose } from './quorum.ts';
@@ -56,7 +56,7 @@ export function fetchManifests(state: Uses<'roster' | 'peers' | 'manifests'>, pa
 		const entry = state.manifests.get(partition.item.sectorRoot);
 		if (entry === undefined || entry.fetching) continue;
 		// Rotate through the peers, so that retries reach all of them.
-		const ordered = connected
+		const ordered = [...new Set([...connected, ...announcersToDial(state, partition, entry.tries)])]
 			.map((id) => ({ id, rank: manifestRank(state, partition, id) }))
 			.sort((a, b) => a.rank - b.rank || (a.id < b.id ? -1 : 1))
 			.map(({ id }) => id);
@@ -66,6 +66,13 @@ export function fetchManifests(state: Uses<'roster' | 'peers' | 'manifests'>, pa
 		fetching++;
 		emit(state, { type: 'fetch-manifest', root: partition.item.sectorRoot, from });
 	}
+}
+
+/** The many storage nodes of a large mesh first ask their connected peers, which get the manifest within seconds. */
+function announcersToDial(state: Uses<'roster' | 'peers'>, partition: Partition, tries: number): readonly NodeId[] {
+	const { self } = state.config;
+	if (hasQuietRoles(state, self) && tries < limits.manifestDoublings) return [];
+	return partition.announcers.keys().filter((id) => id !== self && isReachable(state, id));
 }
 
 /** Ranks peers by how early they have the manifest: announcers, then chain and storage nodes, then the rest. */

@@ -15,7 +15,7 @@ import { epoch, type NodeId, type WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { isAssigned } from '../../domain/roster.ts';
 import type { WorkItem } from '../../domain/work.ts';
-import { senderOf, type Version } from '../membership/index.ts';
+import { recordExpiresAt, senderOf, type Version } from '../membership/index.ts';
 import { currentEpoch, isReached, longEpochMs, msUntil } from '../runtime/index.ts';
 import { addPartition, byKind } from './partitions.ts';
 import { evictFor, retire } from './retention.ts';
@@ -60,8 +60,7 @@ function listingsOf(state: Uses<'roster' | 'peers' | 'extensions'>, from: NodeId
 	const member = state.roster.byId.get(from);
 	if (envelope === undefined || member === undefined) return [];
 	const peer = state.peers.get(from);
-	if (from !== state.config.self && (peer?.record == null || isReached(state, peer.recordAt + limits.rankMs)))
-		return [];
+	if (from !== state.config.self && (peer?.record == null || isReached(state, recordExpiresAt(peer)))) return [];
 	const { body, incarnation, sequence } = envelope;
 	const listings =
 		listingsCache.get(body) ??

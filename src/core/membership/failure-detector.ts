@@ -6,6 +6,7 @@
 
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { neighboursOf } from '../../domain/neighbours.ts';
 import type { EventOf } from '../api.ts';
 import {
 	emit,
@@ -17,8 +18,12 @@ import {
 	rotate,
 	wakeAtNextTick,
 } from '../runtime/index.ts';
-import { hasRole } from './roster.ts';
+import { isLarge, isNeighbour, noteSignOfLife, startRollCall } from './roll-call.ts';
+import { hasRole, selfHasRole } from './roster.ts';
 import { type FailureDetector, type Peer, peerOf, type Uses } from './state.ts';
+
+/** Probes of overdue peers that run at once. Each may need a handshake. */
+const OVERDUE_PROBES = 8;
 
 function silenceMs(state: Runtime, peer: Peer): number {
 	return state.now - lastSeenAt(peer);
@@ -50,7 +55,11 @@ export function isPresent(state: Uses<'peers'>, id: NodeId): boolean {
 }
 
 export function isPeerPresent(state: Runtime, peer: Peer): boolean {
-	return peer.record !== null && !peer.dead && !isReached(state, peer.recordAt + limits.rankMs + 1);
+	return peer.record !== null && !peer.dead && !isReached(state, recordExpiresAt(peer) + 1);
+}
+
+export function recordExpiresAt({ recordAt, trustedUntil }: Peer): number {
+	return Math.max(recordAt + limits.rankMs, trustedUntil);
 }
 
 /**
@@ -59,7 +68,7 @@ export function isPeerPresent(state: Runtime, peer: Peer): boolean {
  */
 export function isReachable(state: Uses<'roster' | 'peers'>, id: NodeId): boolean {
 	if (id === state.config.self || state.peers.get(id)?.connected === true) return true;
-	return state.roster.byId.size > limits.fullMeshPeers && isPresent(state, id);
+	return isLarge(state) && isPresent(state, id);
 }
 
 export function connectedPeers(state: Uses<'peers'>): readonly NodeId[] {
@@ -77,25 +86,33 @@ export function onConnected(state: Uses<'roster' | 'peers'>, id: NodeId): void {
 	state.dirty = true;
 }
 
-export function onDisconnected(state: Uses<'peers' | 'liveness'>, { peer: id, cause }: EventOf<'disconnected'>): void {
+export function onDisconnected(
+	state: Uses<'identity' | 'roster' | 'peers' | 'liveness'>,
+	{ peer: id, cause }: EventOf<'disconnected'>,
+): void {
 	const peer = state.peers.get(id);
 	if (peer === undefined) return;
 	peer.connected = false;
 	peer.disconnectedAt = state.now;
 	state.dirty = true;
-	if (cause !== 'reset' || peer.record === null) return;
+	// Only its neighbours see that a member of a large mesh has stopped. Other connections also close when they are idle.
+	const isLost = cause === 'reset' || (isLarge(state) && !state.identity.stopping && isNeighbour(state, id));
+	if (!isLost || peer.record === null) return;
+	startRollCall(state, [id]);
 	peer.suspect = true;
 	state.liveness.suspicion = true;
 	state.liveness.resets.set(id, state.now + limits.resetReportMs);
 	markRecordChanged(state);
-	logDecision(state, 'suspect', 'connection-reset', { peer: id });
+	if (cause === 'reset') logDecision(state, 'suspect', 'connection-reset', { peer: id });
 }
 
 /** Another peer reported connection resets. That triggers a probe, and only the probe decides. */
-export function onSuspicion(state: Uses<'peers' | 'liveness'>, suspects: readonly NodeId[]): void {
+export function onSuspicion(state: Uses<'roster' | 'peers' | 'liveness'>, suspects: readonly NodeId[]): void {
 	for (const id of suspects) {
 		const peer = state.peers.get(id);
 		if (peer === undefined || peer.dead || peer.suspect || silenceMs(state, peer) < limits.probeMs) continue;
+		// If a whole large mesh dialled a suspect that is alive, it could not answer in time. The roll call asks it first.
+		if (isLarge(state) && !peer.connected && !mayTakeOver(state, peer)) continue;
 		peer.suspect = true;
 		state.liveness.suspicion = true;
 		state.dirty = true;
@@ -111,11 +128,14 @@ export function onProbed(state: Uses<'roster' | 'peers' | 'liveness'>, { peer: i
 		peer.aliveAt = state.now;
 		peer.suspect = false;
 		peer.dead = false;
+		noteSignOfLife(state, id, peer, 0);
 		return;
 	}
 	// A record that arrived during the probe outweighs the probe's failure.
 	if (peer.dead || lastSeenAt(peer) > peer.probedAt) return;
 	peer.dead = true;
+	peer.dueAt = null;
+	peer.trustedUntil = Math.min(peer.trustedUntil, state.now + limits.beaconMs);
 	logDecision(state, 'presume-dead', peer.suspect ? 'reset-and-silent' : 'silent', { peer: id });
 	if (holdsLease(peer)) peer.expiries++;
 	detectSplit(state);
@@ -144,22 +164,38 @@ export function wasPaused({ liveness: { lastTickAt }, now }: Uses<'liveness'>): 
 	return lastTickAt !== null && now - lastTickAt > limits.leaseMs;
 }
 
-/** Probes suspects, and lease holders whose leases are about to expire. */
-export function probeSilent(state: Uses<'peers' | 'liveness'>, peersHoldLeases: boolean): void {
+/** Probes suspects, lease holders whose leases are about to expire, and peers that have missed a roll call. */
+export function probeSilent(state: Uses<'roster' | 'peers' | 'liveness'>, peersHoldLeases: boolean): void {
 	if (!peersHoldLeases && !state.liveness.suspicion) return;
 	state.liveness.suspicion = false;
+	const overdue: (readonly [NodeId, Peer])[] = [];
+	let running = 0;
 	for (const [id, peer] of state.peers) {
-		state.liveness.suspicion ||= peer.suspect;
+		state.liveness.suspicion ||= peer.suspect || peer.dueAt !== null;
+		running += Number(peer.probing);
 		if (peer.record === null || peer.dead || peer.probing) continue;
 		const near = leaseTimeoutMs(state, peer) - limits.probeMs;
 		if (peer.suspect || (holdsLease(peer) && isSilentFor(state, peer, near))) probe(state, id, peer);
+		else if (peer.dueAt !== null && isReached(state, peer.dueAt)) overdue.push([id, peer]);
 	}
+	for (const [id, peer] of overdue.slice(0, Math.max(0, OVERDUE_PROBES - running))) probe(state, id, peer);
 }
 
-function probe(state: Uses<'peers'>, id: NodeId, peer: Peer): void {
+function mayTakeOver(state: Uses<'roster'>, peer: Peer): boolean {
+	return holdsLease(peer) && selfHasRole(state, 'prover');
+}
+
+/** A helper pings only a peer to which it is connected. Before a takeover in a large mesh, that is worth a dial. */
+function helpersFor(state: Uses<'roster' | 'peers'>, id: NodeId, peer: Peer): readonly NodeId[] {
+	if (!isLarge(state) || !mayTakeOver(state, peer)) return connectedPeers(state).filter((other) => other !== id);
+	const neighbours = [...neighboursOf(id, state.roster.roster.peers)];
+	return neighbours.filter((other) => other !== state.config.self && isPresent(state, other));
+}
+
+function probe(state: Uses<'roster' | 'peers'>, id: NodeId, peer: Peer): void {
 	peer.probing = true;
 	peer.probedAt = state.now;
-	const others = connectedPeers(state).filter((other) => other !== id);
+	const others = helpersFor(state, id, peer);
 	const first = jitter(state.config.self, id, Math.floor(state.now / limits.tickMs), Math.max(1, others.length));
 	const via = rotate(others, first).slice(0, limits.probeVia);
 	emit(state, { type: 'probe', peer: id, via, timeoutMs: limits.probeMs });

@@ -15,6 +15,7 @@ import {
 	writeNumbers,
 } from '../runtime/index.ts';
 import { isPeerPresent, onSuspicion } from './failure-detector.ts';
+import { answerRollCall, noteSignOfLife, startRollCall } from './roll-call.ts';
 import { isOtherRoster } from './roster.ts';
 import { type Peer, peerOf, type Uses } from './state.ts';
 
@@ -25,14 +26,18 @@ export function updatePeer(
 	record: StatementOf<'rec'>,
 	ageMs: number,
 ): void {
-	const { from, body } = record.envelope;
-	const known = peer.record?.envelope.body.ended ?? [];
+	const { from, incarnation, body } = record.envelope;
+	const before = peer.record?.envelope;
+	const known = before?.body.ended ?? [];
 	const released = body.ended.find(
 		({ work, reason }) => !known.some((old) => old.work === work && old.reason === reason),
 	);
 	if (peer.record === null || peer.dead) state.dirty = true;
+	const wasAway = !isPeerPresent(state, peer);
 	// A peer that was away gets the full time to catch up.
-	if (!isPeerPresent(state, peer)) peer.otherRosterAt = null;
+	if (wasAway) peer.otherRosterAt = null;
+	if (wasAway || incarnation !== before?.incarnation || body.rosterHash !== before.body.rosterHash)
+		answerRollCall(state);
 	peer.record = record;
 	peer.recordAt = Math.max(peer.recordAt, state.now - ageMs);
 	peer.idleSince = body.idle === 0 ? null : (peer.idleSince ?? state.now);
@@ -40,6 +45,9 @@ export function updatePeer(
 	peer.suspect = false;
 	peer.dead = false;
 	peer.splitOff = false;
+	noteSignOfLife(state, from, peer, ageMs);
+	const named = body.suspects.filter((id) => !before?.body.suspects.includes(id));
+	if (named.length > 0) startRollCall(state, named);
 	onSuspicion(state, body.suspects);
 	checkVerifyingKeys(state, from, body);
 	checkRosterConflict(state, peer, body);

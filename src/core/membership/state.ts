@@ -31,6 +31,10 @@ export interface Peer {
 	recordAt: number;
 	/** When the peer last answered a probe. */
 	aliveAt: number;
+	/** A quiet peer counts as present until then, although its record is old. */
+	trustedUntil: number;
+	/** In a roll call, the peer is probed unless a heartbeat arrives by then. */
+	dueAt: number | null;
 	connected: boolean;
 	probing: boolean;
 	/** When the last probe started. */
@@ -64,7 +68,7 @@ export interface FailureDetector {
 	lastTickAt: number | null;
 	/** Local health score, from 0 (healthy) to `limits.healthMost`. Late ticks raise it, which lengthens timeouts. */
 	health: number;
-	/** At least one peer may be a suspect. */
+	/** At least one peer may be a suspect, or owe a heartbeat. */
 	suspicion: boolean;
 	/** When `health` last changed. */
 	healthAt: number;
@@ -72,6 +76,11 @@ export interface FailureDetector {
 	resets: SortedMap<NodeId, number>;
 	/** When peers were last sampled to detect a network split. */
 	sampledAt: number;
+	/** When the last roll call began. */
+	rollCallAt: number;
+	/** Between these times, a quiet node sends heartbeats at the usual interval. */
+	answersFrom: number;
+	answersUntil: number;
 }
 
 /** Tracks whether this node has caught up with the mesh since it started or resumed from a pause. */
@@ -117,7 +126,17 @@ export function createMembershipState(config: CoreConfig): MembershipState {
 		},
 		roster: indexRoster(config.roster, config.rosterHash),
 		peers: new SortedMap(),
-		liveness: { lastTickAt: null, health: 0, healthAt: 0, suspicion: false, resets: new SortedMap(), sampledAt: 0 },
+		liveness: {
+			lastTickAt: null,
+			health: 0,
+			healthAt: 0,
+			suspicion: false,
+			resets: new SortedMap(),
+			sampledAt: 0,
+			rollCallAt: Number.MIN_SAFE_INTEGER,
+			answersFrom: 0,
+			answersUntil: 0,
+		},
 		catchUp: { completed: 0, outdated: 0, startedAt: 0 },
 	};
 }
@@ -139,6 +158,8 @@ function createPeer(): Peer {
 		record: null,
 		recordAt: Number.MIN_SAFE_INTEGER,
 		aliveAt: Number.MIN_SAFE_INTEGER,
+		trustedUntil: Number.MIN_SAFE_INTEGER,
+		dueAt: null,
 		connected: false,
 		probing: false,
 		probedAt: Number.MIN_SAFE_INTEGER,

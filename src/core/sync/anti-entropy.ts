@@ -12,12 +12,14 @@ import { newerExtensions } from '../extensions/index.ts';
 import { beginCatchUp, connectedPeers, isNewer, noteSyncCompleted } from '../membership/index.ts';
 import { emit, isReached, jitter, wakeSync } from '../runtime/index.ts';
 import { buildDigest, hashOf, openChallenges } from './digest.ts';
-import { ownRecord } from './heartbeat.ts';
+import { isQuiet, ownRecord } from './heartbeat.ts';
 import { buildPull, isEmptyPull, missingStatements, truncatePull } from './pull.ts';
 import type { Partner, SyncContext, Uses } from './state.ts';
 
 /** The assumed size of one of this node's statements, which are not encoded yet when an answer is built. */
 const OWN_STATEMENT_BYTES = 16 * 1024;
+/** A digest lists every member, so a quiet member of a large mesh exchanges it less often. */
+const QUIET_SYNC_MS = 60_000;
 
 export function requestSync(state: Uses<'sync'>, peer: NodeId): void {
 	state.sync.wanted.set(peer, null);
@@ -47,7 +49,7 @@ export function driveSync(state: SyncContext): void {
 		return;
 	}
 	if (!isTime || connected.length === 0) return;
-	sync.nextAt = state.now + limits.syncMs;
+	sync.nextAt = state.now + (isQuiet(state) ? QUIET_SYNC_MS : limits.syncMs);
 	sync.wasWanted = false;
 	const available = connected.filter((id) => isBackoffOver(state, id));
 	const from = available.length > 0 ? available : connected;

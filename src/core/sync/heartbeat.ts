@@ -4,11 +4,12 @@ import { encodeMeshBitfield } from '../../codec/rle-plus.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { ADDRESSES_VALUE, stretchedMs } from '../../domain/neighbours.ts';
 import type { NodeRecord } from '../../domain/record.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 import { byClose, type Partition, partitionsIn } from '../deadlines/index.ts';
 import { ownLease } from '../leases/index.ts';
-import { isSynced, publish } from '../membership/index.ts';
+import { hasQuietRoles, isPeerPresent, isSynced, publish } from '../membership/index.ts';
 import { bestResult, ownObjections } from '../proofs/index.ts';
 import { isReached, longEpochMs, pseudorandom, type Runtime, type StatementOf } from '../runtime/index.ts';
 import { isReserve, ownEstimates, supportsProofType } from '../slots/index.ts';
@@ -52,7 +53,7 @@ export function publishRecord(state: SyncContext): void {
 	isRenewalDue(state);
 }
 
-function isRenewalDue(state: Uses<'identity' | 'jobs' | 'peerLeases' | 'heartbeat'>): boolean {
+function isRenewalDue(state: SyncContext): boolean {
 	const ms = state.jobs.size > 0 ? holderRenewalMs(state) : idleRenewalMs(state);
 	const spread = Math.floor((ms * JITTER_PERCENT) / 100);
 	const from = state.heartbeat.sentAt + ms - spread;
@@ -74,8 +75,20 @@ function holderRenewalMs(state: Uses<'peerLeases'>): number {
 	return Math.max(limits.renewMs, Math.ceil((holders.size * 1_000) / RENEWALS_PER_SECOND));
 }
 
+/** True while this node may send fewer heartbeats. A running member of a release before 0.7 would take it for dead. */
+export function isQuiet(state: Uses<'roster' | 'peers' | 'liveness' | 'extensions'>): boolean {
+	if (!hasQuietRoles(state, state.config.self)) return false;
+	const { answersFrom, answersUntil } = state.liveness;
+	if (isReached(state, answersFrom) && !isReached(state, answersUntil)) return false;
+	return state.peers.entries().every(([id, peer]) => {
+		const addresses = state.extensions.get(id)?.get(`${ADDRESSES_VALUE}/`);
+		return addresses?.envelope.incarnation === peer.record?.envelope.incarnation || !isPeerPresent(state, peer);
+	});
+}
+
 /** Chain nodes are the other nodes' clock, so they publish at least every few epochs. */
-function idleRenewalMs(state: Runtime): number {
+function idleRenewalMs(state: SyncContext): number {
+	if (isQuiet(state)) return stretchedMs(limits.beaconMs, state.roster.roster.peers);
 	if (state.clock.own === null) return limits.beaconMs;
 	const epochs = limits.beaconEpochs * longEpochMs(state.clock);
 	return Math.min(limits.beaconMs, Math.max(limits.renewMs, epochs));

@@ -10,6 +10,7 @@ import { LiveConfig } from '../base/config/live-config.ts';
 import type { StartOptions } from '../base/config/start-options.ts';
 import { ControlServer } from '../base/control/server.ts';
 import { Inbound } from '../base/membership/inbound.ts';
+import { followMembers } from '../base/membership/links.ts';
 import { loadRoster, type SignedRoster } from '../base/membership/roster-file.ts';
 import { RosterKeeper } from '../base/membership/roster-keeper.ts';
 import { OperatorCommands } from '../base/messaging/operator-commands.ts';
@@ -84,7 +85,7 @@ export async function openBase(
 	const settings = new LiveConfig(config);
 	// Every reload counts as a change.
 	settings.follow([], () => () => tasks.changed());
-	const keeper = new RosterKeeper({ home, mesh, log, enqueue, moved: fatal }, first);
+	const keeper = new RosterKeeper({ home, log, enqueue, moved: fatal }, first);
 	keeper.onChange((newest) => {
 		inbound.setRoster(newest);
 		wallet?.setRoster(newest);
@@ -92,6 +93,7 @@ export async function openBase(
 	const roster = (): Roster => keeper.current.roster;
 	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));
 	const values = new SharedValues(core, tasks, enqueue);
+	followMembers({ core, mesh, roster, tasks, values }, keeper);
 	const queries = new Queries({ streams, clock }, self, roster, home);
 	const file = settingsFile(home.paths, log);
 	const operator = await OperatorCommands.open({ ...services, ...home, file, core, tasks, values, queries, roster });

@@ -1,5 +1,5 @@
 /**
- * In-memory Mesh, Streams and Directory ports. Nodes connect if they list each other as members. Delivery takes at
+ * In-memory Mesh, Streams and Directory ports. Nodes can connect if they list each other as members. Delivery takes at
  * least one event loop turn, and stopped nodes receive nothing.
  */
 import { hash } from 'node:crypto';
@@ -15,6 +15,7 @@ import { MemoryStreams } from './memory-streams.ts';
 
 /** The delay before disconnected members reconnect. */
 const RECONNECT_MS = 20;
+const TRIM_MS = 1_000;
 /** The average wait for the next ping, and its timeout. */
 const SILENCE_MS = limits.pingIntervalMs / 2 + limits.pingTimeoutMs;
 
@@ -22,6 +23,7 @@ export class MemoryNetwork {
 	readonly #nodes = new Map<NodeId, MemoryNode>();
 	/** The number of rules that drop a pair's packets, by `a b` with a < b. */
 	readonly #silent = new Map<string, number>();
+	#reconciling: Promise<void> | undefined;
 	readonly clock: Clock;
 
 	constructor(clock: Clock = systemClock) {
@@ -59,17 +61,27 @@ export class MemoryNetwork {
 	}
 
 	reconcileSoon(): void {
-		void this.clock.nextTurn().then(() => this.reconcile());
+		this.#reconciling ??= this.clock.nextTurn().then(() => {
+			this.#reconciling = undefined;
+			this.reconcile();
+		});
 	}
 
-	/** Connects every pair that may be connected and is not. */
+	/** Connects all neighbours that can connect. A node that lacks some dials other members instead. */
 	reconcile(): void {
-		for (const a of this.#nodes.values()) {
-			for (const b of this.#nodes.values()) {
-				if (a.id < b.id && !this.isSilent(a.id, b.id) && a.accepts(b.id) && b.accepts(a.id) && a.sharesKey(b))
-					link(a, b);
-			}
+		const nodes = [...this.#nodes.values()];
+		for (const a of nodes) for (const id of a.neighbours) this.dial(a, id);
+		for (const [index, a] of nodes.entries()) {
+			for (let i = 1; i < nodes.length && a.peers.size < a.neighbours.size; i++)
+				this.dial(a, nodes[(index + i) % nodes.length].id);
 		}
+	}
+
+	dial(a: MemoryNode, id: NodeId): void {
+		const b = this.#nodes.get(id);
+		if (a.peers.has(id) || !a.accepts(id) || !b?.accepts(a.id) || this.isSilent(a.id, id) || !a.sharesKey(b)) return;
+		a.found(b.id);
+		b.found(a.id);
 	}
 
 	unlink(a: NodeId, b: NodeId, cause: DisconnectCause): void {
@@ -82,12 +94,6 @@ function pair(a: NodeId, b: NodeId): string {
 	return a < b ? `${a} ${b}` : `${b} ${a}`;
 }
 
-function link(a: MemoryNode, b: MemoryNode): void {
-	if (a.peers.has(b.id)) return;
-	a.found(b.id);
-	b.found(a.id);
-}
-
 export class MemoryNode {
 	readonly id: NodeId;
 	readonly mesh: Mesh;
@@ -95,7 +101,10 @@ export class MemoryNode {
 	readonly directory: Directory;
 	readonly peers = new Set<NodeId>();
 	readonly #network: MemoryNetwork;
-	#members = new Set<NodeId>();
+	neighbours: ReadonlySet<NodeId> = new Set();
+	/** What it has sent and received, by kind: statements, connections, and requests by protocol. */
+	readonly counts = new Map<string, number>();
+	#members = new Map<NodeId, MeshMember>();
 	#handlers: MeshHandlers | undefined;
 	#seen = new Set<string>();
 	#running = false;
@@ -124,6 +133,7 @@ export class MemoryNode {
 			(peer) => (this.peers.has(peer) ? network.get(peer)?.streams : undefined),
 			clock,
 		);
+		this.streams.opening = (peer, protocol) => this.#open(peer, protocol);
 		this.streams.isSilent = (peer) => network.isSilent(id, peer);
 		this.directory = new MemoryDirectory(network, this);
 	}
@@ -153,7 +163,10 @@ export class MemoryNode {
 	}
 
 	setMembers(members: readonly MeshMember[]): void {
-		this.#members = new Set(members.map(({ id }) => id));
+		this.#members = new Map(members.map((member) => [member.id, member]));
+		this.neighbours = new Set(
+			members.flatMap(({ id, link = 'neighbour' }) => (link === 'neighbour' && id !== this.id ? id : [])),
+		);
 		for (const peer of this.peers) if (!this.#members.has(peer)) this.#network.unlink(this.id, peer, 'closed');
 		this.#network.reconcileSoon();
 	}
@@ -187,24 +200,50 @@ export class MemoryNode {
 	#takes(relay: NodeId, id: string): boolean {
 		if (!this.peers.has(relay) || this.#network.isSilent(this.id, relay) || this.#seen.has(id)) return false;
 		this.#seen.add(id);
+		this.#count('statement');
 		return true;
 	}
 
 	async probe(peer: NodeId, timeoutMs: number): Promise<boolean> {
-		const isSilent = this.#network.isSilent(this.id, peer);
+		this.#open(peer, 'ping');
+		const [isSilent, wasConnected] = [this.#network.isSilent(this.id, peer), this.peers.has(peer)];
 		await (isSilent ? this.clock.sleep(timeoutMs) : this.clock.nextTurn());
-		return !isSilent && this.peers.has(peer);
+		return !isSilent && wasConnected && this.#network.get(peer).accepts(this.id);
+	}
+
+	#open(peer: NodeId, protocol: string): void {
+		if (!this.neighbours.has(peer)) this.#network.dial(this, peer);
+		this.#count(protocol);
+		if (this.peers.has(peer)) this.#network.get(peer).#count(protocol);
+	}
+
+	#count(kind: string): void {
+		this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1);
 	}
 
 	found(peer: NodeId): void {
+		this.#trim(limits.fullMeshPeers - 1);
 		this.peers.add(peer);
+		this.#count('connection');
 		this.#handlers?.connected(peer);
+		if (this.peers.size > limits.fullMeshPeers) this.clock.after(TRIM_MS, () => this.#trim(limits.fullMeshPeers));
+	}
+
+	/** Closes the newest idle connections above the limit. */
+	#trim(limit: number): void {
+		if (this.peers.size <= limit) return;
+		const busy = new Set(this.streams.open.values().map(({ peer }) => peer));
+		const idle = [...this.peers].filter((peer) => this.#members.get(peer)?.link === 'on-demand' && !busy.has(peer));
+		for (const peer of idle.slice(limit - this.peers.size)) this.#network.unlink(this.id, peer, 'closed');
 	}
 
 	lost(peer: NodeId, cause: DisconnectCause): void {
 		if (!this.peers.delete(peer)) return;
 		this.streams.cut(peer);
 		this.#handlers?.disconnected(peer, cause);
+		const hasOthers = this.neighbours.size < this.#members.size - 1;
+		if (hasOthers && this.peers.size < this.neighbours.size)
+			this.clock.after(limits.meshRepairMs, () => this.#network.reconcileSoon());
 	}
 
 	#leave(cause: DisconnectCause): void {

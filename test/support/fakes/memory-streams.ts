@@ -25,6 +25,8 @@ export class MemoryStreams implements Streams {
 	readonly #clock: Clock;
 	/** The peers whose packets are dropped. */
 	isSilent: (peer: NodeId) => boolean = () => false;
+	/** Runs before each request, and may dial the peer. */
+	opening: (peer: NodeId, protocol: string) => void = () => undefined;
 	readonly served = new Map<string, Served>();
 	readonly slots = new StreamSlots({
 		slots: limits.bulkStreams,
@@ -55,6 +57,7 @@ export class MemoryStreams implements Streams {
 	}
 
 	async call(peer: NodeId, protocol: string, request: Uint8Array, options: CallOptions): Promise<Uint8Array> {
+		this.opening(peer, protocol);
 		const { fallback, ...rest } = options;
 		if (fallback !== undefined && this.#reach(peer)?.served.has(protocol) === false) {
 			return this.call(peer, fallback.protocol, fallback.request, rest);
@@ -76,6 +79,7 @@ export class MemoryStreams implements Streams {
 	}
 
 	async pull(peer: NodeId, protocol: string, request: Uint8Array, options: CallOptions): Promise<BulkReader> {
+		this.opening(peer, protocol);
 		const end = this.#begin(peer, options.signal);
 		try {
 			if (this.isSilent(peer)) await this.#whileSilent(peer, end.signal);

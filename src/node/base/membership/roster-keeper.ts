@@ -1,16 +1,13 @@
 /** Holds the current roster. A newer one is verified and saved before it takes effect. */
 import type { EventOf } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
-import type { NodeId } from '../../../domain/ids.ts';
 import type { Roster } from '../../../domain/roster.ts';
 import type { Log } from '../../../ports/log.ts';
-import type { Mesh } from '../../../ports/mesh.ts';
 import type { Home } from '../home/home.ts';
 import { type SignedRoster, saveRoster, supersedes, verifyRoster } from './roster-file.ts';
 
 export interface RosterKeeperOptions {
 	readonly home: Home;
-	readonly mesh: Mesh;
 	readonly log: Log;
 	readonly enqueue: (event: EventOf<'roster'>) => void;
 	/** Called when a saved roster names a different network. The node must restart. */
@@ -91,13 +88,9 @@ export class RosterKeeper {
 		return candidate;
 	}
 
-	/** Applies the current member list to the mesh. */
+	/** Passes the current roster to the listeners. */
 	apply(): void {
-		const { roster } = this.#current;
-		const self: NodeId = this.#options.home.identity.id;
-		const others = roster.peers.filter(({ id }) => id !== self);
-		this.#options.mesh.setMembers(others.map(({ id }) => ({ id, addresses: [] })));
-		for (const listener of this.#listeners) listener(roster);
+		for (const listener of this.#listeners) listener(this.#current.roster);
 	}
 }
 

@@ -44,7 +44,7 @@ export function dryRunClient(
 			}),
 		async announceUnchecked(request) {
 			let cause: unknown;
-			for (const { id } of core.members('chain').filter(({ isConnected }) => isConnected)) {
+			for (const { id } of core.members('chain').filter(({ self, isReachable }) => !self && isReachable)) {
 				const made = await requestDryRun(streams, id, request).catch(expected);
 				if (!(made instanceof PosterError)) return { made, retract: () => cancelDryRun(streams, id, request.nonce) };
 				if (made.code.startsWith('compute-')) throw made;

@@ -93,9 +93,9 @@ export async function openWinning(
 		holders: ({ miner, sector }) => {
 			const known = core.holdersOf(miner, Bitfield.of([sector.number]));
 			// Members whose holdings do not list the sector are asked last.
-			return connected(core.members('storage', miner), known);
+			return reachable(core.members('storage', miner), known);
 		},
-		provers: (miner) => connected(core.members('prover', miner)),
+		provers: (miner) => reachable(core.members('prover', miner)),
 		folder,
 		clock,
 		log,
@@ -108,9 +108,9 @@ export async function openWinning(
 	return { requests, provable: () => prover?.fastTypes() ?? [], serve };
 }
 
-/** This node, then the connected members. Those in `preferred` come before the others. */
-function connected(members: readonly MemberView[], preferred: readonly NodeId[] = []): readonly NodeId[] {
-	const others = members.filter(({ isConnected }) => isConnected).map(({ id }) => id);
+/** This node, then the members that are connected or can be dialled. Those in `preferred` come before the others. */
+function reachable(members: readonly MemberView[], preferred: readonly NodeId[] = []): readonly NodeId[] {
+	const others = members.filter(({ isReachable }) => isReachable).map(({ id }) => id);
 	const own = members.filter(({ self }) => self).map(({ id }) => id);
 	return [...new Set([...own, ...preferred.filter((id) => others.includes(id)), ...others])];
 }
