@@ -1,16 +1,19 @@
 /** A chain node tests its link to each working member. Heartbeats take any route, but reports and sector checks need a direct one. */
 import type { MemberView } from '../../../../core/reader.ts';
-import { expected } from '../../../../domain/errors.ts';
+import { expected, isPosterError } from '../../../../domain/errors.ts';
+import { isLargeMesh } from '../../../../domain/neighbours.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { WALL_CLOCK } from '../members/wall-clock.ts';
 import type { Attempt, StepResult, StepSource } from './step.ts';
 
-export function linkSteps({ core, queries }: Needs<'core' | 'queries'>): StepSource {
-	const isConnected = ({ id }: MemberView): boolean => core.members().some((one) => one.id === id && one.isConnected);
+/** In a large mesh most tests cost a handshake. With this pause, a bad link is still notified within 20 epochs. */
+const LARGE_MESH_EPOCHS = 10;
+
+export function linkSteps({ core, queries, roster }: Needs<'core' | 'queries' | 'roster'>): StepSource {
 	const run = async (member: MemberView, attempt: Attempt): Promise<StepResult> => {
-		// A large mesh dials on demand. Only the connection counts, because release 0.1 answers no query.
-		if (!member.isConnected) await queries.ask(member.id, WALL_CLOCK, null, attempt).catch(expected);
-		if (isConnected(member)) return [];
+		const answer = member.isConnected || (await queries.ask(member.id, WALL_CLOCK, null, attempt).catch(expected));
+		// Release 0.1 resets the stream of a query.
+		if (!isPosterError(answer, 'stream-not-connected', 'stream-timeout')) return [];
 		const [self, { name }] = [core.nameOf(core.self), member];
 		const facts = {
 			reason: `${self} cannot connect to ${name}, although its heartbeats arrive through other members`,
@@ -26,7 +29,8 @@ export function linkSteps({ core, queries }: Needs<'core' | 'queries'>): StepSou
 				step: 'link',
 				target: member.id,
 				miners: [],
-				inputs: [member.isConnected],
+				inputs: [member.isReachable],
+				...(isLargeMesh(roster().peers) && { everyEpochs: LARGE_MESH_EPOCHS }),
 				run: (attempt) => run(member, attempt),
 			}));
 }

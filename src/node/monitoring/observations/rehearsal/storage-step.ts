@@ -183,8 +183,8 @@ export class StorageStep {
 			};
 		}
 		if (streamError === null && (waitedFor === null || ok.size > 0)) return undefined;
-		const isConnected = member.self || core.members('storage').some((one) => one.id === member.id && one.isConnected);
-		if (!isConnected || streamError === 'stream-not-connected') {
+		const isReachable = core.members('storage').some((one) => one.id === member.id && one.isReachable);
+		if (!isReachable || streamError === 'stream-not-connected') {
 			const addresses = (await mesh.addressesOf(member.id)).slice(0, NAMED_ADDRESSES).join(' or ');
 			return {
 				reason: `${prover} cannot connect to ${storage}, although its heartbeats arrive through other members`,
