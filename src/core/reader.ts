@@ -15,6 +15,7 @@ import type { Role, RosterPeer } from '../domain/roster.ts';
 import type { WorkItem } from '../domain/work.ts';
 import type { ChainView, CoreConfig, ItemFilter, SlotFilter, StoredResult, View } from './api.ts';
 import { isClosed, manifestOf, type Partition, recentPartitions } from './deadlines/index.ts';
+import { currentExtension } from './extensions/index.ts';
 import { type RequestOutcome, requestOutcome, requestProgress } from './leases/index.ts';
 import * as membership from './membership/index.ts';
 import type { State } from './poster.ts';
@@ -135,6 +136,11 @@ export class CoreReader {
 		return membership.selfHasRole(this.#state, role, miner);
 	}
 
+	/** True if this node only stores sectors or relays, in a large mesh. */
+	hasQuietRoles(): boolean {
+		return membership.hasQuietRoles(this.#state, this.self);
+	}
+
 	/** The members by id, including this node. With a role, only those to which the roster grants it. */
 	members(role?: Role, miner?: ActorId): readonly MemberView[] {
 		return this.#read((state) =>
@@ -172,6 +178,10 @@ export class CoreReader {
 			}
 			return found.get(keyPrefix) ?? [];
 		});
+	}
+
+	currentExtension(author: NodeId, key: string): Extension | undefined {
+		return currentExtension(this.#state, author, key);
 	}
 
 	partitions(): readonly PartitionView[] {

@@ -70,7 +70,7 @@ export function holder(name: string, ...disks: readonly Disk[]) {
 	const clock = new ManualClock();
 	const reader = { check: ({ randomness }, { number }) => member.read(number, randomness) };
 	const ports = { ...host, reader, source: { folderOf: () => 0 }, clock, damage: new DamageStore(new MemoryStore()) };
-	const sectors = new SectorHealth(ports, { handle });
+	const sectors = new SectorHealth({ ...ports, notices: { announce() {} } }, { handle });
 	const member = {
 		...{ id: nodeId(name), name, reachable: true, listed: Bitfield.empty, ask, clock, sectors },
 		read: async (_sector: number, _randomness: string): Promise<ReadOutcome> => ({ proof: new Uint8Array() }),

@@ -9,6 +9,7 @@
 export { extensionReaders } from './restore.ts';
 export { createExtensionsState, type ExtensionsState } from './state.ts';
 export {
+	currentExtension,
 	digestExtensions,
 	extensionsOf,
 	newerExtensions,

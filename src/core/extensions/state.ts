@@ -10,7 +10,7 @@ export interface ExtensionsState {
 }
 
 /** Everything that this module can see. */
-type ExtensionsContext = Runtime & Pick<MembershipState, 'identity' | 'roster'> & ExtensionsState;
+type ExtensionsContext = Runtime & Pick<MembershipState, 'identity' | 'roster' | 'peers'> & ExtensionsState;
 
 /** The part of the context that one function needs. */
 export type Uses<K extends keyof ExtensionsContext> = Runtime & Pick<ExtensionsContext, K>;

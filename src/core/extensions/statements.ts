@@ -23,6 +23,16 @@ export function extensionsOf(state: Uses<'extensions'>, author: NodeId): Extensi
 	return state.extensions.get(author) ?? new SortedMap();
 }
 
+/** Undefined if an earlier run of the peer published the statement. That run may have been of another release. */
+export function currentExtension(
+	state: Uses<'peers' | 'extensions'>,
+	peer: NodeId,
+	key: string,
+): Extension | undefined {
+	const envelope = state.extensions.get(peer)?.get(key)?.envelope;
+	return envelope?.incarnation === state.peers.get(peer)?.record?.envelope.incarnation ? envelope?.body : undefined;
+}
+
 /** Stores the statement unless it is expired, superseded or over its author's quota. Returns true if it was stored. */
 export function onExtension(state: Uses<'roster' | 'extensions'>, statement: StatementOf<'ext'>): boolean {
 	const reason = reasonToIgnore(state, statement);

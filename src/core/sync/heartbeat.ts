@@ -8,6 +8,7 @@ import { ADDRESSES_VALUE, stretchedMs } from '../../domain/neighbours.ts';
 import type { NodeRecord } from '../../domain/record.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 import { byClose, type Partition, partitionsIn } from '../deadlines/index.ts';
+import { currentExtension } from '../extensions/index.ts';
 import { ownLease } from '../leases/index.ts';
 import { hasQuietRoles, isPeerPresent, isSynced, publish } from '../membership/index.ts';
 import { bestResult, ownObjections } from '../proofs/index.ts';
@@ -80,10 +81,8 @@ export function isQuiet(state: Uses<'roster' | 'peers' | 'liveness' | 'extension
 	if (!hasQuietRoles(state, state.config.self)) return false;
 	const { answersFrom, answersUntil } = state.liveness;
 	if (isReached(state, answersFrom) && !isReached(state, answersUntil)) return false;
-	return state.peers.entries().every(([id, peer]) => {
-		const addresses = state.extensions.get(id)?.get(`${ADDRESSES_VALUE}/`);
-		return addresses?.envelope.incarnation === peer.record?.envelope.incarnation || !isPeerPresent(state, peer);
-	});
+	const knowsQuiet = (id: NodeId): boolean => currentExtension(state, id, `${ADDRESSES_VALUE}/`) !== undefined;
+	return state.peers.entries().every(([id, peer]) => knowsQuiet(id) || !isPeerPresent(state, peer));
 }
 
 /** Chain nodes are the other nodes' clock, so they publish at least every few epochs. */

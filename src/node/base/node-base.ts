@@ -14,6 +14,7 @@ import type { Streams } from '../../ports/streams.ts';
 import type { LiveConfig } from './config/live-config.ts';
 import type { StartOptions } from './config/start-options.ts';
 import type { ControlServer } from './control/server.ts';
+import type { Notices } from './messaging/notices.ts';
 import type { OperatorCommands } from './messaging/operator-commands.ts';
 import type { Queries } from './messaging/queries.ts';
 import type { SharedValues } from './messaging/shared-values.ts';
@@ -42,6 +43,7 @@ export interface NodeBase extends Pick<StartOptions, 'home' | 'config' | 'versio
 	readonly tasks: Tasks;
 	readonly times: StepTimes;
 	readonly values: SharedValues;
+	readonly notices: Notices;
 	readonly queries: Queries;
 	readonly operator: OperatorCommands;
 	readonly control: ControlServer;

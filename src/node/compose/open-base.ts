@@ -13,6 +13,7 @@ import { Inbound } from '../base/membership/inbound.ts';
 import { followMembers } from '../base/membership/links.ts';
 import { loadRoster, type SignedRoster } from '../base/membership/roster-file.ts';
 import { RosterKeeper } from '../base/membership/roster-keeper.ts';
+import { Notices } from '../base/messaging/notices.ts';
 import { OperatorCommands } from '../base/messaging/operator-commands.ts';
 import { Queries } from '../base/messaging/queries.ts';
 import { settingsFile } from '../base/messaging/settings-file.ts';
@@ -94,11 +95,26 @@ export async function openBase(
 	const times = new StepTimes((step, ms) => metrics.observe('poster_step_seconds', ms / SECOND_MS, { step }));
 	const values = new SharedValues(core, tasks, enqueue);
 	followMembers({ core, mesh, roster, tasks, values }, keeper);
+	const notices = new Notices(core, tasks, values);
 	const queries = new Queries({ streams, clock }, self, roster, home);
 	const file = settingsFile(home.paths, log);
 	const operator = await OperatorCommands.open({ ...services, ...home, file, core, tasks, values, queries, roster });
 	const control = new ControlServer(log, services.http);
-	const shared = { roster, core, enqueue, hub, alarms, tasks, times, values, queries, operator, control, stack };
+	const shared = {
+		roster,
+		core,
+		enqueue,
+		hub,
+		alarms,
+		tasks,
+		times,
+		values,
+		notices,
+		queries,
+		operator,
+		control,
+		stack,
+	};
 	const own = { home, config, settings, version };
 	return { ...services, ...shared, ...own, mesh, streams, inbound, keeper, loop, aside, fatal };
 }

@@ -23,14 +23,14 @@ export function followMembers(
 	const apply = (): void => {
 		const { peers } = roster();
 		const published = new Map(values.list(ADDRESSES).map(({ author, value }) => [author, value]));
-		const inputs = [peers, ...published.values()];
+		const inputs = [peers, published.size, ...peers.map(({ id }) => values.ofRunning(ADDRESSES, id))];
 		if (inputs.length === applied.length && inputs.every((input, index) => input === applied[index])) return;
 		applied = inputs;
 		const neighbours = neighboursOf(core.self, peers);
 		const others = peers.filter(({ id }) => id !== core.self);
 		mesh.setMembers(
 			others.map(({ id }): MeshMember => {
-				const link = published.has(id) ? 'on-demand' : 'kept';
+				const link = values.ofRunning(ADDRESSES, id) ? 'on-demand' : 'kept';
 				return { id, addresses: published.get(id) ?? [], link: neighbours.has(id) ? 'neighbour' : link };
 			}),
 		);

@@ -2,6 +2,7 @@
  * A fleet asks a peer the same query for every miner, and a stream costs far more than such an answer. So the requests
  * that closely follow another one share a call.
  */
+import { addAbortListener } from 'node:events';
 import { z } from 'zod';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -10,7 +11,7 @@ import { bytes, list } from './bounds.ts';
 
 /** An encoded response, or null if its request must be sent by itself. */
 type Answer = Uint8Array | null;
-type Send = (requests: readonly Uint8Array[]) => Promise<readonly Answer[]>;
+export type Send = (requests: readonly Uint8Array[]) => Promise<readonly Answer[]>;
 
 /** The items are whole requests and responses of the query protocol. Releases before 0.6 do not answer it. */
 export const BATCH = {
@@ -33,16 +34,17 @@ export class Batches {
 		this.#clock = clock;
 	}
 
-	/** Requests with the same key may share a call of `send`. The first one does not wait. */
-	join(key: string, request: Uint8Array, send: Send): Promise<Answer> {
+	/** Requests with the same key may share a call of `send`. The first one does not wait, and an aborted one stops waiting. */
+	async join(key: string, request: Uint8Array, send: Send, signal: AbortSignal): Promise<Answer> {
 		const waiting = this.#waiting.get(key);
 		if (waiting === undefined) {
 			void this.#collect(key, send);
-			return Promise.resolve(null);
+			return null;
 		}
 		const answer = Promise.withResolvers<Answer>();
 		waiting.push({ ...answer, request });
-		return answer.promise;
+		using _ = addAbortListener(signal, () => answer.resolve(null));
+		return await answer.promise;
 	}
 
 	async #collect(key: string, send: Send): Promise<void> {

@@ -18,7 +18,7 @@ import { readSigningKey } from '../home/operator-key-file.ts';
 import { operatorKeys } from '../home/operator-keys.ts';
 import { asRequest } from '../runtime/as-request.ts';
 import { withTimeout } from '../runtime/with-timeout.ts';
-import { answerBatch, BATCH, Batches } from './batches.ts';
+import { answerBatch, BATCH, Batches, type Send } from './batches.ts';
 import { bytes as bytesField, text } from './bounds.ts';
 
 const QUERY_PROTOCOL = '/poster/query/1';
@@ -68,6 +68,7 @@ export class Queries {
 	readonly #roster: () => Pick<Roster, 'peers' | 'keyChanges'>;
 	readonly #home: Home | undefined;
 	readonly #handlers = new Map<string, Handler<unknown, unknown>>();
+	readonly #batched = new Set<string>();
 	readonly #turns = new Map<string, Semaphore>();
 	readonly #batches: Batches;
 
@@ -88,13 +89,14 @@ export class Queries {
 		this.handle(BATCH, (requests, peer, signal) =>
 			answerBatch(
 				clock,
-				requests.map((one) => this.#answer(peer, one, signal)),
+				requests.map((one) => this.#answer(peer, one, signal, true)),
 			),
 		);
 	}
 
 	handle<Request, Response>(query: Query<Request, Response>, handler: Handler<Request, Response>): void {
-		const { name, callers } = query;
+		const { name, callers, isBatched } = query;
+		if (isBatched) this.#batched.add(name);
 		this.#handlers.set(name, async (value, peer, signal) => {
 			const request = valid(name, query.request.safeParse(value));
 			const isAllowed = peer === this.#self || this.allows(peer, query, request) || this.#hasGrant(peer, value);
@@ -144,9 +146,8 @@ export class Queries {
 		{ signal, timeoutMs }: Required<AskOptions>,
 	): Promise<Uint8Array> {
 		const key = `${peer}/${name}`;
-		const shared =
-			isBatched &&
-			(await this.#batches.join(`${key}/${timeoutMs}`, bytes, (all) => this.ask(peer, BATCH, all, { timeoutMs })));
+		const send: Send = (all) => this.ask(peer, BATCH, all, { timeoutMs });
+		const shared = isBatched && (await this.#batches.join(`${key}/${timeoutMs}`, bytes, send, signal));
 		if (shared) return shared;
 		// Sent at once, the requests for all miners would take all calls to that peer.
 		const turns = this.#turns.get(key) ?? new Semaphore(limits.queriesAtOnce);
@@ -180,7 +181,7 @@ export class Queries {
 		return operatorKeys(this.#roster(), operatorId).some(({ id }) => identity.verify(id, grantOf(peer), grant));
 	}
 
-	async #answer(peer: NodeId, bytes: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {
+	async #answer(peer: NodeId, bytes: Uint8Array, signal: AbortSignal, isInBatch = false): Promise<Uint8Array> {
 		const [name, request] = asRequest(() => {
 			const fields = cborTuple(decodeCbor(bytes, limits.queryBytes, 'query'), 2, 'query');
 			return [cborText(fields[0], NAME_CHARS, 'query name'), fields[1]] as const;
@@ -189,6 +190,7 @@ export class Queries {
 		if (handler === undefined) {
 			return encodeCbor(['query-unknown', `the node does not answer ${name} requests`, 'Check its roles and release.']);
 		}
+		if (isInBatch && !this.#batched.has(name)) throw new PosterError('batch-refused', `${name} must be sent by itself`);
 		try {
 			return encodeCbor([await handler(request, peer, signal)]);
 		} catch (error) {

@@ -70,10 +70,20 @@ export class SharedValues {
 	list<T>({ name, schema }: ValueType<T>): SharedValue<T>[] {
 		const prefix = `${name}/`;
 		return this.#core.extensions(prefix).flatMap(({ from: author, epoch, body }) => {
-			if (!this.#decoded.has(body)) this.#decoded.set(body, decode(schema, body.data));
-			const value = this.#decoded.get(body) as T | undefined;
+			const value = this.#valueOf(schema, body);
 			return value === undefined ? [] : [{ author, subject: body.key.slice(prefix.length), epoch, value }];
 		});
+	}
+
+	/** The author's value without a subject, unless an earlier run of the author published it. */
+	ofRunning<T>({ name, schema }: ValueType<T>, author: NodeId): T | undefined {
+		const body = this.#core.currentExtension(author, `${name}/`);
+		return body && this.#valueOf(schema, body);
+	}
+
+	#valueOf<T>(schema: z.ZodType<T>, body: Extension): T | undefined {
+		if (!this.#decoded.has(body)) this.#decoded.set(body, decode(schema, body.data));
+		return this.#decoded.get(body) as T | undefined;
 	}
 
 	#send(key: string, data: Uint8Array, epochs: number): OwnValue {

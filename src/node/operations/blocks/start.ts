@@ -11,7 +11,7 @@ import type { Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Task } from '../../base/runtime/tasks.ts';
 import type { Incident } from '../../monitoring/alarms/incident.ts';
-import { fetchChanges, historySources } from '../../monitoring/observations/history/replication.ts';
+import { fetchChanges, historySources, Replicator } from '../../monitoring/observations/history/replication.ts';
 import { jsonBody } from '../../monitoring/observations/history/start.ts';
 import { type Changes, Table } from '../../monitoring/observations/history/table.ts';
 import type { MemberDirectory } from '../../monitoring/observations/members/members.ts';
@@ -50,6 +50,8 @@ export function startBlocks(
 		| 'alarms'
 		| 'tasks'
 		| 'queries'
+		| 'notices'
+		| 'random'
 		| 'control'
 		| 'stack'
 	>,
@@ -78,6 +80,12 @@ export function startBlocks(
 		const records = { rows: table.byTime(), gaps: gaps.byTime(), miners: miners(), chances, startedWallMs, wallMs };
 		return blocksReport(records, filter);
 	};
+	let [isSource, ownRequests] = [false, 0];
+	const announce = (): void =>
+		node.notices.announce(
+			'blocks',
+			isSource || chain ? [table.lastChange, gaps.lastChange] : [startedWallMs, ownRequests],
+		);
 	requests.listener = tasks.guard('blocks/record', async (ended) => {
 		const row = rowOf(ended, core);
 		if (row === undefined || !miners().includes(row.miner)) return;
@@ -85,26 +93,33 @@ export function startBlocks(
 		if (row.proofMs !== null) metrics.observe('poster_winning_step_seconds', row.proofMs / 1000, { step: 'proof' });
 		await loaded;
 		table.add(row);
+		ownRequests++;
+		announce();
 	});
 	const every = (name: string, pauseMs: number, task: Task): void =>
 		tasks.every(`blocks/${name}`, pauseMs, (signal) => loaded.then(() => task(signal)));
 	const check = chain && watchChain(node, chain, { table, gaps }, incidents);
 	if (check) tasks.onChange('blocks/chain', limits.operationsPollMs, (signal) => loaded.then(() => check(signal)));
-	every('exchange', limits.historyPollMs, async (signal) => {
-		// A request can enter at any member, so the sources collect from all of them.
-		const all = members.list();
-		const sources = historySources(all, minerIds(roster()));
-		const from = all.filter(
-			({ id, self, state, profile }) =>
-				!self && state !== 'down' && profile !== null && (sources.has(core.self) || sources.has(id)),
-		);
-		await Promise.all(from.map(({ id }) => fetchChanges(table, BLOCK_CHANGES, queries, id, signal)));
-		const counters = from.filter(({ profile }) => profile?.roles.includes('chain'));
-		await Promise.all(counters.map(({ id }) => fetchChanges(gaps, GAP_CHANGES, queries, id, signal)));
+	const replicator = new Replicator(node, {
+		topic: 'blocks',
+		sources() {
+			// A request can enter at any member, so the sources collect from all of them.
+			const all = members.list().filter(({ state, profile }) => state !== 'down' && profile !== null);
+			const sources = historySources(all, minerIds(roster()));
+			isSource = sources.has(core.self);
+			return all.flatMap(({ id, self }) => (!self && (isSource || sources.has(id)) ? id : []));
+		},
+		async fetch(id, signal) {
+			await fetchChanges(table, BLOCK_CHANGES, queries, id, signal);
+			const isCounter = core.members('chain').some((member) => member.id === id);
+			if (isCounter) await fetchChanges(gaps, GAP_CHANGES, queries, id, signal);
+		},
 	});
+	every('exchange', limits.historyPollMs, (signal) => replicator.run(signal));
 	every('save', limits.historyPollMs, save);
 	node.stack.defer(() => loaded.then(save));
 	every('report', limits.historyPollMs, () => {
+		announce();
 		const lastDay = report({ sinceWallMs: clock.wallMs() - DAY_MS });
 		const isUnchecked = ({ miner, node: taker }: BlockRow): boolean =>
 			taker === core.nameOf(core.self) && core.members('chain', actorIdOfAddress(miner)).length === 0;
@@ -126,6 +141,7 @@ export function startBlocks(
 	node.control.routes.get('/blocks', async (context) => {
 		const filter = readQuery(context, BlocksQuery);
 		await loaded;
+		await replicator.catchUp();
 		const found = report(filter);
 		if (filter.miner === undefined || found.miners.length > 0) return jsonBody(context, node.clock, found);
 		throw new PosterError('miner-unknown', `the roster has no miner ${filter.miner}`, {

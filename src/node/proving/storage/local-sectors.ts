@@ -1,4 +1,5 @@
 /** The storage node's side: reports which path holds which sector, checks sectors, and remembers those that failed. */
+import { isDeepStrictEqual } from 'node:util';
 import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
@@ -12,10 +13,11 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Random } from '../../../ports/random.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
+import type { Notices } from '../../base/messaging/notices.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
 import type { DamageStore } from './damage-store.ts';
 import { forEachRun, pageOf, runsOf, sectorsByPath } from './pages.ts';
-import { listPaths, type PathList } from './path-list.ts';
+import { hasSamePaths, listPaths, type PathList } from './path-list.ts';
 import { challengeGroup, sectorKey } from './prefetch-plan.ts';
 import { CHECK, type FailedCheck, INVENTORY } from './sector-queries.ts';
 import type { VanillaServer } from './vanilla-server.ts';
@@ -26,6 +28,7 @@ export interface LocalPorts {
 	readonly source: Pick<VanillaSource, 'folderOf'>;
 	readonly clock: Clock;
 	readonly damage: DamageStore;
+	readonly notices: Pick<Notices, 'announce'>;
 }
 
 /** How rust-fil-proofs reports a Merkle path that does not lead to the root. */
@@ -50,6 +53,7 @@ export class SectorHealth {
 	/** Checks whose outcome has not been sent yet. One that misses its response goes into a later one. */
 	readonly #unanswered = new Map<string, Promise<Failure | null>>();
 	#revision = 0;
+	#changes = 0;
 	/** By a scan's problems, which the miners share. Emptied when paths or sectors change. */
 	#lists = new WeakMap<object, PathList>();
 
@@ -63,7 +67,7 @@ export class SectorHealth {
 	/** Call after each scan. */
 	scanned(miner: ActorId, holdings: Holdings): void {
 		const stored: Stored = this.#miners.get(miner) ?? this.#restore(miner);
-		const before = stored.holdings.pages;
+		const [before, revision] = [stored.holdings.pages, this.#revision];
 		for (const page of new Set([...before.keys(), ...holdings.pages.keys()])) {
 			const isSame = holdings.pages.get(page)?.equals(before.get(page) ?? Bitfield.empty);
 			if (isSame && holdings.copies?.get(page) === stored.holdings.copies?.get(page)) continue;
@@ -72,8 +76,13 @@ export class SectorHealth {
 			stored.revisions.set(page, ++this.#revision);
 		}
 		if (holdings.paths !== stored.holdings.paths) this.#lists = new WeakMap();
+		if (revision !== this.#revision || !hasSamePaths(holdings, stored.holdings)) this.#announce();
 		stored.holdings = holdings;
 		this.#miners.set(miner, stored);
+	}
+
+	#announce(): void {
+		this.#ports.notices.announce('inventory', [this.#run, ++this.#changes]);
 	}
 
 	/**
@@ -192,11 +201,12 @@ export class SectorHealth {
 	async #read(challenge: SectorChallenge, sector: CommittedSector): Promise<Failure | null> {
 		const outcome = await this.#ports.reader.check(challenge, sector);
 		const { holdings, failed } = this.#miners.get(challenge.miner) ?? {};
+		const known = failed?.get(sector.number);
 		if ('proof' in outcome) {
 			// Only the challenge that failed, or a new replica, shows that the damage is gone.
-			const known = failed?.get(sector.number);
-			if (known?.challenge === challenge || known?.sector.commR !== sector.commR) failed?.delete(sector.number);
-			else return this.#read(known.challenge, sector);
+			if (known?.challenge !== challenge && known?.sector.commR === sector.commR)
+				return this.#read(known.challenge, sector);
+			if (failed?.delete(sector.number)) this.#announce();
 			return null;
 		}
 		const paths = holdings?.paths ?? [];
@@ -211,6 +221,7 @@ export class SectorHealth {
 		if (failed !== undefined && holdings?.pages.get(pageOf(sector.number))?.has(sector.number)) {
 			setBounded(failed, sector.number, { challenge, sector, failure }, limits.failedSectors);
 		}
+		if (!isDeepStrictEqual(known?.failure, failed?.get(sector.number)?.failure)) this.#announce();
 		return failure;
 	}
 }

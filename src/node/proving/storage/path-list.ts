@@ -1,5 +1,6 @@
 /** A storage node's paths as `inventory` lists them. The list is the same for all miners, and seldom changes. */
 import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import type { Holdings } from '../../../ports/vanilla.ts';
 import type { ResponseOf } from '../../base/messaging/fields.ts';
 import { sectorsByPath } from './pages.ts';
@@ -29,4 +30,12 @@ export function listPaths({ paths = [], problems }: Holdings, scans: Iterable<Ho
 		digest: hash('sha256', JSON.stringify(rows)),
 		listing: problems.some(({ cause }) => cause === 'listing'),
 	};
+}
+
+/** Speeds change with every read, so only a path's first one counts. */
+export function hasSamePaths({ paths: a = [], problems }: Holdings, { paths: b = [], ...other }: Holdings): boolean {
+	const areSame = a.every(
+		({ path, id, speed }, at) => path === b[at]?.path && id === b[at].id && !speed === !b[at].speed,
+	);
+	return a.length === b.length && areSame && isDeepStrictEqual(problems, other.problems);
 }

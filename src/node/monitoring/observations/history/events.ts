@@ -64,6 +64,10 @@ export class EventLog {
 		return events.slice(Math.max(0, events.length - limit));
 	}
 
+	get lastChange(): number {
+		return this.#lastChange;
+	}
+
 	changesAfter(cursor: number): EventChanges {
 		const newer = this.#entries.values().filter(({ change }) => change > cursor);
 		const page = newer.take(limits.historyEventPage).toArray();

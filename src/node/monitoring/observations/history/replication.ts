@@ -1,10 +1,14 @@
 /** Every node keeps the whole history. It fetches changes from a few members that see the chain. */
 import { z } from 'zod';
-import { expected, isPosterError } from '../../../../domain/errors.ts';
+import { setBounded } from '../../../../domain/bounded-map.ts';
+import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { list, u53 } from '../../../base/messaging/bounds.ts';
+import type { Topic } from '../../../base/messaging/notices.ts';
 import type { Queries, Query } from '../../../base/messaging/queries.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import { type Member, serves } from '../members/members.ts';
 import type { EventChanges, EventLog } from './events.ts';
 import { PastEvent } from './past-event.ts';
@@ -12,6 +16,16 @@ import { HistoryRow } from './row.ts';
 import type { Changes, Table } from './table.ts';
 
 const MAX_STEPS = 16;
+/** Members can briefly disagree about who is a source, so each is also asked this often without a notice. */
+const REFRESH_EPOCHS = 720;
+/** A fleet's history changes all the time, and each fetch of a quiet member costs its source a handshake. This is the mean pause. */
+const QUIET_PAUSE_MS = 15 * 60_000;
+
+interface ReplicatorOptions {
+	readonly topic: Topic;
+	readonly sources: () => Iterable<NodeId>;
+	readonly fetch: (from: NodeId, signal: AbortSignal) => Promise<void>;
+}
 
 export const HISTORY_CHANGES: Query<number, Changes<HistoryRow>> = {
 	name: 'history',
@@ -39,17 +53,65 @@ export const EVENT_CHANGES: Query<number, EventChanges> = {
  */
 const SOURCE_ROLES = ['submitter', 'chain', 'prover', 'storage'] as const;
 
-export function historySources(members: readonly Member[], miners: readonly ActorId[]): ReadonlySet<NodeId> {
+export function historySources(
+	members: readonly Member[],
+	miners: readonly ActorId[],
+	count: number = limits.historySources,
+): ReadonlySet<NodeId> {
 	const usable = members.filter(({ state, profile }) => state !== 'down' && profile !== null);
+	const candidates = SOURCE_ROLES.flatMap((role) =>
+		usable.filter(({ roles }) => roles.includes(role)).map((member) => ({ member, role })),
+	);
 	return new Set(
 		miners.flatMap((miner) => {
-			const ranked = new Set(SOURCE_ROLES.flatMap((role) => usable.filter((member) => serves(member, role, miner))));
-			return [...ranked].slice(0, limits.historySources).map(({ id }) => id);
+			const ranked = new Set<NodeId>();
+			for (const { member, role } of candidates) {
+				if (serves(member, role, miner) && ranked.add(member.id).size === count) break;
+			}
+			return [...ranked];
 		}),
 	);
 }
 
-/** Gives up on a member that does not answer. The next call continues from the same cursor. */
+/** Fetches from a member when it has announced a change. */
+export class Replicator {
+	readonly #node: Needs<'clock' | 'core' | 'notices' | 'random' | 'tasks'>;
+	readonly #options: ReplicatorOptions;
+	readonly #versions = new Map<NodeId, string | undefined>();
+	#nextMs = 0;
+
+	constructor(node: Needs<'clock' | 'core' | 'notices' | 'random' | 'tasks'>, options: ReplicatorOptions) {
+		this.#node = node;
+		this.#options = options;
+	}
+
+	async run(signal: AbortSignal): Promise<void> {
+		const { clock, core, random } = this.#node;
+		if (clock.now() < this.#nextMs) return;
+		if (core.hasQuietRoles()) this.#nextMs = clock.now() + random.below(2 * QUIET_PAUSE_MS);
+		await this.#fetchAll(signal);
+	}
+
+	/** Call this before a report, because a quiet member may be behind. */
+	async catchUp(): Promise<void> {
+		const { clock, core, tasks } = this.#node;
+		const limit = { signal: tasks.signal, timeoutMs: limits.reportAnswerMs };
+		if (core.hasQuietRoles()) await withTimeout(clock, limit, (signal) => this.#fetchAll(signal));
+	}
+
+	/** After a failure, the next round continues from the same cursor. */
+	async #fetchAll(signal: AbortSignal): Promise<void> {
+		const { topic, sources, fetch } = this.#options;
+		const fetches = [...sources()].map(async (id) => {
+			const version = this.#node.notices.versionOf(id, topic, REFRESH_EPOCHS);
+			if (version !== undefined && version === this.#versions.get(id)) return;
+			const error = await fetch(id, signal).catch(expected);
+			if (error === undefined) setBounded(this.#versions, id, version, limits.rosterPeers);
+		});
+		await Promise.all(fetches);
+	}
+}
+
 export async function fetchChanges<Row extends { readonly wallMs: number }>(
 	history: Table<Row>,
 	query: Query<number, Changes<Row>>,
@@ -57,28 +119,26 @@ export async function fetchChanges<Row extends { readonly wallMs: number }>(
 	from: NodeId,
 	signal: AbortSignal,
 ): Promise<void> {
-	try {
-		for (let fetched = 0; fetched < limits.historyRows; fetched += limits.historyPage) {
-			const cursor = history.cursorOf(from);
-			const changes = await queries.ask(from, query, cursor, { signal });
-			history.addChanges(from, changes);
-			if (changes.rows.length < limits.historyPage || changes.cursor <= cursor) return;
-		}
-	} catch (error) {
-		if (!isPosterError(error)) throw error;
+	for (let fetched = 0; fetched < limits.historyRows; fetched += limits.historyPage) {
+		const cursor = history.cursorOf(from);
+		const changes = await queries.ask(from, query, cursor, { signal });
+		history.addChanges(from, changes);
+		if (changes.rows.length < limits.historyPage || changes.cursor <= cursor) return;
 	}
 }
 
-/** Fetches one page and returns the next cursor. Releases before 0.4 do not know the query. */
+/** Releases before 0.4 do not know the query. */
 export async function fetchEvents(
 	events: EventLog,
+	cursors: Map<NodeId, number>,
 	queries: Queries,
 	from: NodeId,
-	cursor: number,
 	signal: AbortSignal,
-): Promise<number> {
-	const changes = await queries.ask(from, EVENT_CHANGES, cursor, { signal }).catch(expected);
-	if (changes instanceof Error) return cursor;
-	for (const event of changes.events) events.add(event);
-	return changes.cursor;
+): Promise<void> {
+	for (let fetched = 0; fetched < limits.historyEvents; fetched += limits.historyEventPage) {
+		const changes = await queries.ask(from, EVENT_CHANGES, cursors.get(from) ?? 0, { signal });
+		for (const event of changes.events) events.add(event);
+		setBounded(cursors, from, changes.cursor, limits.rosterPeers);
+		if (changes.events.length < limits.historyEventPage) return;
+	}
 }

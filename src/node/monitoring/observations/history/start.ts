@@ -3,7 +3,6 @@ import { ReadableStream as NodeStream } from 'node:stream/web';
 import type { Context } from 'hono';
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/address.ts';
-import { setBounded } from '../../../../domain/bounded-map.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -13,13 +12,20 @@ import { queryAmount, queryMiner, readQuery } from '../../../base/control/body.t
 import type { Needs } from '../../../base/node-base.ts';
 import { fetchStepTimes, type StepMs } from '../../../base/runtime/step-times.ts';
 import type { Task } from '../../../base/runtime/tasks.ts';
-import type { MemberDirectory } from '../members/members.ts';
+import type { Member, MemberDirectory } from '../members/members.ts';
 import { EventSources } from './event-sources.ts';
 import { EventLog } from './events.ts';
 import { History } from './history.ts';
 import { type AuditedChain, MissAudit } from './miss-audit.ts';
 import { OutcomeObserver } from './observer.ts';
-import { EVENT_CHANGES, fetchChanges, fetchEvents, HISTORY_CHANGES, historySources } from './replication.ts';
+import {
+	EVENT_CHANGES,
+	fetchChanges,
+	fetchEvents,
+	HISTORY_CHANGES,
+	historySources,
+	Replicator,
+} from './replication.ts';
 
 const HistoryQuery = z
 	.strictObject({ miner: queryMiner, sinceWallMs: queryAmount, limit: queryAmount.int() })
@@ -38,6 +44,8 @@ export function startHistory(
 		| 'tasks'
 		| 'times'
 		| 'queries'
+		| 'notices'
+		| 'random'
 		| 'control'
 		| 'stack'
 		| 'alarms'
@@ -74,6 +82,9 @@ export function startHistory(
 	};
 	const save = (): Promise<void> => {
 		observer.record();
+		// A source leaves itself out, and so fetches from the next member in rank.
+		const isFetched = historySources(members.list(), minerIds(roster()), limits.historySources + 1).has(core.self);
+		node.notices.announce('history', isFetched && [history.lastChange, events.lastChange]);
 		return history
 			.save()
 			.then(() => sources.save())
@@ -82,14 +93,17 @@ export function startHistory(
 	stack.defer(node.hub.subscribe(tasks.guard('history/events', (event) => observer.onEvent(event))));
 	stack.defer(node.hub.subscribe(tasks.guard('history/past', (event) => sources.onEvent(event))));
 	const addTimes: Task = () => observer.addTimes(timesOf);
-	const exchange: Task = async (signal) => {
-		const others = members.list().filter(({ self }) => !self);
-		const fetchFrom = async (id: NodeId): Promise<void> => {
+	const others = (): readonly Member[] => members.list().filter(({ self }) => !self);
+	const replicator = new Replicator(node, {
+		topic: 'history',
+		sources: () => historySources(others(), minerIds(roster())),
+		async fetch(id, signal) {
 			await fetchChanges(history, HISTORY_CHANGES, queries, id, signal);
-			const cursor = await fetchEvents(events, queries, id, eventCursors.get(id) ?? 0, signal);
-			setBounded(eventCursors, id, cursor, limits.rosterPeers);
-		};
-		await Promise.all([...historySources(others, minerIds(roster()))].map(fetchFrom));
+			await fetchEvents(events, eventCursors, queries, id, signal);
+		},
+	});
+	const exchange: Task = async (signal) => {
+		await replicator.run(signal);
 		// The fetched rows show which misses other members have reported.
 		if (core.hasSynced(true)) await audit?.run(signal).catch(warn);
 	};
@@ -108,6 +122,7 @@ export function startHistory(
 	node.control.routes.get('/history', async (context) => {
 		const filter = readQuery(context, HistoryQuery);
 		await load();
+		await replicator.catchUp();
 		if (filter.miner !== undefined) requireKnownMiner(history, minerIds(roster()).map(minerAddress), filter.miner);
 		return jsonBody(context, node.clock, { ...history.report(filter), events: events.list(filter) });
 	});

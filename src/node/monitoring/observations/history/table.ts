@@ -85,6 +85,10 @@ export class Table<Row extends { readonly wallMs: number }> {
 		this.#entries.set(key, { change: this.#lastChange, row });
 	}
 
+	get lastChange(): number {
+		return this.#lastChange;
+	}
+
 	changesAfter(cursor: number): Changes<Row> {
 		if (cursor >= this.#lastChange) return { rows: [], cursor: this.#lastChange };
 		const newer = this.#entries.values().filter(({ change }) => change > cursor);

@@ -16,7 +16,12 @@ export interface RunnerPorts extends Needs<'clock' | 'log' | 'alarms' | 'tasks'>
 	readonly values: Pick<SharedValues, 'publish' | 'retract'>;
 	/** The miners that this node serves. */
 	readonly miners: () => readonly ActorId[];
+	/** Unchanged evidence is published again after this many rounds. @default 1 */
+	readonly renewalRounds?: () => number;
 }
+
+/** Steps that one look starts. In a large mesh, each may need a connection of its own. */
+const MAX_STARTS = 8;
 
 interface Progress {
 	step: Step;
@@ -64,7 +69,7 @@ export class RehearsalRunner {
 		const due = [...this.#steps]
 			.filter(([, progress]) => progress.running === undefined && this.#dueMs(progress) <= now)
 			.sort(([, a], [, b]) => (a.last?.endedMs ?? -1) - (b.last?.endedMs ?? -1));
-		const room = Math.ceil(this.#steps.size / limits.rehearsalSpread) + 1;
+		const room = Math.min(Math.ceil(this.#steps.size / limits.rehearsalSpread) + 1, MAX_STARTS);
 		this.#isCalm = due.length <= room && this.#steps.values().every(({ passed, failures }) => passed && !failures);
 		for (const [key, progress] of due.slice(0, room))
 			void this.#ports.tasks.run(`rehearsal/${key}`, () => this.#attempt(progress));
@@ -162,23 +167,32 @@ export class RehearsalRunner {
 		this.#raised = current;
 	}
 
-	/** Publishes a changed result at once, and newer times once per round. */
+	/** Publishes a changed result at once, and newer times with each renewal. */
 	#publish(): void {
 		const { clock, core, values } = this.#ports;
-		const { enabled, intervalEpochs } = this.#config();
+		const { enabled } = this.#config();
 		const miners = this.#ports.miners();
 		for (const miner of this.#published.keys()) {
 			if (!miners.includes(miner) && this.#published.delete(miner)) values.retract(EVIDENCE, minerAddress(miner));
 		}
 		for (const miner of miners) {
 			const owed = [...this.#steps].filter(([, { step }]) => step.miners.includes(miner));
-			const summary = [enabled, intervalEpochs, ...owed.map(([key, one]) => `${key}=${passedFor(one, miner)}`)].join();
+			const summary = [
+				enabled,
+				this.#renewalEpochs(),
+				...owed.map(([key, one]) => `${key}=${passedFor(one, miner)}`),
+			].join();
 			const before = this.#published.get(miner);
-			if (before?.summary === summary && clock.now() - before.atMs < intervalEpochs * core.shortEpochMs()) continue;
+			if (before?.summary === summary && clock.now() - before.atMs < this.#renewalEpochs() * core.shortEpochMs())
+				continue;
 			this.#published.set(miner, { summary, atMs: clock.now() });
 			const outcomes = owed.slice(0, limits.rehearsalOutcomes).map(([, progress]) => this.#outcomeOf(progress, miner));
 			values.publish(EVIDENCE, minerAddress(miner), { enabled, outcomes });
 		}
+	}
+
+	#renewalEpochs(): number {
+		return this.#config().intervalEpochs * (this.#ports.renewalRounds?.() ?? 1);
 	}
 
 	/** An outcome stays valid until the next one can have been confirmed and published. */
@@ -187,7 +201,8 @@ export class RehearsalRunner {
 		const { clock, core } = this.#ports;
 		const { intervalEpochs } = this.#config();
 		const epochs = everyEpochs ?? intervalEpochs;
-		const validMs = (epochs + Math.max(intervalEpochs, epochs / 4)) * core.longEpochMs() + 3 * this.#patienceMs();
+		const validMs =
+			(epochs + Math.max(this.#renewalEpochs(), epochs / 4)) * core.longEpochMs() + 3 * this.#patienceMs();
 		const wallMs = Math.round(clock.wallMs() - (clock.now() - progress.decidedMs));
 		return { step, target, passed: passedFor(progress, miner), wallMs, validMs: Math.round(validMs) };
 	}

@@ -1,5 +1,6 @@
 /** Starts the continuous rehearsal, and serves `POST /checks`. */
 
+import { isLargeMesh } from '../../../../domain/neighbours.ts';
 import { adviceOf } from '../../../../domain/setup.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
@@ -8,15 +9,20 @@ import { type RehearsalCheck, runChecks } from './run-checks.ts';
 import { RehearsalRunner } from './runner.ts';
 import type { Problem } from './step.ts';
 
+/** Every member receives each prover's evidence for each miner. A failure is still published at once. */
+const LARGE_MESH_ROUNDS = 5;
+
 /** The network must be running. */
 export function startRehearsal(
 	node: Needs<'settings' | 'clock' | 'log' | 'roster' | 'core' | 'alarms' | 'tasks' | 'values' | 'control'>,
 	checks: readonly RehearsalCheck[],
 ): void {
-	const miners = () => servedMinerIds(node.roster(), node.core.self);
+	// Only provers and submitters owe evidence, so the quiet members of a large mesh publish none.
+	const miners = () => (node.core.hasQuietRoles() ? [] : servedMinerIds(node.roster(), node.core.self));
+	const renewalRounds = (): number => (isLargeMesh(node.roster().peers) ? LARGE_MESH_ROUNDS : 1);
 	const sources = checks.flatMap(({ steps }) => steps ?? []);
 	node.settings.follow(['rehearsal']);
-	new RehearsalRunner({ ...node, miners }, () => node.settings.current.rehearsal, sources).start();
+	new RehearsalRunner({ ...node, miners, renewalRounds }, () => node.settings.current.rehearsal, sources).start();
 	// The command line does not know this node's setup, so each step becomes part of its advice here.
 	const withStep = ({ facts, ...problem }: Problem): object => {
 		const advice = adviceOf(facts, setups(node)([node.core.nameOf(node.core.self)], facts.miner));

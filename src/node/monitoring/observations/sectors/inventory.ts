@@ -25,8 +25,10 @@ interface CopyFailure {
 
 export interface Wanted {
 	readonly miner: ActorId;
-	/** False keeps the known speeds. */
+	/** False keeps the known speeds of a node that is polled. */
 	readonly speeds: boolean;
+	/** True also asks a node that has announced no change. */
+	readonly fresh: boolean;
 }
 
 /** The latest list of each storage node. The inventories of its miners share the memory. */
@@ -45,6 +47,8 @@ export class Inventory {
 	readonly #pages = new Map<number, Uint16Array>();
 	/** `run` is empty until the node has answered. Until then, and for release 0.1, its published holdings apply. */
 	#cursor = { run: '', since: 0, digest: '' };
+	/** The member's version when it last gave a whole answer. */
+	#version: string | undefined;
 
 	constructor(member: StorageMember) {
 		this.member = member;
@@ -73,6 +77,9 @@ export class Inventory {
 
 	/** Returns true if anything changed. */
 	async poll(queries: Queries, wanted: Wanted, member: StorageMember, signal: AbortSignal): Promise<boolean> {
+		const isCurrent = member.version !== undefined && member.version === this.#version;
+		if (isCurrent && member.reachable && member.name === this.member.name && !wanted.fresh) return false;
+		this.#version = undefined;
 		const facts = (): unknown => [this.member.name, this.paths, this.failed, this.outage, this.#cursor];
 		const before = facts();
 		const isRelisted = this.#cursor.run === '' && member.listed !== this.member.listed;
@@ -85,10 +92,12 @@ export class Inventory {
 
 	/** Returns the outage. */
 	async #fetch(queries: Queries, wanted: Wanted, signal: AbortSignal): Promise<string | null> {
+		const { version } = this.member;
+		const wantsSpeeds = wanted.speeds || version !== undefined;
 		for (let asked = 0; asked < limits.inventoryResponses; asked++) {
 			const options = { signal, timeoutMs: limits.healthAskMs };
 			const report = await queries
-				.ask(this.member.id, INVENTORY, { ...wanted, ...this.#cursor }, options)
+				.ask(this.member.id, INVENTORY, { miner: wanted.miner, speeds: wantsSpeeds, ...this.#cursor }, options)
 				.catch(expected);
 			this.isListing = report instanceof Error ? report.code === 'storage-scanning' : report.listing === true;
 			if (report instanceof Error) {
@@ -102,10 +111,12 @@ export class Inventory {
 			if (report.digest !== this.#cursor.digest) this.#setPaths(report.paths);
 			this.#cursor = { run: report.run, since: report.revision, digest: report.digest ?? '' };
 			const speeds = report.speeds ?? report.paths.map(({ speed }, position) => ({ position, speed }));
-			if (wanted.speeds)
+			if (wantsSpeeds)
 				this.speeds = new Map(speeds.map(({ position, speed }) => [this.paths[position]?.path ?? null, speed]));
 			this.failed = report.failed;
-			if (!report.more) break;
+			if (report.more) continue;
+			this.#version = version;
+			break;
 		}
 		return null;
 	}

@@ -6,6 +6,7 @@ import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
 import type { FullNodeWatch } from '../full-node/full-node-watch.ts';
 import type { Health } from './api.ts';
 import { locateSector, selectSectors } from './coverage.ts';
+import { holdersOf } from './holders.ts';
 import { type MinerReport, MinerWatch, type WatchPorts } from './miner-watch.ts';
 import { explainUnseen, type ReportedAlarm } from './sector-alarms.ts';
 import { type MinerAnswer, omitKnown } from './summary-lists.ts';
@@ -52,6 +53,17 @@ export class LocalMiners {
 	async answer(miner: ActorId, fresh: boolean): Promise<MinerAnswer> {
 		const { summary, alarms } = await (fresh ? this.#readNow(miner) : this.#latest(miner));
 		return { summary, epochMs: this.#ports.members.epochMs(), alarms: [...alarms, ...this.fullNodeAlarms()] };
+	}
+
+	/** What can change a verdict or a notification. Sealing changes the other counts all the time. */
+	essentials(): unknown {
+		const brief = (alarms: readonly ReportedAlarm[]): unknown =>
+			alarms.map(({ code, subject, facts }) => [code, subject, facts['severity'], facts['count']]);
+		const reports = [...this.#watches.keys()].flatMap((miner) => this.report(miner) ?? []);
+		return [
+			brief(this.fullNodeAlarms()),
+			reports.map(({ summary, alarms }) => [brief(alarms), holdersOf(summary), Object.keys(summary.lostWith)]),
+		];
 	}
 
 	fullNodeAlarms(): readonly ReportedAlarm[] {

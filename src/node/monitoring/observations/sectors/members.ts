@@ -13,6 +13,8 @@ export interface StorageMember {
 	readonly id: NodeId;
 	readonly name: string;
 	readonly reachable: boolean;
+	/** The version of its inventory. See `Notices`. */
+	readonly version: string | undefined;
 	/** The holdings that the member has published. The object keeps its identity until they change. */
 	readonly listed: Pick<Bitfield, 'intersect'> | null;
 }
@@ -24,6 +26,8 @@ export interface MinerMembers {
 	storage(miner: ActorId): readonly StorageMember[];
 	/** The other reachable chain nodes, highest epoch first. */
 	chain(miner: ActorId): readonly NodeId[];
+	/** The version of the chain nodes' reports. Undefined if this node polls them. */
+	reportVersion(miner: ActorId): string | undefined;
 	/** Whether the roster has a chain node for the miner, reachable or not. */
 	hasChain(miner: ActorId): boolean;
 	/** The storage paths of the miner's lotus-miner, if a member is attached to it. */

@@ -68,7 +68,7 @@ export class MinerWatch {
 			const speeds = this.#areSpeedsDue();
 			const moved = await this.copies.poll(
 				queries,
-				{ miner: state.miner, speeds },
+				{ miner: state.miner, speeds, fresh },
 				members.storage(state.miner),
 				signal,
 			);

@@ -32,7 +32,7 @@ export class HealthMonitor implements Health {
 	readonly ports: MonitorPorts;
 	/** Undefined without a full node. */
 	readonly local: LocalMiners | undefined;
-	readonly #reports = new Map<ActorId, Omit<MinerAnswer, 'epochMs'>>();
+	readonly #reports = new Map<ActorId, Omit<MinerAnswer, 'epochMs'> & { readonly version: string | undefined }>();
 
 	constructor(ports: MonitorPorts, local?: LocalMiners) {
 		this.ports = ports;
@@ -114,6 +114,8 @@ export class HealthMonitor implements Health {
 
 	/** If no chain node answers, the last report stays. */
 	async poll(miner: ActorId, signal: AbortSignal): Promise<void> {
+		const version = this.ports.members.reportVersion(miner);
+		if (version !== undefined && version === this.#reports.get(miner)?.version) return;
 		const failure = await this.local?.poll(miner).catch(expected);
 		const own = this.local?.report(miner);
 		const isAlone = this.local?.follows(miner) === true && this.ports.members.chain(miner).length === 0;
@@ -123,7 +125,10 @@ export class HealthMonitor implements Health {
 				: await this.read(miner, false, { signal, timeoutMs: limits.healthAskMs });
 		if (report !== undefined) {
 			const before = this.#reports.get(miner);
-			this.#reports.set(miner, report);
+			// No notice announces the end of a risk that has not raised an alarm.
+			const isPending =
+				report.summary.atRisk > 0 && report.alarms.length === 0 && this.ports.members.storage(miner).length > 0;
+			this.#reports.set(miner, { ...report, version: isPending ? undefined : version });
 			this.#setGauges(report.summary.miner, report.summary);
 			if (report.alarms.length > 0 || before?.alarms.length !== 0) this.raiseAlarms();
 		}

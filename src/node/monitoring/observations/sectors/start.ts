@@ -1,9 +1,11 @@
 /** Starts the early warning: the health monitor, and its parts on storage nodes and chain nodes. */
 import { minerAddress } from '../../../../codec/address.ts';
+import type { MemberView } from '../../../../core/reader.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { isLargeMesh } from '../../../../domain/neighbours.ts';
 import { isPublicNetwork } from '../../../../domain/network.ts';
 import { minerIds } from '../../../../domain/roster.ts';
 import type { Chain } from '../../../../ports/chain.ts';
@@ -27,6 +29,8 @@ import { healthRoutes } from './routes.ts';
 
 /** The growth of the pause between the first polls. */
 const RAMP = 1.2;
+/** Reports are fetched this often without a notice. Two rounds fit into `limits.verdictStaleEpochs`. */
+const REFRESH_EPOCHS = 8;
 
 export interface HealthParts {
 	readonly directory: MemberDirectory;
@@ -51,6 +55,7 @@ export function startHealth(
 		| 'tasks'
 		| 'queries'
 		| 'values'
+		| 'notices'
 		| 'control'
 	>,
 	{ directory, chain, storage }: HealthParts,
@@ -62,8 +67,7 @@ export function startHealth(
 	const health = new HealthMonitor({ ...node, members }, local);
 	const damage = new DamageStore(node.store);
 	const sectors =
-		storage &&
-		new SectorHealth({ reader: storage.vanilla, source: storage.source, clock, random: node.random, damage }, queries);
+		storage && new SectorHealth({ ...node, reader: storage.vanilla, source: storage.source, damage }, queries);
 	settings.follow(['precheck']);
 	const precheck =
 		local &&
@@ -93,24 +97,44 @@ export function startHealth(
 		poll('damage', () => sectors?.save());
 		for (const miner of members.miners()) poll(minerAddress(miner), () => health.poll(miner, signal));
 	});
+	if (local !== undefined) {
+		const announce = (): void =>
+			node.notices.announce('miners', isLargeMesh(node.roster().peers) && local.essentials());
+		tasks.onChange('health/notice', limits.operationsPollMs, announce);
+	}
 	healthRoutes(node, health);
 	return { health, scanned: tasks.guard('health/scans', (miner, holdings) => sectors?.scanned(miner, holdings)) };
 }
 
-function minerMembers({ core, roster, values }: Needs<'core' | 'roster' | 'values'>): MinerMembers {
+function minerMembers({
+	core,
+	roster,
+	values,
+	notices,
+}: Needs<'core' | 'roster' | 'values' | 'notices'>): MinerMembers {
+	const chainNodes = (miner: ActorId): MemberView[] =>
+		core.members('chain', miner).filter(({ self, isReachable }) => !self && isReachable);
 	return {
 		self: core.self,
 		miners: () => minerIds(roster()),
 		storage: (miner) =>
-			core
-				.members('storage', miner)
-				.map(({ id, name, isReachable }) => ({ id, name, reachable: isReachable, listed: core.holdingsOf(id, miner) })),
+			core.members('storage', miner).map(({ id, name, isReachable }) => ({
+				id,
+				name,
+				reachable: isReachable,
+				version: notices.versionOf(id, 'inventory', REFRESH_EPOCHS),
+				listed: core.holdingsOf(id, miner),
+			})),
 		chain: (miner) =>
-			core
-				.members('chain', miner)
-				.filter(({ self, isReachable }) => !self && isReachable)
+			chainNodes(miner)
 				.sort((a, b) => b.epoch - a.epoch)
 				.map(({ id }) => id),
+		reportVersion: (miner) => {
+			// A summary changes in every epoch. Only the many quiet members of a large mesh do without those details.
+			if (!core.hasQuietRoles()) return undefined;
+			const versions = chainNodes(miner).map(({ id }) => notices.versionOf(id, 'miners', REFRESH_EPOCHS, core.self));
+			return versions.includes(undefined) ? undefined : versions.join();
+		},
 		hasChain: (miner) => core.members('chain', miner).length > 0,
 		lotusPaths: (miner) => lotusPathsOf(values, miner),
 		unindexed: (miner) => ({

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { z } from 'zod';
 import { makeMeshHomes } from '../../../../../src/cli/demo/mesh-homes.ts';
+import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { BATCH } from '../../../../../src/node/base/messaging/batches.ts';
@@ -76,6 +77,30 @@ test('a slow miner does not hold up its batch, and large answers arrive whole', 
 	assert.deepEqual(await Promise.all(answers.toSpliced(7, 1)), expected.toSpliced(7, 1));
 	gate.resolve('late');
 	assert.equal(await answers[7], 'late');
+});
+
+test('a batch runs neither another batch nor a query that may change something', async () => {
+	let runs = 0;
+	b.handle({ ...GREET, name: 'change' }, () => String(++runs));
+	b.handle({ ...GREET, name: 'read', isBatched: true }, () => String(++runs));
+	const [change, read] = ['change', 'read'].map((name) => encodeCbor([name, 'x']));
+	const answers = await a.ask('b', BATCH, [change, encodeCbor(['batch', [read, read]]), read]);
+	assert.deepEqual([answers.map(Boolean), runs], [[false, false, true], 1]);
+});
+
+test('a caller that aborts does not wait for its batch', async () => {
+	const HELD = { ...GREET, name: 'held', isBatched: true };
+	b.handle(HELD, (word) => word);
+	const { promise: never } = Promise.withResolvers();
+	const clock = { after: () => () => undefined, sleep: () => never };
+	const asker = new Queries({ streams: new MemoryStreams('a', (id) => streams.get(id)), clock }, 'a', () => ({
+		peers: [],
+	}));
+	const stop = new AbortController();
+	await asker.ask('b', HELD, 'first');
+	const second = asker.ask('b', HELD, 'second', { signal: stop.signal });
+	stop.abort();
+	await assert.rejects(second, { code: 'stream-aborted' });
 });
 
 test('a peer that knows no batches is asked for each miner', async (t) => {

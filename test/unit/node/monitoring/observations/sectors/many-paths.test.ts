@@ -44,7 +44,12 @@ test('a member gets the lists of a summary only when they change, and the speeds
 	const miners = localMiners({ 2: [partition(numbers)] }, [store]);
 	const ask = t.mock.fn((_peer, query, request) => miners.ask(query, request));
 	const members = { miners: () => [MINER], chain: () => ['chain'] };
-	const monitor = new HealthMonitor({ members, queries: { ask }, alarms: { replace() {} }, metrics: { gauge() {} } });
+	const monitor = new HealthMonitor({
+		members: { ...members, reportVersion: () => undefined },
+		queries: { ask },
+		alarms: { replace() {} },
+		metrics: { gauge() {} },
+	});
 	const pass = async (epochs) => {
 		await miners.pass(epochs);
 		await monitor.poll(MINER, t.signal);

@@ -1,0 +1,53 @@
+/**
+ * Change notices replace polling. A member gossips a short version of the data behind its queries, and the others ask
+ * again only when that version has changed. The data itself is too large for gossip, or is not for every member.
+ */
+import { z } from 'zod';
+import { textHash } from '../../../codec/work-id.ts';
+import type { CoreReader } from '../../../core/reader.ts';
+import type { NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Tasks } from '../runtime/tasks.ts';
+import type { SharedValues, ValueType } from './shared-values.ts';
+
+export type Topic = 'inventory' | 'miners' | 'history' | 'blocks';
+
+const NOTICES: ValueType<Readonly<Record<string, string>>> = {
+	name: 'notices',
+	schema: z.record(z.string(), z.string()),
+	epochs: limits.operationsEpochs,
+	renew: true,
+};
+const VERSION_CHARS = 12;
+
+export class Notices {
+	readonly #core: CoreReader;
+	readonly #tasks: Tasks;
+	readonly #values: SharedValues;
+	readonly #own: Record<string, string> = {};
+
+	constructor(core: CoreReader, tasks: Tasks, values: SharedValues) {
+		this.#core = core;
+		this.#tasks = tasks;
+		this.#values = values;
+		tasks.onChange('notices', limits.operationsPollMs, () => values.publish(NOTICES, '', this.#own));
+	}
+
+	/** The topic has changed if the JSON of `state` has. */
+	announce(topic: Topic, state: unknown): void {
+		const version = textHash(JSON.stringify(state)).slice(0, VERSION_CHARS);
+		if (version === this.#own[topic]) return;
+		this.#own[topic] = version;
+		this.#tasks.changed();
+	}
+
+	/**
+	 * Changes with each notice of the peer, and every `refreshEpochs` for the details that a notice omits. `turnOf` spreads
+	 * those refreshes over the epochs. Undefined if the peer must be polled, as releases before 0.7 must.
+	 */
+	versionOf(peer: NodeId, topic: Topic, refreshEpochs: number, turnOf: NodeId = peer): string | undefined {
+		const version = peer === this.#core.self ? undefined : this.#values.ofRunning(NOTICES, peer)?.[topic];
+		const turn = turnOf.charCodeAt(turnOf.length - 1) * 31 + turnOf.charCodeAt(turnOf.length - 2);
+		return version && `${version}/${Math.floor((this.#core.epoch() + turn) / refreshEpochs)}`;
+	}
+}
