@@ -11,11 +11,11 @@ import { limits } from '../domain/limits.ts';
 import type { PoStProofType } from '../domain/proof.ts';
 import type { NodeRecord } from '../domain/record.ts';
 import type { RecoveryItem } from '../domain/recovery.ts';
-import type { Role, RosterPeer } from '../domain/roster.ts';
+import { isGranted, type Role, type RosterPeer } from '../domain/roster.ts';
 import type { WorkItem } from '../domain/work.ts';
 import type { ChainView, CoreConfig, ItemFilter, SlotFilter, StoredResult, View } from './api.ts';
 import { isClosed, manifestOf, type Partition, recentPartitions } from './deadlines/index.ts';
-import { currentExtension } from './extensions/index.ts';
+import { currentExtension, extensionsWith } from './extensions/index.ts';
 import { type RequestOutcome, requestOutcome, requestProgress } from './leases/index.ts';
 import * as membership from './membership/index.ts';
 import type { State } from './poster.ts';
@@ -33,9 +33,6 @@ interface ExtensionStatement {
 	readonly epoch: Epoch;
 	readonly body: Extension;
 }
-
-/** The results of `extensions` for one author, until that author's statements change. */
-const byKeyPrefix = (): Map<string, readonly ExtensionStatement[]> => new Map();
 
 export interface HeldProof {
 	readonly item: WorkItem;
@@ -81,6 +78,8 @@ export class CoreReader {
 	readonly self: NodeId;
 	readonly #state: State;
 	readonly #now: () => number;
+	/** Features ask for the members once per miner, so the views last until the next step. */
+	#members: { readonly step?: object; readonly at: number; readonly all: readonly MemberView[] } = { at: 0, all: [] };
 
 	constructor(state: State, now: () => number) {
 		this.self = state.config.self;
@@ -143,11 +142,18 @@ export class CoreReader {
 
 	/** The members by id, including this node. With a role, only those to which the roster grants it. */
 	members(role?: Role, miner?: ActorId): readonly MemberView[] {
-		return this.#read((state) =>
-			state.roster.roster.peers
-				.filter(({ id }) => role === undefined || membership.hasRole(state, id, role, miner))
-				.map((entry) => memberView(state, entry)),
-		);
+		return this.#read((state) => {
+			if (this.#members.step !== state.out || state.now - this.#members.at >= limits.tickMs) {
+				const all = state.roster.roster.peers.map((entry) => memberView(state, entry));
+				this.#members = { step: state.out, at: state.now, all };
+			}
+			const { all } = this.#members;
+			if (role === undefined) return all;
+			if (miner === undefined) return all.filter(({ roles }) => roles.includes(role));
+			return all.filter(
+				(member) => isGranted(member, role, miner) && membership.hasRole(state, member.id, role, miner),
+			);
+		});
 	}
 
 	/** The object keeps its identity until the member publishes other holdings. */
@@ -165,19 +171,9 @@ export class CoreReader {
 		return own.size === 0 ? null : own.values().reduce((sum, { size }) => sum + size, 0);
 	}
 
-	/** The extension statements of all members. A body keeps its identity until its author replaces it. */
+	/** The extension statements of all members. The list and each body keep their identity until they change. */
 	extensions(keyPrefix: string): readonly ExtensionStatement[] {
-		return this.#state.extensions.values().flatMap((statements) => {
-			const found = statements.derive(byKeyPrefix);
-			if (!found.has(keyPrefix)) {
-				const envelopes = statements.values().map(({ envelope }) => envelope);
-				found.set(
-					keyPrefix,
-					envelopes.filter(({ body }) => body.key.startsWith(keyPrefix)),
-				);
-			}
-			return found.get(keyPrefix) ?? [];
-		});
+		return extensionsWith(this.#state, keyPrefix);
 	}
 
 	currentExtension(author: NodeId, key: string): Extension | undefined {

@@ -12,6 +12,7 @@ export {
 	currentExtension,
 	digestExtensions,
 	extensionsOf,
+	extensionsWith,
 	newerExtensions,
 	onExtension,
 	pruneExtensions,

@@ -23,6 +23,26 @@ export function extensionsOf(state: Uses<'extensions'>, author: NodeId): Extensi
 	return state.extensions.get(author) ?? new SortedMap();
 }
 
+/** A cache outside the state. It has a few entries, because each feature reads its own key prefix. */
+const prefixCache = new WeakMap<object, Map<string, readonly StatementOf<'ext'>['envelope'][]>>();
+
+/** The statements of all authors. The list keeps its identity until one of them changes. */
+export function extensionsWith(
+	{ extensions }: Uses<'extensions'>,
+	keyPrefix: string,
+): readonly StatementOf<'ext'>['envelope'][] {
+	const lists = prefixCache.get(extensions) ?? new Map();
+	const matching = ({ envelope }: StatementOf<'ext'>) => (envelope.body.key.startsWith(keyPrefix) ? envelope : []);
+	const list = lists.get(keyPrefix) ?? extensions.values().flatMap((stored) => stored.values().flatMap(matching));
+	prefixCache.set(extensions, lists.set(keyPrefix, list));
+	return list;
+}
+
+function noteChange({ extensions }: Uses<'extensions'>, key: string): void {
+	const lists = prefixCache.get(extensions);
+	for (const prefix of lists?.keys() ?? []) if (key.startsWith(prefix)) lists?.delete(prefix);
+}
+
 /** Undefined if an earlier run of the peer published the statement. That run may have been of another release. */
 export function currentExtension(
 	state: Uses<'peers' | 'extensions'>,
@@ -42,6 +62,7 @@ export function onExtension(state: Uses<'roster' | 'extensions'>, statement: Sta
 	}
 	const { from, body } = statement.envelope;
 	state.extensions.obtain(from, () => new SortedMap()).set(body.key, statement);
+	noteChange(state, body.key);
 	put(state, keys.extension(from, body.key), writeStatement(statement));
 	state.dirty = true;
 	return true;
@@ -71,13 +92,19 @@ export function publishExtension(state: Uses<'identity' | 'roster' | 'extensions
 	onExtension(state, { envelope: publish(state, { kind: 'ext', body: { ...extension, expires } }), raw: null });
 }
 
+const firstExpiry = derived((statements: readonly StatementOf<'ext'>[]) =>
+	Math.min(...statements.map(({ envelope }) => envelope.body.expires)),
+);
+
 /** Deletes expired statements and those of removed members. */
 export function pruneExtensions(state: Uses<'roster' | 'extensions'>): void {
 	for (const [author, stored] of state.extensions) {
 		const isMember = state.roster.byId.has(author);
+		if (isMember && !isEpochReached(state, firstExpiry(stored))) continue;
 		for (const [key, { envelope }] of stored) {
 			if (isMember && !isEpochReached(state, envelope.body.expires)) continue;
 			stored.delete(key);
+			noteChange(state, key);
 			del(state, keys.extension(author, key));
 		}
 		if (stored.size === 0) state.extensions.delete(author);

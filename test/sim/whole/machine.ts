@@ -1,4 +1,5 @@
 /** One machine of the mesh. It runs the real node on fakes of the network, the store, the disks and the worker. */
+import { hash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'smol-toml';
@@ -202,6 +203,7 @@ export class Machine {
 		const { web, network, seed } = this.#world;
 		const { clock } = run;
 		const home = await openHome(this.home.paths.root);
+		shareVerdicts(home.identity, this.#world.signatures);
 		const load = () => loadWithOrigins(home.paths.config);
 		const { config, origins } = await load();
 		const onHangup = (reload: () => void): void => {
@@ -250,6 +252,16 @@ export class Machine {
 		};
 		return runNode(options, services, stack);
 	}
+}
+
+/** Every member verifies the same statements. Here only the first one does the arithmetic. */
+function shareVerdicts(identity: Home['identity'], known: Map<string, boolean>): void {
+	const verify = identity.verify.bind(identity);
+	identity.verify = (id, bytes, signature) => {
+		const key = id + hash('sha256', Buffer.concat([signature, bytes]), 'base64');
+		if (!known.has(key)) known.set(key, verify(id, bytes, signature));
+		return known.get(key);
+	};
 }
 
 /** The `Random` port on a seeded stream. */

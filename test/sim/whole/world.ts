@@ -42,6 +42,8 @@ export class World implements Disposable {
 	readonly chain: SimChain;
 	readonly receivers = new Receivers(this.time, this.web, () => this.chain.height);
 	readonly machines: Machine[] = [];
+	/** Whether a signature is valid, by signer and digest. */
+	readonly signatures = new Map<string, boolean>();
 	callers: readonly Caller[] = [];
 	/** What every process has logged, apart from debug lines. */
 	readonly logs: (LogEntry & { readonly source: string; readonly epoch: number; readonly ms: number })[] = [];

@@ -41,7 +41,8 @@ export class SharedValues {
 	readonly #core: CoreReader;
 	readonly #enqueue: (event: Event) => void;
 	readonly #renewed = new Map<string, OwnValue>();
-	readonly #decoded = new WeakMap<Extension, unknown>();
+	/** By statement body, and by list of statements. */
+	readonly #decoded = new WeakMap<object, unknown>();
 
 	constructor(core: CoreReader, tasks: Pick<Tasks, 'onChange'>, enqueue: (event: Event) => void) {
 		this.#core = core;
@@ -67,12 +68,17 @@ export class SharedValues {
 	}
 
 	/** Returns the valid values of all members, including this node. The caller checks each author's role. */
-	list<T>({ name, schema }: ValueType<T>): SharedValue<T>[] {
+	list<T>({ name, schema }: ValueType<T>): readonly SharedValue<T>[] {
 		const prefix = `${name}/`;
-		return this.#core.extensions(prefix).flatMap(({ from: author, epoch, body }) => {
+		const statements = this.#core.extensions(prefix);
+		const known = this.#decoded.get(statements) as readonly SharedValue<T>[] | undefined;
+		if (known !== undefined) return known;
+		const values = statements.flatMap(({ from: author, epoch, body }) => {
 			const value = this.#valueOf(schema, body);
 			return value === undefined ? [] : [{ author, subject: body.key.slice(prefix.length), epoch, value }];
 		});
+		this.#decoded.set(statements, values);
+		return values;
 	}
 
 	/** The author's value without a subject, unless an earlier run of the author published it. */

@@ -74,7 +74,7 @@ export function startBlocks(
 	const startedWallMs = Math.floor(clock.wallMs());
 	const miners = (): readonly string[] => minerIds(roster()).map(minerAddress);
 	const report: Blocks = (filter) => {
-		const oldestFirst = node.values.list(CHANCES).sort((a, b) => a.epoch - b.epoch);
+		const oldestFirst = node.values.list(CHANCES).toSorted((a, b) => a.epoch - b.epoch);
 		const chances = new Map(oldestFirst.map(({ subject, value }) => [subject, value]));
 		const wallMs = Math.ceil(clock.wallMs());
 		const records = { rows: table.byTime(), gaps: gaps.byTime(), miners: miners(), chances, startedWallMs, wallMs };

@@ -10,7 +10,7 @@ const DAY_SECONDS = 86_400;
 
 /** The latest figures of each miner's sender. */
 export function latestFunds(values: SharedValues): MinerFunds[] {
-	const oldestFirst = values.list(FUNDS).sort((a, b) => a.epoch - b.epoch);
+	const oldestFirst = values.list(FUNDS).toSorted((a, b) => a.epoch - b.epoch);
 	return [...new Map(oldestFirst.map(({ subject, value }) => [subject, { miner: subject, ...value }])).values()];
 }
 

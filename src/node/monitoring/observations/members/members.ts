@@ -27,6 +27,8 @@ export class MemberDirectory {
 	readonly #ports: Needs<'clock' | 'core' | 'values' | 'queries'>;
 	/** The last measured offset of each member's clock. */
 	readonly #offsetsMs = new Map<NodeId, number>();
+	/** The core renews its views after each step, and only a step changes a profile. */
+	#listed: { readonly views: object; readonly members: readonly Member[] } | undefined;
 
 	constructor(ports: Needs<'clock' | 'core' | 'values' | 'queries'>) {
 		this.#ports = ports;
@@ -38,12 +40,16 @@ export class MemberDirectory {
 
 	list(): readonly Member[] {
 		const { core, values } = this.#ports;
+		const views = core.members();
+		if (this.#listed?.views === views) return this.#listed.members;
 		const profiles = new Map(values.list(PROFILE).map(({ author, value }) => [author, value]));
-		return core.members().map((member) => {
+		const members = views.map((member): Member => {
 			const profile = profiles.get(member.id) ?? null;
 			const state = member.isUp ? (profile?.draining ? 'draining' : 'up') : 'down';
 			return { ...member, profile, state, clockOffsetMs: this.#offsetsMs.get(member.id) ?? null };
 		});
+		this.#listed = { views, members };
+		return members;
 	}
 
 	/**

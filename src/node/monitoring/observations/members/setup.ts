@@ -1,7 +1,7 @@
 /** The setup that a fix must fit. Each member publishes its own in its profile. */
 import { minerAddress } from '../../../../codec/address.ts';
 import type { Caller } from '../../../../compat/adapter-list.ts';
-import type { ActorId, NodeId } from '../../../../domain/ids.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
 import { FULL_NODE_PROGRAMS, PATH_LISTS, type PathList, type Setup, type Tool } from '../../../../domain/setup.ts';
 import type { Config } from '../../../base/config/config.ts';
 import type { Needs } from '../../../base/node-base.ts';
@@ -14,15 +14,15 @@ const TOOLS: Record<Caller, Tool> = { lotus: 'lotus-miner', curio: 'sptool', dam
 
 /** Reads the profiles once, at the first call. */
 export function setups({ core, values }: Needs<'core' | 'values'>): SetupOf {
-	let read: readonly { author: NodeId; value: Profile }[] | undefined;
+	let read: readonly { name: string; value: Profile }[] | undefined;
 	return (names, miner) => {
-		read ??= values.list(PROFILE);
+		read ??= values.list(PROFILE).map(({ author, value }) => ({ name: core.nameOf(author), value }));
 		const profiles = read;
-		const concerned = profiles.filter(({ author }) => names.includes(core.nameOf(author)));
+		const concerned = profiles.filter(({ name }) => names.includes(name));
 		const all = [...concerned, ...profiles].map(({ value }) => value);
 		const stores = concerned.filter(({ value }) => value.roles.includes('storage'));
 		const listed = (stores.length > 0 ? stores : profiles).flatMap(({ value }) => value.pathLists ?? []);
-		const adapters = all.flatMap((profile) => profile.adapters ?? []);
+		const adapters = all.filter((profile) => profile.adapters?.length).flatMap((profile) => profile.adapters ?? []);
 		const adapter =
 			adapters.find(({ miners }) => miners?.some((id) => minerAddress(id as ActorId) === miner)) ??
 			adapters.find(({ miners }) => miners === null);
