@@ -46,9 +46,9 @@ export interface Ban {
 /** The gossip side of the network: topics, membership, liveness. */
 export interface Mesh {
 	readonly self: NodeId;
-	/** Own listening multiaddrs, with the peer id. */
+	/** Own listening multiaddrs, with the peer id. Those in use come first, and loopback and container bridges last. */
 	addresses(): readonly string[];
-	/** The multiaddrs at which this node dials a member, without the peer id. */
+	/** The multiaddrs at which this node dials a member, without the peer id. One that has worked comes first. */
 	addressesOf(peer: NodeId): Promise<readonly string[]>;
 	/** Call once. Rejects with `mesh-listen` if the listen address cannot be bound. */
 	start(handlers: MeshHandlers): Promise<void>;

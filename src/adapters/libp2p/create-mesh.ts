@@ -98,7 +98,15 @@ export async function createLibp2pMesh(
 		learned: (peer) => dialer.learned(peer),
 	});
 	const server = new StreamServer({ node, clock, log, metrics, violations });
-	const directory = new DhtDirectory({ records, dht: node.services.dht, self: node.peerId, clock, log, metrics });
+	const directory = new DhtDirectory({
+		records,
+		membership,
+		dht: node.services.dht,
+		self: node.peerId,
+		clock,
+		log,
+		metrics,
+	});
 	const { pubsub, identify, publicAddresses } = node.services;
 	const hooks = {
 		announce: () => publicAddresses.confirm(),
@@ -125,7 +133,7 @@ export async function createLibp2pMesh(
 		},
 		topics,
 	);
-	const streams = new Libp2pStreams({ node, membership, server, clock, metrics });
+	const streams = new Libp2pStreams({ dialer, membership, server, clock, metrics });
 	return {
 		mesh,
 		streams,

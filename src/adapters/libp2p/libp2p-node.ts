@@ -4,7 +4,7 @@ import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys';
 import type { Identify, IdentifyComponents } from '@libp2p/identify';
 import { identify, identifyPush } from '@libp2p/identify';
-import type { Connection, Ed25519PrivateKey, Libp2p } from '@libp2p/interface';
+import type { Connection, Ed25519PrivateKey, Libp2p, PeerId } from '@libp2p/interface';
 import type { KadDHT, KadDHTComponents } from '@libp2p/kad-dht';
 import { kadDHT, passthroughMapper } from '@libp2p/kad-dht';
 import type { Ping, PingComponents } from '@libp2p/ping';
@@ -122,17 +122,12 @@ export async function createNode(
 			maxIncomingPendingConnections: limits.pendingConnections,
 			inboundConnectionThreshold: limits.connectionsPerSecondPerHost,
 			inboundUpgradeTimeout: limits.handshakeMs,
-			dialTimeout: limits.dialMs,
-			addressDialTimeout: limits.dialAddressMs,
-			maxParallelDials: 2 * limits.parallelDials,
 			connectionCloseTimeout: limits.closeMs,
 			// `Dialer` reconnects instead, because libp2p gives up after five attempts.
 			reconnectRetries: 0,
 		},
-		connectionMonitor: {
-			pingInterval: limits.pingIntervalMs,
-			pingTimeout: { ...NOT_ADAPTIVE, minTimeout: limits.pingTimeoutMs, maxTimeout: limits.pingTimeoutMs },
-		},
+		// libp2p's monitor opens a stream for every ping. `Link` watches the connections instead.
+		connectionMonitor: { enabled: false },
 		services: {
 			watch: ({ upgrader, peerStore, peerId, privateKey, logger, registrar }) => {
 				keys.attach({ upgrader, peerId, privateKey, logger });
@@ -142,7 +137,8 @@ export async function createNode(
 				return {};
 			},
 			identify: guarded<IdentifyComponents, Identify>(
-				identify(IDENTIFY_STREAMS),
+				// Identify starts gossip and the DHT, which an on-demand connection does not need.
+				identify({ ...IDENTIFY_STREAMS, runOnConnectionOpen: false }),
 				boundBytes(watch, spending('ping-bytes')),
 			),
 			identifyPush: guarded(identifyPush(IDENTIFY_STREAMS), boundPush(...bounds)),
@@ -166,8 +162,25 @@ function dht(records: ProviderRecords): ReturnType<typeof kadDHT> {
 		pingNewContactTimeout: NOT_ADAPTIVE,
 		// kad-dht reprovides 10 keys at a time, which exceeds the peers' quotas. `DhtDirectory` paces renewals instead.
 		reprovide: { interval: NEVER_MS },
+		querySelfInterval: NEVER_MS,
 	});
-	return (components) => create(Object.create(components, { datastore: { value: records.datastore } }));
+	return (components) => {
+		// The DHT uses only open connections. Its queries and pings would otherwise connect every member to every other.
+		const { connectionManager } = components;
+		const open = (peer: PeerId): Promise<Connection> => {
+			const [connection] = connectionManager.getConnections(peer);
+			return connection ? Promise.resolve(connection) : Promise.reject(new Error('the peer is not connected'));
+		};
+		const service = create(
+			Object.create(components, {
+				datastore: { value: records.datastore },
+				connectionManager: { value: Object.create(connectionManager, { openConnection: { value: open } }) },
+				ping: { value: { ping: open } },
+			}),
+		);
+		// So a refresh of the routing table cannot add a peer. kad-dht has no option to turn it off.
+		return Object.assign(service, { routingTableRefresh: undefined });
+	};
 }
 
 export interface PublicAddresses {

@@ -23,7 +23,7 @@ export const networkLimits = {
 		streams: { perSecond: 100, burst: 500 },
 		/** yamux frames under 1 KiB. Each full frame causes about one, or 3,000 per second at 190 MB/s. */
 		'mux-frames': { perSecond: 5_000, burst: 20_000 },
-		/** yamux pings. libp2p sends one every 30 s. */
+		/** yamux pings. A silent connection gets one every `pingIntervalMs`. */
 		'mux-pings': { perSecond: 10, burst: 100 },
 		/** Data for closed streams. One window may be in flight for each stream that this node aborts. */
 		'mux-stray-bytes': { perSecond: 1024 * KIB, burst: 32 * 1024 * KIB },
@@ -80,26 +80,26 @@ export const networkLimits = {
 	/** How long to wait for the peer to close the socket after GoAway. */
 	goodbyeMs: 300,
 	/**
-	 * A mesh of up to this size is fully connected. A star larger than gossipsub's `Dhi` of 32 takes minutes to settle.
+	 * A mesh of up to this size is fully connected. A member of a larger one closes idle connections above this number.
+	 * A star larger than gossipsub's `Dhi` of 32 takes minutes to settle.
 	 */
 	fullMeshPeers: 30,
-	/** Dials in progress. */
+	/** Redials in progress. A request does not wait for them. */
 	parallelDials: 8,
-	/** Timeouts per address and per dial, so that one dead address does not use up the dial. */
+	/** Timeout of a TCP connection attempt. A peer's addresses are tried in parallel. */
 	dialAddressMs: 3_000,
-	dialMs: 12_000,
 	/** First and longest redial delay. The delay doubles, with 25 % jitter. */
 	redialFirstMs: 250,
 	redialLastMs: 15_000,
-	/** Interval for dialling missing members, reopening gossip streams and one peer exchange. */
+	/** Interval for reopening gossip streams, and for looking for missing neighbours and their substitutes. */
 	meshRepairMs: 5_000,
 	/**
-	 * A connection is dropped after one unanswered ping. A hung peer is detected within 8.5 s, and a 5 s stall is
-	 * tolerated.
+	 * A silent connection is pinged, and dropped if it stays silent. A hung peer is detected within 8.5 s, and a 5 s stall
+	 * is tolerated.
 	 */
 	pingIntervalMs: 2_500,
-	pingTimeoutMs: 6_000,
-	/** Concurrent pings per connection, shared by the connection monitor, the failure detector and the DHT. */
+	pingTimeoutMs: 5_500,
+	/** Concurrent ping streams per connection, from the failure detector and from releases before 0.7. */
 	pingStreams: 32,
 	/** Addresses kept per peer, and the length of each. */
 	peerAddresses: 16,

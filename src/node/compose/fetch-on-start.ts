@@ -1,4 +1,5 @@
 /** Fetches missing parameters before the node starts. Its workers need them, so the download has its own connections. */
+
 import { createLibp2pMesh } from '../../adapters/libp2p/create-mesh.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { createLog } from '../../adapters/observe/log.ts';
@@ -6,6 +7,7 @@ import { createMetrics } from '../../adapters/observe/metrics.ts';
 import { folderSource, gatewaySource } from '../../adapters/params/source.ts';
 import { meshKeyOf } from '../../codec/mesh-key.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { mayBeQuiet } from '../../domain/neighbours.ts';
 import { circuitName, type ParameterFile } from '../../domain/parameters.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { isUrl, MESH_SOURCE } from '../base/config/config.ts';
@@ -92,7 +94,14 @@ async function askMembers(
 	);
 	stack.defer(() => mesh.stop());
 	keys.use((await Keyring.open({ home, roster: () => roster, clock })).accepted());
-	mesh.setMembers(members.map(({ id }) => ({ id, addresses: [] })));
+	// The many storage nodes of a large mesh have no parameters. They serve only to find the other members.
+	mesh.setMembers(
+		members.map((member) => ({
+			id: member.id,
+			addresses: [],
+			link: mayBeQuiet(member, roster.peers) ? 'kept' : 'neighbour',
+		})),
+	);
 	await mesh.start({ gossip: ignore, connected: ignore, disconnected: ignore });
 	return findMemberSources({ mesh, streams, clock }, members, files, signal);
 }

@@ -9,7 +9,7 @@ import { isPosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Log } from '../../../ports/log.ts';
-import { parseAddress, peerOf, signedFirst, withoutPeer } from './addresses.ts';
+import { isHostOnly, parseAddress, peerOf, signedFirst, withoutPeer } from './addresses.ts';
 import type { Membership } from './membership.ts';
 
 /** Stores multiaddrs that end in `/p2p/ID`. */
@@ -31,9 +31,11 @@ export class AddressBook {
 	readonly #known = new Map<NodeId, readonly Multiaddr[]>();
 	#written = '';
 	#busy = false;
+	#isStale = true;
 
 	constructor(components: AddressBookComponents) {
 		this.#components = components;
+		components.node.addEventListener('peer:identify', () => this.changed());
 	}
 
 	/** Skips unreadable entries, since the node still has its bootstrap addresses. */
@@ -66,11 +68,17 @@ export class AddressBook {
 		return this.#known.get(id) ?? [];
 	}
 
+	/** The members or their addresses may have changed. */
+	changed(): void {
+		this.#isStale = true;
+	}
+
 	/** Saves the addresses of the connected members if they changed. */
 	async update(): Promise<void> {
 		const { membership, file, log } = this.#components;
 		// Before the roster is loaded, an update would erase every address.
-		if (file === undefined || this.#busy || membership.size === 0) return;
+		if (file === undefined || this.#busy || !this.#isStale || membership.size === 0) return;
+		this.#isStale = false;
 		this.#busy = true;
 		try {
 			await this.#collect();
@@ -81,6 +89,7 @@ export class AddressBook {
 			this.#written = text;
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
+			this.changed();
 			log.warn({ error }, 'cannot save peer addresses');
 		} finally {
 			this.#busy = false;
@@ -102,7 +111,10 @@ export class AddressBook {
 		const peer = peerIdFromString(id);
 		const dialled = node.getConnections(peer).filter(isDialled);
 		const stored = (await node.peerStore.has(peer)) ? (await node.peerStore.get(peer)).addresses : [];
-		return bounded([...dialled.map(({ remoteAddr }) => remoteAddr), ...signedFirst(stored)]);
+		return bounded([
+			...dialled.map(({ remoteAddr }) => remoteAddr),
+			...signedFirst(stored).toSorted((a, b) => Number(isHostOnly(String(a))) - Number(isHostOnly(String(b)))),
+		]);
 	}
 
 	#lines(): readonly string[] {

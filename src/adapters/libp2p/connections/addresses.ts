@@ -37,3 +37,27 @@ export function signedFirst(addresses: readonly Address[]): readonly Multiaddr[]
 	const sorted = addresses.toSorted((a, b) => Number(b.isCertified) - Number(a.isCertified));
 	return sorted.map(({ multiaddr }) => multiaddr);
 }
+
+/** The IP address or DNS name. */
+export function hostOf(address: string): string | undefined {
+	return address.split('/')[2];
+}
+
+const LOOPBACK = /^\/ip(4\/127\.|6\/::1\/)/;
+/** A host's default address on the bridges of Docker, libvirt, Podman and LXC. */
+const BRIDGE = /^\/ip4\/(172\.(1[7-9]|2\d|3[01])\.0|192\.168\.122|10\.88\.0|10\.0\.3)\.1\//;
+
+export function isLoopback(address: string): boolean {
+	return LOOPBACK.test(address);
+}
+
+/** True for an address that other machines probably cannot reach. */
+export function isHostOnly(address: string): boolean {
+	return isLoopback(address) || BRIDGE.test(address);
+}
+
+/** Puts the addresses that have worked first, and host-only ones last. */
+export function bestFirst(addresses: Iterable<string>, hasWorked: (address: string) => boolean): readonly string[] {
+	const rank = (address: string): number => (hasWorked(address) ? -1 : Number(isHostOnly(address)));
+	return [...new Set(addresses)].sort((a, b) => rank(a) - rank(b));
+}

@@ -1,10 +1,12 @@
 /** Feeds failed handshakes, which libp2p only logs, to the metrics, the handshake limiter, clone detection and the record of refused keys. */
+
 import type { MultiaddrConnection, Upgrader } from '@libp2p/interface';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { HandshakeLimiter } from '../limits/handshake-limiter.ts';
 import { peerOf } from './addresses.ts';
 import type { CloneWatch } from './clone-watch.ts';
 import { type HandshakeKeys, isKeyRefusal } from './handshake-keys.ts';
+import { coalesceWrites } from './socket.ts';
 
 /** A refusal by the connection gater, which counts it itself. */
 const INTERCEPTED = 'ConnectionInterceptedError';
@@ -50,6 +52,7 @@ function watched<Rest extends unknown[], Result>(
 	failed: (error: unknown, connection: MultiaddrConnection) => void,
 ): (connection: MultiaddrConnection, ...rest: Rest) => Promise<Result> {
 	return async (connection, ...rest) => {
+		coalesceWrites(connection);
 		try {
 			return await run(connection, ...rest);
 		} catch (error) {

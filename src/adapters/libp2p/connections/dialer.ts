@@ -1,10 +1,13 @@
 /**
- * Keeps the mesh connected, since libp2p 3 does not dial discovered peers. Members and bootstrap addresses are retried
- * forever with exponential backoff and jitter. A new address or a lost connection triggers a dial at once.
+ * Makes all outbound connections. Neighbours are retried forever with exponential backoff and jitter. A new address or a
+ * lost connection triggers a dial at once. Other members are dialled on demand.
  */
-import type { Libp2p, PeerId } from '@libp2p/interface';
+
+import type { Connection, Libp2p } from '@libp2p/interface';
 import { peerIdFromString } from '@libp2p/peer-id';
 import type { Multiaddr } from '@multiformats/multiaddr';
+import { raceSignal } from 'race-signal';
+import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -12,8 +15,10 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { MeshMember } from '../../../ports/mesh.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
+import { isUsable } from '../limits/yamux-guard.ts';
 import type { AddressBook } from './address-book.ts';
-import { parseAddress, peerOf, signedFirst, withoutPeer } from './addresses.ts';
+import { bestFirst, hostOf, isHostOnly, parseAddress, peerOf, signedFirst, withoutPeer } from './addresses.ts';
+import { dialFirst } from './dial-first.ts';
 import type { Membership } from './membership.ts';
 
 /** The node with the higher id waits this long before dialling, to avoid duplicate connections. */
@@ -22,16 +27,25 @@ const YIELD_MS = 400;
 const SETTLED_MS = 1_000;
 /** Consecutive failed dials after which one warning is logged. */
 const WARN_AFTER = 6;
+/** One in this many redials looks up a neighbour without any address in the DHT. Peer exchange is usually faster. */
+const LOOK_UP_EVERY = 6;
 
 interface Target {
 	/** Undefined for a bootstrap address without a peer id until the first connection. */
 	id: NodeId | undefined;
 	/** From the config; kept while the roster changes. */
 	readonly bootstrap: Multiaddr[];
-	/** From the roster. */
-	configured: readonly Multiaddr[];
+	/** As last passed to `setMembers`. */
+	member?: MeshMember;
+	/** From `member` and from the peer exchange, without the peer id. */
+	configured: readonly string[];
+	learned: readonly string[];
+	/** The peer's host in the last connection, whichever side dialled. */
+	host?: string | undefined;
 	failures: number;
-	connectedAt: number;
+	connectedAt?: number;
+	/** The dial in progress, which all callers share. */
+	dial?: Promise<Connection> | undefined;
 	dialling: boolean;
 	cancel: (() => void) | undefined;
 }
@@ -50,6 +64,7 @@ export class Dialer {
 	readonly #self: NodeId;
 	/** By peer id, or by address for a bootstrap peer without id. Bounded by roster and config. */
 	readonly #targets = new Map<string, Target>();
+	readonly #stop = new AbortController();
 	#dials = 0;
 	#running = false;
 
@@ -66,6 +81,7 @@ export class Dialer {
 
 	stop(): void {
 		this.#running = false;
+		this.#stop.abort();
 		for (const target of this.#targets.values()) this.#cancel(target);
 	}
 
@@ -79,8 +95,40 @@ export class Dialer {
 			this.#cancel(target);
 			this.#targets.delete(key);
 		}
-		for (const { id, addresses } of listed.values()) this.#configure(this.#target(id, id), this.#valid(id, addresses));
+		for (const member of listed.values()) this.#configure(this.#target(member.id, member.id), member);
 		this.repair();
+	}
+
+	linkOf(id: NodeId): NonNullable<MeshMember['link']> {
+		return this.#targets.get(id)?.member?.link ?? 'neighbour';
+	}
+
+	/** Returns a connection to the member, and dials if there is none. */
+	async connect(id: NodeId, signal: AbortSignal): Promise<Connection> {
+		const target = this.#targets.get(id);
+		if (!this.#running || target === undefined || this.#components.membership.refusal(id) !== undefined) {
+			throw new PosterError('mesh-refused', 'the peer is not a member or is banned, or this node is not running');
+		}
+		signal.throwIfAborted();
+		return this.#connectionTo(id) ?? (await raceSignal(this.#share(target, true), signal));
+	}
+
+	/** Dials random members in place of missing neighbours. Those that have failed least come first. */
+	dialSubstitutes(count: number): void {
+		const candidates = [...this.#targets.values()].filter((target) => {
+			const { id, dialling } = target;
+			if (id === undefined || dialling || this.linkOf(id) === 'neighbour') return false;
+			return this.#hints(target).length > 0 && this.#isMissing(target);
+		});
+		const ranked = candidates.map((target) => ({ target, rank: target.failures + Math.random() }));
+		for (const { target } of ranked.sort((a, b) => a.rank - b.rank).slice(0, count)) void this.#dial(target);
+	}
+
+	/** Leaves out host-only addresses, unless one is the best. */
+	async addressesOf(id: NodeId): Promise<readonly string[]> {
+		const target = this.#targets.get(id);
+		const known = target === undefined ? [] : await this.#known(target, id);
+		return known.filter((address, index) => index === 0 || !isHostOnly(address));
 	}
 
 	/** Schedules a dial for every target that is neither connected nor scheduled. This covers missed events. */
@@ -88,8 +136,9 @@ export class Dialer {
 		for (const target of this.#targets.values()) this.#schedule(target, this.#firstPauseMs(target));
 	}
 
-	connected(id: NodeId): void {
+	connected(id: NodeId, remote: Multiaddr): void {
 		for (const target of this.#of(id)) {
+			target.host = hostOf(String(remote));
 			this.#cancel(target);
 			target.connectedAt = this.#components.clock.now();
 		}
@@ -98,7 +147,7 @@ export class Dialer {
 	disconnected(id: NodeId): void {
 		for (const target of this.#of(id)) {
 			// A refused connection opens and closes at once. It must not reset the backoff.
-			const lasted = this.#components.clock.now() - target.connectedAt >= SETTLED_MS;
+			const lasted = this.#components.clock.now() - (target.connectedAt ?? 0) >= SETTLED_MS;
 			target.failures = lasted ? 0 : target.failures + 1;
 			this.#schedule(target, lasted ? this.#firstPauseMs(target) : this.#pauseMs(target));
 		}
@@ -110,23 +159,22 @@ export class Dialer {
 	}
 
 	/** Adds addresses from the peer exchange and dials new ones at once. */
-	async learned({ id, addresses: texts }: MeshMember): Promise<void> {
+	learned({ id, addresses }: MeshMember): void {
 		const target = this.#targets.get(id);
-		if (target === undefined || this.#isConnected(target)) return;
-		const { peerStore } = this.#components.node;
-		const peer = peerIdFromString(id);
-		const addresses = this.#valid(id, texts);
-		const known = (await peerStore.has(peer)) ? (await peerStore.get(peer)).addresses : [];
-		const fresh = addresses.filter((address) => !known.some((old) => old.multiaddr.equals(withoutPeer(address))));
+		if (target === undefined) return;
+		const known = this.#hints(target);
+		const fresh = this.#valid(id, addresses).filter((address) => !known.includes(address));
 		if (fresh.length === 0) return;
-		await peerStore.merge(peer, { multiaddrs: fresh });
+		target.learned = [...fresh, ...target.learned].slice(0, limits.peerAddresses);
 		this.#resetBackoff(target);
 	}
 
-	#configure(target: Target, addresses: readonly Multiaddr[]): void {
-		const fresh = addresses.some((address) => !target.configured.some((old) => old.equals(address)));
-		target.configured = addresses;
-		if (fresh) this.#resetBackoff(target);
+	#configure(target: Target, member: MeshMember): void {
+		const { configured, member: before } = target;
+		target.member = member;
+		if (before?.addresses.join() === member.addresses.join()) return;
+		target.configured = this.#valid(member.id, member.addresses);
+		if (target.configured.some((address) => !configured.includes(address))) this.#resetBackoff(target);
 	}
 
 	/** Resets the backoff, because earlier failures say nothing about a new address. */
@@ -150,7 +198,7 @@ export class Dialer {
 	#target(key: string, id: NodeId | undefined): Target {
 		let target = this.#targets.get(key);
 		if (target === undefined) {
-			target = { id, bootstrap: [], configured: [], failures: 0, connectedAt: 0, dialling: false, cancel: undefined };
+			target = { id, bootstrap: [], configured: [], learned: [], failures: 0, dialling: false, cancel: undefined };
 			this.#targets.set(key, target);
 		}
 		return target;
@@ -161,7 +209,7 @@ export class Dialer {
 		target.cancel = this.#components.clock.after(pauseMs, () => {
 			target.cancel = undefined;
 			if (this.#dials >= limits.parallelDials) this.#schedule(target, jitter(limits.redialFirstMs));
-			else void this.#dial(target);
+			else if (this.#wanted(target)) void this.#dial(target);
 		});
 	}
 
@@ -171,21 +219,25 @@ export class Dialer {
 	}
 
 	#wanted(target: Target): boolean {
-		if (this.#isConnected(target) || this.#isOwn(target)) return false;
-		if (target.id !== undefined && this.#components.membership.refusal(target.id) !== undefined) return false;
-		// A large mesh is not fully connected. Gossip and the DHT reach the other members.
-		const full = this.#components.membership.size > limits.fullMeshPeers;
-		return target.bootstrap.length > 0 || !full || this.#components.node.getPeers().length < limits.fullMeshPeers;
+		const { id, bootstrap, connectedAt } = target;
+		if (id === undefined || this.linkOf(id) === 'neighbour') return this.#isMissing(target);
+		// A bootstrap peer is needed only to find the mesh.
+		if (bootstrap.length === 0 || !this.#isMissing(target)) return false;
+		return connectedAt === undefined || this.#components.node.getConnections().length === 0;
+	}
+
+	#isMissing(target: Target): boolean {
+		const { id } = target;
+		if (id === undefined) return !this.#isOwn(target);
+		return this.#components.membership.refusal(id) === undefined && this.#connectionTo(id) === undefined;
 	}
 
 	async #dial(target: Target): Promise<void> {
-		if (!this.#running || !this.#wanted(target)) return;
-		const { node, metrics } = this.#components;
-		const signal = AbortSignal.timeout(limits.dialMs);
+		const { metrics } = this.#components;
 		target.dialling = true;
 		this.#dials += 1;
 		try {
-			const connection = await node.dial(await this.#destination(target), { signal });
+			const connection = await this.#share(target, (target.failures + 1) % LOOK_UP_EVERY === 0);
 			target.id = nodeId(connection.remotePeer.toString());
 			target.connectedAt = this.#components.clock.now();
 		} catch (error) {
@@ -199,39 +251,57 @@ export class Dialer {
 		}
 	}
 
-	/** Returns as many addresses as fit in one dial timeout. Without any, returns the peer id for a DHT lookup. */
-	async #destination(target: Target): Promise<PeerId | Multiaddr[]> {
-		const { id, bootstrap, configured, failures } = target;
+	#share(target: Target, mayLookUp: boolean): Promise<Connection> {
+		target.dial ??= this.#destinations(target, mayLookUp)
+			.then((addresses) => dialFirst(this.#components.node, addresses, this.#stop.signal))
+			.finally(() => {
+				target.dial = undefined;
+			});
+		return target.dial;
+	}
+
+	async #destinations(target: Target, mayLookUp: boolean): Promise<readonly Multiaddr[]> {
+		const { id, bootstrap } = target;
 		if (id === undefined || isAnonymous(target)) return bootstrap;
-		const peer = peerIdFromString(id);
-		const multiaddrs = [...this.#components.addressBook.of(id), ...bootstrap, ...configured];
-		// Merge before each dial, because the bounded peer store may have evicted these addresses.
-		const { addresses } = await this.#components.node.peerStore.merge(peer, { multiaddrs });
-		const all = [...multiaddrs, ...signedFirst(addresses)].map(withoutPeer);
-		const known = [...new Map(all.map((address) => [address.toString(), address])).values()];
-		return known.length === 0
-			? peer
-			: rotateAddresses(known, failures).map((address) => address.encapsulate(`/p2p/${id}`));
+		let known = await this.#known(target, id);
+		if (known.length === 0 && mayLookUp) {
+			const signal = AbortSignal.timeout(limits.directoryFindMs);
+			const found = await this.#components.node.peerRouting.findPeer(peerIdFromString(id), { signal });
+			known = this.#valid(id, found.multiaddrs.map(String));
+		}
+		return known.map((address) => parseAddress(`${address}/p2p/${id}`));
+	}
+
+	async #known(target: Target, id: NodeId): Promise<readonly string[]> {
+		const stored = await this.#components.node.peerStore.get(peerIdFromString(id)).catch(() => undefined);
+		const identified = signedFirst(stored?.addresses ?? [])
+			.map(withoutPeer)
+			.map(String);
+		return bestFirst([...this.#hints(target), ...identified], (address) => hostOf(address) === target.host);
+	}
+
+	#hints({ id, bootstrap, configured, learned }: Target): readonly string[] {
+		const saved = id === undefined ? [] : this.#components.addressBook.of(id);
+		return [...saved.map(String), ...bootstrap.map(withoutPeer).map(String), ...configured, ...learned];
 	}
 
 	#logFailure(target: Target, error: unknown): void {
 		const facts = {
 			peer: target.id,
-			addresses: addressesOf(target).map(String),
+			addresses: this.#hints(target),
 			failures: target.failures,
-			error,
+			error: error instanceof AggregateError ? (error.errors[0] ?? 'no address is known') : error,
 		};
 		this.#components.log.debug(facts, 'dial failed');
 		if (target.failures === WARN_AFTER) this.#components.log.warn(facts, 'peer cannot be reached, still retrying');
 	}
 
-	#isConnected({ id }: Target): boolean {
-		return id !== undefined && this.#components.node.getConnections(peerIdFromString(id)).length > 0;
+	#connectionTo(id: NodeId): Connection | undefined {
+		return this.#components.node.getConnections(peerIdFromString(id)).find(isUsable);
 	}
 
 	/** True for a bootstrap address that this node listens on. */
-	#isOwn({ id, bootstrap }: Target): boolean {
-		if (id !== undefined) return false;
+	#isOwn({ bootstrap }: Target): boolean {
 		const own = this.#components.node.getMultiaddrs().map((address) => withoutPeer(address).toString());
 		return bootstrap.every((address) => own.includes(address.toString()));
 	}
@@ -246,12 +316,12 @@ export class Dialer {
 	}
 
 	/** Parses a bounded number of addresses. Drops invalid ones and those of another peer. */
-	#valid(id: NodeId, texts: readonly string[]): Multiaddr[] {
-		const valid: Multiaddr[] = [];
+	#valid(id: NodeId, texts: readonly string[]): string[] {
+		const valid: string[] = [];
 		for (const text of texts.slice(0, limits.peerAddresses)) {
 			try {
 				const address = parseAddress(text);
-				if ((peerOf(address) ?? id) === id) valid.push(address);
+				if ((peerOf(address) ?? id) === id) valid.push(String(withoutPeer(address)));
 			} catch (error) {
 				this.#components.log.debug({ peer: id, address: text, error }, 'ignoring an invalid peer address');
 			}
@@ -263,23 +333,6 @@ export class Dialer {
 /** True for a bootstrap address without a peer id, where any member may answer. */
 function isAnonymous({ bootstrap }: Target): boolean {
 	return bootstrap.some((address) => peerOf(address) === undefined);
-}
-
-const ADDRESSES_PER_DIAL = Math.floor(limits.dialMs / limits.dialAddressMs);
-
-/**
- * Always includes the first address, which worked last. Rotates through the others after each failure, so that dead
- * addresses cannot hide a working one.
- */
-function rotateAddresses([best, ...others]: readonly Multiaddr[], failures: number): Multiaddr[] {
-	if (best === undefined) return [];
-	const count = ADDRESSES_PER_DIAL - 1;
-	const start = others.length === 0 ? 0 : (failures * count) % others.length;
-	return [best, ...[...others.slice(start), ...others.slice(0, start)].slice(0, count)];
-}
-
-function addressesOf({ bootstrap, configured }: Target): readonly Multiaddr[] {
-	return [...bootstrap, ...configured];
 }
 
 /** Adds +-25 %, so that nodes that disconnected together do not redial together. */

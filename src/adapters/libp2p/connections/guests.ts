@@ -2,6 +2,7 @@
  * `/poster/join/1`. An invited machine is not a member yet. It connects as a guest, with the key in its invitation, and
  * can use only this protocol. Noise authenticates both sides, so the request carries no secret.
  */
+
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys';
 import type { Connection, ConnectionGater, Libp2p, Stream, StreamMiddleware } from '@libp2p/interface';
 import { tcp } from '@libp2p/tcp';
@@ -15,6 +16,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import { FrameReader, writeFrame } from '../streams/frames.ts';
 import { parseAddress, peerOf, withoutPeer } from './addresses.ts';
+import { dialFirst } from './dial-first.ts';
 import { encrypterOf, isKeyRefusal } from './handshake-keys.ts';
 import type { Membership } from './membership.ts';
 
@@ -132,28 +134,28 @@ export async function callAsGuest(
 		connectionEncrypters: [encrypterOf(key)],
 		streamMuxers: [yamux()],
 		connectionMonitor: { enabled: false },
-		connectionManager: { addressDialTimeout: limits.dialAddressMs },
 	});
 	const candidates = addresses.map(parseAddress).filter((address) => (peerOf(address) ?? host) === host);
-	const failures: string[] = [];
-	let code = 'mesh-unreachable';
+	let tried = [...new Set(candidates.map((candidate) => withoutPeer(candidate).toString()))];
 	try {
-		for (const address of new Set(candidates.map((candidate) => withoutPeer(candidate).toString()))) {
-			const signal = AbortSignal.any([stop, AbortSignal.timeout(limits.guestMs)]);
-			try {
-				const connection = await node.dial(parseAddress(`${address}/p2p/${host}`), { signal });
-				if (connection.remotePeer.toString() !== host) throw new Error('another node answered');
-				return await exchange(await connection.newStream(JOIN_PROTOCOL, { signal }), request, signal);
-			} catch (error) {
-				stop.throwIfAborted();
-				if (isKeyRefusal(error)) code = 'mesh-key-refused';
-				failures.push(`${address}: ${failureText(error)}`);
-			}
-		}
+		const connection = await dialFirst(
+			node,
+			tried.map((address) => parseAddress(`${address}/p2p/${host}`)),
+			stop,
+		);
+		tried = [withoutPeer(connection.remoteAddr).toString()];
+		if (connection.remotePeer.toString() !== host) throw new Error('another node answered');
+		const signal = AbortSignal.any([stop, AbortSignal.timeout(limits.guestMs)]);
+		return await exchange(await connection.newStream(JOIN_PROTOCOL, { signal }), request, signal);
+	} catch (error) {
+		stop.throwIfAborted();
+		const errors: readonly unknown[] = error instanceof AggregateError ? error.errors : [error];
+		const failures = errors.map((each, index) => `${tried[index]}: ${failureText(each)}`);
+		const code = errors.some(isKeyRefusal) ? 'mesh-key-refused' : 'mesh-unreachable';
+		throw new PosterError(code, failures.join('\n  ') || 'none of its addresses is known');
 	} finally {
 		await node.stop();
 	}
-	throw new PosterError(code, failures.join('\n  ') || 'none of its addresses is known');
 }
 
 async function exchange(stream: Stream, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array> {

@@ -1,6 +1,6 @@
 /**
  * Peer exchange forms the mesh from one bootstrap address, even without the DHT. A node requests the addresses of a
- * peer's connected members on every new connection, and from a random peer every few seconds.
+ * peer's connected members on every new connection that carries gossip, and regularly from a random peer.
  *
  * `/poster/peers/1`: the request is the 16-byte instance id. `peer-answer.ts` defines the response.
  * `/poster/instance/1`: forwards that id to a suspected clone, which responds with a signature (`clone-watch.ts`).
@@ -47,7 +47,7 @@ export interface PeerExchangeComponents {
 	readonly log: Log;
 	readonly metrics: Metrics;
 	/** Called for each peer in a valid response. */
-	readonly learned: (peer: KnownPeer) => Promise<void>;
+	readonly learned: (peer: KnownPeer) => void;
 }
 
 export class PeerExchange {
@@ -72,6 +72,11 @@ export class PeerExchange {
 		await node.handle(INSTANCE_PROTOCOL, (stream, at) => this.#serve(INSTANCE_PROTOCOL, stream, at, prove), bounds);
 	}
 
+	/** False if the two connections to one member may lead to a node and its clone. */
+	isSameInstance(a: Connection, b: Connection): boolean {
+		return this.#instances.get(a) === this.#instances.get(b);
+	}
+
 	/** Does not retry, because exchanges repeat periodically. */
 	ask(connection: Connection): void {
 		this.#ask(connection).catch((error: unknown) => {
@@ -93,7 +98,7 @@ export class PeerExchange {
 		if (answer.clone !== null && !(await clones.seenBy(from, answer.clone))) {
 			throw new PosterError('stream-bad-request', 'the peer sent an invalid clone proof');
 		}
-		for (const peer of answer.peers) await learned(peer);
+		for (const peer of answer.peers) learned(peer);
 	}
 
 	/** Reads the requester's instance id and sends the result of `answer`, if any. */

@@ -4,6 +4,7 @@
  *
  * A provide costs a mesh of 8 nodes about 100 ms of CPU and cannot be batched, so keys are published one at a time.
  */
+
 import { createHash } from 'node:crypto';
 import type { PeerId } from '@libp2p/interface';
 import type { KadDHT } from '@libp2p/kad-dht';
@@ -17,6 +18,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Directory } from '../../../ports/directory.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
+import type { Membership } from '../connections/membership.ts';
 import type { ProviderRecords } from './provider-records.ts';
 
 const PREFIX = new TextEncoder().encode('poster/holdings/1');
@@ -39,6 +41,7 @@ export interface DirectoryComponents {
 	readonly dht: KadDHT | undefined;
 	readonly self: PeerId;
 	readonly records: ProviderRecords;
+	readonly membership: Pick<Membership, 'size'>;
 	readonly clock: Clock;
 	readonly log: Log;
 	readonly metrics: Metrics;
@@ -116,8 +119,11 @@ export class DhtDirectory implements Directory {
 
 	#schedule(pauseMs: number = limits.provideIntervalMs): void {
 		if (this.#busy || this.#stop.signal.aborted) return;
+		const { clock, membership } = this.#components;
+		// A large mesh as a whole provides at the pace of one node with a backlog. Gossip carries the holdings anyway.
+		const turnMs = membership.size < limits.fullMeshPeers ? 0 : membership.size * limits.provideBacklogIntervalMs;
 		this.#cancel?.();
-		this.#cancel = this.#components.clock.after(pauseMs, () => {
+		this.#cancel = clock.after(pauseMs + Math.round(2 * Math.random() * turnMs), () => {
 			this.#cancel = undefined;
 			void this.#provideNext();
 		});

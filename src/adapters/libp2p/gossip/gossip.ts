@@ -51,6 +51,10 @@ export function gossip(options: GossipOptions): (components: GossipSubComponents
 		Dlo: 6,
 		// The hub of a small star must keep every peer. Above Dhi it prunes peers, with a one-minute backoff.
 		Dhi: 32,
+		// For a small message, IDONTWANT costs as much as the duplicate that it may prevent.
+		idontwantMinDataSize: 4096,
+		// The tags serve only libp2p's own choice of connections to close.
+		tagMeshPeers: false,
 		maxInboundDataLength: limits.gossipRpcBytes,
 		maxOutboundBufferSize: limits.gossipOutboundBytes,
 		decodeRpcLimits: {

@@ -1,8 +1,12 @@
-/** The mesh port on libp2p. It publishes gossip and tracks the connections to members. */
+/**
+ * The mesh port on libp2p. It publishes gossip and tracks the connections to members.
+ *
+ * An on-demand connection carries only requests. So it costs one handshake, adds no duplicate gossip, and can close
+ * without disturbing gossipsub. The exception is a substitute, which carries gossip in place of a missing neighbour.
+ */
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import type { Identify } from '@libp2p/identify';
 import type { Connection, Libp2p, StreamCloseEvent } from '@libp2p/interface';
-import { peerIdFromString } from '@libp2p/peer-id';
 import { assert, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { nodeId } from '../../../domain/ids.ts';
@@ -12,16 +16,23 @@ import type { Log } from '../../../ports/log.ts';
 import type { Ban, DisconnectCause, Mesh, MeshHandlers, MeshMember, Topic } from '../../../ports/mesh.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { AddressBook } from '../connections/address-book.ts';
-import { signedFirst, withoutPeer } from '../connections/addresses.ts';
+import { bestFirst, hostOf, isLoopback } from '../connections/addresses.ts';
 import type { Dialer } from '../connections/dialer.ts';
 import type { Guests } from '../connections/guests.ts';
+import { closeConnection, Link, TICK_MS } from '../connections/link.ts';
 import type { Membership } from '../connections/membership.ts';
 import type { PeerExchange } from '../connections/peer-exchange.ts';
 import { ping } from '../connections/peer-exchange.ts';
+import { localHostOf } from '../connections/socket.ts';
 import type { Violations } from '../limits/violations.ts';
 import type { YamuxGuard } from '../limits/yamux-guard.ts';
-import { receivedGoAway } from '../limits/yamux-guard.ts';
-import { GOSSIP_PROTOCOLS, joinTopics, type TopicNames } from './gossip.ts';
+import { isUsable, receivedGoAway } from '../limits/yamux-guard.ts';
+import { joinTopics, type TopicNames } from './gossip.ts';
+
+/** Substitutes that one repair adds. */
+const SUBSTITUTES_AT_ONCE = 2;
+/** While all neighbours are connected, one in this many repairs runs a peer exchange, which then only finds clones. */
+const EXCHANGE_EVERY = 6;
 
 export interface MeshComponents {
 	readonly node: Libp2p;
@@ -48,9 +59,12 @@ export class Libp2pMesh implements Mesh {
 	readonly #components: MeshComponents;
 	readonly #topics: TopicNames;
 	/** A member has two connections if both sides dialled at once. */
-	readonly #connections = new Map<NodeId, Set<Connection>>();
-	/** Connections that this node is closing on purpose. */
-	readonly #closing = new WeakSet<Connection>();
+	readonly #links = new Map<NodeId, Set<Link>>();
+	/** This node's IP addresses that connections have used. */
+	readonly #usedHosts = new Set<string | undefined>();
+	#neighbours: readonly NodeId[] = [];
+	#repairs = 0;
+	#ticks: NodeJS.Timeout | undefined;
 	#handlers: MeshHandlers | undefined;
 	#cancelRepair: (() => void) | undefined;
 	#stopped: Promise<void> | undefined;
@@ -62,12 +76,12 @@ export class Libp2pMesh implements Mesh {
 	}
 
 	addresses(): readonly string[] {
-		return this.#components.node.getMultiaddrs().map(String);
+		const own = this.#components.node.getMultiaddrs().map(String);
+		return bestFirst(own, (address) => this.#usedHosts.has(hostOf(address)) && !isLoopback(address));
 	}
 
-	async addressesOf(peer: NodeId): Promise<readonly string[]> {
-		const known = await this.#components.node.peerStore.get(peerIdFromString(peer)).catch(() => undefined);
-		return signedFirst(known?.addresses ?? []).map((address) => String(withoutPeer(address)));
+	addressesOf(peer: NodeId): Promise<readonly string[]> {
+		return this.#components.dialer.addressesOf(peer);
 	}
 
 	async start(handlers: MeshHandlers): Promise<void> {
@@ -94,6 +108,7 @@ export class Libp2pMesh implements Mesh {
 		);
 		announce();
 		dialer.start();
+		this.#ticks = setInterval(() => this.#tick(), TICK_MS);
 		this.#scheduleRepair();
 	}
 
@@ -105,11 +120,13 @@ export class Libp2pMesh implements Mesh {
 	async #stop(): Promise<void> {
 		const { node, dialer, addressBook, stopping } = this.#components;
 		this.#cancelRepair?.();
+		clearInterval(this.#ticks);
 		dialer.stop();
 		stopping();
 		await addressBook.update();
 		// Close gracefully first, because `node.stop()` destroys inbound sockets without sending GoAway.
-		await Promise.all(node.getConnections().map((connection) => this.#close(connection)));
+		for (const link of this.#usable()) link.isClosing = true;
+		await Promise.all(node.getConnections().map(closeConnection));
 		await node.stop();
 	}
 
@@ -126,25 +143,30 @@ export class Libp2pMesh implements Mesh {
 
 	peers(): readonly NodeId[] {
 		// A removed member's connection takes a round trip to close.
-		return [...this.#connections.keys()].filter((peer) => this.#components.membership.has(peer));
+		return [...this.#links.keys()].filter((peer) => this.#components.membership.has(peer));
 	}
 
 	setMembers(members: readonly MeshMember[]): void {
-		const { membership, dialer } = this.#components;
+		const { membership, dialer, addressBook } = this.#components;
 		membership.replace(members.map(({ id }) => id));
-		for (const peer of this.#connections.keys()) if (!membership.has(peer)) void this.hangUp(peer);
+		for (const peer of this.#links.keys()) if (!membership.has(peer)) void this.hangUp(peer);
 		dialer.setMembers(members);
+		addressBook.changed();
+		this.#neighbours = members.flatMap(({ id }) => (id !== this.self && dialer.linkOf(id) === 'neighbour' ? id : []));
 	}
 
 	async probe(peer: NodeId, timeoutMs: number): Promise<boolean> {
-		const connections = [...(this.#connections.get(peer) ?? [])];
+		const { dialer } = this.#components;
 		const signal = AbortSignal.timeout(timeoutMs);
-		const answers = await Promise.all(connections.map((connection) => ping(connection, signal)));
-		return answers.includes(true);
+		const answers = await Promise.all(this.#linksTo(peer).map(({ connection }) => ping(connection, signal)));
+		if (answers.includes(true)) return true;
+		if (dialer.linkOf(peer) === 'neighbour') return false;
+		const dialled = await dialer.connect(peer, signal).catch(() => undefined);
+		return dialled !== undefined && (await ping(dialled, signal));
 	}
 
 	async hangUp(peer: NodeId): Promise<void> {
-		await Promise.all([...(this.#connections.get(peer) ?? [])].map((connection) => this.#close(connection)));
+		await Promise.all(this.#linksTo(peer).map((link) => link.close()));
 	}
 
 	bans(): readonly Ban[] {
@@ -161,29 +183,39 @@ export class Libp2pMesh implements Mesh {
 
 	/** Aborts all connections to a banned peer. */
 	drop(peer: NodeId): void {
-		for (const connection of this.#connections.get(peer) ?? []) {
-			this.#closing.add(connection);
-			connection.abort(new PosterError('mesh-refused', 'peer dropped'));
+		for (const link of this.#linksTo(peer)) {
+			link.isClosing = true;
+			link.connection.abort(new PosterError('mesh-refused', 'peer dropped'));
 		}
 	}
 
-	async #close(connection: Connection): Promise<void> {
-		this.#closing.add(connection);
-		// Abort the streams first. `close` waits for them and skips GoAway if one of them fails.
-		const goodbye = new PosterError('mesh-closed', 'this node is closing the connection');
-		for (const stream of [...connection.streams]) stream.abort(goodbye);
-		try {
-			await connection.close({ signal: AbortSignal.timeout(limits.closeMs) });
-		} catch (error) {
-			connection.abort(error instanceof Error ? error : new Error('close failed', { cause: error }));
-		}
+	#linksTo(peer: NodeId): Link[] {
+		return [...(this.#links.get(peer) ?? [])];
+	}
+
+	#usable(): Link[] {
+		return [...this.#links.values()].flatMap((open) => [...open]).filter(({ connection }) => isUsable(connection));
+	}
+
+	#isOnDemand({ peer }: Link): boolean {
+		return this.#components.dialer.linkOf(peer) === 'on-demand';
+	}
+
+	/** Only the side that dialled makes a connection a substitute, and ends that. So the two sides never disagree. */
+	#maySubstitute(link: Link): boolean {
+		return link.connection.direction === 'outbound' && this.#isOnDemand(link);
+	}
+
+	/** Negative if the node has more gossip peers than neighbours. */
+	#missingGossipPeers(): number {
+		return this.#neighbours.length - this.#usable().filter(({ isGossiping }) => isGossiping).length;
 	}
 
 	#opened(connection: Connection): void {
 		if (this.#components.guests.adopt(connection)) return;
 		const peer = nodeId(connection.remotePeer.toString());
 		const { membership, violations, yamux, metrics } = this.#components;
-		const open = this.#connections.get(peer);
+		const open = this.#links.get(peer);
 		// The peer may have been removed or banned since the gater admitted it. Only inbound connections count towards its
 		// quota.
 		const cost = connection.direction === 'inbound' ? 1 : 0;
@@ -199,28 +231,53 @@ export class Libp2pMesh implements Mesh {
 		yamux.owned(connection, peer);
 		// The connection may already be closed, in which case no close event follows.
 		if (connection.status !== 'open') return;
-		connection.addEventListener('close', (event) => this.#closed(peer, connection, event));
-		if (open === undefined) this.#connections.set(peer, new Set([connection]));
-		else open.add(connection);
-		this.#components.exchange.ask(connection);
-		if (open !== undefined) return;
-		this.#components.dialer.connected(peer);
-		this.#components.log.info({ peer, address: connection.remoteAddr.toString() }, 'peer connected');
+		this.#add(new Link(connection));
+	}
+
+	#add(link: Link): void {
+		const { peer, connection } = link;
+		const { dialer, log } = this.#components;
+		const isFirst = !this.#links.has(peer);
+		connection.addEventListener('close', (event) => this.#closed(link, event));
+		this.#links.set(peer, new Set([...this.#linksTo(peer), link]));
+		this.#usedHosts.add(localHostOf(connection));
+		if (!this.#isOnDemand(link) || (this.#maySubstitute(link) && this.#missingGossipPeers() > 0)) this.#greet(link);
+		this.#closeAboveLimit();
+		if (!isFirst) return;
+		dialer.connected(peer, connection.remoteAddr);
+		log[this.#isOnDemand(link) ? 'debug' : 'info']({ peer, address: String(connection.remoteAddr) }, 'peer connected');
 		this.#handlers?.connected(peer);
 	}
 
-	#closed(peer: NodeId, connection: Connection, event: StreamCloseEvent): void {
-		const open = this.#connections.get(peer);
-		open?.delete(connection);
+	#closed(link: Link, event: StreamCloseEvent): void {
+		const { peer, connection } = link;
+		const open = this.#links.get(peer);
+		open?.delete(link);
 		if (open === undefined || open.size > 0) return;
-		this.#connections.delete(peer);
+		this.#links.delete(peer);
 		// A killed process also closes its sockets, but it sends no GoAway.
-		const orderly = this.#closing.has(connection) || (event.error === undefined && receivedGoAway(connection));
+		const orderly = link.isClosing || (event.error === undefined && receivedGoAway(connection));
 		const cause: DisconnectCause = orderly ? 'closed' : 'reset';
 		this.#components.metrics.count('poster_mesh_disconnects_total', { cause });
-		this.#components.log.info({ peer, cause }, 'peer disconnected');
+		this.#components.log[orderly && this.#isOnDemand(link) ? 'debug' : 'info']({ peer, cause }, 'peer disconnected');
 		this.#components.dialer.disconnected(peer);
 		this.#handlers?.disconnected(peer, cause);
+	}
+
+	#tick(): void {
+		for (const open of this.#links.values()) for (const link of open) link.tick(this.#isOnDemand(link));
+		this.#closeAboveLimit();
+	}
+
+	/** The choice is random. Closing the least recently used would make every request of a round over all members dial. */
+	#closeAboveLimit(): void {
+		const links = this.#usable();
+		if (links.length <= limits.fullMeshPeers) return;
+		const ranked = links
+			.filter((link) => link.isIdle && this.#isOnDemand(link))
+			.map((link) => ({ link, rank: Number(link.isGossiping) + Math.random() }))
+			.sort((a, b) => a.rank - b.rank);
+		for (const { link } of ranked.slice(0, links.length - limits.fullMeshPeers)) void link.close();
 	}
 
 	#scheduleRepair(): void {
@@ -236,27 +293,49 @@ export class Libp2pMesh implements Mesh {
 	#repair(): void {
 		this.#components.announce();
 		this.#components.dialer.repair();
-		const connections = [...this.#connections.values()].flatMap((open) => [...open]);
-		for (const open of this.#connections.values()) this.#repairGossip([...open]);
-		const asked = connections[Math.floor(Math.random() * connections.length)];
-		if (asked !== undefined) this.#components.exchange.ask(asked);
+		for (const open of this.#links.values()) this.#repairPeer([...open].filter((link) => isUsable(link.connection)));
+		this.#repairSubstitutes();
+		if (++this.#repairs % EXCHANGE_EVERY === 0 || this.#neighbours.some((id) => !this.#links.has(id))) {
+			const links = this.#usable();
+			const asked = links[Math.floor(Math.random() * links.length)];
+			if (asked !== undefined) this.#components.exchange.ask(asked.connection);
+		}
 		const { metrics, membership, addressBook, log } = this.#components;
 		addressBook.update().catch((error: unknown) => log.error({ error }, 'cannot update the address book'));
-		metrics.gauge('poster_mesh_peers', this.#connections.size);
+		metrics.gauge('poster_mesh_peers', this.#links.size);
 		metrics.gauge('poster_mesh_banned', membership.bans().length);
 	}
 
-	/**
-	 * gossipsub opens one stream per peer and does not reopen it after a failure or when its connection closes. Running
-	 * identify again makes libp2p offer it the remaining connection.
-	 */
-	#repairGossip(open: readonly Connection[]): void {
-		const gossiping = open.some(({ streams }) =>
-			streams.some(({ direction, protocol }) => direction === 'outbound' && GOSSIP_PROTOCOLS.includes(protocol)),
-		);
-		const connection = open.find(({ status }) => status === 'open');
-		if (gossiping || connection === undefined) return;
-		this.#components.metrics.count('poster_gossip_repairs_total');
+	#repairPeer(open: readonly Link[]): void {
+		const { exchange, metrics } = this.#components;
+		const [first, second] = open;
+		if (first === undefined) return;
+		if (!this.#isOnDemand(first) && !open.some(({ isGossiping }) => isGossiping)) {
+			// gossipsub opens one stream per peer and does not reopen it after a failure or when its connection closes.
+			metrics.count('poster_gossip_repairs_total');
+			this.#greet(first);
+		}
+		// Only one side closes a duplicate, or each might close another one.
+		if (second === undefined || first.peer < this.self) return;
+		if (!exchange.isSameInstance(first.connection, second.connection)) return;
+		void [first, second].find(({ isIdle, connection }) => isIdle && connection.streams.length === 0)?.close();
+	}
+
+	#repairSubstitutes(): void {
+		const missing = Math.min(this.#missingGossipPeers(), SUBSTITUTES_AT_ONCE);
+		const own = this.#usable().filter((link) => this.#maySubstitute(link));
+		if (missing > 0) {
+			const connected = own.filter(({ isGossiping }) => !isGossiping).slice(0, missing);
+			for (const link of connected) this.#greet(link);
+			this.#components.dialer.dialSubstitutes(missing - connected.length);
+		} else {
+			for (const link of own.filter((each) => each.isGossiping && each.isIdle).slice(0, -missing)) void link.close();
+		}
+	}
+
+	/** After identify, libp2p offers the connection to gossipsub and the DHT. The peer's gossipsub then follows. */
+	#greet({ connection }: Link): void {
+		this.#components.exchange.ask(connection);
 		this.#components.identify.identify(connection).catch((error: unknown) => {
 			this.#components.log.debug({ peer: connection.remotePeer.toString(), error }, 'identify failed');
 		});

@@ -50,6 +50,8 @@ export class YamuxGuard {
 	 */
 	readonly muxer = (): StreamMuxerFactory => {
 		const factory = yamux({
+			// `Link` sends the pings.
+			enableKeepAlive: false,
 			maxInboundStreams: limits.streamsPerConnection,
 			maxEarlyStreams: limits.streamsPerConnection,
 			streamOptions: {
@@ -141,8 +143,18 @@ export function receivedGoAway(connection: Connection): boolean {
 	return internalsOf(muxerOf(connection)).remoteGoAway === NORMAL_TERMINATION;
 }
 
-function muxerOf(connection: Connection): StreamMuxer {
-	return (connection as unknown as { readonly muxer: StreamMuxer }).muxer;
+/** False as soon as either side has begun to close the connection. */
+export function isUsable(connection: Connection): boolean {
+	return connection.status === 'open' && muxerOf(connection).status === 'open';
+}
+
+export interface Yamux extends StreamMuxer {
+	readonly maConn: MessageStream;
+	ping(): Promise<number>;
+}
+
+export function muxerOf(connection: Connection): Yamux {
+	return (connection as unknown as { readonly muxer: Yamux }).muxer;
 }
 
 function internalsOf(muxer: StreamMuxer): YamuxInternals {

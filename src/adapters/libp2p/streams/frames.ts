@@ -107,7 +107,12 @@ export class FrameReader {
 		// `resume` emits its buffer before it unpauses the sender. A pause in between would be lost, and the stream would
 		// be aborted at 4 MiB of unread data (@libp2p/utils 7.4.1).
 		this.#resuming = true;
-		this.#stream.resume();
+		try {
+			this.#stream.resume();
+		} catch (error) {
+			// The sender has finished and closed the idle connection. Only the window update failed.
+			if (this.#stream.status !== 'closed') throw error;
+		}
 		this.#resuming = false;
 		this.#pauseIfFull();
 		return true;

@@ -2,21 +2,22 @@
  * The client side of the streams port. Each request opens one stream and dials the peer if necessary.
  * `stream-server.ts` is the server side.
  */
-import type { Libp2p, Stream } from '@libp2p/interface';
-import { peerIdFromString } from '@libp2p/peer-id';
+import type { Connection, Stream } from '@libp2p/interface';
 import { assert, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { BulkReader, BulkWriter, CallCost, CallOptions, Streams } from '../../../ports/streams.ts';
+import type { Dialer } from '../connections/dialer.ts';
 import type { Membership } from '../connections/membership.ts';
 import { RequestPacer } from '../limits/request-pacer.ts';
+import { isUsable } from '../limits/yamux-guard.ts';
 import { FrameReader, writeFrame } from './frames.ts';
 import type { StreamServer } from './stream-server.ts';
 
 export interface StreamsComponents {
-	readonly node: Libp2p;
+	readonly dialer: Dialer;
 	readonly membership: Membership;
 	readonly server: StreamServer;
 	readonly clock: Clock;
@@ -144,17 +145,18 @@ class Exchange {
 	}
 
 	async open(peer: NodeId, protocol: string, request: Uint8Array, { fallback }: CallOptions): Promise<FrameReader> {
-		const { node, membership } = this.#components;
+		const { membership } = this.#components;
 		this.signal.throwIfAborted();
 		if (membership.refusal(peer) !== undefined) {
 			throw new PosterError('stream-not-connected', 'not a member of the mesh', { meta: { peer } });
 		}
-		const id = peerIdFromString(peer);
-		const open = node.getConnections(id).find((connection) => connection.status === 'open');
-		const connection = open ?? (await this.#dial(peer));
-		const stream = await connection.newStream(fallback === undefined ? protocol : [protocol, fallback.protocol], {
-			signal: this.signal,
-			maxOutboundStreams: limits.outgoingCallsPerPeer,
+		const protocols = fallback === undefined ? protocol : [protocol, fallback.protocol];
+		const options = { signal: this.signal, maxOutboundStreams: limits.outgoingCallsPerPeer };
+		const connection = await this.#connect(peer);
+		const stream = await connection.newStream(protocols, options).catch(async (error: unknown) => {
+			if (isUsable(connection)) throw error;
+			// The peer may just have closed the idle connection. The request has not been sent, so it cannot run twice.
+			return await (await this.#connect(peer)).newStream(protocols, options);
 		});
 		this.#stream = stream;
 		const reader = new FrameReader(stream);
@@ -163,9 +165,9 @@ class Exchange {
 		return reader;
 	}
 
-	async #dial(peer: NodeId): ReturnType<Libp2p['dial']> {
+	async #connect(peer: NodeId): Promise<Connection> {
 		try {
-			return await this.#components.node.dial(peerIdFromString(peer), { signal: this.signal });
+			return await this.#components.dialer.connect(peer, this.signal);
 		} catch (cause) {
 			this.signal.throwIfAborted();
 			throw new PosterError('stream-not-connected', 'the peer cannot be reached', { cause, meta: { peer } });

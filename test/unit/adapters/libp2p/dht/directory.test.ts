@@ -42,7 +42,15 @@ function setup(taken: ReadonlySet<number>) {
 	};
 	const self = { toString: () => 'self' } as PeerId;
 	const records = new ProviderRecords(clock, memoryMetrics());
-	const directory = new DhtDirectory({ records, dht, self, clock, log: memoryLog(), metrics: memoryMetrics() });
+	const directory = new DhtDirectory({
+		records,
+		membership: { size: 3 },
+		dht,
+		self,
+		clock,
+		log: memoryLog(),
+		metrics: memoryMetrics(),
+	});
 	return { directory, provided, pauses, time, records };
 }
 

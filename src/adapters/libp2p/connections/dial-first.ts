@@ -1,0 +1,66 @@
+/**
+ * Dials the addresses of one peer in parallel, with staggered starts (Happy Eyeballs, RFC 8305). libp2p's dial queue
+ * tries them in turn, so each dead address would cost a whole timeout.
+ */
+import { setMaxListeners } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Connection, DialOptions, Libp2p } from '@libp2p/interface';
+import type { Multiaddr } from '@multiformats/multiaddr';
+import { limits } from '../../../domain/limits.ts';
+
+/** An address's lead over the next one. Sixteen addresses start within the time of a probe. */
+const LEAD_MS = 50;
+/** The further lead of an address that has accepted the TCP connection. It avoids needless handshakes. */
+const HANDSHAKE_LEAD_MS = 500;
+
+interface Transports {
+	dial(address: Multiaddr, options: DialOptions): Promise<Connection>;
+}
+
+/** Returns the first connection. Rejects with an `AggregateError` that has the errors in the order of the addresses. */
+export async function dialFirst(node: Libp2p, addresses: readonly Multiaddr[], stop: AbortSignal): Promise<Connection> {
+	const won = new AbortController();
+	const over = AbortSignal.any([stop, won.signal]);
+	setMaxListeners(addresses.length, over);
+	const attempts: Promise<Connection>[] = [];
+	for (const address of addresses) {
+		if (over.aborted) break;
+		let isAccepted = false;
+		const attempt = dialOne(node, address, over, () => {
+			isAccepted = true;
+		});
+		attempts.push(attempt);
+		const settled = attempt.then(
+			() => won.abort(),
+			() => undefined,
+		);
+		await Promise.race([settled, sleep(LEAD_MS)]);
+		if (isAccepted) await Promise.race([settled, sleep(HANDSHAKE_LEAD_MS, undefined, { ref: false })]);
+	}
+	return await Promise.any(attempts);
+}
+
+async function dialOne(node: Libp2p, address: Multiaddr, over: AbortSignal, accepted: () => void): Promise<Connection> {
+	const { transportManager } = (node as unknown as { components: { transportManager: Transports } }).components;
+	// The socket keeps this signal, so it must never abort after a success.
+	const attempt = new AbortController();
+	const abort = (): void => attempt.abort();
+	let timer = setTimeout(abort, limits.dialAddressMs);
+	over.addEventListener('abort', abort);
+	const onProgress = ({ type }: { readonly type: string }): void => {
+		if (type !== 'upgrader:encrypt-outbound-connection') return;
+		clearTimeout(timer);
+		timer = setTimeout(abort, limits.handshakeMs);
+		accepted();
+	};
+	// Only the dial queue resolves `/dnsaddr`.
+	const via: Transports = String(address).startsWith('/dnsaddr/') ? node : transportManager;
+	try {
+		return await via.dial(address, { signal: attempt.signal, onProgress });
+	} catch (cause) {
+		throw attempt.signal.aborted ? new Error('no answer in time', { cause }) : cause;
+	} finally {
+		clearTimeout(timer);
+		over.removeEventListener('abort', abort);
+	}
+}

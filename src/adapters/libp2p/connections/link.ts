@@ -1,0 +1,90 @@
+/**
+ * Watches one connection to a member. Any received data is a sign of life, so only a silent connection is pinged.
+ * Time is counted in ticks. A stall of this node's event loop is one tick, and is not blamed on the peer.
+ */
+import type { Connection } from '@libp2p/interface';
+import { PosterError } from '../../../domain/errors.ts';
+import { type NodeId, nodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { GOSSIP_PROTOCOLS } from '../gossip/gossip.ts';
+import { muxerOf } from '../limits/yamux-guard.ts';
+
+export const TICK_MS = 500;
+/** The ping interval of a connection without any stream. It keeps the state in firewalls alive. */
+const UNUSED_PING_MS = 30_000;
+/** In this time the first request of a new connection arrives, and the last response leaves the socket. */
+const IDLE_MS = 2_000;
+
+export class Link {
+	readonly connection: Connection;
+	readonly peer: NodeId;
+	/** True once this node closes the connection on purpose. */
+	isClosing = false;
+	#silentMs = 0;
+	#idleMs = 0;
+	/** Undefined unless the peer has been silent since a ping. */
+	#unansweredMs: number | undefined;
+
+	constructor(connection: Connection) {
+		this.connection = connection;
+		this.peer = nodeId(connection.remotePeer.toString());
+		const muxer = muxerOf(connection);
+		muxer.maConn.addEventListener('message', () => {
+			this.#silentMs = 0;
+			this.#unansweredMs = undefined;
+		});
+		muxer.addEventListener('stream', () => {
+			this.#idleMs = 0;
+		});
+	}
+
+	get isGossiping(): boolean {
+		return this.connection.streams.some(
+			({ direction, protocol }) => direction === 'outbound' && GOSSIP_PROTOCOLS.includes(protocol),
+		);
+	}
+
+	get isIdle(): boolean {
+		return this.#idleMs >= IDLE_MS && !this.#hasRequest();
+	}
+
+	/** Call every `TICK_MS`. Aborts the connection if the peer hangs. */
+	tick(isOnDemand: boolean): void {
+		const { connection } = this;
+		this.#idleMs = this.#hasRequest() ? 0 : this.#idleMs + TICK_MS;
+		this.#silentMs += TICK_MS;
+		const intervalMs = isOnDemand && connection.streams.length === 0 ? UNUSED_PING_MS : limits.pingIntervalMs;
+		if (this.#unansweredMs !== undefined) {
+			this.#unansweredMs += TICK_MS;
+			if (this.#unansweredMs >= limits.pingTimeoutMs)
+				connection.abort(new PosterError('stream-timeout', 'the peer did not answer a ping'));
+		} else if (this.#silentMs >= intervalMs) {
+			this.#unansweredMs = 0;
+			// A ping fails only on a connection that is closing.
+			muxerOf(connection)
+				.ping()
+				.catch(() => undefined);
+		}
+	}
+
+	/** Both ends report the cause `closed`. */
+	async close(): Promise<void> {
+		this.isClosing = true;
+		await closeConnection(this.connection);
+	}
+
+	#hasRequest(): boolean {
+		return this.connection.streams.some(({ protocol }) => !GOSSIP_PROTOCOLS.includes(protocol));
+	}
+}
+
+export async function closeConnection(connection: Connection): Promise<void> {
+	// Abort the streams first. `close` waits for them and skips GoAway if one of them fails.
+	const goodbye = new PosterError('mesh-closed', 'this node is closing the connection');
+	for (const stream of [...connection.streams]) stream.abort(goodbye);
+	try {
+		await connection.close({ signal: AbortSignal.timeout(limits.closeMs) });
+	} catch (error) {
+		connection.abort(error instanceof Error ? error : new Error('close failed', { cause: error }));
+	}
+}
