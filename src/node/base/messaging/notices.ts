@@ -30,7 +30,10 @@ export class Notices {
 		this.#core = core;
 		this.#tasks = tasks;
 		this.#values = values;
-		tasks.onChange('notices', limits.operationsPollMs, () => values.publish(NOTICES, '', this.#own));
+		tasks.onChange('notices', limits.operationsPollMs, () => {
+			// The first run precedes the start of the core's loop.
+			if (Object.keys(this.#own).length > 0) values.publish(NOTICES, '', this.#own);
+		});
 	}
 
 	/** The topic has changed if the JSON of `state` has. */
