@@ -97,7 +97,7 @@ export function onDisconnected(
 	state.dirty = true;
 	// Only its neighbours see that a member of a large mesh has stopped. Other connections also close when they are idle.
 	const isLost = cause === 'reset' || (isLarge(state) && !state.identity.stopping && isNeighbour(state, id));
-	if (!isLost || peer.record === null) return;
+	if (!isLost || peer.record === null || (isLarge(state) && peer.dead)) return;
 	startRollCall(state, [id]);
 	peer.suspect = true;
 	state.liveness.suspicion = true;

@@ -15,6 +15,9 @@ import { PacedJudge } from './verdict/paced-judge.ts';
 import { startPlanning } from './verdict/planning/start.ts';
 import { type Observers, situations } from './verdict/situations.ts';
 
+/** A pass costs time for every member. Most members of a large mesh have nothing to report and notify nobody. */
+const BYSTANDER_PAUSE_MS = 5_000;
+
 export interface Monitors extends Observers {
 	readonly alerts: Pick<Alerts, 'report'>;
 	/** What a receiver is told about. Undefined while this node must not notify. */
@@ -58,7 +61,10 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 		notify();
 	};
 	const isWaiting = (): boolean => verdicts.isWaiting || alerts.isWaiting() || state().storeStalledMs > 0;
-	tasks.onChange('verdict', limits.alertTickMs, pass, isWaiting);
+	const isBystander = (): boolean =>
+		core.hasQuietRoles() && alerts.notified().length === 0 && node.alarms.list().length === 0;
+	const passPauseMs = (): number => (isBystander() ? BYSTANDER_PAUSE_MS : limits.alertTickMs);
+	tasks.onChange('verdict', passPauseMs, pass, isWaiting);
 
 	const ownStall = () =>
 		status?.incidents.find(({ code, subject }) => code === 'store-stalled' && subject === core.nameOf(self));

@@ -97,7 +97,8 @@ export class MeshAlarms {
 	readonly #startedMs: number;
 	readonly #absence = new Absence();
 	#own: readonly Incident[] = [];
-	#described: { readonly alarms: readonly Alarm[]; readonly untilMs: number } = { alarms: [], untilMs: 0 };
+	#impending: readonly Incident[] = [];
+	#described: { readonly inputs: readonly unknown[]; readonly untilMs: number } = { inputs: [], untilMs: 0 };
 	#published = { key: '', atMs: 0 };
 
 	constructor(options: MeshAlarmsOptions) {
@@ -119,10 +120,12 @@ export class MeshAlarms {
 		const outages = (ids: Iterable<NodeId>): Alarm[] =>
 			[...ids].flatMap((id) => members.get(id) ?? []).map((peer) => memberDown(peer, self, roster, away));
 		const observed = observation.alarms.filter(({ code }) => ALARMS[code].source !== 'verdict');
-		const alarms = [...observed, ...isolated(self, absences, roster, delays.downMs), ...outages(down)];
-		if (clock.now() >= this.#described.untilMs || !isDeepStrictEqual(alarms, this.#described.alarms)) {
-			this.#own = mergeIncidents(keepStarts(describe(alarms), this.#own));
-			this.#described = { alarms, untilMs: clock.now() + TEXTS_MS };
+		const cutOff = isolated(self, absences, roster, delays.downMs);
+		const inputs = [observed, cutOff.length, roster, [...absences.keys()], [...down], impending];
+		if (clock.now() >= this.#described.untilMs || !isDeepStrictEqual(inputs, this.#described.inputs)) {
+			this.#impending = describe(outages(impending));
+			this.#own = mergeIncidents(keepStarts(describe([...observed, ...cutOff, ...outages(down)]), this.#own));
+			this.#described = { inputs, untilMs: clock.now() + TEXTS_MS };
 		}
 		const uptimeMs = clock.now() - this.#startedMs;
 		const missed = [...absences].flatMap(([id, ms]) => (ms >= delays.downMs / 2 ? id : []));
@@ -147,7 +150,7 @@ export class MeshAlarms {
 		const stalled = roster.peers.filter(({ name }) => relayed.some(({ subject }) => subject === name));
 		return {
 			incidents: mergeIncidents(escalateChainLoss([...this.#own, ...reported, ...relayed], up)),
-			impending: describe(outages(impending)),
+			impending: this.#impending,
 			delays,
 			synced: observation.synced,
 			idle: down.union(new Set(stalled.map(({ id }) => id))),
