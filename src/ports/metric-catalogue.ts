@@ -91,7 +91,12 @@ export const METRICS = {
 	},
 	poster_synced: { kind: 'gauge', unit: '0 or 1', labels: {}, help: '1 after the initial sync with peers.' },
 	poster_members: { kind: 'gauge', unit: 'members', labels: {}, help: 'Other members of the roster.' },
-	poster_members_connected: { kind: 'gauge', unit: 'members', labels: {}, help: 'Connected members.' },
+	poster_members_connected: {
+		kind: 'gauge',
+		unit: 'members',
+		labels: {},
+		help: 'Connected members, and the running members that a large mesh dials on demand.',
+	},
 	poster_roster_version: {
 		kind: 'gauge',
 		unit: 'version',

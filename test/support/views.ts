@@ -99,6 +99,7 @@ function peer(change: Partial<PeerView>): PeerView {
 		name: 'prover-1',
 		roles: ['prover'],
 		connected: true,
+		reachable: true,
 		silentMs: 100,
 		epoch: epoch(120),
 		slots: 1,

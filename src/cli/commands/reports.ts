@@ -27,8 +27,8 @@ export interface PlanOptions extends CommonOptions, Scope {
 	readonly add?: number;
 }
 
-export async function nodes(options: CommonOptions): Promise<void> {
-	await show<NodesReport>(options, '/nodes', {}, renderNodes);
+export async function nodes(options: CommonOptions & Scope): Promise<void> {
+	await show<NodesReport>(options, '/nodes', {}, (report) => renderNodes(report, options));
 }
 
 export async function history(options: HistoryOptions): Promise<void> {

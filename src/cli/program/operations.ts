@@ -8,9 +8,9 @@ const YEAR_MINUTES = 525_600;
 
 export function addReportCommands(root: Command): void {
 	addClaimsCommands(root);
-	declare(root, 'nodes', "list every member's roles, version, hardware, slots and proof times", ['nodes']).action(
-		async (options) => (await import('../commands/reports.ts')).nodes(options),
-	);
+	declare(root, 'nodes', "list every member's roles, version, hardware, slots and proof times", ['nodes'])
+		.option('--all', 'give every member of a large mesh its own row')
+		.action(async (options) => (await import('../commands/reports.ts')).nodes(options));
 	declare(root, 'history', 'show who proved and signed each partition of the last 90 days', [
 		'history --miner f01000 --since 24h',
 		'history --since 2026-01-31 --csv > history.csv',

@@ -7,7 +7,7 @@ import type { Attempt } from '../../node/operations/claims/attempts.ts';
 import type { ClaimRow, ClaimsReport } from '../../node/operations/control/api.ts';
 import { renderAlarms, renderIncidents } from './alarms.ts';
 import { dateText } from './date.ts';
-import { notReadyReason } from './readiness.ts';
+import { membersText, notReadyReason } from './readiness.ts';
 import { type Cell, type Column, renderTable } from './table.ts';
 
 /** Text for each `WaitReason`. An unknown reason is shown as its code. */
@@ -153,11 +153,7 @@ function isFinished({ kind, phase, leftMs, result }: ClaimRow): boolean {
 }
 
 function heading(report: ClaimsReport): string {
-	const parts = [
-		`${report.node} on ${report.network}`,
-		epochText(report.epoch),
-		`${report.connected} of ${report.members} other members connected`,
-	];
+	const parts = [`${report.node} on ${report.network}`, epochText(report.epoch), membersText(report)];
 	if (!report.synced) parts.push('syncing');
 	return parts.join(', ');
 }

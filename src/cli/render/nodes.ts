@@ -1,4 +1,8 @@
 /** The tables of `poster-node nodes`. */
+
+import { listText } from '../../domain/miner-list.ts';
+import { isLargeMesh } from '../../domain/neighbours.ts';
+import { safeText } from '../../domain/safe-text.ts';
 import { countOf, duration } from '../../domain/text.ts';
 import type {
 	NodeEngine,
@@ -6,9 +10,12 @@ import type {
 	NodeRow,
 	NodesReport,
 } from '../../node/monitoring/observations/members/report.ts';
+import { alike, firstLines, type Scope, total } from './fleet.ts';
 import { type Column, renderTable } from './table.ts';
 
 const GIB = 2 ** 30;
+const SHOWN_WARNINGS = 4;
+const ALL_HINT = 'Add --all for every member, with its hardware and proof times.';
 const STATE_STYLE = { up: 'green', draining: 'yellow', down: 'red' } as const;
 
 const service: readonly Column<NodeRow>[] = [
@@ -17,12 +24,26 @@ const service: readonly Column<NodeRow>[] = [
 	{ title: 'Heartbeat', align: 'right', cell: heartbeat },
 	{ title: 'Version', align: 'left', cell: ({ version }) => version ?? 'unknown' },
 	{ title: 'Roles', align: 'left', cell: ({ roles }) => roles.join(',') || '-' },
-	{
-		title: 'Slots',
-		align: 'right',
-		cell: (row) => (row.roles.includes('prover') ? `${row.slotsInUse}/${row.slots}` : '-'),
-	},
+	{ title: 'Slots', align: 'right', cell: (row) => slotsText([row]) },
 	{ title: 'Proof p50/p95', align: 'left', cell: ({ proofTimes }) => proofTimes.map(proofTime).join(', ') || '-' },
+];
+
+const groups: readonly Column<readonly [NodeRow, ...NodeRow[]]>[] = [
+	{ title: 'Nodes', align: 'right', cell: ({ length }) => String(length) },
+	{ title: 'State', align: 'left', cell: ([{ state }]) => ({ text: state, style: STATE_STYLE[state] }) },
+	{ title: 'Site', align: 'left', cell: ([{ site }]) => site },
+	{ title: 'Version', align: 'left', cell: ([{ version }]) => version ?? 'unknown' },
+	{ title: 'Roles', align: 'left', cell: ([{ roles }]) => roles.join(',') || '-' },
+	{ title: 'Slots', align: 'right', cell: slotsText },
+	{
+		title: 'Names',
+		align: 'left',
+		cell: (rows) =>
+			listText(
+				rows.map(({ name }) => name),
+				'nodes',
+			),
+	},
 ];
 
 const hardware: readonly Column<NodeRow>[] = [
@@ -55,20 +76,44 @@ export function engineText({ engine, kernels, arithmetic }: NodeEngine): string 
 	return variant ? `built-in prover (${variant})` : 'built-in prover';
 }
 
-export function renderNodes({ nodes }: NodesReport): string {
-	const sum = (of: (row: NodeRow) => number): number => nodes.reduce((total, row) => total + of(row), 0);
-	const up = `${sum(({ state }) => Number(state !== 'down'))} of ${countOf(nodes.length, 'node')} up`;
-	const slots = `${sum(({ slotsInUse }) => slotsInUse)} of ${countOf(
-		sum((row) => Math.max(row.slots, row.slotsInUse)),
-		'slot',
-	)} in use`;
-	const described = nodes.filter(({ cpu }) => cpu !== null);
-	const parts = [`${up}, ${slots}`, renderTable(service, nodes), renderTable(hardware, described)];
-	const lines = nodes.flatMap((row) => (row.engines ?? []).map((engine) => ({ ...engine, node: row.name })));
-	if (lines.length > 0) parts.push(renderTable(engines, lines));
-	if (described.length < nodes.length)
+export function renderNodes({ nodes }: NodesReport, { all }: Scope = {}): string {
+	const up = `${total(nodes, ({ state }) => Number(state !== 'down'))} of ${countOf(nodes.length, 'node')} up`;
+	const slots = total(nodes, (row) => Math.max(row.slots, row.slotsInUse));
+	const inUse = `${total(nodes, ({ slotsInUse }) => slotsInUse)} of ${countOf(slots, 'slot')} in use`;
+	const isBrief = isLargeMesh(nodes) && !all;
+	const parts = [`${up}, ${inUse}`, ...(isBrief ? summary(nodes) : details(nodes))];
+	if (nodes.some(({ cpu }) => cpu === null))
 		parts.push('A node of unknown version runs release 0.1 or has not reported yet.');
 	return parts.join('\n\n');
+}
+
+/** Members that are alike share a row. Those that are not up come first. */
+function summary(nodes: readonly NodeRow[]): readonly string[] {
+	const ordered = nodes.toSorted((a, b) => a.state.localeCompare(b.state));
+	const rows = alike(ordered, ({ state, site, version, roles }) => [state, site, version, roles].join());
+	const slow = engineLines(nodes).filter(({ fix }) => fix !== null);
+	const warnings = alike(slow, ({ reason }) => reason).map((lines) => {
+		const names = listText([...new Set(lines.map(({ node }) => node))], 'nodes');
+		return safeText(`${engineText(lines[0])} on ${names}: ${lines[0].reason}`);
+	});
+	return [renderTable(groups, rows), [...firstLines(warnings, SHOWN_WARNINGS), ALL_HINT].join('\n')];
+}
+
+function details(nodes: readonly NodeRow[]): readonly string[] {
+	const [described, lines] = [nodes.filter(({ cpu }) => cpu !== null), engineLines(nodes)];
+	const parts = [renderTable(service, nodes), renderTable(hardware, described)];
+	if (lines.length > 0) parts.push(renderTable(engines, lines));
+	if (isLargeMesh(nodes)) parts.push('In a large mesh, the heartbeat of a healthy storage node can be minutes old.');
+	return parts;
+}
+
+function engineLines(nodes: readonly NodeRow[]): readonly EngineLine[] {
+	return nodes.flatMap((row) => (row.engines ?? []).map((engine) => ({ ...engine, node: row.name })));
+}
+
+function slotsText(rows: readonly NodeRow[]): string {
+	if (!rows.some(({ roles }) => roles.includes('prover'))) return '-';
+	return `${total(rows, ({ slotsInUse }) => slotsInUse)}/${total(rows, ({ slots }) => slots)}`;
 }
 
 function heartbeat({ self, silentMs }: NodeRow): string {

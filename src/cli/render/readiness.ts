@@ -12,3 +12,9 @@ export function notReadyReason({
 	if (!synced) return 'syncing';
 	return epoch < 0 && chainNodes !== 0 ? 'waiting for the current epoch' : null;
 }
+
+/** A large mesh is only partly connected, so the number of its connections says nothing about its health. */
+export function membersText(report: Pick<StatusReport, 'members' | 'connected' | 'reachable'>): string {
+	const { members, connected, reachable = connected } = report;
+	return `${reachable} of ${members} other members ${reachable === connected ? 'connected' : 'up'}`;
+}

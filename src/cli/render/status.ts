@@ -10,7 +10,7 @@ import type { AdapterRow, Connection } from '../../node/operations/control/conne
 import { incidentsIn, renderAlarms, renderIncidents } from './alarms.ts';
 import { fleetText, minerText } from './deadlines.ts';
 import { alike, DETAIL_HINT, firstLines, inScope, isBrief, namesOf, type Scope } from './fleet.ts';
-import { notReadyReason } from './readiness.ts';
+import { membersText, notReadyReason } from './readiness.ts';
 import { shownVerdicts, verdictLine } from './verdict.ts';
 
 const CHAIN: Readonly<Record<StatusReport['chain'], string>> = {
@@ -37,10 +37,7 @@ export function renderStatus(report: StatusReport, wallMs: number, scope: Scope 
 	const facts: readonly Line[] = [
 		['Node', `${report.name} (${report.id})`],
 		['Program', `${report.version}, process ${report.pid}, up ${duration(wallMs - report.startedWallMs)}`],
-		[
-			'Mesh',
-			`${report.network}, roster version ${report.rosterVersion}, ${report.connected} of ${report.members} other members connected`,
-		],
+		['Mesh', `${report.network}, roster version ${report.rosterVersion}, ${membersText(report)}`],
 		['Roles', rolesText(report)],
 		...(report.unnamedMiners.length === 0 ? [] : [['Miners', unnamedText(report.unnamedMiners)] as const]),
 		[

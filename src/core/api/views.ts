@@ -122,6 +122,8 @@ export interface PeerView {
 	readonly name: string;
 	readonly roles: readonly Role[];
 	readonly connected: boolean;
+	/** It is connected, or it is up and a large mesh dials it on demand. */
+	readonly reachable: boolean;
 	/** Null if no record has arrived since startup. */
 	readonly silentMs: number | null;
 	readonly epoch: Epoch;

@@ -23,7 +23,15 @@ import {
 	liveLeases,
 	whyNotClaim,
 } from '../leases/index.ts';
-import { isSynced, type MembershipState, nameOf, selfHasRole, senderOf, sendsFor } from '../membership/index.ts';
+import {
+	isReachable,
+	isSynced,
+	type MembershipState,
+	nameOf,
+	selfHasRole,
+	senderOf,
+	sendsFor,
+} from '../membership/index.ts';
 import { bestResult, type Hold, type ProofsState, replicasOf, resultsOf } from '../proofs/index.ts';
 import { currentEpoch, inspect, longEpochMs, type Runtime } from '../runtime/index.ts';
 import type { SectorsState } from '../sectors/index.ts';
@@ -248,6 +256,7 @@ function peerView(state: Uses<'roster' | 'peers'>, id: PeerView['node']): PeerVi
 		name: nameOf(state, id),
 		roles: state.roster.byId.get(id)?.roles ?? [],
 		connected: peer?.connected ?? false,
+		reachable: isReachable(state, id),
 		silentMs: record === undefined ? null : state.now - (peer?.recordAt ?? state.now),
 		epoch: (peer?.mark?.epoch ?? -1) as PeerView['epoch'],
 		slots: record?.body.slots ?? 0,

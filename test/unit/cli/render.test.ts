@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { renderClaims } from '../../../src/cli/render/claims.ts';
 import { renderCompute } from '../../../src/cli/render/compute.ts';
+import { renderNodes } from '../../../src/cli/render/nodes.ts';
 import { renderStatus } from '../../../src/cli/render/status.ts';
 import { renderTable } from '../../../src/cli/render/table.ts';
 import type { ItemView, View } from '../../../src/core/api.ts';
@@ -244,4 +245,26 @@ test('a run shows the time of each step per partition, and that nothing was sent
 test('status lists a role that the roster does not grant apart from the effective roles', () => {
 	const report = statusReport(view([]), { ...facts, inactiveRoles: ['submitter'] }, 1);
 	assert.match(renderStatus(report, 0), /^Roles +prover \(.*NOT GRANTED BY THE ROSTER: submitter\)$/m);
+});
+
+test('200 members fit on a screen, and the one that is down comes first', () => {
+	const nodes = Array.from({ length: 200 }, (_, index) => ({
+		...{ name: `node-${index}`, site: `site-${index % 2}`, state: index === 150 ? 'down' : 'up', version: '0.7.0' },
+		...{ roles: [index < 20 ? 'prover' : 'storage'], slots: Number(index < 20), slotsInUse: 0, silentMs: 480_000 },
+		...{ cpu: { cores: 8 }, proofTimes: [] },
+	}));
+	const shown = lines(renderNodes({ nodes }));
+	assert.ok(shown.length <= 24, shown.join('\n'));
+	assert.match(
+		shown.find((line) => line.includes('node-')),
+		/down .* node-150$/,
+	);
+	const all = renderNodes({ nodes }, { all: true });
+	assert.ok(nodes.every(({ name }) => all.includes(`${name} `)));
+});
+
+test('members that are dialled on demand do not look missing', () => {
+	const healthy = view([]);
+	const peers = healthy.peers.map((peer) => ({ ...peer, connected: false }));
+	assert.match(renderClaims(claimsReport({ ...healthy, peers }, 'prover-1')), /1 of 1 other members up/);
 });

@@ -52,6 +52,8 @@ export interface StatusReport extends NodeFacts, Partial<Connections> {
 	/** The number of other members, and how many of them are connected. */
 	readonly members: number;
 	readonly connected: number;
+	/** Also counts the running members that a large mesh dials on demand. Absent before release 0.7. */
+	readonly reachable?: number;
 	readonly slots: View['slots'];
 	readonly slotsOut: View['slotsOut'];
 	readonly alarms: readonly Alarm[];
@@ -126,6 +128,8 @@ export interface ClaimsReport {
 	/** Members with the chain role. Without one, the mesh knows no epoch and only serves requests. */
 	readonly chainNodes: number;
 	readonly connected: number;
+	/** Also counts the running members that a large mesh dials on demand. Absent before release 0.7. */
+	readonly reachable?: number;
 	readonly members: number;
 	readonly claims: readonly ClaimRow[];
 	/** The first deadline with partitions whose challenge is still ahead. */

@@ -69,7 +69,8 @@ export class ViewMetrics {
 		metrics.gauge('poster_synced', view.synced ? 1 : 0);
 		const others = view.peers.filter(({ node }) => node !== view.self);
 		metrics.gauge('poster_members', others.length);
-		metrics.gauge('poster_members_connected', others.filter(({ connected }) => connected).length);
+		// Installed alert rules compare this with `poster_members`, also in a mesh that is only partly connected.
+		metrics.gauge('poster_members_connected', others.filter(({ reachable }) => reachable).length);
 		metrics.gauge('poster_roster_version', rosterVersion);
 		if (facts.sectors !== null) metrics.gauge('poster_sectors_held', facts.sectors);
 		metrics.gauge('poster_store_stalled_seconds', facts.storeStalledMs / MS);

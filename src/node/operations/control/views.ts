@@ -47,13 +47,14 @@ export function statusReport(view: View, facts: NodeFacts, rosterVersion: number
 	};
 }
 
-function membership(view: View): { inRoster: boolean; chainNodes: number; members: number; connected: number } {
+function membership(view: View): Pick<StatusReport, 'inRoster' | 'chainNodes' | 'members' | 'connected' | 'reachable'> {
 	const others = view.peers.filter(({ node }) => node !== view.self);
 	return {
 		inRoster: others.length < view.peers.length,
 		chainNodes: view.peers.filter(({ roles }) => roles.includes('chain')).length,
 		members: others.length,
 		connected: others.filter(({ connected }) => connected).length,
+		reachable: others.filter(({ reachable }) => reachable).length,
 	};
 }
 

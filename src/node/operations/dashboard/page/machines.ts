@@ -13,7 +13,7 @@ const PATHS_REFRESH_MS = 10_000;
 const TONES = { up: 'ok', draining: 'warning', down: 'critical' };
 
 export function Nodes({ nodes, notifiers }: Snapshot): VNode {
-	const sorted = nodes.toSorted((a, b) => Number(a.state === 'up') - Number(b.state === 'up'));
+	const sorted = nodes.toSorted((a, b) => a.state.localeCompare(b.state));
 	const [shown, more] = useFolded(sorted, ({ state }) => state !== 'up');
 	const rows = table('Node table', shown, {
 		Node: ({ name }) => html`<b>${name}</b>`,
@@ -30,7 +30,7 @@ export function Nodes({ nodes, notifiers }: Snapshot): VNode {
 		Hardware: ({ cpu, memoryBytes, gpus }) =>
 			cpu && [count(cpu.cores, 'core'), size(memoryBytes ?? 0), ...(gpus ?? [])].join(' · '),
 		Version: ({ version }) => version,
-		Heartbeat: ({ self, silentMs }) => (self ? 'this node' : silentMs === null ? 'none' : `${duration(silentMs)} ago`),
+		Heartbeat: heartbeat,
 	});
 	const alerts =
 		notifiers.length === 0
@@ -41,6 +41,13 @@ export function Nodes({ nodes, notifiers }: Snapshot): VNode {
 		[tally(sorted.map(({ state }) => state)), alerts].map((text) => html`<span>${text}</span>`),
 		[rows, more],
 	);
+}
+
+/** A healthy storage node of a large mesh is quiet for minutes, so the age matters only for a member that is down. */
+function heartbeat({ self, state, silentMs }: Snapshot['nodes'][number]): string {
+	if (self) return 'this node';
+	if (silentMs === null) return 'none';
+	return state === 'down' ? `${duration(silentMs)} ago` : 'on time';
 }
 
 type Mesh = Pick<Snapshot, 'miners' | 'nodes'>;
