@@ -352,7 +352,9 @@ function memberView(state: State, entry: RosterPeer): MemberView {
 	const isRelayed = peer !== undefined && peer.recordAt > peer.disconnectedAt + limits.lastHeartbeatMs;
 	// An idle member's next heartbeat is far off, but the probe that follows a reset reaches it through others at once.
 	const hasAnswered = peer !== undefined && peer.aliveAt >= Math.max(0, peer.disconnectedAt);
-	const isUp = self || (!isGone && (isReachable || isRelayed || hasAnswered));
+	// A bad link can lose every heartbeat and probe, but only a running process completes a handshake.
+	const hasReconnected = peer?.connected === true && state.now < peer.disconnectedAt + limits.beaconMs;
+	const isUp = self || hasReconnected || (!isGone && (isReachable || isRelayed || hasAnswered));
 	const epoch = peer?.mark?.epoch ?? -1;
 	return { ...entry, self, isUp, isReachable, isConnected: peer?.connected ?? false, silentMs, record, epoch };
 }

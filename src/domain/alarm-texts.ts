@@ -114,7 +114,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'storage-unavailable': { title: 'A storage path is unavailable', fix: doctor('tests each path') },
 	'storage-slow': { title: 'A storage path is slow' },
 	'storage-unreachable': { title: 'A prover cannot fetch from a storage node', fix: (a) => doctor(`tests the connection to ${a.node}`)(a) },
-	'member-unreachable': { title: 'A chain node cannot connect to a running member' },
+	'member-unreachable': { title: 'A chain node cannot connect to a running member', fix: (a) => doctor(`tests the connection to ${a.node}`)(a) },
 	'adapter-disconnected': { title: 'An adapter is disconnected', fix: doctor('tests the adapter') },
 
 	// The stages of a miner

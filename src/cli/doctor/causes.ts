@@ -12,6 +12,8 @@ const ALARM_OF_CHECK: Readonly<Record<string, Code>> = {
 	storage: 'storage-unavailable',
 };
 
+const LINK_CODES: readonly (Code | undefined)[] = ['storage-unreachable', 'member-unreachable'];
+
 /** The verdict lowers an alarm's severity if a spare covers the fault. */
 export function withIncident({ alarm, ...result }: CheckResult, status: StatusReport | undefined): CheckResult {
 	if (status === undefined || result.fix === null) return result;
@@ -23,7 +25,7 @@ export function withIncident({ alarm, ...result }: CheckResult, status: StatusRe
 	const shown = subject === status.id ? status.name : subject;
 	const isOwn = ({ scope, nodes }: Incident): boolean => scope === 'mesh' || nodes.includes(status.name);
 	const incident = status.meshAlarms?.find((one) => one.code === code && one.subject === shown && isOwn(one));
-	if (incident === undefined) return result;
+	if (incident === undefined) return LINK_CODES.includes(code) ? { ...result, member: subject } : result;
 	const finding = bySeverity(incident.severity)(result.message, result.fix);
 	return { ...result, ...finding, incident: incident.causedBy ?? incident.id };
 }

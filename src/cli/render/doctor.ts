@@ -31,12 +31,17 @@ const SUMMARIES: Readonly<Record<string, (count: number) => string>> = {
 export function renderDoctor(results: readonly CheckResult[], scope: Scope = {}): string {
 	const miners = scope.miner?.map(minerAddress);
 	const shown = results.filter(({ miner }) => miner === undefined || !miners?.length || miners.includes(miner));
-	const groups = Map.groupBy(shown, ({ status, check, fix, incident, miner, path, verdict }, index) => {
-		if (scope.all || (miner !== undefined && miners !== undefined)) return index;
-		if (incident !== undefined) return incident;
-		if (verdict !== undefined) return `${status} ${check} ${verdict.cause}`;
-		return fix === null && (miner ?? path) ? `${status} ${check}` : `${status} ${check} ${fix}`;
-	});
+	const groups = Map.groupBy(
+		shown,
+		({ status, check, message, fix, incident, miner, path, member, verdict }, index) => {
+			if (scope.all || (miner !== undefined && miners !== undefined)) return index;
+			if (incident !== undefined) return incident;
+			// One tunnel breaks many links, and their messages differ only in the member.
+			if (member !== undefined) return message.replaceAll(member, '');
+			if (verdict !== undefined) return `${status} ${check} ${verdict.cause}`;
+			return fix === null && (miner ?? path) ? `${status} ${check}` : `${status} ${check} ${fix}`;
+		},
+	);
 	const statements = [...groups]
 		.map(([key, group]) => ({ ...statementOf(group, SUMMARIES[key]), onlyMiner: onlyMinerOf(key, group) }))
 		.sort((a, b) => ORDER.indexOf(a.status) - ORDER.indexOf(b.status));

@@ -17,6 +17,7 @@ import { MemberDirectory } from '../monitoring/observations/members/members.ts';
 import { watchRoles } from '../monitoring/observations/members/missing-roles.ts';
 import { startInventory } from '../monitoring/observations/members/start.ts';
 import { listChecks } from '../monitoring/observations/rehearsal/checks.ts';
+import { Links } from '../monitoring/observations/rehearsal/links.ts';
 import { startRehearsal } from '../monitoring/observations/rehearsal/start.ts';
 import { startHealth } from '../monitoring/observations/sectors/start.ts';
 import { type Monitors, startMonitoring } from '../monitoring/start.ts';
@@ -97,13 +98,17 @@ export async function runNode(
 	let notifiable: Monitors['notifiable'] | undefined;
 	const blocks = startBlocks(node, members, requests.winningLog, chain, () => notifiable?.()?.incidents ?? []);
 	await watchRosterEdits(node);
+	const links = new Links(node);
 
 	// The network, and the parts of the proving path that need it.
 	keeper.apply();
 	await net.mesh.start({
 		gossip: (relay, bytes) => node.inbound.take(relay, bytes),
 		connected: (peer) => enqueue({ type: 'connected', peer }),
-		disconnected: (peer, cause) => enqueue({ type: 'disconnected', peer, cause }),
+		disconnected: (peer, cause) => {
+			enqueue({ type: 'disconnected', peer, cause });
+			if (cause === 'reset') links.onReset(peer);
+		},
 	});
 	shutdown.check();
 	watchClones(node);
@@ -125,7 +130,7 @@ export async function runNode(
 	// Monitoring.
 	await startInventory(node, members, node.workers.slots, proving.engines, adapters);
 	const parts = { ...node, ...proving.startIdleWork(health), health, submission: chain, fileSteps: repair.fileSteps };
-	const checks = listChecks(parts, parts);
+	const checks = listChecks(parts, { ...parts, links });
 	startRehearsal(node, checks);
 	watchRoles(node, members, modes);
 	startRoleChecks(node, members, checks);

@@ -96,6 +96,8 @@ const parts = {
 	...host,
 	home: { paths: { root: folder } },
 	settings: { current: config },
+	// The peers serve only vanilla proofs.
+	links: { isRunning: () => true, inputsOf: () => [], test: async () => undefined },
 	...{ config, clock, log, core, workers, gatherer, roster: () => roster },
 	...{
 		health: { summaries: () => summaries, ask },

@@ -11,11 +11,21 @@ import { Trial } from './trial.ts';
 
 async function runCase(name: string): Promise<Row> {
 	const each = CASES[name];
+	if (each.isReal) return runReal(name);
 	using world = await World.start(each.layout ?? LEAN);
 	const outcome = await new Trial(world).run(each);
 	const ok = outcome.problems.length === 0;
 	const row = { case: name, isFault: 'inject' in each, isAttached: world.callers.length > 0, ok, ...outcome };
 	return ok ? row : { ...row, logs: saveLogs(name, world) };
+}
+
+async function runReal(name: string): Promise<Row> {
+	await using stack = new AsyncDisposableStack();
+	const world = await (await import('./namespaces.ts')).RealWorld.start(CASES[name].layout, stack);
+	const outcome = await new Trial(world).run(CASES[name]);
+	const row = { case: name, isFault: true, isAttached: false, ok: outcome.problems.length === 0, ...outcome };
+	if (row.ok) world.bench.finish();
+	return row.ok ? row : { ...row, logs: join(world.bench.folder, 'logs') };
 }
 
 function saveLogs(name: string, { logs }: World): string {

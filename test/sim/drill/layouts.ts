@@ -66,3 +66,19 @@ export function withoutChain(caller: CallerKind): Layout {
 	const machines = [{ ...storage, hasAdapter: true, receivers }, prover];
 	return { ...LEAN, caller, machines, miners: [{ ...first, mode: 'shadow' }] };
 }
+
+/** A tunnel carries all traffic of the storage node. */
+export const REMOTE_STORAGE: Layout = { ...LEAN, machines: [chain, { ...storage, site: 'far' }, prover] };
+
+/** Each site has a prover and half of the sectors, so the tunnel carries four links that are tested. */
+export const TWO_SITES: Layout = {
+	...LEAN,
+	machines: [
+		chain,
+		prover,
+		{ ...storage, disks: { [DISK]: { 1100: [0, 2, 4, 6] } } },
+		{ ...storage, name: 'storage-2', site: 'far', disks: { '/mnt/far': { 1100: [1, 3, 5, 7] } } },
+		{ name: 'prover-2', roles: prover.roles, site: 'far' },
+	],
+	epochMs: 30_000,
+};

@@ -2,10 +2,11 @@
 import { availableParallelism } from 'node:os';
 import { Argument, Command } from 'commander';
 import { CASES } from './cases/index.ts';
+import { whyNoNamespaces } from './namespaces.ts';
 import { type Row, runDrill, summarize } from './run.ts';
 
 const program = new Command('npm run drill --')
-	.description('Breaks simulated meshes in one way at a time, and checks what the operator is told.')
+	.description('Breaks meshes in one way at a time, and checks what the operator is told.')
 	.addArgument(new Argument('[case...]', 'run only these cases').choices(Object.keys(CASES)))
 	.option('--jobs <count>', 'processes that run side by side', Number, availableParallelism())
 	.option('--json', 'print one JSON line per case, then the totals')
@@ -22,7 +23,12 @@ function describe(row: Row): string {
 }
 
 const print = (value: object, text: string) => process.stdout.write(`${json ? JSON.stringify(value) : text}\n`);
-const totals = summarize(await runDrill(names, jobs, (row) => print(row, describe(row))));
+const real = names.filter((name) => CASES[name].isReal);
+const reason = real.length > 0 ? whyNoNamespaces() : undefined;
+const skipped = reason === undefined ? [] : real;
+for (const name of skipped) print({ case: name, ok: false, reason }, `NOT RUN ${name}. ${reason}`);
+const staged = names.filter((name) => !skipped.includes(name));
+const totals = summarize(await runDrill(staged, jobs, (row) => print(row, describe(row))), skipped);
 const { faults, attached, namedInTime, cleared, notifications, falseAlarms } = totals;
 print(
 	totals,

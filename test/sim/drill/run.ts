@@ -1,8 +1,11 @@
 /** Spreads the cases over child processes, and sums up their results. */
-import { once } from 'node:events';
+import type { ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import { forkSimulator } from '../whole/fork.ts';
+import { CASES } from './cases/index.ts';
 import type { Outcome } from './trial.ts';
+
+const CHILD = join(import.meta.dirname, 'child.ts');
 
 export interface Row extends Outcome {
 	readonly case: string;
@@ -17,32 +20,36 @@ export async function runDrill(names: readonly string[], jobs: number, report?: 
 	const queue = names.values();
 	const rows: Row[] = [];
 	const work = async (): Promise<void> => {
-		const child = forkSimulator(join(import.meta.dirname, 'child.ts'));
-		const exited = once(child, 'exit');
+		using simulator = forkSimulator(CHILD);
 		for (const name of queue) {
-			child.send(name);
-			const [row] = await Promise.race([once(child, 'message'), exited]);
-			if (row?.case !== name) throw new Error(`${name} crashed the simulator`);
+			using real = CASES[name].isReal ? (await import('./namespaces.ts')).forkIsolated(CHILD) : undefined;
+			const row = await ask(real ?? simulator, name);
 			rows.push(row);
 			report?.(row);
 		}
-		child.kill();
 	};
 	await Promise.all(names.slice(0, jobs).map(work));
 	return rows;
 }
 
-/** A run without a case is not ok. Every machine can stage every case, so `skipped` is empty. */
-export function summarize(rows: readonly Row[]) {
+function ask(child: ChildProcess, name: string): Promise<Row> {
+	const { promise, resolve, reject } = Promise.withResolvers<Row>();
+	const crashed = (): void => reject(new Error(`${name} crashed its process`));
+	child.once('message', resolve).once('exit', crashed).send(name);
+	return promise.finally(() => child.off('exit', crashed));
+}
+
+/** A run is not ok without a case, or if this machine could not stage one. */
+export function summarize(rows: readonly Row[], skipped: readonly string[] = []) {
 	const faults = rows.filter(({ isFault }) => isFault);
 	return {
-		ok: rows.length > 0 && rows.every(({ ok }) => ok),
+		ok: rows.length > 0 && skipped.length === 0 && rows.every(({ ok }) => ok),
 		faults: faults.length,
 		attached: rows.filter(({ isAttached }) => isAttached).length,
 		namedInTime: faults.filter(({ namedInTime }) => namedInTime).length,
 		cleared: faults.filter(({ cleared }) => cleared).length,
 		notifications: rows.reduce((sum, { notifications }) => sum + notifications.length, 0),
 		falseAlarms: rows.reduce((sum, { falseAlarms }) => sum + falseAlarms, 0),
-		skipped: [],
+		skipped,
 	};
 }

@@ -19,7 +19,17 @@ const TRIM_MS = 1_000;
 /** The average wait for the next ping, and its timeout. */
 const SILENCE_MS = limits.pingIntervalMs / 2 + limits.pingTimeoutMs;
 
+/** What fits in one packet of a tunnel with an MTU of 1,420. */
+const SMALL_BYTES = 1_300;
+const SESSION_MS = 10_000;
+
+/** `mtu` drops full-size packets, and `mtu-one-way` only those from the far end. `resets` ends connections every 10 s. */
+export type LinkFault = 'mtu' | 'mtu-one-way' | 'resets';
+
 export class MemoryNetwork {
+	/** The directions that drop full-size packets, as `from to`, and the pairs whose connection has lost one. */
+	readonly #narrow = new Set<string>();
+	readonly #stalled = new Set<string>();
 	readonly #nodes = new Map<NodeId, MemoryNode>();
 	/** The number of rules that drop a pair's packets, by `a b` with a < b. */
 	readonly #silent = new Map<string, number>();
@@ -56,7 +66,39 @@ export class MemoryNetwork {
 		};
 	}
 
+	/** Handshakes and small messages still pass. Returns the repair. */
+	impair(near: NodeId, far: NodeId, fault: LinkFault): () => void {
+		if (fault === 'resets') {
+			const reset = (): void => {
+				this.#reset(near, far);
+				cancel = this.clock.after(SESSION_MS, reset);
+			};
+			let cancel = this.clock.after(SESSION_MS, reset);
+			return () => cancel();
+		}
+		const directions = [`${far} ${near}`, ...(fault === 'mtu' ? [`${near} ${far}`] : [])];
+		for (const direction of directions) this.#narrow.add(direction);
+		return () => {
+			for (const direction of directions) this.#narrow.delete(direction);
+		};
+	}
+
+	/** TCP delivers in order, so a message that is too large stalls its connection until a ping times out. */
+	drops(from: NodeId, to: NodeId, bytes: number): boolean {
+		if (bytes <= SMALL_BYTES || !this.#narrow.has(`${from} ${to}`)) return false;
+		if (!this.#stalled.has(pair(from, to))) this.clock.after(SILENCE_MS, () => this.#reset(from, to));
+		this.#stalled.add(pair(from, to));
+		return true;
+	}
+
+	#reset(a: NodeId, b: NodeId): void {
+		this.#stalled.delete(pair(a, b));
+		this.unlink(a, b, 'reset');
+		if (this.get(a).neighbours.has(b)) this.dial(this.get(a), b);
+	}
+
 	isSilent(a: NodeId, b: NodeId): boolean {
+		if (this.#stalled.size > 0 && this.#stalled.has(pair(a, b))) return true;
 		return this.#silent.size > 0 && (this.#silent.get(pair(a, b)) ?? 0) > 0;
 	}
 
@@ -135,6 +177,7 @@ export class MemoryNode {
 		);
 		this.streams.opening = (peer, protocol) => this.#open(peer, protocol);
 		this.streams.isSilent = (peer) => network.isSilent(id, peer);
+		this.streams.drops = (from, to, bytes) => network.drops(from, to, bytes);
 		this.directory = new MemoryDirectory(network, this);
 	}
 
@@ -192,7 +235,9 @@ export class MemoryNode {
 			.filter((to) => !to.#seen.has(id));
 		if (lacking.length === 0) return;
 		void this.#network.clock.nextTurn().then(() => {
-			const reached = lacking.filter((to) => to.#takes(this.id, id));
+			const reached = lacking.filter(
+				(to) => !this.#network.drops(this.id, to.id, bytes.length) && to.#takes(this.id, id),
+			);
 			for (const to of reached) if (to.#handlers?.gossip(this.id, bytes) === 'accept') to.#flood(id, bytes);
 		});
 	}

@@ -25,6 +25,8 @@ export class MemoryStreams implements Streams {
 	readonly #clock: Clock;
 	/** The peers whose packets are dropped. */
 	isSilent: (peer: NodeId) => boolean = () => false;
+	/** True if a message of this size stalls the connection. */
+	drops: (from: NodeId, to: NodeId, bytes: number) => boolean = () => false;
 	/** Runs before each request, and may dial the peer. */
 	opening: (peer: NodeId, protocol: string) => void = () => undefined;
 	readonly served = new Map<string, Served>();
@@ -65,9 +67,11 @@ export class MemoryStreams implements Streams {
 		const end = this.#begin(peer, options.signal);
 		const cancel = this.#clock.after(options.timeoutMs, () => end.abort(timeout()));
 		try {
-			if (this.isSilent(peer)) await this.#whileSilent(peer, end.signal);
+			if (this.drops(this.#self, peer, request.length) || this.isSilent(peer))
+				await this.#whileSilent(peer, end.signal);
 			const served = this.#handlerOf(peer, protocol, request, 'call', end.signal);
 			const answer = await orEnd(served.handler(this.#self, Uint8Array.from(request), end.signal), end.signal);
+			if (this.drops(peer, this.#self, answer.length)) await this.#whileSilent(peer, end.signal);
 			if (answer.byteLength > options.maxResponseBytes) throw tooLong();
 			return Uint8Array.from(answer);
 		} catch (error) {
@@ -82,12 +86,18 @@ export class MemoryStreams implements Streams {
 		this.opening(peer, protocol);
 		const end = this.#begin(peer, options.signal);
 		try {
-			if (this.isSilent(peer)) await this.#whileSilent(peer, end.signal);
+			if (this.drops(this.#self, peer, request.length) || this.isSilent(peer))
+				await this.#whileSilent(peer, end.signal);
 			const served = this.#handlerOf(peer, protocol, request, 'pull', end.signal);
 			const pipe = new Pipe(end, options, this.#clock);
 			const slots = this.#reach(peer)?.slots;
 			assert(slots !== undefined, 'reached above');
-			void serve(served.handler, this.#self, Uint8Array.from(request), pipe, slots);
+			const write = async (frame: Uint8Array): Promise<void> => {
+				if (this.drops(peer, this.#self, frame.length)) await this.#whileSilent(peer, end.signal);
+				await pipe.write(frame);
+			};
+			const handler: Pull = (from, bytes, _writer, signal) => served.handler(from, bytes, { write }, signal);
+			void serve(handler, this.#self, Uint8Array.from(request), pipe, slots);
 			return pipe;
 		} catch (error) {
 			throw failed(end, error);

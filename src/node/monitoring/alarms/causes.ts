@@ -41,12 +41,12 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		return dependsOn(pair, 'uses') && isInEffect && samePlace(pair) && !hasOtherReporter(effect, cause);
 	},
 
-	/** Both ends report a broken link. */
-	({ effect, cause, gapMs }) =>
+	/** Both ends report a broken link. Links that fail together and in the same way share a tunnel or a firewall. */
+	({ effect, cause, gapMs, isTogether }) =>
 		[effect, cause].every(({ component }) => component === 'link' || component === 'connection') &&
 		(rankOf(effect) - rankOf(cause) || gapMs || effect.id.localeCompare(cause.id)) > 0 &&
-		overlap(effect.nodes, hostsOf(cause)) &&
-		overlap(cause.nodes, hostsOf(effect)),
+		((overlap(effect.nodes, hostsOf(cause)) && overlap(cause.nodes, hostsOf(effect))) ||
+			(isTogether && cause.error !== undefined && cause.error === effect.error)),
 
 	/** A failed member explains the alarms that only this member reports, if they began with the failure. */
 	({ effect, cause, isTogether }) =>

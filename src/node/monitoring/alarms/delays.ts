@@ -1,6 +1,9 @@
 /** How long alerting waits. Short epochs shorten the delays, so that a fault is notified within 20 epochs. */
 import { limits } from '../../../domain/limits.ts';
 
+/** One more than the default round of the rehearsal. */
+const LINK_EPOCHS = 7;
+
 export interface Delays {
 	/** Before a cause is notified. */
 	readonly fireMs: number;
@@ -12,6 +15,8 @@ export interface Delays {
 	readonly holderMs: number;
 	/** The same for a lost path, whose sectors a chain node must first count and then report. */
 	readonly pathMs: number;
+	/** The same for a bad link that one member has found in its round. The others find theirs up to a round later. */
+	readonly linkMs: number;
 	readonly resolveMs: number;
 	/** Between the starts, or the ends, of incidents that belong to one fault. */
 	readonly togetherMs: number;
@@ -34,6 +39,7 @@ export function delaysFor(epochMs: number, memberDownMs: number): Delays {
 		warningMs: epochs(limits.alertCauseEpochs, limits.alertWarningMs),
 		holderMs: epochs(limits.alertCauseEpochs),
 		pathMs: epochs(2 * limits.alertCauseEpochs),
+		linkMs: epochs(LINK_EPOCHS),
 		resolveMs: epochs(limits.alertResolveEpochs, limits.alertResolveMs),
 		togetherMs: epochs(limits.alertTogetherEpochs),
 		recoveryMs: epochs(limits.alertRecoveryEpochs),

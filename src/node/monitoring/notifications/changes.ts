@@ -123,10 +123,11 @@ export class Changes {
 
 	/** A warning waits for the consequence that turns it critical, and an effect for its cause, unless a close is near. */
 	#delayMs(incident: Incident, isKnown: boolean): number {
-		const { fireMs, causeMs, warningMs, holderMs, pathMs } = this.#mesh.delays;
+		const { fireMs, causeMs, warningMs, holderMs, pathMs, linkMs } = this.#mesh.delays;
 		const [{ component, node = '' }, isWarning] = [incident, incident.severity === 'warning'];
 		if (isKnown || component === 'deadline') return fireMs;
 		if (isWarning && component === 'member' && this.#mesh.holders.has(node)) return holderMs;
+		if (isWarning && (component === 'link' || component === 'connection') && incident.error !== undefined) return linkMs;
 		if (isWarning && component === 'connection' && this.#mesh.holders.has(node)) return pathMs + holderMs;
 		if (component === 'path') return isWarning ? pathMs : fireMs;
 		if (mayBeEffect(incident)) return causeMs;

@@ -18,6 +18,8 @@ export interface Finding {
 	/** The one miner or storage path that it concerns. */
 	readonly miner?: string;
 	readonly path?: string;
+	/** The other end of a bad link that has no incident yet. */
+	readonly member?: string;
 	/** The alarm that reports the same fault. While that alarm is active, it decides the status. */
 	readonly alarm?: Pick<Alarm, 'code' | 'subject'>;
 	/** The id of the incident that is its cause. */

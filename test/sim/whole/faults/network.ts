@@ -1,5 +1,6 @@
 /** Links that fail. A firewall drops packets without a word. */
 import type { Role } from '../../../../src/domain/roster.ts';
+import type { LinkFault } from '../../../support/fakes/memory-mesh.ts';
 import type { Layout } from '../layout.ts';
 import type { World } from '../world.ts';
 import { allOf, anyMachine, type FaultKind, type FaultKinds, type Repair, withRole } from './fault.ts';
@@ -20,6 +21,13 @@ const firewall = (from: Role, to: Role): FaultKind => ({
 
 const othersThan = (world: World, names: readonly string[]): string[] =>
 	anyMachine(world.layout).filter((name) => !names.includes(name));
+
+/** Impairs the links between the first machine's site and the others. Seeds do not draw it. */
+export function breakTunnel({ machines, network }: World, fault: LinkFault): Repair {
+	const near = machines.filter(({ layout }) => layout.site === machines[0].layout.site);
+	const far = machines.filter((machine) => !near.includes(machine));
+	return allOf(near.flatMap((a) => far.map((b) => network.impair(a.id, b.id, fault))));
+}
 
 export const NETWORK_FAULTS: FaultKinds = {
 	'prover-storage-firewall': firewall('prover', 'storage'),

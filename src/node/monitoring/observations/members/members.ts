@@ -67,9 +67,15 @@ export class MemberDirectory {
 		return { nodes: nodes.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true })) };
 	}
 
+	/** It dials nobody, because a handshake would distort the measurement. */
 	async reportWithClocks(): Promise<NodesReport> {
+		const asked = new Set(
+			this.#ports.core
+				.members()
+				.flatMap(({ id, self, isUp, isConnected }) => (self || (isUp && isConnected) ? id : [])),
+		);
 		const measure = async (row: NodeRow): Promise<NodeRow> =>
-			row.state === 'down' ? row : { ...row, clockOffsetMs: row.self ? 0 : await this.clockOffsetMs(row.id) };
+			asked.has(row.id) ? { ...row, clockOffsetMs: row.self ? 0 : await this.clockOffsetMs(row.id) } : row;
 		return { nodes: await Promise.all(this.report().nodes.map(measure)) };
 	}
 

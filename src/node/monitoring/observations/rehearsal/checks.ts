@@ -59,6 +59,6 @@ export function listChecks(local: LocalParts, mesh?: MeshParts): readonly Rehear
 		{ name: 'memory', shows: 'free memory and the speed of the parameter disk are enough', steps: resourceSteps(local) },
 		{ name: 'disk', shows: 'the home is writable and has room', steps: homeSteps(local, mesh === undefined) },
 		{ name: 'disk', shows: 'the spool is writable and has room for a partition', steps: all([spool]) },
-		{ name: 'peers', shows: 'this chain node connects to the running members', steps: mesh && linkSteps(mesh) },
+		{ name: 'peers', shows: 'this node exchanges data with the running members that it needs', steps: mesh && linkSteps(mesh) },
 	];
 }

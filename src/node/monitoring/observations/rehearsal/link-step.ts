@@ -1,36 +1,46 @@
-/** A chain node tests its link to each working member. Heartbeats take any route, but reports and sector checks need a direct one. */
+/**
+ * A chain node tests its link to each working member. Heartbeats take any route, but reports and sector checks need a
+ * direct one. `doctor` tests the links of any node, also to the members that look down.
+ */
 import type { MemberView } from '../../../../core/reader.ts';
-import { expected, isPosterError } from '../../../../domain/errors.ts';
 import { isLargeMesh } from '../../../../domain/neighbours.ts';
-import type { Needs } from '../../../base/node-base.ts';
-import { WALL_CLOCK } from '../members/wall-clock.ts';
+import type { Role } from '../../../../domain/roster.ts';
+import type { Links } from './links.ts';
+import type { StepParts } from './parts.ts';
 import type { Attempt, StepResult, StepSource } from './step.ts';
 
 /** In a large mesh most tests cost a handshake. With this pause, a bad link is still notified within 20 epochs. */
-const LARGE_MESH_EPOCHS = 10;
+const LARGE_MESH_EPOCHS = 8;
+/** The roles with which each role exchanges data directly. */
+const PARTNERS: readonly (readonly [Role, readonly Role[]])[] = [
+	['chain', ['chain', 'submitter', 'prover', 'storage']],
+	['prover', ['chain', 'storage']],
+	['storage', ['chain', 'prover']],
+];
 
-export function linkSteps({ core, queries, roster }: Needs<'core' | 'queries' | 'roster'>): StepSource {
-	const run = async (member: MemberView, attempt: Attempt): Promise<StepResult> => {
-		const answer = member.isConnected || (await queries.ask(member.id, WALL_CLOCK, null, attempt).catch(expected));
-		// Release 0.1 resets the stream of a query.
-		if (!isPosterError(answer, 'stream-not-connected', 'stream-timeout')) return [];
-		const [self, { name }] = [core.nameOf(core.self), member];
-		const facts = {
-			reason: `${self} cannot connect to ${name}, although its heartbeats arrive through other members`,
-			advice: `Open the firewall and check the route between ${self} and ${name}. \`poster-node doctor\` on ${self} tests the connection.`,
-			node: name,
-		};
-		return [{ code: 'member-unreachable', subject: name, facts }];
+export function linkSteps(parts: StepParts & { readonly links: Links }): StepSource {
+	const { core, roster, settings, links } = parts;
+	const run = async (member: MemberView, { signal }: Attempt): Promise<StepResult> => {
+		const facts = await links.test(member, signal);
+		if (facts === undefined || facts === 'down') return [];
+		const isFetched = !core.hasRole('chain') && core.hasRole('prover') && member.roles.includes('storage');
+		return [{ code: isFetched ? 'storage-unreachable' : 'member-unreachable', subject: member.name, facts }];
 	};
-	return () =>
-		(core.hasRole('chain') ? core.members() : [])
-			.filter(({ self, isUp, roles }) => !self && isUp && roles.some((role) => role !== 'bootstrap'))
+	return (isDoctor) => {
+		if (!isDoctor && !core.hasRole('chain')) return [];
+		const needed = PARTNERS.flatMap(([own, others]) => (core.hasRole(own) ? others : []));
+		const leastEpochs = isLargeMesh(roster().peers) ? LARGE_MESH_EPOCHS : 0;
+		return core
+			.members()
+			.filter(({ self, roles }) => !self && roles.some((role) => needed.includes(role)))
+			.filter((member) => isDoctor || links.isRunning(member))
 			.map((member) => ({
 				step: 'link',
 				target: member.id,
 				miners: [],
-				inputs: [member.isReachable],
-				...(isLargeMesh(roster().peers) && { everyEpochs: LARGE_MESH_EPOCHS }),
+				inputs: links.inputsOf(member),
+				everyEpochs: Math.max(leastEpochs, settings.current.rehearsal.intervalEpochs),
 				run: (attempt) => run(member, attempt),
 			}));
+	};
 }

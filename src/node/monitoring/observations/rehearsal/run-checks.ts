@@ -3,8 +3,12 @@ import { raceSignal } from 'race-signal';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
+import { mapAtOnce } from '../../../../ports/semaphore.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import type { Problem, Step, StepResult, StepSource } from './step.ts';
+
+/** Per check. In a large mesh, each step may dial a member. */
+const STEPS_AT_ONCE = 16;
 
 export interface RehearsalCheck {
 	/** Its name in `doctor`, and what a pass shows. */
@@ -32,10 +36,10 @@ export function runChecks(
 				signal.aborted ? 'later' : Promise.reject(error),
 			);
 		const reports = checks.map(async ({ steps, ...check }) => {
-			const wanted = (steps?.() ?? []).filter(
+			const wanted = (steps?.(miner === undefined) ?? []).filter(
 				(step) => !step.isCostly && (miner === undefined || step.miners.length === 0 || step.miners.includes(miner)),
 			);
-			const results = await Promise.all(wanted.map(run));
+			const results = await mapAtOnce(wanted, STEPS_AT_ONCE, async (step) => (signal.aborted ? 'later' : run(step)));
 			const problems = results.filter((result) => result !== 'later').flat();
 			return wanted.length === 0 ? [] : [{ ...check, problems, isComplete: !results.includes('later') }];
 		});

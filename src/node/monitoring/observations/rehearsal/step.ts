@@ -41,5 +41,5 @@ export interface Step {
 	run(attempt: Attempt): Promise<StepResult>;
 }
 
-/** Lists the steps that the node owes now. It is called several times per epoch, so it must be cheap. */
-export type StepSource = () => readonly Step[];
+/** Lists the steps that the node owes now. It is called several times per epoch, so it must be cheap. `doctor` may get more. */
+export type StepSource = (isDoctor?: boolean) => readonly Step[];

@@ -10,11 +10,11 @@ import { type ActorId, type NodeId, sectorNumber } from '../../../../domain/ids.
 import { limits } from '../../../../domain/limits.ts';
 import { type PoStProofType, proofShape } from '../../../../domain/proof.ts';
 import { SECTOR_FAILURES, type VanillaRequest } from '../../../../domain/vanilla.ts';
-import type { Needs } from '../../../base/node-base.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import type { Gatherer } from '../../../proving/gather/gatherer.ts';
 import type { ProbeResult } from '../../../proving/gather/probe.ts';
 import { randomChallenge } from '../sectors/checker.ts';
+import type { Links } from './links.ts';
 import { proofTypeOfMiner, provenMiners, type StepParts } from './parts.ts';
 import { numbersOf, type SectorPools } from './sector-pools.ts';
 import type { SpoolStep } from './spool-step.ts';
@@ -24,11 +24,11 @@ import { NO_COMMITMENT, randomSectors } from './stored-sectors.ts';
 /** A sector that no node holds. Asking for it tests the stream and the vanilla worker when no real sector is known. */
 const ABSENT_SECTOR = { number: sectorNumber(2 ** 32 - 1), commR: NO_COMMITMENT };
 const NO_ANSWER = 'no answer';
-const NAMED_ADDRESSES = 3;
 /** Failures that show damage. The others may only mean that the sample is outdated, or that a disk is away. */
 const DAMAGE: ReadonlySet<string> = new Set(['short', 'unreadable', 'failed']);
 
-export interface StorageStepParts extends StepParts, Needs<'mesh'> {
+export interface StorageStepParts extends StepParts {
+	readonly links: Links;
 	readonly gatherer: Pick<Gatherer, 'probe' | 'isFetching'>;
 	readonly spool: Pick<SpoolStep, 'folderProblems' | 'localProblems'>;
 	readonly pools: SectorPools;
@@ -65,9 +65,9 @@ export class StorageStep {
 
 	/** A member that is down has its own alarm. It is tested again as soon as it returns. */
 	steps(): readonly Step[] {
-		const { core, roster } = this.#parts;
+		const { core, roster, links } = this.#parts;
 		const miners = provenMiners(this.#parts);
-		const running = miners.length === 0 ? [] : core.members('storage').filter(({ isUp }) => isUp);
+		const running = miners.length === 0 ? [] : core.members('storage').filter((member) => links.isRunning(member));
 		this.#holders = new Map(running.map((member) => [member.id, this.#update(member, miners)]));
 		return [...this.#holders.values()]
 			.filter((holder) => holder.miners.length > 0)
@@ -75,7 +75,7 @@ export class StorageStep {
 				step: 'storage',
 				target: holder.member.id,
 				miners: holder.miners,
-				inputs: [roster(), holder.member.isReachable, holder.changes],
+				inputs: [roster(), holder.changes, ...links.inputsOf(holder.member)],
 				run: (attempt) => this.#run(holder, attempt),
 			}));
 	}
@@ -106,9 +106,15 @@ export class StorageStep {
 		const mayWait = !holder.isFailing && clock.now() - holder.waitingSinceMs < attempt.timeoutMs;
 		if (gatherer.isFetching && mayWait) return 'later';
 		holder.waitingSinceMs = undefined;
-		const result = await this.#sample(holder, attempt);
+		const result = (await this.#linkProblems(holder, attempt)) ?? (await this.#sample(holder, attempt));
 		if (result !== 'later') holder.isFailing = result.length > 0;
 		return result;
+	}
+
+	/** Undefined if the link works. A sample cannot show that, because its request is much smaller than a partition's. */
+	async #linkProblems({ member }: Holder, { signal }: Attempt): Promise<StepResult | undefined> {
+		const facts = await this.#parts.links.test(member, signal);
+		return facts === 'down' ? 'later' : facts && [{ code: 'storage-unreachable', subject: member.name, facts }];
 	}
 
 	/** Samples the doubted miners, the one whose turn it is and the failed ones, until one fails. */
@@ -143,7 +149,7 @@ export class StorageStep {
 		if (holder.member.self && result.ok.size === request.sectors.length)
 			this.#ownSamples.set(request.proofType, request);
 		if (result.streamError === 'stream-busy') return 'later';
-		const facts = await this.#linkFacts(holder, result);
+		const facts = this.#streamFacts(holder, result);
 		if (facts === undefined) return this.#sectorProblems(holder, request, result, search);
 		const { name } = holder.member;
 		return [{ code: 'storage-unreachable', subject: name, facts: { ...facts, node: name } }];
@@ -170,10 +176,10 @@ export class StorageStep {
 		};
 	}
 
-	/** Undefined if the link works. */
-	async #linkFacts({ member }: Holder, result: ProbeResult): Promise<Diagnosis | undefined> {
-		const { core, mesh } = this.#parts;
-		const { streamError, waitedFor, failed, ok } = result;
+	/** Undefined if the stream works. */
+	#streamFacts({ member }: Holder, result: ProbeResult): Diagnosis | undefined {
+		const { core } = this.#parts;
+		const { streamError, failed } = result;
 		const [prover, storage] = [core.nameOf(core.self), member.name];
 		const invalid = failed.find(({ code }) => !SECTOR_FAILURES.some((failure) => failure === code));
 		if (invalid !== undefined) {
@@ -182,16 +188,7 @@ export class StorageStep {
 				advice: `Test the memory of ${storage} and ${prover}, and check any [storage] worker of ${storage}.`,
 			};
 		}
-		if (streamError === null && (waitedFor === null || ok.size > 0)) return undefined;
-		const isReachable = core.members('storage').some((one) => one.id === member.id && one.isReachable);
-		if (!isReachable || streamError === 'stream-not-connected') {
-			const addresses = (await mesh.addressesOf(member.id)).slice(0, NAMED_ADDRESSES).join(' or ');
-			return {
-				reason: `${prover} cannot connect to ${storage}, although its heartbeats arrive through other members`,
-				advice: `Open the firewall and check the route from ${prover} to ${addresses || 'the listen address'} of ${storage}. If that address is wrong, correct [network] announce on ${storage}.`,
-			};
-		}
-		// Pings close a connection that loses packets, so silence on an open one is the fault of the disks.
+		// The link has just passed its test, so silence is the fault of the disks.
 		if (streamError === null || streamError === 'stream-timeout') return undefined;
 		return {
 			reason: `${prover} connects to ${storage}, but the stream of vanilla proofs breaks: ${streamError}`,

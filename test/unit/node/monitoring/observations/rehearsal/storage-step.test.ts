@@ -32,6 +32,7 @@ test('a round fetches the configured sectors, but no more than a partition holds
 				members: () => [{ id: 'disks', name: 'disks', isUp: true }],
 				nameOf: String,
 			},
+			links: { isRunning: () => true, inputsOf: () => [], test: async () => undefined },
 			pools: { of: async () => ({ proofType, sectors: [...held].map((number) => ({ number })) }) },
 			spool: { folderProblems: async () => [], localProblems: () => [] },
 			gatherer: {
