@@ -70,6 +70,8 @@ export function withoutChain(caller: CallerKind): Layout {
 /** A tunnel carries all traffic of the storage node. */
 export const REMOTE_STORAGE: Layout = { ...LEAN, machines: [chain, { ...storage, site: 'far' }, prover] };
 
+export const REMOTE_PROVER: Layout = { ...LEAN, machines: [chain, storage, { ...prover, site: 'far', receivers: [] }] };
+
 /** Each site has a prover and half of the sectors, so the tunnel carries four links that are tested. */
 export const TWO_SITES: Layout = {
 	...LEAN,

@@ -11,9 +11,12 @@ interface Pair {
 	/** From the start of the cause to that of the effect. It can be negative, because a check takes time to find a fault. */
 	readonly gapMs: number;
 	readonly isTogether: boolean;
+	/** The receiver has got the cause by itself. */
+	readonly isSent: boolean;
 	readonly delays: Delays;
 }
 
+const LINKS: readonly (Component | null)[] = ['link', 'connection'];
 const RANKS = new Map(Object.keys(ALARMS).map((code, rank) => [code, rank]));
 const rankOf = ({ code }: Incident): number => RANKS.get(code) ?? RANKS.size;
 
@@ -41,12 +44,16 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		return dependsOn(pair, 'uses') && isInEffect && samePlace(pair) && !hasOtherReporter(effect, cause);
 	},
 
-	/** Both ends report a broken link. Links that fail together and in the same way share a tunnel or a firewall. */
-	({ effect, cause, gapMs, isTogether }) =>
-		[effect, cause].every(({ component }) => component === 'link' || component === 'connection') &&
-		(rankOf(effect) - rankOf(cause) || gapMs || effect.id.localeCompare(cause.id)) > 0 &&
-		((overlap(effect.nodes, hostsOf(cause)) && overlap(cause.nodes, hostsOf(effect))) ||
-			(isTogether && cause.error !== undefined && cause.error === effect.error)),
+	/**
+	 * Both ends report a broken link. Links that fail together and in the same way share a tunnel. The alarms from its far
+	 * end can arrive after the notification.
+	 */
+	({ effect, cause, gapMs, isTogether, isSent }) => {
+		if (![effect, cause].every(({ component }) => LINKS.includes(component))) return false;
+		const isFirst = (rankOf(effect) - rankOf(cause) || gapMs || effect.id.localeCompare(cause.id)) > 0;
+		if (isTogether && cause.error !== undefined && cause.error === effect.error) return isFirst || isSent;
+		return isFirst && overlap(effect.nodes, hostsOf(cause)) && overlap(cause.nodes, hostsOf(effect));
+	},
 
 	/** A failed member explains the alarms that only this member reports, if they began with the failure. */
 	({ effect, cause, isTogether }) =>
@@ -133,7 +140,7 @@ function slackMs(effect: Incident, cause: Incident, { togetherMs }: Delays): num
 function upstreamOf(incident: Incident): readonly (Component | null)[] {
 	const { component } = incident;
 	const { uses = [], follows = [] } = component === null ? {} : COMPONENTS[component];
-	return [...new Set(['member', ...uses, ...follows, component] as const)];
+	return [...new Set(['member', ...uses, ...follows, ...(LINKS.includes(component) ? LINKS : [component])] as const)];
 }
 
 /** A cheap test that every relation implies. A lost file server has hundreds of incidents, and this spares most pairs. */
@@ -185,7 +192,7 @@ export function explain(
 		const pairs = candidates.flatMap((cause): Pair | never[] => {
 			const [root, gapMs] = [rootOf(cause), effect.sinceWallMs - cause.sinceWallMs];
 			if (root === effect || !byId.has(root.id) || gapMs < -slackMs(effect, cause, delays)) return [];
-			return { effect, cause, gapMs, isTogether: gapMs <= delays.togetherMs, delays };
+			return { effect, cause, gapMs, isTogether: gapMs <= delays.togetherMs, isSent: standalone.has(cause.id), delays };
 		});
 		const found = RELATIONS.values()
 			.flatMap((holds) => pairs.values().filter(holds))

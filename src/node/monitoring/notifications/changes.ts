@@ -127,7 +127,8 @@ export class Changes {
 		const [{ component, node = '' }, isWarning] = [incident, incident.severity === 'warning'];
 		if (isKnown || component === 'deadline') return fireMs;
 		if (isWarning && component === 'member' && this.#mesh.holders.has(node)) return holderMs;
-		if (isWarning && (component === 'link' || component === 'connection') && incident.error !== undefined) return linkMs;
+		if (isWarning && (component === 'link' || component === 'connection') && incident.error !== undefined)
+			return linkMs;
 		if (isWarning && component === 'connection' && this.#mesh.holders.has(node)) return pathMs + holderMs;
 		if (component === 'path') return isWarning ? pathMs : fireMs;
 		if (mayBeEffect(incident)) return causeMs;

@@ -4,10 +4,12 @@ import type { LinkFault } from '../../../support/fakes/memory-mesh.ts';
 import { breakTunnel } from '../../whole/faults/network.ts';
 import type { World } from '../../whole/world.ts';
 import type { Fault } from '../case.ts';
-import { REMOTE_STORAGE, TWO_SITES } from '../layouts.ts';
+import { REMOTE_PROVER, REMOTE_STORAGE, TWO_SITES } from '../layouts.ts';
 
 const MTU = /likely cause is a wrong MTU/;
 const RESETS = /keeps resetting/;
+/** The prover's own alarm may not pass the tunnel. */
+const EITHER_END = { codes: ['storage-unreachable', 'member-unreachable'], names: ['prover-1', 'chain-1', MTU] };
 
 /** What `doctor` on this node says about its links. */
 async function doctorOn(world: World, node: string): Promise<string> {
@@ -52,6 +54,7 @@ export const LINK_FAULTS: Record<string, Fault> = {
 	mtu: tunnel('mtu', MTU, /lower the MTU/),
 	'mtu-one-way': tunnel('mtu-one-way', MTU, /lower the MTU/),
 	resets: tunnel('resets', RESETS, /firewall or NAT/),
+	'prover-mtu': { ...tunnel('mtu', MTU, /lower the MTU/), ...EITHER_END, layout: REMOTE_PROVER },
 	'sites-mtu': { ...tunnel('mtu', MTU, /between the sites/), layout: TWO_SITES },
 	'sites-resets': { ...tunnel('resets', RESETS, /between the sites/), layout: TWO_SITES },
 };

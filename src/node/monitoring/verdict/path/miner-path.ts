@@ -46,6 +46,8 @@ export class MinerPath {
 	readonly #faults: ReadonlyMap<Component | null, readonly Incident[]>;
 	/** The faults that stop a role of their member. */
 	readonly #stopping: readonly Incident[];
+	/** When the latest link began to stall, or -Infinity. */
+	readonly #stalledWallMs: number;
 	readonly #parts = new Map<Role, Map<Member, readonly [Check, ...Check[]]>>();
 	#callers: readonly Caller[] | undefined;
 
@@ -57,6 +59,8 @@ export class MinerPath {
 		const isOurs = new Map(situation.members.map((member) => [member.name, isAssigned(member, miner)]));
 		this.incidents = situation.incidents.filter((incident) => this.#concerns(incident, isOurs));
 		this.#faults = Map.groupBy(this.incidents, brokenBy);
+		const links = this.incidents.filter(({ component }) => component === 'link' || component === 'connection');
+		this.#stalledWallMs = Math.max(...links.flatMap((one) => (one.error === 'stream-timeout' ? one.sinceWallMs : [])));
 		this.#stopping = this.incidents.filter((incident) => stoppedRoles(incident)?.length);
 	}
 
@@ -136,7 +140,15 @@ export class MinerPath {
 		const holders = names ? this.situation.members.filter(({ name }) => names.includes(name)) : this.members('storage');
 		return holders.map((holder) => {
 			const { passed = null, wallMs = 0, validMs = 0 } = outcomes.find(({ target }) => target === holder.id) ?? {};
-			const outcome = { step: 'storage', target: holder.name, passed, wallMs, validMs };
+			// A tunnel that drops large packets may hold back the prover's alarm, so a link between sites must pass again.
+			const isOutdated = prover.site !== holder.site && wallMs - (prover.clockOffsetMs ?? 0) < this.#stalledWallMs;
+			const outcome = {
+				step: 'storage',
+				target: holder.name,
+				passed: passed && (isOutdated ? null : true),
+				wallMs,
+				validMs,
+			};
 			const cut = failedBy(this.#cut(prover, holder));
 			const supply = cut && countsCaller ? this.#supply(prover) : undefined;
 			return { holder, check: supply ?? cut ?? this.#judge(prover, outcome) };
