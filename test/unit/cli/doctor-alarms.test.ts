@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { withIncident } from '../../../src/cli/doctor/causes.ts';
 import { checkAlarms, checkOperatorKeys } from '../../../src/cli/doctor/mesh.ts';
 import { checkVerdicts } from '../../../src/cli/doctor/verdict.ts';
 import { renderDoctor } from '../../../src/cli/render/doctor.ts';
@@ -41,4 +42,13 @@ test('a safe verdict names the critical alarm beside it', () => {
 test('a single operator key is a warning with a fix', () => {
 	const [{ status, fix }] = checkOperatorKeys({ home: { operatorId: 'key' }, roster: {} });
 	assert.match(`${status} ${fix}`, /^warn .*roster operator add/);
+});
+
+test('the hundred links of one tunnel are one finding, even before their alarm', () => {
+	const results = Array.from({ length: 100 }, (_, index) => ({
+		...{ check: 'peers', status: 'warn', message: `chain cannot connect to s${index}`, fix: `Ping s${index}.` },
+		alarm: { code: 'member-unreachable', subject: `s${index}` },
+	})).map((result) => withIncident(result, { meshAlarms: [] }));
+	assert.match(renderDoctor(results), /96 more, which --all lists\n +Fix: Ping s0\.\n\nFailures: 0\. Warnings: 1\./);
+	assert.match(renderDoctor(results, { all: true }), /Ping s99/);
 });

@@ -1,0 +1,54 @@
+/** Bad links, and what only looks like one. `npm run drill` has the cases with real packets. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { encodeCbor } from '../../../src/codec/cbor.ts';
+import { breakTunnel } from '../whole/faults/network.ts';
+import { CHAIN, expectNext, expectNone, startHealthy, storage } from './monitored.ts';
+
+const MACHINES = [
+	{ ...CHAIN, roles: [...CHAIN.roles, 'prover'] },
+	{ ...storage('disks'), site: 'far' },
+] as const;
+const start = () => startHealthy(MACHINES, { epochMs: 6000 });
+
+test('a busy tunnel that passes only handshakes is named as a link, and its member is not down', async () => {
+	using world = await start();
+	const { network, machines } = world;
+	const repair = breakTunnel(world, 'mtu');
+	// The first message on each connection is large.
+	const dial = network.dial.bind(network);
+	network.dial = (from, to) => {
+		dial(from, to);
+		network.drops(machines[0].id, machines[1].id, 1500);
+	};
+	assert.match((await expectNext(world, 'critical storage-unreachable')).text, /chain connects to disks.* MTU/);
+	await expectNone(world, 20);
+	await repair();
+	await expectNext(world, 'resolved storage-unreachable');
+});
+
+test('resets are blamed on the link, unless the member restarts each time', async () => {
+	using world = await start();
+	for (let kills = 0; kills < 4; kills++) {
+		await world.machine('disks').kill();
+		await world.machine('disks').start();
+		await world.epochs(3);
+	}
+	await expectNone(world);
+	breakTunnel(world, 'resets');
+	assert.match((await expectNext(world, 'critical storage-unreachable')).text, /keeps resetting.*firewall or NAT/s);
+});
+
+test('the link test passes with older members, and still finds their MTU', async () => {
+	using world = await start();
+	const { served } = world.network.get(world.machine('disks').id).streams;
+	const found = async () =>
+		(await world.machine('chain').post('/checks', {})).checks.find(({ name }) => name === 'peers').problems;
+	const queries = served.get('/poster/query/1');
+	served.delete('/poster/query/1');
+	assert.deepEqual(await found(), [], 'release 0.1');
+	served.set('/poster/query/1', { ...queries, handler: async () => encodeCbor(['query-unknown', '', '']) });
+	assert.deepEqual(await found(), [], 'releases 0.2 to 0.6');
+	breakTunnel(world, 'mtu');
+	assert.match((await found())[0].facts.reason, /MTU/);
+});
