@@ -21,8 +21,8 @@ import { PROFILE } from '../members/profile.ts';
 const ECHO: Query<Uint8Array, Uint8Array> = { name: 'echo', callers: 'members', request: bytes, response: bytes };
 /** More than a jumbo frame. */
 const ECHO_BYTES = 10_000;
-/** Longer than a dial, and than the life of a stalled connection, so that their errors show. */
-const ECHO_MS = limits.dialMs + 3_000;
+/** A request can meet two stalled connections, with a dial in between. Their errors say more than a timeout. */
+const ECHO_MS = 2 * (limits.pingIntervalMs + limits.pingTimeoutMs) + limits.dialAddressMs + limits.handshakeMs;
 /** A request that ends in a reset after this long has met a stalled connection. */
 const STALL_MS = limits.pingTimeoutMs / 2;
 /** A connection keeps resetting after this many resets, each within `RESET_GAP_EPOCHS` of the previous one. */
