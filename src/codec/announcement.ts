@@ -1,75 +1,44 @@
-/** The ANN body lists the partitions that are due for a challenge. The TOMB body retracts them. */
-import { type Announcement, TOMBSTONE_REASONS, type Tombstone } from '../domain/announcement.ts';
-import { actorId, deadlineIndex, partitionIndex } from '../domain/ids.ts';
+/** Statements with which chain nodes announce and withdraw due partitions. */
+import type { PartitionIndex } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
-import type { Challenge, DuePartition } from '../domain/work.ts';
-import { badCbor, cborInteger, cborTuple } from './cbor.ts';
-import {
-	cborAscending,
-	cborEpoch,
-	cborHash,
-	cborName,
-	cborRandomness,
-	cborWindowProofType,
-	cborWorkId,
-	hexBytes,
-	U32_MAX,
-	U53_MAX,
-} from './mesh-cbor.ts';
-import { challengeTuple } from './work-id.ts';
+import type { DuePartition } from '../domain/work.ts';
+import * as wire from './wire.ts';
+import { CHALLENGE } from './work-id.ts';
 
-export function announcementTuple({ challenge, items }: Announcement): readonly unknown[] {
-	return [challengeTuple(challenge), items.map((due) => [due.partition, due.sectorCount, hexBytes(due.sectorRoot)])];
-}
+const ORDERED_CHALLENGE = wire.where(
+	CHALLENGE,
+	'must have its epochs in order',
+	({ challenge, open, close }) => challenge <= open && open < close,
+);
+const ANNOUNCED_CHALLENGE = wire.where(
+	ORDERED_CHALLENGE,
+	'must be a WindowPoSt without a nonce or a dry run with one',
+	({ kind, nonce }) => kind === (nonce === 0 ? 'post' : 'dry'),
+);
 
-export function readAnnouncement(value: unknown): Announcement {
-	const [challenge, items] = cborTuple(value, 2, 'announcement');
-	const read = cborAscending(items, limits.announcementItems, 'items', readDue, ({ partition }) => partition);
-	if (read.length === 0) throw badCbor('the announcement lists no partitions');
-	return { challenge: readChallenge(challenge), items: read };
-}
+const DUE_PARTITION: wire.Format<DuePartition> = wire.tuple({
+	partition: wire.integer<PartitionIndex>(0, wire.U32_MAX),
+	sectorCount: wire.integer(1, limits.manifestSectors),
+	sectorRoot: wire.hash,
+});
 
-export function tombstoneTuple({ challenge, reason, works }: Tombstone): readonly unknown[] {
-	return [challengeTuple(challenge), TOMBSTONE_REASONS.indexOf(reason), works.map(hexBytes)];
-}
+/** ANN: one page of the partitions of a deadline. */
+export type Announcement = wire.Value<typeof ANNOUNCEMENT>;
+export const ANNOUNCEMENT = wire.tuple({
+	challenge: ANNOUNCED_CHALLENGE,
+	items: wire.nonEmpty(wire.set(DUE_PARTITION, limits.announcementItems, ({ partition }) => partition)),
+});
 
-export function readTombstone(value: unknown): Tombstone {
-	const [challenge, reason, works] = cborTuple(value, 3, 'tombstone');
-	const readWork = (work: unknown) => cborWorkId(work, 'work id');
-	const read = cborAscending(works, limits.announcementItems, 'works', readWork, (work) => work);
-	if (read.length === 0) throw badCbor('the tombstone lists no work ids');
-	return { challenge: readChallenge(challenge), reason: cborName(reason, TOMBSTONE_REASONS, 'reason'), works: read };
-}
+export const announcementTuple = ANNOUNCEMENT.write;
+export const readAnnouncement = (item: unknown): Announcement => ANNOUNCEMENT.read(item, 'announcement');
 
-function readChallenge(value: unknown): Challenge {
-	const [kind, nonce, miner, periodStart, deadline, challenge, open, close, randomness, proofType] = cborTuple(
-		value,
-		10,
-		'challenge',
-	);
-	const read: Challenge = {
-		kind: cborName(kind, ['post', 'dry'], 'kind'),
-		nonce: cborInteger(nonce, 0, U53_MAX, 'nonce'),
-		miner: actorId(cborInteger(miner, 0, U53_MAX, 'miner')),
-		periodStart: cborEpoch(periodStart, 'period start'),
-		deadline: deadlineIndex(cborInteger(deadline, 0, U32_MAX, 'deadline')),
-		challenge: cborEpoch(challenge, 'challenge epoch'),
-		open: cborEpoch(open, 'open epoch'),
-		close: cborEpoch(close, 'close epoch'),
-		randomness: cborRandomness(randomness),
-		proofType: cborWindowProofType(proofType),
-	};
-	if (!(read.challenge <= read.open && read.open < read.close)) throw badCbor('the epochs are out of order');
-	if ((read.kind === 'post') !== (read.nonce === 0))
-		throw badCbor('the nonce must be zero for a WindowPoSt and non-zero for a dry run');
-	return read;
-}
+export const TOMBSTONE_REASONS = ['reorg', 'superseded', 'cancelled'] as const;
+export type TombstoneReason = (typeof TOMBSTONE_REASONS)[number];
 
-function readDue(value: unknown): DuePartition {
-	const [partition, sectorCount, sectorRoot] = cborTuple(value, 3, 'item');
-	return {
-		partition: partitionIndex(cborInteger(partition, 0, U32_MAX, 'partition')),
-		sectorCount: cborInteger(sectorCount, 1, limits.manifestSectors, 'sector count'),
-		sectorRoot: cborHash(sectorRoot, 'sector root'),
-	};
-}
+/** TOMB: withdraws announced partitions. It has the authority of an ANN and never stops a running proof. */
+export type Tombstone = wire.Value<typeof TOMBSTONE>;
+export const TOMBSTONE = wire.tuple({
+	challenge: ANNOUNCED_CHALLENGE,
+	reason: wire.oneOf(TOMBSTONE_REASONS),
+	works: wire.nonEmpty(wire.set(wire.work, limits.announcementItems)),
+});

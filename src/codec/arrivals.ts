@@ -1,12 +1,8 @@
 /** The extensions `new-sectors/<miner id>/<close>` and `arriving/<miner id>/<close>` (docs/protocol.md). */
 import { Bitfield } from '../domain/bitfield.ts';
-import type { Extension } from '../domain/envelope.ts';
-import { isPosterError } from '../domain/errors.ts';
 import type { ActorId, Epoch } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
-import { decodeCbor, encodeCbor } from './cbor.ts';
-import { cborBitfield } from './mesh-cbor.ts';
-import { encodeMeshBitfield } from './rle-plus.ts';
+import { EXTENSION_SECTORS, type Extension, extensionData } from './extension.ts';
 
 export type ArrivalType = 'new-sectors' | 'arriving';
 
@@ -16,7 +12,7 @@ export interface ArrivalSubject {
 	readonly close: Epoch;
 }
 
-const BOUNDS = { maxBytes: limits.extensionBytes, maxRuns: limits.giveUpRuns, maxSize: limits.bitfieldMembers };
+const ARRIVALS = extensionData('arrivals', EXTENSION_SECTORS);
 
 export function arrivalKey(type: ArrivalType, { miner, close }: ArrivalSubject): string {
 	return `${type}/${miner}/${close}`;
@@ -24,16 +20,11 @@ export function arrivalKey(type: ArrivalType, { miner, close }: ArrivalSubject):
 
 /** Keeps the lowest sectors if the set does not fit. */
 export function encodeArrivals(type: ArrivalType, subject: ArrivalSubject, sectors: Bitfield): Extension {
-	const kept = Bitfield.ofRuns(sectors.runs.slice(0, BOUNDS.maxRuns));
-	return { key: arrivalKey(type, subject), expires: subject.close, data: encodeCbor(encodeMeshBitfield(kept)) };
+	const kept = Bitfield.ofRuns(sectors.runs.slice(0, limits.giveUpRuns));
+	return { key: arrivalKey(type, subject), expires: subject.close, data: ARRIVALS.encode(kept) };
 }
 
 /** Malformed data lists no sector. */
-export function decodeArrivals({ key, data }: Extension): Bitfield {
-	try {
-		return cborBitfield(decodeCbor(data, limits.extensionBytes, key), BOUNDS, 'sectors');
-	} catch (error) {
-		if (!isPosterError(error)) throw error;
-		return Bitfield.empty;
-	}
+export function decodeArrivals({ data }: Extension): Bitfield {
+	return ARRIVALS.decode(data) ?? Bitfield.empty;
 }

@@ -16,7 +16,7 @@ export function decodeCbor(bytes: Uint8Array, maxBytes: number, what: string): u
 	let value: unknown;
 	let canonical: Uint8Array;
 	try {
-		value = decode(plainBytes(bytes));
+		value = decode(bytes);
 		canonical = encode(value);
 	} catch (cause) {
 		throw badCbor(`${what} is not CBOR`, cause);
@@ -51,9 +51,11 @@ export function cborBytes(value: unknown, minLength: number, maxLength: number, 
 	return value;
 }
 
-/** Returns a plain Uint8Array view. cborg returns Node Buffers, whose `slice` does not copy. */
-function plainBytes(bytes: Uint8Array): Uint8Array {
-	return new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+export function cborText(value: unknown, maxLength: number, what: string): string {
+	if (typeof value !== 'string' || value.length > maxLength) {
+		throw badCbor(`${what} is not a string of at most ${maxLength} characters`);
+	}
+	return value;
 }
 
 export function equalBytes(a: Uint8Array, b: Uint8Array): boolean {

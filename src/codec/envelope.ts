@@ -2,20 +2,79 @@
  * An envelope is [payload, signature], signed with a domain separation prefix. This module only encodes and decodes.
  * The receiver must check the network, membership, quota and signature.
  */
-import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js';
-import { BODY_KINDS, type Envelope, type EnvelopeBody } from '../domain/envelope.ts';
+import { utf8ToBytes } from '@noble/hashes/utils.js';
 import { limits } from '../domain/limits.ts';
-import { announcementTuple, readAnnouncement, readTombstone, tombstoneTuple } from './announcement.ts';
-import { cborBytes, cborInteger, cborTuple, decodeCbor, encodeCbor } from './cbor.ts';
-import { extensionTuple, readExtension } from './extension.ts';
-import { cborEpoch, cborName, cborNodeId, cborText, U32_MAX, U53_MAX } from './mesh-cbor.ts';
-import { readRecord, recordTuple } from './record.ts';
-import { holdingsTuple, readHoldings, readRefusal, readResult, refusalTuple, resultTuple } from './result.ts';
-import { readSubmission, submissionTuple } from './submission.ts';
+import { ANNOUNCEMENT, TOMBSTONE } from './announcement.ts';
+import { encodeCbor } from './cbor.ts';
+import { EXTENSION } from './extension.ts';
+import { RECORD } from './record.ts';
+import { HOLDINGS, REFUSAL, RESULT } from './result.ts';
+import { SUBMISSION } from './submission.ts';
+import * as wire from './wire.ts';
 
 const VERSION = 1;
 const SIGNATURE_BYTES = 64;
 const SIGNING_PREFIX = utf8ToBytes('poster-node/envelope/1\0');
+
+/** The position is the wire code. Released nodes reject unknown kinds, so add new statements as an `Extension`. */
+const BODIES = {
+	ann: ANNOUNCEMENT,
+	rec: RECORD,
+	res: RESULT,
+	sub: SUBMISSION,
+	tomb: TOMBSTONE,
+	ref: REFUSAL,
+	hold: HOLDINGS,
+	ext: EXTENSION,
+};
+type Bodies = wire.Values<typeof BODIES>;
+type BodyKind = keyof Bodies;
+export const BODY_KINDS = Object.keys(BODIES) as readonly BodyKind[];
+export type EnvelopeBody = { [Kind in BodyKind]: { readonly kind: Kind; readonly body: Bodies[Kind] } }[BodyKind];
+
+/** The head identifies the author of a statement and orders the author's statements. */
+const HEAD_FIELDS = {
+	network: wire.text(limits.networkNameChars),
+	from: wire.node,
+	/** One higher at each start of the node. */
+	incarnation: wire.u32,
+	/** Strictly rising within an incarnation. */
+	sequence: wire.u53,
+	/** The author's current epoch, or -1 if unknown. */
+	epoch: wire.epoch,
+};
+
+export type Envelope = wire.Values<typeof HEAD_FIELDS> & EnvelopeBody;
+const ENVELOPE = wire.convert(
+	wire.tuple({
+		version: wire.integer(VERSION, VERSION),
+		...HEAD_FIELDS,
+		kind: wire.oneOf(BODY_KINDS),
+		body: wire.unknown,
+	}),
+	({ network, from, incarnation, sequence, epoch, kind, body }) =>
+		({ network, from, incarnation, sequence, epoch, kind, body: BODIES[kind].read(body, kind) }) as Envelope,
+	(envelope) => {
+		const format: wire.Format<unknown> = BODIES[envelope.kind];
+		return { version: VERSION, ...envelope, body: format.write(envelope.body) };
+	},
+);
+
+const PAYLOAD = wire.message('envelope payload', limits.gossipBytes, ENVELOPE);
+const SEALED = wire.message(
+	'envelope',
+	limits.gossipBytes,
+	wire.tuple({ payload: wire.bytes(1, limits.gossipBytes), signature: wire.bytes(SIGNATURE_BYTES) }),
+);
+
+/**
+ * A statement and its signed bytes. `raw` is null for local statements: signing is deterministic, so the node can
+ * reproduce the bytes when it sends them.
+ */
+export interface Statement<E extends Envelope = Envelope> {
+	readonly envelope: E;
+	readonly raw: Uint8Array | null;
+}
 
 export interface DecodedEnvelope {
 	readonly envelope: Envelope;
@@ -24,97 +83,27 @@ export interface DecodedEnvelope {
 	readonly signature: Uint8Array;
 }
 
+/** For the core's store. It checks nothing, because an error in a step stops the node. */
 export function encodePayload(envelope: Envelope): Uint8Array {
-	return encodeCbor([
-		VERSION,
-		envelope.network,
-		envelope.from,
-		envelope.incarnation,
-		envelope.sequence,
-		envelope.epoch,
-		BODY_KINDS.indexOf(envelope.kind),
-		bodyTuple(envelope),
-	]);
+	return encodeCbor(ENVELOPE.write(envelope));
 }
 
 /** Throws `bad-cbor`, `bad-bitfield`, `bad-address`, `bad-params`. */
-export function decodePayload(payload: Uint8Array): Envelope {
-	const [version, network, from, incarnation, sequence, epoch, kind, body] = cborTuple(
-		decodeCbor(payload, limits.gossipBytes, 'envelope payload'),
-		8,
-		'envelope payload',
-	);
-	cborInteger(version, VERSION, VERSION, 'version');
-	return {
-		network: cborText(network, limits.networkNameChars, 'network'),
-		from: cborNodeId(from, 'sender'),
-		incarnation: cborInteger(incarnation, 0, U32_MAX, 'incarnation'),
-		sequence: cborInteger(sequence, 0, U53_MAX, 'sequence'),
-		epoch: cborEpoch(epoch, 'epoch'),
-		...readBody(cborName(kind, BODY_KINDS, 'kind'), body),
-	};
-}
+export const decodePayload = PAYLOAD.decode;
 
-/** The bytes that the sender signs. */
+/** The bytes that the sender signs. They come from Node's buffer pool, which is faster, so do not keep them. */
 export function envelopeSigningBytes(payload: Uint8Array): Uint8Array {
-	return concatBytes(SIGNING_PREFIX, payload);
+	return Buffer.concat([SIGNING_PREFIX, payload]);
 }
 
-/** Encodes and signs an envelope. `sign` uses the author's Ed25519 key. */
+/** Encodes and signs an envelope. `sign` uses the author's Ed25519 key. Throws the codes of `decodePayload`. */
 export function sealEnvelope(envelope: Envelope, sign: (bytes: Uint8Array) => Uint8Array): Uint8Array {
-	const payload = encodePayload(envelope);
-	return encodeCbor([payload, sign(envelopeSigningBytes(payload))]);
+	const payload = PAYLOAD.encode(envelope);
+	return SEALED.encode({ payload, signature: sign(envelopeSigningBytes(payload)) });
 }
 
 /** Throws the codes of `decodePayload`. The signature is not checked. */
 export function decodeEnvelope(bytes: Uint8Array): DecodedEnvelope {
-	const [rawPayload, signature] = cborTuple(decodeCbor(bytes, limits.gossipBytes, 'envelope'), 2, 'envelope');
-	const payload = cborBytes(rawPayload, 1, limits.gossipBytes, 'payload');
-	return {
-		envelope: decodePayload(payload),
-		signingBytes: envelopeSigningBytes(payload),
-		signature: cborBytes(signature, SIGNATURE_BYTES, SIGNATURE_BYTES, 'signature'),
-	};
-}
-
-function bodyTuple(envelope: EnvelopeBody): readonly unknown[] {
-	switch (envelope.kind) {
-		case 'ann':
-			return announcementTuple(envelope.body);
-		case 'rec':
-			return recordTuple(envelope.body);
-		case 'res':
-			return resultTuple(envelope.body);
-		case 'sub':
-			return submissionTuple(envelope.body);
-		case 'tomb':
-			return tombstoneTuple(envelope.body);
-		case 'ref':
-			return refusalTuple(envelope.body);
-		case 'hold':
-			return holdingsTuple(envelope.body);
-		case 'ext':
-			return extensionTuple(envelope.body);
-	}
-}
-
-function readBody(kind: EnvelopeBody['kind'], body: unknown): EnvelopeBody {
-	switch (kind) {
-		case 'ann':
-			return { kind, body: readAnnouncement(body) };
-		case 'rec':
-			return { kind, body: readRecord(body) };
-		case 'res':
-			return { kind, body: readResult(body) };
-		case 'sub':
-			return { kind, body: readSubmission(body) };
-		case 'tomb':
-			return { kind, body: readTombstone(body) };
-		case 'ref':
-			return { kind, body: readRefusal(body) };
-		case 'hold':
-			return { kind, body: readHoldings(body) };
-		case 'ext':
-			return { kind, body: readExtension(body) };
-	}
+	const { payload, signature } = SEALED.decode(bytes);
+	return { envelope: decodePayload(payload), signingBytes: envelopeSigningBytes(payload), signature };
 }

@@ -1,27 +1,51 @@
 /** The EXT body. Its data stays opaque here, so that a node can relay types that it does not know. */
-import type { Extension } from '../domain/envelope.ts';
+import { isPosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
-import { badCbor, cborBytes, cborTuple } from './cbor.ts';
-import { cborEpoch, cborText } from './mesh-cbor.ts';
+import * as wire from './wire.ts';
 
 /** Printable ASCII, because the key becomes part of a store key. */
-const KEY = /^[!-~]+$/;
+export const EXTENSION_KEY = wire.where(wire.text(limits.extensionKeyChars), 'must be printable ASCII', (key) =>
+	/^[!-~]+$/.test(key),
+);
 
-export function extensionTuple({ key, expires, data }: Extension): readonly unknown[] {
-	return [key, expires, data];
+/**
+ * EXT carries every statement type added after release 0.1. It travels on a topic and on sync protocols that 0.1 nodes
+ * do not use. All later nodes store and relay it, whether or not they know its type.
+ */
+export type Extension = wire.Value<typeof EXTENSION>;
+export const EXTENSION = wire.tuple({
+	/** `type/subject`. A newer statement with the same author and key replaces the older one. */
+	key: EXTENSION_KEY,
+	/** Every node deletes the statement at this epoch. */
+	expires: wire.epoch,
+	data: wire.bytes(0, limits.extensionBytes),
+});
+
+/** A set of sectors that may fill a whole statement. */
+export const EXTENSION_SECTORS = wire.bitfield({
+	maxBytes: limits.extensionBytes,
+	maxRuns: limits.giveUpRuns,
+	maxSize: limits.bitfieldMembers,
+});
+
+/** The data of one type of extension. */
+export interface ExtensionData<T> {
+	readonly encode: (value: T) => Uint8Array;
+	/** Returns null for malformed data, which nodes store and relay like any other. */
+	readonly decode: (data: Uint8Array) => T | null;
 }
 
-export function readExtension(value: unknown): Extension {
-	const [key, expires, data] = cborTuple(value, 3, 'extension');
+export function extensionData<T>(what: string, format: wire.Format<T>): ExtensionData<T> {
+	const { encode, decode } = wire.message(what, limits.extensionBytes, format);
 	return {
-		key: readExtensionKey(key),
-		expires: cborEpoch(expires, 'expiry epoch'),
-		data: cborBytes(data, 0, limits.extensionBytes, 'extension data'),
+		encode,
+		decode(data) {
+			try {
+				return decode(data);
+			} catch (error) {
+				if (!isPosterError(error)) throw error;
+				return null;
+			}
+		},
 	};
-}
-
-export function readExtensionKey(value: unknown): string {
-	const key = cborText(value, limits.extensionKeyChars, 'extension key');
-	if (!KEY.test(key)) throw badCbor('extension key is not printable ASCII');
-	return key;
 }

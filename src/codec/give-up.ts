@@ -1,37 +1,32 @@
 /** The extension `give-up/<miner id>/<version>` (docs/protocol.md). */
-import type { Extension } from '../domain/envelope.ts';
-import { isPosterError } from '../domain/errors.ts';
-import type { GiveUp } from '../domain/give-up.ts';
-import { actorId } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
-import { cborTuple, decodeCbor, encodeCbor } from './cbor.ts';
-import { cborBitfield, cborBoolean } from './mesh-cbor.ts';
-import { encodeMeshBitfield } from './rle-plus.ts';
+import { type ActorId, actorId, type Epoch } from '../domain/ids.ts';
+import { EXTENSION_SECTORS, type Extension, extensionData } from './extension.ts';
+import * as wire from './wire.ts';
 
 /** Fifteen digits are always a safe integer. */
 const KEY = /^give-up\/(\d{1,15})\/(\d{1,15})$/;
-const BOUNDS = { maxBytes: limits.extensionBytes, maxRuns: limits.giveUpRuns, maxSize: limits.bitfieldMembers };
+const DECISION = wire.tuple({ undo: wire.boolean, sectors: EXTENSION_SECTORS });
+const DATA = extensionData('give-up', DECISION);
 
-export function encodeGiveUp({ miner, version, undo, sectors, lastClose }: GiveUp): Extension {
-	const data = encodeCbor([undo, encodeMeshBitfield(sectors)]);
-	return { key: `give-up/${miner}/${version}`, expires: lastClose, data };
+/** An operator's decision to stop waiting for sectors that cannot be read, or to wait for them again. */
+export interface GiveUp extends wire.Value<typeof DECISION> {
+	readonly miner: ActorId;
+	/** Orders the decisions of all members. */
+	readonly version: number;
+	/** The decision applies to deadlines that close no later than this epoch. */
+	readonly lastClose: Epoch;
+}
+
+export function encodeGiveUp({ miner, version, lastClose, ...decision }: GiveUp): Extension {
+	return { key: `give-up/${miner}/${version}`, expires: lastClose, data: DATA.encode(decision) };
 }
 
 /** Null for another type of extension, or for malformed data. */
 export function decodeGiveUp({ key, expires, data }: Extension): GiveUp | null {
 	const match = KEY.exec(key);
 	if (match === null) return null;
-	try {
-		const [undo, sectors] = cborTuple(decodeCbor(data, limits.extensionBytes, key), 2, key);
-		return {
-			miner: actorId(Number(match[1])),
-			version: Number(match[2]),
-			undo: cborBoolean(undo, 'undo flag'),
-			sectors: cborBitfield(sectors, BOUNDS, 'sectors'),
-			lastClose: expires,
-		};
-	} catch (error) {
-		if (!isPosterError(error)) throw error;
-		return null;
-	}
+	const decision = DATA.decode(data);
+	if (decision === null) return null;
+	const { undo, sectors } = decision;
+	return { miner: actorId(Number(match[1])), version: Number(match[2]), undo, sectors, lastClose: expires };
 }

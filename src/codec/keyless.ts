@@ -1,19 +1,12 @@
 /** The extension `keyless/` (docs/protocol.md): the miners that a submitter cannot sign for. */
-import type { Extension } from '../domain/envelope.ts';
-import { isPosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
-import { decodeCbor } from './cbor.ts';
+import { type Extension, extensionData } from './extension.ts';
+import * as wire from './wire.ts';
 
 export const KEYLESS = 'keyless';
+const MINERS = extensionData(KEYLESS, wire.list(wire.integer(-wire.U53_MAX, wire.U53_MAX), limits.extensionBytes));
 
 /** Null for another type of extension, or for malformed data. */
 export function decodeKeyless({ key, data }: Extension): readonly number[] | null {
-	if (key !== `${KEYLESS}/`) return null;
-	try {
-		const miners = decodeCbor(data, limits.extensionBytes, key);
-		return Array.isArray(miners) && miners.every(Number.isSafeInteger) ? (miners as number[]) : null;
-	} catch (error) {
-		if (!isPosterError(error)) throw error;
-		return null;
-	}
+	return key === `${KEYLESS}/` ? MINERS.decode(data) : null;
 }

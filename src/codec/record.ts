@@ -1,126 +1,68 @@
-/** The REC body: a node's heartbeat record. */
-import { LEASE_PHASES, type Lease, RELEASE_REASONS } from '../domain/lease.ts';
+/** REC: a node's heartbeat record. The record with the highest (incarnation, sequence) replaces all others. */
 import { limits } from '../domain/limits.ts';
-import { estimateKey, type NodeRecord, type Objection, type ProofEstimate } from '../domain/record.ts';
-import { cborInteger, cborList, cborTuple } from './cbor.ts';
-import {
-	cborAscending,
-	cborBitfield,
-	cborBoolean,
-	cborChallengeKey,
-	cborHash,
-	cborName,
-	cborNodeId,
-	cborSectorNumber,
-	cborShortHash,
-	cborText,
-	cborWorkId,
-	hexBytes,
-	U32_MAX,
-} from './mesh-cbor.ts';
-import { encodeMeshBitfield } from './rle-plus.ts';
+import { LEASE, RELEASE_REASONS } from './lease.ts';
+import * as wire from './wire.ts';
 
-const PERMILLE_MAX = 1000;
-/** A deadline has at most 3,000 partitions. */
-const HAVE_BOUNDS = { maxBytes: limits.recordHaveBytes, maxRuns: 3000, maxSize: 3000 };
+/** Nearest-rank percentiles of the proof time on one device model of a node. */
+export type ProofEstimate = wire.Value<typeof ESTIMATE>;
+const ESTIMATE = wire.tuple({
+	proofType: wire.u32,
+	/** The driver's device name, or `cpu`. Empty if the estimate covers all devices. */
+	device: wire.text(limits.deviceChars),
+	p50Ms: wire.u32,
+	p95Ms: wire.u32,
+	p99Ms: wire.u32,
+});
 
-export function recordTuple(record: NodeRecord): readonly unknown[] {
-	return [
-		record.rosterVersion,
-		hexBytes(record.rosterHash),
-		record.slots,
-		record.idle,
-		record.health,
-		record.chain,
-		record.synced,
-		record.keys === null ? null : hexBytes(record.keys),
-		record.estimates.map(({ proofType, device, p50Ms, p95Ms, p99Ms }) => [proofType, device, p50Ms, p95Ms, p99Ms]),
-		record.leases.map(leaseTuple),
-		record.ended.map(({ work, reason }) => [hexBytes(work), RELEASE_REASONS.indexOf(reason)]),
-		record.have.map(({ key, partitions }) => [hexBytes(key), encodeMeshBitfield(partitions)]),
-		record.submissions.map(hexBytes),
-		record.objections.map(({ work, sector, holder }) => [hexBytes(work), sector, holder]),
-		record.suspects,
-	];
+export function estimateKey({ proofType, device }: Pick<ProofEstimate, 'proofType' | 'device'>): string {
+	return `${String(proofType).padStart(10, '0')}/${device}`;
 }
 
-export function readRecord(value: unknown): NodeRecord {
-	const [version, hash, slots, idle, health, chain, synced, keys, ...lists] = cborTuple(value, 15, 'record');
-	const [estimates, leases, ended, have, submissions, objections, suspects] = lists;
-	return {
-		rosterVersion: cborInteger(version, 0, U32_MAX, 'roster version'),
-		rosterHash: cborHash(hash, 'roster hash'),
-		slots: cborInteger(slots, 0, limits.slots, 'slots'),
-		idle: cborInteger(idle, 0, limits.slots, 'idle slots'),
-		health: cborInteger(health, 0, limits.healthMost, 'health'),
-		chain: cborBoolean(chain, 'chain'),
-		synced: cborBoolean(synced, 'synced'),
-		keys: keys === null ? null : cborHash(keys, 'keys'),
-		estimates: cborAscending(estimates, limits.recordEstimates, 'estimates', readEstimate, estimateKey),
-		leases: cborAscending(leases, limits.recordLeases, 'leases', readLease, (lease) => lease.work),
-		ended: cborAscending(ended, limits.recordEnded, 'ended leases', readEnded, ({ work }) => work),
-		have: cborAscending(have, limits.recordHave, 'have', readHave, ({ key }) => key),
-		submissions: cborList(submissions, limits.recordSubmissions, 'submissions').map((v) =>
-			cborShortHash(v, 'submission'),
-		),
-		objections: cborList(objections, limits.recordObjections, 'objections').map(readObjection),
-		suspects: cborAscending(
-			suspects,
-			limits.recordSuspects,
-			'suspects',
-			(v) => cborNodeId(v, 'suspect'),
-			(id) => id,
-		),
-	};
-}
+/** States that a skipped sector is readable. The enclosing record's signature covers it. */
+export type Objection = wire.Value<typeof OBJECTION>;
+const OBJECTION = wire.tuple({
+	work: wire.work,
+	sector: wire.sector,
+	/** The node that can serve the sector: the objecting node, or the holder that served it to a submitter. */
+	holder: wire.node,
+});
 
-function leaseTuple(lease: Lease): readonly unknown[] {
-	const { work, term, backup, phase, permille, workSeconds, replaces } = lease;
-	return [hexBytes(work), term, backup, LEASE_PHASES.indexOf(phase), permille, workSeconds, replaces];
-}
+const ENDED_LEASE = wire.tuple({ work: wire.work, reason: wire.oneOf(RELEASE_REASONS) });
 
-function readLease(value: unknown): Lease {
-	const [work, term, backup, phase, permille, workSeconds, replaces] = cborTuple(value, 7, 'lease');
-	return {
-		work: cborWorkId(work, 'work id'),
-		term: cborInteger(term, 1, U32_MAX, 'term'),
-		backup: cborBoolean(backup, 'backup'),
-		phase: cborName(phase, LEASE_PHASES, 'phase'),
-		permille: cborInteger(permille, 0, PERMILLE_MAX, 'permille'),
-		workSeconds: cborInteger(workSeconds, 0, U32_MAX, 'work seconds'),
-		replaces: replaces === null ? null : cborNodeId(replaces, 'replaced holder'),
-	};
-}
+const HAVE = wire.tuple({
+	key: wire.challengeKey,
+	/** A deadline has at most 3,000 partitions. */
+	partitions: wire.bitfield({ maxBytes: limits.recordHaveBytes, maxRuns: 3000, maxSize: 3000 }),
+});
 
-function readEstimate(value: unknown): ProofEstimate {
-	const [proofType, device, p50Ms, p95Ms, p99Ms] = cborTuple(value, 5, 'estimate');
-	return {
-		proofType: cborInteger(proofType, 0, U32_MAX, 'proof type'),
-		device: cborText(device, limits.deviceChars, 'device'),
-		p50Ms: cborInteger(p50Ms, 0, U32_MAX, 'p50'),
-		p95Ms: cborInteger(p95Ms, 0, U32_MAX, 'p95'),
-		p99Ms: cborInteger(p99Ms, 0, U32_MAX, 'p99'),
-	};
-}
-
-function readEnded(value: unknown): NodeRecord['ended'][number] {
-	const [work, reason] = cborTuple(value, 2, 'ended lease');
-	return { work: cborWorkId(work, 'work id'), reason: cborName(reason, RELEASE_REASONS, 'reason') };
-}
-
-function readHave(value: unknown): NodeRecord['have'][number] {
-	const [key, partitions] = cborTuple(value, 2, 'have');
-	return {
-		key: cborChallengeKey(key),
-		partitions: cborBitfield(partitions, HAVE_BOUNDS, 'partitions'),
-	};
-}
-
-function readObjection(value: unknown): Objection {
-	const [work, sector, holder] = cborTuple(value, 3, 'objection');
-	return {
-		work: cborWorkId(work, 'work id'),
-		sector: cborSectorNumber(sector),
-		holder: cborNodeId(holder, 'holder'),
-	};
-}
+export type NodeRecord = wire.Value<typeof RECORD>;
+export const RECORD = wire.tuple({
+	rosterVersion: wire.u32,
+	rosterHash: wire.hash,
+	/** `slots` counts the proving slots in service. `idle` counts the free ones. */
+	slots: wire.integer(0, limits.slots),
+	idle: wire.integer(0, limits.slots),
+	/** Local health from 0 (good) to 8 (bad), based on how late this node's ticks and probes run. */
+	health: wire.integer(0, limits.healthMost),
+	/** True if the envelope's epoch comes from a full node that answered within the last 95 s. */
+	chain: wire.boolean,
+	/** False until the first sync after start is complete. */
+	synced: wire.boolean,
+	/** SHA-256 over the sorted digests of the verifying keys in use; null on a node that verifies nothing. */
+	keys: wire.nullable(wire.hash),
+	estimates: wire.set(ESTIMATE, limits.recordEstimates, estimateKey),
+	/** Ascending by work id. Omitting a lease from a newer record releases it. */
+	leases: wire.set(LEASE, limits.recordLeases, ({ work }) => work),
+	/** Recently released leases, ascending by work id. The reason is displayed and affects the next claim's ranking. */
+	ended: wire.set(ENDED_LEASE, limits.recordEnded, ({ work }) => work),
+	/** Partitions for which this node has persisted a verified result of every open job that it knows. */
+	have: wire.set(HAVE, limits.recordHave, ({ key }) => key),
+	/**
+	 * Persisted submissions that are still replicated, newest first. Each is the first 8 bytes of the signed message's
+	 * SHA-256.
+	 */
+	submissions: wire.list(wire.shortHash, limits.recordSubmissions),
+	objections: wire.list(OBJECTION, limits.recordObjections),
+	/** Peers whose connection to this node was reset within the last seconds. */
+	suspects: wire.set(wire.node, limits.recordSuspects),
+});

@@ -1,18 +1,33 @@
 /** A signed DeclareFaultsRecovered as an extension statement. Release 0.1 accepts only proofs in a SUB. */
-import type { Extension } from '../domain/envelope.ts';
-import { isPosterError } from '../domain/errors.ts';
-import { type ActorId, actorId, deadlineIndex, epoch, workIdOf } from '../domain/ids.ts';
+import { type ActorId, deadlineIndex, epoch, workIdOf } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import type { RecoveryItem } from '../domain/recovery.ts';
-import type { Submission } from '../domain/submission.ts';
 import { minerAddress } from './address.ts';
-import { cborBytes, cborInteger, cborTuple, decodeCbor, encodeCbor } from './cbor.ts';
-import { cborEpoch } from './mesh-cbor.ts';
+import { type Extension, extensionData } from './extension.ts';
 import { decodeSignedMessage } from './message.ts';
-import { submissionOf } from './submission.ts';
+import { type Submission, submissionOf } from './submission.ts';
+import * as wire from './wire.ts';
 import { textHash } from './work-id.ts';
 
 const PREFIX = 'recovery/';
+
+const SENT = wire.tuple({
+	miner: wire.miner,
+	deadline: wire.u53,
+	/** The fault cutoff. */
+	close: wire.epoch,
+	/** The signed message. */
+	bytes: wire.bytes(1, limits.submissionBytes),
+});
+const RECOVERY = wire.convert(
+	SENT,
+	({ miner, deadline, close, bytes }) => {
+		const item = recoveryItem(miner, deadline, close);
+		return { item, submission: submissionOf(item.id, decodeSignedMessage(bytes)) };
+	},
+	({ item, submission }) => ({ ...item, bytes: submission.bytes }),
+);
+const DATA = extensionData('recovery', RECOVERY);
 
 export function recoveryItem(miner: ActorId, deadline: number, cutoff: number): RecoveryItem {
 	const id = workIdOf(textHash(`poster-node/recovery/1/${miner}/${deadline}/${cutoff}`));
@@ -20,31 +35,22 @@ export function recoveryItem(miner: ActorId, deadline: number, cutoff: number): 
 }
 
 /** One key per miner is enough, because a sender has at most one recovery pending. */
-export function recoveryExtension({ miner, deadline, close }: RecoveryItem, { bytes }: Submission): Extension {
-	const expires = epoch(close + limits.announcementGraceEpochs);
-	return { key: `${PREFIX}${miner}`, expires, data: encodeCbor([miner, deadline, close, bytes]) };
+export function recoveryExtension(item: RecoveryItem, submission: Submission): Extension {
+	const expires = epoch(item.close + limits.announcementGraceEpochs);
+	return { key: `${PREFIX}${item.miner}`, expires, data: DATA.encode({ item, submission }) };
 }
 
 /** Returns null unless the statement holds a recovery declaration for the miner and deadline that it names. */
-export function readRecovery({ key, data }: Extension): { item: RecoveryItem; submission: Submission } | null {
-	if (!key.startsWith(PREFIX)) return null;
-	try {
-		const [miner, deadline, cutoff, bytes] = cborTuple(decodeCbor(data, limits.extensionBytes, key), 4, key);
-		const item = recoveryItem(
-			actorId(cborInteger(miner, 0, Number.MAX_SAFE_INTEGER, 'miner')),
-			cborInteger(deadline, 0, Number.MAX_SAFE_INTEGER, 'deadline'),
-			cborEpoch(cutoff, 'fault cutoff'),
-		);
-		const signed = decodeSignedMessage(cborBytes(bytes, 1, limits.submissionBytes, 'signed message'));
-		const submission = submissionOf(item.id, signed);
-		const matches =
-			signed.message.to === minerAddress(item.miner) &&
-			signed.message.value === 0n &&
-			submission.call.kind === 'declare-recovered' &&
-			submission.call.declarations.every((declaration) => declaration.deadline === item.deadline);
-		return matches ? { item, submission } : null;
-	} catch (error) {
-		if (isPosterError(error)) return null;
-		throw error;
-	}
+export function readRecovery({ key, data }: Extension): wire.Value<typeof RECOVERY> | null {
+	const recovery = key.startsWith(PREFIX) ? DATA.decode(data) : null;
+	return recovery !== null && declares(recovery.submission, recovery.item) ? recovery : null;
+}
+
+function declares({ signed, call }: Submission, { miner, deadline }: RecoveryItem): boolean {
+	return (
+		signed.message.to === minerAddress(miner) &&
+		signed.message.value === 0n &&
+		call.kind === 'declare-recovered' &&
+		call.declarations.every((declaration) => declaration.deadline === deadline)
+	);
 }

@@ -1,27 +1,36 @@
 /** The SUB body is a work id and a signed chain message. The other fields are derived from the message. */
-import type { Extension } from '../domain/envelope.ts';
-import { isPosterError } from '../domain/errors.ts';
-import { type Epoch, epoch, type WorkId } from '../domain/ids.ts';
+import { type CidText, type Epoch, epoch, type WorkId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
-import type { SignedMessage } from '../domain/message.ts';
-import type { Submission } from '../domain/submission.ts';
-import { cborBytes, cborTuple, decodeCbor, encodeCbor, equalBytes } from './cbor.ts';
-import { cborWorkId, hexBytes } from './mesh-cbor.ts';
+import type { MinerCall, SignedMessage } from '../domain/message.ts';
+import { equalBytes } from './cbor.ts';
+import { type Extension, extensionData } from './extension.ts';
 import { decodeSignedMessage, encodeSignedMessage, signedMessageCid } from './message.ts';
 import { decodeMinerCall, encodeMinerCall } from './miner-params.ts';
 import { encodeMeshBitfield } from './rle-plus.ts';
+import * as wire from './wire.ts';
 
 const PREFIX = 'submission/';
 
-export function submissionTuple({ work, bytes }: Submission): readonly unknown[] {
-	return [hexBytes(work), bytes];
+const SENT = wire.tuple({
+	work: wire.work,
+	/** The canonical signed message. */
+	bytes: wire.bytes(1, limits.submissionBytes),
+});
+
+/** SUB: a signed chain message, shared before it is pushed so that any member can push it again. */
+export interface Submission extends wire.Value<typeof SENT> {
+	/** This field and the following ones are decoded from `bytes`. */
+	readonly cid: CidText;
+	readonly signed: SignedMessage;
+	readonly call: MinerCall;
 }
 
-export function readSubmission(value: unknown): Submission {
-	const [work, bytes] = cborTuple(value, 2, 'submission');
-	const signed = cborBytes(bytes, 1, limits.submissionBytes, 'signed message');
-	return submissionOf(cborWorkId(work, 'work id'), decodeSignedMessage(signed));
-}
+export const SUBMISSION = wire.convert(
+	SENT,
+	({ work, bytes }) => submissionOf(work, decodeSignedMessage(bytes)),
+	(submission) => submission,
+);
+const DATA = extensionData('submission', SUBMISSION);
 
 /** Throws `bad-params` unless the message is a call that poster-node sends. */
 export function submissionOf(work: WorkId, signed: SignedMessage): Submission {
@@ -48,16 +57,10 @@ export function submissionExtension(submission: Submission, close: Epoch): Exten
 	if (call.kind !== 'submit-post' || encodeMeshBitfield(call.params.skipped).at(-1) !== 0) return null;
 	if (isMisencoded(submission)) return null;
 	const expires = epoch(close + limits.announcementGraceEpochs);
-	return { key: `${PREFIX}${work}`, expires, data: encodeCbor(submissionTuple(submission)) };
+	return { key: `${PREFIX}${work}`, expires, data: DATA.encode(submission) };
 }
 
 /** Returns null for malformed data and for other extension types. */
 export function readSubmissionExtension({ key, data }: Extension): Submission | null {
-	if (!key.startsWith(PREFIX)) return null;
-	try {
-		return readSubmission(decodeCbor(data, limits.extensionBytes, key));
-	} catch (error) {
-		if (isPosterError(error)) return null;
-		throw error;
-	}
+	return key.startsWith(PREFIX) ? DATA.decode(data) : null;
 }

@@ -9,20 +9,11 @@
  * - Kind 2 is a failure: one byte that indexes `SECTOR_FAILURES`.
  */
 import { PosterError } from '../domain/errors.ts';
-import { actorId, type SectorNumber, sectorNumber } from '../domain/ids.ts';
+import { type SectorNumber, sectorNumber } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import { proofShape } from '../domain/proof.ts';
-import { SECTOR_FAILURES, type SectorFailure, type VanillaRequest } from '../domain/vanilla.ts';
-import { badCbor, cborInteger, cborTuple, decodeCbor, encodeCbor } from './cbor.ts';
-import {
-	cborAscending,
-	cborHash,
-	cborRandomness,
-	cborSectorNumber,
-	cborWindowProofType,
-	hexBytes,
-	U53_MAX,
-} from './mesh-cbor.ts';
+import { SECTOR_FAILURES, type SectorFailure, VANILLA_REQUEST, type VanillaRequest } from './vanilla.ts';
+import { message, U53_MAX } from './wire.ts';
 
 export const VANILLA_PROTOCOL = '/poster/vanilla/1';
 
@@ -35,33 +26,12 @@ const END = 0;
 const PROOF = 1;
 const FAILURE = 2;
 
-/** Tuple [proof type, miner, randomness, [[number, comm_r], …]]. */
-export function encodeVanillaRequest(request: VanillaRequest): Uint8Array {
-	const sectors = request.sectors.map(({ number, commR }) => [number, hexBytes(commR)]);
-	return encodeCbor([request.proofType, request.miner, hexBytes(request.randomness), sectors]);
-}
-
-/** Throws `bad-cbor`. */
-export function decodeVanillaRequest(bytes: Uint8Array): VanillaRequest {
-	const value = decodeCbor(bytes, limits.vanillaRequestBytes, 'vanilla request');
-	const [type, miner, randomness, list] = cborTuple(value, 4, 'vanilla request');
-	const sectors = cborAscending(list, limits.manifestSectors, 'sectors', readSector, ({ number }) => number);
-	if (sectors.length === 0) throw badCbor('vanilla request without sectors');
-	return {
-		proofType: cborWindowProofType(type),
-		miner: actorId(cborInteger(miner, 0, U53_MAX, 'miner')),
-		randomness: cborRandomness(randomness),
-		sectors,
-	};
-}
-
-function readSector(value: unknown): VanillaRequest['sectors'][number] {
-	const [number, commR] = cborTuple(value, 2, 'sector');
-	return {
-		number: cborSectorNumber(number),
-		commR: cborHash(commR, 'comm_r'),
-	};
-}
+/** Both throw `bad-cbor`. */
+export const { encode: encodeVanillaRequest, decode: decodeVanillaRequest } = message(
+	'vanilla request',
+	limits.vanillaRequestBytes,
+	VANILLA_REQUEST,
+);
 
 /** The maximum size of the response. */
 export function vanillaAnswerBytes(request: VanillaRequest): number {

@@ -3,7 +3,7 @@
  * and by when. Announcers that agree compute the same id, and any wrong field changes it.
  */
 import type { Bitfield } from '../domain/bitfield.ts';
-import { type Hex32, hex32, type WorkId, workIdOf } from '../domain/ids.ts';
+import { type DeadlineIndex, type Hex32, hex32, type WorkId, workIdOf } from '../domain/ids.ts';
 import {
 	type Challenge,
 	type ChallengeKey,
@@ -14,12 +14,26 @@ import {
 } from '../domain/work.ts';
 import { encodeCbor } from './cbor.ts';
 import { toHex } from './hex.ts';
-import { CHALLENGE_KEY_BYTES, hexBytes, SHORT_HASH_BYTES } from './mesh-cbor.ts';
 import { encodeMeshBitfield } from './rle-plus.ts';
 import { sha256, sha256Text } from './sha256.ts';
+import * as wire from './wire.ts';
 
 const CHALLENGE_DOMAIN = 'poster-node/challenge/1';
 const WORK_DOMAIN = 'poster-node/work/1';
+
+/** Ids cover every kind of challenge. Announcements accept only some of them. */
+export const CHALLENGE: wire.Format<Challenge> = wire.tuple({
+	kind: wire.oneOf(WORK_KINDS),
+	nonce: wire.u53,
+	miner: wire.miner,
+	periodStart: wire.epoch,
+	deadline: wire.integer<DeadlineIndex>(0, wire.U32_MAX),
+	challenge: wire.epoch,
+	open: wire.epoch,
+	close: wire.epoch,
+	randomness: wire.randomness,
+	proofType: wire.windowProofType,
+});
 
 export function sha256Hex(bytes: Uint8Array): Hex32 {
 	return hex32(toHex(sha256(bytes)));
@@ -31,7 +45,7 @@ export function textHash(text: string): Hex32 {
 
 /** First 8 bytes of SHA-256 as 16 hex digits. */
 export function shortHash(bytes: Uint8Array): string {
-	return toHex(sha256(bytes).subarray(0, SHORT_HASH_BYTES));
+	return toHex(sha256(bytes).subarray(0, wire.SHORT_HASH_BYTES));
 }
 
 /**
@@ -42,29 +56,14 @@ export function resultHash(proof: Uint8Array, skipped: Bitfield): Hex32 {
 	return sha256Hex(encodeCbor([proof, encodeMeshBitfield(skipped)]));
 }
 
-export function challengeTuple(challenge: Challenge): readonly unknown[] {
-	return [
-		WORK_KINDS.indexOf(challenge.kind),
-		challenge.nonce,
-		challenge.miner,
-		challenge.periodStart,
-		challenge.deadline,
-		challenge.challenge,
-		challenge.open,
-		challenge.close,
-		hexBytes(challenge.randomness),
-		challenge.proofType,
-	];
-}
-
 /** Cached, because up to 3,000 partitions share one challenge. */
 const keysOf = new WeakMap<Challenge, { readonly network: string; readonly key: ChallengeKey }>();
 
 export function challengeKey(network: string, challenge: Challenge): ChallengeKey {
 	const known = keysOf.get(challenge);
 	if (known?.network === network) return known.key;
-	const hash = sha256Hex(encodeCbor([CHALLENGE_DOMAIN, network, challengeTuple(challenge)]));
-	const key = challengeKeyOf(hash.slice(0, 2 * CHALLENGE_KEY_BYTES));
+	const hash = sha256Hex(encodeCbor([CHALLENGE_DOMAIN, network, CHALLENGE.write(challenge)]));
+	const key = challengeKeyOf(hash.slice(0, 2 * wire.CHALLENGE_KEY_BYTES));
 	keysOf.set(challenge, { network, key });
 	return key;
 }
@@ -74,10 +73,10 @@ export function workId(network: string, challenge: Challenge, due: DuePartition)
 	const identity = [
 		WORK_DOMAIN,
 		network,
-		challengeTuple(challenge),
+		CHALLENGE.write(challenge),
 		due.partition,
 		due.sectorCount,
-		hexBytes(due.sectorRoot),
+		wire.hash.write(due.sectorRoot),
 	];
 	return workIdOf(sha256Hex(encodeCbor(identity)));
 }

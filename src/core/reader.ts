@@ -3,13 +3,13 @@
  * time. Nothing else outside the core looks into its state, apart from the recorder.
  */
 
+import type { Extension } from '../codec/extension.ts';
+import type { NodeRecord } from '../codec/record.ts';
 import type { Facts } from '../domain/alarms.ts';
 import { Bitfield } from '../domain/bitfield.ts';
-import type { Extension } from '../domain/envelope.ts';
 import type { ActorId, CidText, Epoch, NodeId, WorkId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import type { PoStProofType } from '../domain/proof.ts';
-import type { NodeRecord } from '../domain/record.ts';
 import type { RecoveryItem } from '../domain/recovery.ts';
 import { isGranted, type Role, type RosterPeer } from '../domain/roster.ts';
 import type { WorkItem } from '../domain/work.ts';

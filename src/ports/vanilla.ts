@@ -1,6 +1,6 @@
+import type { SectorFailure, VanillaRequest } from '../codec/vanilla.ts';
 import type { Bitfield } from '../domain/bitfield.ts';
 import type { ActorId, SectorNumber } from '../domain/ids.ts';
-import type { SectorFailure, VanillaRequest } from '../domain/vanilla.ts';
 
 export interface ReadFailure {
 	readonly failure: SectorFailure;

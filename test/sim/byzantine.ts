@@ -3,19 +3,19 @@
  * could. Wallet misuse is out of scope, because submitters are trusted with the sender's key.
  */
 import { minerAddress } from '../../src/codec/address.ts';
+import type { Envelope, EnvelopeBody } from '../../src/codec/envelope.ts';
+import type { Lease } from '../../src/codec/lease.ts';
 import { encodeMinerCall } from '../../src/codec/miner-params.ts';
+import type { NodeRecord } from '../../src/codec/record.ts';
 import { submissionOf } from '../../src/codec/submission.ts';
 import type { EffectOf } from '../../src/core/api.ts';
 import { bestResult } from '../../src/core/proofs/index.ts';
 import { buildDigest } from '../../src/core/sync/digest.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import type { Envelope, EnvelopeBody } from '../../src/domain/envelope.ts';
 import { attoFil, epoch, type Hex32, hex32 } from '../../src/domain/ids.ts';
-import type { Lease } from '../../src/domain/lease.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { Gas, Message } from '../../src/domain/message.ts';
 import { PROOF_BYTES } from '../../src/domain/proof.ts';
-import type { NodeRecord } from '../../src/domain/record.ts';
 import type { DuePartition, WorkItem } from '../../src/domain/work.ts';
 import { sync } from './effects.ts';
 import type { Lie } from './faults.ts';

@@ -1,11 +1,11 @@
 /** Individual false statements for stories, validly signed by their author. */
 
+import type { EnvelopeBody } from '../../src/codec/envelope.ts';
+import type { NodeRecord } from '../../src/codec/record.ts';
 import { submissionOf } from '../../src/codec/submission.ts';
 import { sha256Hex } from '../../src/codec/work-id.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import type { EnvelopeBody } from '../../src/domain/envelope.ts';
 import { attoFil, type Hex32 } from '../../src/domain/ids.ts';
-import type { NodeRecord } from '../../src/domain/record.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
 import { announced, begunLease, forgedEnvelope, forgedResult, forgedSubmission, nextMessage } from './byzantine.ts';
 import { makeProof, messageSignature } from './proofs.ts';

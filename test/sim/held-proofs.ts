@@ -1,10 +1,10 @@
 /** Checks the rules about proofs that skip unreadable sectors: S9, S10 and L6. */
 
+import type { Envelope } from '../../src/codec/envelope.ts';
 import { decodeGiveUp } from '../../src/codec/give-up.ts';
 import type { Effect } from '../../src/core/api.ts';
 import { epochNow, inspect } from '../../src/core/runtime/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import type { Envelope } from '../../src/domain/envelope.ts';
 import type { WorkId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { WorkItem } from '../../src/domain/work.ts';

@@ -1,16 +1,16 @@
 /** Checks the safety invariants S1 to S5 and M1 to M3 on every change and at the end. S6 and S7 have their own tests. */
 
+import type { Envelope } from '../../src/codec/envelope.ts';
+import type { Result } from '../../src/codec/result.ts';
 import { resultHash } from '../../src/codec/work-id.ts';
 import type { Effect } from '../../src/core/api.ts';
 import { isPresent } from '../../src/core/membership/index.ts';
 import { bestResult } from '../../src/core/proofs/index.ts';
 import { compareResults } from '../../src/core/proofs/results.ts';
 import { epochNow, readStatement } from '../../src/core/runtime/index.ts';
-import type { Envelope } from '../../src/domain/envelope.ts';
 import type { Hex32, WorkId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { sendsNothing } from '../../src/domain/mode.ts';
-import type { Result } from '../../src/domain/result.ts';
 import type { Write } from '../../src/domain/write.ts';
 import type { SimNode } from './node.ts';
 import { isGoodProof } from './proofs.ts';

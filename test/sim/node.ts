@@ -4,13 +4,13 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
+import type { Envelope } from '../../src/codec/envelope.ts';
 import type { CoreConfig, Effect, Event, View } from '../../src/core/api.ts';
 import { createState, isIdle, type State, step, view } from '../../src/core/poster.ts';
 import { CoreReader } from '../../src/core/reader.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../src/core/recording/snapshot.ts';
 import { buildDigest } from '../../src/core/sync/digest.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import type { Envelope } from '../../src/domain/envelope.ts';
 import { epoch, type Hex32, type NodeId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { Write } from '../../src/domain/write.ts';

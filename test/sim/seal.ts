@@ -1,8 +1,7 @@
 /** Encodes each envelope once and freezes it, because all receivers share it. */
 import { isDeepStrictEqual } from 'node:util';
-import { decodeEnvelope, sealEnvelope } from '../../src/codec/envelope.ts';
+import { decodeEnvelope, type Envelope, sealEnvelope } from '../../src/codec/envelope.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import type { Envelope } from '../../src/domain/envelope.ts';
 import type { SimNode } from './node.ts';
 import { envelopeSignature } from './proofs.ts';
 

@@ -1,6 +1,6 @@
 /** The observers of a run: invariants, progress checks, metrics and the trace. */
+import type { Envelope } from '../../src/codec/envelope.ts';
 import type { Effect, Event } from '../../src/core/api.ts';
-import type { Envelope } from '../../src/domain/envelope.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
 import type { Write } from '../../src/domain/write.ts';
 import { Doubles } from './doubles.ts';

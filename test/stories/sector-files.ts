@@ -1,6 +1,6 @@
 /** The story commands that change the files of sectors. */
+import { ARRIVING } from '../../src/codec/vanilla.ts';
 import type { Bitfield } from '../../src/domain/bitfield.ts';
-import { ARRIVING } from '../../src/domain/vanilla.ts';
 import type { World } from '../sim/world.ts';
 
 type Change = 'lose' | 'copying' | 'corrupt' | 'unlist' | 'restore' | 'new';

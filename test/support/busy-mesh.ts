@@ -3,11 +3,10 @@
  * get no response.
  */
 import { secpAddress } from '../../src/codec/address.ts';
-import { sealEnvelope } from '../../src/codec/envelope.ts';
+import { type Envelope, type EnvelopeBody, sealEnvelope } from '../../src/codec/envelope.ts';
 import { resultHash, sha256Hex, workItem } from '../../src/codec/work-id.ts';
 import type { CoreConfig, Event } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import type { Envelope, EnvelopeBody } from '../../src/domain/envelope.ts';
 import { epoch, hex32, type NodeId, nodeId, partitionIndex } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { PROOF_BYTES } from '../../src/domain/proof.ts';

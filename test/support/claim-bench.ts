@@ -1,12 +1,12 @@
 /** A synced prover with peers and due partitions, for testing the claim rules. */
+import type { Lease } from '../../src/codec/lease.ts';
+import type { NodeRecord } from '../../src/codec/record.ts';
 import { workItem } from '../../src/codec/work-id.ts';
 import type { CoreConfig, Decision, Effect, SlotFilter } from '../../src/core/api.ts';
 import { ranking } from '../../src/core/membership/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { type ActorId, hex32, partitionIndex, type WorkId } from '../../src/domain/ids.ts';
-import type { Lease } from '../../src/domain/lease.ts';
 import { limits } from '../../src/domain/limits.ts';
-import type { NodeRecord } from '../../src/domain/record.ts';
 import type { Role } from '../../src/domain/roster.ts';
 import type { Challenge, WorkItem } from '../../src/domain/work.ts';
 import { CoreBench, DUE_CHALLENGE, idleRecord } from './core.ts';

@@ -1,11 +1,11 @@
 /** Drives a single core with events and with statements from named members. */
 import { secpAddress } from '../../src/codec/address.ts';
-import { sealEnvelope } from '../../src/codec/envelope.ts';
+import { encodeCbor } from '../../src/codec/cbor.ts';
+import { type Envelope, type EnvelopeBody, encodePayload } from '../../src/codec/envelope.ts';
+import type { NodeRecord } from '../../src/codec/record.ts';
 import type { CoreConfig, Effect, Event } from '../../src/core/api.ts';
 import { createState, type State, step } from '../../src/core/poster.ts';
-import type { Envelope, EnvelopeBody } from '../../src/domain/envelope.ts';
 import { type ActorId, actorId, deadlineIndex, epoch, hex32, type NodeId, nodeId } from '../../src/domain/ids.ts';
-import type { NodeRecord } from '../../src/domain/record.ts';
 import type { Role, Roster } from '../../src/domain/roster.ts';
 import type { Challenge } from '../../src/domain/work.ts';
 import type { Write } from '../../src/domain/write.ts';
@@ -154,7 +154,8 @@ export class CoreBench {
 
 /** Encodes an envelope with a dummy signature. */
 export function seal(envelope: Envelope): Uint8Array {
-	return sealEnvelope(envelope, () => new Uint8Array(64));
+	// `sealEnvelope` would refuse the loose fixtures of the core's tests, such as unmasked randomness.
+	return encodeCbor([encodePayload(envelope), new Uint8Array(64)]);
 }
 
 export function published(effects: readonly Effect[], kind: Envelope['kind']): readonly Envelope[] {

@@ -1,4 +1,5 @@
 /** Runs one prover through deadlines second by second, with slow or absent holders and hung proofs. */
+import type { Objection } from '../../src/codec/record.ts';
 import { workItem } from '../../src/codec/work-id.ts';
 import type { Effect, Event } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
@@ -14,7 +15,6 @@ import {
 	type WorkId,
 } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
-import type { Objection } from '../../src/domain/record.ts';
 import type { Challenge, DuePartition, WorkItem } from '../../src/domain/work.ts';
 import { CoreBench, DUE_CHALLENGE, idleRecord, MINER } from './core.ts';
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { minerAddress } from '../../src/codec/address.ts';
 import { encodeMinerCall } from '../../src/codec/miner-params.ts';
-import { submissionOf } from '../../src/codec/submission.ts';
+import { type Submission, submissionOf } from '../../src/codec/submission.ts';
 import { resultHash, shortHash, workItem } from '../../src/codec/work-id.ts';
 import type { Effect, EffectOf, EventOf, PoolMessage } from '../../src/core/api.ts';
 import type { Partition } from '../../src/core/deadlines/index.ts';
@@ -10,7 +10,6 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import { attoFil, epoch, hex32, partitionIndex } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { Message, PostParams } from '../../src/domain/message.ts';
-import type { Submission } from '../../src/domain/submission.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER } from './core.ts';
 
 export const NOW = challenge.open + limits.submitDelayEpochs;

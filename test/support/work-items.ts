@@ -1,7 +1,6 @@
 /** Partition and manifest fixtures. */
-import { encodeManifest, manifestRoot } from '../../src/codec/manifest.ts';
+import { type CommittedSector, encodeManifest, type Manifest, manifestRoot } from '../../src/codec/manifest.ts';
 import { type Hex32, partitionIndex, sectorNumber, workIdOf } from '../../src/domain/ids.ts';
-import type { CommittedSector, Manifest } from '../../src/domain/manifest.ts';
 import { challengeKeyOf, type WorkItem } from '../../src/domain/work.ts';
 import { DUE_CHALLENGE, MINER } from './core.ts';
 import { fakeCommR } from './fakes/fake-proofs.ts';

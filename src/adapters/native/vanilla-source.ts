@@ -1,9 +1,9 @@
 /** Implements `VanillaSource` with `poster-native vanilla`, which indexes and reads the local sectors. */
+import { SECTOR_FAILURES, type SectorFailure, type VanillaRequest } from '../../codec/vanilla.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { type ActorId, type SectorNumber, sectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { proofShape } from '../../domain/proof.ts';
-import { SECTOR_FAILURES, type SectorFailure, type VanillaRequest } from '../../domain/vanilla.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Holdings, VanillaResult, VanillaSource } from '../../ports/vanilla.ts';
 import { frameError, type NativeFrame, numberField, textField } from './frame.ts';

@@ -1,8 +1,8 @@
 /** Proves a Damocles request, which lists the sectors of several partitions without their boundaries. */
+import type { ManifestSector } from '../../codec/manifest.ts';
+import type { SectorChallenge } from '../../codec/vanilla.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ManifestSector } from '../../domain/manifest.ts';
 import { proofShape } from '../../domain/proof.ts';
-import type { SectorChallenge } from '../../domain/vanilla.ts';
 import type { ProofService, WindowProof } from '../../ports/proof-service.ts';
 import { invalidRequest } from '../input.ts';
 

@@ -4,12 +4,12 @@
  */
 import { setMaxListeners } from 'node:events';
 import { z } from 'zod';
+import type { ManifestSector } from '../../codec/manifest.ts';
+import type { SectorChallenge } from '../../codec/vanilla.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ManifestSector } from '../../domain/manifest.ts';
 import { proofShape } from '../../domain/proof.ts';
-import type { SectorChallenge } from '../../domain/vanilla.ts';
 import type { WindowProgress, WindowProof } from '../../ports/proof-service.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import type { VanillaResult } from '../../ports/vanilla.ts';

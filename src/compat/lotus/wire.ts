@@ -2,10 +2,10 @@
 import { hash } from 'node:crypto';
 import { z } from 'zod';
 import { commROfSealedCid, sealedCidOfCommR } from '../../codec/cid.ts';
+import type { ManifestSector } from '../../codec/manifest.ts';
+import type { SectorChallenge } from '../../codec/vanilla.ts';
 import type { SectorNumber } from '../../domain/ids.ts';
-import type { ManifestSector } from '../../domain/manifest.ts';
 import { type PoStProofType, proofShape } from '../../domain/proof.ts';
-import type { SectorChallenge } from '../../domain/vanilla.ts';
 import { sectorField } from '../input.ts';
 
 const SECTOR_SIZES = 5;

@@ -1,8 +1,8 @@
 /** Proxy storage: adds the sectors in a Lotus or Curio index to those of an inner source, which is read first. */
+import type { CommittedSector } from '../../codec/manifest.ts';
+import type { VanillaRequest } from '../../codec/vanilla.ts';
 import type { ActorId, SectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { CommittedSector } from '../../domain/manifest.ts';
-import type { VanillaRequest } from '../../domain/vanilla.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Holdings, StorageProblem, VanillaResult, VanillaSource } from '../../ports/vanilla.ts';
 import { errorText } from '../ports.ts';

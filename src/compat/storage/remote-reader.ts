@@ -2,13 +2,13 @@
 
 import { raceSignal } from 'race-signal';
 import { z } from 'zod';
+import type { ManifestSector } from '../../codec/manifest.ts';
+import type { SectorChallenge, SectorFailure } from '../../codec/vanilla.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ManifestSector } from '../../domain/manifest.ts';
 import { proofShape } from '../../domain/proof.ts';
 import { safeText } from '../../domain/safe-text.ts';
-import type { SectorChallenge, SectorFailure } from '../../domain/vanilla.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { CheckVerdict, StorageProblem, VanillaResult } from '../../ports/vanilla.ts';
 import { encodeSector } from '../lotus/wire.ts';

@@ -2,10 +2,10 @@
 
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
+import type { CommittedSector } from '../../codec/manifest.ts';
+import type { SectorChallenge } from '../../codec/vanilla.ts';
 import { type ActorId, hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { CommittedSector } from '../../domain/manifest.ts';
-import type { SectorChallenge } from '../../domain/vanilla.ts';
 import { type Handler, NOT_FOUND, type Reply } from '../http.ts';
 import { invalidRequest, minerField, parseRequest, readAll } from '../input.ts';
 import { permissionsOf, type VerifyToken } from '../lotus/auth.ts';

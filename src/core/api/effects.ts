@@ -1,11 +1,11 @@
 /** The actions that the core asks its runner to perform. */
 
+import type { Envelope, Statement } from '../../codec/envelope.ts';
+import type { Digest, Pull } from '../../codec/sync.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
-import type { Envelope, Statement } from '../../domain/envelope.ts';
 import type { ActorId, CidText, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
 import type { Gas, Message, MinerCall, SignedMessage } from '../../domain/message.ts';
 import type { RecoveryItem } from '../../domain/recovery.ts';
-import type { Digest, Pull } from '../../domain/sync.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { Alarm, Decision } from './decisions.ts';
 

@@ -1,17 +1,18 @@
 /** The events that the runner passes to the core. */
 
+import type { Envelope } from '../../codec/envelope.ts';
+import type { Extension } from '../../codec/extension.ts';
+import type { ProofEstimate } from '../../codec/record.ts';
+import type { Submission } from '../../codec/submission.ts';
+import type { Digest, Pull } from '../../codec/sync.ts';
 import type { Diagnosis } from '../../domain/alarms.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { MessageLookup } from '../../domain/chain.ts';
-import type { Envelope, Extension } from '../../domain/envelope.ts';
 import type { ActorId, AttoFil, CidText, Epoch, Hex32, NodeId, SectorNumber, WorkId } from '../../domain/ids.ts';
 import type { Gas, SectorDeclaration } from '../../domain/message.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import type { ProofEstimate } from '../../domain/record.ts';
 import type { RecoveryItem } from '../../domain/recovery.ts';
 import type { Roster } from '../../domain/roster.ts';
-import type { Submission } from '../../domain/submission.ts';
-import type { Digest, Pull } from '../../domain/sync.ts';
 import type { Challenge, ChallengeKey, DuePartition } from '../../domain/work.ts';
 import type { ChainView, PoolMessage } from './chain.ts';
 

@@ -1,5 +1,8 @@
 /** The types of the core's read-only reports. */
 
+import type { LeasePhase, ReleaseReason } from '../../codec/lease.ts';
+import type { ProofEstimate } from '../../codec/record.ts';
+import type { Result } from '../../codec/result.ts';
 import type {
 	ActorId,
 	CidText,
@@ -10,9 +13,6 @@ import type {
 	PartitionIndex,
 	WorkId,
 } from '../../domain/ids.ts';
-import type { LeasePhase, ReleaseReason } from '../../domain/lease.ts';
-import type { ProofEstimate } from '../../domain/record.ts';
-import type { Result } from '../../domain/result.ts';
 import type { Role } from '../../domain/roster.ts';
 import type { ChallengeKey, WorkItem, WorkKind } from '../../domain/work.ts';
 import type { Alarm } from './decisions.ts';

@@ -3,6 +3,7 @@
  * that still wait for it. Requests run on local time, so they work in a mesh that knows no epoch.
  */
 
+import type { Extension } from '../../codec/extension.ts';
 import {
 	decodeOpenRequests,
 	decodeTimeLeft,
@@ -10,7 +11,6 @@ import {
 	requestItem,
 	TIME_LEFT_KEY,
 } from '../../codec/requests.ts';
-import type { Extension } from '../../domain/envelope.ts';
 import { epoch, type NodeId, type WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { isAssigned } from '../../domain/roster.ts';

@@ -1,10 +1,10 @@
 /** Stores, publishes, expires and syncs extension statements. */
 
+import type { Extension } from '../../codec/extension.ts';
+import type { ExtensionsDigest, ExtensionsPull } from '../../codec/sync.ts';
 import { textHash } from '../../codec/work-id.ts';
-import type { Extension } from '../../domain/envelope.ts';
 import { epoch, type NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ExtensionsDigest, ExtensionsPull } from '../../domain/sync.ts';
 import { isNewer, publish } from '../membership/index.ts';
 import {
 	del,

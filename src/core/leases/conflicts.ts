@@ -3,8 +3,8 @@
  * agree on it.
  */
 
+import type { Lease } from '../../codec/lease.ts';
 import { type NodeId, nodeId, type WorkId } from '../../domain/ids.ts';
-import type { Lease } from '../../domain/lease.ts';
 import { isClosed, isOnlyWatched, isRejected, type Partition } from '../deadlines/index.ts';
 import { ranking } from '../membership/index.ts';
 import { isReached, logDecision } from '../runtime/index.ts';

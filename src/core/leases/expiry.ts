@@ -1,7 +1,7 @@
 /** Decides when a peer's lease has expired, and when a live lease counts as slow. */
 
+import { isReserveLease, type Lease } from '../../codec/lease.ts';
 import type { NodeId } from '../../domain/ids.ts';
-import { isReserveLease, type Lease } from '../../domain/lease.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { hasRole, isSilentFor, leaseTimeoutMs, type Peer } from '../membership/index.ts';

@@ -1,9 +1,9 @@
 /** Chooses the holder to ask for each sector. */
 
+import type { Objection } from '../../codec/record.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId, SectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Objection } from '../../domain/record.ts';
 import type { EventOf, GatherShare } from '../api.ts';
 import { manifestOf, type Partition } from '../deadlines/index.ts';
 import { isReachable, membersWith, selfHasRole } from '../membership/index.ts';

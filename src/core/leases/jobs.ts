@@ -1,8 +1,8 @@
 /** Starts, stops and releases this node's jobs. */
 
+import type { ReleaseReason } from '../../codec/lease.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { WorkId } from '../../domain/ids.ts';
-import type { ReleaseReason } from '../../domain/lease.ts';
 import { limits } from '../../domain/limits.ts';
 import { type Partition, timeLeftMs } from '../deadlines/index.ts';
 import { wasPaused } from '../membership/index.ts';

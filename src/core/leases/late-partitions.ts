@@ -3,8 +3,8 @@
  * slot that would finish it first, in order of the close.
  */
 
+import { isReserveLease } from '../../codec/lease.ts';
 import type { NodeId, WorkId } from '../../domain/ids.ts';
-import { isReserveLease } from '../../domain/lease.ts';
 import { type Partition, timeLeftMs, urgency } from '../deadlines/index.ts';
 import { isPeerPresent, type Peer } from '../membership/index.ts';
 import { hasFailedLast, isFailing, mainSlotOf, ownCapacity, proofEstimate, slotEstimate } from '../slots/index.ts';

@@ -1,7 +1,7 @@
 /** Indexes the leases in the peers' records, and infers what each peer is able and willing to take. */
 
+import { isReserveLease, LEASE_PHASES, type Lease } from '../../codec/lease.ts';
 import type { NodeId } from '../../domain/ids.ts';
-import { isReserveLease, LEASE_PHASES, type Lease } from '../../domain/lease.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { type Peer, selfHasRole } from '../membership/index.ts';

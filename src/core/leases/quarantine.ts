@@ -1,7 +1,6 @@
 /** Handles partitions that crash provers. */
 
-import { cborList, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';
-import { cborText } from '../../codec/mesh-cbor.ts';
+import { cborList, cborText, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { type Partition, raisePartitionAlarm } from '../deadlines/index.ts';

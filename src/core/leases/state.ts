@@ -1,7 +1,7 @@
+import type { Lease, ReleaseReason } from '../../codec/lease.ts';
+import type { Result } from '../../codec/result.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
-import type { Lease, ReleaseReason } from '../../domain/lease.ts';
-import type { Result } from '../../domain/result.ts';
 import type { DeadlinesState, Partition } from '../deadlines/index.ts';
 import type { ExtensionsState } from '../extensions/index.ts';
 import type { MembershipState } from '../membership/index.ts';

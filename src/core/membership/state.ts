@@ -1,6 +1,6 @@
+import type { ReleaseReason } from '../../codec/lease.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { ActorId, Hex32, NodeId } from '../../domain/ids.ts';
-import type { ReleaseReason } from '../../domain/lease.ts';
 import type { Roster, RosterPeer } from '../../domain/roster.ts';
 import type { CoreConfig } from '../api.ts';
 import { type EpochMark, type Runtime, SortedMap, type StatementOf } from '../runtime/index.ts';

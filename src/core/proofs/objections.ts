@@ -4,11 +4,11 @@
  */
 
 import { cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';
-import { cborNodeId, U53_MAX } from '../../codec/mesh-cbor.ts';
+import type { Objection } from '../../codec/record.ts';
+import { cborNodeId, U53_MAX } from '../../codec/wire.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { type NodeId, sectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Objection } from '../../domain/record.ts';
 import { isClosed, type Partition } from '../deadlines/index.ts';
 import { hasRole, selfHasRole } from '../membership/index.ts';
 import { ignore, jitter, keys, logDecision, markRecordChanged, put, rotate, SortedMap } from '../runtime/index.ts';

@@ -3,10 +3,10 @@
  * republishes its result until enough nodes have it.
  */
 
+import type { NodeRecord } from '../../codec/record.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { NodeRecord } from '../../domain/record.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 import { isClosed, type Partition, partitionsAt } from '../deadlines/index.ts';
 import { hasRole, isPeerPresent, publish } from '../membership/index.ts';

@@ -3,10 +3,10 @@
  * has verified it.
  */
 
+import type { Result } from '../../codec/result.ts';
 import { resultHash } from '../../codec/work-id.ts';
 import { type Epoch, type Hex32, type NodeId, epoch as toEpoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Result } from '../../domain/result.ts';
 import type { EventOf } from '../api.ts';
 import { isClosed, isRejected, manifestOf, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
 import { creditPeer, distrustPeer, hasRole, isDistrusted } from '../membership/index.ts';

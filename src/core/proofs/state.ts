@@ -1,6 +1,6 @@
+import type { Result } from '../../codec/result.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { Epoch, Hex32, NodeId, SectorNumber, WorkId } from '../../domain/ids.ts';
-import type { Result } from '../../domain/result.ts';
 import type { DeadlinesState, Partition } from '../deadlines/index.ts';
 import type { ExtensionsState } from '../extensions/index.ts';
 import type { MembershipState } from '../membership/index.ts';

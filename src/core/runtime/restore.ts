@@ -1,6 +1,6 @@
 /** Restores the state from the store at startup. Each module supplies the readers for its own keys. */
 
-import type { Envelope } from '../../domain/envelope.ts';
+import type { Envelope } from '../../codec/envelope.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { EventOf, Recovered } from '../api.ts';

@@ -19,8 +19,7 @@
  */
 
 import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';
-import { decodeEnvelope, decodePayload, encodePayload } from '../../codec/envelope.ts';
-import type { Envelope, Statement } from '../../domain/envelope.ts';
+import { decodeEnvelope, decodePayload, type Envelope, encodePayload, type Statement } from '../../codec/envelope.ts';
 import type { ActorId, CidText, NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';

@@ -11,11 +11,11 @@ import {
 	encodeArrivals,
 } from '../../codec/arrivals.ts';
 import { equalBytes } from '../../codec/cbor.ts';
+import type { Extension } from '../../codec/extension.ts';
+import { ARRIVING } from '../../codec/vanilla.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
-import type { Extension } from '../../domain/envelope.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import type { Role } from '../../domain/roster.ts';
-import { ARRIVING } from '../../domain/vanilla.ts';
 import type { ChainView, EventOf, SectorFault } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { publishExtension } from '../extensions/index.ts';

@@ -1,8 +1,7 @@
 /** Sectors for which the operator has told the mesh not to wait. They are still proven if a holder can read them. */
 
-import { decodeGiveUp } from '../../codec/give-up.ts';
+import { decodeGiveUp, type GiveUp } from '../../codec/give-up.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
-import type { GiveUp } from '../../domain/give-up.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { ROLES } from '../../domain/roster.ts';
 import type { Partition } from '../deadlines/index.ts';

@@ -3,9 +3,9 @@
  * for one proof.
  */
 
+import { estimateKey, type NodeRecord, type ProofEstimate } from '../../codec/record.ts';
 import { limits } from '../../domain/limits.ts';
 import { type PoStProofType, proofShape } from '../../domain/proof.ts';
-import { estimateKey, type NodeRecord, type ProofEstimate } from '../../domain/record.ts';
 import type { EventOf } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { isPeerPresent } from '../membership/index.ts';

@@ -1,11 +1,10 @@
 /** The table of signed messages, with its indexes and status predicates. */
 
 import { minerAddress } from '../../codec/address.ts';
-import { isMisencoded, readSubmissionExtension } from '../../codec/submission.ts';
+import { isMisencoded, readSubmissionExtension, type Submission } from '../../codec/submission.ts';
 import { resultHash, shortHash } from '../../codec/work-id.ts';
 import type { ActorId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Submission } from '../../domain/submission.ts';
 import type { ChainView } from '../api.ts';
 import { isReplicated } from '../deadlines/index.ts';
 import { senderOf } from '../membership/index.ts';

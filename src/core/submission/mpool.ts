@@ -1,9 +1,9 @@
 /** Pushes messages to the mpool, and adopts the sender's messages found there. */
 
 import { minerAddress } from '../../codec/address.ts';
+import type { Submission } from '../../codec/submission.ts';
 import type { Shortfall } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Submission } from '../../domain/submission.ts';
 import type { ActorRefusal, ChainView, EventOf, PoolMessage } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { senderOf } from '../membership/index.ts';

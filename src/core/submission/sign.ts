@@ -4,12 +4,12 @@
  */
 
 import { minerAddress } from '../../codec/address.ts';
+import type { Submission } from '../../codec/submission.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { findShortfall, max } from '../../domain/fees.ts';
 import type { CidText, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PostParams } from '../../domain/message.ts';
-import type { Submission } from '../../domain/submission.ts';
 import type { ChainView, EffectOf, EventOf, PoolMessage } from '../api.ts';
 import { markPosted, type Partition } from '../deadlines/index.ts';
 import { nameOf, selfHasRole, senderOf } from '../membership/index.ts';

@@ -4,10 +4,10 @@
  * verifies counts. These checks never delay submission.
  */
 
+import type { Objection } from '../../codec/record.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Objection } from '../../domain/record.ts';
 import type { EventOf } from '../api.ts';
 import { isClosed, manifestOf, type Partition } from '../deadlines/index.ts';
 import { isReachable, selfHasRole } from '../membership/index.ts';

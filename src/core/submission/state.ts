@@ -1,8 +1,8 @@
+import type { Result } from '../../codec/result.ts';
+import type { Submission } from '../../codec/submission.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { CidText, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
 import type { RecoveryItem } from '../../domain/recovery.ts';
-import type { Result } from '../../domain/result.ts';
-import type { Submission } from '../../domain/submission.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import type { RequestedProof } from '../api.ts';
 import type { DeadlinesState, Partition } from '../deadlines/index.ts';

@@ -6,12 +6,11 @@
 
 import { minerAddress } from '../../codec/address.ts';
 import { recoveryExtension } from '../../codec/recovery.ts';
-import { submissionExtension } from '../../codec/submission.ts';
+import { type Submission, submissionExtension } from '../../codec/submission.ts';
 import { shortHash } from '../../codec/work-id.ts';
 import type { CidText, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';
-import type { Submission } from '../../domain/submission.ts';
 import type { EventOf } from '../api.ts';
 import { manifestOf, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
 import { extensionsOf, publishExtension } from '../extensions/index.ts';

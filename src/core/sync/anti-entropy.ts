@@ -3,10 +3,10 @@
  * a random one, and pulls the statements that it lacks.
  */
 
-import type { Statement } from '../../domain/envelope.ts';
+import type { Statement } from '../../codec/envelope.ts';
+import type { Digest } from '../../codec/sync.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Digest } from '../../domain/sync.ts';
 import type { AgedStatement, EventOf } from '../api.ts';
 import { newerExtensions } from '../extensions/index.ts';
 import { beginCatchUp, connectedPeers, isNewer, noteSyncCompleted } from '../membership/index.ts';

@@ -1,10 +1,10 @@
 /** A digest summarizes what a node knows, as record versions and a few hashes per challenge. */
 
+import type { Envelope } from '../../codec/envelope.ts';
+import type { ChallengeDigest, ChallengePull, Digest } from '../../codec/sync.ts';
 import { textHash } from '../../codec/work-id.ts';
-import type { Envelope } from '../../domain/envelope.ts';
 import type { Hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ChallengeDigest, ChallengePull, Digest } from '../../domain/sync.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 import { isConfirmed, type Partition, partitionsIn, recentPartitions } from '../deadlines/index.ts';
 import { digestExtensions } from '../extensions/index.ts';

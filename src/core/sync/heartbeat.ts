@@ -1,11 +1,11 @@
 /** Builds and publishes this node's heartbeat record, which also renews its leases. */
 
+import type { NodeRecord } from '../../codec/record.ts';
 import { encodeMeshBitfield } from '../../codec/rle-plus.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { ADDRESSES_VALUE, stretchedMs } from '../../domain/neighbours.ts';
-import type { NodeRecord } from '../../domain/record.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 import { byClose, type Partition, partitionsIn } from '../deadlines/index.ts';
 import { currentExtension } from '../extensions/index.ts';

@@ -1,9 +1,9 @@
 /** Builds a pull request from a peer's digest, and selects the statements that answer one. */
 
-import type { Envelope, Statement } from '../../domain/envelope.ts';
+import type { Envelope, Statement } from '../../codec/envelope.ts';
+import type { ChallengeDigest, ChallengePull, Digest, Pull } from '../../codec/sync.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ChallengeDigest, ChallengePull, Digest, Pull } from '../../domain/sync.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { pullExtensions } from '../extensions/index.ts';

@@ -1,6 +1,6 @@
+import type { NodeRecord } from '../../codec/record.ts';
+import type { ChallengeDigest, Digest } from '../../codec/sync.ts';
 import type { Hex32, NodeId } from '../../domain/ids.ts';
-import type { NodeRecord } from '../../domain/record.ts';
-import type { ChallengeDigest, Digest } from '../../domain/sync.ts';
 import type { DeadlinesState } from '../deadlines/index.ts';
 import type { ExtensionsState } from '../extensions/index.ts';
 import type { LeasesState } from '../leases/index.ts';

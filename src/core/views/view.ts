@@ -1,7 +1,7 @@
 /** Builds the reports that the CLI and the control API show, including why each partition is waiting. */
 
+import { isReserveLease } from '../../codec/lease.ts';
 import type { WorkId } from '../../domain/ids.ts';
-import { isReserveLease } from '../../domain/lease.ts';
 import type {
 	HolderView,
 	ItemFilter,

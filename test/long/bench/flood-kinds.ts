@@ -3,9 +3,8 @@
  * runs at full speed until its connection is closed.
  */
 import { randomBytes } from 'node:crypto';
-import { sealEnvelope } from '../../../src/codec/envelope.ts';
+import { type EnvelopeBody, sealEnvelope } from '../../../src/codec/envelope.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
-import type { EnvelopeBody } from '../../../src/domain/envelope.ts';
 import { epoch, workIdOf } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { PROOF_BYTES } from '../../../src/domain/proof.ts';

@@ -3,10 +3,10 @@
  * is a hash of its statement. Changing any bit makes either invalid.
  */
 import { createHash, hash } from 'node:crypto';
+import type { CommittedSector } from '../../../src/codec/manifest.ts';
+import type { SectorChallenge } from '../../../src/codec/vanilla.ts';
 import { hex32 } from '../../../src/domain/ids.ts';
-import type { CommittedSector } from '../../../src/domain/manifest.ts';
 import { PROOF_BYTES, proofShape } from '../../../src/domain/proof.ts';
-import type { SectorChallenge } from '../../../src/domain/vanilla.ts';
 import type { PostStatement } from '../../../src/ports/verifier.ts';
 
 function stretched(text: string, bytes: number): Buffer {

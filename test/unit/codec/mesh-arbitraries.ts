@@ -1,11 +1,13 @@
 /** Values of every body of the mesh protocol, for property tests of the codecs. */
 import fc from 'fast-check';
+import { TOMBSTONE_REASONS } from '../../../src/codec/announcement.ts';
+import type { Envelope } from '../../../src/codec/envelope.ts';
+import { LEASE_PHASES, RELEASE_REASONS } from '../../../src/codec/lease.ts';
 import { encodeSignedMessage } from '../../../src/codec/message.ts';
 import { encodeMinerCall } from '../../../src/codec/miner-params.ts';
+import { estimateKey } from '../../../src/codec/record.ts';
 import { submissionOf } from '../../../src/codec/submission.ts';
-import { TOMBSTONE_REASONS } from '../../../src/domain/announcement.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
-import type { Envelope } from '../../../src/domain/envelope.ts';
 import {
 	actorId,
 	attoFil,
@@ -17,20 +19,18 @@ import {
 	sectorNumber,
 	workIdOf,
 } from '../../../src/domain/ids.ts';
-import { LEASE_PHASES, RELEASE_REASONS } from '../../../src/domain/lease.ts';
-import { estimateKey } from '../../../src/domain/record.ts';
 import { challengeKeyOf } from '../../../src/domain/work.ts';
 
 /** Records as the codecs make them: plain objects. */
 export const plain = <T extends object>(model: { [K in keyof T]: fc.Arbitrary<T[K]> }): fc.Arbitrary<T> =>
 	fc.record(model, { noNullPrototype: true }) as fc.Arbitrary<T>;
 
-const hex = (bytes: number): fc.Arbitrary<string> =>
+export const hex = (bytes: number): fc.Arbitrary<string> =>
 	fc.uint8Array({ minLength: bytes, maxLength: bytes }).map((raw) => Buffer.from(raw).toString('hex'));
-const hash = hex(32).map(hex32);
-const work = hex(32).map(workIdOf);
-const u32 = fc.integer({ min: 0, max: 0xffff_ffff });
-const u53 = fc.maxSafeNat();
+export const hash = hex(32).map(hex32);
+export const work = hex(32).map(workIdOf);
+export const u32 = fc.integer({ min: 0, max: 0xffff_ffff });
+export const u53 = fc.maxSafeNat();
 const anyEpoch = fc.integer({ min: -100_000, max: 10_000_000 }).map(epoch);
 export const node = fc
 	.string({
@@ -39,7 +39,7 @@ export const node = fc
 		maxLength: 52,
 	})
 	.map(nodeId);
-const sectors = fc.array(fc.nat({ max: 4_000 }), { maxLength: 60 }).map((numbers) => Bitfield.of(numbers));
+export const sectors = fc.array(fc.nat({ max: 4_000 }), { maxLength: 60 }).map((numbers) => Bitfield.of(numbers));
 const by =
 	<T>(key: (value: T) => string | number) =>
 	(values: T[]): T[] =>
@@ -145,7 +145,7 @@ const result = plain({
 	refusals: fc.array(fc.uint8Array({ minLength: 1, maxLength: 200 }), { maxLength: 3 }),
 	proveMs: u32,
 });
-const submission = fc
+export const submission = fc
 	.record({
 		work,
 		proof,

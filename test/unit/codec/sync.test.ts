@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import { decodeCbor, encodeCbor } from '../../../src/codec/cbor.ts';
 import {
 	decodeDigest,
 	decodePull,
@@ -42,6 +43,7 @@ test('unordered lists are rejected', () => {
 		1,
 	);
 	assert.ok(value);
-	const turned = { ...value, records: [...value.records].reverse() };
-	assert.throws(() => decodeDigest(encodeDigest(turned)), /ascending/);
+	const fields = decodeCbor(encodeDigest(value), Infinity, 'digest');
+	const turned = fields.with(2, fields[2].toReversed());
+	assert.throws(() => decodeDigest(encodeCbor(turned)), /ascending/);
 });

@@ -11,12 +11,13 @@ import {
 	encodeWinningAnswer,
 	encodeWinningRefusal,
 	encodeWinningRequest,
+	type WinningChallenge,
+	type WinningRequest,
 } from '../../../src/codec/winning-wire.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { actorId, hex32, sectorNumber } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { proofShape } from '../../../src/domain/proof.ts';
-import type { WinningChallenge, WinningRequest } from '../../../src/domain/winning.ts';
 
 const challengeOf = (proofType: number): WinningChallenge => ({
 	proofType,

@@ -2,7 +2,7 @@
 import { submissionOf } from '../../../src/codec/submission.ts';
 import { encodeMinerCall } from '../../../src/codec/miner-params.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
-import type { Envelope, EnvelopeBody } from '../../../src/domain/envelope.ts';
+import type { Envelope, EnvelopeBody } from '../../../src/codec/envelope.ts';
 import {
 	actorId,
 	attoFil,

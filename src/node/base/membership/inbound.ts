@@ -3,10 +3,9 @@
  * checks run first. Failures are counted by reason.
  */
 import { type Rate, TokenBucket } from '../../../adapters/libp2p/limits/token-bucket.ts';
-import { type DecodedEnvelope, decodeEnvelope } from '../../../codec/envelope.ts';
+import { type DecodedEnvelope, decodeEnvelope, type Envelope } from '../../../codec/envelope.ts';
 import { sha256Hex } from '../../../codec/work-id.ts';
 import type { EventOf } from '../../../core/api.ts';
-import type { Envelope } from '../../../domain/envelope.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

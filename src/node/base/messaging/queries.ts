@@ -3,8 +3,7 @@
  * [code, message, advice] for an error.
  */
 import { z } from 'zod';
-import { cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
-import { cborText } from '../../../codec/mesh-cbor.ts';
+import { cborText, cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { actorId, type NodeId } from '../../../domain/ids.ts';

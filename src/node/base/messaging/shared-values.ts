@@ -1,9 +1,9 @@
 /** Typed values that a node replicates to every member. Each one is an extension statement that holds CBOR. */
 import type { z } from 'zod';
 import { decodeCbor, encodeCbor, equalBytes } from '../../../codec/cbor.ts';
+import type { Extension } from '../../../codec/extension.ts';
 import type { Event } from '../../../core/api.ts';
 import type { CoreReader } from '../../../core/reader.ts';
-import type { Extension } from '../../../domain/envelope.ts';
 import { assert } from '../../../domain/errors.ts';
 import { type Epoch, epoch, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

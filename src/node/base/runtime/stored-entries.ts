@@ -3,11 +3,11 @@
  * peers supply its data again. Such entries are found by bisection on throwaway states.
  */
 
+import type { Statement } from '../../../codec/envelope.ts';
 import { sha256Hex } from '../../../codec/work-id.ts';
 import type { CoreConfig, Event, Step } from '../../../core/api.ts';
 import { createState, type State, step } from '../../../core/poster.ts';
 import { keys, readStatement } from '../../../core/runtime/index.ts';
-import type { Statement } from '../../../domain/envelope.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

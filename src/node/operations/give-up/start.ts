@@ -1,9 +1,8 @@
 /** Serves `sectors give-up`, and reports the proofs that are held. */
 import { minerAddress } from '../../../codec/address.ts';
-import { encodeGiveUp } from '../../../codec/give-up.ts';
+import { encodeGiveUp, type GiveUp } from '../../../codec/give-up.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { PosterError } from '../../../domain/errors.ts';
-import type { GiveUp } from '../../../domain/give-up.ts';
 import { type ActorId, epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';

@@ -1,8 +1,8 @@
 /** Reads this node's sectors without a commitment from the chain or a caller. It takes each one from the sector's own files. */
+import type { CommittedSector } from '../../../codec/manifest.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, actorId, type Hex32, hex32, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { CommittedSector } from '../../../domain/manifest.ts';
 import { WINDOW_TYPES } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Random } from '../../../ports/random.ts';

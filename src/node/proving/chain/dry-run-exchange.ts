@@ -6,8 +6,8 @@
  * An error response is [code, message, advice].
  */
 import { announcementTuple, readAnnouncement } from '../../../codec/announcement.ts';
-import { cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
-import { cborText, U32_MAX, U53_MAX } from '../../../codec/mesh-cbor.ts';
+import { cborInteger, cborList, cborText, cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
+import { U32_MAX, U53_MAX } from '../../../codec/wire.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { actorId, deadlineIndex, type NodeId, partitionIndex } from '../../../domain/ids.ts';

@@ -3,6 +3,7 @@
  * A changed sector set gets a new manifest.
  */
 
+import type { Manifest } from '../../../codec/manifest.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState, SectorOnChain, TipSetKey } from '../../../domain/chain.ts';
 import { type PartitionShape, shapeOf } from '../../../domain/gas.ts';
@@ -15,7 +16,6 @@ import {
 	partitionIndex,
 } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Manifest } from '../../../domain/manifest.ts';
 import type { DuePartition, WorkItem } from '../../../domain/work.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { ManifestStore } from './manifest-store.ts';

@@ -2,12 +2,11 @@
  * Stores manifests (the sector lists of partitions) by root. Claiming, verifying and submitting all need the manifest,
  * so it is persisted before it is announced.
  */
-import { decodeManifest, encodeManifest, manifestRoot } from '../../../codec/manifest.ts';
+import { decodeManifest, encodeManifest, type Manifest, manifestRoot } from '../../../codec/manifest.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { Hex32 } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Manifest } from '../../../domain/manifest.ts';
 import type { Store } from '../../../ports/store.ts';
 
 const PREFIX = 'm/';

@@ -1,10 +1,10 @@
 /** Fetches a few sectors from one holder through the streams, check worker and spool that a partition uses. */
 import { raceSignal } from 'race-signal';
+import type { VanillaRequest } from '../../../codec/vanilla.ts';
 import type { SectorFault } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, type PosterError } from '../../../domain/errors.ts';
 import { type NodeId, workIdOf } from '../../../domain/ids.ts';
-import type { VanillaRequest } from '../../../domain/vanilla.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Random } from '../../../ports/random.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';

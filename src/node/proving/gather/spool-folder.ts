@@ -5,9 +5,9 @@
 
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { type Manifest, manifestIndex } from '../../../codec/manifest.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type WorkId, workIdOf } from '../../../domain/ids.ts';
-import { type Manifest, manifestIndex } from '../../../domain/manifest.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { Spool } from '../../../ports/vanilla.ts';
 import { makeFolder } from '../../base/home/files.ts';

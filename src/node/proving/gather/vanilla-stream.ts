@@ -1,5 +1,6 @@
 /** Reads vanilla proofs from one peer with backpressure, so a slow checker pauses the sender. */
 import { pipe } from 'it-pipe';
+import type { VanillaRequest } from '../../../codec/vanilla.ts';
 import {
 	encodeVanillaRequest,
 	VANILLA_PROTOCOL,
@@ -11,7 +12,6 @@ import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { proofShape } from '../../../domain/proof.ts';
-import type { VanillaRequest } from '../../../domain/vanilla.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import { framesOf } from '../../base/runtime/frames-of.ts';
 

@@ -3,14 +3,14 @@
  * runs independently, so a failing peer affects only its own. The core decides whom to ask.
  */
 
+import type { Manifest } from '../../../codec/manifest.ts';
+import type { SectorChallenge, VanillaRequest } from '../../../codec/vanilla.ts';
 import type { VanillaRecord } from '../../../codec/vanilla-wire.ts';
 import type { EventOf, GatherShare } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId, SectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Manifest } from '../../../domain/manifest.ts';
 import { proofShape } from '../../../domain/proof.ts';
-import type { SectorChallenge, VanillaRequest } from '../../../domain/vanilla.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Semaphore } from '../../../ports/semaphore.ts';

@@ -6,8 +6,8 @@
  */
 
 import { join } from 'node:path';
-import { cborInteger, cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
-import { cborText, U53_MAX } from '../../../codec/mesh-cbor.ts';
+import { cborInteger, cborText, cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
+import { U53_MAX } from '../../../codec/wire.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

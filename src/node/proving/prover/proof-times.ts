@@ -4,12 +4,12 @@
  */
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
+import type { ProofEstimate } from '../../../codec/record.ts';
 import { percentile } from '../../../core/slots/index.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { ProofEstimate } from '../../../domain/record.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { ProofEngine } from '../../../ports/prover.ts';
 import type { Store } from '../../../ports/store.ts';

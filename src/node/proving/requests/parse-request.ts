@@ -1,11 +1,11 @@
 /** Checks an outside request and brings it into canonical form, so that equal requests get one id. */
 import { minerAddress } from '../../../codec/address.ts';
 import { toHex } from '../../../codec/hex.ts';
+import type { Manifest, ManifestSector } from '../../../codec/manifest.ts';
+import type { SectorChallenge } from '../../../codec/vanilla.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, hex32, type SectorNumber, sectorNumber } from '../../../domain/ids.ts';
-import type { Manifest, ManifestSector } from '../../../domain/manifest.ts';
 import { proofShape } from '../../../domain/proof.ts';
-import type { SectorChallenge } from '../../../domain/vanilla.ts';
 import type { ProofRequest } from '../../../ports/proof-service.ts';
 
 export interface ParsedRequest extends SectorChallenge {

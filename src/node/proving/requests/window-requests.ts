@@ -5,6 +5,7 @@
 
 import { raceSignal } from 'race-signal';
 import { minerAddress } from '../../../codec/address.ts';
+import type { Extension } from '../../../codec/extension.ts';
 import {
 	decodeOpenRequests,
 	encodeOpenRequests,
@@ -13,17 +14,16 @@ import {
 	type OpenRequest,
 	requestItem,
 } from '../../../codec/requests.ts';
+import type { SectorChallenge, VanillaRequest } from '../../../codec/vanilla.ts';
 import type { VanillaRecord } from '../../../codec/vanilla-wire.ts';
 import type { RequestOutcome } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
-import type { Extension } from '../../../domain/envelope.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import type { CallerTimes } from '../../../domain/limits/requests.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import { proofShape } from '../../../domain/proof.ts';
-import type { SectorChallenge, VanillaRequest } from '../../../domain/vanilla.ts';
 import type { WindowProgress, WindowProof } from '../../../ports/proof-service.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';

@@ -1,14 +1,14 @@
 /** The storage node's side: reports which path holds which sector, checks sectors, and remembers those that failed. */
 import { isDeepStrictEqual } from 'node:util';
 import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
+import type { CommittedSector } from '../../../codec/manifest.ts';
+import type { SectorChallenge } from '../../../codec/vanilla.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { CommittedSector } from '../../../domain/manifest.ts';
 import { safeText } from '../../../domain/safe-text.ts';
-import type { SectorChallenge } from '../../../domain/vanilla.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Random } from '../../../ports/random.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';

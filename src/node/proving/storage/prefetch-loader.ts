@@ -2,11 +2,11 @@
  * Loads the manifests of the partitions to prefetch, one at a time and each only once. The core sends a new list with
  * every result. It can name thousands of partitions, and decoding them all would block the event loop for seconds.
  */
+import type { Manifest } from '../../../codec/manifest.ts';
 import type { EffectOf } from '../../../core/api.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { Hex32 } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Manifest } from '../../../domain/manifest.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
 import type { PrefetchWork } from './prefetch-plan.ts';

@@ -3,13 +3,13 @@
  * prefetches, then checks. The paths are independent, so a slow or hung one delays only its own sectors.
  */
 
+import type { CommittedSector } from '../../../codec/manifest.ts';
+import type { SectorChallenge } from '../../../codec/vanilla.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId, SectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { CommittedSector } from '../../../domain/manifest.ts';
 import { isWindowProofType } from '../../../domain/proof.ts';
-import type { SectorChallenge } from '../../../domain/vanilla.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { ReadFailure, VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';

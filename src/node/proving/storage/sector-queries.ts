@@ -1,7 +1,7 @@
 /** The queries that a storage node answers about its sectors (docs/protocol.md). */
 import { z } from 'zod';
+import { SECTOR_FAILURES } from '../../../codec/vanilla.ts';
 import { limits } from '../../../domain/limits.ts';
-import { SECTOR_FAILURES } from '../../../domain/vanilla.ts';
 import { bytes, count, list, sectorId, text, u53 } from '../../base/messaging/bounds.ts';
 import { bitfield, hash, miner, optional, proofType, query, sector } from '../../base/messaging/fields.ts';
 import { MINER_NODES } from '../../base/messaging/queries.ts';

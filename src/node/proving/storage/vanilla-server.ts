@@ -4,13 +4,13 @@
  */
 
 import { pipe } from 'it-pipe';
+import type { CommittedSector } from '../../../codec/manifest.ts';
+import { ARRIVING, type SectorChallenge, type VanillaRequest } from '../../../codec/vanilla.ts';
 import { decodeVanillaRequest, VANILLA_PROTOCOL, type VanillaRecord } from '../../../codec/vanilla-wire.ts';
 import type { EventOf } from '../../../core/api.ts';
 import type { SectorNumber, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { CommittedSector } from '../../../domain/manifest.ts';
 import { proofShape } from '../../../domain/proof.ts';
-import { ARRIVING, type SectorChallenge, type VanillaRequest } from '../../../domain/vanilla.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';

@@ -1,6 +1,6 @@
 /** Checks a peer's vanilla proof of one sector, and keeps it in a spool file while it is used. */
+import type { WinningChallenge } from '../../../codec/winning-wire.ts';
 import { PosterError } from '../../../domain/errors.ts';
-import type { WinningChallenge } from '../../../domain/winning.ts';
 import type { Spool, VanillaChecker } from '../../../ports/vanilla.ts';
 
 /** Rejects with `winning-vanilla` for an invalid proof, with `check-…` or `spool-…`, or with the error of `use`. */

@@ -5,11 +5,11 @@
 
 import { join } from 'node:path';
 import { raceSignal } from 'race-signal';
+import type { WinningChallenge } from '../../../codec/winning-wire.ts';
 import type { Event } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { WinningChallenge } from '../../../domain/winning.ts';
 import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import type { VanillaChecker } from '../../../ports/vanilla.ts';

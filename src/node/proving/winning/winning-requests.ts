@@ -9,14 +9,16 @@ import {
 	decodeProofAnswer,
 	decodeVanillaAnswer,
 	encodeWinningRequest,
+	type SectorRead,
 	WINNING_PROTOCOL,
 	WINNING_PROTOCOL_1,
+	type WinningChallenge,
+	type WinningRequest,
 } from '../../../codec/winning-wire.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { SectorRead, WinningChallenge, WinningRequest } from '../../../domain/winning.ts';
 import type { VanillaChecker } from '../../../ports/vanilla.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
 import type { Needs } from '../../base/node-base.ts';

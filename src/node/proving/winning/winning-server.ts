@@ -7,13 +7,15 @@ import {
 	decodeWinningRequest,
 	encodeWinningAnswer,
 	encodeWinningRefusal,
+	type SectorRead,
 	WINNING_PROTOCOL,
 	WINNING_PROTOCOL_1,
+	type WinningChallenge,
+	type WinningRequest,
 } from '../../../codec/winning-wire.ts';
 import { assert, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { SectorRead, WinningChallenge, WinningRequest } from '../../../domain/winning.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import type { Needs } from '../../base/node-base.ts';

@@ -2,11 +2,11 @@
 import { hash } from 'node:crypto';
 import { withCause } from '../../../../src/adapters/native/storage-texts.ts';
 import { PAGE_SECTORS } from '../../../../src/codec/holdings-page.ts';
+import { SECTOR_FAILURES, type VanillaRequest } from '../../../../src/codec/vanilla.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { assert, PosterError } from '../../../../src/domain/errors.ts';
 import { hex32 } from '../../../../src/domain/ids.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
-import { SECTOR_FAILURES, type VanillaRequest } from '../../../../src/domain/vanilla.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
 import type {
 	Holdings,

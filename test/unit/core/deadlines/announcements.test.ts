@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import type { Announcement } from '../../../../src/codec/announcement.ts';
 import { decodePayload, encodePayload } from '../../../../src/codec/envelope.ts';
 import { workItem } from '../../../../src/codec/work-id.ts';
 import type { ChainView } from '../../../../src/core/api.ts';
 import { isCancelled } from '../../../../src/core/deadlines/quorum.ts';
-import type { Announcement } from '../../../../src/domain/announcement.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { attoFil, deadlineIndex, epoch, type Hex32, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';

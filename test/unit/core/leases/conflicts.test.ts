@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import type { Lease } from '../../../../src/codec/lease.ts';
 import { compareContenders, progressBucket } from '../../../../src/core/leases/conflicts.ts';
 import { nodeId, workIdOf } from '../../../../src/domain/ids.ts';
-import type { Lease } from '../../../../src/domain/lease.ts';
 import { leaseOf } from '../../../support/claim-bench.ts';
 
 const lease = (change: Partial<Lease>): Lease => leaseOf({ id: workIdOf('00'.repeat(32)) }, change);

@@ -1,9 +1,9 @@
 /** When backup proofs start, and who runs them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Lease } from '../../../../src/codec/lease.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { actorId, epoch, hex32 } from '../../../../src/domain/ids.ts';
-import type { Lease } from '../../../../src/domain/lease.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { WorkItem } from '../../../../src/domain/work.ts';
 import { ClaimBench, decided, itemOf, leaseOf, OTHERS, slotFor } from '../../../support/claim-bench.ts';

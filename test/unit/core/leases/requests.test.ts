@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { decodeCbor, encodeCbor } from '../../../../src/codec/cbor.ts';
 import {
 	decodeUnreadable,
 	encodeOpenRequests,
@@ -308,6 +309,9 @@ test('an invalid supplied vanilla proof is reported at once', () => {
 test('a malformed list and a request for an unknown miner add nothing', () => {
 	const bench = chainless();
 	list(bench, 'a', [{ ...REQUEST, miner: 7 }]);
-	list(bench, 'b', [{ ...REQUEST, proofType: 99 }]);
+	const valid = encodeOpenRequests([REQUEST]);
+	const [[, ...afterProofType]] = decodeCbor(valid.data, limits.extensionBytes, valid.key);
+	bench.receive('b', { kind: 'ext', body: { ...valid, data: encodeCbor([[99, ...afterProofType]]) } }, -1);
+	bench.second();
 	assert.equal(bench.state.partitions.size, 0);
 });

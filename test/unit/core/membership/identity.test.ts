@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import type { Envelope } from '../../../../src/codec/envelope.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { isNewer } from '../../../../src/core/membership/index.ts';
 import { createState, step } from '../../../../src/core/poster.ts';
-import type { Envelope } from '../../../../src/domain/envelope.ts';
 import { epoch } from '../../../../src/domain/ids.ts';
 import type { Write } from '../../../../src/domain/write.ts';
 import { ClaimBench, decided, itemOf } from '../../../support/claim-bench.ts';

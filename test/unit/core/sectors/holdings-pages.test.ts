@@ -1,7 +1,7 @@
 /** Paged holdings, and the extension statements that carry them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeEnvelope } from '../../../../src/codec/envelope.ts';
+import { decodeEnvelope, type Envelope } from '../../../../src/codec/envelope.ts';
 import { PAGE_SECTORS } from '../../../../src/codec/holdings-page.ts';
 import { decodeDigest, decodePull, encodeDigest, encodePull } from '../../../../src/codec/sync.ts';
 import type { Effect } from '../../../../src/core/api.ts';
@@ -10,7 +10,6 @@ import { holdingsOf } from '../../../../src/core/sectors/index.ts';
 import { buildDigest } from '../../../../src/core/sync/digest.ts';
 import { buildPull, isEmptyPull, truncatePull } from '../../../../src/core/sync/pull.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import type { Envelope } from '../../../../src/domain/envelope.ts';
 import { epoch, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { CoreBench, MINER, published, seal } from '../../../support/core.ts';

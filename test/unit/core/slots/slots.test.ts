@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { ProofEstimate } from '../../../../src/codec/record.ts';
 import type { Effect, SlotFilter, SlotOut } from '../../../../src/core/api.ts';
 import type { Partition } from '../../../../src/core/deadlines/index.ts';
 import { retire } from '../../../../src/core/deadlines/retention.ts';
@@ -11,7 +12,6 @@ import { view } from '../../../../src/core/views/view.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { actorId, deadlineIndex, epoch } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import type { ProofEstimate } from '../../../../src/domain/record.ts';
 import type { WorkItem } from '../../../../src/domain/work.ts';
 import { ClaimBench, decided, itemOf, leaseOf } from '../../../support/claim-bench.ts';
 import { idleRecord, MINER } from '../../../support/core.ts';

@@ -1,12 +1,12 @@
 /** Messages that a peer attributes to the wrong work id. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { EnvelopeBody } from '../../../../src/codec/envelope.ts';
 import { submissionOf } from '../../../../src/codec/submission.ts';
 import { workItem } from '../../../../src/codec/work-id.ts';
 import type { Event } from '../../../../src/core/api.ts';
 import { step } from '../../../../src/core/poster.ts';
 import { isAccepted, type Message } from '../../../../src/core/submission/index.ts';
-import type { EnvelopeBody } from '../../../../src/domain/envelope.ts';
 import { hex32, type WorkId } from '../../../../src/domain/ids.ts';
 import { Story } from '../../../stories/story.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { minerAddress } from '../../../../src/codec/address.ts';
 import { encodeMinerCall } from '../../../../src/codec/miner-params.ts';
-import { submissionOf } from '../../../../src/codec/submission.ts';
+import { type Submission, submissionOf } from '../../../../src/codec/submission.ts';
 import { workItem } from '../../../../src/codec/work-id.ts';
 import type { Effect, Event } from '../../../../src/core/api.ts';
 import { view } from '../../../../src/core/views/view.ts';
@@ -11,7 +11,6 @@ import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { attoFil, epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { Role } from '../../../../src/domain/roster.ts';
-import type { Submission } from '../../../../src/domain/submission.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, MINER } from '../../../support/core.ts';
 
 const due = [0, 1].map((partition) => ({

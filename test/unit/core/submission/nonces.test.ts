@@ -1,6 +1,7 @@
 /** Nonce allocation, nonce gaps and replace-by-fee. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Submission } from '../../../../src/codec/submission.ts';
 import { shortHash } from '../../../../src/codec/work-id.ts';
 import type { Effect, EffectOf, PoolMessage } from '../../../../src/core/api.ts';
 import { leastPremiumAt } from '../../../../src/core/submission/fee-policy.ts';
@@ -8,7 +9,6 @@ import { buildRecord } from '../../../../src/core/sync/heartbeat.ts';
 import { attoFil, deadlineIndex, epoch, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { Message } from '../../../../src/domain/message.ts';
-import type { Submission } from '../../../../src/domain/submission.ts';
 import { DUE_CHALLENGE as challenge, idleRecord } from '../../../support/core.ts';
 import { Market, PLAIN_GAS } from '../../../support/market.ts';
 import {

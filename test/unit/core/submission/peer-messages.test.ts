@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { blsAddress, minerAddress } from '../../../../src/codec/address.ts';
+import type { Submission } from '../../../../src/codec/submission.ts';
 import type { Effect, PoolMessage } from '../../../../src/core/api.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { actorId, attoFil, type CidText, deadlineIndex, epoch, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import type { Submission } from '../../../../src/domain/submission.ts';
 import { decided } from '../../../support/claim-bench.ts';
 import { DUE_CHALLENGE as challenge, idleRecord, MINER } from '../../../support/core.ts';
 import {

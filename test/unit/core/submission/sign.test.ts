@@ -1,6 +1,7 @@
 /** When a submitter signs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Submission } from '../../../../src/codec/submission.ts';
 import { resultHash } from '../../../../src/codec/work-id.ts';
 import type { Effect, EffectOf } from '../../../../src/core/api.ts';
 import type { Partition } from '../../../../src/core/deadlines/index.ts';
@@ -13,7 +14,6 @@ import { submittersOnTurn } from '../../../../src/core/submission/turns.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { attoFil, deadlineIndex, epoch, hex32, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import type { Submission } from '../../../../src/domain/submission.ts';
 import { decided } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord } from '../../../support/core.ts';
 import {

@@ -1,6 +1,7 @@
 /** A submitter requests skipped sectors from their holders before it signs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Result } from '../../../../src/codec/result.ts';
 import { resultHash, workItem } from '../../../../src/codec/work-id.ts';
 import type { Effect, EffectOf } from '../../../../src/core/api.ts';
 import { senderOf } from '../../../../src/core/membership/index.ts';
@@ -12,7 +13,6 @@ import { availableSubmitters } from '../../../../src/core/submission/turns.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { epoch, hex32, partitionIndex, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import type { Result } from '../../../../src/domain/result.ts';
 import type { DuePartition } from '../../../../src/domain/work.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER, published } from '../../../support/core.ts';
 import { messageOf, paramsOf } from '../../../support/submit-bench.ts';

@@ -1,7 +1,8 @@
 /** Forged messages, mpool nonces and reorgs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { submissionOf } from '../../../../src/codec/submission.ts';
+import type { Envelope } from '../../../../src/codec/envelope.ts';
+import { type Submission, submissionOf } from '../../../../src/codec/submission.ts';
 import type { Effect, Event } from '../../../../src/core/api.ts';
 import type { Partition } from '../../../../src/core/deadlines/index.ts';
 import { type State, step } from '../../../../src/core/poster.ts';
@@ -10,11 +11,9 @@ import type { Message } from '../../../../src/core/submission/index.ts';
 import { addMessage, markDead } from '../../../../src/core/submission/messages.ts';
 import { nextNonce } from '../../../../src/core/submission/nonces.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import type { Envelope } from '../../../../src/domain/envelope.ts';
 import { attoFil, epoch } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { SignedMessage } from '../../../../src/domain/message.ts';
-import type { Submission } from '../../../../src/domain/submission.ts';
 import type { World } from '../../../sim/world.ts';
 import { Story } from '../../../stories/story.ts';
 

@@ -1,13 +1,13 @@
 /** What anti-entropy pulls, and from whom. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodePull } from '../../../../src/codec/sync.ts';
+import type { Statement } from '../../../../src/codec/envelope.ts';
+import { type Digest, encodePull, type Pull } from '../../../../src/codec/sync.ts';
 import type { Effect, EffectOf, Event } from '../../../../src/core/api.ts';
 import { createState, type State, step } from '../../../../src/core/poster.ts';
 import { resultsOf } from '../../../../src/core/proofs/index.ts';
 import { buildDigest } from '../../../../src/core/sync/digest.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import type { Statement } from '../../../../src/domain/envelope.ts';
 import {
 	actorId,
 	attoFil,
@@ -18,7 +18,6 @@ import {
 	partitionIndex,
 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import type { Digest, Pull } from '../../../../src/domain/sync.ts';
 import { Story } from '../../../stories/story.ts';
 import { ClaimBench, itemOf } from '../../../support/claim-bench.ts';
 import { CoreBench, DUE_CHALLENGE, MINER } from '../../../support/core.ts';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
+import type { Envelope } from '../../../../src/codec/envelope.ts';
 import type { Event } from '../../../../src/core/api.ts';
 import { contenders } from '../../../../src/core/leases/index.ts';
 import { createState, type State, step } from '../../../../src/core/poster.ts';
 import { buildDigest } from '../../../../src/core/sync/digest.ts';
-import type { Envelope } from '../../../../src/domain/envelope.ts';
 import type { SimNode } from '../../../sim/node.ts';
 import { drawPlan } from '../../../sim/plan.ts';
 import { Random } from '../../../sim/random.ts';

@@ -1,4 +1,5 @@
 /** Combines the roster, the heartbeats and the profiles into one description of each member. */
+import type { NodeRecord } from '../../../../codec/record.ts';
 import { rendezvousOrder } from '../../../../core/reader.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import { expected } from '../../../../domain/errors.ts';
@@ -6,7 +7,6 @@ import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { circuitName } from '../../../../domain/parameters.ts';
 import { isWindowProofType } from '../../../../domain/proof.ts';
-import type { NodeRecord } from '../../../../domain/record.ts';
 import { isAssigned, ROLES, type Role, type RosterPeer } from '../../../../domain/roster.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { PROFILE, type Profile } from './profile.ts';

@@ -1,9 +1,9 @@
 /** Finds sectors of each storage node, with their commitments, for a prover to fetch. */
+import type { CommittedSector } from '../../../../codec/manifest.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, deadlineIndex, hex32, type NodeId, sectorNumber } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import type { CommittedSector } from '../../../../domain/manifest.ts';
 import type { PoStProofType } from '../../../../domain/proof.ts';
 import type { Random } from '../../../../ports/random.ts';
 import type { ManifestStore } from '../../../proving/chain/manifest-store.ts';

@@ -1,6 +1,7 @@
 /** A prover fetches and checks a few sectors of each storage node, with fresh challenges. */
 
 import { minerAddress } from '../../../../codec/address.ts';
+import { SECTOR_FAILURES, type VanillaRequest } from '../../../../codec/vanilla.ts';
 import type { SectorFault } from '../../../../core/api.ts';
 import type { MemberView } from '../../../../core/reader.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
@@ -9,7 +10,6 @@ import { expected } from '../../../../domain/errors.ts';
 import { type ActorId, type NodeId, sectorNumber } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { type PoStProofType, proofShape } from '../../../../domain/proof.ts';
-import { SECTOR_FAILURES, type VanillaRequest } from '../../../../domain/vanilla.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import type { Gatherer } from '../../../proving/gather/gatherer.ts';
 import type { ProbeResult } from '../../../proving/gather/probe.ts';

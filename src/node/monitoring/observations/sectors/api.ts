@@ -1,8 +1,8 @@
 /** What the rest of the node can learn about miners' sectors: their state on chain, their copies and their health. */
+import type { SectorFailure } from '../../../../codec/vanilla.ts';
 import type { Bitfield } from '../../../../domain/bitfield.ts';
 import type { DeadlineInfo, MinerInfo, PartitionState, TipSet } from '../../../../domain/chain.ts';
 import type { ActorId, Hex32 } from '../../../../domain/ids.ts';
-import type { SectorFailure } from '../../../../domain/vanilla.ts';
 import type { PathSpeed } from '../../../../ports/vanilla.ts';
 
 export interface Health {

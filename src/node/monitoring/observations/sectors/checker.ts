@@ -1,10 +1,10 @@
 /** Challenges sectors on every storage node that lists them. Each node's worker verifies its proofs against comm_r. */
+import type { SectorChallenge, VanillaRequest } from '../../../../codec/vanilla.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { type Hex32, hex32 } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { proofShape } from '../../../../domain/proof.ts';
-import type { SectorChallenge, VanillaRequest } from '../../../../domain/vanilla.ts';
 import type { Random } from '../../../../ports/random.ts';
 import type { Streams } from '../../../../ports/streams.ts';
 import type { ResponseOf } from '../../../base/messaging/fields.ts';

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
-import { decodeEnvelope, sealEnvelope } from '../../../../../src/codec/envelope.ts';
-import { encodeDigest, encodePull, encodePullAnswer } from '../../../../../src/codec/sync.ts';
+import { decodeEnvelope, type Envelope, sealEnvelope } from '../../../../../src/codec/envelope.ts';
+import { type Digest, encodeDigest, encodePull, encodePullAnswer, type Pull } from '../../../../../src/codec/sync.ts';
 import type { Event, EventOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
-import type { Envelope } from '../../../../../src/domain/envelope.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import {
 	actorId,
@@ -17,7 +16,6 @@ import {
 	workIdOf,
 } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import type { Digest, Pull } from '../../../../../src/domain/sync.ts';
 import type { Challenge } from '../../../../../src/domain/work.ts';
 import { Prober } from '../../../../../src/node/base/membership/prober.ts';
 import {

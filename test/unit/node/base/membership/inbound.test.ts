@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
-import { sealEnvelope } from '../../../../../src/codec/envelope.ts';
+import { type Envelope, sealEnvelope } from '../../../../../src/codec/envelope.ts';
 import { sha256Hex } from '../../../../../src/codec/work-id.ts';
 import type { EventOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
-import type { Envelope } from '../../../../../src/domain/envelope.ts';
 import { actorId, epoch, monoMs, workIdOf } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import type { Roster } from '../../../../../src/domain/roster.ts';

@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import type { Manifest } from '../../../../../src/codec/manifest.ts';
 import {
 	encodeVanillaEnd,
 	encodeVanillaRecord,
@@ -15,7 +16,6 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { type NodeId, nodeId, type SectorNumber, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import type { Manifest } from '../../../../../src/domain/manifest.ts';
 import { proofShape } from '../../../../../src/domain/proof.ts';
 import { StepTimes } from '../../../../../src/node/base/runtime/step-times.ts';
 import { ManifestStore } from '../../../../../src/node/proving/chain/manifest-store.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Manifest } from '../../../../../src/codec/manifest.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import type { Hex32 } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import type { Manifest } from '../../../../../src/domain/manifest.ts';
 import { PrefetchLoader } from '../../../../../src/node/proving/storage/prefetch-loader.ts';
 import type { PrefetchWork } from '../../../../../src/node/proving/storage/prefetch-plan.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';

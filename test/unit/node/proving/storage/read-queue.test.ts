@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { SectorChallenge } from '../../../../../src/codec/vanilla.ts';
 import { type SectorNumber, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import type { SectorChallenge } from '../../../../../src/domain/vanilla.ts';
 import { challengeGroup, readOf, sectorKey } from '../../../../../src/node/proving/storage/prefetch-plan.ts';
 import { type ReadOutcome, ReadQueue } from '../../../../../src/node/proving/storage/read-queue.ts';
 import { MINER } from '../../../../support/core.ts';

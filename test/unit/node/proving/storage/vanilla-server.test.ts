@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { Manifest } from '../../../../../src/codec/manifest.ts';
+import type { VanillaRequest } from '../../../../../src/codec/vanilla.ts';
 import { encodeVanillaRequest, VANILLA_PROTOCOL, type VanillaRecord } from '../../../../../src/codec/vanilla-wire.ts';
 import type { Effect, EventOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { hex32, nodeId, type SectorNumber, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import type { Manifest } from '../../../../../src/domain/manifest.ts';
 import { proofShape } from '../../../../../src/domain/proof.ts';
-import type { VanillaRequest } from '../../../../../src/domain/vanilla.ts';
 import { VanillaServer } from '../../../../../src/node/proving/storage/vanilla-server.ts';
 import { CoreBench, MINER } from '../../../../support/core.ts';
 import { fakeVanilla } from '../../../../support/fakes/fake-proofs.ts';

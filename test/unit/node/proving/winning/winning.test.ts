@@ -11,11 +11,11 @@ import {
 	encodeWinningAnswer,
 	encodeWinningRequest,
 	WINNING_PROTOCOL,
+	type WinningChallenge,
 } from '../../../../../src/codec/winning-wire.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, hex32, type NodeId, nodeId, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
-import type { WinningChallenge } from '../../../../../src/domain/winning.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { Engines } from '../../../../../src/node/proving/prover/engines.ts';
 import { ProofTimes } from '../../../../../src/node/proving/prover/proof-times.ts';

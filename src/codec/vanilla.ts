@@ -1,19 +1,24 @@
 /** Requests for vanilla proofs, and the reasons why they fail. */
-import type { ActorId, Hex32 } from './ids.ts';
-import type { CommittedSector } from './manifest.ts';
-import type { PoStProofType } from './proof.ts';
+import { limits } from '../domain/limits.ts';
+import { SECTOR_FIELDS } from './manifest.ts';
+import * as wire from './wire.ts';
 
 /** These values and the sector number determine a sector's challenges. */
-export interface SectorChallenge {
-	readonly proofType: PoStProofType;
-	readonly miner: ActorId;
+export type SectorChallenge = wire.Values<typeof CHALLENGE_FIELDS>;
+export const CHALLENGE_FIELDS = {
+	proofType: wire.windowProofType,
+	miner: wire.miner,
 	/** Byte 31 masked. */
-	readonly randomness: Hex32;
-}
+	randomness: wire.randomness,
+};
 
-export interface VanillaRequest extends SectorChallenge {
+export const VANILLA_REQUEST = wire.tuple({
+	...CHALLENGE_FIELDS,
 	/** Ascending, at least one, at most one partition. */
-	readonly sectors: readonly CommittedSector[];
+	sectors: wire.nonEmpty(wire.set(wire.tuple(SECTOR_FIELDS), limits.manifestSectors, ({ number }) => number)),
+});
+
+export interface VanillaRequest extends wire.Value<typeof VANILLA_REQUEST> {
 	/** Leaves to prove instead of those that the randomness selects. Only local storage supports this. */
 	readonly challenges?: readonly number[];
 }

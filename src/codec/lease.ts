@@ -2,25 +2,27 @@
  * A lease announces that a node is working on a partition. Leases are advisory: proofs are idempotent, so a lease can
  * delay another prover but never exclude it.
  */
-import type { NodeId, WorkId } from './ids.ts';
+import type { NodeId } from '../domain/ids.ts';
+import * as wire from './wire.ts';
 
 export const LEASE_PHASES = ['gather', 'ready', 'prove', 'verify'] as const;
 export type LeasePhase = (typeof LEASE_PHASES)[number];
 
-export interface Lease {
-	readonly work: WorkId;
+export type Lease = wire.Value<typeof LEASE>;
+export const LEASE = wire.tuple({
+	work: wire.work,
 	/** Attempt number: one more than the highest term seen for the partition. */
-	readonly term: number;
+	term: wire.integer(1, wire.U32_MAX),
 	/** True for a hedge, which deliberately runs beside another live lease. */
-	readonly backup: boolean;
-	readonly phase: LeasePhase;
+	backup: wire.boolean,
+	phase: wire.oneOf(LEASE_PHASES),
 	/** Progress in thousandths, as reported by the prover. */
-	readonly permille: number;
+	permille: wire.integer(0, 1000),
 	/** Seconds spent proving, counted from the worker's first progress frame. */
-	readonly workSeconds: number;
+	workSeconds: wire.u32,
 	/** Holder whose expired or released lease this one takes over. See also `isReserveLease`. */
-	readonly replaces: NodeId | null;
-}
+	replaces: wire.nullable(wire.node),
+});
 
 /** A reserve slot's lease is a backup that replaces its own holder. Releases before 0.5 see an ordinary backup. */
 export function isReserveLease(holder: NodeId, { backup, replaces }: Lease): boolean {
