@@ -169,6 +169,8 @@ export function probeSilent(state: Uses<'roster' | 'peers' | 'liveness'>, peersH
 	if (!peersHoldLeases && !state.liveness.suspicion) return;
 	state.liveness.suspicion = false;
 	const overdue: (readonly [NodeId, Peer])[] = [];
+	// A slow node reads the answers late, and its handshakes would slow down the others.
+	const patienceMs = state.liveness.health * limits.leaseMs;
 	let running = 0;
 	for (const [id, peer] of state.peers) {
 		state.liveness.suspicion ||= peer.suspect || peer.dueAt !== null;
@@ -176,9 +178,9 @@ export function probeSilent(state: Uses<'roster' | 'peers' | 'liveness'>, peersH
 		if (peer.record === null || peer.dead || peer.probing) continue;
 		const near = leaseTimeoutMs(state, peer) - limits.probeMs;
 		if (peer.suspect || (holdsLease(peer) && isSilentFor(state, peer, near))) probe(state, id, peer);
-		else if (peer.dueAt !== null && isReached(state, peer.dueAt)) overdue.push([id, peer]);
+		else if (peer.dueAt !== null && isReached(state, peer.dueAt + patienceMs)) overdue.push([id, peer]);
 	}
-	for (const [id, peer] of overdue.slice(0, Math.max(0, OVERDUE_PROBES - running))) probe(state, id, peer);
+	for (const [id, peer] of overdue.slice(0, Math.max(0, OVERDUE_PROBES - running))) probe(state, id, peer, []);
 }
 
 function mayTakeOver(state: Uses<'roster'>, peer: Peer): boolean {
@@ -192,10 +194,14 @@ function helpersFor(state: Uses<'roster' | 'peers'>, id: NodeId, peer: Peer): re
 	return neighbours.filter((other) => other !== state.config.self && isPresent(state, other));
 }
 
-function probe(state: Uses<'roster' | 'peers'>, id: NodeId, peer: Peer): void {
+function probe(
+	state: Uses<'roster' | 'peers'>,
+	id: NodeId,
+	peer: Peer,
+	others: readonly NodeId[] = helpersFor(state, id, peer),
+): void {
 	peer.probing = true;
 	peer.probedAt = state.now;
-	const others = helpersFor(state, id, peer);
 	const first = jitter(state.config.self, id, Math.floor(state.now / limits.tickMs), Math.max(1, others.length));
 	const via = rotate(others, first).slice(0, limits.probeVia);
 	emit(state, { type: 'probe', peer: id, via, timeoutMs: limits.probeMs });

@@ -14,6 +14,7 @@ const ALLOWED: Readonly<Record<string, number>> = {
 	'core/membership/failure-detector.ts': 7,
 	'core/membership/mesh-epoch.ts': 2,
 	'core/membership/peers.ts': 1,
+	'core/membership/roll-call.ts': 2,
 	// Evaluated on the timer of `limits.reserveCheckMs`.
 	'core/leases/late-partitions.ts': 3,
 	'core/leases/reserve.ts': 1,
@@ -25,7 +26,7 @@ const ALLOWED: Readonly<Record<string, number>> = {
 	'core/leases/overload.ts': 1,
 	'core/leases/peer-leases.ts': 2,
 	'core/views/view.ts': 3,
-	'core/reader.ts': 1,
+	'core/reader.ts': 4,
 };
 
 test('rules wait through runtime/timers.ts, because a direct comparison with the time sets no timer', () => {

@@ -92,20 +92,22 @@ export class SyncExchange {
 
 	/** Effect `sync`. */
 	async sync({ peer, digest }: EffectOf<'sync'>): Promise<void> {
-		const bytes = await this.#call(peer, SYNC_PROTOCOL, encodeDigest(digest), {
+		const bytes = await this.#call(peer, SYNC_PROTOCOL, () => ({
+			request: encodeDigest(digest),
 			maxResponseBytes: limits.digestBytes,
 			fallback: { protocol: SYNC_PROTOCOL_V1, request: encodeDigest(toV1(digest)) },
-		});
+		}));
 		const answer = bytes === undefined ? null : this.#decoded(peer, () => decodeDigest(bytes));
 		this.#options.enqueue({ type: 'sync-answered', peer, digest: answer });
 	}
 
 	/** Effect `pull`. */
 	async pull({ peer, pull }: EffectOf<'pull'>): Promise<void> {
-		const bytes = await this.#call(peer, PULL_PROTOCOL, encodePull(pull), {
+		const bytes = await this.#call(peer, PULL_PROTOCOL, () => ({
+			request: encodePull(pull),
 			maxResponseBytes: limits.pullAnswerBytes,
 			fallback: { protocol: PULL_PROTOCOL_V1, request: encodePull(toV1(pull)) },
-		});
+		}));
 		const answer = bytes === undefined ? null : this.#decoded(peer, () => decodePullAnswer(bytes));
 		if (answer !== null) {
 			let taken = 0;
@@ -154,10 +156,10 @@ export class SyncExchange {
 	async #call(
 		peer: NodeId,
 		protocol: string,
-		request: Uint8Array,
-		options: Omit<CallOptions, 'timeoutMs'>,
+		encode: () => Omit<CallOptions, 'timeoutMs'> & { readonly request: Uint8Array },
 	): Promise<Uint8Array | undefined> {
 		try {
+			const { request, ...options } = encode();
 			return await this.#ports.streams.call(peer, protocol, request, { ...options, timeoutMs: limits.syncAnswerMs });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;

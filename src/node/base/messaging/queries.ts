@@ -189,7 +189,10 @@ export class Queries {
 		if (handler === undefined) {
 			return encodeCbor(['query-unknown', `the node does not answer ${name} requests`, 'Check its roles and release.']);
 		}
-		if (isInBatch && !this.#batched.has(name)) throw new PosterError('batch-refused', `${name} must be sent by itself`);
+		if (isInBatch && !this.#batched.has(name))
+			throw new PosterError('batch-refused', `a batch cannot hold ${name} requests`, {
+				advice: 'Send each by itself.',
+			});
 		try {
 			return encodeCbor([await handler(request, peer, signal)]);
 		} catch (error) {

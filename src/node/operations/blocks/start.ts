@@ -109,7 +109,7 @@ export function startBlocks(
 			isSource = sources.has(core.self);
 			return all.flatMap(({ id, self }) => (!self && (isSource || sources.has(id)) ? id : []));
 		},
-		async fetch(id, signal) {
+		async fetchFrom(id, signal) {
 			await fetchChanges(table, BLOCK_CHANGES, queries, id, signal);
 			const isCounter = core.members('chain').some((member) => member.id === id);
 			if (isCounter) await fetchChanges(gaps, GAP_CHANGES, queries, id, signal);

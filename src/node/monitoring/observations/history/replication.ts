@@ -24,7 +24,7 @@ const QUIET_PAUSE_MS = 15 * 60_000;
 interface ReplicatorOptions {
 	readonly topic: Topic;
 	readonly sources: () => Iterable<NodeId>;
-	readonly fetch: (from: NodeId, signal: AbortSignal) => Promise<void>;
+	readonly fetchFrom: (from: NodeId, signal: AbortSignal) => Promise<void>;
 }
 
 export const HISTORY_CHANGES: Query<number, Changes<HistoryRow>> = {
@@ -101,11 +101,11 @@ export class Replicator {
 
 	/** After a failure, the next round continues from the same cursor. */
 	async #fetchAll(signal: AbortSignal): Promise<void> {
-		const { topic, sources, fetch } = this.#options;
+		const { topic, sources, fetchFrom } = this.#options;
 		const fetches = [...sources()].map(async (id) => {
 			const version = this.#node.notices.versionOf(id, topic, REFRESH_EPOCHS);
 			if (version !== undefined && version === this.#versions.get(id)) return;
-			const error = await fetch(id, signal).catch(expected);
+			const error = await fetchFrom(id, signal).catch(expected);
 			if (error === undefined) setBounded(this.#versions, id, version, limits.rosterPeers);
 		});
 		await Promise.all(fetches);

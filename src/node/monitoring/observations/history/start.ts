@@ -97,7 +97,7 @@ export function startHistory(
 	const replicator = new Replicator(node, {
 		topic: 'history',
 		sources: () => historySources(others(), minerIds(roster())),
-		async fetch(id, signal) {
+		async fetchFrom(id, signal) {
 			await fetchChanges(history, HISTORY_CHANGES, queries, id, signal);
 			await fetchEvents(events, eventCursors, queries, id, signal);
 		},
