@@ -4,7 +4,7 @@ import { cp, mkdtemp, readdir, readFile, rename, rm, truncate, utimes, writeFile
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { listReplicas } from '../../src/adapters/native/repair.ts';
+import { listReplicas, readPAuxFiles } from '../../src/adapters/native/repair.ts';
 import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { FileWatch } from '../../src/node/operations/repair/file-watch.ts';
@@ -47,6 +47,10 @@ async function world(t) {
 		...{ clock, core, source, own: new OwnSectors(source, host.random) },
 		roster: () => ({ peers: [{ id: 'self', miners: [] }], miners: [{ miner: MINER }] }),
 		replicas: (minerId, one) => listReplicas({ worker, storage: [one], minerId, timeoutMs: 30_000 }),
+		caches: async (minerId, one, sectors) =>
+			Bitfield.of(
+				(await readPAuxFiles({ worker, storage: [one], minerId, timeoutMs: 30_000 }, [...sectors])).files.keys(),
+			),
 	};
 	const self = {
 		...{ path, other, clock, mesh, source },
@@ -89,6 +93,14 @@ test('one deleted cache raises an alarm until it is back', async (t) => {
 	await w.remove(2, ['cache']);
 	assert.match((await w.problems())[0].facts.reason, /^1 sector .* For f01001 \(2\): the cache is gone/);
 	await cp(join(sealed.dir, 'cache'), join(w.path, 'cache'), { recursive: true });
+	assert.deepEqual(await w.problems(), []);
+});
+
+test('one deleted replica raises an alarm until its cache is removed too', async (t) => {
+	const w = await world(t);
+	await w.remove(2, ['sealed']);
+	assert.match((await w.problems())[0].facts.reason, /^1 sector .* For f01001 \(2\): the replica is gone/);
+	await w.remove(2, ['cache']);
 	assert.deepEqual(await w.problems(), []);
 });
 

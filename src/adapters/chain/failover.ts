@@ -105,6 +105,8 @@ export class Failover {
 			await check;
 		} catch (error) {
 			this.#admitted.delete(endpoint);
+			// The node is down, not slow, and its next admission shows that it is back.
+			this.#timedOutAt.delete(endpoint);
 			throw error;
 		}
 	}

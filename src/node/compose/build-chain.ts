@@ -34,8 +34,12 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 	const { settings, chain, wallet, clock, log, metrics, roster, core, enqueue, alarms, tasks, manifestStore } = node;
 	if (chain === undefined || wallet === undefined) return undefined;
 	const tokenFiles = () => fullNodesOf(settings.current).map(({ tokenFile }) => tokenFile);
+	const lookUpKeys = (): void => {
+		senders.forgetKeys();
+		follower.refresh();
+	};
 	startFullNodeChecks(
-		{ chain, tasks, alarms, tokenFiles },
+		{ chain, tasks, alarms, tokenFiles, onMissingKey: lookUpKeys },
 		() => requiredPermission(settings.current),
 		() => wallet.sendersInFullNode(),
 	);
@@ -70,8 +74,7 @@ export function buildChain(node: Node, modes: MinerModes): ChainParts | undefine
 	node.keeper.onChange(() => follower.refresh());
 	followChainSettings({ ...node, chain, head: () => follower.head }, () => {
 		if (wallet.isEnabled && !core.config.roles.includes('submitter')) enqueue({ type: 'submitter-enabled' });
-		senders.forgetKeys();
-		follower.refresh();
+		lookUpKeys();
 	});
 	const submitter = new Submitter(
 		{ chain: submitting, wallet, log },

@@ -47,6 +47,7 @@ export class Receipts {
 	/** Newest first. Also held in memory, because a node with a full disk cannot publish. */
 	#own: OwnReceipt[] = [];
 	#newest: ReadonlyMap<string, Receipt> = new Map();
+	#isRestored = false;
 
 	constructor(
 		values: Pick<SharedValues, 'publish' | 'retract' | 'list'>,
@@ -58,11 +59,11 @@ export class Receipts {
 		this.#values = values;
 		this.#self = self;
 		this.#receiver = receiver;
-		this.#save(this.#list().flatMap(({ author, value }) => (author === self ? value : [])));
 	}
 
 	/** Returns the nodes that have the receiver, in turn, and each incident's newest receipt. Drops outdated receipts. */
 	read(nowWallMs: number): { readonly senders: readonly NodeId[]; readonly newest: ReadonlyMap<string, Receipt> } {
+		this.#restore();
 		const self = this.#self;
 		const others = this.#list().filter(({ author }) => author !== self);
 		this.#inherit(new Set([self, ...others.map(({ author }) => author)]));
@@ -93,12 +94,21 @@ export class Receipts {
 
 	/** Continues under another receiver id, or under none. The other senders of the previous id inherit the receipts. */
 	moveTo(receiver: string | undefined): void {
+		this.#restore();
 		for (const subject of this.#published) this.#values.retract(RECEIPTS, subject);
 		this.#published.clear();
 		this.#receiver = receiver;
 		const own = this.#own;
 		this.#own = [];
 		this.#save(own);
+	}
+
+	/** This waits for the first use, because a node that has lost its store gets its receipts back in the first sync. */
+	#restore(): void {
+		if (this.#isRestored) return;
+		this.#isRestored = true;
+		const self = this.#self;
+		this.#save(this.#list().flatMap(({ author, value }) => (author === self ? value : [])));
 	}
 
 	/** A sender's receipts vanish when it leaves the roster. Every other sender copies them, and one copy prevails. */

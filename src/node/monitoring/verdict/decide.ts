@@ -5,7 +5,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { rescueAdvice } from '../../../domain/mode.ts';
 import { COMPONENTS, type Dependencies } from '../../../domain/path.ts';
-import { brokenBy, isAftermath, stoppedRoles } from '../alarms/faults.ts';
+import { brokenBy, hostsOf, isAftermath, stoppedRoles } from '../alarms/faults.ts';
 import { leadOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { Verdict } from './api.ts';
@@ -61,9 +61,10 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const checks = wholePath(path, standing.fitsWithReserve);
 	const whole = allOf(...checks);
 	const byId = new Map(incidents.map((incident) => [incident.id, incident]));
-	const doubts = doubtsIn([ownDoubt(standing), unseenSectors(path, byId), ...checks]);
+	const faults = faultsOf(path, whole, byId);
+	const doubts = doubtsIn([ownDoubt(standing), unseenSectors(path, faults, byId), ...checks]);
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
-	const threats = standing.inRoster ? threatsTo(path, whole, byId) : [];
+	const threats = standing.inRoster ? faults.filter((one) => !isUnseen(path, one, byId)) : [];
 	const isSplit = threats.length > 0 && mayBeProvenElsewhere(path);
 	const causes = isSplit && !threats.some((one) => traitsOf(one).isOnChain) ? [] : threats;
 	const isStopped = threats.some((threat) => stopsAll(threat, byId));
@@ -96,7 +97,10 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		severities: new Map(incidents.map((incident) => [incident.id, severityOf(incident)])),
 		excused: new Set(canWait(verdict) ? incidents.filter((one) => isYoung(one, situation)).map(({ id }) => id) : []),
 		hasStake: summary?.live !== 0,
-		isBlind: verdict.state === 'unknown' && !isSplit && !doubts.some((one) => KNOWN_DOUBTS.includes(one.doubt)),
+		isBlind:
+			verdict.state === 'unknown' &&
+			!isSplit &&
+			!doubts.some((one) => one.incidents || KNOWN_DOUBTS.includes(one.doubt)),
 	};
 }
 
@@ -146,11 +150,11 @@ function canHarm({ situation, miner, summary }: MinerPath, incident: Incident): 
 }
 
 /** The incidents that break the path, and the critical ones of the miner's stages. Their causes come first. */
-function threatsTo(path: MinerPath, whole: Check, all: ById): readonly Incident[] {
+function faultsOf(path: MinerPath, whole: Check, all: ById): readonly Incident[] {
 	const critical = path.incidents
 		.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident))
 		// A block that was lost says nothing about the next deadline.
-		.filter((incident) => incident.component !== 'block' && !isUnseen(incident, all))
+		.filter((incident) => incident.component !== 'block')
 		.sort((a, b) => urgencyOf(b, all) - urgencyOf(a, all));
 	const threats = [...(whole.state === 'failed' ? whole.incidents : []), ...critical].filter((one) =>
 		canHarm(path, one),
@@ -159,14 +163,25 @@ function threatsTo(path: MinerPath, whole: Check, all: ById): readonly Incident[
 	return [...new Set([...roots, ...threats])];
 }
 
-/** A chain node misses the sectors of a member to which it cannot connect. The provers may still reach them. */
-function isUnseen({ component, causedBy = '' }: Incident, all: ById): boolean {
-	return (component === 'sectors' || component === 'plan') && all.get(causedBy)?.component === 'connection';
+/**
+ * True if the fault may only hide sectors from the mesh. The provers may reach a member to which a chain node cannot
+ * connect. A caller that reads the disks itself needs neither their node's worker nor its storage role.
+ */
+function isUnseen(path: MinerPath, incident: Incident, all: ById): boolean {
+	const root = all.get(incident.causedBy ?? '') ?? incident;
+	if (incident !== root && !['sectors', 'plan', 'read', 'path'].includes(incident.component ?? '')) return false;
+	const { component, node } = root;
+	const isDismissed =
+		component === 'sectors' &&
+		node !== undefined &&
+		!path.members('storage').some(({ name }) => hostsOf(root).includes(name));
+	return component === 'connection' || ((component === 'reader' || isDismissed) && path.isReadByCaller());
 }
 
-function unseenSectors({ incidents }: MinerPath, all: ById): Unknown | undefined {
-	const cause = all.get(incidents.find((incident) => isUnseen(incident, all))?.causedBy ?? '');
-	return cause && { ...unknown('state-unread', `${headline(cause)}.`, cause.fix), incidents: [cause] };
+function unseenSectors(path: MinerPath, faults: readonly Incident[], all: ById): Unknown | undefined {
+	const incidents = faults.filter((incident) => isUnseen(path, incident, all));
+	const [cause] = incidents;
+	return cause && { ...unknown('state-unread', `${headline(cause)}.`, cause.fix), incidents };
 }
 
 function splitDoubt({ address }: MinerPath, [root]: readonly Incident[]): Unknown {

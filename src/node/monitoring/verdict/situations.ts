@@ -38,8 +38,12 @@ export function situations(
 		}
 		const modeOf = new Map(roster().miners.map((entry) => [entry.miner, modes.of(entry).mode]));
 		let made: Map<string, StoredResult[]> | undefined;
+		const byMiner = Map.groupBy(values.list(EVIDENCE), ({ subject }) => subject);
 		const evidence = new Map(
-			values.list(EVIDENCE).map(({ author, subject, value }) => [`${author}/${subject}`, value]),
+			minerIds(roster()).map((miner) => [
+				miner,
+				new Map(byMiner.get(minerAddress(miner))?.map(({ author, value }) => [author, value])),
+			]),
 		);
 		return {
 			epoch: core.epoch(),
@@ -57,7 +61,7 @@ export function situations(
 				made ??= Map.groupBy(core.storedResults(), ({ item }) => `${item.kind}/${item.miner}/${item.close}`);
 				return new Set(made.get(`post/${miner}/${close}`)?.map(({ item }) => item.partition)).size;
 			},
-			outcomes: (member, miner) => evidence.get(`${member}/${minerAddress(miner)}`)?.outcomes ?? [],
+			outcomes: (member, miner) => evidence.get(miner)?.get(member)?.outcomes ?? [],
 		};
 	};
 }

@@ -1,6 +1,6 @@
 /** Combines a miner's components into what "safe" requires: a tested path for every sector. */
 import type { Role } from '../../../domain/roster.ts';
-import type { Incident } from '../alarms/incident.ts';
+import { headline, type Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
 import { areHoldersWithheld } from '../observations/sectors/holders.ts';
 import { allOf, anyOf, type Check, type Checks, failedBy } from './path/checks.ts';
@@ -11,18 +11,17 @@ import { isSubmitting, isUnfollowed } from './path/situation.ts';
 /** One check for each part that the miner needs. A reserve slot counts only while the plan shows that it is fast enough. */
 export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 	const { situation, miner } = path;
-	const role = (name: Role, check = (member: Member) => allOf(...path.parts(member, name))): Check =>
-		anyOf(path.members(name).map(check)) ?? missing(path, name);
+	const role = (name: Role): Check =>
+		anyOf(path.members(name).map((member) => allOf(...path.parts(member, name)))) ?? missing(path, name);
 	const proving: Checks = [
-		role('prover', (member) => prover(path, member, countsReserves)),
+		anyProver(path, countsReserves, true) ?? missing(path, 'prover'),
 		winning(path),
 		...callers(path),
 	];
 	const storage = path.members('storage');
 	if (isUnfollowed(situation, miner)) {
-		// Without the chain's list of sectors, the mesh cannot tell that a lost path or node has a copy.
 		const nodes = storage.flatMap((member) => path.parts(member, 'storage'));
-		return [...proving, failedBy(path.faults('path')), ...nodes];
+		return [...proving, ...[failedBy(path.faults('path')), ...nodes].map((check) => unlessCopied(path, check))];
 	}
 	const chain = role('chain');
 	if (!path.needsChain() && chain.state === 'failed') {
@@ -37,7 +36,7 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 
 /** True if the mesh could prove every sector without the other system. */
 export function canProveAlone(path: MinerPath, countsReserves: boolean): boolean {
-	const provers = anyOf(path.members('prover').map((member) => prover(path, member, countsReserves, false)));
+	const provers = anyProver(path, countsReserves, false);
 	const chain = anyOf(path.members('chain').map((member) => allOf(...path.parts(member, 'chain'))));
 	return path.members('storage').length > 0 && [sectors(path), provers, chain].every((one) => one?.state === 'passed');
 }
@@ -69,6 +68,16 @@ export function provesOnRequest(path: MinerPath): boolean {
 	return situation.modeOf(miner) !== 'shadow' || isUnfollowed(situation, miner) || path.members('storage').length === 0;
 }
 
+/** Without the chain's list of sectors, the mesh cannot tell whether another storage node makes up for a fault. */
+function unlessCopied(path: MinerPath, check: Check | undefined): Check | undefined {
+	if (check?.state !== 'failed' || path.members('storage').length < 2 || !isUnfollowed(path.situation, path.miner))
+		return check;
+	const { incidents } = check;
+	const first = incidents.find(({ causedBy }) => causedBy === undefined) ?? (incidents[0] as Incident);
+	const reason = `${headline(first)}. Without a chain node, the mesh cannot tell whether every sector has another copy.`;
+	return { ...unknown('state-unread', reason, first.fix), incidents };
+}
+
 function missing({ address }: MinerPath, role: Role): Check {
 	const fix = 'Compare `poster-node roster show` with `poster-node nodes`.';
 	return unknown('role-missing', `No member runs as a ${role} node for ${address}.`, fix);
@@ -83,7 +92,20 @@ function sectors(path: MinerPath): Check {
 }
 
 /** One prover needs every sector of a partition, so two provers that each reach a part of them are no path. */
-function prover(path: MinerPath, member: Member, countsReserves: boolean, countsCaller = true): Check {
+function anyProver(path: MinerPath, countsReserves: boolean, countsCaller: boolean): Check | undefined {
+	const provers = path.members('prover').map((member) => ({ member, own: prover(path, member, countsReserves) }));
+	const ageOf = (check: Check): number => (check.state === 'passed' ? check.ageMs : Number.MAX_VALUE);
+	const checks: Check[] = [];
+	// Each prover has a link to each storage node, so the search ends at the first whole path.
+	for (const { member, own } of provers.sort((a, b) => ageOf(a.own) - ageOf(b.own))) {
+		const check = member.state === 'up' ? allOf(own, unlessCopied(path, reads(path, member, countsCaller))) : own;
+		if (check.state === 'passed') return check;
+		checks.push(check);
+	}
+	return anyOf(checks);
+}
+
+function prover(path: MinerPath, member: Member, countsReserves: boolean): Check {
 	const own = allOf(...path.parts(member, 'prover'));
 	if (member.state !== 'up') return own;
 	const { slots = [], reserves = [] } = member.profile ?? {};
@@ -93,8 +115,7 @@ function prover(path: MinerPath, member: Member, countsReserves: boolean, counts
 	const names = new Set([...path.rehearsedSlots(member), ...inService.map(({ name = '' }) => name)]);
 	// A slot that is out of service is in neither list if the member does not rehearse.
 	const slot = anyOf([...names].filter(isCounted).map((name) => path.slot(member, name)));
-	const fetching = reads(path, member, countsCaller);
-	return allOf(own, slot ?? failedBy(path.faults('slot', member)) ?? path.slot(member, ''), fetching);
+	return allOf(own, slot ?? failedBy(path.faults('slot', member)) ?? path.slot(member, ''));
 }
 
 /** Undefined if no storage node of the mesh serves a sector. `sectors` judges whether one should. */

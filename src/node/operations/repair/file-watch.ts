@@ -21,6 +21,9 @@ import { permissionAdvice } from '../../proving/storage/path-alarms.ts';
 import type { OwnSectors } from './own-sectors.ts';
 import type { Vanished, VanishedSectors } from './vanished-sectors.ts';
 
+/** The miners share a round's samples. One miner's reads run in sequence, so its share is limited. */
+const [ROUND_SECTORS, MINER_SECTORS] = [64, 16];
+
 export interface FileWatchPorts extends Needs<'clock' | 'random' | 'core' | 'roster'> {
 	readonly source: Pick<VanillaSource, 'folderOf'>;
 	/** Undefined without local paths. */
@@ -28,6 +31,8 @@ export interface FileWatchPorts extends Needs<'clock' | 'random' | 'core' | 'ros
 	readonly vanished: VanishedSectors;
 	/** The sectors that have a replica on the path. Undefined if the path cannot be listed. */
 	readonly replicas: (miner: ActorId, path: string, signal: AbortSignal) => Promise<Bitfield | undefined>;
+	/** Those of the sectors that have a cache on the path. */
+	readonly caches: (miner: ActorId, path: string, sectors: Bitfield, signal: AbortSignal) => Promise<Bitfield>;
 }
 
 /** Sectors of one miner on one path that cannot be proven. */
@@ -81,8 +86,12 @@ export class FileWatch {
 	async #run(miners: readonly ActorId[], attempt: Attempt): Promise<readonly Problem[]> {
 		const { clock, core, vanished } = this.#ports;
 		const entries = vanished.list().filter(({ miner }) => miners.includes(miner));
+		const share = Math.max(
+			limits.rehearsalStoredSectors,
+			Math.min(MINER_SECTORS, Math.floor(ROUND_SECTORS / miners.length)),
+		);
 		const losses = await withTimeout(clock, attempt, async (signal) => {
-			const sampled = Promise.all(miners.map((miner) => this.#sample(miner, signal)));
+			const sampled = Promise.all(miners.map((miner) => this.#sample(miner, share, signal)));
 			const gone = Array.fromAsync(entries, (entry) => this.#judge(entry, signal));
 			return (await Promise.all([gone, sampled])).flat(2);
 		});
@@ -93,7 +102,7 @@ export class FileWatch {
 
 	/** A few sectors may end, any number may move, and the operator may remove a path. */
 	async #judge({ miner, path }: Vanished, signal: AbortSignal): Promise<readonly Loss[]> {
-		const { clock, core, vanished, replicas } = this.#ports;
+		const { clock, core, vanished, replicas, caches } = this.#ports;
 		// A scan or `forget` may have changed the entry since the round began.
 		const current = (): Vanished | undefined => vanished.list().find((one) => one.miner === miner && one.path === path);
 		const entry = current();
@@ -112,10 +121,12 @@ export class FileWatch {
 		if (sectors.size >= Math.min(limits.vanishedSectors, Math.max(2, heldIn(pages).size))) {
 			return [await this.#explain({ miner, path, sectors, cause: 'the replica or the cache is gone' }, signal)];
 		}
-		// A sector that ends loses its replica too.
+		// A sector that ends loses both its replica and its cache.
 		const cacheless = path === null ? Bitfield.empty : (await replicas(miner, path, signal))?.intersect(sectors);
 		if (cacheless?.size)
 			return [await this.#explain({ miner, path, sectors: cacheless, cause: 'the cache is gone' }, signal)];
+		const cached = path !== null && cacheless ? await caches(miner, path, sectors, signal) : Bitfield.empty;
+		if (cached.size > 0) return [{ miner, path, sectors: cached, cause: 'the replica is gone' }];
 		const isOld = clock.wallMs() - entry.sinceWallMs > limits.vanishedEpochs * core.longEpochMs();
 		if (cacheless && isOld && current()?.sectors === sectors) vanished.set({ ...entry, sectors: Bitfield.empty });
 		return [];
@@ -129,12 +140,12 @@ export class FileWatch {
 			: loss;
 	}
 
-	async #sample(miner: ActorId, signal: AbortSignal): Promise<readonly Loss[]> {
+	async #sample(miner: ActorId, count: number, signal: AbortSignal): Promise<readonly Loss[]> {
 		const { own, source, random } = this.#ports;
 		const { pages, paths } = this.#scans.get(miner) as Holdings;
 		const held = heldIn(pages);
 		const damaged = new Map([...(this.#damaged.get(miner) ?? [])].filter(([sector]) => held.has(sector)));
-		const fresh = randomSectors(random, held, damaged.size < limits.sectorsNamed ? limits.rehearsalStoredSectors : 0);
+		const fresh = randomSectors(random, held, damaged.size < limits.sectorsNamed ? count : 0);
 		for (const sector of fresh.union(Bitfield.of(damaged.keys()))) {
 			const read = await own?.read(miner, sector, signal).catch(expected);
 			if (read === undefined || read instanceof Error) continue;

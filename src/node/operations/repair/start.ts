@@ -94,12 +94,21 @@ async function watchFiles(node: Node, { source }: Storage, { store, worker }: Sh
 	serveStoredSectors(node, own, store);
 	const vanished = new VanishedSectors(node.store);
 	await vanished.load();
+	const search = (minerId: ActorId, path: string) => ({
+		worker,
+		storage: [path],
+		minerId,
+		timeoutMs: limits.repairLookupMs,
+	});
 	const replicas: FileWatchPorts['replicas'] = async (miner, path, signal) => {
-		const search = { worker, storage: [path], minerId: miner, timeoutMs: limits.repairLookupMs };
-		const found = await node.workers.files.listReplicas(search, signal).catch(expected);
+		const found = await node.workers.files.listReplicas(search(miner, path), signal).catch(expected);
 		return found instanceof Bitfield ? found : undefined;
 	};
-	return new FileWatch({ ...node, source, own: worker.length > 0 ? own : undefined, vanished, replicas });
+	const caches: FileWatchPorts['caches'] = async (miner, path, sectors, signal) => {
+		const found = await node.workers.files.readPAuxFiles(search(miner, path), [...sectors], signal).catch(expected);
+		return Bitfield.of(found instanceof Error ? [] : found.files.keys());
+	};
+	return new FileWatch({ ...node, source, own: worker.length > 0 ? own : undefined, vanished, replicas, caches });
 }
 
 function keepCopies(

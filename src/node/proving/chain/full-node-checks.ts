@@ -15,11 +15,13 @@ export interface FullNodeCheckParts {
 	readonly alarms: NodeAlarms;
 	/** The token file of each full node, in the order of the config. */
 	readonly tokenFiles?: () => readonly (string | undefined)[];
+	/** Called when a full node begins to lack a key. If all of them lack it, `sender-refused` reports that instead. */
+	readonly onMissingKey?: () => void;
 }
 
 /** Keeps the alarms of each full node up to date. `chain-lost` and `sender-refused` cover the outage and the keys of a single one. */
 export function startFullNodeChecks(
-	{ chain, tasks, alarms, tokenFiles = () => [] }: FullNodeCheckParts,
+	{ chain, tasks, alarms, tokenFiles = () => [], onMissingKey }: FullNodeCheckParts,
 	needed: () => string,
 	senders: () => readonly string[] = () => [],
 ): void {
@@ -37,6 +39,7 @@ export function startFullNodeChecks(
 	const update = async (url: string, check: () => Promise<void>, tokenFile?: string): Promise<void> => {
 		const error = await check().catch(expected);
 		if (!error) return clear(url);
+		if (error.code === 'wallet-no-key' && !failing.has(url)) onMissingKey?.();
 		const permission = needed();
 		const facts = { reason: error.message, advice: error.advice ?? '', ...stepOf(error), ...programAt(url) };
 		// An outage says nothing about the token, so that alarm stays as it is.

@@ -131,12 +131,12 @@ export class Wallets implements Wallet {
 		return this.#config.miners.length > 0 || isLost || this.miners().length === 0;
 	}
 
-	/** The senders whose key must be in the wallet of every full node. */
+	/** The senders whose key must be in the wallet of every full node. A key that none has is a fault of the sender. */
 	sendersInFullNode(): readonly string[] {
 		return this.#served()
 			.filter(({ miner, sender }) => {
 				const wallets = walletsOf(this.#config, miner);
-				const isOnlyPlace = wallets.length === 1 && this.needsKey(miner);
+				const isOnlyPlace = wallets.length === 1 && this.needsKey(miner) && this.signs(miner);
 				return wallets.includes(IN_FULL_NODE) && (isOnlyPlace || this.#keys.get(sender) === 'in-full-node');
 			})
 			.map(({ sender }) => sender);

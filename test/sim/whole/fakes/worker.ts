@@ -128,7 +128,9 @@ export class Hardware {
 					return Bitfield.of(disk.sectors(minerId, 'no-replica'));
 				},
 				readPAuxFiles: async ({ storage: paths, minerId }, sectors) => {
-					const readable = sectors.filter((one) => paths.some((path) => !diskAt(path).failureOf(minerId, one)));
+					const disks = paths.map(diskAt).filter(({ outage }) => outage === undefined);
+					const cached = new Set(disks.flatMap((disk) => disk.sectors(minerId, 'no-cache', 'cache-denied')));
+					const readable = sectors.filter((one) => cached.has(one));
 					return { files: new Map(readable.map((sector) => [sector, fakePAux(commROf(minerId, sector))])) };
 				},
 			},

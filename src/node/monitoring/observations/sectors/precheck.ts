@@ -19,6 +19,8 @@ const MINUTE_MS = 60_000;
 const BATCHES_PER_MINUTE = 10;
 /** This many coming deadlines are checked again when their last check is in doubt. */
 const DOUBTED_DEADLINES = 2;
+/** A miner's next deadline is checked again this often, if it fits in an equal share of these sectors: 5% of the default rate. */
+const [REPEAT_EPOCHS, REPEAT_SECTORS] = [8, 256];
 
 interface Due {
 	readonly state: MinerState;
@@ -70,7 +72,10 @@ export class Precheck {
 			(sum, { deadlines }) => sum + deadlines.filter((one) => liveSectors(one) > 0).length,
 			0,
 		);
-		const firsts = states.flatMap((state) => this.#due(state, minAge).toSorted((a, b) => a.rank - b.rank)[0] ?? []);
+		const share = REPEAT_SECTORS / states.length;
+		const firsts = states.flatMap(
+			(state) => this.#due(state, minAge, share).toSorted((a, b) => a.rank - b.rank)[0] ?? [],
+		);
 		const urgent = firsts.filter(({ rank }) => rank <= limits.precheckLeadEpochs);
 		const turnOf = ({ state }: Due): number => this.#lastBatch.get(state.miner) ?? 0;
 		return (urgent.length > 0 ? urgent : firsts).toSorted((a, b) => turnOf(a) - turnOf(b))[0];
@@ -85,10 +90,10 @@ export class Precheck {
 	}
 
 	/**
-	 * First the deadlines that lack a whole pass within the lead time, nearest first. Then unfinished passes, and then the
-	 * least recently checked deadlines.
+	 * First the deadlines that lack a whole pass within the lead time, nearest first. Then the next deadline, if it has
+	 * at most `share` sectors. Then unfinished passes, and then the least recently checked deadlines.
 	 */
-	#due(state: MinerState, minAge: number): readonly Due[] {
+	#due(state: MinerState, minAge: number, share: number): readonly Due[] {
 		const cursors = this.#ports.cursors.of(state.miner);
 		const [epoch, lead] = [state.head.height, limits.precheckLeadEpochs];
 		const coming = state.deadlines
@@ -100,6 +105,7 @@ export class Precheck {
 			const age = pass?.whole ? epoch - pass.at : Number.POSITIVE_INFINITY;
 			const isDoubted = position < DOUBTED_DEADLINES && (pass?.at ?? 0) < this.#options.doubtEpoch(state.miner);
 			if (isDoubted || (left <= lead && age + left > lead)) return [{ state, deadline, rank: left }];
+			if (position === 0 && sectors <= share && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: lead }];
 			if (age < Math.max(minAge, sectors * limits.precheckEpochsPerSector)) return [];
 			return [{ state, deadline, rank: lead + 1 + (pass?.whole === false ? 0 : 1 + 1 / age) }];
 		});

@@ -49,6 +49,8 @@ export class MinerPath {
 	/** When the latest link began to stall, or -Infinity. */
 	readonly #stalledWallMs: number;
 	readonly #parts = new Map<Role, Map<Member, readonly [Check, ...Check[]]>>();
+	readonly #members = new Map<Role, readonly Member[]>();
+	#holders: readonly Member[] | undefined;
 	#callers: readonly Caller[] | undefined;
 
 	constructor(situation: Situation, miner: ActorId) {
@@ -66,8 +68,11 @@ export class MinerPath {
 
 	/** The members that have the role, whether they run or not. */
 	members(role: Role): readonly Member[] {
-		const serving = this.situation.members.filter((member) => serves(member, role, this.miner));
-		return serving.filter(({ slots }) => role !== 'prover' || slots > 0);
+		const hasRole = (member: Member): boolean =>
+			serves(member, role, this.miner) && (role !== 'prover' || member.slots > 0);
+		const members = this.#members.get(role) ?? this.situation.members.filter(hasRole);
+		this.#members.set(role, members);
+		return members;
 	}
 
 	/** The incidents that break a component of this kind. */
@@ -109,9 +114,9 @@ export class MinerPath {
 		// `slot-fails` names no sector size. It spares a miner whose rehearsed proof passed where another miner's failed.
 		const failsFor = (miner: ActorId): boolean =>
 			this.situation.outcomes(member.id, miner).some((one) => one.target === name && one.passed === false);
-		const isSpared = outcomes.some((one) => one.passed) && this.situation.miners.some(failsFor);
+		const isSpared = (): boolean => outcomes.some((one) => one.passed) && this.situation.miners.some(failsFor);
 		const faults = this.faults('slot', member).filter(
-			({ code, subject }) => subject === name && !(isSpared && code === 'slot-fails'),
+			({ code, subject }) => subject === name && !(code === 'slot-fails' && isSpared()),
 		);
 		const untested = unknown('rehearsal-pending', `${member.name} has no slot that has proved for ${this.address}.`);
 		const checks = outcomes.map((outcome) => this.#judge(member, this.#sinceHang(member, outcome)));
@@ -135,11 +140,10 @@ export class MinerPath {
 	 * supplies the vanilla proofs replaces a broken link.
 	 */
 	links(prover: Member, countsCaller = true): readonly { readonly holder: Member; readonly check: Check }[] {
-		const outcomes = this.#outcomes(prover, 'storage');
-		const names = this.summary && holdersOf(this.summary);
-		const holders = names ? this.situation.members.filter(({ name }) => names.includes(name)) : this.members('storage');
-		return holders.map((holder) => {
-			const { passed = null, wallMs = 0, validMs = 0 } = outcomes.find(({ target }) => target === holder.id) ?? {};
+		const outcomes = new Map(this.#outcomes(prover, 'storage').map((outcome) => [outcome.target, outcome]));
+		this.#holders ??= this.#findHolders();
+		return this.#holders.map((holder) => {
+			const { passed = null, wallMs = 0, validMs = 0 } = outcomes.get(holder.id) ?? {};
 			// A tunnel that drops large packets may hold back the prover's alarm, so a link between sites must pass again.
 			const isOutdated = prover.site !== holder.site && wallMs - (prover.clockOffsetMs ?? 0) < this.#stalledWallMs;
 			const outcome = {
@@ -171,6 +175,16 @@ export class MinerPath {
 	/** False if another system follows the chain and requests the proofs. */
 	needsChain(): boolean {
 		return this.situation.modeOf(this.miner) !== 'watch' && !this.callers().some(({ needsWindow }) => needsWindow);
+	}
+
+	/** True if the caller supplies the vanilla proofs that the storage nodes cannot. */
+	isReadByCaller(): boolean {
+		return this.#suppliers('curio').length + this.#suppliers('lotus').length > 0;
+	}
+
+	#findHolders(): readonly Member[] {
+		const names = this.summary && new Set(holdersOf(this.summary));
+		return names ? this.situation.members.filter(({ name }) => names.has(name)) : this.members('storage');
 	}
 
 	#findCallers(): readonly Caller[] {
@@ -219,7 +233,7 @@ export class MinerPath {
 	}
 
 	#cut(prover: Member, holder: Member): readonly Incident[] {
-		return this.faults('link', holder).filter(({ nodes }) => nodes.includes(prover.name));
+		return this.faults('link').filter((one) => one.nodes.includes(prover.name) && hostsOf(one).includes(holder.name));
 	}
 
 	/** Curio sends the vanilla proofs to its adapter, so no copy of the sectors replaces the link to that member. */

@@ -56,9 +56,12 @@ export class PlannedPath extends MinerPath {
 	}
 
 	#reachesSectors(prover: Member): boolean {
+		const hasFailed = this.situation.outcomes(prover.id, this.miner).some(({ passed }) => passed === false);
+		const isCut = this.faults('link').some(({ nodes }) => nodes.includes(prover.name));
+		if (this.#lost === undefined && !hasFailed && !isCut) return true;
 		const links = this.links(prover);
 		const absent = links.filter(({ holder }) => !this.can(holder, 'storage'));
-		const lacking = links.filter((link) => absent.includes(link) || !this.#counts(link.check, prover));
+		const lacking = links.filter(({ holder, check }) => !this.can(holder, 'storage') || !this.#counts(check, prover));
 		const lostWith = (some: typeof links): number => this.sectorsLostWith(some.map(({ holder }) => holder));
 		return lostWith(lacking) === lostWith(absent);
 	}
