@@ -37,6 +37,7 @@ async function world(t) {
 	const mesh = { chain: [], storage: [{ id: 'peer' }], atPeer: Bitfield.empty };
 	const core = {
 		self: 'self',
+		hasRole: () => true,
 		nameOf: () => 'store-1',
 		longEpochMs: () => EPOCH_MS,
 		members: (role) => mesh[role],

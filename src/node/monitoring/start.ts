@@ -28,7 +28,7 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 	const { clock, core, tasks, values, roster } = node;
 	const { self } = core;
 	const isInRoster = (): boolean => roster().peers.some(({ id }) => id === self);
-	const observe = observations(node, state);
+	const observe = observations(node, observers.health, state);
 	const meshAlarms = new MeshAlarms({ self, clock, values });
 	const relay = new StallRelay(node, () => alerts.notified());
 	const situation = situations(node, observers);

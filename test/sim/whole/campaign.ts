@@ -2,7 +2,6 @@
 import { once } from 'node:events';
 import type { Arguments } from '../arguments.ts';
 import { forkSimulator } from './fork.ts';
-import { KNOWN_FAILURES } from './known-failures.ts';
 import { range } from './layout.ts';
 import { RULES } from './oracle.ts';
 import { describeFaults, describeLayout, drawPlan } from './plan.ts';
@@ -10,7 +9,7 @@ import type { Played } from './play.ts';
 
 type Options = Pick<Arguments, 'seeds' | 'firstSeed' | 'jobs' | 'trace'>;
 
-/** Resolves with whether every finding is a known one. The last line is the summary as JSON. */
+/** Resolves with whether every seed is clean. The last line is the summary as JSON. */
 export async function runCampaign(options: Options, say: (line: string) => void): Promise<boolean> {
 	const plans = range(options.seeds, options.firstSeed).map(drawPlan);
 	const counts = Object.fromEntries(RULES.map((rule) => [rule, 0]));
@@ -21,22 +20,17 @@ export async function runCampaign(options: Options, say: (line: string) => void)
 		(seed, { findings, trace }) => {
 			const plan = plans[seed - options.firstSeed];
 			for (const line of trace) say(line);
-			const known = findings.map((finding) => KNOWN_FAILURES.find((failure) => failure.matches(finding, plan)));
-			if (findings.length > 0) say(`seed ${seed}: ${describeFaults(plan)}\n  in: ${describeLayout(plan.layout)}`);
-			for (const [index, { rule, detail }] of findings.entries())
-				say(`  ${known[index] ? `known (${known[index].what})` : 'NEW'} ${rule}: ${detail}`);
-			if (known.includes(undefined)) say(`  repeat: npm run sim -- --whole --seeds 1 --first-seed ${seed} --trace`);
+			if (findings.length === 0) return;
+			say(`seed ${seed}: ${describeFaults(plan)}\n  in: ${describeLayout(plan.layout)}`);
+			for (const { rule, detail } of findings) say(`  ${rule}: ${detail}`);
+			say(`  repeat: npm run sim -- --whole --seeds 1 --first-seed ${seed} --trace`);
 			for (const rule of new Set(findings.map((finding) => finding.rule))) counts[rule]++;
-			const gone = KNOWN_FAILURES.filter((failure) => failure.seed === seed && !known.includes(failure));
-			for (const { what } of gone) say(`seed ${seed} no longer shows "${what}": update known-failures.ts`);
-			if (known.includes(undefined) || gone.length > 0) failed.push(seed);
+			failed.push(seed);
 		},
 	);
 	const layouts = new Set(plans.map(({ layout }) => describeLayout(layout))).size;
 	const faultKinds = new Set(plans.flatMap(({ faults }) => faults.map(({ kind }) => kind))).size;
-	say(
-		failed.length === 0 ? 'No new findings. The counts include the known ones.' : `FAILED seeds: ${failed.join(', ')}`,
-	);
+	say(failed.length === 0 ? 'No findings.' : `FAILED seeds: ${failed.join(', ')}`);
 	console.log(JSON.stringify({ seeds: plans.length, layouts, faultKinds, ...counts }));
 	return failed.length === 0;
 }

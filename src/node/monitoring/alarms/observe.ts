@@ -6,6 +6,7 @@ import type { WorkId } from '../../../domain/ids.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import { setups } from '../observations/members/setup.ts';
+import type { Health } from '../observations/sectors/api.ts';
 import { delaysFor } from './delays.ts';
 import { closingSoon, type OwnStatus, withDerivedAlarms } from './derived.ts';
 import { endingOf } from './faults.ts';
@@ -21,9 +22,10 @@ export type OwnState = Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLa
 
 export function observations(
 	{ settings, core, alarms, roster, values }: Needs<'settings' | 'core' | 'alarms' | 'roster' | 'values'>,
+	health: Pick<Health, 'summaries'>,
 	state: () => OwnState,
 ): () => Omit<Observation, 'notifies' | 'relayed'> {
-	const past = new Past(core);
+	const past = new Past(core, () => health.summaries());
 	const standsBy = (work: WorkId): boolean => {
 		const item = core.partition(work)?.item;
 		const mode = item && core.chainView(item.miner)?.mode;

@@ -6,6 +6,7 @@ import type { Alarm } from '../../../domain/alarms.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { MinerSummary } from '../observations/sectors/api.ts';
 import { endingOf } from './faults.ts';
 import type { Incident } from './incident.ts';
 
@@ -13,10 +14,12 @@ type Core = Pick<CoreReader, 'epoch' | 'partition' | 'partitions' | 'outcomeOf'>
 
 export class Past {
 	readonly #core: Core;
+	readonly #summaries: () => readonly MinerSummary[];
 	/** The epoch in which this node learned of each event. That can be long after the close. */
 	readonly #learned = new Map<string, number>();
 
-	constructor(core: Core) {
+	constructor(core: Core, summaries: () => readonly MinerSummary[]) {
+		this.#summaries = summaries;
 		this.#core = core;
 	}
 
@@ -37,10 +40,17 @@ export class Past {
 		return partitions.length > 0 && partitions.every((partition) => this.#isOver(incident, partition));
 	}
 
+	/** Without a full node, only the summary shows the proofs that another system has sent. */
+	#hasLanded(partition: PartitionView): boolean {
+		if (partition.posted || this.#core.outcomeOf(partition).message?.confirmed === true) return true;
+		const { miner, close } = partition.item;
+		const { deadlines = [] } = this.#summaries().find(({ minerId }) => minerId === miner) ?? {};
+		return deadlines.some((one) => one.close === close && one.provenPartitions >= Math.max(1, one.duePartitions));
+	}
+
 	#isOver(alarm: Pick<Incident, 'code'>, partition: PartitionView): boolean {
 		const [now, { miner, close }] = [this.#core.epoch(), partition.item];
-		if (endingOf(alarm) === 'close')
-			return now >= close || partition.posted || this.#core.outcomeOf(partition).message?.confirmed === true;
+		if (endingOf(alarm) === 'close') return now >= close || this.#hasLanded(partition);
 		if (endingOf(alarm) !== 'event' || now < close) return false;
 		const key = `${alarm.code}/${miner}/${close}`;
 		if (!this.#learned.has(key)) setBounded(this.#learned, key, now, limits.works);

@@ -61,10 +61,12 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const checks = wholePath(path, standing.fitsWithReserve);
 	const whole = allOf(...checks);
 	const byId = new Map(incidents.map((incident) => [incident.id, incident]));
-	const faults = faultsOf(path, whole, byId);
-	const doubts = doubtsIn([ownDoubt(standing), unseenSectors(path, faults, byId), ...checks]);
+	const { seen = [], unseen = [] } = Object.groupBy(faultsOf(path, whole, byId), (one) =>
+		isUnseen(path, one) ? 'unseen' : 'seen',
+	);
+	const doubts = doubtsIn([ownDoubt(standing), unseenSectors(unseen), ...checks]);
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
-	const threats = standing.inRoster ? faults.filter((one) => !isUnseen(path, one, byId)) : [];
+	const threats = standing.inRoster ? seen : [];
 	const isSplit = threats.length > 0 && mayBeProvenElsewhere(path);
 	const causes = isSplit && !threats.some((one) => traitsOf(one).isOnChain) ? [] : threats;
 	const isStopped = threats.some((threat) => stopsAll(threat, byId));
@@ -167,19 +169,18 @@ function faultsOf(path: MinerPath, whole: Check, all: ById): readonly Incident[]
  * True if the fault may only hide sectors from the mesh. The provers may reach a member to which a chain node cannot
  * connect. A caller that reads the disks itself needs neither their node's worker nor its storage role.
  */
-function isUnseen(path: MinerPath, incident: Incident, all: ById): boolean {
-	const root = all.get(incident.causedBy ?? '') ?? incident;
+function isUnseen(path: MinerPath, incident: Incident): boolean {
+	// The cause may be listed under another miner of the same node.
+	const root = path.situation.incidents.find(({ id }) => id === incident.causedBy) ?? incident;
 	if (incident !== root && !['sectors', 'plan', 'read', 'path'].includes(incident.component ?? '')) return false;
 	const { component, node } = root;
-	const isDismissed =
-		component === 'sectors' &&
-		node !== undefined &&
-		!path.members('storage').some(({ name }) => hostsOf(root).includes(name));
-	return component === 'connection' || ((component === 'reader' || isDismissed) && path.isReadByCaller());
+	if (component === 'connection') return true;
+	if (!path.isReadByCaller() || node === undefined) return false;
+	const hasRole = path.members('storage').some(({ name }) => hostsOf(root).includes(name));
+	return component === 'reader' || (!hasRole && (component === 'sectors' || component === 'path'));
 }
 
-function unseenSectors(path: MinerPath, faults: readonly Incident[], all: ById): Unknown | undefined {
-	const incidents = faults.filter((incident) => isUnseen(path, incident, all));
+function unseenSectors(incidents: readonly Incident[]): Unknown | undefined {
 	const [cause] = incidents;
 	return cause && { ...unknown('state-unread', `${headline(cause)}.`, cause.fix), incidents };
 }

@@ -85,6 +85,7 @@ export class FileWatch {
 
 	async #run(miners: readonly ActorId[], attempt: Attempt): Promise<readonly Problem[]> {
 		const { clock, core, vanished } = this.#ports;
+		if (!core.hasRole('storage')) return this.#withoutRole(miners);
 		const entries = vanished.list().filter(({ miner }) => miners.includes(miner));
 		const share = Math.max(
 			limits.rehearsalStoredSectors,
@@ -100,6 +101,33 @@ export class FileWatch {
 		return [...Map.groupBy(losses, ({ path }) => path)].map(([path, some]) => problemOf(node, path, some));
 	}
 
+	/** Leaves out the sectors that another storage node lists. */
+	#withoutCopies(miner: ActorId, sectors: Bitfield): Bitfield {
+		const { core } = this.#ports;
+		const others = core.members('storage', miner).filter(({ self }) => !self);
+		return others.reduce(
+			(rest, { id }) => rest.subtract(core.holdingsOf(id, miner)?.intersect(rest) ?? Bitfield.empty),
+			sectors,
+		);
+	}
+
+	/** The provers fetch nothing from a node without the storage role. `role-missing` covers a miner that has no other. */
+	#withoutRole(miners: readonly ActorId[]): readonly Problem[] {
+		const { core } = this.#ports;
+		const node = core.nameOf(core.self);
+		const harmed = miners
+			.filter((miner) => core.members('storage', miner).length > 0)
+			.filter((miner) => this.#withoutCopies(miner, heldIn((this.#scans.get(miner) as Holdings).pages)).size > 0);
+		const facts = {
+			reason: `${node} has sectors that no storage node has, but the roster does not give it the storage role.`,
+			advice: `Add the role with \`poster-node roster set ${node} --roles\`. If the mesh does not need these sectors, remove [storage] on ${node} and restart it.`,
+			node,
+		};
+		return harmed.length === 0
+			? []
+			: [{ code: 'storage-unavailable', subject: `sectors on ${node}`, facts, miners: harmed }];
+	}
+
 	/** A few sectors may end, any number may move, and the operator may remove a path. */
 	async #judge({ miner, path }: Vanished, signal: AbortSignal): Promise<readonly Loss[]> {
 		const { clock, core, vanished, replicas, caches } = this.#ports;
@@ -109,13 +137,7 @@ export class FileWatch {
 		if (entry === undefined) return [];
 		const { paths, pages } = this.#scans.get(miner) as Holdings;
 		const isInService = path === null || (paths?.some((one) => one.path === path) ?? true);
-		const sectors = core
-			.members('storage', miner)
-			.reduce(
-				(rest, { id, self }) =>
-					self ? rest : rest.subtract(core.holdingsOf(id, miner)?.intersect(rest) ?? Bitfield.empty),
-				isInService ? entry.sectors.subtract(heldIn(pages)) : Bitfield.empty,
-			);
+		const sectors = this.#withoutCopies(miner, isInService ? entry.sectors.subtract(heldIn(pages)) : Bitfield.empty);
 		vanished.set({ ...entry, sectors });
 		if (sectors.size === 0) return [];
 		if (sectors.size >= Math.min(limits.vanishedSectors, Math.max(2, heldIn(pages).size))) {

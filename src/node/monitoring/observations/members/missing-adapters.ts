@@ -5,6 +5,7 @@ import type { Facts } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { hasSender, isAssigned, isGranted, type Roster } from '../../../../domain/roster.ts';
+import { notGranted } from '../../../base/config/roles.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
 import type { Member } from './members.ts';
 
@@ -30,6 +31,24 @@ export class MissingAdapters {
 		const overdue = [...this.#sinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= limits.adapterMissingMs);
 		return new Map(overdue.map(([miner]) => [`${minerAddress(miner)}/adapter`, factsOf(minerAddress(miner))]));
 	}
+}
+
+/** Damocles sends no vanilla proofs, so its miners need a storage node in every mode. */
+export function missingStorage({ miners }: Roster, members: readonly Member[]): Map<string, Facts<'role-missing'>> {
+	const ready = members.find(({ profile }) => profile?.roles.includes('storage'));
+	const isCalled = (miner: ActorId): boolean => {
+		const offers = members.flatMap((one) => (isAssigned(one, miner) ? (one.profile?.adapters ?? []) : []));
+		const own = offers.filter((one) => one.miners?.includes(miner) ?? true);
+		return own.length > 0 && own.every(({ caller }) => caller === 'damocles');
+	};
+	return new Map(
+		miners
+			.filter(({ miner }) => !members.some((one) => isGranted(one, 'storage', miner)) && isCalled(miner))
+			.map(({ miner }) => [
+				`${minerAddress(miner)}/storage`,
+				{ ...notGranted('storage', miner, ready), miner: minerAddress(miner) },
+			]),
+	);
 }
 
 /** A member that is down may return with another config, and one before release 0.6 does not list its adapters. */

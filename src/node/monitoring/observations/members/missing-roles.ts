@@ -5,7 +5,7 @@ import { type Enabled, missingRoles } from '../../../base/config/roles.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
 import type { MemberDirectory } from './members.ts';
-import { MissingAdapters } from './missing-adapters.ts';
+import { MissingAdapters, missingStorage } from './missing-adapters.ts';
 
 export function watchRoles(
 	node: Needs<'settings' | 'roster' | 'core' | 'clock' | 'alarms' | 'tasks'> & {
@@ -27,13 +27,17 @@ export function watchRoles(
 		const fresh = settled === roster() ? [] : minerIds({ miners: roster().miners.filter(isNew) });
 		// A member that is down may return with another config. `member-down` reports it.
 		const enabled = new Map<typeof core.self, Enabled>();
-		for (const { id, state, profile } of members.list()) {
+		const all = members.list();
+		for (const { id, state, profile } of all) {
 			if (state !== 'down' && profile !== null)
 				enabled.set(id, { ...profile, submits: [...profile.submits, ...fresh] });
 		}
 		enabled.set(core.self, { roles: core.config.roles, submits: wallet?.miners() ?? [] });
 		const roles = missingRoles(settings.current, roster(), core.self, enabled, core.watchedMiners());
-		alarms.replace('role-missing', new Map([...roles, ...adapters.alarms(roster(), members.list(), clock.now())]));
+		alarms.replace(
+			'role-missing',
+			new Map([...missingStorage(roster(), all), ...roles, ...adapters.alarms(roster(), all, clock.now())]),
+		);
 	});
 	keeper.onChange(() => {
 		changedAt = clock.now();

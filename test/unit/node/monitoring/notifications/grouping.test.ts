@@ -205,7 +205,7 @@ test("a proof's alarm ends at the close, and a missed deadline a while after it 
 	const partition = { item: { miner: 1000, deadline: 7, close: 100 }, posted: false };
 	const isPast = (code, epochs) => {
 		const core = { partition: () => partition, partitions: () => [partition], outcomeOf: () => ({}) };
-		const past = new Past(core);
+		const past = new Past(core, () => []);
 		return epochs.map((epoch) => {
 			core.epoch = () => epoch;
 			assert.equal(past.hasIncident({ code, miners: ['f01000'], deadline: 7 }), past.hasAlarm(ofDeadline(code)));

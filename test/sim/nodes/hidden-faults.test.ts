@@ -1,0 +1,93 @@
+/** Faults that only a read shows, or whose harm the mesh cannot see. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { range } from '../whole/layout.ts';
+import {
+	CHAIN,
+	complete,
+	DUE,
+	expectNext,
+	expectNone,
+	inject,
+	PROVER,
+	SECTORS,
+	startHealthy,
+	statesOf,
+	storage,
+} from './monitored.ts';
+
+const ADAPTER = { ...PROVER, hasAdapter: true, receivers: ['ops'] };
+const WATCHER = { ...CHAIN, roles: ['chain'], receivers: [] } as const;
+const attached = (caller, mode, deadline = DUE) => ({
+	caller,
+	miners: [{ id: 1000, mode, deadlines: { [deadline]: SECTORS } }],
+});
+const holding = (name: string, sectors: number[]) => ({ ...storage(name), disks: { [`/${name}`]: { 1000: sectors } } });
+
+test('one overwritten sector of a small next deadline is notified', async () => {
+	const node = { ...complete('node'), disks: { '/disk': { 1000: range(100) } } };
+	using world = await startHealthy([node], { miners: [{ id: 1000, deadlines: { [DUE]: range(100) } }] });
+	await world.epochs(4);
+	await inject(world, 'sector-overwritten /disk f01000');
+	await expectNext(world, 'critical sectors-at-risk');
+});
+
+test('without a chain node, a storage fault is critical, and a risk only if no copy can exist', async () => {
+	using world = await startHealthy(
+		[ADAPTER, holding('s1', [1, 2]), holding('s2', [3, 4])],
+		attached('damocles', 'shadow'),
+	);
+	for (const [fault, state] of Object.entries({
+		'disk-unmounted /s1': 'unknown',
+		'storage-role-removed s1': 'at-risk',
+	})) {
+		const repair = await inject(world, fault);
+		await expectNext(world, 'critical storage-unavailable');
+		assert.deepEqual(await statesOf(world), [state]);
+		await repair();
+		await expectNext(world, 'resolved storage-unavailable');
+	}
+});
+
+test('a miner of Damocles is at risk without a storage node', async () => {
+	using world = await startHealthy([ADAPTER, storage('s1')], attached('damocles', 'shadow'));
+	await inject(world, 'storage-role-removed s1');
+	assert.match((await expectNext(world, 'critical role-missing')).text, /roster set s1 --roles \S*storage/);
+	assert.deepEqual(await statesOf(world), ['at-risk']);
+});
+
+test("Curio proves without the storage node's worker, and the failed shadow proof leaves no alarm", async () => {
+	using world = await startHealthy([WATCHER, ADAPTER, storage('s1')], attached('curio', 'shadow', 1));
+	const repair = await inject(world, 'reader-out-of-memory s1');
+	await expectNext(world, 'critical storage-unavailable');
+	assert.deepEqual(await statesOf(world), ['unknown']);
+	await world.until('the proof lands', () => world.chain.hasLanded(1000, 1));
+	await repair();
+	await expectNext(world, 'resolved storage-unavailable');
+	assert.deepEqual(await statesOf(world), ['safe']);
+});
+
+test('a full node that hung is usable as soon as it answers again', async () => {
+	using world = await startHealthy([{ ...complete('node'), fullNodes: [0, 1] }], { epochMs: 6000 });
+	const repair = await inject(world, 'full-node-hangs lotus-1');
+	await expectNext(world, 'warning full-node-unusable');
+	await repair();
+	await expectNext(world, 'resolved full-node-unusable');
+});
+
+test('a key that every full node has lost is one fault of the sender', async () => {
+	const config = { rehearsal: { interval_epochs: 60 } };
+	using world = await startHealthy([{ ...complete('node'), fullNodes: [0, 1], config }]);
+	await inject(world, 'wallet-key-deleted f01000');
+	await expectNext(world, 'critical sender-refused');
+	await expectNone(world);
+});
+
+test('a sender that loses its store repeats no notification', async () => {
+	using world = await startHealthy([{ ...CHAIN, roles: [...CHAIN.roles, 'prover'] }, storage('s1')]);
+	await inject(world, 'disk-unmounted /s1/1000');
+	await expectNext(world, 'critical storage-unavailable');
+	await world.epochs(1);
+	await inject(world, 'store-replaced chain');
+	await expectNone(world);
+});
