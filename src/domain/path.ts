@@ -103,7 +103,7 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'caller-sender', 'signers', 'sender', 'plan', 'capacity', 'proof', 'message'], isOnChain: true },
 	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'], isOnChain: true },
 	/** WinningPoSt. */
-	block: { follows: ['member', 'params', 'slot'] },
+	block: { follows: ['member', 'roles', 'params', 'verifier', 'slot', 'link'] },
 	/** What the mesh knows about the miner. */
 	evidence: { follows: [...PROVING, ...CHAIN, 'clock', 'connection', 'adapter', 'signers', 'sender'] },
 };
