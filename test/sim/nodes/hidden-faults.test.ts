@@ -91,3 +91,21 @@ test('a sender that loses its store repeats no notification', async () => {
 	await inject(world, 'store-replaced chain');
 	await expectNone(world);
 });
+
+test('a base fee above the limits of the mesh and of lotus-miner is one notification', async () => {
+	const { caller, miners } = attached('lotus', 'watch');
+	const node = { ...complete('node', [1000, 1001]), hasAdapter: true };
+	using world = await startHealthy([node], { caller, miners: [...miners, { ...miners[0], id: 1001, mode: 'active' }] });
+	await inject(world, 'base-fee-spike chain');
+	await expectNext(world, 'critical sender-refused');
+	await expectNone(world);
+});
+
+test("a firewall between lotus-miner's adapter and the prover is one notification", async () => {
+	const relay = { name: 'relay', roles: ['bootstrap'], receivers: ['ops'] } as const;
+	const more = { ...attached('lotus', 'shadow'), hasWinning: true, epochMs: 6000 };
+	using world = await startHealthy([{ ...storage('s1'), hasAdapter: true }, PROVER, relay], more);
+	await inject(world, 'prover-storage-firewall prover s1');
+	await expectNext(world, 'critical storage-unreachable');
+	await expectNone(world, 6);
+});

@@ -20,6 +20,9 @@ const LINKS: readonly (Component | null)[] = ['link', 'connection'];
 const RANKS = new Map(Object.keys(ALARMS).map((code, rank) => [code, rank]));
 const rankOf = ({ code }: Incident): number => RANKS.get(code) ?? RANKS.size;
 
+/** A rise of the base fee passes the fee limits of the mesh and of the other system at once. */
+const isFeeLimit = ({ error }: Incident): boolean => error === 'wallet-fee-cap';
+
 function sameMiner({ effect, cause }: Pair): boolean {
 	return overlap(minersOf(effect), minersOf(cause));
 }
@@ -85,6 +88,7 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 	({ effect, cause, gapMs, isTogether, delays }) => {
 		if (effect.code !== cause.code || (gapMs || effect.id.localeCompare(cause.id)) <= 0) return false;
 		if (cause.outage !== undefined) return effect.outage === cause.outage;
+		if (isFeeLimit(effect) && isFeeLimit(cause) && isTogether) return true;
 		const { component } = cause;
 		// Members that go down together are one event, and so are late deadlines. The silence of one must not hide another.
 		if (cause.code === 'member-down' || cause.code === 'deadline-at-risk')
@@ -140,7 +144,9 @@ function slackMs(effect: Incident, cause: Incident, { togetherMs }: Delays): num
 function upstreamOf(incident: Incident): readonly (Component | null)[] {
 	const { component } = incident;
 	const { uses = [], follows = [] } = component === null ? {} : COMPONENTS[component];
-	return [...new Set(['member', ...uses, ...follows, ...(LINKS.includes(component) ? LINKS : [component])] as const)];
+	const payers = isFeeLimit(incident) ? (['submitter', 'caller-sender'] as const) : [];
+	const alike = LINKS.includes(component) ? LINKS : [component];
+	return [...new Set(['member', ...uses, ...follows, ...alike, ...payers] as const)];
 }
 
 /** A cheap test that every relation implies. A lost file server has hundreds of incidents, and this spares most pairs. */
