@@ -47,7 +47,6 @@ export class Receipts {
 	/** Newest first. Also held in memory, because a node with a full disk cannot publish. */
 	#own: OwnReceipt[] = [];
 	#newest: ReadonlyMap<string, Receipt> = new Map();
-	#isRestored = false;
 
 	constructor(
 		values: Pick<SharedValues, 'publish' | 'retract' | 'list'>,
@@ -103,12 +102,13 @@ export class Receipts {
 		this.#save(own);
 	}
 
-	/** This waits for the first use, because a node that has lost its store gets its receipts back in the first sync. */
+	/** Takes over the receipts of earlier runs. A node that has lost its store gets them back only with a sync. */
 	#restore(): void {
-		if (this.#isRestored) return;
-		this.#isRestored = true;
-		const self = this.#self;
-		this.#save(this.#list().flatMap(({ author, value }) => (author === self ? value : [])));
+		const earlier = this.#list().filter(
+			({ author, subject }) => author === this.#self && !this.#published.has(subject),
+		);
+		const receipts = earlier.flatMap(({ value }) => value);
+		if (receipts.length > 0 || this.#published.size === 0) this.#save([...this.#own, ...receipts]);
 	}
 
 	/** A sender's receipts vanish when it leaves the roster. Every other sender copies them, and one copy prevails. */
