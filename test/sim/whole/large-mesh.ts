@@ -38,7 +38,7 @@ export function largeLayout(machineCount: number, minerCount: number, epochMs = 
 	};
 	return {
 		machines: [
-			machine('relay', 0, { roles: ['bootstrap'], config: { winning: {} } }),
+			machine('relay', 0, { roles: ['bootstrap'] }),
 			...range(2).map((index) => machine('chain', index, { roles: ['chain', 'submitter'], receivers: ['ops'] })),
 			...range(provers).map((index) => machine('prover', index, { roles: ['prover'], slots: 4 })),
 			...range(stores).map(storage),
@@ -75,13 +75,14 @@ export async function countMessages(world: World, epochs: number): Promise<Recor
 	return Object.fromEntries(['storage', 'prover', 'chain'].map((kind) => [kind, meanOf(named(world, kind))]));
 }
 
-/** The relay requests a WinningPoSt for a sector to whose holders it has no connection. Returns the time that it took. */
+/** A storage node requests a WinningPoSt for a sector to whose holders it has no connection. Returns the time that it took. */
 export async function proveBlock(world: World): Promise<number> {
-	const [relay] = world.machines;
+	const asker = world.machine('storage-2');
 	const connected = world.machines
-		.filter(({ id }) => connectionsOf(world, relay).has(id))
+		.filter(({ id }) => id === asker.id || connectionsOf(world, asker).has(id))
 		.flatMap(({ disks }) => disks);
 	const { miner, sector } = world.layout.miners
+		.filter(({ id }) => asker.layout.miners.includes(id))
 		.flatMap(({ id, deadlines }) => deadlines[DUE].map((number) => ({ miner: id, sector: number })))
 		.find((one) => !connected.some((disk) => disk.sectors(one.miner).includes(one.sector)));
 	const request = {
@@ -92,7 +93,7 @@ export async function proveBlock(world: World): Promise<number> {
 		commR: commROf(miner, sector),
 	};
 	const startedMs = world.time.now;
-	const { proof } = await relay.post('/winning-post', request);
+	const { proof } = await asker.post('/winning-post', request);
 	assert.deepEqual(
 		Buffer.from(proof, 'base64'),
 		tagProof({ ...request, sectors: [{ number: sector, commR: request.commR }] }),

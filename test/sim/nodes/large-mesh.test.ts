@@ -1,0 +1,73 @@
+/** A mesh that is too large to be fully connected. `npm run bench -- machines` runs a much larger one. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { allOf } from '../whole/faults/fault.ts';
+import { connectionsOf, largeLayout, named, proveBlock, proveDeadline, rackOf } from '../whole/large-mesh.ts';
+import type { Machine } from '../whole/machine.ts';
+import { World } from '../whole/world.ts';
+import { inject, statesOf } from './monitored.ts';
+
+const SECOND_MS = 1000;
+
+test('a partly connected mesh', async (t) => {
+	using world = await World.start(largeLayout(32, 1));
+	const seconds = (count: number) => world.time.run(count * SECOND_MS);
+	const untilQuiet = () => seconds(65);
+	const namesOf = (machines: readonly { name: string }[]) => machines.map(({ name }) => name).sort();
+	const assertDown = async (down: readonly Machine[], observers = world.running) => {
+		for (const observer of observers) {
+			const { nodes } = await observer.get('/nodes');
+			assert.deepEqual(namesOf(nodes.filter(({ state }) => state === 'down')), namesOf(down), observer.name);
+		}
+	};
+	await untilQuiet();
+	await world.untilHealthy();
+
+	await t.test('proves a block from a holder that is not connected, and keeps its connection limit', async () => {
+		assert.ok((await proveBlock(world)) < 5 * SECOND_MS);
+		for (const machine of world.machines) assert.ok(connectionsOf(world, machine).size <= 30, machine.name);
+	});
+
+	await t.test('shows the block in the history of a quiet member', async () => {
+		await seconds(15);
+		assert.equal((await world.machine('storage-9').get('/blocks')).rows.length, 1);
+	});
+
+	await t.test('tells every member of sectors that have lost both copies, and of their return', async () => {
+		const repair = allOf([await inject(world, 'disk-emptied /mnt/3'), await inject(world, 'disk-emptied /mnt/4')]);
+		await world.until('the risk', async () => (await statesOf(world)).join() === 'at-risk', 7);
+		await repair();
+		await world.untilHealthy(4);
+	});
+
+	await t.test('knows everywhere within five seconds that a member has stopped or was killed', async () => {
+		const [stopped, , killed] = named(world, 'storage');
+		await stopped.stop();
+		killed.kill();
+		await seconds(5);
+		await assertDown([stopped, killed]);
+		for (const machine of [stopped, killed]) await machine.start();
+		await seconds(10);
+		await assertDown([]);
+	});
+
+	await t.test('sees a split between its sites from both sides, and heals it', async () => {
+		await untilQuiet();
+		const { east, west } = Object.groupBy(world.machines, ({ layout }) => layout.site);
+		const repair = await inject(world, `sites-split ${namesOf(west).join(' ')}`);
+		await seconds(55);
+		await assertDown(west, east);
+		await assertDown(east, west);
+		await repair();
+		await seconds(40);
+		await assertDown([]);
+	});
+
+	await t.test('knows everywhere within 15 seconds that a rack has lost power, and proves without it', async () => {
+		const lost = [world.machines[0], ...rackOf(world)];
+		for (const machine of lost) machine.freeze();
+		await seconds(15);
+		await assertDown(lost);
+		assert.deepEqual(await proveDeadline(world), []);
+	});
+});

@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { CoreReader } from '../../../../src/core/reader.ts';
+import { CoreBench, idleRecord, published } from '../../../support/core.ts';
+
+const OTHERS = Array.from({ length: 33 }, (_, index) => `s${index}`);
+const ADDRESSES = { kind: 'ext', body: { key: 'addresses/', expires: 100_000, data: Uint8Array.of(0x80) } } as const;
+
+/** A storage node among 33 others, which have all started two minutes ago. Those in `older` publish no addresses. */
+function largeMesh(older: readonly string[] = []) {
+	const bench = new CoreBench(Object.fromEntries(['self', ...OTHERS].map((name) => [name, ['storage']])));
+	const beat = (name: string, ...suspects: string[]) =>
+		bench.receive(name, { kind: 'rec', body: idleRecord({ suspects: suspects.map((one) => bench.id(one)) }) }, 0);
+	const seconds = (count: number) => Array.from({ length: count }, () => bench.second()).flat();
+	for (const name of OTHERS) beat(name);
+	for (const name of OTHERS) if (!older.includes(name)) bench.receive(name, ADDRESSES, 0);
+	seconds(120);
+	const down = () =>
+		new CoreReader(bench.state, () => bench.now).members().flatMap(({ name, isUp }) => (isUp ? [] : name));
+	/** Lets time pass, and fails every probe. */
+	const unanswered = (count: number) => {
+		for (const { type, peer } of seconds(count))
+			if (type === 'probe') bench.give({ type: 'probed', peer, alive: false });
+	};
+	return { beat, seconds, down, unanswered };
+}
+
+test('a storage node sends fewer heartbeats, unless a member of an earlier release would take it for dead', () => {
+	const heartbeats = (older: string[]) => published(largeMesh(older).seconds(140), 'rec').length;
+	assert.ok(heartbeats([]) <= 2);
+	assert.ok(heartbeats(['s7']) >= 4);
+});
+
+test('quiet members stay up between their heartbeats, but not for ever', () => {
+	const { seconds, down } = largeMesh();
+	assert.deepEqual(down(), []);
+	seconds(300);
+	assert.deepEqual(down(), OTHERS);
+});
+
+test('a suspect answers at once, and is then not probed', () => {
+	const { beat, seconds, down, unanswered } = largeMesh();
+	assert.equal(published([...beat('s1', 'self', 's2'), ...seconds(1)], 'rec').length, 1);
+	beat('s2');
+	unanswered(20);
+	assert.deepEqual(down(), []);
+});
+
+test('a roll call finds a member that nobody has named, and one whose last heartbeat arrived late', () => {
+	const { beat, down, unanswered } = largeMesh();
+	beat('s2', 's0');
+	beat('s0');
+	unanswered(10);
+	for (const name of OTHERS.slice(2)) beat(name);
+	unanswered(35);
+	assert.deepEqual(down(), ['s0', 's1']);
+});
