@@ -4,6 +4,7 @@
  * succeeds. So a connection says nothing about its link, and the test moves data.
  */
 
+import { z } from 'zod';
 import type { MemberView } from '../../../../core/reader.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
@@ -19,6 +20,8 @@ import { PROFILE } from '../members/profile.ts';
 
 /** Releases 0.2 to 0.6 read the request and refuse it, which tests one direction. Release 0.1 resets the stream. */
 const ECHO: Query<Uint8Array, Uint8Array> = { name: 'echo', callers: 'members', request: bytes, response: bytes };
+/** A firewall may reset only one end, which dials again before the other notices. So that end tells the other. */
+const RESETTING: Query<null, null> = { name: 'resetting', callers: 'members', request: z.null(), response: z.null() };
 /** More than a jumbo frame. */
 const ECHO_BYTES = 10_000;
 /** A request can meet two stalled connections, with a dial in between. Their errors say more than a timeout. */
@@ -53,16 +56,21 @@ export class Links {
 	constructor(parts: LinkParts) {
 		this.#parts = parts;
 		parts.queries.handle(ECHO, (data) => data);
+		parts.queries.handle(RESETTING, (_, peer) => {
+			Object.assign(this.#linkTo(peer), { resets: RESETS, resetMs: parts.clock.now() });
+			return null;
+		});
 	}
 
 	/** A process that is killed resets its connections too, so the count starts again with each of its runs. */
 	onReset(peer: NodeId): void {
-		const { clock, core, values } = this.#parts;
+		const { clock, core, queries, values } = this.#parts;
 		const link = this.#linkTo(peer);
 		const startedWallMs = values.list(PROFILE).find(({ author }) => author === peer)?.value.startedWallMs;
 		const isSoon = clock.now() - link.resetMs <= RESET_GAP_EPOCHS * core.longEpochMs();
 		const isRepeat = this.#keepsResetting(link) || (isSoon && startedWallMs === link.startedWallMs);
 		Object.assign(link, { resets: isRepeat ? link.resets + 1 : 1, resetMs: clock.now(), startedWallMs });
+		if (this.#keepsResetting(link)) void queries.ask(peer, RESETTING, null).catch(expected);
 	}
 
 	/** A member behind a bad link looks down after each reset. It counts as running until a dial fails. */
@@ -108,9 +116,10 @@ export class Links {
 		const answer = await queries.ask(peer, ECHO, new Uint8Array(size), { signal, timeoutMs: ECHO_MS }).catch(expected);
 		signal.throwIfAborted();
 		if (isPosterError(answer, 'stream-not-connected')) return 'blocked';
-		if (isPosterError(answer, 'stream-timeout')) return size === 0 ? 'blocked' : 'stalled';
-		if (!isPosterError(answer, 'stream-reset', 'stream-truncated')) return undefined;
-		return clock.now() - startedMs < STALL_MS ? 'reset' : 'stalled';
+		if (!isPosterError(answer, 'stream-reset', 'stream-truncated', 'stream-timeout')) return undefined;
+		const tookMs = clock.now() - startedMs;
+		if (size === 0 && tookMs > ECHO_MS - STALL_MS) return 'blocked';
+		return tookMs < STALL_MS ? 'reset' : 'stalled';
 	}
 
 	async #describe({ id, name: node, site }: MemberView, fault: Fault): Promise<LinkFacts> {
