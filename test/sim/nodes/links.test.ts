@@ -30,7 +30,7 @@ test('a busy tunnel that passes only handshakes is named as a link, and its memb
 test('resets are blamed on the link, unless the member restarts each time', async () => {
 	using world = await start();
 	for (let kills = 0; kills < 4; kills++) {
-		await world.machine('disks').kill();
+		world.machine('disks').kill();
 		await world.machine('disks').start();
 		await world.epochs(3);
 	}

@@ -103,7 +103,8 @@ export class MemoryNetwork {
 	}
 
 	reconcileSoon(): void {
-		this.#reconciling ??= this.clock.nextTurn().then(() => {
+		if (this.#reconciling !== undefined) return;
+		this.#reconciling = this.clock.nextTurn().then(() => {
 			this.#reconciling = undefined;
 			this.reconcile();
 		});
