@@ -99,7 +99,7 @@ export const networkLimits = {
 	 */
 	pingIntervalMs: 2_500,
 	pingTimeoutMs: 5_500,
-	/** Concurrent ping streams per connection, from the failure detector and from releases before 0.7. */
+	/** Concurrent ping streams per connection, from the failure detector and from older members. */
 	pingStreams: 32,
 	/** Addresses kept per peer, and the length of each. */
 	peerAddresses: 16,

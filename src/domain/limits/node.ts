@@ -24,7 +24,7 @@ export const nodeLimits = {
 	/** Delay before retrying a write to a full pipe. */
 	logRetryMs: 50,
 	/** Sampling interval for event loop delay, fine enough to resolve a p99 of 20 ms. */
-	loopResolutionMs: 10,
+	loopResolutionMs: 100,
 	/** Interval between reports of event loop delay. */
 	loopReportMs: 10_000,
 	/** Blocking the event loop for longer than this delays pings and lease renewals. */

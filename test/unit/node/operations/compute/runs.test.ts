@@ -186,7 +186,7 @@ test('a chain node announces a run only for the nodes of its miner, and retracts
 		withdraw: (run) => taken.push(run),
 		allows: () => isAllowed,
 	});
-	const members = [{ id: other, roles: ['chain'], isConnected: true }];
+	const members = [{ id: other, roles: ['chain'], isReachable: true }];
 	const runs = runsWith([1000], { streams: here.streams, clock: hurried(1), members });
 	await assert.rejects(runs.start(asked), { code: 'compute-refused' });
 	isAllowed = true;
