@@ -1,4 +1,4 @@
-/** The short forms of `npm run rehearsal`, `--lose-disk` and `--fleet`: the same nodes and steps, with small partitions. */
+/** The short forms of `npm run rehearsal` and its variants: the same nodes and steps, with small partitions. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -84,4 +84,11 @@ test('an active and a standby miner of a fleet land their proofs although a prov
 	assert.deepEqual(saved.map((path) => basename(path, '.txt')).toSorted(), Object.keys(FLEET_REPORTS).toSorted());
 	for (const path of saved) assert.match(readFileSync(path, 'utf8'), FLEET_REPORTS[basename(path, '.txt')], path);
 	rmSync(folder, { recursive: true });
+});
+
+test('ten machines prove a block and a deadline without their bootstrap node and a rack', async (t) => {
+	const report = await rehearse(t, '--machines 10 --idle-seconds 5');
+	assert.partialDeepStrictEqual(report, { ok: true, machines: 10, killed: 3, provenSectors: 16, missed: 0 });
+	for (const figure of ['maxConnections', 'storageCpuPercent', 'chainCpuPercent', 'storagePacketsPerSecond'])
+		assert.ok(report[figure] > 0, figure);
 });

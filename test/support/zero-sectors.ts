@@ -116,7 +116,7 @@ function challengeOf(randomness: Hex32, sector: SectorNumber, index: number): bi
 /** Writes sectors in Lotus's layout to a new storage path. All link to one sparse replica and one tree file. */
 export async function writeZeroSectors(
 	path: string,
-	miner: number,
+	miners: number | readonly number[],
 	numbers: readonly number[],
 	rowsToDiscard: number,
 	size: ZeroSize = '32GiB',
@@ -134,9 +134,9 @@ export async function writeZeroSectors(
 		stored.map((node, i) => Buffer.alloc(node.length * 8 ** (stored.length - 1 - i), node)),
 	);
 	for (let tree = 0; tree < baseTrees; tree++) await link(zero('tree'), zero(`sc-02-data-tree-r-last-${tree}.dat`));
-	for (const number of numbers) {
-		await link(zero('replica'), join(path, 'sealed', `s-t0${miner}-${number}`));
-		await symlink('../zero', join(path, 'cache', `s-t0${miner}-${number}`));
+	for (const name of [miners].flat().flatMap((miner) => numbers.map((number) => `s-t0${miner}-${number}`))) {
+		await link(zero('replica'), join(path, 'sealed', name));
+		await symlink('../zero', join(path, 'cache', name));
 	}
 }
 

@@ -1,4 +1,5 @@
-/** `npm run rehearsal`: proves one deadline of a mainnet-size miner or of a fleet. See `--help`. */
+/** `npm run rehearsal`: proves one deadline of a mainnet-size miner, of a fleet or of many machines. See `--help`. */
+
 import { execFile } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -10,6 +11,7 @@ import { checkMessages } from './chain-messages.ts';
 import { disputeProofs, proveDeadline, submitProofs } from './deadline.ts';
 import { loseDisk, powerOf, proveAgain, restoreDisk } from './disk.ts';
 import { measureIdleCalls, seedPAuxCopies, settleFleet, timeReports } from './fleet.ts';
+import { emptyReport, rehearseMachines } from './machines.ts';
 import { Mesh } from './mesh.ts';
 import { type Options, parseOptions, USAGE } from './options.ts';
 import { FIRST_PERIOD } from './plan.ts';
@@ -80,6 +82,31 @@ function describe(error: unknown) {
 	return error instanceof Error ? error.message : String(error);
 }
 
+async function runMiners(folder: string, options: Options, signal: AbortSignal) {
+	const results: Results = { stageMs: {} };
+	try {
+		await raceSignal(rehearse(folder, options, results, signal), signal);
+	} catch (error) {
+		results.error = describe(error);
+	}
+	results.stageMs['total'] = Math.round(performance.now());
+	const report = makeReport(options, results);
+	console.log(reportText(report));
+	return report;
+}
+
+async function runMachines(folder: string, options: Options, signal: AbortSignal) {
+	const report = emptyReport(options);
+	try {
+		await raceSignal(rehearseMachines(folder, options, report, signal), signal);
+		note(report.ok ? 'Passed: every sector is proven.' : `Failed: ${JSON.stringify(report)}`);
+		return report;
+	} catch (error) {
+		note(`Failed: ${describe(error)}`);
+		return { ...report, ok: false, error: describe(error) };
+	}
+}
+
 async function main() {
 	const options = parseOptions(process.argv.slice(2));
 	if (options.help) {
@@ -93,15 +120,7 @@ async function main() {
 	note(`Files of this run: ${scratch.path}`);
 	const interrupt = new AbortController();
 	onEnd(() => interrupt.abort(new Error('Interrupted.')));
-	const results: Results = { stageMs: {} };
-	try {
-		await raceSignal(rehearse(scratch.path, options, results, interrupt.signal), interrupt.signal);
-	} catch (error) {
-		results.error = describe(error);
-	}
-	results.stageMs['total'] = Math.round(performance.now());
-	const report = makeReport(options, results);
-	console.log(reportText(report));
+	const report = await (options.machines > 0 ? runMachines : runMiners)(scratch.path, options, interrupt.signal);
 	if (options.keep || !report.ok) console.log(`Logs, homes and proofs are kept in ${scratch.path}`);
 	// fs.rm would start millions of unlink calls at once.
 	else await promisify(execFile)('rm', ['-rf', scratch.path]);

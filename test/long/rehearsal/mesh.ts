@@ -41,7 +41,7 @@ export class Mesh {
 	/** Nodes that should be running. */
 	readonly #started = new Set<string>();
 
-	private constructor(cluster: Cluster, options: Options) {
+	constructor(cluster: Cluster, options: Options) {
 		this.cluster = cluster;
 		this.options = options;
 	}
@@ -86,8 +86,8 @@ export class Mesh {
 		return STORAGE_NODES.filter((name) => this.cluster.nodes.has(name));
 	}
 
-	async start(names: readonly string[]) {
-		await this.cluster.startNodes(names, this.cluster.node(CHAIN_NODE).addresses);
+	async start(names: readonly string[], bootstrap = CHAIN_NODE) {
+		await this.cluster.startNodes(names, this.cluster.node(bootstrap).addresses);
 		for (const name of names) {
 			this.#started.add(name);
 			// Reset the event loop histogram. Loading modules blocks the loop, but the node has no peers or leases then.

@@ -18,9 +18,12 @@ Proves one deadline of a mainnet-size miner with real node processes and the emb
                          and win the power back in the next proving period; needs cargo
   --fleet                40 miners in mixed modes on 400 shared paths: measure the idle full node calls and the
                          reports, then prove one partition each of several miners and kill a prover
+  --machines N           N nodes with 4 miners: measure the idle mesh, kill the bootstrap node and a quarter of the
+                         machines, and prove a block and a deadline; needs \`ss\` and 200 MB of memory per machine
   --miners N             with --fleet: miners (default 40)
   --paths N              with --fleet: storage paths, on up to four nodes (default 400)
-  --idle-seconds N       with --fleet: duration of the four idle epochs (default 120)
+  --idle-seconds N       with --fleet: duration of the four idle epochs; with --machines: of the measurement
+                         (default 120)
   --params DIR           folder for the test parameters; existing ones are reused (default: a temporary folder)
   --sectors N            sectors that are indexed but not due (default 1300000); with --fleet, all (default 6500000)
   --partitions N         partitions in the deadline (default 4, 1 with --snark real, 8 with --fleet)
@@ -37,6 +40,8 @@ Proves one deadline of a mainnet-size miner with real node processes and the emb
 
 Exit code 1 means that the rehearsal failed, 2 that an option is invalid. A missed performance target is no failure.`;
 
+const MACHINES_OPTIONS = /^--(machines|idle-seconds|rows-to-discard|delay-ms|dir|keep|json|help)\b/;
+
 export type Options = ReturnType<typeof parseOptions>;
 
 export function parseOptions(args: string[]) {
@@ -47,6 +52,7 @@ export function parseOptions(args: string[]) {
 			size: { type: 'string', default: '32GiB' },
 			'lose-disk': { type: 'boolean', default: false },
 			fleet: { type: 'boolean', default: false },
+			machines: { type: 'string' },
 			miners: { type: 'string' },
 			paths: { type: 'string' },
 			'idle-seconds': { type: 'string' },
@@ -77,7 +83,12 @@ export function parseOptions(args: string[]) {
 	const loseDisk = values['lose-disk'];
 	if (fleet && (real || loseDisk || size !== '32GiB'))
 		throw new Error('--fleet cannot be combined with --snark real, --lose-disk or --size 64GiB.');
-	const stray = (['miners', 'paths', 'idle-seconds'] as const).find((name) => !fleet && values[name] !== undefined);
+	const machines = values.machines === undefined ? 0 : integer('machines', 0, 10, 400);
+	const foreign = args.find((arg) => arg.startsWith('--') && !MACHINES_OPTIONS.test(arg));
+	if (machines > 0 && foreign !== undefined) throw new Error(`--machines cannot be combined with ${foreign}.`);
+	const stray = (['miners', 'paths', 'idle-seconds'] as const).find(
+		(name) => !fleet && machines === 0 && values[name] !== undefined,
+	);
 	if (stray !== undefined) throw new Error(`--${stray} needs --fleet.`);
 	const miners = fleet ? integer('miners', 40, 12, 400) : 1;
 	const senders = fleetMiners({ miners, partitions: miners }).filter(({ isDue }) => isDue).length;
@@ -111,5 +122,8 @@ export function parseOptions(args: string[]) {
 		keep,
 		json,
 		help,
+		machines,
+		// Each miner has one partition, with a sector per storage node. Six machines store nothing.
+		...(machines > 0 && { miners: 4, partitions: 4, partitionSectors: machines - 6 }),
 	} as const;
 }

@@ -18,7 +18,7 @@ export const EPOCH_MS = 30_000;
  * The deadline stays open for 7.5 hours instead of 30 minutes, so a slow machine only takes longer. Pausing the chain
  * would not do: nodes extrapolate the epoch and cancel their proofs at the expected close.
  */
-const WINDOW = 900;
+export const WINDOW = 900;
 
 /** The deadline's epochs in one proving period. */
 function epochsIn(period: number) {
@@ -42,7 +42,7 @@ export const STORAGE_NODES = ['storage-1', 'storage-2', 'storage-3', VICTIM];
 /** The storage node whose disk `--lose-disk` removes. */
 export const DISK_NODE = 'storage-2';
 
-const STAND_IN = resolve(import.meta.dirname, '../../support/fakes/trapdoor-prover.ts');
+export const STAND_IN = resolve(import.meta.dirname, '../../support/fakes/trapdoor-prover.ts');
 
 /** A single partition gets a single prover: an idle second one would start a backup copy of a slow proof. */
 export function proverNames({ partitions }: Options) {
@@ -116,7 +116,8 @@ export function fleetLayout(options: Options): FleetLayout {
 }
 
 export function dueMiners(options: Options) {
-	return options.fleet ? fleetMiners(options).flatMap(({ id, isDue }) => (isDue ? [id] : [])) : [MINER];
+	if (options.fleet) return fleetMiners(options).flatMap(({ id, isDue }) => (isDue ? [id] : []));
+	return Array.from({ length: options.miners }, (_, i) => actorId(MINER + i));
 }
 
 /** `paths` holds the storage paths of each storage node. */

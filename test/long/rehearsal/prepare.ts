@@ -14,13 +14,14 @@ import type { Options } from './options.ts';
 import { note } from './report.ts';
 
 const MEMORY_BYTES = { 'stand-in': 3e9, real: 14e9 };
+const MACHINE_BYTES = 200e6;
 /** Directory entries, spools, stores and logs. */
 const RUN_DISK_BYTES = 1e9;
 const PROGRESS_MS = 15_000;
 
 export async function prepare(
 	folder: string,
-	{ snark, size, shape, params, loseDisk }: Options,
+	{ snark, size, shape, params, loseDisk, machines }: Options,
 	signal: AbortSignal,
 ): Promise<Tools> {
 	if (process.platform !== 'linux') throw new Error('The rehearsal reads /proc and runs only on Linux.');
@@ -33,7 +34,12 @@ export async function prepare(
 	);
 	if (file === undefined) throw new Error(`The ${size} parameters are missing from the catalogue.`);
 	const path = join(testParameters, file.name);
-	requireFree('memory', MEMORY_BYTES[snark], process.availableMemory(), 'Stop other programs or use a larger machine.');
+	requireFree(
+		'memory',
+		Math.max(MEMORY_BYTES[snark], machines * MACHINE_BYTES),
+		process.availableMemory(),
+		'Stop other programs or use a larger machine.',
+	);
 	await requireDisk(folder, RUN_DISK_BYTES, '--dir');
 	if (real && !existsSync(path)) await requireDisk(testParameters, file.bytes + RUN_DISK_BYTES, '--params');
 

@@ -19,13 +19,14 @@ export async function usageOf({ pid }: OwnedProcess) {
 		const read = (file: string) => readFile(`/proc/${id}/${file}`, 'latin1').catch(() => '');
 		const peakKib = Number(/^VmHWM:\s*(\d+)/m.exec(await read('status'))?.[1] ?? 0);
 		const stat = await read('stat');
-		const userAndSystem = stat
+		const fields = stat
 			.slice(stat.lastIndexOf(')') + 2)
 			.split(' ')
-			.slice(11, 13);
-		const cpuMs = sum(userAndSystem.map(Number)) * TICK_MS;
+			.map(Number);
+		const cpuMs = sum(fields.slice(11, 13)) * TICK_MS;
+		const exitedChildrenMs = sum(fields.slice(13, 15)) * TICK_MS;
 		usage.peakRssMb += Math.round((peakKib * 1024) / 1e6);
-		usage.cpuMs += cpuMs;
+		usage.cpuMs += cpuMs + exitedChildrenMs;
 		if (id === pid) continue;
 		usage.workerCpuMs += cpuMs;
 		usage.cpuMsByWorker.set(id, cpuMs);

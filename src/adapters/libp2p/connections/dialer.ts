@@ -266,8 +266,10 @@ export class Dialer {
 		let known = await this.#known(target, id);
 		if (known.length === 0 && mayLookUp) {
 			const signal = AbortSignal.timeout(limits.directoryFindMs);
-			const found = await this.#components.node.peerRouting.findPeer(peerIdFromString(id), { signal });
-			known = this.#valid(id, found.multiaddrs.map(String));
+			const found = await this.#components.node.peerRouting
+				.findPeer(peerIdFromString(id), { signal })
+				.catch(() => undefined);
+			known = this.#valid(id, found?.multiaddrs.map(String) ?? []);
 		}
 		return known.map((address) => parseAddress(`${address}/p2p/${id}`));
 	}

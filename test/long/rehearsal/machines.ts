@@ -1,0 +1,123 @@
+/** `--machines`: what an idle mesh of many processes costs, and whether it proves after it has lost a rack. */
+import { randomBytes } from 'node:crypto';
+import { availableParallelism } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { limits } from '../../../src/domain/limits.ts';
+import { disputeProofs, submitProofs } from './deadline.ts';
+import { BOOTSTRAP, CHAIN_NODES, createMachines, PROVERS, racksOf, WINNING_32GIB } from './machines-plan.ts';
+import { Mesh } from './mesh.ts';
+import type { Options } from './options.ts';
+import { CHAIN_NODE, FIRST_PERIOD, MINER } from './plan.ts';
+import { prepare } from './prepare.ts';
+import { note } from './report.ts';
+import { Traffic } from './traffic.ts';
+import { sum, usageOf } from './usage.ts';
+
+/** Storage nodes send fewer heartbeats from a minute after the last member's start. */
+const SETTLE_MS = 65_000;
+/** An idle connection stays open for longer, so every connection is seen. */
+const SAMPLE_MS = 1_500;
+
+/** A stage that was not reached leaves its figures null. */
+export function emptyReport({ machines }: Options) {
+	const figures = ['missed', 'maxConnections', 'storageCpuPercent', 'chainCpuPercent', 'storagePacketsPerSecond'];
+	return { ok: false, machines, ...Object.fromEntries(figures.map((name) => [name, null])) };
+}
+
+export async function rehearseMachines(folder: string, options: Options, report: object, signal: AbortSignal) {
+	await using mesh = new Mesh(await createMachines(folder, await prepare(folder, options, signal), options), options);
+	await startAll(mesh);
+	const traffic = new Traffic([...mesh.cluster.nodes.values()]);
+	if (options.machines > limits.fullMeshPeers) await sleep(SETTLE_MS);
+	Object.assign(report, await measureIdle(mesh, traffic));
+	Object.assign(report, { block: await proveBlock(mesh) });
+
+	const { rack } = racksOf(options);
+	await mesh.end([BOOTSTRAP, ...rack], 'kill');
+	note(`Killed ${BOOTSTRAP} and a rack of ${rack.length} storage nodes.`);
+	Object.assign(report, { killed: rack.length + 1, blockAfterLoss: await proveBlock(mesh, 0) });
+	await mesh.skipTo(FIRST_PERIOD.challenge);
+	note(`Epoch ${FIRST_PERIOD.challenge}: the challenge is known.`);
+	await mesh.until('the proofs', async () => {
+		const { claims } = await mesh.cluster.node(CHAIN_NODE).claims();
+		return claims.filter(({ result }) => result !== null).length === options.partitions;
+	});
+	note('All proofs are verified.');
+	await submitProofs(mesh, FIRST_PERIOD);
+	const isWithinLimit = async () => (await traffic.sample()) <= limits.fullMeshPeers;
+	if (options.machines > limits.fullMeshPeers)
+		await mesh.until('the connection limit', isWithinLimit, { timeoutMs: 60_000 });
+	const chain = await disputeProofs(mesh);
+	const { missed, skipped, paidTwice, disputes } = chain;
+	Object.assign(report, chain, { ok: missed + skipped + paidTwice === 0 && disputes.survived === options.partitions });
+}
+
+/** Every node knows only the address of the bootstrap node. */
+async function startAll(mesh: Mesh) {
+	const { cluster, options } = mesh;
+	await cluster.chain.call('Devnet.Resume');
+	await mesh.start([BOOTSTRAP]);
+	const waiting = [...PROVERS, ...racksOf(options).storage, ...CHAIN_NODES];
+	while (waiting.length > 0) await mesh.start(waiting.splice(0, 6 * availableParallelism()), BOOTSTRAP);
+	note(`Started ${options.machines} nodes.`);
+	await mesh.until('a holder for every sector', async () => {
+		const { miners } = await cluster.node(CHAIN_NODE).status();
+		return miners.filter(({ noHolder }) => noHolder === 0).length === options.miners;
+	});
+	await mesh.until('warm provers', async () => {
+		const reports = await Promise.all(PROVERS.map((name) => cluster.node(name).status()));
+		return reports.every(({ proofTimes }) => proofTimes.some(({ slot }) => slot === 'winning'));
+	});
+}
+
+/** Means per role. The pre-check and the continuous rehearsal keep running, and the CPU time includes the workers. */
+async function measureIdle({ cluster, options }: Mesh, traffic: Traffic) {
+	const read = async () => {
+		const readings = new Map<string, Record<string, number>>();
+		for (const [name, node] of cluster.nodes)
+			readings.set(name, { ...(await usageOf(node.process)), ...traffic.of(node), atMs: performance.now() });
+		return readings;
+	};
+	note(`Measuring the idle mesh for ${options.idleMs / 1000} s.`);
+	let maxConnections = await traffic.sample();
+	const before = await read();
+	for (const endMs = performance.now() + options.idleMs; performance.now() < endMs; ) {
+		await sleep(SAMPLE_MS);
+		maxConnections = Math.max(maxConnections, await traffic.sample());
+	}
+	const after = await read();
+	const rate = (names: readonly string[], key: string, perMs: number) => {
+		const growth = (of: string) => sum(names.map((name) => after.get(name)[of] - before.get(name)[of]));
+		return Number(((growth(key) / growth('atMs')) * perMs).toFixed(1));
+	};
+	const roles = { storage: racksOf(options).storage, chain: CHAIN_NODES, prover: PROVERS };
+	const figures = Object.entries(roles).flatMap(([role, names]) => {
+		const [cpu, workers] = [rate(names, 'cpuMs', 100), rate(names, 'workerCpuMs', 100)];
+		const [kb, packets] = [rate(names, 'bytes', 1), rate(names, 'packets', 1000)];
+		note(`An idle ${role} node: ${cpu} % of a core (workers ${workers} %), ${kb} KB/s, ${packets} packets/s.`);
+		return [
+			[`${role}CpuPercent`, cpu],
+			[`${role}KbPerSecond`, kb],
+			[`${role}PacketsPerSecond`, packets],
+		];
+	});
+	note(`No idle node had more than ${maxConnections} connections.`);
+	return { maxConnections, ...Object.fromEntries(figures) };
+}
+
+/** Asks once for a WinningPoSt, which the chain node verifies. By default, the sector has the fewest connected holders. */
+async function proveBlock({ cluster, options }: Mesh, given?: number) {
+	const node = cluster.node(CHAIN_NODE);
+	const { peers } = await node.get<{ peers: { name: string; connected: boolean }[] }>('/peers');
+	const counts = racksOf(options).holders.map(
+		(names) => peers.filter(({ name, connected }) => connected && names.includes(name)).length,
+	);
+	const sector = given ?? counts.indexOf(Math.min(...counts));
+	const randomness = `${randomBytes(31).toString('hex')}00`;
+	const body = { miner: MINER, proofType: WINNING_32GIB, randomness, sector, commR: options.shape.commR };
+	const startMs = performance.now();
+	await node.control.post('/winning-post', body, 2 * limits.winningMs);
+	const ms = Math.round(performance.now() - startMs);
+	note(`A WinningPoSt took ${ms} ms. Connected holders of its sector: ${counts[sector]}.`);
+	return { ms, connectedHolders: counts[sector] };
+}
