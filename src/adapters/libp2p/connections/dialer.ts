@@ -27,8 +27,8 @@ const YIELD_MS = 400;
 const SETTLED_MS = 1_000;
 /** Consecutive failed dials after which one warning is logged. */
 const WARN_AFTER = 6;
-/** One in this many redials looks up a neighbour without any address in the DHT. Peer exchange is usually faster. */
-const LOOK_UP_EVERY = 6;
+/** Pause between DHT lookups of neighbours without any address. Peer exchange is cheaper and usually finds them. */
+const LOOK_UP_MS = 30_000;
 
 interface Target {
 	/** Undefined for a bootstrap address without a peer id until the first connection. */
@@ -65,6 +65,7 @@ export class Dialer {
 	/** By peer id, or by address for a bootstrap peer without id. Bounded by roster and config. */
 	readonly #targets = new Map<string, Target>();
 	readonly #stop = new AbortController();
+	#lookUpAt = 0;
 	#dials = 0;
 	#running = false;
 
@@ -163,7 +164,8 @@ export class Dialer {
 		const target = this.#targets.get(id);
 		if (target === undefined) return;
 		const known = this.#hints(target);
-		const fresh = this.#valid(id, addresses).filter((address) => !known.includes(address));
+		const isNew = (address: string): boolean => !known.includes(address);
+		const fresh = this.#valid(id, addresses.filter(isNew)).filter(isNew);
 		if (fresh.length === 0) return;
 		target.learned = [...fresh, ...target.learned].slice(0, limits.peerAddresses);
 		this.#resetBackoff(target);
@@ -237,7 +239,7 @@ export class Dialer {
 		target.dialling = true;
 		this.#dials += 1;
 		try {
-			const connection = await this.#share(target, (target.failures + 1) % LOOK_UP_EVERY === 0);
+			const connection = await this.#share(target, false);
 			target.id = nodeId(connection.remotePeer.toString());
 			target.connectedAt = this.#components.clock.now();
 		} catch (error) {
@@ -251,8 +253,8 @@ export class Dialer {
 		}
 	}
 
-	#share(target: Target, mayLookUp: boolean): Promise<Connection> {
-		target.dial ??= this.#destinations(target, mayLookUp)
+	#share(target: Target, isRequested: boolean): Promise<Connection> {
+		target.dial ??= this.#destinations(target, isRequested)
 			.then((addresses) => dialFirst(this.#components.node, addresses, this.#stop.signal))
 			.finally(() => {
 				target.dial = undefined;
@@ -260,11 +262,13 @@ export class Dialer {
 		return target.dial;
 	}
 
-	async #destinations(target: Target, mayLookUp: boolean): Promise<readonly Multiaddr[]> {
+	async #destinations(target: Target, isRequested: boolean): Promise<readonly Multiaddr[]> {
 		const { id, bootstrap } = target;
 		if (id === undefined || isAnonymous(target)) return bootstrap;
 		let known = await this.#known(target, id);
-		if (known.length === 0 && mayLookUp) {
+		const now = this.#components.clock.now();
+		if (known.length === 0 && (isRequested || (target.failures >= WARN_AFTER && now >= this.#lookUpAt))) {
+			this.#lookUpAt = now + LOOK_UP_MS;
 			const signal = AbortSignal.timeout(limits.directoryFindMs);
 			const found = await this.#components.node.peerRouting
 				.findPeer(peerIdFromString(id), { signal })
