@@ -52,13 +52,28 @@ export async function rehearseMachines(folder: string, options: Options, report:
 	Object.assign(report, chain, { ok: missed + skipped + paidTwice === 0 && disputes.survived === options.partitions });
 }
 
-/** Every node knows only the address of the bootstrap node. */
+/**
+ * Every node knows only the address of the bootstrap node. A start takes seconds of CPU time, and many starts on one
+ * machine would starve the running mesh. So each storage node is suspended after its start, and they join one by one.
+ */
 async function startAll(mesh: Mesh) {
 	const { cluster, options } = mesh;
 	await cluster.chain.call('Devnet.Resume');
-	await mesh.start([BOOTSTRAP]);
-	const waiting = [...PROVERS, ...racksOf(options).storage, ...CHAIN_NODES];
-	while (waiting.length > 0) await mesh.start(waiting.splice(0, 6 * availableParallelism()), BOOTSTRAP);
+	const { storage } = racksOf(options);
+	const startSuspended = async (name: string) => {
+		await mesh.start([name], BOOTSTRAP);
+		cluster.node(name).process.kill('SIGSTOP');
+	};
+	await startSuspended(BOOTSTRAP);
+	for (const waiting = [...storage]; waiting.length > 0; )
+		await Promise.all(waiting.splice(0, 7 * availableParallelism()).map(startSuspended));
+	note(`${storage.length} storage nodes are ready to join.`);
+	cluster.node(BOOTSTRAP).process.kill('SIGCONT');
+	for (const node of storage.map((name) => cluster.node(name))) {
+		node.process.kill('SIGCONT');
+		await mesh.until(`${node.name} to join`, async () => (await node.get('/debug/mesh')).peers.length > 0);
+	}
+	await mesh.start([...CHAIN_NODES, ...PROVERS], BOOTSTRAP);
 	note(`Started ${options.machines} nodes.`);
 	await mesh.until('a holder for every sector', async () => {
 		const { miners } = await cluster.node(CHAIN_NODE).status();
