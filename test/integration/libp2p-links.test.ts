@@ -167,7 +167,29 @@ test('a new node finds a neighbour two hops behind the bootstrap node, and then 
 	const known = [member(hub), member(middle, 'kept'), member(neighbour, 'neighbour'), { id: await idOf(9) }];
 	fresh.mesh.setMembers(known.map((each) => ({ ...each, addresses: [] })));
 	await fresh.start();
+	await until('found the neighbour', () => fresh.connected.includes(neighbour.id));
+	fresh.mesh.setMembers(known.slice(0, -1));
 	await until('left the bootstrap node', () => hub.disconnected.length > 0);
 	assert.deepEqual(fresh.connected, [hub.id, middle.id, neighbour.id]);
 	assert.deepEqual(causes(...nodes), ['closed']);
+});
+
+test('a node finds a neighbour in the DHT if no peer is connected to it any more', async () => {
+	await withNodes(
+		3,
+		async (node, hub, neighbour) => {
+			await startOnDemand(node, hub, neighbour);
+			hub.mesh.setMembers([member(node), member(neighbour, 'kept')]);
+			await call(hub, neighbour);
+			await until('the hub has identified it', async () => {
+				await hub.mesh.publish(crypto.getRandomValues(new Uint8Array(8)));
+				return neighbour.received.length > 0;
+			});
+			await hub.mesh.hangUp(neighbour.id);
+			node.mesh.setMembers([member(hub, 'neighbour'), { id: neighbour.id, addresses: [] }]);
+			await until('found', () => node.connected.includes(neighbour.id));
+		},
+		{},
+		hurriedClock,
+	);
 });

@@ -7,7 +7,7 @@ import { PosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { GOSSIP_PROTOCOLS } from '../gossip/gossip.ts';
-import { muxerOf } from '../limits/yamux-guard.ts';
+import { type Goodbye, muxerOf } from '../limits/yamux-guard.ts';
 
 export const TICK_MS = 500;
 /** The ping interval of a connection without any stream. It keeps the state in firewalls alive. */
@@ -20,6 +20,8 @@ export class Link {
 	readonly peer: NodeId;
 	/** True once this node closes the connection on purpose. */
 	isClosing = false;
+	/** False if the peer has sent nothing since the handshake. It may have given up on that. */
+	wasHeard = false;
 	#silentMs = 0;
 	#idleMs = 0;
 	/** Undefined unless the peer has been silent since a ping. */
@@ -30,6 +32,7 @@ export class Link {
 		this.peer = nodeId(connection.remotePeer.toString());
 		const muxer = muxerOf(connection);
 		muxer.maConn.addEventListener('message', () => {
+			this.wasHeard = true;
 			this.#silentMs = 0;
 			this.#unansweredMs = undefined;
 		});
@@ -67,10 +70,10 @@ export class Link {
 		}
 	}
 
-	/** Both ends report the cause `closed`. */
-	async close(): Promise<void> {
+	/** Both ends report the cause `closed`, unless the peer stalls for longer than `goodbyeMs`. */
+	async close(goodbyeMs: number = limits.pingTimeoutMs): Promise<void> {
 		this.isClosing = true;
-		await closeConnection(this.connection);
+		await closeConnection(this.connection, goodbyeMs);
 	}
 
 	#hasRequest(): boolean {
@@ -78,12 +81,13 @@ export class Link {
 	}
 }
 
-export async function closeConnection(connection: Connection): Promise<void> {
+export async function closeConnection(connection: Connection, goodbyeMs: number): Promise<void> {
 	// Abort the streams first. `close` waits for them and skips GoAway if one of them fails.
 	const goodbye = new PosterError('mesh-closed', 'this node is closing the connection');
 	for (const stream of [...connection.streams]) stream.abort(goodbye);
 	try {
-		await connection.close({ signal: AbortSignal.timeout(limits.closeMs) });
+		const options: Goodbye = { goodbyeMs, signal: AbortSignal.timeout(goodbyeMs + limits.closeMs) };
+		await connection.close(options);
 	} catch (error) {
 		connection.abort(error instanceof Error ? error : new Error('close failed', { cause: error }));
 	}

@@ -6,7 +6,7 @@
  */
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import type { Identify } from '@libp2p/identify';
-import type { Connection, Libp2p, StreamCloseEvent } from '@libp2p/interface';
+import type { Connection, Libp2p } from '@libp2p/interface';
 import { assert, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { nodeId } from '../../../domain/ids.ts';
@@ -126,7 +126,7 @@ export class Libp2pMesh implements Mesh {
 		await addressBook.update();
 		// Close gracefully first, because `node.stop()` destroys inbound sockets without sending GoAway.
 		for (const link of this.#usable()) link.isClosing = true;
-		await Promise.all(node.getConnections().map(closeConnection));
+		await Promise.all(node.getConnections().map((connection) => closeConnection(connection, limits.goodbyeMs)));
 		await node.stop();
 	}
 
@@ -166,7 +166,7 @@ export class Libp2pMesh implements Mesh {
 	}
 
 	async hangUp(peer: NodeId): Promise<void> {
-		await Promise.all(this.#linksTo(peer).map((link) => link.close()));
+		await Promise.all(this.#linksTo(peer).map((link) => link.close(limits.goodbyeMs)));
 	}
 
 	bans(): readonly Ban[] {
@@ -206,11 +206,6 @@ export class Libp2pMesh implements Mesh {
 		return link.connection.direction === 'outbound' && this.#isOnDemand(link);
 	}
 
-	/** Negative if the node has more gossip peers than neighbours. */
-	#missingGossipPeers(): number {
-		return this.#neighbours.length - this.#usable().filter(({ isGossiping }) => isGossiping).length;
-	}
-
 	#opened(connection: Connection): void {
 		if (this.#components.guests.adopt(connection)) return;
 		const peer = nodeId(connection.remotePeer.toString());
@@ -238,10 +233,11 @@ export class Libp2pMesh implements Mesh {
 		const { peer, connection } = link;
 		const { dialer, log } = this.#components;
 		const isFirst = !this.#links.has(peer);
-		connection.addEventListener('close', (event) => this.#closed(link, event));
+		connection.addEventListener('close', () => this.#closed(link));
 		this.#links.set(peer, new Set([...this.#linksTo(peer), link]));
 		this.#usedHosts.add(localHostOf(connection));
-		if (!this.#isOnDemand(link) || (this.#maySubstitute(link) && this.#missingGossipPeers() > 0)) this.#greet(link);
+		if (!this.#isOnDemand(link) || (this.#maySubstitute(link) && this.#links.size <= this.#neighbours.length))
+			this.#greet(link);
 		this.#closeAboveLimit();
 		if (!isFirst) return;
 		dialer.connected(peer, connection.remoteAddr);
@@ -249,14 +245,15 @@ export class Libp2pMesh implements Mesh {
 		this.#handlers?.connected(peer);
 	}
 
-	#closed(link: Link, event: StreamCloseEvent): void {
+	#closed(link: Link): void {
 		const { peer, connection } = link;
 		const open = this.#links.get(peer);
 		open?.delete(link);
 		if (open === undefined || open.size > 0) return;
 		this.#links.delete(peer);
+		const isNeighbour = this.#neighbours.includes(peer);
 		// A killed process also closes its sockets, but it sends no GoAway.
-		const orderly = link.isClosing || (event.error === undefined && receivedGoAway(connection));
+		const orderly = link.isClosing || receivedGoAway(connection) || (!link.wasHeard && !isNeighbour);
 		const cause: DisconnectCause = orderly ? 'closed' : 'reset';
 		this.#components.metrics.count('poster_mesh_disconnects_total', { cause });
 		this.#components.log[orderly && this.#isOnDemand(link) ? 'debug' : 'info']({ peer, cause }, 'peer disconnected');
@@ -322,14 +319,16 @@ export class Libp2pMesh implements Mesh {
 	}
 
 	#repairSubstitutes(): void {
-		const missing = Math.min(this.#missingGossipPeers(), SUBSTITUTES_AT_ONCE);
+		const surplus = this.#usable().filter(({ isGossiping }) => isGossiping).length - this.#neighbours.length;
+		const missing = Math.min(-surplus, SUBSTITUTES_AT_ONCE);
 		const own = this.#usable().filter((link) => this.#maySubstitute(link));
 		if (missing > 0) {
 			const connected = own.filter(({ isGossiping }) => !isGossiping).slice(0, missing);
 			for (const link of connected) this.#greet(link);
 			this.#components.dialer.dialSubstitutes(missing - connected.length);
-		} else {
-			for (const link of own.filter((each) => each.isGossiping && each.isIdle).slice(0, -missing)) void link.close();
+		} else if (surplus > this.#neighbours.filter((id) => !this.#links.has(id)).length) {
+			// Without this margin, nodes that lack neighbours would keep closing and replacing each other's substitutes.
+			for (const link of own.filter((each) => each.isGossiping && each.isIdle).slice(0, surplus)) void link.close();
 		}
 	}
 

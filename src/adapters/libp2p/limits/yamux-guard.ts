@@ -2,7 +2,7 @@
  * Adds the limits that yamux lacks: it buffers frames of up to 4 GiB and accepts pings and streams at any rate. Also
  * distinguishes a graceful close from a crash.
  */
-import type { Connection, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface';
+import type { AbortOptions, Connection, MessageStream, StreamMuxer, StreamMuxerFactory } from '@libp2p/interface';
 import { GoAwayCode, yamux } from '@libp2p/yamux';
 import { assert, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -115,6 +115,11 @@ export class YamuxGuard {
 	}
 }
 
+/** Options of `connection.close`, which libp2p passes on to the muxer. */
+export interface Goodbye extends AbortOptions {
+	readonly goodbyeMs?: number;
+}
+
 /**
  * The receiver of GoAway closes the socket, and the sender waits for that. If the sender closed first, data in flight
  * would trigger a TCP reset that discards the unread GoAway.
@@ -130,10 +135,10 @@ function closeGracefully(connection: MessageStream, muxer: StreamMuxer): void {
 		});
 	});
 	const sendGoAway = muxer.close.bind(muxer);
-	muxer.close = async (options) => {
+	muxer.close = async (options?: Goodbye) => {
 		await sendGoAway(options);
 		const { promise: waitedLongEnough, resolve } = Promise.withResolvers<void>();
-		AbortSignal.timeout(limits.goodbyeMs).addEventListener('abort', () => resolve());
+		AbortSignal.timeout(options?.goodbyeMs ?? limits.goodbyeMs).addEventListener('abort', () => resolve());
 		await Promise.race([closed.promise, waitedLongEnough]);
 	};
 }
