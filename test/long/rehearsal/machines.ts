@@ -1,6 +1,6 @@
 /** `--machines`: what an idle mesh of many processes costs, and whether it proves after it has lost a rack. */
 import { randomBytes } from 'node:crypto';
-import { availableParallelism } from 'node:os';
+import { availableParallelism, cpus } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../../../src/domain/limits.ts';
 import { disputeProofs, submitProofs } from './deadline.ts';
@@ -54,26 +54,26 @@ export async function rehearseMachines(folder: string, options: Options, report:
 
 /**
  * Every node knows only the address of the bootstrap node. A start takes seconds of CPU time, and many starts on one
- * machine would starve the running mesh. So each storage node is suspended after its start, and they join one by one.
+ * machine would starve the running mesh. So each node is suspended after its start, and they join one by one.
  */
 async function startAll(mesh: Mesh) {
 	const { cluster, options } = mesh;
 	await cluster.chain.call('Devnet.Resume');
-	const { storage } = racksOf(options);
+	const names = [...racksOf(options).storage, ...PROVERS, ...CHAIN_NODES];
 	const startSuspended = async (name: string) => {
 		await mesh.start([name], BOOTSTRAP);
 		cluster.node(name).process.kill('SIGSTOP');
 	};
 	await startSuspended(BOOTSTRAP);
-	for (const waiting = [...storage]; waiting.length > 0; )
+	for (const waiting = [...names]; waiting.length > 0; )
 		await Promise.all(waiting.splice(0, 7 * availableParallelism()).map(startSuspended));
-	note(`${storage.length} storage nodes are ready to join.`);
+	note(`${names.length} nodes are ready to join.`);
 	cluster.node(BOOTSTRAP).process.kill('SIGCONT');
-	for (const node of storage.map((name) => cluster.node(name))) {
+	for (const node of names.map((name) => cluster.node(name))) {
+		await untilSpareCpu();
 		node.process.kill('SIGCONT');
 		await mesh.until(`${node.name} to join`, async () => (await node.get('/debug/mesh')).peers.length > 0);
 	}
-	await mesh.start([...CHAIN_NODES, ...PROVERS], BOOTSTRAP);
 	note(`Started ${options.machines} nodes.`);
 	await mesh.until('a holder for every sector', async () => {
 		const { miners } = await cluster.node(CHAIN_NODE).status();
@@ -83,6 +83,16 @@ async function startAll(mesh: Mesh) {
 		const reports = await Promise.all(PROVERS.map((name) => cluster.node(name).status()));
 		return reports.every(({ proofTimes }) => proofTimes.some(({ slot }) => slot === 'winning'));
 	});
+}
+
+/** Waits up to 5 s until a tenth of a core is idle. Without that, handshakes time out and each one starts a roll call. */
+async function untilSpareCpu() {
+	const idleMs = () => sum(cpus().map(({ times }) => times.idle));
+	for (let i = 0; i < 10; i++) {
+		const before = idleMs();
+		await sleep(500);
+		if (idleMs() - before >= 50) return;
+	}
 }
 
 /** Means per role. The pre-check and the continuous rehearsal keep running, and the CPU time includes the workers. */
