@@ -60,7 +60,7 @@ export class Link {
 		if (this.#unansweredMs !== undefined) {
 			this.#unansweredMs += TICK_MS;
 			if (this.#unansweredMs >= limits.pingTimeoutMs)
-				connection.abort(new PosterError('stream-timeout', 'the peer did not answer a ping'));
+				connection.abort(new PosterError('stream-reset', 'the peer did not answer a ping'));
 		} else if (this.#silentMs >= intervalMs) {
 			this.#unansweredMs = 0;
 			// A ping fails only on a connection that is closing.

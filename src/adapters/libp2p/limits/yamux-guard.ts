@@ -134,6 +134,10 @@ function closeGracefully(connection: MessageStream, muxer: StreamMuxer): void {
 			connection.abort(error instanceof Error ? error : new Error('close failed', { cause: error }));
 		});
 	});
+	// yamux announces a normal termination for any error without a `reason`, and the peer would report `closed`.
+	const abort = muxer.abort.bind(muxer);
+	muxer.abort = (error) =>
+		abort('reason' in error ? error : Object.assign(error, { reason: GoAwayCode.InternalError }));
 	const sendGoAway = muxer.close.bind(muxer);
 	muxer.close = async (options?: Goodbye) => {
 		await sendGoAway(options);
