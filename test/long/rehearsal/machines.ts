@@ -62,6 +62,9 @@ async function startAll(mesh: Mesh) {
 	const names = [...racksOf(options).storage, ...PROVERS, ...CHAIN_NODES];
 	const startSuspended = async (name: string) => {
 		await mesh.start([name], BOOTSTRAP);
+		// A prover times its first proofs, which must not include the suspension.
+		const isWarm = async () => new Set((await cluster.node(name).status()).proofTimes.map(({ slot }) => slot)).size > 1;
+		if (PROVERS.includes(name)) await mesh.until(`${name} to warm up`, isWarm);
 		cluster.node(name).process.kill('SIGSTOP');
 	};
 	await startSuspended(BOOTSTRAP);
@@ -78,10 +81,6 @@ async function startAll(mesh: Mesh) {
 	await mesh.until('a holder for every sector', async () => {
 		const { miners } = await cluster.node(CHAIN_NODE).status();
 		return miners.filter(({ noHolder }) => noHolder === 0).length === options.miners;
-	});
-	await mesh.until('warm provers', async () => {
-		const reports = await Promise.all(PROVERS.map((name) => cluster.node(name).status()));
-		return reports.every(({ proofTimes }) => proofTimes.some(({ slot }) => slot === 'winning'));
 	});
 }
 
