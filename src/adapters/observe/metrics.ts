@@ -32,8 +32,8 @@ export function createMetrics(): NodeMetrics {
 	for (const figure of ['min', 'max', 'mean', 'p50', 'p90', 'p99']) {
 		const gauge = registry.getSingleMetric(`nodejs_eventloop_lag_${figure}_seconds`) as Gauge;
 		const set = gauge.set.bind(gauge);
-		gauge.set = (_labels: unknown, seconds: number = 0): void =>
-			set(Math.max(0, seconds - limits.loopResolutionMs / 1000));
+		gauge.set = (_labels: unknown, seconds?: number): void =>
+			set(Math.max(0, (seconds ?? 0) - limits.loopResolutionMs / 1000));
 	}
 	return new PrometheusMetrics(registry);
 }

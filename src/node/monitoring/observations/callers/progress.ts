@@ -108,9 +108,12 @@ function inMpool(
 }
 
 function failed(progress: Progress): Finding | undefined {
-	const { caller, epoch, mayBypass } = progress;
+	const { caller, challenge, epoch, mayBypass } = progress;
 	const all = partitionsIn(progress, 'failed');
 	if (all.length === 0) return undefined;
+	// A request can end before this node has verified its proof. The caller's message then follows soon after the open.
+	const isOverdue = ({ request }: Unproven): boolean =>
+		epoch - Math.max(request?.epoch ?? epoch, challenge.open) >= STALL_EPOCHS;
 	return {
 		reason: `${caller.name} requested ${partitionsText(all)}, got no proof, and has not asked again.`,
 		advice: withRetry(
@@ -118,7 +121,7 @@ function failed(progress: Progress): Finding | undefined {
 			all,
 			"Look for `requested proof failed` in the log of the adapter's node, and fix the cause.",
 		),
-		isStopped: !mayBypass && all.some(({ request }) => epoch - (request?.epoch ?? epoch) >= STALL_EPOCHS),
+		isStopped: !mayBypass && all.some(isOverdue),
 	};
 }
 
