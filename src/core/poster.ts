@@ -241,6 +241,8 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 		const wasReachable = membership.isReachable(state, peer);
 		if (!wasReachable) leases.retryHolder(state, peer);
 		membership.onConnected(state, peer);
+		// Gossip starts a moment after the connection, and only a heartbeat tells the other members that this node is back.
+		if (!wasReachable && membership.isLarge(state)) sync.repeatRecord(state);
 		if (!wasReachable || membership.isNeighbour(state, peer)) sync.requestSync(state, peer);
 	},
 	disconnected: membership.onDisconnected,

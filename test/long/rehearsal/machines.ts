@@ -59,7 +59,8 @@ export async function rehearseMachines(folder: string, options: Options, report:
 async function startAll(mesh: Mesh) {
 	const { cluster, options } = mesh;
 	await cluster.chain.call('Devnet.Resume');
-	const names = [...racksOf(options).storage, ...PROVERS, ...CHAIN_NODES];
+	// These come first, because each needs a handshake with every storage node.
+	const names = [...CHAIN_NODES, ...PROVERS, ...racksOf(options).storage];
 	const startSuspended = async (name: string) => {
 		await mesh.start([name], BOOTSTRAP);
 		// A prover times its first proofs, which must not include the suspension.

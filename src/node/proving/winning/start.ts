@@ -108,9 +108,9 @@ export async function openWinning(
 	return { requests, provable: () => prover?.fastTypes() ?? [], serve };
 }
 
-/** This node, then the members that are connected or can be dialled. Those in `preferred` come before the others. */
+/** This node, then the members that are connected or can be dialled. Those in `preferred` come first, even if they look absent. */
 function reachable(members: readonly MemberView[], preferred: readonly NodeId[] = []): readonly NodeId[] {
 	const others = members.filter(({ isReachable }) => isReachable).map(({ id }) => id);
 	const own = members.filter(({ self }) => self).map(({ id }) => id);
-	return [...new Set([...own, ...preferred.filter((id) => others.includes(id)), ...others])];
+	return [...new Set([...own, ...preferred.filter((id) => others.includes(id)), ...preferred, ...others])];
 }

@@ -4,6 +4,7 @@ import { setBounded } from '../../../../domain/bounded-map.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { mapAtOnce } from '../../../../ports/semaphore.ts';
 import { list, u53 } from '../../../base/messaging/bounds.ts';
 import type { Topic } from '../../../base/messaging/notices.ts';
 import type { Queries, Query } from '../../../base/messaging/queries.ts';
@@ -16,6 +17,8 @@ import { HistoryRow } from './row.ts';
 import type { Changes, Table } from './table.ts';
 
 const MAX_STEPS = 16;
+/** After its start, a source asks every member, and each may need a handshake. */
+const FETCHES_AT_ONCE = 8;
 /** Members can briefly disagree about who is a source, so each is also asked this often without a notice. */
 const REFRESH_EPOCHS = 720;
 /** A fleet's history changes all the time, and each fetch of a quiet member costs its source a handshake. This is the mean pause. */
@@ -102,13 +105,12 @@ export class Replicator {
 	/** After a failure, the next round continues from the same cursor. */
 	async #fetchAll(signal: AbortSignal): Promise<void> {
 		const { topic, sources, fetchFrom } = this.#options;
-		const fetches = [...sources()].map(async (id) => {
+		await mapAtOnce([...sources()], FETCHES_AT_ONCE, async (id) => {
 			const version = this.#node.notices.versionOf(id, topic, REFRESH_EPOCHS);
 			if (version !== undefined && version === this.#versions.get(id)) return;
 			const error = await fetchFrom(id, signal).catch(expected);
 			if (error === undefined) setBounded(this.#versions, id, version, limits.rosterPeers);
 		});
-		await Promise.all(fetches);
 	}
 }
 
