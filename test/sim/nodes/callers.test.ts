@@ -123,6 +123,18 @@ test('a request that a shadow proof answers has not failed', async () => {
 	assert.match((await expectNext(world, 'critical deadline-at-risk')).text, /which has not sent the proof/);
 });
 
+test('a chain node learns of a request that a shadow proof answers at once on another node', async () => {
+	const machines = [
+		{ ...ONE, roles: ['storage', 'prover'] },
+		{ name: 'chain', roles: ['chain'] },
+	];
+	using world = await watching('curio', { miners: [{ ...MINER, mode: 'shadow' }] }, machines as MachineLayout[]);
+	await inject(world, 'caller-sends-nothing f01000');
+	await world.skipTo(dueOf(world).challenge);
+	await world.runTo(dueOf(world).open);
+	assert.match((await expectNext(world, 'critical deadline-at-risk')).text, /which has not sent the proof/);
+});
+
 test('a prepared sender that lotus-miner would choose without having its key is reported', async () => {
 	using world = await watching('lotus', { miners: [{ ...MINER, mode: 'standby' }] }, [
 		{ ...complete('one'), hasAdapter: true, hasKeyFiles: true },

@@ -10,6 +10,7 @@ import type { LocalVanilla } from '../gather/work-gather.ts';
 import type { Winning } from '../winning/start.ts';
 import { verifies } from '../workers/native-command.ts';
 import type { Workers } from '../workers/workers.ts';
+import { answerPublisher } from './answered.ts';
 import { OwnRequests } from './own-requests.ts';
 import { RequestService } from './request-service.ts';
 import { RequestSlots } from './request-slots.ts';
@@ -50,6 +51,7 @@ export async function openRequests(node: RequestParts, storage: LocalVanilla | u
 	const window = new WindowRequests({
 		...node,
 		hasProver: ({ miner, proofType }) => slots.count('window', [proofType], miner) > 0,
+		onAnswered: tasks.guard('requests/answered', answerPublisher(node.values)),
 	});
 	const own = new OwnRequests({ ...node, window });
 	const vanilla: LocalVanilla = {

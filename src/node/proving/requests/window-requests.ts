@@ -27,11 +27,13 @@ import { proofShape } from '../../../domain/proof.ts';
 import type { WindowProgress, WindowProof } from '../../../ports/proof-service.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
+import type { Answered } from './answered.ts';
 import { invalidRequest, type ParsedRequest } from './parse-request.ts';
 
 export interface WindowRequestsParts extends Needs<'core' | 'clock' | 'enqueue'> {
 	readonly manifestStore: Pick<ManifestStore, 'put'>;
 	readonly hasProver: (challenge: SectorChallenge) => boolean;
+	readonly onAnswered?: (request: Answered) => void;
 }
 
 interface Caller extends CallerTimes {
@@ -67,11 +69,15 @@ export class WindowRequests {
 
 	async prove(request: ParsedRequest, caller: Caller): Promise<WindowProof> {
 		const { manifestStore, enqueue } = this.#parts;
-		const { sectors, vanilla } = request;
+		const { miner, proofType, randomness, sectors, vanilla } = request;
 		const sectorRoot = await manifestStore.put(sectors);
 		enqueue({ type: 'manifest-held', root: sectorRoot, sectors: Bitfield.of(sectors.map(({ number }) => number)) });
-		const outcome = await this.#join({ ...request, sectorRoot, sectorCount: sectors.length }, caller);
-		if ('proof' in outcome) return { proof: outcome.proof, skipped: [] };
+		const listed = { miner, proofType, randomness, sectorRoot, sectorCount: sectors.length };
+		const outcome = await this.#join({ ...request, ...listed }, caller);
+		if ('proof' in outcome) {
+			this.#parts.onAnswered?.(listed);
+			return { proof: outcome.proof, skipped: [] };
+		}
 		const skipped = sectors.map(({ number }) => number).filter((number) => outcome.unreadable.has(number));
 		if (vanilla === undefined) return { proof: null, skipped };
 		throw invalidRequest(

@@ -10,6 +10,7 @@ import { coarseDuration } from '../../../../domain/text.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { proofsInMpool } from '../../../proving/modes/pending-posts.ts';
+import { ANSWERED } from '../../../proving/requests/answered.ts';
 import type { History } from '../history/history.ts';
 import type { MemberDirectory } from '../members/members.ts';
 import type { Health } from '../sectors/api.ts';
@@ -77,11 +78,11 @@ export class CallerWatch {
 
 	/** `views` are those of the miners for which another system sends first. */
 	update(views: readonly ChainView[]): void {
-		const { alarms, members } = this.#sources;
+		const { alarms, members, values } = this.#sources;
 		for (const known of [this.#seen, this.#missing, this.#bypassEpochs]) {
 			for (const miner of known.keys()) if (!views.some((view) => view.miner === miner)) known.delete(miner);
 		}
-		if (views.length > 0) this.#requests.update();
+		if (views.length > 0) this.#requests.update(values.list(ANSWERED));
 		const all = views.length > 0 ? members.list() : [];
 		for (const view of views) this.#check(view, offersFor(all, view.miner));
 		alarms.replace('requests-missing', new Map([...this.#missing].map(([id, facts]) => [minerAddress(id), facts])));

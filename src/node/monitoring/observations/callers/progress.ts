@@ -111,7 +111,7 @@ function failed(progress: Progress): Finding | undefined {
 	const { caller, challenge, epoch, mayBypass } = progress;
 	const all = partitionsIn(progress, 'failed');
 	if (all.length === 0) return undefined;
-	// A request can end before this node has verified its proof. The caller's message then follows soon after the open.
+	// An adapter before release 0.7 may have answered unseen. The caller's message then follows soon after the open.
 	const isOverdue = ({ request }: Unproven): boolean =>
 		epoch - Math.max(request?.epoch ?? epoch, challenge.open) >= STALL_EPOCHS;
 	return {

@@ -7,6 +7,8 @@ import { setBounded } from '../../../../domain/bounded-map.ts';
 import type { WorkId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Challenge, DuePartition, WorkItem } from '../../../../domain/work.ts';
+import type { SharedValue } from '../../../base/messaging/shared-values.ts';
+import type { Answered } from '../../../proving/requests/answered.ts';
 import type { History } from '../history/history.ts';
 
 /** `failed`: the request has ended without a proof. */
@@ -36,7 +38,7 @@ export class RequestLog {
 		this.#history = history;
 	}
 
-	update(): void {
+	update(answered: readonly SharedValue<readonly Answered[]>[]): void {
 		const core = this.#core;
 		const epoch = core.epoch();
 		for (const [work, request] of this.#requests) {
@@ -52,6 +54,12 @@ export class RequestLog {
 			if (known?.state === state && state !== 'open') continue;
 			const sectors = core.sectorsOf(partition) ?? known?.sectors ?? null;
 			setBounded(this.#requests, item.id, { item, sectors, state, epoch }, limits.works);
+		}
+		for (const request of answered.flatMap(({ value }) => value)) {
+			const item = requestItem(core.config.network, request);
+			const { state, sectors = null } = this.#requests.get(item.id) ?? {};
+			if (state !== 'answered')
+				setBounded(this.#requests, item.id, { item, sectors, state: 'answered', epoch }, limits.works);
 		}
 	}
 
@@ -76,6 +84,7 @@ export class RequestLog {
 		const { network } = this.#core.config;
 		const own = this.#core.partition(workItem(network, challenge, due).id);
 		// In shadow and standby mode the mesh's own proof answers a request, which then ends without a result.
+		// An adapter of a release before 0.7 does not publish that.
 		if (best?.state === 'failed' && own && this.#core.outcomeOf(own).result?.skipped === 0)
 			return { state: 'answered', epoch: best.epoch };
 		// This node has not seen the requests from before its start, but the history has those that were answered.
