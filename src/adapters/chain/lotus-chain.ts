@@ -83,6 +83,7 @@ export interface LotusChainComponents {
 	readonly metrics: Metrics;
 	/** @default SOCKETS */
 	readonly http?: ChainHttp;
+	readonly decoder?: BulkDecoder;
 }
 
 /** The machine's own network. */
@@ -107,7 +108,7 @@ export class LotusChain implements StateSource {
 	readonly #refused = new Set<RpcEndpoint>();
 	/** The senders whose keys each full node's wallet held at the last look. */
 	readonly #foundKeys = new WeakMap<RpcEndpoint, Set<string>>();
-	readonly #reader = new BulkDecoder();
+	readonly #reader: BulkDecoder;
 	readonly #closing = new AbortController();
 	readonly #open: (options: EndpointOptions) => RpcEndpoint;
 	/** As of the last head subscription, or 0 before the first. */
@@ -119,7 +120,8 @@ export class LotusChain implements StateSource {
 		components: LotusChainComponents,
 		{ endpoints, network, timeoutMs = limits.chainCallMs }: LotusChainOptions,
 	) {
-		const { clock, log, metrics, http = SOCKETS } = components;
+		const { clock, log, metrics, http = SOCKETS, decoder = new BulkDecoder() } = components;
+		this.#reader = decoder;
 		this.#components = components;
 		this.#open = (options) => new RpcEndpoint({ clock, metrics, http, reader: this.#reader }, options, timeoutMs);
 		this.#failover = new Failover(endpoints.map(this.#open), (endpoint) => this.#check(endpoint, network), {

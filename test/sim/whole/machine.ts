@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'smol-toml';
+import { decodeBulk } from '../../../src/adapters/chain/responses.ts';
 import { PrometheusMetrics } from '../../../src/adapters/observe/metrics.ts';
 import { encodeProveResponse } from '../../../src/compat/curio/messages.ts';
 import { curioProver } from '../../../src/compat/curio/prove.ts';
@@ -42,6 +43,8 @@ interface Run extends Process {
 
 const VERSION = programVersion();
 const NO_DHT = { provide: () => undefined, find: async () => [] };
+/** Virtual time would run on while a real thread decodes a full partition. */
+const decoder = { readBulk: async (body, response) => decodeBulk(body, response), close: async () => undefined };
 const NO_DELAY = { p50Ms: 0, p99Ms: 0, maxMs: 0 };
 
 export class Machine {
@@ -228,7 +231,7 @@ export class Machine {
 			...(verifies(config) ? await readProofKeys(config, verifier, log) : NO_KEYS),
 			keys: verifies(config) ? await verifier.keys() : [],
 			winningTypes: config.winning && (await readWinningTypes(config, verifier, log)),
-			...(await openFullNode(options, (await loadRoster(home)).roster, { ...ports, verifier }, stack)),
+			...(await openFullNode(options, (await loadRoster(home)).roster, { ...ports, verifier, decoder }, stack)),
 			net: {
 				...member,
 				...(!config.network.dht && { directory: NO_DHT }),
