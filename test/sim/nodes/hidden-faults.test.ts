@@ -109,3 +109,13 @@ test("a firewall between lotus-miner's adapter and the prover is one notificatio
 	await expectNext(world, 'critical storage-unreachable');
 	await expectNone(world, 6);
 });
+
+test('a lost storage role is one event, although only one of two miners has another storage node', async () => {
+	const shared = { ...storage('s1'), disks: { '/s1': { 1000: [1, 2], 1001: SECTORS } } };
+	const miners = [1000, 1001].map((id) => ({ id, deadlines: { [DUE]: SECTORS } }));
+	using world = await startHealthy([CHAIN, PROVER, { ...holding('s2', [3, 4]), miners: [1000] }, shared], { miners });
+	await inject(world, 'storage-role-removed s1');
+	assert.match((await expectNext(world, 'critical role-missing')).text, /roster set s1 /);
+	await expectNone(world);
+	assert.deepEqual(await statesOf(world), ['at-risk']);
+});

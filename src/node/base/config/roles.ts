@@ -83,11 +83,17 @@ export function missingRoles(
 			const granted = grantedPeers(roster.peers, role, miner);
 			if (granted.some((peer) => enables(peer) !== false)) continue;
 			const keyless = granted.filter(({ id }) => role === 'submitter' && enabled.get(id)?.roles.includes(role));
-			let facts = notGranted(role, miner, roster.peers.find(enables));
+			const demoted = roster.peers.find((peer) => enables(peer) && isAssigned(peer, miner));
+			let facts = notGranted(role, miner, demoted ?? roster.peers.find(enables));
 			if (granted.length > 0)
 				facts = keyless.length > 0 ? noKey(miner, sender, keyless) : notConfigured(role, miner, granted);
 			const component = role === 'submitter' ? 'signers' : 'roles';
-			missing.set(`${minerAddress(miner)}/${role}`, { ...facts, component, miner: minerAddress(miner) });
+			missing.set(`${minerAddress(miner)}/${role}`, {
+				...facts,
+				...(role === 'storage' && demoted && { node: demoted.name }),
+				component,
+				miner: minerAddress(miner),
+			});
 		}
 	}
 	return missing;

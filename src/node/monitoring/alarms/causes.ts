@@ -23,6 +23,8 @@ const rankOf = ({ code }: Incident): number => RANKS.get(code) ?? RANKS.size;
 /** A rise of the base fee passes the fee limits of the mesh and of the other system at once. */
 const isFeeLimit = ({ error }: Incident): boolean => error === 'wallet-fee-cap';
 
+const isAtFault = (incident: Incident, name = ''): boolean => membersAtFault(incident).includes(name);
+
 function sameMiner({ effect, cause }: Pair): boolean {
 	return overlap(minersOf(effect), minersOf(cause));
 }
@@ -61,6 +63,10 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 	/** A failed member explains the alarms that only this member reports, if they began with the failure. */
 	({ effect, cause, isTogether }) =>
 		cause.component === 'member' && isTogether && effect.nodes.every((name) => hostsOf(cause).includes(name)),
+
+	/** A member that has lost its storage role also withholds the sectors of miners that have other storage nodes. */
+	({ effect, cause, isTogether }) =>
+		cause.component === 'roles' && effect.component === 'sectors' && isTogether && isAtFault(cause, effect.node),
 
 	/** The cause comes earlier on the miner's path, and no spare covers it there. A warning can explain a lack of evidence. */
 	(pair) => {
@@ -156,6 +162,7 @@ function mayExplain(effect: Incident, component: Component | null): (cause: Inci
 	const paths = needsPath ? pathsOf(effect) : undefined;
 	return (cause) => {
 		if (cause.code === effect.code) return cause.causedBy === undefined;
+		if (component === 'roles' && isAtFault(cause, effect.node)) return true;
 		return component === 'member' || (overlap(paths, pathsOf(cause)) && overlap(miners, minersOf(cause)));
 	};
 }
