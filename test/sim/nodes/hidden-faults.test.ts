@@ -119,3 +119,10 @@ test('a lost storage role is one event, although only one of two miners has anot
 	await expectNone(world);
 	assert.deepEqual(await statesOf(world), ['at-risk']);
 });
+
+test('a miner is not safe while the sample proof of its only slot hangs', async () => {
+	using world = await startHealthy([{ ...complete('node'), config: { rehearsal: { proof_interval_epochs: 6 } } }]);
+	await inject(world, 'prover-hangs node');
+	await world.epochs(16);
+	assert.deepEqual(await statesOf(world), ['unknown']);
+});

@@ -17,6 +17,8 @@ import { checkProof } from './proof-check.ts';
 import type { Attempt, Step, StepResult } from './step.ts';
 import type { StorageStep } from './storage-step.ts';
 
+/** A sample that takes this many usual proof times may hang. The alarm waits much longer, because it may be a cold start. */
+const OVERDUE_PROOFS = 4;
 const NO_SPOOL: ProofJob['spool'] = { path: '', slotOf: () => 0 };
 
 export interface ProofStepParts extends StepParts, Needs<'enqueue'> {
@@ -32,6 +34,7 @@ export class ProofStep {
 	readonly #proofType: PoStProofType;
 	readonly #files: ParamsStep;
 	#waitingSinceMs: number | undefined;
+	#overdueAtMs = Infinity;
 	#isTooSlow = false;
 
 	constructor(parts: ProofStepParts, idle: IdleSlot, files: ParamsStep) {
@@ -43,7 +46,7 @@ export class ProofStep {
 	}
 
 	steps(): readonly Step[] {
-		const { core, settings, measuring, workers } = this.#parts;
+		const { clock, core, settings, measuring, workers } = this.#parts;
 		const { name } = this.#slot;
 		const miners = minersOfSize(this.#parts, this.#proofType).filter((miner) => this.#idle.accepts(miner));
 		if (miners.length === 0 || this.#isTooSlow || settings.current.rehearsal.proofIntervalEpochs === 0) return [];
@@ -57,6 +60,7 @@ export class ProofStep {
 			{
 				...step,
 				inputs,
+				isOverdue: clock.now() >= this.#overdueAtMs,
 				everyEpochs: settings.current.rehearsal.proofIntervalEpochs,
 				run: (attempt) => this.#run(attempt),
 			},
@@ -76,7 +80,11 @@ export class ProofStep {
 		await using cleanup = new AsyncDisposableStack();
 		if (job.spool !== NO_SPOOL) cleanup.defer(() => dropJob(job, log));
 		const startedMs = clock.now();
-		const made = await this.#idle.prove(job, isAlone, attempt);
+		const usualMs = this.#slot.sharesGpu ? Infinity : (this.#idle.usualMs() ?? Infinity);
+		this.#overdueAtMs = startedMs + Math.max(OVERDUE_PROOFS * usualMs, attempt.timeoutMs);
+		const made = await this.#idle.prove(job, isAlone, attempt).finally(() => {
+			this.#overdueAtMs = Infinity;
+		});
 		const ms = clock.now() - startedMs;
 		if (made === undefined) return 'later';
 		this.#waitingSinceMs = undefined;

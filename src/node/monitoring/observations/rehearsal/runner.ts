@@ -208,7 +208,8 @@ export class RehearsalRunner {
 	}
 }
 
-function passedFor({ passed, problems }: Progress, miner: ActorId): boolean | null {
+function passedFor({ step, passed, problems }: Progress, miner: ActorId): boolean | null {
+	if (passed && step.isOverdue) return null;
 	if (problems.some(({ doubted }) => doubted?.includes(miner))) return null;
 	return passed === false ? problems.every(({ miners }) => miners?.includes(miner) === false) : passed;
 }

@@ -35,6 +35,8 @@ export interface Step {
 	readonly everyEpochs?: number;
 	/** When real work last showed that the step passes, by `Clock.now`. That counts as a run. */
 	readonly passedMs?: number | undefined;
+	/** The running attempt takes so long that the last pass no longer counts. */
+	readonly isOverdue?: boolean;
 	/** One long attempt confirms a failure, because a second one would delay the alarm too much. `runChecks` omits it. */
 	readonly isCostly?: boolean;
 	/** The runner starts one attempt at a time, but `runChecks` may start another. A rejection is a bug, and raises `task-failed`. */
