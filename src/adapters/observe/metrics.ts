@@ -27,14 +27,7 @@ export interface NodeMetrics extends Metrics {
 
 export function createMetrics(): NodeMetrics {
 	const registry = new Registry();
-	collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: limits.loopResolutionMs });
-	// prom-client reports its sampling interval as part of the lag.
-	for (const figure of ['min', 'max', 'mean', 'p50', 'p90', 'p99']) {
-		const gauge = registry.getSingleMetric(`nodejs_eventloop_lag_${figure}_seconds`) as Gauge;
-		const set = gauge.set.bind(gauge);
-		gauge.set = (_labels: unknown, seconds?: number): void =>
-			set(Math.max(0, (seconds ?? 0) - limits.loopResolutionMs / 1000));
-	}
+	collectDefaultMetrics({ register: registry });
 	return new PrometheusMetrics(registry);
 }
 

@@ -23,8 +23,8 @@ export const nodeLimits = {
 	logStallMs: 5_000,
 	/** Delay before retrying a write to a full pipe. */
 	logRetryMs: 50,
-	/** Sampling interval for event loop delay. At 10 ms, the samples cost an idle node 0.5 % of a core. */
-	loopResolutionMs: 100,
+	/** Sampling interval for event loop delay, fine enough to resolve a p99 of 20 ms. */
+	loopResolutionMs: 10,
 	/** Interval between reports of event loop delay. */
 	loopReportMs: 10_000,
 	/** Blocking the event loop for longer than this delays pings and lease renewals. */

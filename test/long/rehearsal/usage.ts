@@ -6,6 +6,8 @@ import { descendants } from '../../support/descendants.ts';
 
 /** Linux reports CPU time in units of 1/100 s. */
 const TICK_MS = 10;
+/** prom-client samples the event loop at this interval and includes it in every reading. */
+const LOOP_RESOLUTION_MS = 10;
 
 export const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
 
@@ -46,7 +48,11 @@ export class Peaks {
 		const response = await fetch(node.control.access('/metrics').url);
 		const text = await response.text();
 		const metric = (name: string) => Number(new RegExp(`^${name} (\\S+)`, 'm').exec(text)?.[1]);
-		raise(this.loopP99Ms, node.name, Math.round(metric('nodejs_eventloop_lag_p99_seconds') * 1000));
+		raise(
+			this.loopP99Ms,
+			node.name,
+			Math.round(metric('nodejs_eventloop_lag_p99_seconds') * 1000 - LOOP_RESOLUTION_MS),
+		);
 		return metric;
 	}
 }
