@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { ALARMS, CODES, type Code } from '../src/domain/alarms.ts';
 import { limits } from '../src/domain/limits.ts';
 import { COMPONENTS } from '../src/domain/path.ts';
+import { STORE_ALARM_MS } from '../src/node/monitoring/alarms/delays.ts';
 
 interface Rule {
 	readonly alert: string;
@@ -126,7 +127,7 @@ const FALLBACKS: readonly Rule[] = [
 	},
 	{
 		alert: 'PosterStoreStalled',
-		expr: `poster_store_stalled_seconds > ${limits.storeAlarmMs / 1000}`,
+		expr: `poster_store_stalled_seconds > ${STORE_ALARM_MS / 1000}`,
 		severity: 'critical',
 		summary: '{{ $labels.instance }} cannot write its store, so it does not claim or submit',
 		action: 'Free disk space. The node resumes by itself',

@@ -9,6 +9,9 @@ import { homePaths } from '../node/base/home/home.ts';
 import { lockHolder } from '../node/base/home/lock.ts';
 import type { ControlEvent } from '../node/operations/control/api.ts';
 
+/** The longest time for a streamed response of the control API, such as the history for a backup. */
+const CONTROL_STREAM_MS = 600_000;
+
 /** Both `fetch` and an import of node:http load undici, which is a large part of a short command's time. */
 const { request } = process.getBuiltinModule('node:http');
 
@@ -113,7 +116,7 @@ class HttpClient implements ControlClient {
 	}
 
 	stream(path: string): Promise<IncomingMessage> {
-		return this.#send('GET', path, undefined, AbortSignal.timeout(limits.controlStreamMs));
+		return this.#send('GET', path, undefined, AbortSignal.timeout(CONTROL_STREAM_MS));
 	}
 
 	async delete(path: string): Promise<void> {

@@ -1,6 +1,6 @@
 /** Exit codes and error output. */
 import { PosterError } from '../domain/errors.ts';
-import { safeLines } from '../domain/safe-text.ts';
+import { safeLines } from '../text/safe-text.ts';
 
 export const EXIT = {
 	ok: 0,

@@ -3,10 +3,10 @@
 import { actorIdOfAddress, minerAddress } from '../codec/address.ts';
 import { expected, PosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
-import { minersText } from '../domain/miner-list.ts';
 import { chooseMiner } from '../node/monitoring/observations/sectors/reports.ts';
 import type { ModeRow } from '../node/proving/modes/miner-modes.ts';
 import { mapAtOnce } from '../ports/semaphore.ts';
+import { minersText } from '../text/lists.ts';
 import type { ControlClient } from './control-client.ts';
 import { EXIT, errorJson, usageError } from './exit.ts';
 import { type CommonOptions, printResult } from './output.ts';

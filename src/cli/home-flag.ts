@@ -1,7 +1,7 @@
 /** For the commands that a message tells the operator to run. */
 
-import { shellCommand } from '../domain/shell.ts';
 import { defaultHome } from '../node/base/home/home.ts';
+import { shellCommand } from '../text/shell.ts';
 
 /** The --home flag, or nothing for the default home. */
 export function homeFlag(root: string): string {

@@ -17,7 +17,7 @@ import {
 	parseSectorSize,
 	parseSize,
 	unquote,
-} from '../domain/values.ts';
+} from '../input/values.ts';
 import { parseParameterSource } from '../node/base/config/fields.ts';
 import { parsePath } from '../node/base/config/paths.ts';
 import { parseListenAddress, parsePeerAddress } from '../node/base/config/peer-address.ts';

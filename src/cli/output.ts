@@ -1,5 +1,5 @@
 /** Results go to stdout and diagnostics go to stderr, so a pipe carries only the result. */
-import { escapeControls, safeLines } from '../domain/safe-text.ts';
+import { escapeControls, safeLines } from '../text/safe-text.ts';
 
 const ESCAPE = '\u001b';
 const COLOR = new RegExp(`(${ESCAPE}\\[\\d{1,2}m)`);

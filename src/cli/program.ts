@@ -1,8 +1,8 @@
 /** Defines the CLI. `program/` declares the commands by topic, and each implementation is loaded on demand. */
 
 import { Command, Help } from 'commander';
-import { safeLines } from '../domain/safe-text.ts';
 import { programVersion } from '../node/base/runtime/version.ts';
+import { safeLines } from '../text/safe-text.ts';
 import { jsonOption, relaxChoices } from './options.ts';
 import { printJson, printText } from './output.ts';
 import { addBackupCommands } from './program/backup.ts';

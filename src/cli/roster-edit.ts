@@ -5,7 +5,6 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { PosterError } from '../domain/errors.ts';
-import { limits } from '../domain/limits.ts';
 import { type Roster, rosterFormat } from '../domain/roster.ts';
 import { type Home, openHome } from '../node/base/home/home.ts';
 import { readSigningKey } from '../node/base/home/operator-key-file.ts';
@@ -27,6 +26,10 @@ import type { Identity } from '../ports/identity.ts';
 import { type ControlClient, findControl } from './control-client.ts';
 import type { SigningOptions } from './operator.ts';
 import { printResult } from './output.ts';
+
+/** How long a roster command waits for the running members to take its edit, and how often it looks. */
+const ROSTER_CONFIRM_MS = 5_000;
+const ROSTER_CONFIRM_POLL_MS = 100;
 
 export interface Known {
 	readonly home: Home;
@@ -95,7 +98,7 @@ async function confirm({ home, newest, node }: Known, next: SignedRoster): Promi
 	const listed = new Set(newest.roster.peers.map(({ id }) => id));
 	// A member that this edit added may not have started yet.
 	const awaited = next.roster.peers.flatMap(({ id, name }) => (listed.has(id) ? name : []));
-	for (const endMs = performance.now() + limits.rosterConfirmMs; ; await setTimeout(limits.rosterConfirmPollMs)) {
+	for (const endMs = performance.now() + ROSTER_CONFIRM_MS; ; await setTimeout(ROSTER_CONFIRM_POLL_MS)) {
 		const { live, differing } = await liveRoster(home, node);
 		const [lost] = lostEdits(editsOf(newest, next), next, live);
 		if (lost !== undefined) {

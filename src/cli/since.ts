@@ -1,7 +1,7 @@
 /** Parses `--since`. */
 import { InvalidArgumentError } from 'commander';
 import { isPosterError } from '../domain/errors.ts';
-import { parseDuration } from '../domain/values.ts';
+import { parseDuration } from '../input/values.ts';
 
 const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(?:Z|UTC|([+-]\d\d:?\d\d))?)?$/i;
 const EXPECTED = 'Expected a duration such as 24h or 7d, or a date such as 2026-01-31 or "2026-01-31 14:00".';

@@ -4,7 +4,6 @@
  */
 import type { TipSetKey } from '../domain/chain.ts';
 import { type AttoFil, attoFil, type CidText, type Hex32, hex32 } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
 import type { Gas, Message, SignedMessage } from '../domain/message.ts';
 import { normalizeAddress } from './address.ts';
 import { normalizeCid } from './cid.ts';
@@ -21,6 +20,9 @@ import {
 	writeBytes,
 } from './json-read.ts';
 import { SIGNATURE_BYTES } from './message.ts';
+
+/** Blocks per tipset. The expected number is 5. */
+const TIP_SET_BLOCKS = 100;
 
 export function cidFromJson(value: unknown, path: string): CidText {
 	const { '/': text } = readObject(value, path);
@@ -58,7 +60,7 @@ export function hex32FromJson(value: unknown, path: string): Hex32 {
 /** Rejects the empty key, which Lotus reads as the current head. Queries always name their tipset. */
 export function tipSetKeyFromJson(value: unknown, path: string): TipSetKey {
 	const cids = readList(value, path);
-	if (cids.length === 0 || cids.length > limits.tipSetBlocks) throw badJson(path, 'a tipset key', value);
+	if (cids.length === 0 || cids.length > TIP_SET_BLOCKS) throw badJson(path, 'a tipset key', value);
 	return cids.map((cid, i) => cidFromJson(cid, `${path}[${i}]`));
 }
 

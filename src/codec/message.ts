@@ -11,6 +11,8 @@ import { addressBytes, addressFromBytes, addressText, parseAddress } from './add
 import { badCbor, cborBytes, cborInteger, cborTuple, decodeCbor, encodeCbor } from './cbor.ts';
 import { cidBytes, cidOfCbor } from './cid.ts';
 
+/** A token amount in CBOR: the chain's own bound (go-state-types `BigIntMaxSerializedLen`). */
+const BIG_INT_BYTES = 128;
 /** Bytes of a signature by its type: 1 secp256k1 (r, s, recovery id), 2 BLS (compressed G2 point). */
 export const SIGNATURE_BYTES = { 1: 65, 2: 96 } as const;
 
@@ -70,7 +72,7 @@ export function encodeBigInt(value: bigint): Uint8Array {
 
 /** Throws `bad-cbor` unless the encoding is minimal. */
 export function decodeBigInt(value: unknown, what: string): bigint {
-	const bytes = cborBytes(value, 0, limits.bigIntBytes, what);
+	const bytes = cborBytes(value, 0, BIG_INT_BYTES, what);
 	if (bytes.length === 0) return 0n;
 	if ((bytes[0] !== 0 && bytes[0] !== 1) || (bytes[1] ?? 0) === 0) throw badCbor(`${what} is not a canonical integer`);
 	const magnitude = bytes.subarray(1).reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);

@@ -21,6 +21,9 @@ import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } f
 import { toHex } from './hex.ts';
 import { decodeBitfield, decodeEitherBitfield, encodeBitfield } from './rle-plus.ts';
 
+/** Size of one proof entry in SubmitWindowedPoSt. The chain accepts at most 192 bytes for each of 3 partitions. */
+const POST_PROOF_BYTES = 4 * 1024;
+
 /** Method numbers of the miner actor (go-state-types `builtin/methods.go`). */
 export const minerMethod = {
 	submitWindowedPoSt: 5,
@@ -104,7 +107,7 @@ export function decodeSubmitWindowedPoSt(bytes: Uint8Array, readBitfield = decod
 			const [type, proof] = cborTuple(entry, 2, 'proof');
 			return {
 				type: cborInteger(type, -U53, U53, 'proof type'),
-				bytes: cborBytes(proof, 0, limits.postProofBytes, 'proof bytes'),
+				bytes: cborBytes(proof, 0, POST_PROOF_BYTES, 'proof bytes'),
 			};
 		}),
 		commitEpoch: epoch(cborInteger(commitEpoch, -U53, U53, 'commit epoch')),

@@ -3,9 +3,12 @@ import { limits } from '../domain/limits.ts';
 import { PROOF_BYTES } from '../domain/proof.ts';
 import * as wire from './wire.ts';
 
+/** RLE+ size of any subset of a partition. Widely spaced sectors take 10 bytes each. */
+const PARTITION_SET_BYTES = 24 * 1024;
+
 /** A set of sectors of one partition. */
 export const PARTITION_SECTORS = wire.bitfield({
-	maxBytes: limits.partitionSetBytes,
+	maxBytes: PARTITION_SET_BYTES,
 	maxRuns: limits.manifestSectors,
 	maxSize: limits.manifestSectors,
 });

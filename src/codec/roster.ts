@@ -19,6 +19,9 @@ import { badCbor, cborTuple, encodeCbor } from './cbor.ts';
 import * as wire from './wire.ts';
 import { sha256Hex } from './work-id.ts';
 
+/** Length of the longest Filecoin address, an f4. */
+const ADDRESS_CHARS = 120;
+
 const FORMAT_1 = 'poster-node/roster/1';
 const FORMAT_2 = 'poster-node/roster/2';
 const KEY_CHANGE_PREFIX = utf8ToBytes('poster-node/key-change/1\0');
@@ -37,7 +40,7 @@ export interface DecodedRoster {
 }
 
 const NAME = wire.text(limits.rosterNameChars);
-const ADDRESS = wire.text(limits.addressChars);
+const ADDRESS = wire.text(ADDRESS_CHARS);
 
 const MINER: wire.Format<RosterMiner> = wire.tuple({
 	miner: wire.miner,

@@ -6,6 +6,8 @@ import { limits } from '../domain/limits.ts';
 import { EXTENSION_KEY } from './extension.ts';
 import * as wire from './wire.ts';
 
+/** Work IDs per challenge. A deadline has at most 3,000 partitions, and a reorg may add variants. */
+const CHALLENGE_WORKS = 4096;
 const VERSION_FIELDS = { incarnation: wire.u32, sequence: wire.u53 };
 const RECORD_VERSION = wire.tuple({ node: wire.node, ...VERSION_FIELDS });
 const HOLDINGS_VERSION = wire.tuple({ node: wire.node, miner: wire.miner, ...VERSION_FIELDS });
@@ -54,7 +56,7 @@ const CHALLENGE_PULL = wire.tuple({
 	/** First 8 bytes of the hashes of the ANN and TOMB statements known, as 16 hex digits, ascending. */
 	announcements: wire.set(wire.shortHash, limits.challengeStatements),
 	/** The best known result per partition: the first 8 bytes of its hash as 16 hex digits. */
-	results: wire.set(KNOWN_RESULT, limits.challengeWorks, ({ work }) => work),
+	results: wire.set(KNOWN_RESULT, CHALLENGE_WORKS, ({ work }) => work),
 	/** First 8 bytes of SHA-256 of the signed bytes of each submission, ascending. */
 	submissions: wire.set(wire.shortHash, limits.challengeSubmissions),
 	/** First 8 bytes of the hash of each REF statement, ascending. */

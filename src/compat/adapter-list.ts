@@ -2,9 +2,10 @@
 import { minerAddress } from '../codec/address.ts';
 import type { Facts } from '../domain/alarms.ts';
 import type { ActorId } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
 import type { Clock } from '../ports/clock.ts';
 
+/** Precision of the time of an adapter's last request. */
+export const ADAPTER_REQUEST_MS = 60_000;
 export const CALLERS = ['lotus', 'curio', 'damocles'] as const;
 export type Caller = (typeof CALLERS)[number];
 
@@ -49,8 +50,7 @@ export class AdapterList {
 	/** The time is coarse, because each change sends the node's profile to every member. */
 	requested(adapter: Adapter): void {
 		const now = Math.round(this.#clock.wallMs());
-		if (Math.abs(now - (adapter.lastRequestWallMs ?? Infinity)) >= limits.adapterRequestMs)
-			adapter.lastRequestWallMs = now;
+		if (Math.abs(now - (adapter.lastRequestWallMs ?? Infinity)) >= ADAPTER_REQUEST_MS) adapter.lastRequestWallMs = now;
 	}
 
 	/**

@@ -7,6 +7,11 @@ import { limits } from '../domain/limits.ts';
 import type { Http, Listener, ListenerLimits } from '../ports/http.ts';
 import { errorText } from './ports.ts';
 
+/** Connections per listener. A Lotus worker reads 32 sectors at once by default. */
+const COMPAT_CONNECTIONS = 1024;
+/** Go closes idle connections after 90 s. Closing one earlier could race with a request, which Go does not repeat. */
+const COMPAT_IDLE_MS = 120_000;
+
 export type Reply = { readonly status: number } & (
 	| { readonly json: unknown }
 	| { readonly text: string }
@@ -19,11 +24,11 @@ export const NOT_FOUND: Reply = { status: 404, text: '404 page not found' };
 
 const ADAPTER_LIMITS: ListenerLimits = {
 	requestTimeout: limits.compatCallMs,
-	keepAliveTimeout: limits.compatIdleMs,
+	keepAliveTimeout: COMPAT_IDLE_MS,
 	// TCP keep-alive detects a caller whose machine went down during a proof.
 	keepAlive: true,
 	keepAliveInitialDelay: limits.compatCallMs,
-	maxConnections: limits.compatConnections,
+	maxConnections: COMPAT_CONNECTIONS,
 };
 
 /** `option` is the config key of the address. Rejects `port-in-use`, `config-invalid`. */

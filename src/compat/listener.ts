@@ -10,12 +10,20 @@ import type { Listener, ListenerLimits } from '../ports/http.ts';
 import { listenError, parseListen } from './listen.ts';
 import { OpenCalls } from './open-calls.ts';
 
+/** Time allowed to receive a whole control request. */
+const CONTROL_REQUEST_MS = 10_000;
+/**
+ * Idle timeout of a control connection. It exceeds client keep-alive times, so the server does not close a connection
+ * as a request arrives.
+ */
+export const CONTROL_IDLE_MS = 600_000;
+
 const CONTROL_LIMITS: ListenerLimits = {
 	connectionsCheckingInterval: 5_000,
-	requestTimeout: limits.controlRequestMs,
-	headersTimeout: limits.controlRequestMs,
+	requestTimeout: CONTROL_REQUEST_MS,
+	headersTimeout: CONTROL_REQUEST_MS,
 	// Let clients close idle connections first. Closing here could race with a new request.
-	keepAliveTimeout: limits.controlIdleMs,
+	keepAliveTimeout: CONTROL_IDLE_MS,
 	maxConnections: limits.controlConnections,
 };
 

@@ -1,6 +1,8 @@
 /** The calls whose answers an adapter still has to deliver. */
-import { limits } from '../domain/limits.ts';
 import type { Clock } from '../ports/clock.ts';
+
+/** A closing listener or worker has this long to deliver its last answers. */
+export const COMPAT_CLOSE_MS = 3_000;
 
 export class OpenCalls {
 	readonly #calls = new Set<Promise<unknown>>();
@@ -11,10 +13,10 @@ export class OpenCalls {
 		call.then(remove, remove);
 	}
 
-	/** Waits for the calls, at most for `limits.compatCloseMs`. */
+	/** Waits for the calls, at most for `COMPAT_CLOSE_MS`. */
 	async finish(clock: Clock): Promise<void> {
 		const late = Promise.withResolvers<void>();
-		const cancel = clock.after(limits.compatCloseMs, late.resolve);
+		const cancel = clock.after(COMPAT_CLOSE_MS, late.resolve);
 		await Promise.race([Promise.allSettled(this.#calls), late.promise]);
 		cancel();
 	}

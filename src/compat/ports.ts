@@ -2,12 +2,15 @@
 import { isPosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
-import { safeText } from '../domain/safe-text.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Http } from '../ports/http.ts';
 import type { Log } from '../ports/log.ts';
 import type { ProofService } from '../ports/proof-service.ts';
+import { safeText } from '../text/safe-text.ts';
 import type { Adapter, AdapterList } from './adapter-list.ts';
+
+/** A starting node has this long to find provers before their absence raises an alarm. */
+export const COMPAT_START_MS = 30_000;
 
 export interface CompatPorts {
 	readonly service: ProofService;
@@ -51,7 +54,7 @@ export function poll(
 		if (!lacksProver) pauseMs = limits.compatRetryMs;
 		const isSilent = isPosterError(error, 'adapter-unreachable') && error.meta['isAnswering'] !== true;
 		const what = isSilent ? `${PROGRAMS[adapter.caller]} does not answer` : 'The adapter takes no requests';
-		if (!lacksProver || clock.now() - startedMs >= limits.compatStartMs)
+		if (!lacksProver || clock.now() - startedMs >= COMPAT_START_MS)
 			adapters.report(adapter, {
 				reason: `${what}: ${message.replace(/\.$/, '')}.${isSilent ? '' : effect()}`,
 				...(isSilent && { title: what, graceEpochs: limits.restartEpochs }),

@@ -3,8 +3,8 @@ import type { z } from 'zod';
 import { bearer, METHOD_NOT_FOUND, parseRpcMessage, post, rpcCall } from '../adapters/chain/json-rpc.ts';
 import { PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
-import { safeText } from '../domain/safe-text.ts';
 import type { Http, Post, Posted } from '../ports/http.ts';
+import { safeText } from '../text/safe-text.ts';
 import { errorText } from './ports.ts';
 
 export interface RpcTarget {

@@ -124,7 +124,7 @@ export class CoreReader {
 		return membership.nameOf(this.#state, id);
 	}
 
-	/** True once a sync with a peer has completed, or if there is no peer. With `orTimedOut`, also after `limits.firstSyncMs`. */
+	/** True once a sync with a peer has completed, or if there is no peer. With `orTimedOut`, also after `FIRST_SYNC_MS`. */
 	hasSynced(orTimedOut: boolean): boolean {
 		const isAlone = this.#state.roster.roster.peers.length === 1;
 		return isAlone || this.#state.catchUp.completed > 0 || (orTimedOut && this.#read(membership.isSynced));

@@ -1,9 +1,10 @@
 /**
  * Holds back RPC calls to simulate a full node that hangs. The chain keeps advancing, and control methods always pass.
  */
-import { limits } from '../domain/limits.ts';
 import { RpcError } from './rpc-error.ts';
 
+/** Calls that may wait while the API is frozen. */
+const DEVNET_WAITING = 1024;
 export const CONTROL_NAMESPACE = 'Devnet';
 
 export class Gate {
@@ -26,7 +27,7 @@ export class Gate {
 	/** Resolves when the gate is open. Rejects if too many calls are waiting. */
 	async pass(method = ''): Promise<void> {
 		if (this.#opened === undefined || method.startsWith(`${CONTROL_NAMESPACE}.`)) return;
-		if (this.#waiting >= limits.devnetWaiting) throw new RpcError('too many calls are waiting');
+		if (this.#waiting >= DEVNET_WAITING) throw new RpcError('too many calls are waiting');
 		this.#waiting++;
 		await this.#opened.promise.finally(() => this.#waiting--);
 	}

@@ -4,7 +4,6 @@ import { commROfSealedCid, sealedCidOfCommR } from '../codec/cid.ts';
 import { Bitfield } from '../domain/bitfield.ts';
 import { PosterError } from '../domain/errors.ts';
 import { type ActorId, actorId, cidText, type Hex32, sectorNumber } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
 import { isWindowProofType, type PoStProofType, proofShape } from '../domain/proof.ts';
 import { addFaults } from './actor/partition.ts';
 import type { SectorRange, SectorTable } from './actor/sector-table.ts';
@@ -20,6 +19,9 @@ import {
 import { assignedPeriodOffset, periodStartOf } from './deadlines.ts';
 import { type Key, type KeyType, keyFromSeed, keyOf } from './keys.ts';
 import { type Policy, provingPeriod } from './policy.ts';
+
+/** Sectors per genesis miner. */
+export const DEVNET_SECTORS = 5_000_000;
 
 export interface GenesisSector {
 	readonly number: number;
@@ -169,7 +171,7 @@ function sectorTable({ id, sectors }: GenesisMiner): SectorTable {
 		end = first.number + count;
 		total += count;
 	}
-	check(total <= limits.devnetSectors, `f0${id} has ${total} sectors; the limit is ${limits.devnetSectors}`);
+	check(total <= DEVNET_SECTORS, `f0${id} has ${total} sectors; the limit is ${DEVNET_SECTORS}`);
 	return table;
 }
 

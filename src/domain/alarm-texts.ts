@@ -1,8 +1,9 @@
 /** What the operator reads for each alarm. No code reads these texts back. */
+
+import { coarseDuration, countOf } from '../text/format.ts';
+import { shellCommand } from '../text/shell.ts';
 import type { Alarm, Code, Diagnosis, Facts } from './alarms.ts';
 import { adviceOf, type Setup, type Step } from './setup.ts';
-import { shellCommand } from './shell.ts';
-import { coarseDuration, countOf } from './text.ts';
 
 /** What a text can name beside the facts. */
 export interface Names {

@@ -2,7 +2,7 @@
  * The project's error type. `code` is stable and is used in metric labels, exit codes and tests. `message` says what
  * happened. `advice` says what the operator can do about it. Neither can contain a secret or a control character.
  */
-import { safeLines } from './safe-text.ts';
+import { safeLines } from '../text/safe-text.ts';
 
 export interface PosterErrorInit {
 	readonly cause?: unknown;

@@ -1,5 +1,5 @@
 /** The programs and settings that differ between providers, and how a fix names them. */
-import { shellCommand } from './shell.ts';
+import { shellCommand } from '../text/shell.ts';
 
 export const FULL_NODE_PROGRAMS = ['lotus', 'venus', 'forest'] as const;
 export type FullNodeProgram = (typeof FULL_NODE_PROGRAMS)[number];

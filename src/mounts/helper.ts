@@ -1,10 +1,16 @@
 /** The node's end of the helper process. It starts the process on demand, and again after it has died. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { dirname, extname, join } from 'node:path';
-import { limits } from '../domain/limits.ts';
 import { Semaphore } from '../ports/semaphore.ts';
 import type { CallAnswer, CallRequest, SystemError } from './calls.ts';
 
+/**
+ * I/O threads of the helper process that reads parameters, spools and key files, and the most that one folder may take.
+ */
+const MOUNT_THREADS = 64;
+const MOUNT_FOLDER_THREADS = 4;
+/** Calls that may run or wait for one folder. Further ones fail, so that a hung mount cannot fill the memory. */
+export const MOUNT_FOLDER_CALLS = 256;
 /** The extension is .ts in a checkout and .js in the published package. */
 const PROGRAM = join(import.meta.dirname, `program${extname(import.meta.filename)}`);
 
@@ -18,8 +24,8 @@ export class Helper {
 	/** Rejects with the system's error, with EBUSY if too many calls wait for the folder, and with EIO if the process dies. */
 	async call(request: Omit<CallRequest, 'id'>): Promise<unknown> {
 		const name = dirname(String(request.args[0]));
-		const folder = this.#folders.get(name) ?? { threads: new Semaphore(limits.mountFolderThreads), calls: 0 };
-		if (folder.calls >= limits.mountFolderCalls) throw errorOf({ message: `${name} does not respond`, code: 'EBUSY' });
+		const folder = this.#folders.get(name) ?? { threads: new Semaphore(MOUNT_FOLDER_THREADS), calls: 0 };
+		if (folder.calls >= MOUNT_FOLDER_CALLS) throw errorOf({ message: `${name} does not respond`, code: 'EBUSY' });
 		this.#folders.set(name, folder);
 		folder.calls++;
 		const release = await folder.threads.acquire(new AbortController().signal);
@@ -51,7 +57,7 @@ export class Helper {
 
 	#start(): ChildProcess {
 		const child = fork(PROGRAM, {
-			env: { ...process.env, UV_THREADPOOL_SIZE: String(limits.mountThreads) },
+			env: { ...process.env, UV_THREADPOOL_SIZE: String(MOUNT_THREADS) },
 			execArgv: [],
 			serialization: 'advanced',
 			// A process that the kernel cannot kill must not hold the node's stderr open.

@@ -25,8 +25,8 @@ export interface BulkWriter {
 	 * Resolves when the transport has accepted the frame, so at most one window is buffered. A frame has 1 to
 	 * `limits.bulkFrameBytes` bytes and must not be modified afterwards. Writes must not overlap.
 	 *
-	 * Rejects if the reader stalls for `limits.bulkStallMs`. While other peers wait, it also rejects for the slowest
-	 * reader below `limits.bulkSlowBytes` per second.
+	 * Rejects if the reader stalls for `BULK_STALL_MS`. While other peers wait, it also rejects for the slowest
+	 * reader below `BULK_SLOW_BYTES` per second.
 	 */
 	write(frame: Uint8Array): Promise<void>;
 }
@@ -54,7 +54,7 @@ export interface Streams {
 		handler: (peer: NodeId, request: Uint8Array, signal: AbortSignal) => Promise<Uint8Array>,
 		cost?: CallCost,
 	): void;
-	/** Serves `pull`; the stream ends when the handler resolves. At most `limits.bulkStreams` handlers run at a time. */
+	/** Serves `pull`; the stream ends when the handler resolves. At most `BULK_STREAMS` handlers run at a time. */
 	onPull(
 		protocol: string,
 		maxRequestBytes: number,

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { Socket } from 'node:net';
 import { test } from 'node:test';
 import { status } from '@grpc/grpc-js';
-import { startCurioServer } from '../../src/compat/curio/server.ts';
+import { CURIO_MESSAGE_BYTES, startCurioServer } from '../../src/compat/curio/server.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { parseConfig } from '../../src/node/base/config/config.ts';
 import { callProve, proveRequest } from '../support/curio-client.ts';
@@ -39,7 +39,7 @@ test('bad calls get a reason, and the server carries on', async () => {
 		[proveRequest(WINDOW, Array(2350).fill(vanilla[0])), /status 2: .*more than 2349/],
 		[request.subarray(0, 20), /status 2: .*malformed/],
 		[Buffer.alloc(0), /status 2: .*malformed/],
-		[Buffer.alloc(limits.curioMessageBytes + 1), { code: status.RESOURCE_EXHAUSTED }],
+		[Buffer.alloc(CURIO_MESSAGE_BYTES + 1), { code: status.RESOURCE_EXHAUSTED }],
 	]) {
 		await assert.rejects(callProve(server.address, message), expected);
 	}

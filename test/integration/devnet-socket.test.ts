@@ -7,6 +7,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, test } from 'node:test';
 import { WebSocket } from 'ws';
 import { type Devnet, type DevnetOptions, startDevnet } from '../../src/devnet/devnet.ts';
+import { DEVNET_BATCH_CALLS } from '../../src/devnet/rpc/dispatch.ts';
+import { DEVNET_REQUEST_BYTES } from '../../src/devnet/rpc/server.ts';
+import { DEVNET_CHANNELS } from '../../src/devnet/rpc/socket.ts';
 import type { StatisticsReport } from '../../src/devnet/statistics.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { BENCH_MINER, SHORT_POLICY } from '../support/devnet-bench.ts';
@@ -170,7 +173,7 @@ describe('the embedded chain over sockets', () => {
 
 	test('channels per connection are limited', async () => {
 		const client = await Client.connect(devnet);
-		for (let id = 1; id <= limits.devnetChannels; id++) {
+		for (let id = 1; id <= DEVNET_CHANNELS; id++) {
 			client.send(id, 'Filecoin.ChainNotify');
 			assert.equal((await client.next()).result, id);
 			await client.next();
@@ -180,13 +183,13 @@ describe('the embedded chain over sockets', () => {
 	});
 
 	test('oversized bodies, frames and batches are refused', async () => {
-		const large = 'x'.repeat(limits.devnetRequestBytes + 1);
+		const large = 'x'.repeat(DEVNET_REQUEST_BYTES + 1);
 		const post = (body: string) => fetch(devnet.url, { method: 'POST', body });
 		assert.equal((await post(large)).status, 413);
 		const one = { jsonrpc: '2.0', id: 1, method: 'Filecoin.Version', params: [] };
 		const batch = (calls: number) => JSON.stringify(Array.from({ length: calls }, () => one));
-		assert.equal((await post(batch(limits.devnetBatchCalls))).status, 200);
-		assert.equal((await post(batch(limits.devnetBatchCalls + 1))).status, 400);
+		assert.equal((await post(batch(DEVNET_BATCH_CALLS))).status, 200);
+		assert.equal((await post(batch(DEVNET_BATCH_CALLS + 1))).status, 400);
 		const client = await Client.connect(devnet);
 		client.socket.send(large);
 		const [code] = (await once(client.socket, 'close')) as [number];

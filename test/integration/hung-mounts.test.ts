@@ -4,12 +4,13 @@ import { chmod, cp, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { limits } from '../../src/domain/limits.ts';
+import { REHEARSAL_PATIENCE_EPOCHS } from '../../src/node/monitoring/observations/rehearsal/runner.ts';
 import { epochsOf, MeshBench, prepareStandInKey, SETTLE_EPOCHS } from '../support/mesh-bench.ts';
 import { FAST, slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';
 
 const MINER = 1000;
 /** Short epochs let a check time out after its least patience. */
-const EPOCH_MS = Math.floor(limits.rehearsalPatienceMs / limits.rehearsalPatienceEpochs);
+const EPOCH_MS = Math.floor(limits.rehearsalPatienceMs / REHEARSAL_PATIENCE_EPOCHS);
 /** Node's shared I/O threads, which the store needs too. */
 const IO_THREADS = 4;
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
+import { CONNECTIONS_PER_PEER } from '../../src/adapters/libp2p/gossip/mesh.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { HostilePeer } from '../support/fakes/hostile-peer.ts';
 import { immediately, isOpen, many, pour, pourBelow, repeat, yamuxFrame } from '../support/flooding.ts';
@@ -233,7 +234,7 @@ test('a banned member is refused until the ban is lifted, and repeated attempts 
 test('a connection over the per-member limit is refused without a ban', async () => {
 	await underAttack(async (victim, hostile) => {
 		const [address = ''] = victim.mesh.addresses();
-		for (let more = 1; more < limits.connectionsPerPeer; more += 1) await hostile.dial(address);
+		for (let more = 1; more < CONNECTIONS_PER_PEER; more += 1) await hostile.dial(address);
 		await hostile.dial(address).catch(() => undefined);
 		await until('refused', () => victim.metrics.total('poster_mesh_refused_total', { reason: 'connections' }) === 1);
 		assert.ok(isOpen(hostile));

@@ -4,6 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { test } from 'node:test';
+import { PENDING_CONNECTIONS } from '../../src/adapters/libp2p/libp2p-node.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { TestNode } from '../support/libp2p-nodes.ts';
 import { withNodes } from '../support/libp2p-nodes.ts';
@@ -137,7 +138,7 @@ test('idle connections of non-members do not block members', async () => {
 		assert.ok(node && friend);
 		await node.start();
 		const port = Number(node.mesh.addresses()[0]?.split('/')[4]);
-		const sockets = Array.from({ length: limits.pendingConnections / 2 }, () => connect(port, '127.0.0.1'));
+		const sockets = Array.from({ length: PENDING_CONNECTIONS / 2 }, () => connect(port, '127.0.0.1'));
 		try {
 			await Promise.all(sockets.map((socket) => once(socket, 'connect')));
 			await friend.start();

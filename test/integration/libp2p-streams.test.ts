@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
+import { BULK_STALL_MS } from '../../src/adapters/libp2p/streams/pull-slots.ts';
 import { monoMs } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { Clock } from '../../src/ports/clock.ts';
@@ -109,7 +110,7 @@ test('members that read slowly do not keep the others waiting', async () => {
 			nowMs += 1_000;
 			return served;
 		};
-		await until('the others are served', passes, limits.bulkStallMs / 2);
+		await until('the others are served', passes, BULK_STALL_MS / 2);
 		assert.equal(server.metrics.total('poster_stream_failures_total', { reason: 'stream-slow' }), 1);
 		for (const each of [...slow, reader]) each.abort(new Error('enough'));
 	};

@@ -1,20 +1,23 @@
 /** What a fleet costs its full node, and that saving calls changes no answer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CallPriority } from '../../src/adapters/chain/call-priority.ts';
-import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
+import { CallPriority, MONITORING_CALLS, MONITORING_YIELD_MS } from '../../src/adapters/chain/call-priority.ts';
+import { KEYS_PER_CHECK, LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
 import { shareChain } from '../../src/adapters/chain/share-chain.ts';
 import { faultSectors, setAddresses, setBalance, setFeeDebt } from '../../src/devnet/actor/amend.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
-import { limits } from '../../src/domain/limits.ts';
-import { MinerReader } from '../../src/node/monitoring/observations/sectors/miner-reader.ts';
+import {
+	HEALTH_DEADLINES_PER_EPOCH,
+	MinerReader,
+} from '../../src/node/monitoring/observations/sectors/miner-reader.ts';
 import { FeeDebtWatch } from '../../src/node/operations/recovery/fee-debt.ts';
 import { DuePartitions } from '../../src/node/proving/chain/due-partitions.ts';
 import { ChainFollower } from '../../src/node/proving/chain/follower.ts';
 import { ManifestStore } from '../../src/node/proving/chain/manifest-store.ts';
 import { SenderCheck } from '../../src/node/proving/chain/sender-check.ts';
+import { IDLE_SENDERS_PER_HEAD } from '../../src/node/proving/chain/sender-turns.ts';
 import { ViewReader } from '../../src/node/proving/chain/view-reader.ts';
 import { recordedAlarms } from '../support/alarms.ts';
 import { MemoryStore } from '../support/fakes/memory-store.ts';
@@ -110,7 +113,7 @@ test('40 idle miners stay within the budget, and a fault shows as soon as its de
 
 	calls.length = 0;
 	amend(faultSectors('f01007', Bitfield.of([1])));
-	const states = await pass(1 + 48 / limits.healthDeadlinesPerEpoch);
+	const states = await pass(1 + 48 / HEALTH_DEADLINES_PER_EPOCH);
 	assert.deepEqual([...states[7].deadlines[30].partitions[0].faulty], [1]);
 	assert.equal(calls.filter((method) => method === 'StateMinerPartitions').length, 1);
 });
@@ -129,7 +132,7 @@ test('a sender is read at every head once it has work, and in its turn until the
 	await fund(5n, 2);
 	assert.equal(balances()[11], 5n);
 	assert.ok(balances().some((balance) => balance !== 5n));
-	await pass(12 / limits.idleSendersPerHead);
+	await pass(12 / IDLE_SENDERS_PER_HEAD);
 	assert.deepEqual(new Set(balances()), new Set([5n]));
 
 	// The view that first shows a due partition has the sender's present balance too.
@@ -226,9 +229,9 @@ test('slow monitoring leaves room for proving, and a hung call of proving only s
 	for (let i = 0; i < 100; i++) void priority.monitoring(hang);
 	await new Promise(setImmediate);
 	assert.equal(started, 0);
-	clock.advance(limits.monitoringYieldMs);
+	clock.advance(MONITORING_YIELD_MS);
 	await new Promise(setImmediate);
-	assert.equal(started, limits.monitoringCalls);
+	assert.equal(started, MONITORING_CALLS);
 	assert.equal(await priority.proving(async () => 'answer'), 'answer');
 });
 
@@ -240,7 +243,7 @@ test("the check of a full node looks up a fleet's keys in turn, and a lost key u
 	calls.length = 0;
 	devnet.node.setKeyHeld(senders[7], false);
 	for (let i = 0; i < 3; i++) await check();
-	assert.equal(calls.filter((method) => method === 'WalletHas').length, 3 * limits.keysPerCheck);
+	assert.equal(calls.filter((method) => method === 'WalletHas').length, 3 * KEYS_PER_CHECK);
 	for (let i = 0; i < 2; i++) await assert.rejects(check(), { code: 'wallet-no-key' });
 	devnet.node.setKeyHeld(senders[7], true);
 	await check();
@@ -255,5 +258,5 @@ test('monitoring that starts with a head does not repeat the calls of proving', 
 	while (follower.head === before) await new Promise(setImmediate);
 	await Promise.all(miners.map(({ miner }) => monitoring.minerInfo(miner, follower.head.key)));
 	await settle();
-	assert.equal(calls.filter((method) => method === 'StateGetActor').length, 24 + limits.idleSendersPerHead);
+	assert.equal(calls.filter((method) => method === 'StateGetActor').length, 24 + IDLE_SENDERS_PER_HEAD);
 });

@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { limits } from '../../src/domain/limits.ts';
+import { MOUNT_FOLDER_CALLS } from '../../src/mounts/helper.ts';
 import { isolateMounts, mounts } from '../../src/mounts/index.ts';
 import { alive, descendants } from '../support/descendants.ts';
 import { FAST, slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';
@@ -54,7 +54,7 @@ test("a hung folder takes neither this process's threads nor other folders'", { 
 	using _ = isolateMounts();
 	mount.hang();
 	const hung = join(mount.path, 'file');
-	const waiting = Array.from({ length: limits.mountFolderCalls }, () => mounts.readFile(hung));
+	const waiting = Array.from({ length: MOUNT_FOLDER_CALLS }, () => mounts.readFile(hung));
 	await until('a call hangs', () => mount.hung() > 0);
 	await assert.rejects(mounts.stat(hung), { code: 'EBUSY' });
 	assert.equal(await readFile(join(folder, 'file'), 'utf8'), 'content');

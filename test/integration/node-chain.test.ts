@@ -4,9 +4,8 @@ import { workItem } from '../../src/codec/work-id.ts';
 import type { ChainView, Event, EventOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { actorId } from '../../src/domain/ids.ts';
-import { limits } from '../../src/domain/limits.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
-import { ChainFollower } from '../../src/node/proving/chain/follower.ts';
+import { CHAIN_MINERS_AT_ONCE, ChainFollower } from '../../src/node/proving/chain/follower.ts';
 import { checkMessage } from '../../src/node/proving/chain/message-check.ts';
 import { EMPTY_POOL } from '../../src/node/proving/chain/view-reader.ts';
 import { startChain } from '../support/chain-bench.ts';
@@ -212,7 +211,7 @@ test('a pending message appears in the view and in the prepare result', async (t
 test('an unreadable miner does not affect the others', async (t) => {
 	const bench = await setup(t);
 	const sender = bench.miners[0]?.sender ?? '';
-	for (let i = 0; i <= limits.chainMinersAtOnce; i++) bench.miners.unshift({ miner: actorId(OTHER + i), sender });
+	for (let i = 0; i <= CHAIN_MINERS_AT_ONCE; i++) bench.miners.unshift({ miner: actorId(OTHER + i), sender });
 	bench.follower.start(assert.ifError);
 	const view = await bench.viewAt(FIRST_OPEN);
 	assert.equal(view.miner, MINER);

@@ -11,8 +11,9 @@ import { serveHttp } from '../../src/compat/http.ts';
 import { curioToken, minerVerifier, secretVerifier } from '../../src/compat/lotus/auth.ts';
 import { RpcClient } from '../../src/compat/rpc-client.ts';
 import { vanillaCheck } from '../../src/compat/storage/check-vanilla.ts';
-import { ProxySource } from '../../src/compat/storage/proxy-source.ts';
-import { vanillaRoute } from '../../src/compat/storage/vanilla-route.ts';
+import { PROXY_PATIENCE_MS } from '../../src/compat/storage/first-proof.ts';
+import { PROXY_LIST_MS, ProxySource } from '../../src/compat/storage/proxy-source.ts';
+import { REMOTE_REQUEST_BYTES, vanillaRoute } from '../../src/compat/storage/vanilla-route.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { VanillaServer } from '../../src/node/proving/storage/vanilla-server.ts';
 import { FakeVanillaSource } from '../support/fakes/fake-vanilla.ts';
@@ -73,7 +74,7 @@ test('holdings need a replica and a cache, and outlast an outage of the index', 
 	assert.deepEqual(await held(), [1, 2 ** 40]);
 	assert.notEqual(proxy.folderOf(MINER, 1), proxy.folderOf(MINER, 2 ** 40));
 	miner.methods.StorageList = () => assert.fail('the database is down');
-	clock.advance(limits.proxyListMs);
+	clock.advance(PROXY_LIST_MS);
 	assert.deepEqual(await held(), [1, 2 ** 40]);
 	assert.match((await proxy.holdings(MINER)).problems[0].reason, /database is down/);
 	miner.close();
@@ -130,7 +131,7 @@ test('a copy that hangs, here or on another machine, does not hold up the next c
 	await until(
 		'the third copy has answered',
 		() => {
-			clock.advance(limits.proxyPatienceMs);
+			clock.advance(PROXY_PATIENCE_MS);
 			return outcomes.length > 0;
 		},
 		limits.compatCallMs - 1000,
@@ -171,7 +172,7 @@ test('the route returns the recorded bytes and refuses bad callers and requests'
 		[{ ...good, Miner: 5 }, /does not serve f05/],
 		[{ ...good, ProofType: 99 }, /not supported/],
 		['{', /request-invalid/],
-		[' '.repeat(limits.remoteRequestBytes + 1), /exceeds/],
+		[' '.repeat(REMOTE_REQUEST_BYTES + 1), /exceeds/],
 	]) {
 		const response = await send(ADMIN_TOKEN, body);
 		assert.equal(response.status, 500);

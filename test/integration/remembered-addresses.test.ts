@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { limits } from '../../src/domain/limits.ts';
+import { REMEMBERED_ADDRESSES } from '../../src/adapters/libp2p/connections/address-book.ts';
 import { addressFile } from '../../src/node/base/home/address-file.ts';
 import type { MeshMember } from '../../src/ports/mesh.ts';
 import type { TestNode } from '../support/libp2p-nodes.ts';
@@ -63,7 +63,7 @@ test('saves a bounded number of addresses per connected member, and drops remove
 		other.mesh.setMembers([{ id: node.id, addresses: node.mesh.addresses() }]);
 		const lines = async (): Promise<string[]> => (await readFile(path, 'utf8')).trim().split('\n');
 		await until('taken down', async () => (await lines()).every((line) => line.endsWith(other.id)));
-		assert.equal((await lines()).length, limits.rememberedAddresses);
+		assert.equal((await lines()).length, REMEMBERED_ADDRESSES);
 	} finally {
 		await stopAll([node, other]);
 	}

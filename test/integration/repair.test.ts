@@ -9,9 +9,8 @@ import { test } from 'node:test';
 import { listReplicas, readPAuxFiles } from '../../src/adapters/native/repair.ts';
 import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
-import { limits } from '../../src/domain/limits.ts';
 import { repairPlanned } from '../../src/node/operations/repair/outcome.ts';
-import { findSuspects } from '../../src/node/operations/repair/plan.ts';
+import { findSuspects, REPAIR_LISTINGS } from '../../src/node/operations/repair/plan.ts';
 import { ensureNative, ensureSectors, nativeChild } from '../support/native-fixtures.ts';
 import { FAST, slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';
 import { systemClock } from '../support/system-clock.ts';
@@ -70,7 +69,7 @@ test('the search for suspects goes on after a failed path among many', async (t)
 	const [root, broken, empty] = [storage(t), temporary(t), temporary(t)];
 	fs.symlinkSync('sealed', join(broken, 'sealed'));
 	// The first and the last path share a process.
-	const paths = [broken, ...Array(limits.repairListings - 1).fill(empty), root];
+	const paths = [broken, ...Array(REPAIR_LISTINGS - 1).fill(empty), root];
 	const health = {
 		ports: { queries: { ask: async () => ({ failed: [] }) }, members: {} },
 		refresh: async () => ({ deadlines: [{ index: 0 }] }),

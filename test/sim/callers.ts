@@ -5,19 +5,21 @@
 import { encodeOpenRequests, encodeTimeLeft, type OpenRequest, requestItem } from '../../src/codec/requests.ts';
 import { textHash } from '../../src/codec/work-id.ts';
 import { currentLoad, neededMs } from '../../src/core/leases/load.ts';
+import { REQUEST_HOLDER_MS } from '../../src/core/leases/request-reports.ts';
 import type { State } from '../../src/core/poster.ts';
 import { inspect, longEpochMs } from '../../src/core/runtime/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { type ActorId, hex32, type WorkId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
+import { REQUEST_RENEW_MS } from '../../src/node/proving/requests/window-requests.ts';
 import type { SimNode } from './node.ts';
 import { excuseFor, excuseForSkip } from './oracle.ts';
 import type { World } from './world.ts';
 
 const POLL_MS = 500;
 /** Clocks may run 10% fast, and a poll may come late. */
-const SHORTEST_WAIT_MS = 0.9 * limits.requestHolderMs - 2 * POLL_MS;
+const SHORTEST_WAIT_MS = 0.9 * REQUEST_HOLDER_MS - 2 * POLL_MS;
 const OTHER_RANDOMNESS = hex32(`${'66'.repeat(31)}00`);
 
 export interface CallOptions {
@@ -112,7 +114,7 @@ export class Callers {
 		const works = `${node.life}/${open.map(({ work }) => work).join()}`;
 		const last = this.#listed.get(node);
 		if (last === undefined && open.length === 0) return;
-		if (last?.works === works && (open.length === 0 || now - last.at < limits.requestRenewMs)) return;
+		if (last?.works === works && (open.length === 0 || now - last.at < REQUEST_RENEW_MS)) return;
 		this.#listed.set(node, { works, at: now });
 		for (const { request } of open) node.holdManifest(request.sectorRoot);
 		const times = open.map(({ work, dueAt }) => ({ work, ms: Math.min(dueAt - now, limits.requestMs) }));
@@ -155,7 +157,7 @@ export class Callers {
 		const partition = state.partitions.get(work);
 		const provingMs = inspect(state, node.now, () => partition && neededMs(state, partition, currentLoad(state))) ?? 0;
 		const spareMs = limits.marginEpochs * longEpochMs(state.clock) + provingMs;
-		return dueAt - heap.now <= (spareMs + 0.1 * limits.requestRenewMs) / 0.9 + POLL_MS;
+		return dueAt - heap.now <= (spareMs + 0.1 * REQUEST_RENEW_MS) / 0.9 + POLL_MS;
 	}
 
 	#expire(call: Call): void {

@@ -3,6 +3,7 @@
 import type { Envelope } from '../../src/codec/envelope.ts';
 import { decodeGiveUp } from '../../src/codec/give-up.ts';
 import type { Effect } from '../../src/core/api.ts';
+import { MISSING_EPOCHS, MISSING_LEAST_MS } from '../../src/core/leases/missing-sectors.ts';
 import { epochNow, inspect } from '../../src/core/runtime/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { WorkId } from '../../src/domain/ids.ts';
@@ -107,7 +108,7 @@ export class HeldProofs {
 		const known = this.#idle.get(key);
 		const since = known?.lacking.equals(lacking) ? known.since : heap.now;
 		this.#idle.set(key, { since, lacking });
-		const patienceMs = Math.max(limits.missingLeastMs, limits.missingEpochs * plan.epochMs);
+		const patienceMs = Math.max(MISSING_LEAST_MS, MISSING_EPOCHS * plan.epochMs);
 		if (heap.now - since > patienceMs + GATHERS_MS + (plan.proveMs * SLOWEST_PERMILLE) / 1_000)
 			this.#violate('L6 an idle prover does not prove the readable sectors');
 	}

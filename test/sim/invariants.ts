@@ -6,6 +6,7 @@ import { resultHash } from '../../src/codec/work-id.ts';
 import type { Effect } from '../../src/core/api.ts';
 import { isPresent } from '../../src/core/membership/index.ts';
 import { bestResult } from '../../src/core/proofs/index.ts';
+import { RESULT_REPLICAS } from '../../src/core/proofs/replication.ts';
 import { compareResults } from '../../src/core/proofs/results.ts';
 import { epochNow, readStatement } from '../../src/core/runtime/index.ts';
 import type { Hex32, WorkId } from '../../src/domain/ids.ts';
@@ -169,7 +170,7 @@ export class Invariants {
 		const lostAt = this.#lost.get(work);
 		const isUnheard = lostAt !== undefined && this.#world.heap.now < Math.max(lostAt, node.resumedAt) + limits.leaseMs;
 		const seen = this.#seen.get(node)?.get(work) ?? 0;
-		if (copies + Number(isUnheard) + liars.size < Math.min(limits.copies, seen)) {
+		if (copies + Number(isUnheard) + liars.size < Math.min(RESULT_REPLICAS, seen)) {
 			this.#violate(`S2 ${this.#name(node)} counts ${copies} copies as enough`);
 		}
 	}

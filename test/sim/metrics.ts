@@ -1,6 +1,7 @@
 /** Measures claim latency, takeover latency and duplicate work. */
 import type { Effect } from '../../src/core/api.ts';
 import { manifestOf } from '../../src/core/deadlines/index.ts';
+import { MASS_LOSS_LEAST } from '../../src/core/membership/failure-detector.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { WorkId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
@@ -137,7 +138,7 @@ export class Metrics {
 			0,
 		);
 		const recent = this.#deaths.filter((at) => heap.now - at < limits.leaseMs + limits.probeMs).length;
-		const hasSlot = free >= orphans.length + this.#unclaimed.size && recent < limits.massLossLeast;
+		const hasSlot = free >= orphans.length + this.#unclaimed.size && recent < MASS_LOSS_LEAST;
 		for (const { work } of orphans) {
 			const item = state.partitions.get(work);
 			const sectors = (item === undefined ? null : manifestOf(state, item)) ?? Bitfield.empty;

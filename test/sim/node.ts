@@ -14,6 +14,7 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import { epoch, type Hex32, type NodeId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { Write } from '../../src/domain/write.ts';
+import { LOOP_BATCH_EVENTS } from '../../src/node/base/runtime/loop.ts';
 import type { NodeClock } from './clock.ts';
 import { Disk } from './disk.ts';
 import { carryOut } from './effects.ts';
@@ -235,7 +236,7 @@ export class SimNode implements Actor {
 	#drain(): void {
 		while (!this.#busy && this.#pauses === 0 && this.#inbox.length > 0 && this.state !== null) {
 			this.#busy = true;
-			const run = this.#inbox.splice(0, limits.loopBatchEvents);
+			const run = this.#inbox.splice(0, LOOP_BATCH_EVENTS);
 			const persist: Write[] = [];
 			const after: Effect[] = [];
 			for (const event of run) {

@@ -2,6 +2,10 @@
  * Decides from the plan alone whether a partition could have been proven. The oracle is conservative: if it finds
  * enough time, a miss is a protocol bug. Otherwise it names the faults that excuse the miss.
  */
+
+import { LONE_ANNOUNCER_EPOCHS, LONE_ANNOUNCER_MS } from '../../src/core/deadlines/quorum.ts';
+import { FIRST_SYNC_MS } from '../../src/core/membership/identity.ts';
+import { SYNC_TIMEOUT_MS } from '../../src/core/sync/anti-entropy.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { FAULT_CLASSES, type Fault, type FaultClass, type FaultKind } from './faults.ts';
@@ -11,9 +15,9 @@ import { challengeEpoch, closeEpoch, LOOKBACK, type Machine, type Plan, sectorsO
 import { SLOWEST_PERMILLE, STRAGGLER_FACTOR } from './prover.ts';
 
 /** After a start: connections and the first sync. */
-const BOOT_MS = limits.firstSyncMs + 5_000;
+const BOOT_MS = FIRST_SYNC_MS + 5_000;
 /** Time to redial and sync after a split, allowing one failed exchange. */
-const HEAL_MS = 5_000 + limits.syncMs + limits.syncTimeoutMs;
+const HEAL_MS = 5_000 + limits.syncMs + SYNC_TIMEOUT_MS;
 /** Lease timeout, probe, and the wait of the last rank. */
 const TAKEOVER_MS = limits.leaseMs + limits.probeMs + limits.rankSteps * limits.rankStepMs;
 /** Time to gather a partition, including failed holders. */
@@ -280,7 +284,7 @@ class View {
 		const mayStray = strayPermille > 0 || this.#faults.some(({ kind }) => kind === 'straggle');
 		const strays = mayStray ? STRAGGLER_FACTOR : 1;
 		const oneMs = Math.ceil((proveMs * SLOWEST_PERMILLE * SKEW_PERMILLE) / 1_000_000);
-		const claimMs = TAKEOVER_MS + limits.loneAnnouncerEpochs * epochMs + limits.loneAnnouncerMs;
+		const claimMs = TAKEOVER_MS + LONE_ANNOUNCER_EPOCHS * epochMs + LONE_ANNOUNCER_MS;
 		// In standby mode a partition is proven for the mesh and again for the caller.
 		const standby = this.#plan.attached?.filter(({ mode }) => mode.mode === 'standby').length ?? 0;
 		return (

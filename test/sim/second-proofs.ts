@@ -2,6 +2,7 @@
 import { encodeOpenRequests, encodeTimeLeft, requestItem } from '../../src/codec/requests.ts';
 import type { EffectOf } from '../../src/core/api.ts';
 import { limits } from '../../src/domain/limits.ts';
+import { REQUEST_RENEW_MS } from '../../src/node/proving/requests/window-requests.ts';
 import type { SimNode } from './node.ts';
 import { noteSameProof } from './proofs.ts';
 
@@ -31,7 +32,7 @@ export class SecondProofs {
 		let listedAt = Number.NEGATIVE_INFINITY;
 		const poll = (): void => {
 			if (version !== this.#version) return;
-			if (heap.now - listedAt >= limits.requestRenewMs) {
+			if (heap.now - listedAt >= REQUEST_RENEW_MS) {
 				listedAt = heap.now;
 				const left = (dueAt: number): number => Math.max(0, Math.min(dueAt - heap.now, limits.requestMs));
 				node.give({

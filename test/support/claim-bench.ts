@@ -3,6 +3,7 @@ import type { Lease } from '../../src/codec/lease.ts';
 import type { NodeRecord } from '../../src/codec/record.ts';
 import { workItem } from '../../src/codec/work-id.ts';
 import type { CoreConfig, Decision, Effect, SlotFilter } from '../../src/core/api.ts';
+import { FIRST_SYNC_MS } from '../../src/core/membership/identity.ts';
 import { ranking } from '../../src/core/membership/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { type ActorId, hex32, partitionIndex, type WorkId } from '../../src/domain/ids.ts';
@@ -40,7 +41,7 @@ export class ClaimBench extends CoreBench {
 		);
 		this.others = names;
 		if (slots !== 1) this.grow('self', slots);
-		while (this.now < limits.firstSyncMs) this.second();
+		while (this.now < FIRST_SYNC_MS) this.second();
 		for (const name of this.others) this.beacon(name);
 	}
 

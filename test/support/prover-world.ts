@@ -2,6 +2,8 @@
 import type { Objection } from '../../src/codec/record.ts';
 import { workItem } from '../../src/codec/work-id.ts';
 import type { Effect, Event } from '../../src/core/api.ts';
+import { FIRST_SYNC_MS } from '../../src/core/membership/identity.ts';
+import { OBJECTIONS_PER_WORK } from '../../src/core/proofs/objections.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import {
 	type ActorId,
@@ -75,7 +77,7 @@ export class ProverWorld {
 		this.bench = new CoreBench({ self: ['prover', 'chain'], near: ['storage'], far: ['storage'], ...beside });
 		if (options.slots !== undefined) this.bench.grow('self', options.slots);
 		this.give({ type: 'measured', proofType: 10, sectors: SECTORS, ms: options.proofMs });
-		while (this.bench.now < limits.firstSyncMs) this.bench.second();
+		while (this.bench.now < FIRST_SYNC_MS) this.bench.second();
 		this.#connect('near');
 	}
 
@@ -179,7 +181,7 @@ export class ProverWorld {
 			return this.#items.flatMap(({ id: work, close, ...item }) => {
 				if (item.miner !== miner || this.#at >= close) return [];
 				const skipped = this.bench.state.results.get(work)?.best?.result.skipped ?? Bitfield.empty;
-				const some = [...skipped.intersect(here)].slice(0, limits.objectionsPerWork);
+				const some = [...skipped.intersect(here)].slice(0, OBJECTIONS_PER_WORK);
 				return some.map((sector) => ({ work, sector: sectorNumber(sector), holder: this.bench.id(name) }));
 			});
 		});

@@ -12,6 +12,8 @@ import { badResponse, isRpcError, mostInformative } from './errors.ts';
 import type { Failover } from './failover.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
+/** Pushed messages for which the node remembers which full nodes have accepted them. */
+const PUSHED_MESSAGES = 4096;
 /** Each text is that of Lotus and Venus (`messagepool.go`), then that of Forest (`src/message_pool/errors.rs`). */
 const ALREADY_POOLED = /message with nonce already exists|already in mempool/;
 const OUTBID = /replace by fee has too low GasPremium|gas price is lower than min gas price/;
@@ -79,7 +81,7 @@ export class Broadcast {
 
 	#offersOf(cid: CidText): Offers {
 		const offers: Offers = this.#pushed.get(cid) ?? new Map();
-		setBounded(this.#pushed, cid, offers, limits.pushedMessages);
+		setBounded(this.#pushed, cid, offers, PUSHED_MESSAGES);
 		for (const endpoint of offers.keys()) if (!this.#failover.endpoints.includes(endpoint)) offers.delete(endpoint);
 		return offers;
 	}

@@ -5,9 +5,11 @@
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { PosterError } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
 import type { ReadJob, ReadOutcome } from './decoder-thread.ts';
 import { type BulkResponse, decodeBulk } from './responses.ts';
+
+/** Larger bulk responses are decoded in a worker thread. Smaller ones parse in under 5 ms. */
+export const CHAIN_INLINE_BYTES = 256 * 1024;
 
 interface Waiting {
 	readonly resolve: (result: unknown) => void;
@@ -21,7 +23,7 @@ export class BulkDecoder {
 
 	/** Same result and errors as `decodeBulk`. */
 	async readBulk(body: Uint8Array<ArrayBuffer>, response: BulkResponse): Promise<unknown> {
-		if (body.length < limits.chainInlineBytes) return decodeBulk(body, response);
+		if (body.length < CHAIN_INLINE_BYTES) return decodeBulk(body, response);
 		this.#worker ??= this.#start();
 		const job: ReadJob = { job: this.#jobs++, ...response, body };
 		const { promise, resolve, reject } = Promise.withResolvers<unknown>();

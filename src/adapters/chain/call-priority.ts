@@ -4,11 +4,14 @@ import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 
+/** Concurrent calls of monitoring, and how long each waits for the calls of proving to end. */
+export const MONITORING_CALLS = 4;
+export const MONITORING_YIELD_MS = 5_000;
 const NEVER = new AbortController().signal;
 
 export class CallPriority {
 	readonly #clock: Clock;
-	readonly #permits = new Semaphore(limits.monitoringCalls);
+	readonly #permits = new Semaphore(MONITORING_CALLS);
 	/** Proving calls that are running, or waiting for a rate limit. */
 	#proving = 0;
 	/** Starts each monitoring call that has a permit and is waiting. */
@@ -46,7 +49,7 @@ export class CallPriority {
 
 	async #yield(): Promise<void> {
 		const { promise, resolve } = Promise.withResolvers<void>();
-		const cancel = this.#clock.after(limits.monitoringYieldMs, resolve);
+		const cancel = this.#clock.after(MONITORING_YIELD_MS, resolve);
 		this.#waiting.add(resolve);
 		await promise;
 		this.#waiting.delete(resolve);

@@ -1,6 +1,7 @@
 /** API endpoints and tokens, as Lotus prints and stores them (`cli/util/apiinfo.go`). No message quotes the input. */
-import { containsCredential, registerSecret } from '../../domain/safe-text.ts';
-import { badValue, parseList, unquote } from '../../domain/values.ts';
+
+import { badValue, parseList, unquote } from '../../input/values.ts';
+import { containsCredential, registerSecret } from '../../text/safe-text.ts';
 
 const EXPECTED = 'expected a URL such as "ws://127.0.0.1:1234/rpc/v1", or the output of `lotus auth api-info`';
 const MULTIADDR = /^\/(?:ip[46]|dns[46]?)\/([^/]+)\/tcp\/(\d+)((?:\/(?:tls|https?|wss?))*)\/?$/i;

@@ -13,6 +13,10 @@ import type { Log } from '../../ports/log.ts';
 import { isRateLimited, mayFailOver, mostInformative, timedOut } from './errors.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
+/** The first and the longest pause before a rate-limited call is repeated. It fails after `limits.chainCallMs`. */
+const RATE_LIMIT_RETRY_MS = 100;
+const RATE_LIMIT_RETRY_MAX_MS = 2_000;
+
 export class Failover {
 	/** In order of preference. */
 	endpoints: readonly RpcEndpoint[];
@@ -130,7 +134,7 @@ export class Failover {
 	/** A rate limit is no outage, so the call is repeated for as long as one call may take. */
 	async retryRateLimited<T>(call: () => Promise<T>, signal: AbortSignal): Promise<T> {
 		const end = this.#clock.now() + limits.chainCallMs;
-		for (let pauseMs: number = limits.rateLimitRetryMs; ; pauseMs = Math.min(2 * pauseMs, limits.rateLimitRetryMaxMs)) {
+		for (let pauseMs: number = RATE_LIMIT_RETRY_MS; ; pauseMs = Math.min(2 * pauseMs, RATE_LIMIT_RETRY_MAX_MS)) {
 			try {
 				return await call();
 			} catch (error) {

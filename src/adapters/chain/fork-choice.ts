@@ -13,6 +13,11 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Failover } from './failover.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
+/** Timeout of each call in a head comparison. */
+export const HEAD_COMPARE_WAIT_MS = 5_000;
+/** Two full nodes are on different forks if their chains differ this far below the lower head. */
+const HEAD_FORK_EPOCHS = 3;
+
 interface Tip extends TipSet {
 	readonly endpoint: RpcEndpoint;
 	readonly parentWeight: bigint;
@@ -78,7 +83,7 @@ export class ForkChoice {
 
 	/** Healthy nodes differ in their newest tipsets, so this compares older ones. Without an answer, nothing changes. */
 	async #judge(tip: Tip, best: Tip, signal: AbortSignal): Promise<void> {
-		const height = Math.max(0, Math.min(tip.height, best.height) - limits.headForkEpochs);
+		const height = Math.max(0, Math.min(tip.height, best.height) - HEAD_FORK_EPOCHS);
 		const ancestor = (of: Tip) =>
 			this.#read(of.endpoint, 'ChainGetTipSetByHeight', [height, tipSetKeyToJson(of.key)], signal);
 		const [own, other] =
@@ -93,7 +98,7 @@ export class ForkChoice {
 	/** Returns undefined if the full node does not deliver the tipset in time. */
 	async #read(endpoint: RpcEndpoint, method: string, params: unknown[], signal: AbortSignal): Promise<Tip | undefined> {
 		const timeout = new AbortController();
-		const cancel = this.#clock.after(limits.headCompareWaitMs, () => timeout.abort());
+		const cancel = this.#clock.after(HEAD_COMPARE_WAIT_MS, () => timeout.abort());
 		const waits = AbortSignal.any([signal, timeout.signal]);
 		const read = (result: unknown): Tip => {
 			const [block] = readList(readObject(result, 'tipset')['Blocks'], 'tipset.Blocks');

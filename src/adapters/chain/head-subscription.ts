@@ -6,12 +6,15 @@ import { WebSocket } from 'ws';
 import { headChangesFromJson } from '../../codec/lotus-json-state.ts';
 import type { HeadChange } from '../../domain/chain.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { badResponse, badStatus, rpcError, timedOut, unreachable } from './errors.ts';
 import { CALL_ID, parseRpcMessage, rpcCall } from './json-rpc.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
+/** Maximum unread ChainNotify frames. Beyond that, resubscribing is cheaper than catching up. */
+export const HEAD_FRAMES = 1024;
+/** A WebSocket is dead after this long without a frame, ping or pong. Lotus pings every 5 s. */
+export const HEAD_CONNECTION_SILENCE_MS = 20_000;
 const METHOD = 'ChainNotify';
 
 export interface SubscriptionOptions {
@@ -112,11 +115,11 @@ class Subscription {
 	#resetLivenessTimer(): void {
 		if (this.#ended) return;
 		this.#cancelLiveness();
-		const halfMs = limits.headConnectionSilenceMs / 2;
+		const halfMs = HEAD_CONNECTION_SILENCE_MS / 2;
 		this.#cancelLiveness = this.#clock.after(halfMs, () => {
 			if (this.#socket.readyState === WebSocket.OPEN) this.#socket.ping();
 			this.#cancelLiveness = this.#clock.after(halfMs, () =>
-				this.end(timedOut(this.#endpoint.url, METHOD, limits.headConnectionSilenceMs)),
+				this.end(timedOut(this.#endpoint.url, METHOD, HEAD_CONNECTION_SILENCE_MS)),
 			);
 		});
 	}
@@ -151,7 +154,7 @@ class Subscription {
 		if (method === 'xrpc.ch.close') throw unreachable(this.#endpoint.url, new Error('the node ended the subscription'));
 		if (method !== 'xrpc.ch.val') return;
 		// For a consumer this far behind, resubscribing is cheaper than catching up.
-		if (this.#frames.length >= limits.headFrames) throw badResponse(METHOD, 'too many unread head changes');
+		if (this.#frames.length >= HEAD_FRAMES) throw badResponse(METHOD, 'too many unread head changes');
 		this.#resetStallTimer();
 		this.#frames.push(headChangesFromJson(changes));
 		this.#wake();

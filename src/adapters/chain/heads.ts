@@ -17,6 +17,22 @@ import type { ForkChoice } from './fork-choice.ts';
 import { subscribeHeads } from './head-subscription.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
+/** Resubscribe after this many epochs without a head change, including null rounds. */
+export const HEAD_SILENCE_EPOCHS = 10;
+/** Replaces `HEAD_SILENCE_EPOCHS` when there is a fallback full node. */
+export const HEAD_STALL_EPOCHS = 4;
+/** Lower bound on both head timeouts, for chains with short epochs. */
+const HEAD_SILENCE_MIN_MS = 30_000;
+/** Initial delay before resubscribing. It doubles after each failure. */
+export const HEAD_RETRY_MS = 100;
+/** Maximum delay before resubscribing: a sixth of an epoch. */
+const HEAD_RETRY_MAX_MS = 5_000;
+/** Bounds on the ChainHead polling interval for servers without WebSocket. */
+const HEAD_POLL_MIN_MS = 100;
+const HEAD_POLL_MAX_MS = 1_000;
+/** Time spent polling before WebSocket is tried again. */
+export const HEAD_POLL_PHASE_MS = 60_000;
+
 export interface HeadsComponents {
 	readonly clock: Clock;
 	readonly log: Log;
@@ -63,11 +79,11 @@ export async function* followHeads(
 			if (signal.aborted || replaced.aborted) continue;
 			if (!isPosterError(error)) throw error;
 			// Reset the backoff by uptime, not by frames: some servers send one head and disconnect every time.
-			if (clock.now() - since >= limits.headRetryMaxMs) failures = 0;
+			if (clock.now() - since >= HEAD_RETRY_MAX_MS) failures = 0;
 			metrics.count('poster_chain_head_subscriptions_lost_total', { reason: error.code });
 			if (failures === 0) log.warn({ url: endpoint.url, error }, 'head subscription lost; resubscribing');
 			if (mayFailOver(error)) failover.leave(endpoint);
-			await pause(clock, Math.min(limits.headRetryMs * 2 ** failures, limits.headRetryMaxMs), signal);
+			await pause(clock, Math.min(HEAD_RETRY_MS * 2 ** failures, HEAD_RETRY_MAX_MS), signal);
 			failures++;
 			// If heads were arriving and then stopped, the whole chain may have stalled, so keep the configured order.
 			candidates = received > 1 ? failover.endpoints : failover.fromCurrent;
@@ -85,8 +101,8 @@ async function* subscription(
 	const { clock, failover } = components;
 	const isAlone = failover.endpoints.length === 1;
 	const epochMs = (await raceSignal(components.blockDelaySeconds(), signal)) * 1000;
-	const silenceEpochs = isAlone ? limits.headSilenceEpochs : limits.headStallEpochs;
-	const silenceMs = Math.max(limits.headSilenceMinMs, silenceEpochs * epochMs);
+	const silenceEpochs = isAlone ? HEAD_SILENCE_EPOCHS : HEAD_STALL_EPOCHS;
+	const silenceMs = Math.max(HEAD_SILENCE_MIN_MS, silenceEpochs * epochMs);
 	try {
 		const end = isAlone ? Number.POSITIVE_INFINITY : clock.now() + limits.headCompareMs;
 		for await (const changes of subscribeHeads(clock, endpoint, { silenceMs }, signal)) {
@@ -99,13 +115,13 @@ async function* subscription(
 		}
 	} catch (error) {
 		if (!isPosterError(error, 'chain-no-websocket') && !isMissingMethod(error)) throw error;
-		const intervalMs = Math.max(limits.headPollMinMs, Math.min(epochMs / 4, limits.headPollMaxMs));
+		const intervalMs = Math.max(HEAD_POLL_MIN_MS, Math.min(epochMs / 4, HEAD_POLL_MAX_MS));
 		yield* pollHeads(components, { url: endpoint.url, intervalMs, silenceMs }, polled, signal);
 	}
 }
 
 /**
- * Polls ChainHead for `limits.headPollPhaseMs` and then returns, so that the caller retries WebSocket. Rejects if the
+ * Polls ChainHead for `HEAD_POLL_PHASE_MS` and then returns, so that the caller retries WebSocket. Rejects if the
  * head stalls, like a silent subscription.
  */
 async function* pollHeads(
@@ -114,7 +130,7 @@ async function* pollHeads(
 	polled: Polled,
 	signal: AbortSignal,
 ): AsyncGenerator<readonly HeadChange[]> {
-	const end = clock.now() + limits.headPollPhaseMs;
+	const end = clock.now() + HEAD_POLL_PHASE_MS;
 	while (!signal.aborted && clock.now() < end) {
 		const tipSet = await raceSignal(head(), signal);
 		const { last } = polled;

@@ -10,10 +10,10 @@ import { expected, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Gas, MinerCall, SignedMessage } from '../../domain/message.ts';
-import { shellCommand } from '../../domain/shell.ts';
-import { decodeText } from '../../domain/values.ts';
+import { decodeText } from '../../input/values.ts';
 import { mounts } from '../../mounts/index.ts';
 import type { Wallet } from '../../ports/wallet.ts';
+import { shellCommand } from '../../text/shell.ts';
 import { PostPolicy, type WalletOptions } from './post-policy.ts';
 import { type SigningKey, signingKey } from './signing-key.ts';
 

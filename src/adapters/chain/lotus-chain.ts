@@ -63,6 +63,10 @@ import { permissionsOf } from './permissions.ts';
 import { type ChainHttp, type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
 import type { StateSource } from './state-cache.ts';
 
+/** Timeout of a read of the market premium, for which every view waits. */
+const MARKET_CALL_MS = 3_000;
+/** Keys that such a check looks up again in the wallet of each full node, if there are several. */
+export const KEYS_PER_CHECK = 2;
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
 const WINNING_POST_CHALLENGE_SEED = 3;
 const POST_CHAIN_COMMIT = 9;
@@ -225,7 +229,7 @@ export class LotusChain implements StateSource {
 			// Keys that were found take turns, longest ago first. A missing one is looked for in every check.
 			const found = this.#foundKeys.get(endpoint) ?? new Set<string>();
 			this.#foundKeys.set(endpoint, found);
-			const inTurn = [...found].filter((sender) => senders.includes(sender)).slice(0, limits.keysPerCheck);
+			const inTurn = [...found].filter((sender) => senders.includes(sender)).slice(0, KEYS_PER_CHECK);
 			for (const sender of [...senders.filter((one) => !found.has(one)), ...inTurn]) {
 				found.delete(sender);
 				if (await endpoint.call(walletHas(sender), this.#closing.signal)) {
@@ -446,7 +450,7 @@ export class LotusChain implements StateSource {
 
 	/** A submitter can do without the market, so the read is brief, and its failure causes no failover. */
 	#readMarket<T>(method: string, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {
-		return this.#failover.current.call({ method, params, read, timeoutMs: limits.marketCallMs }, this.#closing.signal);
+		return this.#failover.current.call({ method, params, read, timeoutMs: MARKET_CALL_MS }, this.#closing.signal);
 	}
 
 	#request<T>(request: RpcRequest<T>): Promise<T> {

@@ -2,12 +2,13 @@
 import { hex32FromJson, tipSetKeyToJson } from '../../codec/lotus-json.ts';
 import { tipSetFromJson } from '../../codec/lotus-json-state.ts';
 import { isPosterError } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { hiddenMarket, isMissingMethod, isRateLimited, missingMethods, unusableState } from './errors.ts';
 import { INVALID_PARAMS } from './json-rpc.ts';
 import type { RpcEndpoint } from './rpc-endpoint.ts';
 
+/** Interval at which a full node is asked for each method that a deadline needs. Lotus logs an error for each probe. */
+const METHOD_CHECK_MS = 6 * 3_600_000;
 /** Domain separation tag of randomness (go-state-types `crypto/randomness.go`). */
 export const WINDOWED_POST_CHALLENGE_SEED = 4;
 
@@ -81,7 +82,7 @@ export class MethodCheck {
 		const now = this.#clock.now();
 		const missing: string[] = [];
 		for (const method of methods) {
-			if (now - (found.get(method) ?? Number.NEGATIVE_INFINITY) < limits.methodCheckMs) continue;
+			if (now - (found.get(method) ?? Number.NEGATIVE_INFINITY) < METHOD_CHECK_MS) continue;
 			if (await has(method)) found.set(method, now);
 			else missing.push(method);
 		}

@@ -14,6 +14,9 @@ import { badResponse, badStatus, rateLimited, rpcError, timedOut, unreachable } 
 import { bearer, parseRpcMessage, rpcCall } from './json-rpc.ts';
 import { type BulkResponse, decodeResponse } from './responses.ts';
 
+/** Maximum size of a ChainNotify frame. A reorg of 900 tipsets with 5 blocks each takes 9 MB. */
+export const HEAD_FRAME_BYTES = 16 * 1024 * 1024;
+
 export interface EndpointOptions {
 	/** A URL or Lotus API info. `token` overrides a token in it. */
 	readonly url: string;
@@ -83,7 +86,7 @@ export class RpcEndpoint {
 	openSocket(): ReturnType<Http['openSocket']> {
 		return this.#components.http.openSocket(this.href.replace(/^http/, 'ws'), {
 			headers: this.headers,
-			maxPayload: limits.headFrameBytes,
+			maxPayload: HEAD_FRAME_BYTES,
 			handshakeTimeout: limits.chainCallMs,
 			perMessageDeflate: false,
 		});

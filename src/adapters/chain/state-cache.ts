@@ -7,8 +7,11 @@ import { setBounded } from '../../domain/bounded-map.ts';
 import { isSamePartitions, type TipSet, type TipSetKey } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { ActorId, AttoFil, Epoch } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Chain } from '../../ports/chain.ts';
+
+/** Recent heads at which state is read through the cache, and answers in it: about 70 per miner. */
+const CACHED_HEADS = 32;
+const CACHED_ANSWERS = 65_536;
 
 export interface StateSource extends Chain {
 	/** The CID of the miner actor's state, and its balance. */
@@ -68,7 +71,7 @@ export class StateCache {
 		const branch = (last?.head.branch ?? 0) + (last?.key === parents ? 0 : 1);
 		const isSibling = last?.head.parents === parents && last.head.height === height;
 		const head = isSibling ? last.head : { height, parents, branch, entries: new Map() };
-		setBounded(this.#heads, key, head, limits.cachedHeads);
+		setBounded(this.#heads, key, head, CACHED_HEADS);
 		this.#last = { key, head };
 	}
 
@@ -201,7 +204,7 @@ function cached<T>(
 	});
 	const entry: Entry = { version, height, value, isQueued: isMonitoring };
 	value.catch(() => entries.get(key) === entry && entries.delete(key));
-	setBounded(entries, key, entry, limits.cachedAnswers);
+	setBounded(entries, key, entry, CACHED_ANSWERS);
 	return value;
 }
 

@@ -10,6 +10,8 @@ import { nodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Identity } from '../../ports/identity.ts';
 
+/** Size of the parsed public key cache. It fits the largest roster. */
+const KNOWN_KEYS = 4096;
 const KEY_BYTES = 32;
 const SIGNATURE_BYTES = 64;
 
@@ -98,7 +100,7 @@ export class Ed25519Identity implements Identity {
 	#learn(id: NodeId): KeyObject | undefined {
 		const raw = publicKeyOf(id);
 		if (raw === undefined) return undefined;
-		if (this.#known.size >= limits.knownKeys) this.#known.clear();
+		if (this.#known.size >= KNOWN_KEYS) this.#known.clear();
 		const key = createPublicKey({ key: Buffer.concat([SPKI_HEAD, raw]), format: 'der', type: 'spki' });
 		this.#known.set(id, key);
 		return key;

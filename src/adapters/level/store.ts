@@ -7,6 +7,10 @@ import { limits } from '../../domain/limits.ts';
 import type { Store, Write } from '../../ports/store.ts';
 import { foreignError, schemaError, storeError, storeFull } from './errors.ts';
 
+/** Maximum store key size. The longest key (prefix, address and nonce) is under 120 characters. */
+const STORE_KEY_BYTES = 256;
+/** Free space needed to reopen a failed store. LevelDB rewrites its 4 MiB log into tables, at worst twice. */
+const STORE_RECOVERY_BYTES = 16 * 1024 * 1024;
 /** Increment when the meaning of keys or values changes. A store with another schema is rejected. */
 export const STORE_SCHEMA = '1';
 /** These sort before all printable keys, so `entries` never returns them. */
@@ -109,7 +113,7 @@ class LevelStore implements Store {
 	/** Reopens the database. That needs free space, so on a full disk the database stays open for reads. */
 	async #recover(): Promise<void> {
 		const disk = await statfs(this.#folder);
-		if (disk.bavail * disk.bsize < limits.storeRecoveryBytes) throw storeFull(this.#folder);
+		if (disk.bavail * disk.bsize < STORE_RECOVERY_BYTES) throw storeFull(this.#folder);
 		const opening = this.#database.close().then(() => this.#database.open());
 		// If reopening fails, waiting readers get an error from the closed database.
 		this.#opening = opening.catch(() => undefined);
@@ -127,5 +131,5 @@ class LevelStore implements Store {
 }
 
 function checkKey(key: string): void {
-	assert(PRINTABLE.test(key) && key.length <= limits.storeKeyBytes, `store key ${JSON.stringify(key)}`);
+	assert(PRINTABLE.test(key) && key.length <= STORE_KEY_BYTES, `store key ${JSON.stringify(key)}`);
 }

@@ -34,6 +34,12 @@ import type { Violations } from './limits/violations.ts';
 import type { YamuxGuard } from './limits/yamux-guard.ts';
 import { componentLogger } from './logger.ts';
 
+/** Size of a DHT request or an identify push. */
+const SERVICE_MESSAGE_BYTES = 64 * 1024;
+/** Handshakes in progress, and new ones per second per IP address. Many nodes on one host may start together. */
+export const PENDING_CONNECTIONS = 128;
+const CONNECTIONS_PER_SECOND_PER_HOST = 200;
+
 /**
  * libp2p's adaptive timeouts weigh their samples by the wall clock. If it steps back by an hour, their average overflows
  * to NaN, and every later request fails. An infinite interval gives new samples no weight.
@@ -102,7 +108,7 @@ export async function createNode(
 		return true;
 	});
 	const listenOpts: TCPSocketOptions & Pick<ServerOpts, 'blockList'> = { blockList };
-	const bounds = [limits.serviceMessageBytes, watch, spending('service-frames')] as const;
+	const bounds = [SERVICE_MESSAGE_BYTES, watch, spending('service-frames')] as const;
 	return await createLibp2p({
 		start: false,
 		privateKey: key,
@@ -119,8 +125,8 @@ export async function createNode(
 		peerStore: { maxAddressAge: Number.POSITIVE_INFINITY, maxPeerAge: Number.POSITIVE_INFINITY },
 		connectionManager: {
 			maxConnections: limits.connections,
-			maxIncomingPendingConnections: limits.pendingConnections,
-			inboundConnectionThreshold: limits.connectionsPerSecondPerHost,
+			maxIncomingPendingConnections: PENDING_CONNECTIONS,
+			inboundConnectionThreshold: CONNECTIONS_PER_SECOND_PER_HOST,
 			inboundUpgradeTimeout: limits.handshakeMs,
 			connectionCloseTimeout: limits.closeMs,
 			// `Dialer` reconnects instead, because libp2p gives up after five attempts.

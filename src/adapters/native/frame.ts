@@ -5,6 +5,9 @@
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 
+/** One frame of the native worker: a whole partition of vanilla proofs is 58.7 MB. */
+export const NATIVE_FRAME_BYTES = 64 * 1024 * 1024;
+
 export type FrameHeader = Readonly<Record<string, unknown>>;
 
 export interface NativeFrame {
@@ -28,7 +31,7 @@ export function frameHead(header: FrameHeader, bodyBytes: number): Buffer {
 	const json = Buffer.from(JSON.stringify(header));
 	if (json.length > limits.nativeHeaderBytes) throw frameError(`a header of ${json.length} bytes`);
 	const total = 4 + json.length + bodyBytes;
-	if (total > limits.nativeFrameBytes) throw frameError(`a frame of ${total} bytes`);
+	if (total > NATIVE_FRAME_BYTES) throw frameError(`a frame of ${total} bytes`);
 	const head = Buffer.allocUnsafe(PREFIX_BYTES + json.length);
 	head.writeUInt32LE(total, 0);
 	head.writeUInt32LE(json.length, 4);
@@ -69,7 +72,7 @@ export class FrameDecoder {
 		const prefix = this.#peek(PREFIX_BYTES);
 		const total = prefix.readUInt32LE(0);
 		const header = prefix.readUInt32LE(4);
-		if (total > limits.nativeFrameBytes) throw frameError(`a frame of ${total} bytes`);
+		if (total > NATIVE_FRAME_BYTES) throw frameError(`a frame of ${total} bytes`);
 		if (header > limits.nativeHeaderBytes || total < 4 + header) throw frameError(`a header of ${header} bytes`);
 		this.#frameBytes = 4 + total;
 		this.#headerBytes = header;

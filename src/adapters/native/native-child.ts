@@ -12,6 +12,18 @@ import type { ProverSlot } from '../../ports/prover.ts';
 import { type FrameHeader, type NativeFrame, numberField, textField } from './frame.ts';
 import { type WorkerOptions, WorkerProcess } from './worker-process.ts';
 
+/** Open jobs per worker. The worker enforces the same limit. */
+export const NATIVE_JOBS = 256;
+/** Time from spawn to `ready`. The worker first reads verifying keys of 2.5 MB, possibly from a busy disk. */
+const NATIVE_START_MS = 60_000;
+/**
+ * Unkillable vanilla, check or verify workers that may linger while a new one starts. A hung disk adds one every
+ * three minutes, so healthy disks are still served for hours.
+ */
+const NATIVE_LEFT = 64;
+/** Longest restart backoff, so that a recovered driver is used again soon. */
+export const NATIVE_RESTART_MAX_MS = 30_000;
+
 export interface NativeComponents {
 	readonly clock: Clock;
 	readonly log: Log;
@@ -127,7 +139,7 @@ export class NativeChild {
 	async open(listener: JobListener, signal?: AbortSignal): Promise<NativeJob> {
 		const { process, hello } = await this.#running(signal);
 		if (process.end !== undefined) throw process.end;
-		if (this.#jobs.size >= limits.nativeJobs) {
+		if (this.#jobs.size >= NATIVE_JOBS) {
 			throw new PosterError('native-busy', `the native worker has ${this.#jobs.size} jobs`, {
 				advice: 'This machine is overloaded. The request is retried when some jobs have finished.',
 			});
@@ -223,7 +235,7 @@ export class NativeChild {
 			this.#log,
 		);
 		this.#process = process;
-		const { command: words, readyMs = limits.nativeStartMs } = this.#options;
+		const { command: words, readyMs = NATIVE_START_MS } = this.#options;
 		const cancelTimeout = this.#clock.after(readyMs, () => {
 			const [command] = words;
 			process.kill(
@@ -267,11 +279,11 @@ export class NativeChild {
 	}
 
 	#restart(cause: unknown): void {
-		if (this.#unkillable.size > (this.#options.isReplaceable === true ? limits.nativeLeft : 0)) {
+		if (this.#unkillable.size > (this.#options.isReplaceable === true ? NATIVE_LEFT : 0)) {
 			this.#restartLater(cause);
 			return;
 		}
-		const pauseMs = Math.min(limits.nativeRestartMs * 2 ** this.#failures, limits.nativeRestartMaxMs);
+		const pauseMs = Math.min(limits.nativeRestartMs * 2 ** this.#failures, NATIVE_RESTART_MAX_MS);
 		// Capped where the pause no longer grows.
 		this.#failures = Math.min(this.#failures + 1, 30);
 		this.#current = this.#launch(pauseMs);

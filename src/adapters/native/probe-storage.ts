@@ -9,6 +9,8 @@ import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ProbeAnswer, ProbeRequest, Probes } from './storage-probes.ts';
 
+/** Timeout of the process that makes those calls. */
+const PATH_PROBE_PROCESS_MS = 120_000;
 /** The extension is .ts in a checkout and .js in the published package. */
 const PROGRAM = join(import.meta.dirname, `storage-probes${extname(import.meta.filename)}`);
 /** Threads besides one per path, for the directories that a pattern matches. */
@@ -46,7 +48,7 @@ export async function probeStorage<Name extends keyof Probes>(
 				advice: "Check this machine's free memory and its limit on processes and threads.",
 			}),
 		);
-	const timer = setTimeout(fail, limits.pathProbeProcessMs);
+	const timer = setTimeout(fail, PATH_PROBE_PROCESS_MS);
 	try {
 		child.on('error', fail);
 		child.stdin.on('error', fail);

@@ -20,6 +20,9 @@ import { booleanField, type FrameHeader, frameError, type NativeFrame, numberFie
 import { CANCELLED, type NativeChild, type NativeJob } from './native-child.ts';
 import { encodeSectorList } from './sector-list.ts';
 
+/** Time for a worker to cancel a proof before it is killed. A cancel must complete within 1 s. */
+const NATIVE_CANCEL_MS = 500;
+
 /** How a prover program takes and cancels jobs. */
 export interface ProverDialect {
 	/** Builds the request. Rejects with `prover-failed` if that is impossible. */
@@ -183,7 +186,7 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 
 	/** Kills the worker unless `ended` resolves in time. The kill counts as a cancel, not as a crash. */
 	async #orKill(native: NativeJob, ended: Promise<unknown>, why: string): Promise<void> {
-		const stopKill = this.#clock.after(limits.nativeCancelMs, () => native.kill(new PosterError(CANCELLED, why)));
+		const stopKill = this.#clock.after(NATIVE_CANCEL_MS, () => native.kill(new PosterError(CANCELLED, why)));
 		await ended;
 		stopKill();
 	}

@@ -6,6 +6,9 @@ import { limits } from '../../domain/limits.ts';
 import type { ProvenSector } from '../../ports/verifier.ts';
 import { probeStorage } from './probe-storage.ts';
 
+/** The same for listing a path's sectors for an external prover. */
+const PATH_SEARCH_MS = 60_000;
+
 export interface ReplicaFiles {
 	readonly sealedFile: string;
 	readonly cacheDir: string;
@@ -25,7 +28,7 @@ export async function findReplicas(
 	const entriesOf = (kind: string, { number }: ProvenSector): string[] =>
 		['s-t0', 's-f0'].map((prefix) => `${kind}/${prefix}${miner}-${number}`);
 	const wanted = sectors.flatMap((sector) => kindsOf(sector).map((kind) => entriesOf(kind, sector)));
-	const listings = await probeStorage('locate', [folders, wanted], limits.pathSearchMs).catch((cause: unknown) => {
+	const listings = await probeStorage('locate', [folders, wanted], PATH_SEARCH_MS).catch((cause: unknown) => {
 		throw new PosterError('prover-failed', 'cannot search the storage paths', { cause });
 	});
 	// A failed test read may concern only one sector, so such a path stays as the last choice.

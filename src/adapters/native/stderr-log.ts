@@ -1,9 +1,12 @@
 /** A child's stderr as log lines: bounded in length and number, so that a chatty child cannot fill memory or disk. */
 import type { Readable } from 'node:stream';
-import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 
+/** Logged stderr lines of one worker per window: a panic with its backtrace fits, a loop of them does not. */
+export const NATIVE_STDERR_LINES = 200;
+const NATIVE_STDERR_WINDOW_MS = 60_000;
+const NATIVE_STDERR_LINE_CHARS = 2_000;
 /** Lines with these prefixes are logged as warnings. */
 const TROUBLE = /^(WARN|ERROR) /;
 
@@ -15,13 +18,13 @@ export function logStderr(stderr: Readable, log: Log, clock: Clock): void {
 
 	function emit(line: string): void {
 		if (line.length === 0) return;
-		if (clock.now() - windowStart >= limits.nativeStderrWindowMs) {
+		if (clock.now() - windowStart >= NATIVE_STDERR_WINDOW_MS) {
 			if (dropped > 0) log.warn({ dropped }, 'native worker stderr lines were dropped');
 			windowStart = clock.now();
 			lines = 0;
 			dropped = 0;
 		}
-		if (lines++ >= limits.nativeStderrLines) dropped++;
+		if (lines++ >= NATIVE_STDERR_LINES) dropped++;
 		else if (TROUBLE.test(line)) log.warn({ line }, 'native worker stderr');
 		else log.info({ line }, 'native worker stderr');
 	}
@@ -29,8 +32,8 @@ export function logStderr(stderr: Readable, log: Log, clock: Clock): void {
 	stderr.setEncoding('utf8');
 	stderr.on('data', (text: string) => {
 		const parts = (rest + text).split('\n');
-		rest = (parts.pop() ?? '').slice(0, limits.nativeStderrLineChars);
-		for (const part of parts) emit(part.slice(0, limits.nativeStderrLineChars));
+		rest = (parts.pop() ?? '').slice(0, NATIVE_STDERR_LINE_CHARS);
+		for (const part of parts) emit(part.slice(0, NATIVE_STDERR_LINE_CHARS));
 	});
 	stderr.on('end', () => emit(rest));
 	// The exit of the process reports the cause.

@@ -12,6 +12,14 @@ import { NO_TABLE, SectorIndex } from './sector-index.ts';
 import { encodeSectorList } from './sector-list.ts';
 import { SilenceWatch } from './silence-watch.ts';
 
+/** Sectors per job of the vanilla worker (800 KB of proofs). An urgent request waits for at most one such job. */
+const VANILLA_CHUNK_SECTORS = 32;
+/**
+ * A vanilla worker with pending sectors is killed after this long without any response. It answers a sector after 30 s
+ * without progress, and at least every 90 s.
+ */
+export const VANILLA_SILENCE_MS = 120_000;
+
 const FAILURES: ReadonlySet<string> = new Set(SECTOR_FAILURES);
 /** A worker that replies in the list format checks every file on every scan, so it is asked less often. */
 const FULL_SCAN_PAUSE_MS = 60_000;
@@ -29,13 +37,13 @@ export class NativeVanillaSource implements VanillaSource {
 		this.#child = child;
 		this.#clock = clock;
 		this.#indexDir = indexDir;
-		this.#silence = new SilenceWatch(clock, limits.vanillaSilenceMs);
+		this.#silence = new SilenceWatch(clock, VANILLA_SILENCE_MS);
 	}
 
 	/** Requests one chunk at a time, so a slow consumer holds one chunk of proofs and no worker thread. */
 	async *generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<VanillaResult> {
-		for (let from = 0; from < request.sectors.length; from += limits.vanillaChunkSectors) {
-			const sectors = request.sectors.slice(from, from + limits.vanillaChunkSectors);
+		for (let from = 0; from < request.sectors.length; from += VANILLA_CHUNK_SECTORS) {
+			const sectors = request.sectors.slice(from, from + VANILLA_CHUNK_SECTORS);
 			yield* this.#chunk({ ...request, sectors }, signal);
 		}
 	}
@@ -109,7 +117,7 @@ export class NativeVanillaSource implements VanillaSource {
 			signal.addEventListener('abort', abort, { once: true });
 			if (signal.aborted) abort();
 			// Let the worker's exit fail the jobs. If they failed earlier, their retries would reach the same worker.
-			answered = this.#silence.wait(() => job.kill(stuck(limits.vanillaSilenceMs)));
+			answered = this.#silence.wait(() => job.kill(stuck(VANILLA_SILENCE_MS)));
 			try {
 				const { proofType, miner, randomness, challenges, sectors } = request;
 				const header = { type: 'open', proofType, minerId: miner, randomness, challenges };

@@ -6,13 +6,18 @@ import { mkdir, rm } from 'node:fs/promises';
 import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { hasCode, PosterError } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import { activityOf } from './activity.ts';
 import { FRAME_ADVICE, FRAMES, type FrameHeader, type NativeFrame, textField, type WireFormat } from './frame.ts';
 import { logStderr } from './stderr-log.ts';
 
+/** Delay from closing stdin to SIGTERM, and again to SIGKILL. */
+export const NATIVE_STOP_MS = 2_000;
+/** Time after SIGKILL until a worker counts as unkillable. Freeing 100 GB takes the kernel 10 to 20 s. */
+export const NATIVE_KILL_MS = 30_000;
+/** How long to drain an exited worker's pipes if another process holds them open. */
+const NATIVE_DRAIN_MS = 500;
 const NO_BODY = new Uint8Array(0);
 
 export interface WorkerOptions {
@@ -29,7 +34,7 @@ export interface WorkerOptions {
 	readonly nice: number;
 	/** A TMPDIR shared with a sealing process, so that both see the same GPU locks. */
 	readonly tmpDir?: string | undefined;
-	/** From the start to `ready`. @default limits.nativeStartMs */
+	/** From the start to `ready`. @default NATIVE_START_MS */
 	readonly readyMs?: number | undefined;
 	/** @default FRAMES */
 	readonly format?: WireFormat;
@@ -150,8 +155,8 @@ export class WorkerProcess {
 		// A stopped process would not notice that stdin is closed.
 		if (this.#isStoppable) this.#child.kill('SIGCONT');
 		this.#child.stdin.end();
-		const cancelTerm = this.#clock.after(limits.nativeStopMs, () => this.#child.kill('SIGTERM'));
-		const cancelKill = this.#clock.after(2 * limits.nativeStopMs, () => this.kill(cause));
+		const cancelTerm = this.#clock.after(NATIVE_STOP_MS, () => this.#child.kill('SIGTERM'));
+		const cancelKill = this.#clock.after(2 * NATIVE_STOP_MS, () => this.kill(cause));
 		await this.exited;
 		cancelTerm();
 		cancelKill();
@@ -178,7 +183,7 @@ export class WorkerProcess {
 		if (this.#end !== undefined) return;
 		this.#cause ??= cause;
 		this.#child.kill('SIGKILL');
-		this.#cancelGiveUp ??= this.#clock.after(limits.nativeKillMs, () => this.#giveUp(cause));
+		this.#cancelGiveUp ??= this.#clock.after(NATIVE_KILL_MS, () => this.#giveUp(cause));
 	}
 
 	#giveUp(cause: PosterError): void {
@@ -236,7 +241,7 @@ export class WorkerProcess {
 			this.#killSession();
 			this.#gone.resolve();
 			// `close` follows when the pipes are read to their end; a grandchild that inherited them may keep them open.
-			this.#clock.after(limits.nativeDrainMs, () => this.#finish(exitError(code, signal)));
+			this.#clock.after(NATIVE_DRAIN_MS, () => this.#finish(exitError(code, signal)));
 		});
 		this.#child.on('close', (code, signal) => this.#finish(exit ?? exitError(code, signal)));
 	}

@@ -6,8 +6,14 @@ import { write, writeSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { hasCode } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
+
+/** Log buffer for a slow reader or disk: a few thousand lines. Further lines are dropped. */
+export const LOG_WAITING_CHARS = 1024 * 1024;
+/** If the log reader stalls for this long, buffered lines are dropped so that the node can exit. */
+export const LOG_STALL_MS = 5_000;
+/** Delay before retrying a write to a full pipe. */
+const LOG_RETRY_MS = 50;
 
 const writeSome = promisify(write);
 
@@ -30,7 +36,7 @@ export class LineWriter {
 	}
 
 	write(line: string): void {
-		if (this.#waiting.length + line.length > limits.logWaitingChars) this.#lost++;
+		if (this.#waiting.length + line.length > LOG_WAITING_CHARS) this.#lost++;
 		else this.#waiting += line;
 		this.#work ??= this.#writeAll();
 	}
@@ -62,7 +68,7 @@ export class LineWriter {
 		this.#work = undefined;
 	}
 
-	/** Rejects on a write error, or when the reader stalls for `limits.logStallMs`. */
+	/** Rejects on a write error, or when the reader stalls for `LOG_STALL_MS`. */
 	async #writeOut(bytes: Buffer): Promise<void> {
 		for (let rest = bytes; rest.length > 0; ) {
 			try {
@@ -70,8 +76,8 @@ export class LineWriter {
 				rest = rest.subarray(bytesWritten);
 				this.#takenAt = this.#clock.now();
 			} catch (error) {
-				if (!hasCode(error, 'EAGAIN') || this.#clock.now() - this.#takenAt >= limits.logStallMs) throw error;
-				await this.#clock.sleep(limits.logRetryMs);
+				if (!hasCode(error, 'EAGAIN') || this.#clock.now() - this.#takenAt >= LOG_STALL_MS) throw error;
+				await this.#clock.sleep(LOG_RETRY_MS);
 			}
 		}
 	}

@@ -1,8 +1,8 @@
 /** Implements `Log` with pino: one JSON object per line on stderr. Command output uses stdout. */
 import { pino } from 'pino';
 import { PosterError } from '../../domain/errors.ts';
-import { safeJson } from '../../domain/safe-text.ts';
 import type { Log } from '../../ports/log.ts';
+import { safeJson } from '../../text/safe-text.ts';
 import { createClock } from './clock.ts';
 import { LineWriter } from './line-writer.ts';
 

@@ -1,10 +1,15 @@
 /** Monitors event loop delay. Late renewals and pings make peers suspect this node, which can cost it a lease. */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 
+/** Sampling interval for event loop delay, fine enough to resolve a p99 of 20 ms. */
+const LOOP_RESOLUTION_MS = 10;
+/** Interval between reports of event loop delay. */
+const LOOP_REPORT_MS = 10_000;
+/** Blocking the event loop for longer than this delays pings and lease renewals. */
+export const LOOP_BLOCK_MS = 100;
 const NS_PER_MS = 1e6;
 
 export interface LoopDelay {
@@ -19,9 +24,9 @@ export interface LoopMonitor {
 	stop(): void;
 }
 
-/** Reports every `limits.loopReportMs`; a block of more than `limits.loopBlockMs` is a warning. */
+/** Reports every `LOOP_REPORT_MS`; a block of more than `LOOP_BLOCK_MS` is a warning. */
 export function monitorLoop(clock: Clock, metrics: Metrics, log: Log): LoopMonitor {
-	const histogram = monitorEventLoopDelay({ resolution: limits.loopResolutionMs });
+	const histogram = monitorEventLoopDelay({ resolution: LOOP_RESOLUTION_MS });
 	histogram.enable();
 	const current = (): LoopDelay => ({
 		p50Ms: delay(histogram.percentile(50)),
@@ -33,10 +38,10 @@ export function monitorLoop(clock: Clock, metrics: Metrics, log: Log): LoopMonit
 		histogram.reset();
 		metrics.gauge('poster_loop_delay_p99_seconds', delays.p99Ms / 1000);
 		metrics.gauge('poster_loop_delay_max_seconds', delays.maxMs / 1000);
-		if (delays.maxMs > limits.loopBlockMs) log.warn(delays, 'event loop was blocked');
-		cancel = clock.after(limits.loopReportMs, report);
+		if (delays.maxMs > LOOP_BLOCK_MS) log.warn(delays, 'event loop was blocked');
+		cancel = clock.after(LOOP_REPORT_MS, report);
 	};
-	let cancel = clock.after(limits.loopReportMs, report);
+	let cancel = clock.after(LOOP_REPORT_MS, report);
 	return {
 		current,
 		stop: () => {
@@ -49,5 +54,5 @@ export function monitorLoop(clock: Clock, metrics: Metrics, log: Log): LoopMonit
 /** The histogram records sampling intervals, so the delay is the part above the resolution. */
 function delay(nanoseconds: number): number {
 	if (!Number.isFinite(nanoseconds)) return 0;
-	return Math.max(0, Math.round((nanoseconds / NS_PER_MS - limits.loopResolutionMs) * 100) / 100);
+	return Math.max(0, Math.round((nanoseconds / NS_PER_MS - LOOP_RESOLUTION_MS) * 100) / 100);
 }

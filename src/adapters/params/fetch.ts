@@ -3,11 +3,16 @@
  * it has the published digest.
  */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
 import type { ParameterFile } from '../../domain/parameters.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { PartFile } from './part-file.ts';
 import type { ParameterSource } from './source.ts';
+
+/** Attempts per source that may each deliver less than 1 MiB, with exponential backoff between them. */
+const PARAMS_TRIES = 5;
+const PARAMS_PROGRESS_BYTES = 1024 * 1024;
+const PARAMS_RETRY_MS = 1_000;
+const PARAMS_RETRY_MAX_MS = 30_000;
 
 export interface FetchStep {
 	readonly what: 'resuming' | 'fetching' | 'retrying' | 'next-source';
@@ -111,12 +116,12 @@ class Transfer {
 				return await this.#attempt();
 			} catch (error) {
 				if (!isPosterError(error, 'params-source-failed')) throw error;
-				failures = this.#part.bytes - before >= limits.paramsProgressBytes ? 0 : failures + 1;
-				if (failures >= limits.paramsTries) throw error;
+				failures = this.#part.bytes - before >= PARAMS_PROGRESS_BYTES ? 0 : failures + 1;
+				if (failures >= PARAMS_TRIES) throw error;
 				const { bytes: done } = this.#part;
 				const { name: source } = this.#source;
 				onStep({ what: 'retrying', source, reason: error.message, done, total: this.#file.bytes });
-				await this.#clock.sleep(Math.min(limits.paramsRetryMs * 2 ** failures, limits.paramsRetryMaxMs), signal);
+				await this.#clock.sleep(Math.min(PARAMS_RETRY_MS * 2 ** failures, PARAMS_RETRY_MAX_MS), signal);
 			}
 		}
 	}

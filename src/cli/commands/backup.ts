@@ -5,7 +5,6 @@ import { tmpdir } from 'node:os';
 import { join, resolve, sep } from 'node:path';
 import { openStore } from '../../adapters/level/store.ts';
 import { expected, isPosterError } from '../../domain/errors.ts';
-import { bytesText, countOf } from '../../domain/text.ts';
 import { loadConfig } from '../../node/base/config/config.ts';
 import { unlessMissing } from '../../node/base/home/files.ts';
 import { type Home, homePaths, openHome } from '../../node/base/home/home.ts';
@@ -16,6 +15,7 @@ import { type Item, linesOf, readItems } from '../../node/operations/backup/arch
 import { filesElsewhere, storeItems } from '../../node/operations/backup/contents.ts';
 import { writeBackup } from '../../node/operations/backup/create.ts';
 import { restoreHome } from '../../node/operations/backup/restore.ts';
+import { bytesText, countOf } from '../../text/format.ts';
 import { findControl } from '../control-client.ts';
 import { homeFlag } from '../home-flag.ts';
 import { type CommonOptions, printRemark, printResult } from '../output.ts';

@@ -1,7 +1,7 @@
 /** `claims reset` and `claims remove`. */
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { parseList } from '../../domain/values.ts';
+import { parseList } from '../../input/values.ts';
 import { REMOVE_CLAIMS, RESET_CLAIMS } from '../../node/operations/claims/commands.ts';
 import type { ClaimRow, ClaimsReport } from '../../node/operations/control/api.ts';
 import { connectControl } from '../control-client.ts';

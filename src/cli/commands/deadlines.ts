@@ -2,10 +2,10 @@
 
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { safeText } from '../../domain/safe-text.ts';
 import type { MinerSummary } from '../../node/monitoring/observations/sectors/api.ts';
 import type { FaultRow, MinersReport, PartitionRow } from '../../node/monitoring/observations/sectors/reports.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
+import { safeText } from '../../text/safe-text.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { type CommonOptions, printRemark, printResult, printText } from '../output.ts';

@@ -1,6 +1,7 @@
 /** `sectors forget` ends the alarm about sectors that were removed on purpose. */
-import { countOf } from '../../domain/text.ts';
+
 import type { ForgetReport } from '../../node/operations/repair/start.ts';
+import { countOf } from '../../text/format.ts';
 import { connectControl } from '../control-client.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 

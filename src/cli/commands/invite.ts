@@ -2,7 +2,6 @@
 import { basename } from 'node:path';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { shellCommand } from '../../domain/shell.ts';
 import { writeFileAtomic } from '../../node/base/home/files.ts';
 import { openHome } from '../../node/base/home/home.ts';
 import { readSigningKey } from '../../node/base/home/operator-key-file.ts';
@@ -11,6 +10,7 @@ import { requireSignerIsMember } from '../../node/base/membership/roster-changes
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { createInvitation, type Invitation, revokeInvitation } from '../../node/setup/join/invitations.ts';
 import { encodeTicket } from '../../node/setup/join/ticket.ts';
+import { shellCommand } from '../../text/shell.ts';
 import { usageError } from '../exit.ts';
 import { printJson, printRemark, printText } from '../output.ts';
 import { type Known, known } from '../roster-edit.ts';

@@ -8,7 +8,6 @@ import { folderSource, gatewaySource, httpSource, type ParameterSource } from '.
 import type { PeerView } from '../../core/api.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { circuitName, type ParameterFile, PUBLISHED_PARAMETERS, type SectorSizeName } from '../../domain/parameters.ts';
-import { bytesText } from '../../domain/text.ts';
 import {
 	type Config,
 	defaultParams,
@@ -26,6 +25,7 @@ import {
 } from '../../node/proving/params/params.ts';
 import { wantedParameters } from '../../node/proving/params/required.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { bytesText } from '../../text/format.ts';
 import { connectControl } from '../control-client.ts';
 import { onEnd } from '../end-signals.ts';
 import { EXIT, usageError } from '../exit.ts';

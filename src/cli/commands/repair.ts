@@ -9,6 +9,9 @@ import { type CommonOptions, printResult, printText } from '../output.ts';
 import { openLine, type ProgressLine } from '../progress-line.ts';
 import { type RepairReport, renderRepair, renderRepairRow, repairProgress } from '../render/repair.ts';
 
+/** The node's time to list its replicas, or to check one batch of sectors. */
+const REPAIR_PLAN_MS = 600_000;
+
 export interface RepairOptions extends CommonOptions {
 	readonly miner?: ActorId | undefined;
 	readonly out?: string;
@@ -37,7 +40,7 @@ async function run(
 	const onlyBad = numbers.length === 0;
 	if (onlyBad) line.show('search', 'Looking for bad sectors on this node', 0);
 	const suspects: Suspects = onlyBad
-		? await node.post('/sectors/repair/suspects', { miner }, limits.repairPlanMs)
+		? await node.post('/sectors/repair/suspects', { miner }, REPAIR_PLAN_MS)
 		: { sectors: [...new Set(numbers)], unsearched: [] };
 	const plan = await readPlan(node, { miner, onlyBad }, suspects.sectors, line);
 	const unsearched = new Map([...plan.unsearched, ...suspects.unsearched].map(({ path, reason }) => [path, reason]));
@@ -75,7 +78,7 @@ async function readPlan(
 ): Promise<RepairPlan> {
 	const ask = (from: number): Promise<RepairPlan> => {
 		const body = { ...request, sectors: sectors.slice(from, from + limits.repairPlanSectors) };
-		return node.post('/sectors/repair/plan', body, limits.repairPlanMs);
+		return node.post('/sectors/repair/plan', body, REPAIR_PLAN_MS);
 	};
 	const plan = await ask(0);
 	const planned = [...plan.sectors];

@@ -5,7 +5,6 @@ import { dirname, resolve, sep } from 'node:path';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import { assert, expected, PosterError } from '../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
 import { type Home, homePaths, readKey } from '../../node/base/home/home.ts';
 import { createKeyFile, readSigningKey } from '../../node/base/home/operator-key-file.ts';
 import { operatorKeys, removedKeys, withOperatorKey, withoutOperatorKey } from '../../node/base/home/operator-keys.ts';
@@ -17,6 +16,9 @@ import type { SigningOptions } from '../operator.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 import { type KeyRow, renderOperatorKeys } from '../render/roster.ts';
 import { editRoster, type Known, known } from '../roster-edit.ts';
+
+/** Settings that `roster operator remove` signs again at a time. Each takes a connection to the control API. */
+const SETTINGS_BATCH = 16;
 
 interface AddOptions extends SigningOptions {
 	readonly out?: string;
@@ -98,8 +100,8 @@ async function adoptSettings(node: ControlClient | undefined, operator: Identity
 		});
 	}
 	const signed = settings.flatMap((text) => signAgain(operator, removed, Buffer.from(text, 'base64')) ?? []);
-	for (let i = 0; i < signed.length; i += limits.settingsBatch) {
-		await Promise.all(signed.slice(i, i + limits.settingsBatch).map((bytes) => node.post('/operator', bytes)));
+	for (let i = 0; i < signed.length; i += SETTINGS_BATCH) {
+		await Promise.all(signed.slice(i, i + SETTINGS_BATCH).map((bytes) => node.post('/operator', bytes)));
 	}
 }
 

@@ -9,6 +9,8 @@ import { usageError } from '../exit.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 import { editRoster, type Known, requireUpgradedMembers } from '../roster-edit.ts';
 
+/** How long `roster rotate-key` waits for the members that are up to confirm the key. */
+const ROTATION_WAIT_MS = 15_000;
 const POLL_MS = 200;
 
 export interface MeshKeyStatus {
@@ -50,7 +52,7 @@ export async function rotateKey(options: CommonOptions & { readonly grace?: numb
 /** Waits briefly for the members that are up. The rotation goes on without this command. */
 async function awaitMembers(home: string, { id }: RosterMeshKey): Promise<MeshKeyReport> {
 	const node = await connectControl(home);
-	const end = performance.now() + limits.rotationWaitMs;
+	const end = performance.now() + ROTATION_WAIT_MS;
 	for (;;) {
 		const report = await node.get<MeshKeyReport>('/mesh-key');
 		if (report.meshKey?.id !== id) {

@@ -3,11 +3,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { countOf } from '../../domain/text.ts';
 import { homePaths } from '../../node/base/home/home.ts';
 import { lockHolder } from '../../node/base/home/lock.ts';
 import type { MaintenanceReport } from '../../node/monitoring/verdict/planning/maintenance.ts';
 import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/operations/control/api.ts';
+import { countOf } from '../../text/format.ts';
 import { type ControlClient, connectControl, silenceOf } from '../control-client.ts';
 import { printJson, printRemark, printText } from '../output.ts';
 import { stopWarning } from '../render/plan.ts';

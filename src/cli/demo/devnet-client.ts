@@ -14,6 +14,9 @@ import { type ActorId, attoFil, type DeadlineIndex } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Message } from '../../domain/message.ts';
 
+/** Timeout of a call to the embedded chain. Waiting for a message takes several epochs. */
+const DEMO_CALL_MS = 120_000;
+
 /** What `poster-node devnet --json` prints. */
 export interface ChainStarted {
 	readonly url: string;
@@ -61,7 +64,7 @@ export class DevnetClient {
 	/** Rejects with `demo-chain` and the full node's error text. */
 	async call<T>(method: string, params: readonly unknown[] = []): Promise<T> {
 		const request = { url: this.started.url, headers: bearer(this.token), json: rpcCall(method, params) };
-		const posted = await post({ ...request, maxBytes: limits.chainBulkBytes }, AbortSignal.timeout(limits.demoCallMs));
+		const posted = await post({ ...request, maxBytes: limits.chainBulkBytes }, AbortSignal.timeout(DEMO_CALL_MS));
 		const response = parseRpcMessage(posted.body.toString());
 		if (response !== undefined && !response.error) return response.result as T;
 		const reason = response?.error?.message ?? `HTTP ${posted.status}`;

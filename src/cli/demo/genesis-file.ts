@@ -4,9 +4,11 @@ import type { GenesisMiner } from '../../devnet/genesis.ts';
 import type { Policy } from '../../devnet/policy.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { hex32 } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import { readSmallFile } from '../../node/base/home/files.ts';
+
+/** Size of a genesis file: half a million entries of about 120 bytes. */
+const DEVNET_GENESIS_BYTES = 64 * 1024 * 1024;
 
 const SectorShape = z.strictObject({
 	number: z.int().min(0),
@@ -67,7 +69,7 @@ function required(file: string, bytes: Buffer | undefined): string {
 export async function readGenesis(file: string): Promise<GenesisContent> {
 	let content: unknown;
 	try {
-		content = JSON.parse(required(file, await readSmallFile(file, limits.devnetGenesisBytes)));
+		content = JSON.parse(required(file, await readSmallFile(file, DEVNET_GENESIS_BYTES)));
 	} catch (error) {
 		throw new PosterError('devnet-genesis', `${file} cannot be read: ${(error as Error).message}`, {
 			cause: error,

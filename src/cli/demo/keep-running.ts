@@ -2,8 +2,8 @@
 
 import { resolve } from 'node:path';
 import { limits } from '../../domain/limits.ts';
-import { shellCommand } from '../../domain/shell.ts';
-import { duration } from '../../domain/text.ts';
+import { duration } from '../../text/format.ts';
+import { shellCommand } from '../../text/shell.ts';
 import type { Cluster } from './cluster.ts';
 import { BOOTSTRAP, DEADLINE, FULL_NODES } from './plan.ts';
 

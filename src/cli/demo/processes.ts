@@ -9,8 +9,10 @@ import { mkdir, open } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { PosterError } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Release } from '../end-signals.ts';
+
+/** Time from SIGTERM to SIGKILL, in which a node releases its leases and closes its store. */
+const PROCESS_STOP_MS = 10_000;
 
 export interface Exit {
 	readonly code: number | null;
@@ -72,7 +74,7 @@ export class OwnedProcess {
 
 	async stop(): Promise<Exit> {
 		this.kill('SIGTERM');
-		const timer = setTimeout(() => this.kill('SIGKILL'), limits.processStopMs);
+		const timer = setTimeout(() => this.kill('SIGKILL'), PROCESS_STOP_MS);
 		try {
 			return await this.exited;
 		} finally {

@@ -1,5 +1,5 @@
 /** Formats the progress of the devnet's preparation. */
-import { duration } from '../../domain/text.ts';
+import { duration } from '../../text/format.ts';
 import type { PreparationProgress } from './preparation.ts';
 
 const WHOLE = 100;

@@ -42,6 +42,9 @@ import type { DemoSummary } from './summary.ts';
 import { type VictimKind, victimOfKey } from './victim-kinds.ts';
 import { Victims } from './victims.ts';
 
+/** Time for seven nodes to connect when they start together on two busy cores. */
+const DEMO_CONNECT_MS = 300_000;
+
 export interface DemoOptions {
 	/** Leave the mesh running, with its logs and homes. */
 	readonly keep: boolean;
@@ -178,7 +181,7 @@ class DemoRun {
 		await cluster.startNodes([BOOTSTRAP], []);
 		const others = names.filter((name) => name !== BOOTSTRAP);
 		await cluster.startNodes(others, cluster.node(BOOTSTRAP).addresses);
-		await cluster.untilConnected(names, limits.demoConnectMs);
+		await cluster.untilConnected(names, DEMO_CONNECT_MS);
 		const { url } = await cluster.node(DASHBOARD_NODE).get<{ url: string }>('/dashboard');
 		screen.note(`Dashboard: ${url}`);
 	}

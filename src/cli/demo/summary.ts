@@ -1,7 +1,7 @@
 /** The demo's result: counts from the chain and timings from the nodes. Unknown values are null. */
 
-import { duration } from '../../domain/text.ts';
 import { COMPUTE_STEPS, type ComputeStep } from '../../node/operations/control/api.ts';
+import { duration } from '../../text/format.ts';
 import { type RunningMesh, runningText } from './keep-running.ts';
 
 export type DemoStep = ComputeStep | 'submit';

@@ -3,15 +3,17 @@
  * another kind. After it, each key kills one more node if the mesh has a spare.
  */
 
-import { limits } from '../../domain/limits.ts';
-import { duration } from '../../domain/text.ts';
 import type { ControlEvent } from '../../node/operations/control/api.ts';
 import type { Clock } from '../../ports/clock.ts';
+import { duration } from '../../text/format.ts';
 import type { Cluster } from './cluster.ts';
 import type { ClusterNode } from './cluster-node.ts';
 import type { ObservedClaim, Observer } from './observer.ts';
 import { BOOTSTRAP, FULL_NODES } from './plan.ts';
 import { KILL_TRIGGERS, VICTIM_KINDS, type VictimKind } from './victim-kinds.ts';
+
+/** Downtime of a killed storage node, similar to a restart by a service manager. */
+export const DEMO_RESTART_MS = 10_000;
 
 export interface Kill {
 	readonly name: string;
@@ -171,9 +173,9 @@ export class Victims {
 	/** Restarts a storage node as a service manager would, because some sectors have no other copy. */
 	#restart(victim: ClusterNode): void {
 		const { clock, note, signal } = this.#options;
-		note(`Restarting ${victim.name} in ${duration(limits.demoRestartMs)}: some sectors have no other copy.`);
+		note(`Restarting ${victim.name} in ${duration(DEMO_RESTART_MS)}: some sectors have no other copy.`);
 		const back = async (): Promise<void> => {
-			await clock.sleep(limits.demoRestartMs, signal);
+			await clock.sleep(DEMO_RESTART_MS, signal);
 			await this.#cluster.startNodes([victim.name], this.#cluster.node(BOOTSTRAP).addresses);
 			note(`${victim.name} is back.`);
 		};

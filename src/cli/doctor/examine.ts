@@ -19,6 +19,9 @@ import { checkSlots } from './proving.ts';
 import { checkRunningService } from './service.ts';
 import { checkVerdicts } from './verdict.ts';
 
+/** How long `doctor` waits for a running node to check its full nodes and storage paths, which may hang. */
+const DOCTOR_ANSWER_MS = 180_000;
+
 export interface Target {
 	readonly home: string;
 	readonly config?: string;
@@ -61,7 +64,7 @@ async function* examineMember(target: Target, member: Member, log: Log): AsyncGe
 }
 
 async function* examineRunning(member: Member, { control }: Running, file: string, log: Log): Examination {
-	const asked = control.post<DoctorReport>('/doctor', {}, limits.doctorAnswerMs);
+	const asked = control.post<DoctorReport>('/doctor', {}, DOCTOR_ANSWER_MS);
 	const stepsMs = limits.checksWaitMs + limits.controlAnswerMs;
 	const steps = control.post<{ checks: readonly CheckReport[] }>('/checks', {}, stepsMs);
 	const [edits] = await Promise.all([

@@ -2,7 +2,6 @@
 import type { TipSet } from '../../domain/chain.ts';
 import { limits } from '../../domain/limits.ts';
 import { isPublicNetwork } from '../../domain/network.ts';
-import { duration } from '../../domain/text.ts';
 import { operatorKeys } from '../../node/base/home/operator-keys.ts';
 import { programVersion } from '../../node/base/runtime/version.ts';
 import { minersOf } from '../../node/monitoring/alarms/faults.ts';
@@ -18,6 +17,7 @@ import {
 	skip,
 	warn,
 } from '../../node/operations/doctor/finding.ts';
+import { duration } from '../../text/format.ts';
 import { silenceOf } from '../control-client.ts';
 import type { Member } from './member.ts';
 

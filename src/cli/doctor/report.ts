@@ -29,6 +29,12 @@ import { renderReplayed } from '../render/replay.ts';
 import { openScratch } from '../scratch.ts';
 import type { Target } from './examine.ts';
 
+/**
+ * `doctor --report` holds this many decisions from the last segments of the flight recorder, and rows of the history.
+ */
+const REPORT_DECISIONS = 500;
+const REPORT_SEGMENTS = 3;
+const REPORT_HISTORY_ROWS = 100;
 const START = '{\n\t"written"';
 /** The part of an API info string before its address. */
 const API_TOKEN = /(?<![\w.+-])[\w.+-]+=*(?=:(\/(ip|dns)|\w+:\/\/|[\w.-]+:\d))/g;
@@ -112,7 +118,7 @@ async function askNode(control: ControlClient): Promise<object> {
 	const [{ verdicts: _verdicts, meshAlarms, ...status }, members, history] = await Promise.all([
 		control.get<StatusReport>('/status'),
 		part(control.get<NodesReport>('/nodes')),
-		part(control.get(`/history?limit=${limits.reportHistoryRows}`)),
+		part(control.get(`/history?limit=${REPORT_HISTORY_ROWS}`)),
 	]);
 	const engines = 'nodes' in members ? members.nodes.find(({ self }) => self)?.engines : undefined;
 	return { ...status, engines, meshAlarms, members, history };
@@ -135,7 +141,7 @@ async function readStore(paths: HomePaths, log: Log): Promise<object> {
 /** The core's last decisions and alarms, oldest first. */
 async function recentDecisions(folder: string): Promise<string[]> {
 	let lines: string[] = [];
-	for (const file of (await findRecordings(folder)).slice(-limits.reportSegments)) {
+	for (const file of (await findRecordings(folder)).slice(-REPORT_SEGMENTS)) {
 		try {
 			await using stack = new AsyncDisposableStack();
 			const segment = stack.adopt(await openReplay(file, { compare: true }), (opened) => opened.close());
@@ -146,7 +152,7 @@ async function recentDecisions(folder: string): Promise<string[]> {
 		} catch (error) {
 			lines.push(`cannot replay ${file}: ${(error as Error).message}`);
 		}
-		lines = lines.slice(-limits.reportDecisions);
+		lines = lines.slice(-REPORT_DECISIONS);
 	}
 	return lines;
 }

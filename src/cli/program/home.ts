@@ -1,7 +1,7 @@
 /** Commands that initialize and start a node. */
 import { type Command, Option } from 'commander';
 import { parseApiInfo, splitApiInfos } from '../../adapters/chain/endpoint-url.ts';
-import { badValue, parseList, unquote } from '../../domain/values.ts';
+import { badValue, parseList, unquote } from '../../input/values.ts';
 import { parseWallet } from '../../node/base/config/fields.ts';
 import {
 	count,

@@ -1,7 +1,7 @@
 /** `status`, `alerts` and `dashboard`. */
 import { type Command, Option } from 'commander';
 import { limits } from '../../domain/limits.ts';
-import { badValue, parseDuration } from '../../domain/values.ts';
+import { badValue, parseDuration } from '../../input/values.ts';
 import { flag, homeOption, jsonOption, nameText, withScope } from '../options.ts';
 
 const HOUR_MS = 3_600_000;

@@ -1,6 +1,6 @@
 /** The command that runs a node under systemd. */
 import type { Command } from 'commander';
-import { badValue } from '../../domain/values.ts';
+import { badValue } from '../../input/values.ts';
 import { flag, homeOption, jsonOption, pathText } from '../options.ts';
 
 export function addServiceCommand(root: Command): void {

@@ -2,7 +2,6 @@
 
 import { styleText } from 'node:util';
 import { limits } from '../../domain/limits.ts';
-import { duration } from '../../domain/text.ts';
 import { deadlineText } from '../../node/monitoring/alarms/describe.ts';
 import { fixOf, type Group, groupsOf, leadOf, severityOf } from '../../node/monitoring/alarms/group.ts';
 import { headline, type Incident } from '../../node/monitoring/alarms/incident.ts';
@@ -10,6 +9,7 @@ import { consequenceGroups, consequenceText, omittedLines } from '../../node/mon
 import type { Silence } from '../../node/monitoring/notifications/silences.ts';
 import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
+import { duration } from '../../text/format.ts';
 import { dateText } from './date.ts';
 import { alike, firstLines, inScope, type Scope } from './fleet.ts';
 

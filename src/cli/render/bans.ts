@@ -1,7 +1,7 @@
 /** The text of `poster-node bans`. */
 
-import { duration } from '../../domain/text.ts';
 import type { BanRow } from '../../node/base/membership/routes.ts';
+import { duration } from '../../text/format.ts';
 import { type Column, renderTable } from './table.ts';
 
 const columns: readonly Column<BanRow>[] = [

@@ -1,10 +1,10 @@
 /** The tables and the CSV of `poster-node blocks`. */
 
-import { safeText } from '../../domain/safe-text.ts';
-import { countOf, duration } from '../../domain/text.ts';
 import { causeText } from '../../node/operations/blocks/cause.ts';
 import type { BlocksReport, MinerBlocks } from '../../node/operations/blocks/report.ts';
 import { type BlockRow, perChallenge } from '../../node/operations/blocks/row.ts';
+import { countOf, duration } from '../../text/format.ts';
+import { safeText } from '../../text/safe-text.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';
 import { dateText } from './date.ts';
 import { type Column, renderTable } from './table.ts';

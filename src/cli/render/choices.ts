@@ -2,10 +2,10 @@
 import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
 import { minerAddress } from '../../codec/address.ts';
 import { hasSender, type Roster } from '../../domain/roster.ts';
-import { safeText } from '../../domain/safe-text.ts';
 import { type Config, configuredRoles } from '../../node/base/config/config.ts';
 import { walletsOf } from '../../node/base/config/served-miners.ts';
 import type { Facts, Findings } from '../../node/setup/discovery/findings.ts';
+import { safeText } from '../../text/safe-text.ts';
 
 const ITEMS_NAMED = 4;
 

@@ -1,10 +1,10 @@
 /** The table of `poster-node claims`. */
 
-import { safeText } from '../../domain/safe-text.ts';
-import { countOf, duration, epochText } from '../../domain/text.ts';
 import type { Incident } from '../../node/monitoring/alarms/incident.ts';
 import type { Attempt } from '../../node/operations/claims/attempts.ts';
 import type { ClaimRow, ClaimsReport } from '../../node/operations/control/api.ts';
+import { countOf, duration, epochText } from '../../text/format.ts';
+import { safeText } from '../../text/safe-text.ts';
 import { renderAlarms, renderIncidents } from './alarms.ts';
 import { dateText } from './date.ts';
 import { membersText, notReadyReason } from './readiness.ts';

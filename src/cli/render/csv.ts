@@ -1,5 +1,5 @@
 /** CSV with the quoting of RFC 4180, one line per row. */
-import { safeText } from '../../domain/safe-text.ts';
+import { safeText } from '../../text/safe-text.ts';
 
 export type CsvColumns<Row> = Readonly<Record<string, (row: Row) => string | number | null | undefined>>;
 

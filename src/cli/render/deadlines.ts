@@ -1,8 +1,9 @@
 /** The tables of `deadlines` and `faults`. */
-import { countOf, duration, powerText } from '../../domain/text.ts';
+
 import type { DeadlineSummary, MinerSummary } from '../../node/monitoring/observations/sectors/api.ts';
 import type { FaultRow, PartitionRow } from '../../node/monitoring/observations/sectors/reports.ts';
 import { rangesText } from '../../node/monitoring/observations/sectors/text.ts';
+import { countOf, duration, powerText } from '../../text/format.ts';
 import { DETAIL_HINT, namesOf, total } from './fleet.ts';
 import { type Column, renderTable } from './table.ts';
 

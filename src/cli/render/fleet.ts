@@ -2,7 +2,7 @@
 import { minerAddress } from '../../codec/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
-import { minersText } from '../../domain/miner-list.ts';
+import { minersText } from '../../text/lists.ts';
 
 /** The flags `--miner` and `--all`. An empty list stands for `--miner all`. */
 export interface Scope {

@@ -1,9 +1,9 @@
 /** The texts of `sectors give-up`. */
 
 import { limits } from '../../domain/limits.ts';
-import { minersText } from '../../domain/miner-list.ts';
-import { coarseDuration, countOf, powerText } from '../../domain/text.ts';
 import type { GiveUpList, GiveUpResult, HeldRow, SectorSet } from '../../node/operations/give-up/api.ts';
+import { coarseDuration, countOf, powerText } from '../../text/format.ts';
+import { minersText } from '../../text/lists.ts';
 
 type Time = Pick<GiveUpList, 'epoch' | 'epochMs'>;
 

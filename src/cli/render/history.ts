@@ -1,7 +1,8 @@
 /** The table and the CSV of `poster-node history`. */
-import { countOf, duration } from '../../domain/text.ts';
+
 import type { PastEvent } from '../../node/monitoring/observations/history/past-event.ts';
 import { gatherMs, type HistoryReport, type HistoryRow } from '../../node/monitoring/observations/history/row.ts';
+import { countOf, duration } from '../../text/format.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';
 import { dateText } from './date.ts';
 import { type Column, renderTable } from './table.ts';

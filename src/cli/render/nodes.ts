@@ -1,15 +1,15 @@
 /** The tables of `poster-node nodes`. */
 
-import { listText } from '../../domain/miner-list.ts';
 import { isLargeMesh } from '../../domain/neighbours.ts';
-import { safeText } from '../../domain/safe-text.ts';
-import { countOf, duration } from '../../domain/text.ts';
 import type {
 	NodeEngine,
 	NodeProofTime,
 	NodeRow,
 	NodesReport,
 } from '../../node/monitoring/observations/members/report.ts';
+import { countOf, duration } from '../../text/format.ts';
+import { listText } from '../../text/lists.ts';
+import { safeText } from '../../text/safe-text.ts';
 import { alike, firstLines, type Scope, total } from './fleet.ts';
 import { type Column, renderTable } from './table.ts';
 

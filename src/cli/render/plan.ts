@@ -1,13 +1,13 @@
 /** The output of `plan` and `maintenance`. */
 
 import { limits } from '../../domain/limits.ts';
-import { minersText } from '../../domain/miner-list.ts';
-import { safeText } from '../../domain/safe-text.ts';
-import { countOf, duration } from '../../domain/text.ts';
 import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import type { Interval, MaintenanceReport } from '../../node/monitoring/verdict/planning/maintenance.ts';
 import type { PlannedDeadline, PlanReport } from '../../node/monitoring/verdict/planning/plan.ts';
 import { fixesOf, PROBLEMS, tightestFirst, whyNot } from '../../node/monitoring/verdict/planning/problems.ts';
+import { countOf, duration } from '../../text/format.ts';
+import { minersText } from '../../text/lists.ts';
+import { safeText } from '../../text/safe-text.ts';
 import { dateText } from './date.ts';
 import { firstRows } from './deadlines.ts';
 import { alike, DETAIL_HINT, inScope, isBrief, namesOf, type Scope } from './fleet.ts';

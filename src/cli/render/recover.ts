@@ -1,6 +1,6 @@
-import { minersText } from '../../domain/miner-list.ts';
-import { safeText } from '../../domain/safe-text.ts';
 import type { DeadlineRecovery, RecoverReport } from '../../node/operations/recovery/report.ts';
+import { minersText } from '../../text/lists.ts';
+import { safeText } from '../../text/safe-text.ts';
 import { type Column, renderTable } from './table.ts';
 
 const COLUMNS: readonly Column<DeadlineRecovery>[] = [

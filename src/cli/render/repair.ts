@@ -1,7 +1,8 @@
 /** The progress and the report of `sectors repair`. */
-import { bytesText, duration, powerText } from '../../domain/text.ts';
+
 import type { RepairRow } from '../../node/operations/repair/outcome.ts';
 import type { Suspects } from '../../node/operations/repair/plan.ts';
+import { bytesText, duration, powerText } from '../../text/format.ts';
 
 export interface RepairReport {
 	readonly miner: string;

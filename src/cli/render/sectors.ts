@@ -1,6 +1,5 @@
 /** The tables of `sectors` and `check`. */
-import { minersText } from '../../domain/miner-list.ts';
-import { coarseDuration, countOf, powerText } from '../../domain/text.ts';
+
 import type { MinerSummary, PathSummary } from '../../node/monitoring/observations/sectors/api.ts';
 import { type FleetPath, fleetPaths } from '../../node/monitoring/observations/sectors/fleet-paths.ts';
 import { soleSectors } from '../../node/monitoring/observations/sectors/holders.ts';
@@ -12,6 +11,8 @@ import type {
 	SelectedSectors,
 } from '../../node/monitoring/observations/sectors/reports.ts';
 import { rangesText } from '../../node/monitoring/observations/sectors/text.ts';
+import { coarseDuration, countOf, powerText } from '../../text/format.ts';
+import { minersText } from '../../text/lists.ts';
 import { firstRows, fleetText, minerText, numberColumn, textColumn } from './deadlines.ts';
 import { alike, DETAIL_HINT, namesOf, total } from './fleet.ts';
 import { type Cell, type Column, renderTable } from './table.ts';

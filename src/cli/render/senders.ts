@@ -1,7 +1,8 @@
 /** The output of `roster miner senders`. */
-import { minersText } from '../../domain/miner-list.ts';
-import { countOf } from '../../domain/text.ts';
+
 import { FIRST_FUNDS_FIL, type OwnerSteps } from '../../node/setup/senders/owner-steps.ts';
+import { countOf } from '../../text/format.ts';
+import { minersText } from '../../text/lists.ts';
 
 export interface SenderRow extends Partial<OwnerSteps> {
 	readonly miner: string;

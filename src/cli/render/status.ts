@@ -1,12 +1,12 @@
 /** The text of `poster-node status`. */
 
-import { minersText } from '../../domain/miner-list.ts';
 import type { MinerMode } from '../../domain/mode.ts';
-import { safeText } from '../../domain/safe-text.ts';
-import { countOf, duration, epochText } from '../../domain/text.ts';
 import { groupsOf, severityOf } from '../../node/monitoring/alarms/group.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import type { AdapterRow, Connection } from '../../node/operations/control/connections.ts';
+import { countOf, duration, epochText } from '../../text/format.ts';
+import { minersText } from '../../text/lists.ts';
+import { safeText } from '../../text/safe-text.ts';
 import { incidentsIn, renderAlarms, renderIncidents } from './alarms.ts';
 import { fleetText, minerText } from './deadlines.ts';
 import { alike, DETAIL_HINT, firstLines, inScope, isBrief, namesOf, type Scope } from './fleet.ts';

@@ -1,6 +1,6 @@
 /** Borderless text tables. Colors appear only if stdout supports them. */
 import { styleText } from 'node:util';
-import { safeText } from '../../domain/safe-text.ts';
+import { safeText } from '../../text/safe-text.ts';
 
 type Style = Parameters<typeof styleText>[0];
 

@@ -1,8 +1,8 @@
 /** The progress line of a parameter transfer. */
 
 import { circuitName } from '../../domain/parameters.ts';
-import { bytesText, duration } from '../../domain/text.ts';
 import type { ParamsStep } from '../../node/proving/params/params.ts';
+import { bytesText, duration } from '../../text/format.ts';
 
 const BAR_CELLS = 24;
 const PERCENT = 100;

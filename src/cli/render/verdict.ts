@@ -1,8 +1,8 @@
 /** Formats the miners' verdicts, the same way for every command. */
 import { styleText } from 'node:util';
-import { safeText } from '../../domain/safe-text.ts';
-import { countOf, duration, powerText } from '../../domain/text.ts';
 import { rescueSteps, type Verdict } from '../../node/monitoring/verdict/api.ts';
+import { countOf, duration, powerText } from '../../text/format.ts';
+import { safeText } from '../../text/safe-text.ts';
 import { alike, inScope, isBrief, namesOf, type Scope, total } from './fleet.ts';
 
 /** Worst first. */

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
 import { join, relative, resolve } from 'node:path';
-import { shellCommand } from '../../domain/shell.ts';
+import { shellCommand } from '../../text/shell.ts';
 import { wordsOf } from './unit.ts';
 
 export const UNIT_FOLDER = '/etc/systemd/system';

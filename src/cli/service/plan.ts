@@ -4,11 +4,11 @@ import { stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { PosterError } from '../../domain/errors.ts';
-import { shellCommand } from '../../domain/shell.ts';
 import { ENV_REFERENCE } from '../../node/base/config/compat-schema.ts';
 import type { Config } from '../../node/base/config/config.ts';
 import { readLayer, withBases } from '../../node/base/config/layers.ts';
 import { isTable } from '../../node/base/config/normalize.ts';
+import { shellCommand } from '../../text/shell.ts';
 import { isWithin } from './installed.ts';
 import type { UnitPlan, WritableFolder } from './unit.ts';
 

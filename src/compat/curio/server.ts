@@ -12,6 +12,13 @@ import { OpenCalls } from '../open-calls.ts';
 import { encodeProveResponse, PROVE_PATH, type ProveResult } from './messages.ts';
 import { type CurioPorts, curioProver } from './prove.ts';
 
+/** A full partition of vanilla proofs takes 56 MiB. */
+export const CURIO_MESSAGE_BYTES = 64 * 1024 * 1024;
+/** A call of this size is followed by a garbage collection. */
+const CURIO_COLLECT_BYTES = 16 * 1024 * 1024;
+/** Pings an idle caller, to cancel the requests of a machine that lost power. */
+const CURIO_KEEPALIVE_MS = 30_000;
+
 export interface CurioServer extends AsyncDisposable {
 	readonly address: string;
 }
@@ -35,9 +42,9 @@ export async function startCurioServer(
 	// The library would write plain text into the JSON log.
 	grpc.setLogVerbosity(grpc.logVerbosity.NONE);
 	const server = new grpc.Server({
-		'grpc.max_receive_message_length': limits.curioMessageBytes,
+		'grpc.max_receive_message_length': CURIO_MESSAGE_BYTES,
 		'grpc.max_concurrent_streams': limits.curioWindowCalls + limits.winningRequests,
-		'grpc.keepalive_time_ms': limits.curioKeepaliveMs,
+		'grpc.keepalive_time_ms': CURIO_KEEPALIVE_MS,
 		'grpc.enable_channelz': 0,
 		interceptors: [onlyFrom(allowList(allow))],
 	});
@@ -48,8 +55,7 @@ export async function startCurioServer(
 			left.abort(new PosterError('request-cancelled', 'the caller left', { advice: 'No action is needed.' })),
 		);
 		// The library emits this event at the end of every call, and releases its two copies of the message afterwards.
-		if (call.request.length >= limits.curioCollectBytes)
-			call.once('cancelled', () => ports.clock.after(0, collectGarbage));
+		if (call.request.length >= CURIO_COLLECT_BYTES) call.once('cancelled', () => ports.clock.after(0, collectGarbage));
 		prove(call.request, left.signal).then(
 			(result) => respond(null, result),
 			(error: unknown) => {

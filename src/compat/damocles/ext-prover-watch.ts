@@ -3,6 +3,11 @@ import { limits } from '../../domain/limits.ts';
 import type { Adapter } from '../adapter-list.ts';
 import type { CompatPorts } from '../ports.ts';
 
+/**
+ * An ext-prover that never announces itself stays listed for this long after a request, which exceeds a proving period.
+ */
+export const EXT_PROVER_FORGET_MS = 90_000_000;
+
 type Kind = 'window' | 'winning';
 
 export class ExtProverWatch {
@@ -28,7 +33,7 @@ export class ExtProverWatch {
 	check(): void {
 		const { adapters, clock } = this.#ports;
 		for (const [adapter, requestedMs] of this.#requestedMs) {
-			if (this.#announcedMs.has(adapter) || clock.now() - requestedMs < limits.extProverForgetMs) continue;
+			if (this.#announcedMs.has(adapter) || clock.now() - requestedMs < EXT_PROVER_FORGET_MS) continue;
 			this.#requestedMs.delete(adapter);
 			adapters.remove(adapter);
 		}

@@ -1,10 +1,14 @@
 /** Proves a Damocles request, which lists the sectors of several partitions without their boundaries. */
 import type { ManifestSector } from '../../codec/manifest.ts';
 import type { SectorChallenge } from '../../codec/vanilla.ts';
-import { limits } from '../../domain/limits.ts';
 import { proofShape } from '../../domain/proof.ts';
 import type { ProofService, WindowProof } from '../../ports/proof-service.ts';
 import { invalidRequest } from '../input.ts';
+
+/**
+ * Partitions in one Damocles request. The chain allows three per message, and allowed ten before network version 21.
+ */
+const DAMOCLES_PARTITIONS = 16;
 
 export interface WindowBatch extends SectorChallenge {
 	readonly sectors: readonly ManifestSector[];
@@ -15,7 +19,7 @@ export function splitPartitions({ proofType, sectors }: WindowBatch): ManifestSe
 	const unique = [...new Map(sectors.map((sector) => [sector.number, sector])).values()];
 	unique.sort((a, b) => a.number - b.number);
 	const size = proofShape(proofType).partitionSectors;
-	const most = size * limits.damoclesPartitions;
+	const most = size * DAMOCLES_PARTITIONS;
 	if (unique.length === 0 || unique.length > most) throw invalidRequest(`expected 1 to ${most} sectors`);
 	return [...Map.groupBy(unique, (_, index) => Math.floor(index / size)).values()];
 }

@@ -11,6 +11,10 @@ import { RpcClient, type RpcTarget } from '../rpc-client.ts';
 import { proveBatch, splitPartitions } from './partitions.ts';
 import { bytes32, WINDOW_NAMES, windowType } from './task.ts';
 
+/** Interval between heartbeats of a Damocles job. The manager gives up after 15 s by default. */
+const DAMOCLES_HEARTBEAT_MS = 3_000;
+/** Failed Damocles jobs that a node remembers, so that their further tries count. */
+const DAMOCLES_FAILED_JOBS = 1024;
 const JOBS = z.array(z.object({ Id: z.string().max(256), Input: z.unknown().optional() })).nullish();
 const SECTOR = z
 	.object({ SectorId: sectorField, CommR: bytes32, Upgrade: z.boolean().default(false) })
@@ -123,7 +127,7 @@ export class DamoclesWorker {
 			return [{ proofs: proof === null ? [] : [Buffer.from(proof).toString('base64')], faults: skipped }, ''];
 		} catch (error) {
 			signal.throwIfAborted();
-			setBounded(this.#failed, job, true, limits.damoclesFailedJobs);
+			setBounded(this.#failed, job, true, DAMOCLES_FAILED_JOBS);
 			return [null, errorText(error)];
 		}
 	}
@@ -131,7 +135,7 @@ export class DamoclesWorker {
 	/** Each job has its own call, because the manager rejects a whole list if one job in it is gone. */
 	async #heartbeat(job: string, signal: AbortSignal): Promise<never> {
 		for (;;) {
-			await this.#ports.clock.sleep(limits.damoclesHeartbeatMs, signal);
+			await this.#ports.clock.sleep(DAMOCLES_HEARTBEAT_MS, signal);
 			await this.#report('WdPoStHeartbeatJobs', [[job], this.#name], signal);
 		}
 	}

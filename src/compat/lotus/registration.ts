@@ -13,6 +13,12 @@ import type { CompatPorts } from '../ports.ts';
 import type { RpcClient } from '../rpc-client.ts';
 import type { WorkerKind } from './worker-info.ts';
 
+/** The Lotus WindowPoSt worker disconnects after this long without a prover. A prover's worker restarts faster. */
+export const LOTUS_NO_PROVER_MS = 5_000;
+/** lotus-miner checks a worker every 10 s and waits 5 s for the answer. A gap this long means that a check failed. */
+export const LOTUS_LATE_MS = 14_000;
+/** lotus-miner checks a worker every 10 s. After three missed checks, the worker registers again. */
+export const LOTUS_SILENCE_MS = 35_000;
 /** Lotus removes a worker that reports this session. */
 export const CLOSED_SESSION = '00000000-0000-0000-0000-000000000000';
 const MINER_ADDRESS = z.string().regex(/^[ft]0\d{1,15}$/);
@@ -55,7 +61,7 @@ export class Registration {
 	heartbeat(session: string): string {
 		if (session === this.session) {
 			const now = this.#ports.clock.now();
-			this.#missedCheck ||= now - this.#heartbeatMs >= limits.lotusLateMs;
+			this.#missedCheck ||= now - this.#heartbeatMs >= LOTUS_LATE_MS;
 			this.#heartbeatMs = now;
 			if (!this.#isConnecting) this.#checkedMs = now;
 			return session;
@@ -69,7 +75,7 @@ export class Registration {
 	/** Ends the session. Lotus sends blocks here until its next check, so a WinningPoSt worker waits for that. */
 	async leave(): Promise<void> {
 		const { clock } = this.#ports;
-		const waitMs = this.#checkedMs + limits.lotusLateMs - clock.now();
+		const waitMs = this.#checkedMs + LOTUS_LATE_MS - clock.now();
 		this.session = CLOSED_SESSION;
 		if (this.kind === 'window' || waitMs <= 0) return;
 		const { promise, resolve } = Promise.withResolvers<void>();
@@ -110,11 +116,11 @@ export class Registration {
 		if (slots > 0) this.#hadProverMs = now;
 		const isClosed = this.session === CLOSED_SESSION;
 		if (slots === 0) {
-			if (!isClosed && this.kind === 'window' && now - this.#hadProverMs < limits.lotusNoProverMs) return;
+			if (!isClosed && this.kind === 'window' && now - this.#hadProverMs < LOTUS_NO_PROVER_MS) return;
 			this.session = CLOSED_SESSION;
 			throw this.#whyIdle(miner);
 		}
-		const isForgotten = now - this.#heartbeatMs >= limits.lotusSilenceMs;
+		const isForgotten = now - this.#heartbeatMs >= LOTUS_SILENCE_MS;
 		// Without its built-in prover, Lotus waits for a disabled worker. Only a new registration ends that wait.
 		if (isClosed || isForgotten || this.#missedCheck) await this.#connect(urlOf, slots, signal);
 	}

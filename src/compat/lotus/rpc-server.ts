@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { METHOD_NOT_FOUND } from '../../adapters/chain/json-rpc.ts';
 import { parseJson } from '../../codec/json-read.ts';
 import { limits } from '../../domain/limits.ts';
-import { safeText } from '../../domain/safe-text.ts';
+import { safeText } from '../../text/safe-text.ts';
 import type { Reply } from '../http.ts';
 import { readAll } from '../input.ts';
 import { errorText } from '../ports.ts';

@@ -5,6 +5,9 @@ import { isWindowProofType } from '../../domain/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { VanillaResult } from '../../ports/vanilla.ts';
 
+/** Proxy storage also asks the next copy of a WindowPoSt sector after this long without an answer. */
+export const PROXY_PATIENCE_MS = 5_000;
+
 /** Prefers a proof, then the failure that ranks highest. `unavailable` does, because that copy may be good. */
 export function better(a: VanillaResult, b: VanillaResult): VanillaResult {
 	if ('proof' in a || 'proof' in b) return 'proof' in a ? a : b;
@@ -22,7 +25,7 @@ export async function firstProof(
 	second: () => Promise<VanillaResult>,
 ): Promise<VanillaResult> {
 	const slow = Promise.withResolvers<undefined>();
-	const patienceMs = isWindowProofType(proofType) ? limits.proxyPatienceMs : limits.winningPatienceMs;
+	const patienceMs = isWindowProofType(proofType) ? PROXY_PATIENCE_MS : limits.winningPatienceMs;
 	const early = await Promise.race([first, slow.promise]).finally(
 		clock.after(patienceMs, () => slow.resolve(undefined)),
 	);

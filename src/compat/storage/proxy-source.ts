@@ -11,6 +11,8 @@ import { better, firstProof } from './first-proof.ts';
 import { RemoteIndex } from './remote-index.ts';
 import { type CheckVanilla, RemoteReader } from './remote-reader.ts';
 
+/** Interval between `StorageList` calls. Lotus locks its whole index to answer one. */
+export const PROXY_LIST_MS = 60_000;
 /** Local storage paths are numbered below this. */
 const FIRST_REMOTE_PATH = 2 ** 16;
 
@@ -75,7 +77,7 @@ export class ProxySource implements VanillaSource {
 		if (this.#clock.now() < this.#freshUntilMs) return;
 		try {
 			await this.#index.refresh(this.#rpc, this.#closing.signal);
-			this.#freshUntilMs = this.#clock.now() + limits.proxyListMs;
+			this.#freshUntilMs = this.#clock.now() + PROXY_LIST_MS;
 			this.#problems = [];
 		} catch (error) {
 			this.#freshUntilMs = this.#clock.now() + limits.compatRetryMs;

@@ -8,13 +8,17 @@ import { setBounded } from '../../domain/bounded-map.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { proofShape } from '../../domain/proof.ts';
-import { safeText } from '../../domain/safe-text.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { CheckVerdict, StorageProblem, VanillaResult } from '../../ports/vanilla.ts';
+import { safeText } from '../../text/safe-text.ts';
 import { encodeSector } from '../lotus/wire.ts';
 import type { RpcClient } from '../rpc-client.ts';
 import { postJson } from '../rpc-client.ts';
 import { firstProof } from './first-proof.ts';
+
+/** Storage machines whose last failure is remembered, and for how long. They are tried last. */
+const PROXY_MACHINES = 1024;
+const PROXY_FAILURE_MS = 600_000;
 
 /** Lotus does not compare a sector's files with its comm_r, so every fetched proof needs a full check. */
 export type CheckVanilla = (
@@ -44,7 +48,7 @@ export class RemoteReader {
 
 	problems(): StorageProblem[] {
 		return [...this.#down]
-			.filter(([, { atMs }]) => this.#clock.now() - atMs < limits.proxyFailureMs)
+			.filter(([, { atMs }]) => this.#clock.now() - atMs < PROXY_FAILURE_MS)
 			.map(([url, { reason }]) => ({ path: new URL(url).origin, kind: 'unavailable', reason }));
 	}
 
@@ -78,7 +82,7 @@ export class RemoteReader {
 		});
 		const markDown = (reason: string): VanillaResult => {
 			const failures = (this.#down.get(url)?.failures ?? 0) + 1;
-			setBounded(this.#down, url, { reason, atMs: this.#clock.now(), failures }, limits.proxyMachines);
+			setBounded(this.#down, url, { reason, atMs: this.#clock.now(), failures }, PROXY_MACHINES);
 			return failed('unavailable', reason);
 		};
 		// Otherwise a machine that is switched off costs a timeout for each of its sectors.

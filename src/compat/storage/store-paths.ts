@@ -5,7 +5,7 @@ import { parse as parseToml, TomlError } from 'smol-toml';
 import { z } from 'zod';
 import { probeStorage } from '../../adapters/native/probe-storage.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
-import { decodeText } from '../../domain/values.ts';
+import { decodeText } from '../../input/values.ts';
 import { mounts } from '../../mounts/index.ts';
 import type { RpcClient } from '../rpc-client.ts';
 

@@ -10,6 +10,9 @@ import { announcerQuota, dropAnnouncer, evictFor } from './retention.ts';
 import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
 import { isAdmissible, storeStatement } from './statement-log.ts';
 
+/** Longest window of an announcement. Public networks use 80 epochs and dry runs 240; test chains may use more. */
+export const ANNOUNCEMENT_SPAN_EPOCHS = 1024;
+
 export function onAnnouncement(state: DeadlinesContext, usage: Usage, statement: StatementOf<'ann'>): void {
 	const { from, body } = statement.envelope;
 	if (!hasRole(state, from, 'chain', body.challenge.miner)) {
@@ -43,7 +46,7 @@ export function onTombstone(
 /** A dry run reuses a challenge up to a proving period old, so its window counts from `open`. */
 function isTimely(state: Runtime, { kind, challenge, open, close }: Challenge): boolean {
 	const begin = kind === 'dry' ? open : challenge;
-	if (close - begin > limits.announcementSpanEpochs) return false;
+	if (close - begin > ANNOUNCEMENT_SPAN_EPOCHS) return false;
 	const epoch = currentEpoch(state.clock, state.now);
 	if (epoch < 0) return true;
 	const latest = latestEpoch(state.clock, state.now);

@@ -15,6 +15,9 @@ import { ANNOUNCER_QUORUM, countSupporters } from './quorum.ts';
 import { evictFor } from './retention.ts';
 import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
 
+/** Delay between the announcements of chain nodes after the two best-ranked. */
+const ANNOUNCE_STEP_MS = 2_000;
+
 export function scheduleAnnouncement(
 	state: Uses<'roster' | 'partitions' | 'announcements'>,
 	items: readonly WorkItem[],
@@ -28,7 +31,7 @@ export function scheduleAnnouncement(
 	if (unannounced.length === 0 || state.announcements.pending.has(first.key)) return;
 	const rank = ranking(state, first.key, 'chain', first.miner).indexOf(state.config.self);
 	const steps = Math.max(0, rank - ANNOUNCER_QUORUM + 1);
-	const dueAt = state.now + steps * limits.announceStepMs;
+	const dueAt = state.now + steps * ANNOUNCE_STEP_MS;
 	state.announcements.pending.set(first.key, { dueAt, works: unannounced.map(({ id }) => id) });
 	state.dirty = true;
 }

@@ -2,7 +2,6 @@
 
 import { minerAddress } from '../../codec/address.ts';
 import type { ActorId, WorkId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 import type { ChainView, ChallengeView, EventOf } from '../api.ts';
 import { selfHasRole } from '../membership/index.ts';
@@ -11,6 +10,11 @@ import { publishTombstones, scheduleAnnouncement } from './announcer.ts';
 import { addPartition, itemsOf, partitionsOf, raisePartitionAlarm } from './partitions.ts';
 import { evictFor } from './retention.ts';
 import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
+
+/** Heads without a view before `miner-unread` is raised. Reading a large deadline takes several epochs. */
+export const UNREAD_HEADS = 10;
+/** Those heads must also span this time, because a full node that catches up sends them in a burst. */
+export const UNREAD_MS = 120_000;
 
 export function onHead(state: Uses<'roster' | 'chain'>, { epoch }: EventOf<'head'>): void {
 	observeHead(state.clock, { epoch, at: state.now });
@@ -90,7 +94,7 @@ function checkUnreadMiners(state: Uses<'roster' | 'chain'>): void {
 		if (!selfHasRole(state, 'chain', miner)) continue;
 		const { heads, since } = unread.get(miner) ?? { heads: 0, since: state.now };
 		unread.set(miner, { heads: heads + 1, since });
-		if (heads >= limits.unreadHeads && isReached(state, since + limits.unreadMs))
+		if (heads >= UNREAD_HEADS && isReached(state, since + UNREAD_MS))
 			raiseAlarm(state, 'miner-unread', minerAddress(miner), { miner: minerAddress(miner) });
 	}
 }

@@ -10,6 +10,12 @@ import { byRoot, isClosed } from './partitions.ts';
 import { isConfirmed, isRejected, orderingClose } from './quorum.ts';
 import type { Partition, Uses } from './state.ts';
 
+/** Retry delay for a manifest that no peer served, and how often it doubles. */
+const MANIFEST_RETRY_MS = 2_000;
+const MANIFEST_DOUBLINGS = 4;
+/** Concurrent manifest requests: half of `limits.outgoingCallsPerPeer`, which leaves room for sync and probes. */
+export const MANIFEST_FETCHES = 16;
+
 export function onManifest(
 	state: Uses<'manifests'>,
 	event: EventOf<'manifest-held'> | EventOf<'manifest-failed'>,
@@ -19,7 +25,7 @@ export function onManifest(
 	entry.fetching = false;
 	entry.tries++;
 	if (event.type === 'manifest-held') entry.sectors = event.sectors;
-	else entry.retryAt = state.now + limits.manifestRetryMs * 2 ** Math.min(entry.tries - 1, limits.manifestDoublings);
+	else entry.retryAt = state.now + MANIFEST_RETRY_MS * 2 ** Math.min(entry.tries - 1, MANIFEST_DOUBLINGS);
 	state.dirty = true;
 }
 
@@ -52,7 +58,7 @@ export function fetchManifests(state: Uses<'roster' | 'peers' | 'manifests'>, pa
 		);
 	let fetching = state.manifests.values().filter((entry) => entry.fetching).length;
 	for (const partition of wanted) {
-		if (fetching >= limits.manifestFetches) return;
+		if (fetching >= MANIFEST_FETCHES) return;
 		const entry = state.manifests.get(partition.item.sectorRoot);
 		if (entry === undefined || entry.fetching) continue;
 		// Rotate through the peers, so that retries reach all of them.
@@ -71,7 +77,7 @@ export function fetchManifests(state: Uses<'roster' | 'peers' | 'manifests'>, pa
 /** The many storage nodes of a large mesh first ask their connected peers, which get the manifest within seconds. */
 function announcersToDial(state: Uses<'roster' | 'peers'>, partition: Partition, tries: number): readonly NodeId[] {
 	const { self } = state.config;
-	if (hasQuietRoles(state, self) && tries < limits.manifestDoublings) return [];
+	if (hasQuietRoles(state, self) && tries < MANIFEST_DOUBLINGS) return [];
 	return partition.announcers.keys().filter((id) => id !== self && isReachable(state, id));
 }
 

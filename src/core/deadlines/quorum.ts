@@ -4,12 +4,14 @@
  */
 
 import type { ActorId, NodeId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
 import type { WaitReason } from '../api.ts';
 import { membersWith } from '../membership/index.ts';
 import { isReached, shortEpochMs } from '../runtime/index.ts';
 import type { Partition, Uses } from './state.ts';
 
+/** How long to wait for a second announcer: the longer of these two. */
+export const LONE_ANNOUNCER_EPOCHS = 2;
+export const LONE_ANNOUNCER_MS = 3_000;
 export const ANNOUNCER_QUORUM = 2;
 /** Larger than any real epoch. */
 const AFTER_ALL_EPOCHS = 2 ** 48;
@@ -62,7 +64,7 @@ export function whyNotDue(state: Uses<'roster' | 'watchedMiners'>, partition: Pa
 	if (isConfirmed(state, partition)) return null;
 	if (partition.announcers.size === 0) return 'one-announcer';
 	// Wait by local time. The silent chain node could hold the mesh epoch back indefinitely.
-	const waitMs = Math.max(limits.loneAnnouncerMs, limits.loneAnnouncerEpochs * shortEpochMs(state.clock));
+	const waitMs = Math.max(LONE_ANNOUNCER_MS, LONE_ANNOUNCER_EPOCHS * shortEpochMs(state.clock));
 	return isReached(state, partition.firstSeenAt + waitMs) ? null : 'one-announcer';
 }
 

@@ -21,6 +21,9 @@ import { addPartition, byKind } from './partitions.ts';
 import { evictFor, retire } from './retention.ts';
 import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
 
+/** A caller that lost its connection can still get the finished proof for this long. */
+export const REQUEST_KEPT_MS = 600_000;
+
 interface Listing {
 	readonly from: NodeId;
 	readonly version: Version;
@@ -46,7 +49,7 @@ export function trackRequests(state: DeadlinesContext, usage: Usage): void {
 	for (const partition of requestsIn(state.partitions)) {
 		const dueAt = updateRequesters(state, partition, byWork.get(partition.item.id) ?? []);
 		const isUnused = partition.announcers.size === 0 && !usage.hasJob(partition);
-		if (isUnused && (!usage.hasResult(partition) || isReached(state, dueAt + limits.requestKeptMs))) {
+		if (isUnused && (!usage.hasResult(partition) || isReached(state, dueAt + REQUEST_KEPT_MS))) {
 			retire(state, [partition], 'request-ended');
 		} else {
 			setClose(state, partition, dueAt);

@@ -18,6 +18,9 @@ import {
 import { byChallenge, byClose, byKind, byRoot, compareCloses, recentPartitions } from './partitions.ts';
 import type { Partition, Usage, Uses } from './state.ts';
 
+/** Partitions retired per second: a deadline of 3,000 takes under a minute. */
+export const RETIRED_PER_SECOND = 64;
+
 /**
  * How many more partitions the announcer may add for the miner. Its open partitions count unless the local full node
  * confirms them. One announcer can never fill the table, which would make every further announcement scan it for room.
@@ -99,7 +102,7 @@ export function retireExpired(
 	const ended = [...old, ...dry, ...recentPartitions(state).filter(({ item }) => item.kind !== 'dry')]
 		.filter((partition) => (isOver(partition) || isTooFarAhead(usage, partition, latest)) && !usage.hasJob(partition))
 		// Retiring a whole deadline in one step would delay the other rules.
-		.slice(0, limits.retiredPerSecond);
+		.slice(0, RETIRED_PER_SECOND);
 	const early = new Set(ended.filter((partition) => isTooFarAhead(usage, partition, latest)));
 	retire(state, [...early], 'not-timely');
 	retire(

@@ -15,6 +15,9 @@ import { byChallenge, itemsOf } from './partitions.ts';
 import { dropAnnouncer } from './retention.ts';
 import type { Usage, Uses } from './state.ts';
 
+/** Announcements and tombstones per announcer and challenge: 12 pages for 3,000 partitions, plus some reorgs. */
+export const ANNOUNCER_STATEMENTS = 64;
+
 /**
  * A statement's identity is a hash of its content followed by a hash of its version, with these lengths in hex digits.
  */
@@ -100,7 +103,7 @@ function evictedBy(known: ChallengeLog, from: NodeId, identity: string): string 
 	for (const [other, { envelope }] of known) byAuthor.obtain(envelope.from, () => []).push(other);
 	const own = byAuthor.obtain(from, () => []);
 	own.push(identity);
-	if (own.length > limits.announcerStatements) return highest(own);
+	if (own.length > ANNOUNCER_STATEMENTS) return highest(own);
 	if (known.size < limits.challengeStatements) return undefined;
 	let most: readonly string[] = [];
 	for (const identities of byAuthor.values()) if (identities.length >= most.length) most = identities;

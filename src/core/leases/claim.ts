@@ -29,6 +29,8 @@ import { freeSlots, hasReleased } from './peer-leases.ts';
 import { jobToDisplace, releaseExpendable, releaseImprovements } from './preemption.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
 
+/** Lease terms are u32 on the wire. */
+const MAX_LEASE_TERM = 2 ** 32 - 1;
 /** Ranks beyond `limits.rankSteps` are spread over this many extra steps. */
 const STEP_JITTER = 5;
 
@@ -204,7 +206,7 @@ export function acquireLease(
 ): void {
 	const { item } = partition;
 	const claim = claimOf(state, partition);
-	claim.term = Math.min(claim.term + 1, limits.leaseTerm);
+	claim.term = Math.min(claim.term + 1, MAX_LEASE_TERM);
 	claim.availableAt = null;
 	claim.hedgeAt = null;
 	claim.inReserve = reserve !== null;

@@ -4,7 +4,6 @@
  */
 
 import type { NodeId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { isSilentFor } from '../membership/index.ts';
 import { shortEpochMs } from '../runtime/index.ts';
@@ -12,6 +11,9 @@ import { pastNoReturn } from '../slots/index.ts';
 import { isReserveOnTime, isSlow, type LiveLease } from './expiry.ts';
 import { isLatestStart, type Load } from './load.ts';
 import type { LeasesContext } from './state.ts';
+
+/** Leases across a split do not count as slow for this long: twice a five-minute split. */
+export const SPLIT_MS = 600_000;
 
 export function countCopies(
 	state: LeasesContext,
@@ -39,11 +41,11 @@ export function allLeasesStalled(
 
 /**
  * A holder across a network split is probably still proving. It counts as a copy until the split exceeds
- * `limits.splitMs` or the latest start time arrives.
+ * `SPLIT_MS` or the latest start time arrives.
  */
 function mayBeSplitOff(state: LeasesContext, partition: Partition, load: Load, node: NodeId): boolean {
 	const peer = state.peers.get(node);
 	if (peer === undefined || !peer.splitOff || isLatestStart(state, partition, load, shortEpochMs(state.clock)))
 		return false;
-	return !isSilentFor(state, peer, limits.splitMs);
+	return !isSilentFor(state, peer, SPLIT_MS);
 }

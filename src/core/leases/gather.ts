@@ -18,6 +18,9 @@ import { gatherSupplied } from './requests.ts';
 import { awaitedObjections, skipOrRelease } from './skip-sectors.ts';
 import { claimOf, type Job, type LeasesContext, type Share, type Uses } from './state.ts';
 
+/** Least time that a storage member gets to answer the last request before a skip, unless the deadline is at risk. */
+const GATHER_BROADCAST_MS = 2_000;
+
 interface Lateness {
 	/** Stop waiting for sectors that are not arriving. */
 	readonly late: boolean;
@@ -76,7 +79,7 @@ function planGather(
 	for (const [peer, share] of job.shares) {
 		// A slow stream may still deliver. Request its sectors from other holders too, but keep waiting for them.
 		const slowAt = Math.min(share.progressAt + limits.gatherStallMs, share.askedAt + limits.gatherShareMs);
-		const isJustAsked = share.broadcast && !isReached(state, share.askedAt + limits.gatherBroadcastMs);
+		const isJustAsked = share.broadcast && !isReached(state, share.askedAt + GATHER_BROADCAST_MS);
 		const isGivenUp = tooLate && (isLast || !(isJustAsked || isNearlyDone(state, partition, share)));
 		// Use the job's age as well, because a stream that keeps breaking and restarting always looks new.
 		const isSlow = isReached(state, slowAt) || (isGivenUp && isOvertime);

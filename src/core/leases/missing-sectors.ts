@@ -16,6 +16,13 @@ import { hasIdleSlot } from './capacity.ts';
 import { isBeingProven, isLatestStart, type Load } from './load.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
 
+/**
+ * Sectors must be missing for the longer of these two before an idle prover proves the rest. A storage node restarts
+ * in less.
+ */
+export const MISSING_EPOCHS = 6;
+export const MISSING_LEAST_MS = 30_000;
+
 /** `prover-idle` allows a proof only in a slot that no other partition needs. */
 export type SkipReason = 'refused-by-all-holders' | 'given-up' | 'still-arriving' | 'latest-start-time' | 'prover-idle';
 
@@ -45,7 +52,7 @@ export function whySkip(
 
 function isPatienceOver(state: Uses<'claims'>, partition: Partition): boolean {
 	const { missingAt } = claimOf(state, partition);
-	const patienceMs = Math.max(limits.missingLeastMs, limits.missingEpochs * longEpochMs(state.clock));
+	const patienceMs = Math.max(MISSING_LEAST_MS, MISSING_EPOCHS * longEpochMs(state.clock));
 	return missingAt !== null && isReached(state, missingAt + patienceMs);
 }
 

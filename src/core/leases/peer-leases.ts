@@ -9,6 +9,9 @@ import { hasExpiredTimer, isReached, SortedMap, type StatementOf } from '../runt
 import { proofEstimate } from '../slots/index.ts';
 import { claimOf, historyOf, type LeasesContext, type PeerLease, type Uses } from './state.ts';
 
+/** An idle peer that claims none of a miner's partitions for this long is assumed not to serve it. */
+export const TAKERS_MS = 120_000;
+
 /** Replaces a peer's leases with those in its new record. Call it before that record is stored. */
 export function indexLeases(state: LeasesContext, id: NodeId, statement: StatementOf<'rec'>): void {
 	const leases = state.peerLeases;
@@ -82,7 +85,7 @@ export function pruneProvers(state: Uses<'roster' | 'peerLeases' | 'provers'>): 
 
 /**
  * Guesses whether the peer's slots accept this miner, since slot filters are not published. A peer that stays idle for
- * `limits.takersMs` and has never leased one of the miner's partitions is assumed not to.
+ * `TAKERS_MS` and has never leased one of the miner's partitions is assumed not to.
  */
 export function servesMiner(
 	state: Uses<'partitions' | 'provers'>,
@@ -92,7 +95,7 @@ export function servesMiner(
 ): boolean {
 	// A busy peer had no chance to claim.
 	if (state.provers.get(id)?.miners.has(miner) || idleSince === null) return true;
-	if (!isReached(state, Math.max(firstSeenAt, idleSince) + limits.takersMs)) return true;
+	if (!isReached(state, Math.max(firstSeenAt, idleSince) + TAKERS_MS)) return true;
 	return record?.envelope.body.leases.some(({ work }) => state.partitions.get(work)?.item.miner === miner) === true;
 }
 

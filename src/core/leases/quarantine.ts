@@ -12,6 +12,8 @@ import { canProve, hasIdleSlot } from './capacity.ts';
 import { hasReleased } from './peer-leases.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
 
+/** Length of a slot name: `external-`, an index, 32 characters of the program name and a position. */
+const SLOT_NAME_CHARS = 128;
 /** One crash may be caused by the machine. Two point to the partition. */
 const CRASHES_TO_QUARANTINE = 2;
 
@@ -76,7 +78,7 @@ function writeCrashes({ crashes, stockCrashed }: Crashes): Uint8Array {
 export function readCrashes(value: Uint8Array): Crashes {
 	const [stock, slots] = cborTuple(decodeCbor(value, limits.storeValueBytes, 'stored crashes'), 2, 'stored crashes');
 	const crashes = cborList(slots, limits.crashesKept, 'stored crashes').map((slot) =>
-		cborText(slot, limits.slotNameChars, 'stored slot'),
+		cborText(slot, SLOT_NAME_CHARS, 'stored slot'),
 	);
 	return { crashes, stockCrashed: stock === true };
 }

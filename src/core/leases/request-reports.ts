@@ -20,6 +20,9 @@ import { currentLoad, type Load, neededMs } from './load.ts';
 import { releaseRequest } from './requests.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
 
+/** How long a request waits for a storage node after a gather fails. Its caller can then retry without the sectors. */
+export const REQUEST_HOLDER_MS = 600_000;
+
 export type RequestOutcome = { readonly proof: Uint8Array } | { readonly unreadable: Bitfield };
 
 /** Ends a gather that lacks sectors. It is repeated until it succeeds or the sectors can be reported. */
@@ -45,11 +48,11 @@ function unlistedSectors(state: LeasesContext, { item: { miner } }: Partition, s
 	}, sectors);
 }
 
-/** True from `limits.requestHolderMs` after the first failed gather, or from the latest start if that is earlier. */
+/** True from `REQUEST_HOLDER_MS` after the first failed gather, or from the latest start if that is earlier. */
 function isWaitOver(state: LeasesContext, partition: Partition, load: Load): boolean {
 	const stalledAt = state.claims.get(partition.item.id)?.stalledAt ?? state.now;
 	const spareMs = limits.marginEpochs * longEpochMs(state.clock) + neededMs(state, partition, load);
-	return isReached(state, Math.min(stalledAt + limits.requestHolderMs, (partition.request?.dueAt ?? 0) - spareMs));
+	return isReached(state, Math.min(stalledAt + REQUEST_HOLDER_MS, (partition.request?.dueAt ?? 0) - spareMs));
 }
 
 function isReportable(state: LeasesContext, partition: Partition, sectors: Bitfield, load: Load): boolean {

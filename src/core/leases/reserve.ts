@@ -29,6 +29,13 @@ import { isStalled, type LatePartition, latePartitions, uncoveredPartitions } fr
 import { type Load, needsProof } from './load.ts';
 import type { Job, LeasesContext } from './state.ts';
 
+/** An idle reserve slot compares the unproven partitions with the other slots this often. */
+const RESERVE_CHECK_MS = 1_000;
+/** The time that a reserve slot allows for that wait and for gathering, when it computes its latest start. */
+const RESERVE_LEAD_EPOCHS = 3;
+/** Slots that fail or hang get this many proof times to recover: enough to detect a hang and retry once. */
+const RESERVE_DOUBT_PROOFS = 4;
+
 /** Returns true if this node took a lease. */
 export function scheduleReserves(state: LeasesContext, load: Load): boolean {
 	clearAlarms(state);
@@ -39,7 +46,7 @@ export function scheduleReserves(state: LeasesContext, load: Load): boolean {
 		return false;
 	}
 	if (!isReached(state, reserve.checkAt)) return false;
-	reserve.checkAt = state.now + limits.reserveCheckMs;
+	reserve.checkAt = state.now + RESERVE_CHECK_MS;
 	isReached(state, reserve.checkAt);
 	const jobs = state.jobs.values().filter((job) => job.reserve !== null);
 	for (const job of jobs) if (shouldGiveBack(state, job)) releaseJob(state, job.work, 'withdrawn', 'idle-slot-first');
@@ -79,10 +86,10 @@ function pastPatience(
 	late: readonly LatePartition[],
 	sinceMs: number,
 ): readonly LatePartition[] {
-	const leadMs = limits.reserveLeadEpochs * longEpochMs(state.clock);
+	const leadMs = RESERVE_LEAD_EPOCHS * longEpochMs(state.clock);
 	return late.filter(({ partition }, before) => {
 		const { proofType } = partition.item;
-		if (isReached(state, sinceMs + limits.reserveDoubtProofs * proofEstimate(state, proofType).p95Ms)) return true;
+		if (isReached(state, sinceMs + RESERVE_DOUBT_PROOFS * proofEstimate(state, proofType).p95Ms)) return true;
 		const proofMs = measuredIn(state, proofType, slot)?.p99Ms;
 		// An untimed slot has no known time to spare.
 		if (proofMs === undefined) return true;

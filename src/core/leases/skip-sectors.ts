@@ -18,6 +18,9 @@ import { preempt } from './preemption.ts';
 import { releaseUnobtainable } from './request-reports.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
 
+/** How long a gather waits for a holder to connect, for example after a restart or split. */
+export const GATHER_HOLDER_MS = 5_000;
+
 /**
  * `missing` are all sectors not gathered. Of those, `unobtainable` have no holder left to ask and `later` can be
  * requested later.
@@ -44,7 +47,7 @@ export function skipOrRelease(
 	load: Load,
 ): void {
 	const { unobtainable, later, missing } = shortfall;
-	const isFresh = !isReached(state, job.startedAt + limits.gatherHolderMs);
+	const isFresh = !isReached(state, job.startedAt + GATHER_HOLDER_MS);
 	if (isFresh && withoutReachableHolder(state, partition, unobtainable).size > 0) return;
 	const best = bestResult(state, partition)?.result.skipped;
 	const objected = awaitedObjections(state, job, partition);

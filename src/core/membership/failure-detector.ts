@@ -22,6 +22,22 @@ import { isLarge, isNeighbour, noteSignOfLife, startRollCall } from './roll-call
 import { hasRole, selfHasRole } from './roster.ts';
 import { type FailureDetector, type Peer, peerOf, type Uses } from './state.ts';
 
+/** Peers asked to probe on this node's behalf. */
+const PROBE_VIA = 3;
+/** Peers probed to distinguish a network split from a crash. */
+const MASS_PROBES = 32;
+/** A split is assumed when this share of the provers, and at least `MASS_LOSS_LEAST`, go silent together. */
+const MASS_LOSS_PERCENT = 25;
+export const MASS_LOSS_LEAST = 3;
+/** Minimum interval between rounds of split probes: several probe timeouts. */
+const SAMPLE_PAUSE_MS = 5_000;
+/** How long records report a connection reset: three renewals, in case two are lost. */
+const RESET_REPORT_MS = 10_000;
+/** The health score drops by one after this long without a late tick. */
+const HEALTH_RECOVERY_MS = 5_000;
+/** After this many consecutive expiries without a result, a peer's leases last only `DISTRUSTED_LEASE_MS`. */
+const EXPIRIES_TRUSTED = 3;
+const DISTRUSTED_LEASE_MS = 5_000;
 /** Probes of overdue peers that run at once. Each may need a handshake. */
 const OVERDUE_PROBES = 8;
 
@@ -39,7 +55,7 @@ function lastSeenAt({ recordAt, aliveAt }: Peer): number {
 
 /** How long the peer may be silent before its leases expire. Shorter for a peer whose leases keep expiring. */
 export function leaseTimeoutMs(state: Uses<'liveness'>, peer: Peer): number {
-	return scaleByHealth(state, peer.expiries >= limits.expiriesTrusted ? limits.distrustedLeaseMs : limits.leaseMs);
+	return scaleByHealth(state, peer.expiries >= EXPIRIES_TRUSTED ? DISTRUSTED_LEASE_MS : limits.leaseMs);
 }
 
 /** Lengthens a timeout while this node is itself slow. */
@@ -101,7 +117,7 @@ export function onDisconnected(
 	startRollCall(state, [id]);
 	peer.suspect = true;
 	state.liveness.suspicion = true;
-	state.liveness.resets.set(id, state.now + limits.resetReportMs);
+	state.liveness.resets.set(id, state.now + RESET_REPORT_MS);
 	markRecordChanged(state);
 	if (cause === 'reset') logDecision(state, 'suspect', 'connection-reset', { peer: id });
 }
@@ -144,7 +160,7 @@ export function onProbed(state: Uses<'roster' | 'peers' | 'liveness'>, { peer: i
 /** How a tick at `now` would change the local health score. */
 export function healthChange({ lastTickAt, health, healthAt }: FailureDetector, now: number): -1 | 0 | 1 {
 	if (lastTickAt !== null && now - lastTickAt > limits.lateTickMs) return 1;
-	return health > 0 && now - healthAt >= limits.healthRecoveryMs ? -1 : 0;
+	return health > 0 && now - healthAt >= HEALTH_RECOVERY_MS ? -1 : 0;
 }
 
 export function updateHealth(state: Uses<'liveness'>): void {
@@ -203,7 +219,7 @@ function probe(
 	peer.probing = true;
 	peer.probedAt = state.now;
 	const first = jitter(state.config.self, id, Math.floor(state.now / limits.tickMs), Math.max(1, others.length));
-	const via = rotate(others, first).slice(0, limits.probeVia);
+	const via = rotate(others, first).slice(0, PROBE_VIA);
 	emit(state, { type: 'probe', peer: id, via, timeoutMs: limits.probeMs });
 }
 
@@ -227,13 +243,13 @@ function detectSplit(state: Uses<'roster' | 'peers' | 'liveness'>): void {
 	const recent = [...state.peers].filter(
 		([id, peer]) => peer.record !== null && hasRole(state, id, 'prover') && state.now - peer.recordAt <= limits.rankMs,
 	);
-	if (state.now - state.liveness.sampledAt >= limits.samplePauseMs) {
+	if (state.now - state.liveness.sampledAt >= SAMPLE_PAUSE_MS) {
 		state.liveness.sampledAt = state.now;
 		const silent = recent.filter(([, peer]) => !peer.dead && !peer.probing && silenceMs(state, peer) > limits.renewMs);
-		for (const [id, peer] of silent.slice(0, limits.massProbes)) probe(state, id, peer);
+		for (const [id, peer] of silent.slice(0, MASS_PROBES)) probe(state, id, peer);
 	}
 	// A connection reset means that the process died. Only silence can indicate a split.
 	const lost = recent.filter(([, peer]) => peer.dead && !peer.suspect);
-	if (lost.length < limits.massLossLeast || lost.length * 100 < recent.length * limits.massLossPercent) return;
+	if (lost.length < MASS_LOSS_LEAST || lost.length * 100 < recent.length * MASS_LOSS_PERCENT) return;
 	for (const [, peer] of lost) peer.splitOff = true;
 }

@@ -4,7 +4,6 @@
  */
 
 import type { Envelope, EnvelopeBody } from '../../codec/envelope.ts';
-import { limits } from '../../domain/limits.ts';
 import {
 	currentEpoch,
 	emit,
@@ -17,6 +16,11 @@ import {
 	writeNumbers,
 } from '../runtime/index.ts';
 import type { Uses } from './state.ts';
+
+/** Sequence numbers reserved per synced write: 50 minutes of renewals. */
+const SEQUENCE_BLOCK = 1_000;
+/** How long a starting node waits for its first sync before it claims anyway. */
+export const FIRST_SYNC_MS = 5_000;
 
 /** Orders the statements of one author. */
 export interface Version {
@@ -32,7 +36,7 @@ export function isNewer(a: Version, b: Version): boolean {
 export function publish<B extends EnvelopeBody>(state: Uses<'identity'>, body: B): Envelope & B {
 	const { identity, config } = state;
 	if (identity.sequence >= identity.reserved) {
-		identity.reserved = identity.sequence + limits.sequenceBlock;
+		identity.reserved = identity.sequence + SEQUENCE_BLOCK;
 		put(state, keys.sequence, writeNumbers([identity.reserved]));
 	}
 	const envelope = {
@@ -90,7 +94,7 @@ export function detectClone(state: Uses<'identity' | 'catchUp'>, envelope: Envel
 export function isSynced(state: Uses<'roster' | 'catchUp'>): boolean {
 	const { config, roster, catchUp } = state;
 	if (catchUp.completed > catchUp.outdated || roster.roster.peers.every(({ id }) => id === config.self)) return true;
-	return isReached(state, catchUp.startedAt + limits.firstSyncMs);
+	return isReached(state, catchUp.startedAt + FIRST_SYNC_MS);
 }
 
 /** Makes `isSynced` wait for a new sync. */

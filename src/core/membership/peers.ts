@@ -19,6 +19,9 @@ import { answerRollCall, noteSignOfLife, startRollCall } from './roll-call.ts';
 import { isOtherRoster } from './roster.ts';
 import { type Peer, peerOf, type Uses } from './state.ts';
 
+/** A running member that has another roster for this long is in conflict. It allows for a few sync rounds. */
+export const ROSTER_SPREAD_MS = 120_000;
+
 /** Stores a newer record, which also shows that the peer was alive `ageMs` ago. */
 export function updatePeer(
 	state: Uses<'roster' | 'peers' | 'liveness'>,
@@ -65,7 +68,7 @@ function checkRosterConflict(state: Uses<'roster' | 'peers'>, peer: Peer, record
 	const subject = String(roster.version);
 	if (isOther && isPeerPresent(state, peer)) {
 		peer.otherRosterAt ??= state.now;
-		if (record.rosterVersion === roster.version || isReached(state, peer.otherRosterAt + limits.rosterSpreadMs)) {
+		if (record.rosterVersion === roster.version || isReached(state, peer.otherRosterAt + ROSTER_SPREAD_MS)) {
 			raiseAlarm(state, 'roster-conflict', subject, { ours: hash, theirs: record.rosterHash });
 		}
 		return;

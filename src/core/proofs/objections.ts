@@ -14,6 +14,11 @@ import { hasRole, selfHasRole } from '../membership/index.ts';
 import { ignore, jitter, keys, logDecision, markRecordChanged, put, rotate, SortedMap } from '../runtime/index.ts';
 import { bestResult, type KnownObjection, objectionsOf, type Uses } from './state.ts';
 
+/** Sectors of one partition that a node's first objection names. One is enough to reopen it. */
+export const OBJECTIONS_PER_WORK = 4;
+/** Objections accepted per author and partition. */
+export const OBJECTIONS_PER_AUTHOR = 16;
+
 /**
  * Objects to skipped sectors that this node has read. Naming a few is enough, since a prover that gets one fetches the
  * rest too.
@@ -48,7 +53,7 @@ export function raiseObjections(
 	const { id } = partition.item;
 	const used = countObjectionsBy(state, partition, state.config.self);
 	// Later objections name one sector, so that the quota lasts while a disk is restored step by step.
-	const most = used === 0 ? limits.objectionsPerWork : Math.min(1, limits.objectionsPerAuthor - used);
+	const most = used === 0 ? OBJECTIONS_PER_WORK : Math.min(1, OBJECTIONS_PER_AUTHOR - used);
 	const named = [...sectors.subtract(objectedSectorsAt(state, partition, holder))].slice(0, most);
 	if (named.length === 0) return [];
 	markRecordChanged(state);
@@ -105,7 +110,7 @@ export function applyObjections(
 			continue;
 		}
 		if (state.objections.get(id)?.has(`${sector}/${holder}`)) continue;
-		if (countObjectionsBy(state, partition, from) >= limits.objectionsPerAuthor) {
+		if (countObjectionsBy(state, partition, from) >= OBJECTIONS_PER_AUTHOR) {
 			ignore(state, 'too-many-objections');
 			continue;
 		}
@@ -156,7 +161,7 @@ function writeObjections(objections: readonly KnownObjection[]): Uint8Array {
 
 /** Throws `bad-cbor` if the value is damaged. */
 function readObjections(value: Uint8Array): readonly Omit<KnownObjection, 'spent'>[] {
-	const most = limits.rosterPeers * limits.objectionsPerAuthor;
+	const most = limits.rosterPeers * OBJECTIONS_PER_AUTHOR;
 	return cborList(decodeCbor(value, limits.storeValueBytes, 'stored objections'), most, 'stored objections').map(
 		(entry) => {
 			const [sector, holder, by] = cborTuple(entry, 3, 'stored objection');

@@ -13,6 +13,12 @@ import { hasRole, isPeerPresent, publish } from '../membership/index.ts';
 import { isReached, logDecision, wakeAtNextTick } from '../runtime/index.ts';
 import { bestResult, resultsOf, type Uses } from './state.ts';
 
+/** Interval and maximum count for republishing a result that has too few replicas. */
+export const OFFER_MS = 5_000;
+export const MAX_OFFERS = 20;
+/** Replicas of a result, including one on a submitter, before its prover stops republishing it. */
+export const RESULT_REPLICAS = 3;
+
 /** Compares a peer's `have` list with its previous one. Returns true if it adds a result that this node lacks. */
 export function onAdvertisedResults(
 	state: Uses<'partitions' | 'results'>,
@@ -75,7 +81,7 @@ export function offerResults(
 		if (isAcknowledged(state, partition)) {
 			results.acknowledged = true;
 			logDecision(state, 'result-acknowledged', 'enough-copies', { work: partition.item.id });
-		} else if (offers < limits.offers && isReached(state, offeredAt + limits.offerMs) && !isClosed(state, partition)) {
+		} else if (offers < MAX_OFFERS && isReached(state, offeredAt + OFFER_MS) && !isClosed(state, partition)) {
 			results.offers++;
 			results.offeredAt = state.now;
 			publish(state, { kind: 'res', body: best.result });
@@ -83,7 +89,7 @@ export function offerResults(
 	}
 }
 
-/** True once `limits.copies` nodes including a submitter have the result, or all nodes that can verify it do. */
+/** True once `RESULT_REPLICAS` nodes including a submitter have the result, or all nodes that can verify it do. */
 function isAcknowledged(state: Uses<'roster' | 'peers' | 'results'>, partition: Partition): boolean {
 	const holders = replicasOf(state, partition);
 	const able: NodeId[] = [];
@@ -92,5 +98,5 @@ function isAcknowledged(state: Uses<'roster' | 'peers' | 'results'>, partition: 
 	}
 	if (holders.length >= able.length + 1) return true;
 	const submitter = (id: NodeId): boolean => hasRole(state, id, 'submitter', partition.item.miner);
-	return holders.length >= limits.copies && (holders.some(submitter) || !able.some(submitter));
+	return holders.length >= RESULT_REPLICAS && (holders.some(submitter) || !able.some(submitter));
 }

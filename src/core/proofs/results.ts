@@ -29,6 +29,8 @@ import { replicasOf } from './replication.ts';
 import { reportSkips } from './skips.ts';
 import { type BestResult, bestResult, type Candidate, type ProofsContext, resultsOf, type Uses } from './state.ts';
 
+/** Invalid results remembered per partition. An older one is verified again if it is repeated. */
+const MAX_BAD_RESULTS = 256;
 /** Results of closed deadlines are verified last. */
 const LOWEST_PRIORITY = toEpoch(Number.MAX_SAFE_INTEGER);
 
@@ -201,7 +203,7 @@ function rejectResult(
 ): void {
 	const results = resultsOf(state, partition);
 	results.candidates.delete(hash);
-	results.invalid = [hash, ...results.invalid].slice(0, limits.badResults);
+	results.invalid = [hash, ...results.invalid].slice(0, MAX_BAD_RESULTS);
 	logDecision(state, 'result-refused', 'does-not-verify', { work: partition.item.id, peer: from });
 	raisePartitionAlarm(state, 'bad-result', from, { work: partition.item.id });
 	// Distrust is counted in epochs, so it would never end in a mesh that only serves requests.

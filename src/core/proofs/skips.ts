@@ -13,6 +13,12 @@ import { arrivingSectors, givenUp, holdersOf, holdingsOf, newSectorsOf, refusalB
 import { isReopened } from './objections.ts';
 import { bestResult, resultsOf, type Uses } from './state.ts';
 
+/**
+ * A held result waits until this many epochs before the close for a better proof that is running. One that began at
+ * the latest start ends near `limits.marginEpochs`, and the rest still allows two replacements of the message.
+ */
+const IMPROVING_EPOCHS = 6;
+
 type HoldContext = Uses<'roster' | 'extensions' | 'holdings' | 'refusals' | 'results' | 'objections'>;
 
 const PERMILLE = 1_000;
@@ -95,7 +101,7 @@ export function holdOf(state: HoldContext, partition: Partition, isLandingSlow: 
 	}
 	if (!isDoubtful(state, partition, skipped)) return null;
 	if (!reopened) return hold('doubtful-skips', limits.doubtfulEpochs);
-	return hold('doubtful-skips', resultsOf(state, partition).improving ? limits.improvingEpochs : limits.marginEpochs);
+	return hold('doubtful-skips', resultsOf(state, partition).improving ? IMPROVING_EPOCHS : limits.marginEpochs);
 }
 
 export function noteImproving(state: Uses<'results'>, partition: Partition, improving: boolean): void {

@@ -3,7 +3,9 @@
  * names are written once and then referenced by index, so a reader must start where the packer started.
  */
 
-import { limits } from '../../domain/limits.ts';
+/** Maximum length and number of the strings that a recording interns, such as ids, CIDs and codes. */
+const PACKED_TEXT_CHARS = 128;
+const PACKED_TEXTS = 64 * 1024;
 
 /** The first byte of each value. A byte from `SMALL` up encodes an integer below 128 directly. */
 export const TAG = {
@@ -33,5 +35,5 @@ export const HASH_CHARS = 64;
 
 /** True if the string is added to a string table that has `known` entries. */
 export function isInterned(text: string, known: number): boolean {
-	return text.length <= limits.packedTextChars && known < limits.packedTexts;
+	return text.length <= PACKED_TEXT_CHARS && known < PACKED_TEXTS;
 }

@@ -6,6 +6,13 @@
 import { type Epoch, epoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 
+/** Range of plausible epoch durations, from a fast test chain to ten times mainnet's. */
+const EPOCH_LEAST_MS = 20;
+const EPOCH_MOST_MS = 300_000;
+/** Short and long sample windows for the epoch duration. */
+const HEADS_SHORT = 5;
+export const HEADS_LONG = 100;
+
 /** An epoch and the monotonic time at which this node learned of it. */
 export interface EpochMark {
 	readonly epoch: number;
@@ -41,22 +48,22 @@ export function observeHead(clock: EpochClock, head: EpochMark): void {
 /** Samples the epoch duration from two successive local heads. */
 export function learnInterval(clock: EpochClock, before: EpochMark, after: EpochMark): void {
 	// Heads that queued up while this node was paused arrive in a burst. Do not sample them.
-	const isLate = after.at - before.at < limits.epochLeastMs * (after.epoch - before.epoch);
+	const isLate = after.at - before.at < EPOCH_LEAST_MS * (after.epoch - before.epoch);
 	if (after.epoch > before.epoch && !isLate) addSample(clock, intervalMs(before, after));
 }
 
 /** The mean epoch duration between two marks from one source. `after` must have the higher epoch. */
 export function intervalMs(before: EpochMark, after: EpochMark): number {
 	const ms = Math.floor((after.at - before.at) / (after.epoch - before.epoch));
-	return Math.max(limits.epochLeastMs, Math.min(limits.epochMostMs, ms));
+	return Math.max(EPOCH_LEAST_MS, Math.min(EPOCH_MOST_MS, ms));
 }
 
 /** The estimate replaces the initial guess once there are `minSamples` samples. */
-function addSample(clock: EpochClock, ms: number, minSamples: number = limits.headsShort): void {
+function addSample(clock: EpochClock, ms: number, minSamples: number = HEADS_SHORT): void {
 	clock.intervals.push(ms);
-	if (clock.intervals.length > limits.headsLong) clock.intervals.shift();
+	if (clock.intervals.length > HEADS_LONG) clock.intervals.shift();
 	if (clock.intervals.length < minSamples) return;
-	clock.recentMs = median(clock.intervals.slice(-limits.headsShort));
+	clock.recentMs = median(clock.intervals.slice(-HEADS_SHORT));
 	clock.usualMs = median(clock.intervals);
 }
 

@@ -2,12 +2,14 @@
 
 import type { Envelope } from '../../codec/envelope.ts';
 import { PosterError } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
 import type { EventOf, Recovered } from '../api.ts';
 import { raiseAlarm } from './alarms.ts';
 import { del } from './outbox.ts';
 import type { Runtime, StatementOf } from './state.ts';
 import { readStatement } from './store.ts';
+
+/** Orphaned store entries deleted per second. */
+const DROPS_PER_SECOND = 256;
 
 /** Reads the entries whose key is `prefix` or starts with `prefix/`. `path` holds the remaining parts of the key. */
 export interface StoreReader {
@@ -59,7 +61,7 @@ export function storedStatements<K extends Envelope['kind']>(
 
 /** Deletes a limited number of orphans, to keep each write batch small. */
 export function dropOrphans(state: Runtime): void {
-	for (const key of state.orphans.splice(0, limits.dropsPerSecond)) del(state, key);
+	for (const key of state.orphans.splice(0, DROPS_PER_SECOND)) del(state, key);
 }
 
 export function onSetAside(state: Runtime, { keys: [first = '', ...more] }: EventOf<'set-aside'>): void {

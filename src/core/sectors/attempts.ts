@@ -2,8 +2,10 @@
 
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
 import { longEpochMs, type Runtime, type SortedMap } from '../runtime/index.ts';
+
+/** Retry delay after a broken stream. A sector that the holder failed to read is retried after an epoch. */
+export const GATHER_RETRY_MS = 2_000;
 
 export interface FailedAttempts {
 	/** Sectors that the holder failed to deliver at least once, and at least twice. */
@@ -29,7 +31,7 @@ export function noteFailedAttempt(
 	attempts.set(peer, {
 		once: once.union(sectors),
 		twice: (before?.twice ?? Bitfield.empty).union(once.intersect(sectors)),
-		retryAt: state.now + (broken ? limits.gatherRetryMs : longEpochMs(state.clock)),
+		retryAt: state.now + (broken ? GATHER_RETRY_MS : longEpochMs(state.clock)),
 		broken,
 		unavailable,
 	});

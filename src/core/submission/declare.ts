@@ -18,6 +18,9 @@ import { progressOf, type Recovery, type SubmissionContext, senderAt, type Uses 
 import { carriesProof } from './targets.ts';
 import { mayLand, stepsSince, submittersOnTurn } from './turns.ts';
 
+/** How long a recovery waits for the sender's pending messages before it queues behind them. */
+const RECOVERY_WAIT_EPOCHS = 10;
+
 /** Prepares one recovery at a time, earliest cutoff first. The sender stays free for proofs meanwhile. */
 export function prepareRecovery(state: SubmissionContext): void {
 	const recoveries = state.recoveries.values();
@@ -118,7 +121,7 @@ export function onRecoveryPrepared(state: SubmissionContext, event: EventOf<'rec
  */
 function isFenced(state: Uses<'messages'>, recovery: Recovery, view: ChainView, from: number, nonce: number): boolean {
 	if (nonce <= from) return nonce === from;
-	const { recoveryWaitEpochs: wait } = limits;
+	const wait = RECOVERY_WAIT_EPOCHS;
 	if (view.epoch < Math.min((recovery.dueEpoch ?? view.epoch) + wait, recovery.item.close - wait)) return false;
 	const known = messagesFrom(state, view.sender.address).map(({ submission }) => submission);
 	const between = [...known, ...(view.sender.pool ?? [])].filter(

@@ -18,6 +18,9 @@ import { isDead } from './status.ts';
 import { recentOf } from './targets.ts';
 import { mayLand, stepsSince, submittersOnTurn } from './turns.ts';
 
+/** A view older than this has an outdated nonce and mpool, and is used for signing only near the close. */
+export const STALE_VIEW_EPOCHS = 2;
+
 /**
  * Why the view is unsafe to sign on, or null. Without a fresh view and mpool, a nonce may be taken or a partition
  * already paid for. Near the close that risk is better than a miss. Urgency is judged by heads, which arrive before
@@ -26,7 +29,7 @@ import { mayLand, stepsSince, submittersOnTurn } from './turns.ts';
 export function whyViewUnusable(state: Uses<'partitions' | 'chain' | 'results'>, view: ChainView): string | null {
 	if (!state.chain.reachable) return 'no-full-node';
 	const hasPool = view.sender.pool !== null;
-	if (hasPool && !isEpochReached(state, view.epoch + limits.staleViewEpochs + 1)) return null;
+	if (hasPool && !isEpochReached(state, view.epoch + STALE_VIEW_EPOCHS + 1)) return null;
 	const isUrgent = unpostedOf(state, view).some(
 		({ item: { close } }) => isEpochReached(state, close - limits.hurryEpochs) && !isEpochReached(state, close),
 	);

@@ -18,6 +18,9 @@ import { liveMessageOf } from './messages.ts';
 import { progressOf, type SubmissionContext, type Uses } from './state.ts';
 import { availableSubmitters, rankStep } from './turns.ts';
 
+/** Skipped sectors that a submitter requests per check (0.4 MB). One delivered sector reopens the partition. */
+export const QUESTION_SECTORS = 16;
+
 interface SectorRequest {
 	readonly peer: NodeId;
 	readonly sectors: Bitfield;
@@ -83,7 +86,7 @@ function nextRequest(state: SubmissionContext, partition: Partition): SectorRequ
 }
 
 function firstBatch(sectors: Bitfield): Bitfield {
-	return Bitfield.of([...sectors].slice(0, limits.questionSectors));
+	return Bitfield.of([...sectors].slice(0, QUESTION_SECTORS));
 }
 
 /** Objects to the skipped sectors that the holder delivered, and returns the new objections. */

@@ -8,6 +8,9 @@ import { isPresent, ranking, senderOf } from '../membership/index.ts';
 import { derived, type StatementOf } from '../runtime/index.ts';
 import type { Message, Target, Uses } from './state.ts';
 
+/** Silent submitters that keep their turn. This covers a four-way split and bounds the delay from an offline site. */
+export const ABSENT_STEPS = 3;
+
 type Turns = Uses<'roster' | 'peers' | 'extensions'>;
 
 /** The submitters that are present and have a working full node, in order. */
@@ -62,7 +65,7 @@ export function submittersOnTurn(state: Turns, target: Target, steps: number): r
 	const ready: NodeId[] = [];
 	let absent = 0;
 	for (const id of allSubmitters(state, target)) {
-		if (!isPresent(state, id)) absent = Math.min(absent + 1, limits.absentSteps);
+		if (!isPresent(state, id)) absent = Math.min(absent + 1, ABSENT_STEPS);
 		// A present submitter without a full node cannot sign, so it takes no step.
 		if (!isAvailable(state, id)) continue;
 		if (ready.length + absent > steps) break;

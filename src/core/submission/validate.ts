@@ -42,6 +42,11 @@ import { type Message, type MessageStatement, type SubmissionContext, senderAt, 
 import { PENDING } from './status.ts';
 import { ranksBeforeSelf } from './turns.ts';
 
+/** Concurrent signature checks, overall and per author, so that a flood delays only its sender. */
+export const MESSAGE_CHECKS = 32;
+export const MESSAGE_CHECKS_PER_AUTHOR = 8;
+/** Forged messages remembered per sender. An older one is checked again if it is repeated. */
+export const FORGED_SUBMISSIONS = 256;
 /** The method number, from go-state-types `builtin/methods.go`. */
 const SUBMIT_WINDOWED_POST = 5;
 
@@ -147,7 +152,7 @@ export function validateMessages(state: SubmissionContext): void {
 		if (!isReached(state, message.retryAt)) continue;
 		const author = authorOf(state, message);
 		const ofAuthor = byAuthor.get(author) ?? 0;
-		const room = checking < limits.messageChecks && ofAuthor < limits.messageChecksPerAuthor;
+		const room = checking < MESSAGE_CHECKS && ofAuthor < MESSAGE_CHECKS_PER_AUTHOR;
 		if (message.signatureCheck === 'unchecked' && room) {
 			message.signatureCheck = 'running';
 			checking++;
@@ -229,7 +234,7 @@ function rejectMessage(state: Uses<'partitions'>, message: Message, fault: 'sign
 /** A forged message cannot use a nonce. Only its hash is kept, to recognize repeats. */
 function dropForged(state: Uses<'senders' | 'messages'>, { sender, shortHash: short, submission }: Message): void {
 	const entry = senderAt(state, sender);
-	entry.forged = [short, ...entry.forged].slice(0, limits.forgedSubmissions);
+	entry.forged = [short, ...entry.forged].slice(0, FORGED_SUBMISSIONS);
 	state.messages.delete(submission.cid);
 }
 

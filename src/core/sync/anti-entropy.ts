@@ -16,6 +16,10 @@ import { isQuiet, ownRecord } from './heartbeat.ts';
 import { buildPull, isEmptyPull, missingStatements, truncatePull } from './pull.ts';
 import type { Partner, SyncContext, Uses } from './state.ts';
 
+/** Timeout of a digest exchange or pull. */
+export const SYNC_TIMEOUT_MS = 15_000;
+/** The backoff after failed exchanges doubles `limits.syncMs` this often, to 80 s. The peer may only be busy. */
+const SYNC_DOUBLINGS = 3;
 /** The assumed size of one of this node's statements, which are not encoded yet when an answer is built. */
 const OWN_STATEMENT_BYTES = 16 * 1024;
 /** A digest lists every member, so a quiet member of a large mesh exchanges it less often. */
@@ -34,7 +38,7 @@ export function requestSync(state: Uses<'sync'>, peer: NodeId): void {
 export function driveSync(state: SyncContext): void {
 	const { sync } = state;
 	if (sync.active !== null) {
-		if (!isReached(state, sync.active.at + limits.syncTimeoutMs)) return;
+		if (!isReached(state, sync.active.at + SYNC_TIMEOUT_MS)) return;
 		failExchange(state, sync.active.peer);
 	}
 	const isTime = isReached(state, sync.nextAt);
@@ -81,7 +85,7 @@ function isBackoffOver(state: Uses<'sync'>, id: NodeId): boolean {
 function failExchange(state: Uses<'sync'>, peer: NodeId): void {
 	state.sync.active = null;
 	const partner = partnerOf(state, peer);
-	partner.backoffUntil = state.now + limits.syncMs * 2 ** Math.min(partner.failures++, limits.syncDoublings);
+	partner.backoffUntil = state.now + limits.syncMs * 2 ** Math.min(partner.failures++, SYNC_DOUBLINGS);
 }
 
 function beginExchange(state: SyncContext, peer: NodeId, theirs: Digest | null): void {
@@ -95,7 +99,7 @@ function beginExchange(state: SyncContext, peer: NodeId, theirs: Digest | null):
 		emit(state, { type: 'sync', peer, digest: buildDigest(state) });
 	}
 	// If there was nothing to pull, try the next peer at the next tick.
-	isReached(state, sync.active === null ? state.now + 1 : sync.active.at + limits.syncTimeoutMs);
+	isReached(state, sync.active === null ? state.now + 1 : sync.active.at + SYNC_TIMEOUT_MS);
 }
 
 export function onSyncAnswered(state: SyncContext, { peer, digest }: EventOf<'sync-answered'>): void {

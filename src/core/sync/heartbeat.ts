@@ -18,6 +18,11 @@ import { messagesToAcknowledge } from '../submission/index.ts';
 import { isSameHave } from './peer-records.ts';
 import type { SyncContext, Uses } from './state.ts';
 
+/** A claim is repeated after these delays, in case a message is lost. */
+const CLAIM_REPEAT_MS = [300, 1_200] as const;
+/** Size of all acknowledgements in a REC. The other fields take under 20 KiB, so the REC fits `limits.gossipBytes`. */
+export const RECORD_HAVES_BYTES = 40 * 1024;
+
 type Have = NodeRecord['have'][number];
 
 /** The challenge key and CBOR headers of one `have` entry. */
@@ -28,7 +33,7 @@ const JITTER_PERCENT = 10;
 
 /** Repeats the record shortly after a claim, so that one lost message does not cause duplicate work. */
 export function repeatRecord(state: Uses<'heartbeat'>): void {
-	state.heartbeat.repeatsAt = limits.claimRepeatMs.map((pause) => state.now + pause);
+	state.heartbeat.repeatsAt = CLAIM_REPEAT_MS.map((pause) => state.now + pause);
 }
 
 export function ownRecord(state: Uses<'heartbeat'>): StatementOf<'rec'> | null {
@@ -150,7 +155,7 @@ function buildHaveList(state: Uses<'partitions' | 'results'>): NodeRecord['have'
 		const { have, size } = haveOf(state, key);
 		if (have === null) continue;
 		bytes += HAVE_FRAME_BYTES + size;
-		if (bytes > limits.recordHavesBytes || reported.length === limits.recordHave) break;
+		if (bytes > RECORD_HAVES_BYTES || reported.length === limits.recordHave) break;
 		if (size <= limits.recordHaveBytes) reported.push(have);
 	}
 	return reported.sort((a, b) => (a.key < b.key ? -1 : 1));

@@ -4,7 +4,6 @@
 
 import { assert, isPosterError } from '../../domain/errors.ts';
 import { type CidText, cidText, epoch, type Hex32 } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import type { Amendment } from '../actor/amend.ts';
 import { type Applied, applyMessage } from '../actor/apply.ts';
@@ -17,6 +16,13 @@ import { effectivePremium, nextBaseFee, percentilePremium } from './base-fee.ts'
 import { type BlockHeader, blockCid, link, listCid } from './block.ts';
 import { beaconEntry, digestOf, draw, drawTag, filler, int64, postChallenge, ticketOf } from './randomness.ts';
 import { ancestry, competingBids, type Executed, type TipSetNode, tipSetAt } from './tipset.ts';
+
+/**
+ * Tipset count that triggers pruning, and the count that remains. 3,600 epochs cover the dispute window, proving
+ * period and finality.
+ */
+export const DEVNET_TIP_SETS = 4400;
+const DEVNET_TIP_SETS_KEPT = 4000;
 
 export interface ChainOptions {
 	readonly seed: string;
@@ -257,14 +263,14 @@ export class Chain {
 
 	/** Drops the oldest tipsets to bound memory. */
 	#prune(): readonly TipSetNode[] {
-		if (this.#byCid.size <= limits.devnetTipSets) return [];
+		if (this.#byCid.size <= DEVNET_TIP_SETS) return [];
 		const line = [...ancestry(this.#head)];
-		const kept = line.slice(0, limits.devnetTipSetsKept);
+		const kept = line.slice(0, DEVNET_TIP_SETS_KEPT);
 		const oldest = kept.at(-1) as TipSetNode;
 		oldest.parent = undefined;
 		this.#byCid.clear();
 		for (const node of kept) this.#byCid.set(node.cid, node);
 		this.#byCid.set(this.genesis.cid, this.genesis);
-		return line.slice(limits.devnetTipSetsKept).reverse();
+		return line.slice(DEVNET_TIP_SETS_KEPT).reverse();
 	}
 }

@@ -16,6 +16,8 @@ import type { PendingMessage } from '../chain/chain.ts';
 import type { TipSetNode } from '../chain/tipset.ts';
 import { RpcError } from '../rpc-error.ts';
 
+/** Messages remembered by CID, included or not. */
+const DEVNET_SEEN_MESSAGES = 20_000;
 /** A replacement must pay this percentage of the old premium, plus 1 attoFIL. */
 const REPLACE_PERCENT = 110n;
 const TOTAL_FILECOIN = 2_000_000_000n * 10n ** 18n;
@@ -91,7 +93,7 @@ export class MessagePool {
 		checkReplacement(messages, signed, cid);
 		messages.set(message.nonce, { signed, cid });
 		this.#bySender.set(account.key, messages);
-		setBounded(this.#seen, cid, signed, limits.devnetSeenMessages);
+		setBounded(this.#seen, cid, signed, DEVNET_SEEN_MESSAGES);
 		return cid;
 	}
 

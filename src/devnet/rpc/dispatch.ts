@@ -3,11 +3,13 @@
  * errors get 200. A request without an ID gets no response.
  */
 import { isPosterError } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Log } from '../../ports/log.ts';
 import { RpcError, rpcCode } from '../rpc-error.ts';
 import type { Caller, MethodTable } from './method.ts';
 import { decodeParams } from './params.ts';
+
+/** Calls per JSON-RPC batch. */
+export const DEVNET_BATCH_CALLS = 64;
 
 export interface RpcResponse {
 	readonly status: number;
@@ -55,7 +57,7 @@ export class Dispatcher {
 			return failed(500, null, new RpcError('Parse error', rpcCode.parse));
 		}
 		if (!Array.isArray(value)) return this.request(parseRequest(value), caller);
-		if (value.length === 0 || value.length > limits.devnetBatchCalls) {
+		if (value.length === 0 || value.length > DEVNET_BATCH_CALLS) {
 			return failed(400, null, new RpcError('Invalid request', rpcCode.invalidRequest));
 		}
 		const answers = await Promise.all(value.map((one) => this.request(parseRequest(one), caller)));

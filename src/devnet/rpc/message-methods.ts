@@ -3,7 +3,6 @@ import { cidToJson, tipSetKeyToJson } from '../../codec/lotus-json.ts';
 import { messageCid } from '../../codec/message.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
 import type { CidText } from '../../domain/ids.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import { resolve } from '../actor/apply.ts';
 import { BLOCK_GAS_LIMIT } from '../chain/base-fee.ts';
@@ -28,6 +27,9 @@ import {
 	uint64,
 } from './params.ts';
 import { namedMessageToJson, namedSignedToJson, receiptToJson } from './to-json.ts';
+
+/** Request ids of MpoolPushMessage remembered to make it idempotent. */
+const DEVNET_REQUEST_IDS = 10_000;
 
 /** `index` names the full node, whose mpool may be isolated. */
 export function messageMethods(node: FullNode, index = 0): MethodTable {
@@ -83,7 +85,7 @@ function poolMethods(node: FullNode, pool: () => MessagePool): MethodTable {
 }
 
 function remember(requests: Map<string, Promise<SignedMessage>>, uuid: string, pushed: Promise<SignedMessage>): void {
-	setBounded(requests, uuid, pushed, limits.devnetRequestIds);
+	setBounded(requests, uuid, pushed, DEVNET_REQUEST_IDS);
 	// A failed request may be retried. Its caller receives the error.
 	pushed.catch(() => requests.delete(uuid));
 }

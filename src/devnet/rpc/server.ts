@@ -7,7 +7,6 @@ import type { AddressInfo } from 'node:net';
 import type { Duplex } from 'node:stream';
 import { type WebSocket, WebSocketServer } from 'ws';
 import { PosterError } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { FullNode } from '../full-node.ts';
@@ -17,6 +16,11 @@ import type { Tokens } from './auth.ts';
 import { Dispatcher } from './dispatch.ts';
 import type { MethodTable } from './method.ts';
 import { RpcSocket } from './socket.ts';
+
+/** Size of a request body or WebSocket frame. The largest requests are sector bitfields, which are far smaller. */
+export const DEVNET_REQUEST_BYTES = 1024 * 1024;
+/** Open HTTP and WebSocket connections per full node. The demo uses a few dozen. */
+const DEVNET_SOCKETS = 512;
 
 export interface ServerParts {
 	readonly node: FullNode;
@@ -50,7 +54,7 @@ export class RpcServer {
 	readonly #parts: ServerParts;
 	readonly #dispatchers: ReadonlyMap<string, Dispatcher>;
 	readonly #http: Server;
-	readonly #sockets = new WebSocketServer({ noServer: true, maxPayload: limits.devnetRequestBytes });
+	readonly #sockets = new WebSocketServer({ noServer: true, maxPayload: DEVNET_REQUEST_BYTES });
 	#stopPings: () => void = () => undefined;
 
 	constructor(parts: ServerParts) {
@@ -60,7 +64,7 @@ export class RpcServer {
 			Object.entries(parts.paths).map(([path, methods]) => [path, new Dispatcher(methods, parts.log, hides)]),
 		);
 		this.#http = createServer((request, response) => void this.#serve(request, response));
-		this.#http.maxConnections = limits.devnetSockets;
+		this.#http.maxConnections = DEVNET_SOCKETS;
 		// Like Lotus, never close idle connections: a close can race with the client's next request.
 		this.#http.keepAliveTimeout = 0;
 		this.#http.on('upgrade', (request, socket, head) => this.#upgrade(request, socket, head));
@@ -166,7 +170,7 @@ async function readBody(request: IncomingMessage): Promise<string | undefined> {
 	for await (const chunk of request) {
 		if (!(chunk instanceof Buffer)) throw new RpcError('a body is read as bytes');
 		bytes += chunk.length;
-		if (bytes > limits.devnetRequestBytes) return undefined;
+		if (bytes > DEVNET_REQUEST_BYTES) return undefined;
 		chunks.push(chunk);
 	}
 	return Buffer.concat(chunks).toString();

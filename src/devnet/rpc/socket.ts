@@ -11,6 +11,11 @@ import { RpcError } from '../rpc-error.ts';
 import { type Dispatcher, parseRequest, type RpcRequest } from './dispatch.ts';
 import { tipSetToJson } from './to-json.ts';
 
+/** Head subscriptions per WebSocket. */
+export const DEVNET_CHANNELS = 16;
+/** Unsent bytes per WebSocket before a slow client is disconnected: several thousand head changes. */
+const DEVNET_SOCKET_BUFFER_BYTES = 16 * 1024 * 1024;
+
 export interface SocketPorts {
 	readonly node: FullNode;
 	readonly gate: Gate;
@@ -76,7 +81,7 @@ export class RpcSocket {
 	async #answer(request: RpcRequest): Promise<void> {
 		let opened: number | undefined;
 		const openChannel = (): number => {
-			if (this.#channels.size >= limits.devnetChannels || this.#channels.has(request.id)) {
+			if (this.#channels.size >= DEVNET_CHANNELS || this.#channels.has(request.id)) {
 				throw new RpcError('too many channels, or this request ID already has one');
 			}
 			opened = ++this.#lastChannel;
@@ -135,7 +140,7 @@ export class RpcSocket {
 	/** Disconnects a client that reads too slowly. The client can then resubscribe. */
 	#send(message: object): void {
 		if (this.#socket.readyState !== this.#socket.OPEN) return;
-		if (this.#socket.bufferedAmount > limits.devnetSocketBufferBytes) this.#socket.terminate();
+		if (this.#socket.bufferedAmount > DEVNET_SOCKET_BUFFER_BYTES) this.#socket.terminate();
 		else this.#socket.send(JSON.stringify(message));
 	}
 }

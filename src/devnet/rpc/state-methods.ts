@@ -33,6 +33,9 @@ import { type MethodTable, method } from './method.ts';
 import { address, bitfield, chainEpoch, cid, tipSetKey, uint64 } from './params.ts';
 import { beaconToJson, deadlineToJson, minerInfoToJson, sectorToJson } from './to-json.ts';
 
+/** Sectors listed in one response: about 100 MB of JSON. */
+const DEVNET_SECTORS_PER_CALL = 256 * 1024;
+
 /** Actor code CIDs of builtin-actors v18. */
 const CODE = {
 	account: cidText('bafk2bzaceb7qdzbji4msh3tyi3hqylly3ao77svv2243sjzwssfxo6dzdhxmc'),
@@ -210,9 +213,9 @@ function sectorOf(sectors: SectorTable, number: number): SectorOnChain {
 }
 
 function listSectors(miner: Miner, numbers: Bitfield): readonly object[] {
-	if (numbers.size > limits.devnetSectorsPerCall) {
+	if (numbers.size > DEVNET_SECTORS_PER_CALL) {
 		throw new RpcError(
-			`cannot list ${numbers.size} sectors: pass StateMinerSectors a filter of at most ${limits.devnetSectorsPerCall}`,
+			`cannot list ${numbers.size} sectors: pass StateMinerSectors a filter of at most ${DEVNET_SECTORS_PER_CALL}`,
 		);
 	}
 	return [...numbers].map((number) => sectorToJson(sectorOf(miner.sectors, number)));

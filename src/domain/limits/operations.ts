@@ -8,15 +8,6 @@ export const operationLimits = {
 	operatorKeyChanges: 256,
 	/** Predecessors that a roster names. They show a node whether its own edit survived. */
 	rosterAncestors: 64,
-	/** A running member that has another roster for this long is in conflict. It allows for a few sync rounds. */
-	rosterSpreadMs: 120_000,
-	/** How long a roster command waits for the running members to take its edit, and how often it looks. */
-	rosterConfirmMs: 5_000,
-	rosterConfirmPollMs: 100,
-	/** Roster edits that a machine remembers, to report one that is lost. */
-	rosterEdits: 256,
-	/** Settings that `roster operator remove` signs again at a time. Each takes a connection to the control API. */
-	settingsBatch: 16,
 	/** Earlier mesh keys whose grace periods a roster can name. */
 	rosterOlderMeshKeys: 8,
 	/** How long an operator command waits for each member's confirmation. */
@@ -31,16 +22,12 @@ export const operationLimits = {
 	refreshMs: 10_000,
 	/** A stopped member's last heartbeat can arrive this long after its connection ended. */
 	lastHeartbeatMs: 2_000,
-	/** `task-failed` lasts at least this long, so that a task that fails now and then is one incident. */
-	taskAlarmMs: 60_000,
 	/** Lifetime of a node's profile and of an operator setting's statement: 30 days. Both are renewed. */
 	operationsEpochs: 86_400,
 	/** Partitions in one `claims reset` or `claims remove`, which must fit in a query. */
 	commandWorks: 128,
 	/** Attempts that a prover remembers for `claims --detail`, and removed jobs that `claims` hides. */
 	attemptsKept: 4096,
-	/** How long a drained node waits for a peer to store its last proofs. */
-	drainHandoverMs: 10_000,
 	/** Age and number of history rows, which are also held in memory. 90 days of 150 PiB take 190,000 rows. */
 	historyMs: 90 * DAY_MS,
 	historyRows: 200_000,
@@ -60,28 +47,9 @@ export const operationLimits = {
 	/** A chain node reads each miner's power and eligibility this often, for at most `blockChanceMiners` per head. */
 	blockChanceEpochs: 20,
 	blockChanceMiners: 8,
-	/** How long `block-lost` stays listed. */
-	blockAlarmMs: 1_800_000,
-	/** `claims --detail` without `--all` fetches attempts up to this age, which exceeds the life of any listed job. */
-	attemptsShownMs: DAY_MS / 8,
-	/** While something is wrong, a verdict is reused for this long, or for a quarter of an epoch if that is less. */
-	verdictMaxMs: 2_000,
-	/** While nothing is wrong, verdicts and the rehearsal pause this long per miner, up to half an epoch. */
-	calmMsPerMiner: 400,
-	/** A miner is not called safe if its state on chain was last read this long ago. */
-	verdictStaleEpochs: 20,
 	/** A verdict must be unknown for both of these to raise `verdict-unknown`: 20 minutes on mainnet. */
 	unknownAlarmEpochs: 40,
 	unknownAlarmMs: 120_000,
-	/** The same for a slot's first proof, which waits for a gap in the real work and can take 80 epochs. */
-	proofPendingEpochs: 240,
-	/** A plan must not fit for both of these to raise `plan-does-not-fit`, so that the alarm of a cause comes first. */
-	planAlarmEpochs: 6,
-	planAlarmMs: 6_000,
-	/** How long the verdict reuses a plan while no member, incident or rehearsal changes. If all fits, this is per two miners. At least one epoch. */
-	planReuseMs: 10_000,
-	/** How long plans reuse the usual time to fetch vanilla proofs, which takes a pass over the history. */
-	planGatherMs: 60_000,
 	/** The largest `plan --add`: 64 EiB. */
 	planAddBytes: 2 ** 66,
 } as const;

@@ -22,18 +22,12 @@ export const protocolLimits = {
 	bitfieldMembers: KIB * KIB,
 	/** A signed message: the chain's own bound (Lotus `MaxMessageSize`). */
 	messageBytes: 64 * KIB,
-	/** A token amount in CBOR: the chain's own bound (go-state-types `BigIntMaxSerializedLen`). */
-	bigIntBytes: 128,
 	/** Declarations or partitions of one actor call (builtin-actors `ADDRESSED_PARTITIONS_MAX`). */
 	addressedPartitions: 3000,
-	/** Size of one proof entry in SubmitWindowedPoSt. The chain accepts at most 192 bytes for each of 3 partitions. */
-	postProofBytes: 4 * KIB,
 
 	// Mesh protocol.
 	/** Length of `StateNetworkName`. The longest known name has 16 characters. */
 	networkNameChars: 64,
-	/** Length of the longest Filecoin address, an f4. */
-	addressChars: 120,
 	/** Members and miners per roster, and the length of a member's name. */
 	rosterPeers: 4096,
 	rosterMiners: 1024,
@@ -44,10 +38,6 @@ export const protocolLimits = {
 	manifestSectors: 2349,
 	/** 2,349 entries of [u53, 32 bytes, flag] take at most 46 bytes each. */
 	manifestBytes: 112 * KIB,
-	/** RLE+ size of any subset of a partition. Widely spaced sectors take 10 bytes each. */
-	partitionSetBytes: 24 * KIB,
-	/** Lease terms are u32 on the wire. */
-	leaseTerm: 2 ** 32 - 1,
 	/**
 	 * Leases and timing estimates per REC. There is one lease per slot, one prefetch, and as many again for stalled
 	 * gathers.
@@ -62,8 +52,6 @@ export const protocolLimits = {
 	recordHave: 96,
 	/** Size of one acknowledgement. The worst case for 3,000 partitions is 1,126 bytes. */
 	recordHaveBytes: 1152,
-	/** Size of all acknowledgements in a REC. The other fields take under 20 KiB, so the REC fits `gossipBytes`. */
-	recordHavesBytes: 40 * KIB,
 	/** Acknowledged SUBs, objections and suspected peers per REC. Signing waits only for the newest SUB. */
 	recordSubmissions: 64,
 	recordObjections: 32,
@@ -75,8 +63,6 @@ export const protocolLimits = {
 	submissionBytes: 32 * KIB,
 	/** Challenges open at a time, dry runs included: 512 miners with two deadlines each. */
 	openChallenges: 1024,
-	/** Work IDs per challenge. A deadline has at most 3,000 partitions, and a reorg may add variants. */
-	challengeWorks: 4096,
 	/** ANN pages and TOMBs of one challenge from all announcers. */
 	challengeStatements: 256,
 	/** SUBs per challenge: one per partition, plus replacements. */

@@ -17,32 +17,16 @@ export const requestLimits = {
 	requestDamoclesMs: 2_100_000,
 	/** Curio starts when the deadline opens, which leaves 60 epochs. */
 	requestCurioMs: 1_800_000,
-	/** Later requests for a deadline get the time that remains, but at least this much. */
-	requestLeastMs: 300_000,
-	/** How often a node lists the time left again, for provers that have restarted. */
-	requestRenewMs: 30_000,
-	/** A caller that lost its connection can still get the finished proof for this long. */
-	requestKeptMs: 600_000,
 	/** A call from Lotus fails after this long without a prover in service. Lotus then uses its own prover. */
 	requestLotusHoldMs: 10_000,
 	/** The same for a caller of no known kind. It is enough for a node to restart. */
 	requestNoProverMs: 30_000,
-	/** How long a request waits for a storage node after a gather fails. Its caller can then retry without the sectors. */
-	requestHolderMs: 600_000,
 	/** How often a node checks its open requests, and the least time between two updates of its advertised slots. */
 	requestCheckMs: 250,
 	/** How long open requests delay a shutdown by signal. The service manager's stop timeout must be longer. */
 	requestStopMs: 600_000,
-	/** The time that a stopping node gives its adapters to deliver the last proof. */
-	requestDeliverMs: 2_000,
 
 	// Curio.
-	/** A full partition of vanilla proofs takes 56 MiB. */
-	curioMessageBytes: 64 * KIB * KIB,
-	/** A call of this size is followed by a garbage collection. */
-	curioCollectBytes: 16 * KIB * KIB,
-	/** Pings an idle caller, to cancel the requests of a machine that lost power. */
-	curioKeepaliveMs: 30_000,
 
 	// Miner modes.
 	/** By default, standby sends this many epochs before the close. That leaves 12 before messages count as urgent. */

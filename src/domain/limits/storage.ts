@@ -5,6 +5,4 @@ export const storageLimits = {
 	/** How long a first listing may keep replaced paths in service, and delay the alarm for sectors that nobody has listed. */
 	pathListingMs: 600_000,
 	pathListingPollMs: 1_000,
-	/** A new vanilla worker notices a hung path within 60 s. Until then, the alarms of the previous worker hold. */
-	pathProblemMs: 65_000,
 } as const;

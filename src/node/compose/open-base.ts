@@ -3,7 +3,6 @@
 import type { CoreConfig, Effect } from '../../core/api.ts';
 import { step } from '../../core/poster.ts';
 import { CoreReader } from '../../core/reader.ts';
-import { limits } from '../../domain/limits.ts';
 import type { Roster } from '../../domain/roster.ts';
 import { configuredEpochMs, configuredRoles } from '../base/config/config.ts';
 import { LiveConfig } from '../base/config/live-config.ts';
@@ -30,6 +29,8 @@ import { Tasks } from '../base/runtime/tasks.ts';
 import { reserveSlotNames } from '../proving/workers/builtin-provers.ts';
 import type { Services } from './services.ts';
 
+/** The epoch duration of public networks, used as the initial estimate. */
+const EPOCH_SECONDS_GUESS = 30;
 const SECOND_MS = 1000;
 /** An incarnation is a u32 on the wire. */
 const MAX_INCARNATION = 2 ** 32 - 1;
@@ -134,7 +135,7 @@ function coreConfig({ home, config }: StartOptions, services: Services, { roster
 		proofTypes,
 		keys: keysHash,
 		epochMs: configuredEpochMs(config, roster.network) ?? null,
-		epochMsGuess: (blockDelaySeconds ?? limits.epochSecondsGuess) * SECOND_MS,
+		epochMsGuess: (blockDelaySeconds ?? EPOCH_SECONDS_GUESS) * SECOND_MS,
 		firstIncarnation: Math.min(Math.max(1, Math.floor(services.clock.wallMs() / SECOND_MS)), MAX_INCARNATION),
 	};
 }

@@ -2,7 +2,6 @@
 
 import { addAbortListener } from 'node:events';
 import { PosterError } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
 import { isolateMounts } from '../../mounts/index.ts';
 import type { RunningNode, StartOptions } from '../base/config/start-options.ts';
 import { eventRoute } from '../base/control/events.ts';
@@ -45,6 +44,11 @@ import { buildProving } from './build-proving.ts';
 import { openAdapters } from './open-adapters.ts';
 import { type Node, openBase } from './open-base.ts';
 import { openServices, type Services } from './services.ts';
+
+/** After this much uptime, an earlier core crash counts as resolved. */
+const CAREFUL_MS = 600_000;
+/** A node that meets its own identity this soon after starting assumes that it is the clone and exits. */
+const CLONE_YIELD_MS = 60_000;
 
 /** The start options' `signal` lets open requests finish. `hurry` ends that wait. */
 type RunOptions = StartOptions & { readonly hurry?: AbortSignal };
@@ -185,7 +189,7 @@ function startLoop({ clock, log, quarantine, stack, loop, enqueue, aside }: Node
 				log.warn({ error }, 'cannot update quarantine.json; the next start will use safe mode'),
 			);
 	};
-	stack.defer(clock.after(limits.carefulMs, survived));
+	stack.defer(clock.after(CAREFUL_MS, survived));
 }
 
 /** Every prover needs to know which proofs are shadow proofs, and which are not wanted. An unknown mode is neither. */
@@ -203,6 +207,6 @@ function followModes({ roster, keeper, enqueue }: Node, modes: MinerModes): void
 function watchClones({ clock, cloned, fatal }: Node): void {
 	const startedMs = clock.now();
 	void cloned.then((error) => {
-		if (clock.now() - startedMs < limits.cloneYieldMs) fatal(error);
+		if (clock.now() - startedMs < CLONE_YIELD_MS) fatal(error);
 	});
 }

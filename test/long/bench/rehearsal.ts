@@ -13,10 +13,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
-import { limits } from '../../../src/domain/limits.ts';
 import { parseConfig } from '../../../src/node/base/config/config.ts';
 import { listChecks } from '../../../src/node/monitoring/observations/rehearsal/checks.ts';
-import { RehearsalRunner } from '../../../src/node/monitoring/observations/rehearsal/runner.ts';
+import { REHEARSAL_TICK_MAX_MS, RehearsalRunner } from '../../../src/node/monitoring/observations/rehearsal/runner.ts';
+import { REHEARSAL_SECTORS_PER_NODE } from '../../../src/node/monitoring/observations/rehearsal/storage-step.ts';
 import { PARTITIONS } from '../../../src/node/monitoring/observations/sectors/wire.ts';
 import { Gatherer } from '../../../src/node/proving/gather/gatherer.ts';
 import { SpoolFolder } from '../../../src/node/proving/gather/spool-folder.ts';
@@ -140,16 +140,16 @@ await workers.source.holdings(MINER);
 await sleep(1_000);
 let steps = 0;
 const prover = await percentOf(async () => {
-	for (let ms = 0; ms < roundMs; ms += limits.rehearsalTickMaxMs) {
+	for (let ms = 0; ms < roundMs; ms += REHEARSAL_TICK_MAX_MS) {
 		runner.tick();
 		steps += (await Promise.all(running.splice(0))).length;
-		clock.advance(limits.rehearsalTickMaxMs);
+		clock.advance(REHEARSAL_TICK_MAX_MS);
 	}
 });
 assert.deepEqual(changes, []);
 assert.equal(evidence.outcomes.filter(({ passed }) => passed).length, MEMBERS + 2);
 assert.equal(steps, (MEMBERS + 4) * (ROUNDS + 1));
-const sectors = Math.max(1, Math.floor(limits.rehearsalSectorsPerNode / MEMBERS));
+const sectors = Math.max(1, Math.floor(REHEARSAL_SECTORS_PER_NODE / MEMBERS));
 const storage = await percentOf(async () => {
 	peers.send({ miner: MINER, sectors });
 	await once(peers, 'message');

@@ -4,7 +4,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Cluster } from '../../../src/cli/demo/cluster.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { duration } from '../../../src/domain/text.ts';
+import { HOLDINGS_SCAN_MS } from '../../../src/node/proving/storage/holdings-watch.ts';
+import { duration } from '../../../src/text/format.ts';
 import { createFleet, type Tools } from '../../support/fleet.ts';
 import { sectorFarm } from '../../support/sector-farm.ts';
 import { writeZeroSectors } from '../../support/zero-sectors.ts';
@@ -195,9 +196,9 @@ export class Mesh {
 		};
 		note('Measuring an idle rescan.');
 		// The second scan lists every directory again before it trusts their timestamps.
-		await sleep(2 * limits.holdingsScanMs);
+		await sleep(2 * HOLDINGS_SCAN_MS);
 		const before = await read();
-		await sleep(limits.holdingsScanMs + 5_000);
+		await sleep(HOLDINGS_SCAN_MS + 5_000);
 		// The workers that copy `p_aux` files come and go, and are no part of a rescan.
 		return sum([...(await read())].map(([pid, ms]) => Math.max(0, ms - (before.get(pid) ?? ms))));
 	}

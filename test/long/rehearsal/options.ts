@@ -1,7 +1,7 @@
 /** Command-line options of the rehearsal. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { limits } from '../../../src/domain/limits.ts';
+import { DEVNET_SECTORS } from '../../../src/devnet/genesis.ts';
 import { proofShape } from '../../../src/domain/proof.ts';
 import { fleetMiners } from '../../support/fleet.ts';
 import { FIRST_FARM_SECTOR } from '../../support/sector-farm.ts';
@@ -110,8 +110,8 @@ export function parseOptions(args: string[]) {
 		idleMs: 1000 * integer('idle-seconds', 120, 1, 3_600),
 		params: path(values.params),
 		sectors: fleet
-			? integer('sectors', 6_500_000, miners * partitionSectors, 4 * limits.devnetSectors)
-			: integer('sectors', 1_300_000, 1_000, limits.devnetSectors - FIRST_FARM_SECTOR),
+			? integer('sectors', 6_500_000, miners * partitionSectors, 4 * DEVNET_SECTORS)
+			: integer('sectors', 1_300_000, 1_000, DEVNET_SECTORS - FIRST_FARM_SECTOR),
 		partitions,
 		partitionSectors,
 		rowsToDiscard: integer('rows-to-discard', fleet ? 1 : 2, 1, 2),

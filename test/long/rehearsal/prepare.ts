@@ -7,7 +7,7 @@ import { checkParameterLayout } from '../../../src/adapters/params/inspect.ts';
 import { prepareNative } from '../../../src/cli/demo/preparation.ts';
 import { progressText } from '../../../src/cli/demo/progress-text.ts';
 import { PUBLISHED_PARAMETERS } from '../../../src/domain/parameters.ts';
-import { bytesText } from '../../../src/domain/text.ts';
+import { bytesText } from '../../../src/text/format.ts';
 import { buildUpstream } from '../../conformance/upstream.ts';
 import type { Tools } from '../../support/fleet.ts';
 import type { Options } from './options.ts';

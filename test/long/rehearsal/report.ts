@@ -1,7 +1,7 @@
 /** The rehearsal's verdict, performance targets and output. A figure that was not measured is null. */
 import type { Disputes } from '../../../src/cli/demo/devnet-client.ts';
 import { REAL_POLICY } from '../../../src/devnet/policy.ts';
-import { duration } from '../../../src/domain/text.ts';
+import { duration } from '../../../src/text/format.ts';
 import type { MessageCheck } from './chain-messages.ts';
 import type { IdleCalls, TimedReport } from './fleet.ts';
 import type { Options } from './options.ts';

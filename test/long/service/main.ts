@@ -9,7 +9,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
-import { shellCommand } from '../../../src/domain/shell.ts';
+import { shellCommand } from '../../../src/text/shell.ts';
 import { blocksOf } from '../../support/guides.ts';
 import { ensureParams } from '../../support/native-fixtures.ts';
 import { page } from '../../support/pages.ts';

@@ -1,7 +1,7 @@
 /** What a member without a full node learns about sectors that cannot be proven. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { limits } from '../../../src/domain/limits.ts';
+import { RISK_DELAY_EPOCHS } from '../../../src/node/monitoring/observations/sectors/miner-watch.ts';
 import { World } from '../whole/world.ts';
 import { CHAIN, inject, layoutOf, NOTICE_EPOCHS, PROVER, SECTOR_BYTES, startHealthy } from './monitored.ts';
 
@@ -65,9 +65,9 @@ test('a storage node that stays down raises one alarm, and a restart raises none
 	const s1 = world.machine('s1');
 	const isRaised = async () => (await incidentsOn(world, 'sectors-at-risk')).length > 0;
 	s1.kill();
-	assert.equal(await world.find(isRaised, limits.riskDelayEpochs - 1), undefined);
+	assert.equal(await world.find(isRaised, RISK_DELAY_EPOCHS - 1), undefined);
 	await s1.start();
-	assert.equal(await world.find(isRaised, 2 * limits.riskDelayEpochs), undefined);
+	assert.equal(await world.find(isRaised, 2 * RISK_DELAY_EPOCHS), undefined);
 	s1.kill();
 	assert.match((await raised(world)).fix, /^Run `poster-node start` on s1/);
 	assert.partialDeepStrictEqual(await incidentsOn(world, 'sectors-at-risk'), [{ count: 4, node: 's1', path: '/a,/b' }]);
@@ -104,7 +104,7 @@ test('a faulty sector is reported with its partition, also after a restart, and 
 	await inject(world, 'sector-deleted /a f01000');
 	await world.skipTo(world.chain.deadline(1000, 20).close + 1);
 	await world.machine('chain').restart();
-	await world.epochs(limits.riskDelayEpochs);
+	await world.epochs(RISK_DELAY_EPOCHS);
 	assert.partialDeepStrictEqual(await raised(world, 'sectors-faulty'), { count: 2, powerBytes: 2 * SECTOR_BYTES });
 	assert.deepEqual(await incidentsOn(world, 'sectors-at-risk'), []);
 	assert.deepEqual((await world.machine('prover').post('/faults')).faults, [

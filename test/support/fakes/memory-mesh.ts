@@ -3,6 +3,8 @@
  * least one event loop turn, and stopped nodes receive nothing.
  */
 import { hash } from 'node:crypto';
+import { REDIAL_LAST_MS } from '../../../src/adapters/libp2p/connections/dialer.ts';
+import { MESH_REPAIR_MS } from '../../../src/adapters/libp2p/gossip/mesh.ts';
 import { type MeshKey, meshKeyId } from '../../../src/codec/mesh-key.ts';
 import { assert, PosterError } from '../../../src/domain/errors.ts';
 import type { ActorId, NodeId } from '../../../src/domain/ids.ts';
@@ -62,7 +64,7 @@ export class MemoryNetwork {
 		this.clock.after(SILENCE_MS, () => this.isSilent(a, b) && this.unlink(a, b, 'reset'));
 		return () => {
 			count(-1);
-			this.clock.after(limits.redialLastMs / 2, () => this.reconcile());
+			this.clock.after(REDIAL_LAST_MS / 2, () => this.reconcile());
 		};
 	}
 
@@ -289,7 +291,7 @@ export class MemoryNode {
 		this.#handlers?.disconnected(peer, cause);
 		const hasOthers = this.neighbours.size < this.#members.size - 1;
 		if (hasOthers && this.peers.size < this.neighbours.size)
-			this.clock.after(limits.meshRepairMs, () => this.#network.reconcileSoon());
+			this.clock.after(MESH_REPAIR_MS, () => this.#network.reconcileSoon());
 	}
 
 	#leave(cause: DisconnectCause): void {

@@ -1,4 +1,6 @@
 /** The streams port in memory, with the same bounds and the same backpressure as over a connection. */
+
+import { BULK_QUEUE, BULK_STREAMS } from '../../../src/adapters/libp2p/streams/pull-slots.ts';
 import { StreamSlots } from '../../../src/adapters/libp2p/streams/stream-slots.ts';
 import { assert, PosterError } from '../../../src/domain/errors.ts';
 import type { NodeId } from '../../../src/domain/ids.ts';
@@ -31,9 +33,9 @@ export class MemoryStreams implements Streams {
 	opening: (peer: NodeId, protocol: string) => void = () => undefined;
 	readonly served = new Map<string, Served>();
 	readonly slots = new StreamSlots({
-		slots: limits.bulkStreams,
+		slots: BULK_STREAMS,
 		slotsPerPeer: limits.bulkStreamsPerPeer,
-		queue: limits.bulkQueue,
+		queue: BULK_QUEUE,
 		queuePerPeer: limits.bulkQueuePerPeer,
 	});
 	/** Open exchanges by peer, on the asking and on the serving node. */

@@ -11,12 +11,15 @@ const LAYERS = [
 	['mounts'],
 	['ports'],
 	['core'],
-	['codec'],
+	['codec', 'input'],
 	['domain'],
+	['text'],
 ];
 /** The pure layers, and the packages that each may use. */
 const PURE: Readonly<Record<string, readonly RegExp[]>> = {
+	text: [],
 	domain: [],
+	input: [],
 	codec: [/^@ipld\/dag-cbor$/, /^@noble\/hashes/, /^multiformats/],
 	core: [/^@noble\/hashes/],
 };

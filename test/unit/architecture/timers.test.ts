@@ -15,7 +15,7 @@ const ALLOWED: Readonly<Record<string, number>> = {
 	'core/membership/mesh-epoch.ts': 2,
 	'core/membership/peers.ts': 1,
 	'core/membership/roll-call.ts': 2,
-	// Evaluated on the timer of `limits.reserveCheckMs`.
+	// Evaluated on the timer of `RESERVE_CHECK_MS`.
 	'core/leases/late-partitions.ts': 3,
 	'core/leases/reserve.ts': 1,
 	// Ages and durations that are reported or remembered.

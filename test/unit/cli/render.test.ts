@@ -7,9 +7,9 @@ import { renderStatus } from '../../../src/cli/render/status.ts';
 import { renderTable } from '../../../src/cli/render/table.ts';
 import type { ItemView, View } from '../../../src/core/api.ts';
 import { deadlineIndex, epoch, partitionIndex } from '../../../src/domain/ids.ts';
-import { duration } from '../../../src/domain/text.ts';
 import type { NodeFacts } from '../../../src/node/operations/control/api.ts';
 import { claimsReport, statusReport } from '../../../src/node/operations/control/views.ts';
+import { duration } from '../../../src/text/format.ts';
 import { holder, item, other, result, computeRun as run, self, submission, view } from '../../support/views.ts';
 
 const lines = (text: string): string[] => text.split('\n');

@@ -9,6 +9,7 @@ import { decodeManifest, encodeManifest, manifestRoot } from '../../../src/codec
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { hex32, sectorNumber } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
+import { MANIFESTS_DECODED } from '../../../src/node/proving/chain/manifest-store.ts';
 import { plain } from './mesh-arbitraries.ts';
 
 setFlagsFromString('--expose-gc');
@@ -80,7 +81,7 @@ test('a decoded manifest uses at most twice the memory that its limit assumes', 
 		return process.memoryUsage().heapUsed;
 	};
 	const before = heapUsed();
-	const kept = Array.from({ length: limits.manifestsDecoded }, () => decodeManifest(bytes));
+	const kept = Array.from({ length: MANIFESTS_DECODED }, () => decodeManifest(bytes));
 	const each = (heapUsed() - before) / kept.length;
 	assert.ok(each < 700_000, `${Math.round(each)} bytes of heap for ${sectors} sectors`);
 });

@@ -3,6 +3,7 @@ import { Readable } from 'node:stream';
 import { test } from 'node:test';
 import { retryUntilLate, serveExtProver } from '../../../src/compat/damocles/ext-prover.ts';
 import { DamoclesWorker } from '../../../src/compat/damocles/worker.ts';
+import { COMPAT_CLOSE_MS } from '../../../src/compat/open-calls.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
@@ -29,7 +30,7 @@ async function setUp(t, slots = 2) {
 	const worker = new DamoclesWorker(ports, manager.target, 'a');
 	t.after(() => {
 		const closed = worker.close();
-		ports.clock.advance(limits.compatCloseMs);
+		ports.clock.advance(COMPAT_CLOSE_MS);
 		return closed;
 	});
 	t.after(manager.close);

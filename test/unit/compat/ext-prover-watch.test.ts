@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ExtProverWatch } from '../../../src/compat/damocles/ext-prover-watch.ts';
+import { ADAPTER_REQUEST_MS } from '../../../src/compat/adapter-list.ts';
+import { EXT_PROVER_FORGET_MS, ExtProverWatch } from '../../../src/compat/damocles/ext-prover-watch.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
 
@@ -19,7 +20,7 @@ test('an ext-prover that stops announcing itself stays listed, with a critical a
 	assert.equal(ports.adapters.list().length, 2);
 	watch.announced('window');
 	assert.deepEqual(after(0), []);
-	after(limits.extProverForgetMs);
+	after(EXT_PROVER_FORGET_MS);
 	assert.deepEqual(
 		ports.adapters.list().map(({ name }) => name),
 		['damocles-window/ext-prover'],
@@ -29,10 +30,10 @@ test('an ext-prover that stops announcing itself stays listed, with a critical a
 test('a burst of requests changes the list once', () => {
 	const ports = compatPorts();
 	const watch = new ExtProverWatch(ports);
-	const times = [5, limits.adapterRequestMs - 1, 1].map((ms) => {
+	const times = [5, ADAPTER_REQUEST_MS - 1, 1].map((ms) => {
 		ports.clock.advance(ms);
 		watch.requested('window');
 		return ports.adapters.list()[0].lastRequestWallMs;
 	});
-	assert.deepEqual(times, [5, 5, 5 + limits.adapterRequestMs]);
+	assert.deepEqual(times, [5, 5, 5 + ADAPTER_REQUEST_MS]);
 });

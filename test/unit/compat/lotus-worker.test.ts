@@ -1,7 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CLOSED_SESSION } from '../../../src/compat/lotus/registration.ts';
+import {
+	CLOSED_SESSION,
+	LOTUS_LATE_MS,
+	LOTUS_NO_PROVER_MS,
+	LOTUS_SILENCE_MS,
+} from '../../../src/compat/lotus/registration.ts';
 import { startLotusWorker } from '../../../src/compat/lotus/worker.ts';
+import { COMPAT_START_MS } from '../../../src/compat/ports.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
 import { post } from '../../support/fakes/json-server.ts';
@@ -28,7 +34,7 @@ async function setUp(t, changes = (_miner) => ({})) {
 	const listener = await startLotusWorker(ports, options);
 	t.after(async () => {
 		const closed = listener.close();
-		ports.clock.advance(limits.lotusLateMs);
+		ports.clock.advance(LOTUS_LATE_MS);
 		await closed.then(miner.close);
 	});
 	const tick = async (ms = limits.compatPollMs) => {
@@ -197,11 +203,11 @@ test('a late check makes the worker register again, and the replaced session fin
 
 test('without slots the worker takes no new call, finishes the open ones, leaves, and returns with a slot', async (t) => {
 	const { miner, ports, tick, prove } = await setUp(t);
-	await tick(limits.compatStartMs);
+	await tick(COMPAT_START_MS);
 	const proving = prove();
 	const call = await ports.nextCall();
 	ports.slots.window = 0;
-	await tick(limits.lotusNoProverMs);
+	await tick(LOTUS_NO_PROVER_MS);
 	const old = miner.worker('window');
 	await miner.heartbeat();
 	assert.deepEqual([old.enabled, miner.workers.has(old.session), call.signal.aborted], [false, true, false]);
@@ -244,7 +250,7 @@ test('the worker registers again after either side restarts, or when the miner s
 	await tick();
 	assert.equal(miner.workers.size, 2);
 	miner.workers.clear();
-	await tick(limits.lotusSilenceMs);
+	await tick(LOTUS_SILENCE_MS);
 	assert.equal(miner.workers.size, 2);
 	await listener.close();
 	await miner.heartbeat();
@@ -307,7 +313,7 @@ test('each setup mistake raises an alarm that names its fix', async (t) => {
 		[(miner) => miner.close(), /is running/],
 	]) {
 		const { miner, ports, tick } = await setUp(t, mistake);
-		await tick(limits.compatStartMs);
+		await tick(COMPAT_START_MS);
 		assert.equal(miner.workers.size, 0);
 		assert.match([...ports.alarms.values()][0].advice, advice);
 	}
@@ -325,7 +331,7 @@ test('each worker is listed with its miner and last request, and its alarm is a 
 		[ports.clock.wallMs(), null],
 	);
 	ports.slots.winning = 0;
-	await tick(limits.compatStartMs);
+	await tick(COMPAT_START_MS);
 	const { severity, miner } = ports.alarms.get(winning.name);
 	assert.deepEqual([severity, miner], ['warning', `f0${MINER}`]);
 });

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeArrivals, encodeArrivals } from '../../../src/codec/arrivals.ts';
 import { objectedSectorsAt } from '../../../src/core/proofs/index.ts';
+import { OBJECTIONS_PER_AUTHOR } from '../../../src/core/proofs/objections.ts';
 import { refusalsToAttach } from '../../../src/core/sectors/index.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { epoch, partitionIndex, sectorNumber } from '../../../src/domain/ids.ts';
@@ -38,7 +39,7 @@ test('a deadline takes a second announcement from its 257th partition on', () =>
 test("a holder's objections count up to its quota", () => {
 	const { bench, partition } = seeing(1, ['store']);
 	const holder = bench.id('store');
-	const counted = Array.from({ length: limits.objectionsPerAuthor + 1 }, (_, sector) => {
+	const counted = Array.from({ length: OBJECTIONS_PER_AUTHOR + 1 }, (_, sector) => {
 		const objections = [{ work: item.id, sector: sectorNumber(sector), holder }];
 		bench.receive('store', { kind: 'rec', body: idleRecord({ objections }) }, NOW);
 		return objectedSectorsAt(bench.state, partition, holder).size;

@@ -1,11 +1,11 @@
 /** Tipsets, null rounds, reorgs, determinism and message lookup. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { DEVNET_TIP_SETS } from '../../../src/devnet/chain/chain.ts';
 import { tipSetAt } from '../../../src/devnet/chain/tipset.ts';
 import type { HeadEvent } from '../../../src/devnet/full-node.ts';
 import { type Lookup, searchMessage } from '../../../src/devnet/mpool/lookup.ts';
 import { attoFil, type CidText } from '../../../src/domain/ids.ts';
-import { limits } from '../../../src/domain/limits.ts';
 import { Bench } from '../../support/devnet-bench.ts';
 
 function search(bench: Bench, cid: CidText, limit = -1, allowReplaced = true): Lookup | undefined {
@@ -162,7 +162,7 @@ test('pruning old tipsets keeps their totals', async () => {
 	await bench.node.mine();
 	await bench.send(bench.submission(0, [0]));
 	const first = bench.node.chain.head;
-	for (let i = 0; i < limits.devnetTipSets; i++) await bench.node.mine();
+	for (let i = 0; i < DEVNET_TIP_SETS; i++) await bench.node.mine();
 	const { chain } = bench.node;
 	assert.equal(chain.byCid(first.cid), undefined);
 	assert.ok(chain.byCid(chain.genesis.cid));

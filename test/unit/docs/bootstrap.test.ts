@@ -3,6 +3,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { STATIC_UNIT } from '../../../scripts/static-unit.ts';
+import { LOTUS_LATE_MS } from '../../../src/compat/lotus/registration.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { configuredRoles, parseConfig } from '../../../src/node/base/config/config.ts';
 
@@ -49,7 +50,7 @@ test('systemd and Docker let a stopping node finish its open requests', () => {
 		['compose.yaml', /stop_grace_period: (\d+)s$/m],
 	]) {
 		const seconds = Number(timeout.exec(readFileSync(join(folder, file), 'utf8'))?.[1]);
-		assert.ok(seconds * 1000 > limits.requestStopMs + limits.lotusLateMs, file);
+		assert.ok(seconds * 1000 > limits.requestStopMs + LOTUS_LATE_MS, file);
 	}
 });
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { minersText } from '../../../src/domain/miner-list.ts';
+import { minersText } from '../../../src/text/lists.ts';
 
 test('text names at most four miners', () => {
 	const text = (count) => minersText(Array.from({ length: count }, (_, index) => `f0${index}`));

@@ -4,10 +4,11 @@ import { test } from 'node:test';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { hasGrown } from '../../../src/node/monitoring/alarms/group.ts';
+import { CHECK_SEARCHES } from '../../../src/node/monitoring/observations/sectors/checker.ts';
 import { planPadding } from '../../../src/node/proving/prover/padding.ts';
 import { DamageStore } from '../../../src/node/proving/storage/damage-store.ts';
 import { PrefetchPlan } from '../../../src/node/proving/storage/prefetch-plan.ts';
-import { ReadLimiter } from '../../../src/node/proving/storage/read-scheduling.ts';
+import { ReadLimiter, VANILLA_READ_JOBS } from '../../../src/node/proving/storage/read-scheduling.ts';
 import { MemoryStore } from '../../support/fakes/memory-store.ts';
 import { checkOn, holder, MINER } from '../../support/local-miners.ts';
 import { fakeManifest, workOf } from '../../support/work-items.ts';
@@ -41,13 +42,13 @@ test('one path reads 32 sectors at once, and each further path gets a read until
 	assert.equal(limiter.readsOf(0), limits.vanillaWindow);
 	let paths = 1;
 	while (limiter.allows(paths)) limiter.enter(paths++);
-	assert.equal(limiter.total, limits.vanillaReadJobs);
+	assert.equal(limiter.total, VANILLA_READ_JOBS);
 });
 
 test('a check searches the disks for 16 unlisted sectors, and calls the others missing', async () => {
-	for (const count of [limits.checkSearches, limits.checkSearches + 1]) {
+	for (const count of [CHECK_SEARCHES, CHECK_SEARCHES + 1]) {
 		const { good, bad } = await checkOn([holder('s1', { path: '/a', sectors: [100] })], range(count));
-		assert.deepEqual([good.size, bad.size], [limits.checkSearches, count - limits.checkSearches]);
+		assert.deepEqual([good.size, bad.size], [CHECK_SEARCHES, count - CHECK_SEARCHES]);
 	}
 });
 

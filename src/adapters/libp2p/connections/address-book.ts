@@ -7,10 +7,12 @@ import { peerIdFromString } from '@libp2p/peer-id';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { isPosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { Log } from '../../../ports/log.ts';
 import { isHostOnly, parseAddress, peerOf, signedFirst, withoutPeer } from './addresses.ts';
 import type { Membership } from './membership.ts';
+
+/** Addresses per member saved for the next start. */
+export const REMEMBERED_ADDRESSES = 4;
 
 /** Stores multiaddrs that end in `/p2p/ID`. */
 export interface AddressFile {
@@ -127,5 +129,5 @@ const isDialled = ({ direction, status }: Connection): boolean => direction === 
 
 function bounded(addresses: readonly Multiaddr[]): readonly Multiaddr[] {
 	const unique = new Map(addresses.map(withoutPeer).map((address) => [address.toString(), address]));
-	return [...unique.values()].slice(0, limits.rememberedAddresses);
+	return [...unique.values()].slice(0, REMEMBERED_ADDRESSES);
 }

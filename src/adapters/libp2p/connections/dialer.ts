@@ -21,6 +21,11 @@ import { bestFirst, hostOf, isHostOnly, parseAddress, peerOf, signedFirst, witho
 import { dialFirst } from './dial-first.ts';
 import type { Membership } from './membership.ts';
 
+/** Redials in progress. A request does not wait for them. */
+const PARALLEL_DIALS = 8;
+/** First and longest redial delay. The delay doubles, with 25 % jitter. */
+const REDIAL_FIRST_MS = 250;
+export const REDIAL_LAST_MS = 15_000;
 /** The node with the higher id waits this long before dialling, to avoid duplicate connections. */
 const YIELD_MS = 400;
 /** A peer refuses a connection within a round trip of the handshake. One that lasted this long was accepted. */
@@ -210,7 +215,7 @@ export class Dialer {
 		if (!this.#running || target.dialling || target.cancel !== undefined || !this.#wanted(target)) return;
 		target.cancel = this.#components.clock.after(pauseMs, () => {
 			target.cancel = undefined;
-			if (this.#dials >= limits.parallelDials) this.#schedule(target, jitter(limits.redialFirstMs));
+			if (this.#dials >= PARALLEL_DIALS) this.#schedule(target, jitter(REDIAL_FIRST_MS));
 			else if (this.#wanted(target)) void this.#dial(target);
 		});
 	}
@@ -314,11 +319,11 @@ export class Dialer {
 
 	#firstPauseMs({ id, bootstrap }: Target): number {
 		const yields = bootstrap.length === 0 && id !== undefined && id < this.#self;
-		return jitter(yields ? YIELD_MS : limits.redialFirstMs / 10);
+		return jitter(yields ? YIELD_MS : REDIAL_FIRST_MS / 10);
 	}
 
 	#pauseMs({ failures }: Target): number {
-		return jitter(Math.min(limits.redialLastMs, limits.redialFirstMs * 2 ** Math.max(0, Math.min(failures - 1, 16))));
+		return jitter(Math.min(REDIAL_LAST_MS, REDIAL_FIRST_MS * 2 ** Math.max(0, Math.min(failures - 1, 16))));
 	}
 
 	/** Parses a bounded number of addresses. Drops invalid ones and those of another peer. */

@@ -20,6 +20,9 @@ import { dialFirst } from './dial-first.ts';
 import { encrypterOf, isKeyRefusal } from './handshake-keys.ts';
 import type { Membership } from './membership.ts';
 
+/** Concurrent connections of invited machines, and the lifetime of each. Further ones are closed and retry. */
+const GUEST_CONNECTIONS = 32;
+const GUEST_MS = 15_000;
 export const JOIN_PROTOCOL = '/poster/join/1';
 
 export interface GuestHandler {
@@ -48,7 +51,7 @@ export class Guests {
 		const answer = async (stream: Stream, { remotePeer }: Connection): Promise<void> => {
 			const guest = nodeId(remotePeer.toString());
 			if (!this.#isGuest(guest)) throw new PosterError('mesh-refused', 'only a guest can join');
-			const signal = AbortSignal.timeout(limits.guestMs);
+			const signal = AbortSignal.timeout(GUEST_MS);
 			const request = await new FrameReader(stream).readOnly(limits.joinRequestBytes, signal);
 			if (request !== undefined) await writeFrame(stream, await handler.answer(guest, request, signal), signal);
 			await stream.close({ signal });
@@ -91,12 +94,12 @@ export class Guests {
 	adopt(connection: Connection): boolean {
 		if (!this.#isGuest(nodeId(connection.remotePeer.toString()))) return false;
 		const close = (): void => connection.abort(new PosterError('mesh-refused', 'a limit for guests was exceeded'));
-		if (this.#connections >= limits.guestConnections) {
+		if (this.#connections >= GUEST_CONNECTIONS) {
 			this.#metrics.count('poster_mesh_refused_total', { reason: 'connections' });
 			close();
 		} else if (connection.status === 'open') {
 			this.#connections += 1;
-			const cancel = this.#clock.after(limits.guestMs, close);
+			const cancel = this.#clock.after(GUEST_MS, close);
 			const closed = (): void => {
 				this.#connections -= 1;
 				cancel();
@@ -145,7 +148,7 @@ export async function callAsGuest(
 		);
 		tried = [withoutPeer(connection.remoteAddr).toString()];
 		if (connection.remotePeer.toString() !== host) throw new Error('another node answered');
-		const signal = AbortSignal.any([stop, AbortSignal.timeout(limits.guestMs)]);
+		const signal = AbortSignal.any([stop, AbortSignal.timeout(GUEST_MS)]);
 		return await exchange(await connection.newStream(JOIN_PROTOCOL, { signal }), request, signal);
 	} catch (error) {
 		stop.throwIfAborted();

@@ -11,6 +11,8 @@ import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 
+/** How long a dial that found no common mesh key counts. It spans two redials. */
+const KEY_REFUSAL_MS = 60_000;
 /** Enough of a key's id to tell two concurrent rotations apart. */
 const ID_CHARS = 16;
 
@@ -76,6 +78,6 @@ export class HandshakeKeys {
 
 	/** True if a recent dial found no common key at this member's address. The remote was not authenticated. */
 	isRefusedBy(peer: NodeId): boolean {
-		return this.#clock.now() - (this.#refusedAt.get(peer) ?? Number.NEGATIVE_INFINITY) < limits.keyRefusalMs;
+		return this.#clock.now() - (this.#refusedAt.get(peer) ?? Number.NEGATIVE_INFINITY) < KEY_REFUSAL_MS;
 	}
 }

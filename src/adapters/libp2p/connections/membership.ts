@@ -10,6 +10,9 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Ban } from '../../../ports/mesh.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 
+/** The ban length resets this long after the last ban ends. */
+export const BAN_FORGET_MS = 6 * 3_600_000;
+
 export type RefusalReason = 'not-member' | 'banned';
 
 interface BanRecord {
@@ -55,7 +58,7 @@ export class Membership {
 	ban(id: NodeId, reason: string): number {
 		const now = this.#clock.now();
 		const last = this.#bans.get(id);
-		const times = last !== undefined && now - last.until < limits.banForgetMs ? last.times + 1 : 1;
+		const times = last !== undefined && now - last.until < BAN_FORGET_MS ? last.times + 1 : 1;
 		const lastsMs = Math.min(limits.banMs * 2 ** (times - 1), limits.banMostMs);
 		if (this.#members.has(id)) this.#bans.set(id, { reason, until: now + lastsMs, times });
 		return lastsMs;

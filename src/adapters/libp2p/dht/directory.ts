@@ -21,6 +21,18 @@ import type { Metrics } from '../../../ports/metrics.ts';
 import type { Membership } from '../connections/membership.ts';
 import type { ProviderRecords } from './provider-records.ts';
 
+/** Renewal interval of a miner's key. Peers do not acknowledge provider records and lose them when they restart. */
+export const DIRECTORY_MINER_RENEW_MS = 10 * 60_000;
+/** Interval between checks for records to renew. */
+export const DIRECTORY_LOOK_MS = 60_000;
+/** With more block keys than this waiting, they are provided at a longer interval: 1.3 million sectors take 2 hours. */
+export const PROVIDE_BACKLOG = 64;
+export const PROVIDE_BACKLOG_INTERVAL_MS = 5_000;
+/** Interval between provides, and their timeout. One costs a mesh of 8 nodes about 100 ms of CPU. */
+export const PROVIDE_INTERVAL_MS = 250;
+const PROVIDE_MS = 30_000;
+/** Longest backoff while no peer accepts a provider record. */
+export const PROVIDE_RETRY_MAX_MS = 30_000;
 const PREFIX = new TextEncoder().encode('poster/holdings/1');
 const SHA2_256 = 0x12;
 /** The block number of a miner's own key. It is encoded as 2^64 - 1. */
@@ -117,11 +129,11 @@ export class DhtDirectory implements Directory {
 		this.#stop.abort();
 	}
 
-	#schedule(pauseMs: number = limits.provideIntervalMs): void {
+	#schedule(pauseMs: number = PROVIDE_INTERVAL_MS): void {
 		if (this.#busy || this.#stop.signal.aborted) return;
 		const { clock, membership } = this.#components;
 		// A large mesh as a whole provides at the pace of one node with a backlog. Gossip carries the holdings anyway.
-		const turnMs = membership.size < limits.fullMeshPeers ? 0 : membership.size * limits.provideBacklogIntervalMs;
+		const turnMs = membership.size < limits.fullMeshPeers ? 0 : membership.size * PROVIDE_BACKLOG_INTERVAL_MS;
 		this.#cancel?.();
 		this.#cancel = clock.after(pauseMs + Math.round(2 * Math.random() * turnMs), () => {
 			this.#cancel = undefined;
@@ -134,12 +146,12 @@ export class DhtDirectory implements Directory {
 		const due = [...this.#holdings.values()].filter(
 			({ block, providedAt }) =>
 				providedAt === undefined ||
-				now - providedAt >= (block === ALL_BLOCKS ? limits.directoryMinerRenewMs : limits.directoryRenewMs),
+				now - providedAt >= (block === ALL_BLOCKS ? DIRECTORY_MINER_RENEW_MS : limits.directoryRenewMs),
 		);
 		// Miner keys go first, except after a failure: one failing key must not hold up the others.
 		const next = due.find(({ block }) => block === ALL_BLOCKS && this.#failures === 0) ?? due[0];
 		if (next === undefined) {
-			this.#schedule(limits.directoryLookMs);
+			this.#schedule(DIRECTORY_LOOK_MS);
 			return;
 		}
 		this.#busy = true;
@@ -158,10 +170,10 @@ export class DhtDirectory implements Directory {
 			this.#busy = false;
 		}
 		// A large miner has over a thousand block keys per storage node. At full speed they keep every node busy for minutes.
-		const isBacklog = due.length > limits.provideBacklog && due.every(({ block }) => block !== ALL_BLOCKS);
-		const intervalMs = isBacklog ? limits.provideBacklogIntervalMs : limits.provideIntervalMs;
+		const isBacklog = due.length > PROVIDE_BACKLOG && due.every(({ block }) => block !== ALL_BLOCKS);
+		const intervalMs = isBacklog ? PROVIDE_BACKLOG_INTERVAL_MS : PROVIDE_INTERVAL_MS;
 		// Back off while no peer accepts records.
-		this.#schedule(Math.min(intervalMs * 2 ** this.#failures, limits.provideRetryMaxMs));
+		this.#schedule(Math.min(intervalMs * 2 ** this.#failures, PROVIDE_RETRY_MAX_MS));
 	}
 
 	/** Moves the key to the back of the queue. */
@@ -174,7 +186,7 @@ export class DhtDirectory implements Directory {
 	/** Returns how many peers accepted the record. libp2p reports success even with an empty routing table. */
 	async #announce(cid: CID): Promise<number> {
 		const { dht } = this.#components;
-		const signal = AbortSignal.any([AbortSignal.timeout(limits.provideMs), this.#stop.signal]);
+		const signal = AbortSignal.any([AbortSignal.timeout(PROVIDE_MS), this.#stop.signal]);
 		let taken = 0;
 		if (dht === undefined) return taken;
 		for await (const event of dht.provide(cid, { signal })) {

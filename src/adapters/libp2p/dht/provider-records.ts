@@ -10,6 +10,9 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 
+/** Provider records stored for all members, about 300 bytes each. */
+const DIRECTORY_RECORDS = 128 * 1024;
+
 type Datastore = KadDHTComponents['datastore'];
 type Key = Parameters<Datastore['put']>[0];
 type Pair = { key: Key; value: Uint8Array };
@@ -70,7 +73,7 @@ export class ProviderRecords {
 		const [, prefix = '', provider = ''] = found;
 		const known = this.#records.get(prefix)?.has(provider) === true;
 		const count = this.#counts.get(provider) ?? 0;
-		if (!known && (count >= limits.directoryKeys || this.#size >= limits.directoryRecords)) {
+		if (!known && (count >= limits.directoryKeys || this.#size >= DIRECTORY_RECORDS)) {
 			this.#refuse('full');
 			return;
 		}

@@ -16,6 +16,19 @@ import { type StreamWatch, watchFrames } from '../limits/stream-watch.ts';
 import { TokenBucket } from '../limits/token-bucket.ts';
 import type { Violations } from '../limits/violations.ts';
 
+/** Size of a gossip RPC. An IWANT response carries several messages, and a larger frame resets the stream. */
+const GOSSIP_RPC_BYTES = 1024 * 1024;
+/** Messages, subscriptions or control entries per gossip RPC. A heartbeat in a mesh of 30 has about 60. */
+const GOSSIP_RPC_ENTRIES = 512;
+/** Unsent gossip per peer, about ten seconds of a busy mesh. Above it the stream is reopened. */
+const GOSSIP_OUTBOUND_BYTES = 8 * 1024 * 1024;
+/**
+ * Gossip relayed for other members. It stays well below `limits.quotas`, so that their combined traffic cannot get the
+ * relay banned. Anti-entropy delivers the rest.
+ */
+export const RELAYED_MESSAGES = { perSecond: 300, burst: 1_500 } as const;
+const RELAYED_BYTES = { perSecond: 2 * 1024 * 1024, burst: 16 * 1024 * 1024 } as const;
+
 export const GOSSIP_PROTOCOLS: readonly string[] = ['/meshsub/1.0.0', '/meshsub/1.1.0', '/meshsub/1.2.0'];
 
 export type TopicNames = Readonly<Record<Topic, string>>;
@@ -31,7 +44,7 @@ export interface GossipOptions {
 	readonly watch: StreamWatch;
 }
 
-const ENTRIES = limits.gossipRpcEntries;
+const ENTRIES = GOSSIP_RPC_ENTRIES;
 /** The protocol label in metrics. */
 const GOSSIP = 'gossip';
 
@@ -55,8 +68,8 @@ export function gossip(options: GossipOptions): (components: GossipSubComponents
 		idontwantMinDataSize: 4096,
 		// The tags serve only libp2p's own choice of connections to close.
 		tagMeshPeers: false,
-		maxInboundDataLength: limits.gossipRpcBytes,
-		maxOutboundBufferSize: limits.gossipOutboundBytes,
+		maxInboundDataLength: GOSSIP_RPC_BYTES,
+		maxOutboundBufferSize: GOSSIP_OUTBOUND_BYTES,
 		decodeRpcLimits: {
 			maxSubscriptions: ENTRIES,
 			maxMessages: ENTRIES,
@@ -73,7 +86,7 @@ export function gossip(options: GossipOptions): (components: GossipSubComponents
 	return guarded(create, {
 		watch: options.watch,
 		opened: (stream, connection) => {
-			const counter = new EntryCounter(limits.gossipRpcBytes);
+			const counter = new EntryCounter(GOSSIP_RPC_BYTES);
 			watchQuota(stream, connection, counter, options.violations);
 			watchFrames(stream, connection, counter, options.watch);
 		},
@@ -119,8 +132,8 @@ export function joinTopics(
 	judge: (relay: NodeId, bytes: Uint8Array) => GossipVerdict,
 ): void {
 	const relayed = {
-		messages: new TokenBucket(clock, limits.relayedMessages),
-		bytes: new TokenBucket(clock, limits.relayedBytes),
+		messages: new TokenBucket(clock, RELAYED_MESSAGES),
+		bytes: new TokenBucket(clock, RELAYED_BYTES),
 	};
 	const validate: TopicValidatorFn = (from, message) => {
 		const relay = nodeId(from.toString());

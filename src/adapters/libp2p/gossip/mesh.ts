@@ -29,6 +29,10 @@ import type { YamuxGuard } from '../limits/yamux-guard.ts';
 import { isUsable, receivedGoAway } from '../limits/yamux-guard.ts';
 import { joinTopics, type TopicNames } from './gossip.ts';
 
+/** Connections per member, allowing for simultaneous dials and dead connections that have not timed out. */
+export const CONNECTIONS_PER_PEER = 8;
+/** Interval for reopening gossip streams, and for looking for missing neighbours and their substitutes. */
+export const MESH_REPAIR_MS = 5_000;
 /** Substitutes that one repair adds. */
 const SUBSTITUTES_AT_ONCE = 2;
 /** While all neighbours are connected, one in this many repairs runs a peer exchange, which then only finds clones. */
@@ -215,7 +219,7 @@ export class Libp2pMesh implements Mesh {
 		// quota.
 		const cost = connection.direction === 'inbound' ? 1 : 0;
 		const refused = membership.refusal(peer) !== undefined || !violations.spend(peer, 'noise', 'connections', cost);
-		const tooMany = open !== undefined && open.size >= limits.connectionsPerPeer;
+		const tooMany = open !== undefined && open.size >= CONNECTIONS_PER_PEER;
 		if (tooMany) metrics.count('poster_mesh_refused_total', { reason: 'connections' });
 		if (refused || tooMany) {
 			connection.abort(
@@ -278,7 +282,7 @@ export class Libp2pMesh implements Mesh {
 	}
 
 	#scheduleRepair(): void {
-		this.#cancelRepair = this.#components.clock.after(limits.meshRepairMs, () => {
+		this.#cancelRepair = this.#components.clock.after(MESH_REPAIR_MS, () => {
 			this.#repair();
 			this.#scheduleRepair();
 		});

@@ -5,9 +5,13 @@
 import { BlockList, type SocketAddress } from 'node:net';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { setBounded } from '../../../domain/bounded-map.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { TokenBucket } from './token-bucket.ts';
+
+/** Failed handshakes per IP address. Above it, new connections from the address are closed at once. */
+export const REFUSED_PER_HOST = { perSecond: 5, burst: 50 } as const;
+/** IP addresses tracked for `REFUSED_PER_HOST`. The oldest is evicted. */
+export const REFUSED_HOSTS = 4096;
 
 export class HandshakeLimiter {
 	readonly #clock: Clock;
@@ -26,9 +30,9 @@ export class HandshakeLimiter {
 	/** Records a failed handshake. */
 	refused(address: Multiaddr): void {
 		const host = hostOf(address);
-		const bucket = this.#hosts.get(host) ?? new TokenBucket(this.#clock, limits.refusedPerHost);
+		const bucket = this.#hosts.get(host) ?? new TokenBucket(this.#clock, REFUSED_PER_HOST);
 		bucket.take(1);
-		setBounded(this.#hosts, host, bucket, limits.refusedHosts);
+		setBounded(this.#hosts, host, bucket, REFUSED_HOSTS);
 	}
 }
 

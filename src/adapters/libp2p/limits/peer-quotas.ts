@@ -5,11 +5,15 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Membership } from '../connections/membership.ts';
 import { type Rate, TokenBucket } from './token-bucket.ts';
 
+/** Protocol violations tolerated per peer before a ban. One is forgiven every `STRIKE_FORGIVE_MS`. */
+export const MAX_STRIKES = 8;
+export const STRIKE_FORGIVE_MS = 10_000;
+
 export type Quota = keyof typeof limits.quotas;
 
 /** Protocol violations are counted in a token bucket too. */
 const STRIKES = 'strikes';
-const STRIKE_RATE: Rate = { perSecond: 1000 / limits.strikeForgiveMs, burst: limits.strikes };
+const STRIKE_RATE: Rate = { perSecond: 1000 / STRIKE_FORGIVE_MS, burst: MAX_STRIKES };
 
 export class PeerQuotas {
 	readonly #clock: Clock;

@@ -12,6 +12,8 @@ import type { Violations } from './violations.ts';
 import type { FrameCounts } from './yamux-frames.ts';
 import { YamuxFrames } from './yamux-frames.ts';
 
+/** Streams per connection, over all protocols. */
+const STREAMS_PER_CONNECTION = 256;
 const YAMUX = 'yamux';
 
 /** The buffer may hold one window-sized frame and the start of the next. */
@@ -52,8 +54,8 @@ export class YamuxGuard {
 		const factory = yamux({
 			// `Link` sends the pings.
 			enableKeepAlive: false,
-			maxInboundStreams: limits.streamsPerConnection,
-			maxEarlyStreams: limits.streamsPerConnection,
+			maxInboundStreams: STREAMS_PER_CONNECTION,
+			maxEarlyStreams: STREAMS_PER_CONNECTION,
 			streamOptions: {
 				initialStreamWindowSize: limits.streamWindowBytes,
 				maxStreamWindowSize: limits.streamWindowBytes,

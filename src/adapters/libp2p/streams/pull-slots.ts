@@ -9,14 +9,28 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { StreamSlots } from './stream-slots.ts';
 
+/** Bulk streams served at once, and queued. Serving more does not raise throughput. */
+export const BULK_STREAMS = 4;
+export const BULK_QUEUE = 64;
+/** A bulk stream is reset when its reader stalls for this long. */
+export const BULK_STALL_MS = 60_000;
+/**
+ * While peers with fewer streams wait, the slowest reader is evicted if it has blocked the writer for `BULK_SLOW_MS`
+ * and reads under `BULK_SLOW_BYTES` per second. A partition (58.6 MB) then holds a slot for at most a minute, half of
+ * `limits.gatherSilenceMs`. The evicted peer keeps what it received and requests the rest.
+ */
+export const BULK_SLOW_MS = 30_000;
+export const BULK_SLOW_BYTES = 1024 * 1024;
+/** Interval between checks for a slow reader. */
+const BULK_LOOK_MS = 1_000;
 const SECOND_MS = 1_000;
 
 export class PullSlots {
 	readonly #clock: Clock;
 	readonly #slots = new StreamSlots({
-		slots: limits.bulkStreams,
+		slots: BULK_STREAMS,
 		slotsPerPeer: limits.bulkStreamsPerPeer,
-		queue: limits.bulkQueue,
+		queue: BULK_QUEUE,
 		queuePerPeer: limits.bulkQueuePerPeer,
 	});
 	readonly #running = new Set<ServedPull>();
@@ -39,9 +53,9 @@ export class PullSlots {
 	async #acquire(peer: NodeId, signal: AbortSignal): Promise<() => void> {
 		const look = (): void => {
 			this.#makeRoom();
-			stopLooking = this.#clock.after(limits.bulkLookMs, look);
+			stopLooking = this.#clock.after(BULK_LOOK_MS, look);
 		};
-		let stopLooking = this.#clock.after(limits.bulkLookMs, look);
+		let stopLooking = this.#clock.after(BULK_LOOK_MS, look);
 		try {
 			return await this.#slots.acquire(peer, signal);
 		} finally {
@@ -78,7 +92,7 @@ export class ServedPull {
 	async taken(bytes: number, writing: Promise<void>): Promise<void> {
 		this.#since = this.#clock.now();
 		const giveUp = (): void => this.giveUp('stream-timeout', 'the reader stalled');
-		const stop = this.#clock.after(limits.bulkStallMs, giveUp);
+		const stop = this.#clock.after(BULK_STALL_MS, giveUp);
 		try {
 			await writing;
 			this.#bytes += bytes;
@@ -90,7 +104,7 @@ export class ServedPull {
 	}
 
 	get isSlow(): boolean {
-		return this.#waited() >= limits.bulkSlowMs && this.bytesPerSecond < limits.bulkSlowBytes;
+		return this.#waited() >= BULK_SLOW_MS && this.bytesPerSecond < BULK_SLOW_BYTES;
 	}
 
 	get bytesPerSecond(): number {

@@ -18,6 +18,11 @@ import { FrameReader, FrameWriter, isViolation, writeFrame } from './frames.ts';
 import { PullSlots } from './pull-slots.ts';
 import { entryToEvict } from './stream-slots.ts';
 
+/** Concurrent inbound requests. Each buffers at most a few hundred KiB. */
+const INCOMING_CALLS = 128;
+/** Concurrent inbound requests per peer: `limits.outgoingCallsPerPeer`, plus some that are still closing. */
+const INCOMING_CALLS_PER_PEER = 40;
+
 export interface StreamServerComponents {
 	readonly node: Libp2p;
 	readonly clock: Clock;
@@ -146,8 +151,8 @@ export class StreamServer {
 	#makeRoom(newcomer: NodeId): void {
 		const serving = [...this.#serving].filter(({ abort }) => !abort.signal.aborted);
 		const busy = new PosterError('stream-busy', 'too many inbound streams');
-		if (serving.filter(({ peer }) => peer === newcomer).length > limits.incomingCallsPerPeer) throw busy;
-		if (serving.length <= limits.incomingCalls) return;
+		if (serving.filter(({ peer }) => peer === newcomer).length > INCOMING_CALLS_PER_PEER) throw busy;
+		if (serving.length <= INCOMING_CALLS) return;
 		const loser = entryToEvict(serving, newcomer);
 		if (loser === undefined) throw busy;
 		loser.abort.abort(busy);

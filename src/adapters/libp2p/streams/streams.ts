@@ -16,6 +16,14 @@ import { isUsable } from '../limits/yamux-guard.ts';
 import { FrameReader, writeFrame } from './frames.ts';
 import type { StreamServer } from './stream-server.ts';
 
+/** Outbound streams per member, half of the peer's quota. */
+const CALL_PACE = { perSecond: 50, burst: 200 } as const;
+/**
+ * Outbound bulk request bytes per member, below the peer's quota. It allows seven full partitions at once and then
+ * one every three seconds, more than eight GPUs need. Further requests wait.
+ */
+export const PULL_BYTES_PACE = { perSecond: 36 * 1024, burst: 768 * 1024 } as const;
+
 export interface StreamsComponents {
 	readonly dialer: Dialer;
 	readonly membership: Membership;
@@ -34,8 +42,8 @@ export class Libp2pStreams implements Streams {
 	constructor(components: StreamsComponents) {
 		this.#components = components;
 		const { clock, membership } = components;
-		this.#streamPace = new RequestPacer(clock, membership, limits.callPace);
-		this.#pullPace = new RequestPacer(clock, membership, limits.pullBytesPace);
+		this.#streamPace = new RequestPacer(clock, membership, CALL_PACE);
+		this.#pullPace = new RequestPacer(clock, membership, PULL_BYTES_PACE);
 	}
 
 	onCall(

@@ -17,6 +17,9 @@ import { parsePath } from './paths.ts';
 import { configSchema } from './schema.ts';
 import { walletsOf } from './served-miners.ts';
 
+/** Config errors to print. The rest are only counted. */
+const CONFIG_ISSUES = 10;
+
 export { isUrl, MESH_SOURCE } from './fields.ts';
 
 type CamelKey<S extends string> = S extends `${infer Head}_${infer Tail}` ? `${Head}${Capitalize<CamelKey<Tail>>}` : S;
@@ -185,7 +188,7 @@ export function defaultParams(env: NodeJS.ProcessEnv): string {
 }
 
 function invalid(file: string, origin: string, problems: readonly string[]): PosterError {
-	const shown = problems.slice(0, limits.configIssues).map((text) => `  ${text}`);
+	const shown = problems.slice(0, CONFIG_ISSUES).map((text) => `  ${text}`);
 	const more = problems.length - shown.length;
 	if (more > 0) shown.push(`  and ${more} more`);
 	return new PosterError('config-invalid', `${origin} is not valid:\n${shown.join('\n')}`, {

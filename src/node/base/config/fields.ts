@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import { badValue, findChoice, parseDuration, parseFil, parseMiner, parseSize } from '../../../domain/values.ts';
+import { badValue, findChoice, parseDuration, parseFil, parseMiner, parseSize } from '../../../input/values.ts';
 import { parsePath } from './paths.ts';
 import { parseListenAddress, parsePeerAddress } from './peer-address.ts';
 

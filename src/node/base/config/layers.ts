@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { splitApiInfos } from '../../../adapters/chain/endpoint-url.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import { decodeText } from '../../../domain/values.ts';
+import { decodeText } from '../../../input/values.ts';
 import { mounts } from '../../../mounts/index.ts';
 import { readSmallFile } from '../home/files.ts';
 import { path } from './fields.ts';

@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { isPosterError } from '../../../domain/errors.ts';
-import { findChoice, parseList } from '../../../domain/values.ts';
+import { findChoice, parseList } from '../../../input/values.ts';
 import { isFilePath } from './fields.ts';
 import { unwrap } from './issues.ts';
 import { expandPath } from './paths.ts';

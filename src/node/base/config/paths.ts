@@ -1,8 +1,8 @@
 /** Paths as operators type them. No shell expands `~` in `--home=~/x`, a config file or a systemd unit. */
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
-import { containsCredential } from '../../../domain/safe-text.ts';
-import { badValue, unquote } from '../../../domain/values.ts';
+import { badValue, unquote } from '../../../input/values.ts';
+import { containsCredential } from '../../../text/safe-text.ts';
 
 /** Expands a leading `~` or `$HOME`. A relative path stays relative. Throws `bad-value`. */
 export function parsePath(text: string): string {

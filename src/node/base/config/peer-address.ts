@@ -2,7 +2,7 @@
 import { isIP } from 'node:net';
 import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
 import { publicKeyOf } from '../../../adapters/identity/ed25519.ts';
-import { badValue, unquote } from '../../../domain/values.ts';
+import { badValue, unquote } from '../../../input/values.ts';
 
 export const DEFAULT_PORT = 4101;
 const EXPECTED = `expected a multiaddr such as "/ip4/192.0.2.1/tcp/${DEFAULT_PORT}", or host:port`;

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { limits } from '../../../domain/limits.ts';
 import { WINDOW_TYPES, WINNING_TYPES } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import { parseSectorSize } from '../../../domain/values.ts';
+import { parseSectorSize } from '../../../input/values.ts';
 import {
 	byteSize,
 	command,
@@ -18,6 +18,9 @@ import {
 	path,
 	sectionDocs,
 } from './fields.ts';
+
+/** Sources of one fetch. */
+const PARAMS_SOURCES = 16;
 
 function isAscending(cores: string): boolean {
 	return cores.split(',').every((range) => {
@@ -190,7 +193,7 @@ export const proofs = z
 		sources: z
 			.array(parameterSource)
 			.min(1)
-			.max(limits.paramsSources)
+			.max(PARAMS_SOURCES)
 			.default([...PUBLIC_GATEWAYS])
 			.register(optionDocs, {
 				what: 'Sources that `poster-node params fetch` tries, in order. The defaults are the public gateways of Lotus and Curio. IPFS_GATEWAY replaces both, and HTTPS_PROXY applies.',

@@ -1,6 +1,6 @@
 /** Removes secrets from settings and reports that leave the machine. It hides more than `safeLines` does in the log. */
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { HIDDEN, safeLines } from '../../../domain/safe-text.ts';
+import { HIDDEN, safeLines } from '../../../text/safe-text.ts';
 import { ENV_REFERENCE } from './compat-schema.ts';
 import { redact } from './issues.ts';
 import { isTable } from './normalize.ts';

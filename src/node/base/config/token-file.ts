@@ -2,7 +2,7 @@
 
 import { parseToken } from '../../../adapters/chain/endpoint-url.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
-import { decodeText } from '../../../domain/values.ts';
+import { decodeText } from '../../../input/values.ts';
 import { mounts } from '../../../mounts/index.ts';
 import { readSecretFile } from '../home/files.ts';
 

@@ -1,9 +1,15 @@
 /** `GET /events` sends server-sent events. A client that falls behind is disconnected, which bounds memory. */
 import { stream } from 'hono/streaming';
-import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { EventHub } from '../runtime/event-hub.ts';
 import { type ControlServer, errorBody } from './server.ts';
+
+/** Maximum open `/events` streams. Each has its own buffer. */
+export const CONTROL_STREAMS = 32;
+/** Interval between keep-alive comments on `/events`. Node's `fetch` ends a response that is idle for 300 s. */
+const CONTROL_KEEP_ALIVE_MS = 15_000;
+/** Events buffered for a slow `/events` client before it is disconnected. */
+export const CONTROL_QUEUED_EVENTS = 1024;
 
 export function eventRoute(
 	{ routes, closing }: ControlServer,
@@ -16,7 +22,7 @@ export function eventRoute(
 	routes.get('/events', (context) => {
 		// Nobody would read or cancel the body of a HEAD request.
 		if (context.req.method === 'HEAD') return context.body(null, 200, { 'content-type': 'text/event-stream' });
-		if (open.size >= limits.controlStreams) {
+		if (open.size >= CONTROL_STREAMS) {
 			return context.json(errorBody('control-busy', `too many open event streams (${open.size})`), 503);
 		}
 		context.header('content-type', 'text/event-stream');
@@ -25,7 +31,7 @@ export function eventRoute(
 			const { promise: ended, resolve: end } = Promise.withResolvers<void>();
 			let queued = 0;
 			const send = (text: string): void => {
-				if (++queued > limits.controlQueuedEvents) end();
+				if (++queued > CONTROL_QUEUED_EVENTS) end();
 				else void output.write(text).then(() => queued--);
 			};
 			open.add(end);
@@ -33,9 +39,9 @@ export function eventRoute(
 			const unsubscribe = hub.subscribe((event) => send(`event: ${event.type}\ndata: ${JSON.stringify(event)}\n\n`));
 			const keepAlive = (): void => {
 				send(': keep-alive\n\n');
-				cancel = clock.after(limits.controlKeepAliveMs, keepAlive);
+				cancel = clock.after(CONTROL_KEEP_ALIVE_MS, keepAlive);
 			};
-			let cancel = clock.after(limits.controlKeepAliveMs, keepAlive);
+			let cancel = clock.after(CONTROL_KEEP_ALIVE_MS, keepAlive);
 			// Flush the headers so that the client knows that it is subscribed.
 			send(': open\n\n');
 			await ended;

@@ -1,8 +1,10 @@
 /** Files in the home with one multiaddr per line. */
 import type { AddressFile } from '../../../adapters/libp2p/connections/address-book.ts';
-import { limits } from '../../../domain/limits.ts';
-import { decodeText, parseList } from '../../../domain/values.ts';
+import { decodeText, parseList } from '../../../input/values.ts';
 import { readSmallFile, writeFileAtomic } from './files.ts';
+
+/** Size of the address file: 4,096 members with four addresses of about 100 characters. */
+const REMEMBERED_BYTES = 4 * 1024 * 1024;
 
 /** Empty when there is no such file. Rejects `file-too-long`, `file-io`. */
 export async function readAddresses(path: string, maxBytes: number): Promise<readonly string[]> {
@@ -13,7 +15,7 @@ export async function readAddresses(path: string, maxBytes: number): Promise<rea
 /** Persists the members' last known addresses. */
 export function addressFile(path: string): AddressFile {
 	return {
-		read: () => readAddresses(path, limits.rememberedBytes),
+		read: () => readAddresses(path, REMEMBERED_BYTES),
 		write: (addresses) => writeFileAtomic(path, addresses.map((address) => `${address}\n`).join(''), 0o644),
 	};
 }

@@ -6,7 +6,7 @@ import { type MeshKey, meshKeyOf } from '../../../codec/mesh-key.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { decodeText } from '../../../domain/values.ts';
+import { decodeText } from '../../../input/values.ts';
 import { readSecretFile, readSmallFile, writeFileAtomic } from './files.ts';
 import { decodeMeshKey, saveMeshKey } from './mesh-key.ts';
 

@@ -6,7 +6,7 @@ import { MESH_KEY_BYTES, type MeshKey, meshKeyId, meshKeyOf } from '../../../cod
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Roster } from '../../../domain/roster.ts';
-import { decodeText } from '../../../domain/values.ts';
+import { decodeText } from '../../../input/values.ts';
 import { readSecretFile, writeFileAtomic } from './files.ts';
 
 const HEAD = '/key/swarm/psk/1.0.0/\n/base16/\n';

@@ -11,6 +11,9 @@ import { editedEntries, editsOf, lostEdits } from './lost-edits.ts';
 import type { SignedRoster } from './roster-file.ts';
 import type { RosterKeeper } from './roster-keeper.ts';
 
+/** Roster edits that a machine remembers, to report one that is lost. */
+const ROSTER_EDITS = 256;
+
 const Edit = z.object({
 	version: z.int(),
 	hash: z
@@ -52,8 +55,8 @@ export async function openEditJournal({ rosterEdits: path }: Pick<HomePaths, 'ro
 			const ended = [...editedEntries(before, after), ...(isNext ? own : lost).map(({ entry }) => entry)];
 			const kept = content.edits.filter(({ entry }) => !lost.some((loss) => loss.entry === entry));
 			content = {
-				edits: [...kept, ...own].slice(-limits.rosterEdits),
-				losses: [...losses(wallMs).filter(({ entry }) => !ended.includes(entry)), ...lost].slice(-limits.rosterEdits),
+				edits: [...kept, ...own].slice(-ROSTER_EDITS),
+				losses: [...losses(wallMs).filter(({ entry }) => !ended.includes(entry)), ...lost].slice(-ROSTER_EDITS),
 			};
 			await writeFileAtomic(path, `${JSON.stringify(content)}\n`, 0o600);
 		},

@@ -8,12 +8,24 @@ import { sha256Hex } from '../../../codec/work-id.ts';
 import type { EventOf } from '../../../core/api.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { Roster } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import type { GossipVerdict } from '../../../ports/mesh.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
+
+/**
+ * Rate limit per statement author. It allows a record every 3 s, repeated claims, and bursts of announcements and
+ * refusals.
+ */
+export const AUTHOR_STATEMENTS = { perSecond: 100, burst: 4 * 1024 } as const;
+/** This many bitfield runs count as one more statement in the rate limit, because they take as long to decode. */
+export const STATEMENT_RUNS = 256;
+/**
+ * Rate limit per relaying member: twice `RELAYED_MESSAGES`, with a burst for the backlog that builds while this node
+ * is paused. More traffic is a replay, and each statement costs a signature check.
+ */
+export const RELAY_STATEMENTS = { perSecond: 600, burst: 4_500 } as const;
 
 export interface InboundPorts {
 	readonly identity: Identity;
@@ -56,9 +68,9 @@ export class Inbound {
 	setRoster(roster: Roster): void {
 		const bucket = (rate: Rate): TokenBucket => new TokenBucket(this.#ports.clock, rate);
 		const fresh = (): AuthorQuota => ({
-			direct: bucket(limits.authorStatements),
-			relayed: bucket(limits.authorStatements),
-			forwarded: bucket(limits.relayStatements),
+			direct: bucket(AUTHOR_STATEMENTS),
+			relayed: bucket(AUTHOR_STATEMENTS),
+			forwarded: bucket(RELAY_STATEMENTS),
 		});
 		this.#authors = new Map(roster.peers.map(({ id }) => [id, this.#authors.get(id) ?? fresh()]));
 	}
@@ -137,5 +149,5 @@ function costOf(envelope: Envelope): number {
 			: envelope.kind === 'hold'
 				? envelope.body.sectors.runCount
 				: 0;
-	return 1 + Math.floor(runs / limits.statementRuns);
+	return 1 + Math.floor(runs / STATEMENT_RUNS);
 }

@@ -5,7 +5,7 @@ import type { MeshKey } from '../../../codec/mesh-key.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { decodeText } from '../../../domain/values.ts';
+import { decodeText } from '../../../input/values.ts';
 import { readSecretFile, readSmallFile, writeFileAtomic } from '../home/files.ts';
 import type { Home } from '../home/home.ts';
 import { decodeMeshKey, encodeMeshKey, readCurrentKey } from '../home/mesh-key.ts';

@@ -4,7 +4,7 @@ import { shortRosterHash } from '../../../codec/roster.ts';
 import { assert } from '../../../domain/errors.ts';
 import type { Hex32 } from '../../../domain/ids.ts';
 import { hasSender } from '../../../domain/roster.ts';
-import { shellCommand } from '../../../domain/shell.ts';
+import { shellCommand } from '../../../text/shell.ts';
 import { operatorKeys } from '../home/operator-keys.ts';
 import type { SignedRoster } from './roster-file.ts';
 

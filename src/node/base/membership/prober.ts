@@ -12,6 +12,8 @@ import type { Mesh } from '../../../ports/mesh.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import { asRequest } from '../runtime/as-request.ts';
 
+/** How long the result of an indirect probe is cached. */
+const PROBE_REUSE_MS = 500;
 export const PROBE_PROTOCOL = '/poster/probe/1';
 const ALIVE = Uint8Array.of(1);
 const SILENT = Uint8Array.of(0);
@@ -49,7 +51,7 @@ export class Prober {
 	/** Requests that arrive close together share one ping, so a peer cannot make this node flood the target. */
 	#probeForOthers(target: NodeId): Promise<boolean> {
 		const now = this.#clock.now();
-		for (const [peer, { at }] of this.#asked) if (now - at >= limits.probeReuseMs) this.#asked.delete(peer);
+		for (const [peer, { at }] of this.#asked) if (now - at >= PROBE_REUSE_MS) this.#asked.delete(peer);
 		const known = this.#asked.get(target);
 		if (known !== undefined) return known.alive;
 		const alive = this.#mesh.probe(target, limits.probeMs);

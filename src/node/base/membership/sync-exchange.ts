@@ -21,6 +21,9 @@ import type { Log } from '../../../ports/log.ts';
 import type { CallOptions, Streams } from '../../../ports/streams.ts';
 import { asRequest } from '../runtime/as-request.ts';
 
+/** Maximum sync requests that wait for the core, and their timeout. */
+const SYNC_QUESTIONS = 256;
+const SYNC_ANSWER_MS = 10_000;
 export const SYNC_PROTOCOL = '/poster/sync/2';
 export const PULL_PROTOCOL = '/poster/pull/2';
 /** Release 0.1 speaks version 1, which has no extension statements. */
@@ -124,7 +127,7 @@ export class SyncExchange {
 	}
 
 	#ask(event: (request: number) => Event, signal: AbortSignal): Promise<Answer> {
-		if (this.#waiting.size >= limits.syncQuestions) {
+		if (this.#waiting.size >= SYNC_QUESTIONS) {
 			throw new PosterError('sync-busy', 'too many sync requests are pending', {
 				advice: 'This node is overloaded or its disk is stalled. Peers retry automatically.',
 			});
@@ -160,7 +163,7 @@ export class SyncExchange {
 	): Promise<Uint8Array | undefined> {
 		try {
 			const { request, ...options } = encode();
-			return await this.#ports.streams.call(peer, protocol, request, { ...options, timeoutMs: limits.syncAnswerMs });
+			return await this.#ports.streams.call(peer, protocol, request, { ...options, timeoutMs: SYNC_ANSWER_MS });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			this.#ports.log.debug({ peer, protocol, code: error.code }, 'sync request failed');

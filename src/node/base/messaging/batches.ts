@@ -9,6 +9,13 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { bytes, list } from './bounds.ts';
 
+/**
+ * Queries in one `batch`, the time in which they are collected, and the time after which slow ones are asked singly.
+ */
+const BATCH_QUERIES = 48;
+const BATCH_COLLECT_MS = 25;
+const BATCH_ANSWER_MS = 1_000;
+
 /** An encoded response, or null if its request must be sent by itself. */
 type Answer = Uint8Array | null;
 export type Send = (requests: readonly Uint8Array[]) => Promise<readonly Answer[]>;
@@ -17,8 +24,8 @@ export type Send = (requests: readonly Uint8Array[]) => Promise<readonly Answer[
 export const BATCH = {
 	name: 'batch',
 	callers: 'members',
-	request: list(bytes, limits.batchQueries),
-	response: list(z.union([bytes, z.null()]), limits.batchQueries),
+	request: list(bytes, BATCH_QUERIES),
+	response: list(z.union([bytes, z.null()]), BATCH_QUERIES),
 } as const;
 
 interface Waiting extends PromiseWithResolvers<Answer> {
@@ -50,9 +57,9 @@ export class Batches {
 	async #collect(key: string, send: Send): Promise<void> {
 		const waiting: Waiting[] = [];
 		this.#waiting.set(key, waiting);
-		await this.#clock.sleep(limits.batchCollectMs);
+		await this.#clock.sleep(BATCH_COLLECT_MS);
 		this.#waiting.delete(key);
-		while (waiting.length > 0) void settle(waiting.splice(0, limits.batchQueries), send);
+		while (waiting.length > 0) void settle(waiting.splice(0, BATCH_QUERIES), send);
 	}
 }
 
@@ -73,7 +80,7 @@ async function settle(batch: readonly Waiting[], send: Send): Promise<void> {
 /** Leaves out the answers that are late, fail or do not fit, so that one miner delays the others only briefly. */
 export async function answerBatch(clock: Clock, answers: readonly Promise<Uint8Array>[]): Promise<Answer[]> {
 	const late = Promise.withResolvers<null>();
-	const cancel = clock.after(limits.batchAnswerMs, () => late.resolve(null));
+	const cancel = clock.after(BATCH_ANSWER_MS, () => late.resolve(null));
 	let room = limits.queryResponseBytes / 2;
 	const take = (answer: Answer): Answer => {
 		room -= answer?.length ?? 0;

@@ -2,7 +2,12 @@
 import { z } from 'zod';
 import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
 import { limits } from '../../../domain/limits.ts';
-import { safeText } from '../../../domain/safe-text.ts';
+import { safeText } from '../../../text/safe-text.ts';
+
+/** Length of each text in an incident. */
+const INCIDENT_TEXT_CHARS = 600;
+/** A longer text in a query is cut. This is Linux's longest path. */
+export const QUERY_TEXT_CHARS = 4096;
 
 export const list = <T>(item: z.ZodType<T>, max: number): z.ZodType<readonly T[]> => z.array(item).max(max);
 export const count = z.uint32();
@@ -11,12 +16,10 @@ export const u53 = z.int().min(0);
 /** The end of the sector's index page must be a safe integer too. */
 export const sectorId = u53.max(Number.MAX_SAFE_INTEGER - PAGE_SECTORS);
 /** A long text is cut, so that one path or error cannot invalidate a whole report. */
-export const text = z.string().overwrite((value) => value.slice(0, limits.queryTextChars));
+export const text = z.string().overwrite((value) => value.slice(0, QUERY_TEXT_CHARS));
 export const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array);
 /** A text that a terminal or a receiver shows. */
-export const shownText = z
-	.string()
-	.overwrite((value) => safeText(value).slice(0, limits.incidentTextChars).toWellFormed());
+export const shownText = z.string().overwrite((value) => safeText(value).slice(0, INCIDENT_TEXT_CHARS).toWellFormed());
 /** The range of `Date`. */
 export const wallMs = z.int().min(0).max(8.64e15);
 

@@ -20,6 +20,8 @@ import { withTimeout } from '../runtime/with-timeout.ts';
 import { answerBatch, BATCH, Batches, type Send } from './batches.ts';
 import { bytes as bytesField, text } from './bounds.ts';
 
+/** Concurrent queries of one kind to one peer. Further ones wait, and their timeout starts with their turn. */
+export const QUERIES_AT_ONCE = 6;
 const QUERY_PROTOCOL = '/poster/query/1';
 const NAME_CHARS = 64;
 const UPGRADE_ADVICE = 'Run the same release on both nodes.';
@@ -149,7 +151,7 @@ export class Queries {
 		const shared = isBatched && (await this.#batches.join(`${key}/${timeoutMs}`, bytes, send, signal));
 		if (shared) return shared;
 		// Sent at once, the requests for all miners would take all calls to that peer.
-		const turns = this.#turns.get(key) ?? new Semaphore(limits.queriesAtOnce);
+		const turns = this.#turns.get(key) ?? new Semaphore(QUERIES_AT_ONCE);
 		setBounded(this.#turns, key, turns, limits.rosterPeers);
 		if (turns.queued >= limits.rosterMiners) throw new PosterError('stream-busy', 'too many queries are waiting');
 		const release = await turns.acquire(signal).catch((cause: unknown) => {

@@ -1,13 +1,13 @@
 /**
- * The core version is the SHA-256 of the sources in domain, codec and core. Equal versions make equal decisions from
- * the same events. Each recording names its version.
+ * The core version is the SHA-256 of the sources in text, domain, codec and core. Equal versions make equal decisions
+ * from the same events. Each recording names its version.
  */
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
 const SOURCES = resolve(import.meta.dirname, '../../..');
-const FOLDERS = ['domain', 'codec', 'core'];
+const FOLDERS = ['text', 'domain', 'codec', 'core'];
 /** The build writes this file, because the compiled program has no sources. */
 export const CORE_VERSION_FILE = 'core-version.txt';
 

@@ -16,6 +16,21 @@ import type { SegmentHeader } from './format.ts';
 import { type SegmentFile, SegmentFiles, type SegmentFolder } from './segment-files.ts';
 import { SegmentWriter } from './segment-writer.ts';
 
+/** A segment rotates at this age or size. Segments are deleted and replayed independently. */
+export const RECORDER_SEGMENT_MS = 600_000;
+const RECORDER_SEGMENT_BYTES = 8 * 1024 * 1024;
+/**
+ * Steps are flushed at this size or age, which bounds what a crash loses. Ticks without output wait for the next step.
+ */
+const RECORDER_BATCH_BYTES = 64 * 1024;
+const RECORDER_FLUSH_MS = 200;
+/** Write buffer for a slow disk, large enough for a state snapshot. Recording pauses when it is full. */
+export const RECORDER_QUEUE_BYTES = 48 * 1024 * 1024;
+/** Delay before recording resumes after a disk error. */
+export const RECORDER_RETRY_MS = 60_000;
+/** Timeout of the final flush, so that a hung disk cannot block shutdown. */
+const RECORDER_CLOSE_MS = 2_000;
+
 export interface RecorderPorts {
 	readonly folder: SegmentFolder;
 	readonly clock: Clock;
@@ -73,7 +88,7 @@ export class Recorder {
 		const due =
 			segment === undefined
 				? now >= this.#resumeAt && this.#queuedOperations === 0
-				: now - segment.startedMs >= limits.recorderSegmentMs || segment.writer.bytes >= limits.recorderSegmentBytes;
+				: now - segment.startedMs >= RECORDER_SEGMENT_MS || segment.writer.bytes >= RECORDER_SEGMENT_BYTES;
 		return due && !this.#closed ? this.#begin() : undefined;
 	}
 
@@ -85,9 +100,9 @@ export class Recorder {
 		this.#guard((segment) => {
 			segment.writer.outcome(step);
 			const isIdle = event.type === 'tick' && step.persist.length + step.after.length === 0;
-			if (segment.writer.waiting >= limits.recorderBatchBytes) this.#flush(segment);
+			if (segment.writer.waiting >= RECORDER_BATCH_BYTES) this.#flush(segment);
 			else if (!isIdle)
-				this.#cancelFlush ??= this.#ports.clock.after(limits.recorderFlushMs, () => this.#guard(this.#flush));
+				this.#cancelFlush ??= this.#ports.clock.after(RECORDER_FLUSH_MS, () => this.#guard(this.#flush));
 		});
 		return step;
 	}
@@ -96,7 +111,7 @@ export class Recorder {
 	async close(): Promise<void> {
 		this.#closed = true;
 		this.#end();
-		await Promise.race([this.#tail, this.#ports.clock.sleep(limits.recorderCloseMs)]);
+		await Promise.race([this.#tail, this.#ports.clock.sleep(RECORDER_CLOSE_MS)]);
 	}
 
 	async #begin(): Promise<void> {
@@ -141,7 +156,7 @@ export class Recorder {
 		const bytes = segment.writer.take();
 		this.#kept += bytes.length;
 		this.#queue(segment, bytes.length, (file) => file.append(bytes));
-		if (this.#queuedBytes > limits.recorderQueueBytes) throw slowDisk(this.#queuedBytes);
+		if (this.#queuedBytes > RECORDER_QUEUE_BYTES) throw slowDisk(this.#queuedBytes);
 		if (this.#kept > limits.recorderBytes) this.#prune();
 	};
 
@@ -186,10 +201,10 @@ export class Recorder {
 		this.#cancelFlush?.();
 		this.#cancelFlush = undefined;
 		if (this.#segment === segment) this.#segment = undefined;
-		this.#resumeAt = this.#ports.clock.now() + limits.recorderRetryMs;
+		this.#resumeAt = this.#ports.clock.now() + RECORDER_RETRY_MS;
 		const code = error instanceof Error && 'code' in error ? String(error.code) : 'internal';
 		this.#ports.metrics.count('poster_recorder_failed_total', { code });
-		this.#ports.log.warn({ error, code, pauseMs: limits.recorderRetryMs }, 'flight recorder paused');
+		this.#ports.log.warn({ error, code, pauseMs: RECORDER_RETRY_MS }, 'flight recorder paused');
 		// The segment has already failed, so a close error adds nothing.
 		segment.file.then((file) => file.close()).catch(() => undefined);
 	}

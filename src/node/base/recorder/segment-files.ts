@@ -5,6 +5,9 @@ import { limits } from '../../../domain/limits.ts';
 import { unlessMissing } from '../home/files.ts';
 import { SEGMENT_SUFFIX } from './format.ts';
 
+/** Maximum segment files. Each start creates one, so this bounds a crash loop. */
+const RECORDER_SEGMENTS = 128;
+
 /** One file that is being written. */
 export interface SegmentFile {
 	append(bytes: Uint8Array): Promise<void>;
@@ -65,7 +68,7 @@ export class SegmentFiles implements SegmentFolder {
 		let coveredMs = 0;
 		for (const [i, segment] of newestFirst.entries()) {
 			bytes += segment.bytes;
-			const tooMany = i >= limits.recorderSegments || bytes > limits.recorderBytes;
+			const tooMany = i >= RECORDER_SEGMENTS || bytes > limits.recorderBytes;
 			// Only recorded time counts, so the events before a crash survive a long downtime.
 			if (i > 0 && (tooMany || coveredMs >= limits.recorderMs)) {
 				await rm(segment.path, { force: true });

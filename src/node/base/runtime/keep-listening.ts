@@ -1,6 +1,8 @@
 /** A monitoring listener that cannot bind its address must not keep the node from proving. */
-import { limits } from '../../../domain/limits.ts';
 import type { Tasks } from './tasks.ts';
+
+/** Interval at which the metrics listener and the dashboard try again to bind their addresses. */
+const LISTEN_RETRY_MS = 5_000;
 
 /** Tries now, and then as a task until it succeeds. The returned function gives the listener once it is open. */
 export async function keepListening<T extends AsyncDisposable>(
@@ -15,6 +17,6 @@ export async function keepListening<T extends AsyncDisposable>(
 	};
 	stack.defer(() => listener?.[Symbol.asyncDispose]());
 	await tasks.run(name, attempt);
-	if (listener === undefined) tasks.every(name, limits.listenRetryMs, attempt);
+	if (listener === undefined) tasks.every(name, LISTEN_RETRY_MS, attempt);
 	return () => listener;
 }

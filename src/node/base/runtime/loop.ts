@@ -14,6 +14,16 @@ import type { Metrics } from '../../../ports/metrics.ts';
 import type { Store } from '../../../ports/store.ts';
 import { isInput } from './quarantine.ts';
 
+/** Events processed per fsync. A batch of 64 takes a few milliseconds. */
+export const LOOP_BATCH_EVENTS = 64;
+/** Maximum queued events from peers. Excess events are dropped and later recovered by sync. */
+export const LOOP_OUTSIDE_EVENTS = 16 * 1024;
+/** Initial and maximum delay before retrying a failed store write. The delay doubles each time. */
+const STORE_RETRY_FIRST_MS = 100;
+const STORE_RETRY_LAST_MS = 5_000;
+/** A slower synced write counts as a stalled store. A busy disk needs tens of milliseconds. */
+export const STORE_SLOW_MS = 1_000;
+
 export interface LoopPorts {
 	readonly store: Store;
 	readonly clock: Clock;
@@ -64,7 +74,7 @@ export class Loop {
 	/** How long the store has been failing or hanging, or 0 if it works. */
 	stalledMs(): number {
 		const ms = this.#writingSince === undefined ? 0 : this.#ports.clock.now() - this.#writingSince;
-		return ms < limits.storeSlowMs ? 0 : ms;
+		return ms < STORE_SLOW_MS ? 0 : ms;
 	}
 
 	/** The first tick persists the new incarnation. */
@@ -83,7 +93,7 @@ export class Loop {
 	enqueue(event: Event): void {
 		if (this.#stopped) return;
 		if (isFromPeer(event)) {
-			if (this.#peerEvents >= limits.loopOutsideEvents) {
+			if (this.#peerEvents >= LOOP_OUTSIDE_EVENTS) {
 				this.#ports.metrics.count('poster_loop_dropped_total', { type: event.type });
 				return;
 			}
@@ -133,7 +143,7 @@ export class Loop {
 
 	/** Returns undefined if the core crashed. The writes and effects of the whole batch are then discarded. */
 	#stepBatch(): { persist: Write[]; after: Effect[] } | undefined {
-		const batch = this.#queue.slice(0, limits.loopBatchEvents);
+		const batch = this.#queue.slice(0, LOOP_BATCH_EVENTS);
 		this.#queue = this.#queue.slice(batch.length);
 		const persist: Write[] = [];
 		const after: Effect[] = [];
@@ -177,7 +187,7 @@ export class Loop {
 	/** Retries until the write succeeds or the node stops. */
 	async #write(batch: readonly Write[]): Promise<void> {
 		this.#writingSince = this.#ports.clock.now();
-		let pauseMs: number = limits.storeRetryFirstMs;
+		let pauseMs: number = STORE_RETRY_FIRST_MS;
 		for (;;) {
 			try {
 				await this.#ports.store.write(batch);
@@ -193,7 +203,7 @@ export class Loop {
 				);
 				if (this.#stopped) return;
 				await this.#ports.clock.sleep(pauseMs);
-				pauseMs = Math.min(pauseMs * 2, limits.storeRetryLastMs);
+				pauseMs = Math.min(pauseMs * 2, STORE_RETRY_LAST_MS);
 			}
 		}
 	}

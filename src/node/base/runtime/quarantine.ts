@@ -10,8 +10,12 @@ import { parseJson } from '../../../codec/json-read.ts';
 import { sha256Hex, textHash } from '../../../codec/work-id.ts';
 import type { Event } from '../../../core/api.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
-import { limits } from '../../../domain/limits.ts';
 import { readSmallFile, writeFileAtomic } from '../home/files.ts';
+
+/** Maximum quarantined inputs, which are inputs that crashed the core. */
+export const MAX_QUARANTINED = 64;
+/** Maximum size of the quarantine file, at 80 characters per input. */
+const QUARANTINE_FILE_BYTES = 8 * 1024;
 
 const Content = z.object({
 	failures: z.record(z.string(), z.int().positive()),
@@ -45,12 +49,12 @@ export class Quarantine {
 
 	/** A damaged file counts as empty. */
 	static async load(path: string): Promise<Quarantine> {
-		const bytes = await readSmallFile(path, limits.quarantineFileBytes);
+		const bytes = await readSmallFile(path, QUARANTINE_FILE_BYTES);
 		const content = Content.safeParse(bytes === undefined ? NOTHING : parseJson(bytes.toString('utf8')));
 		return new Quarantine(path, content.success ? content.data : NOTHING);
 	}
 
-	/** Crashes of the core since the node last ran for `limits.carefulMs`. */
+	/** Crashes of the core since the node last ran for `CAREFUL_MS`. */
 	get crashes(): number {
 		return this.#crashes;
 	}
@@ -82,7 +86,7 @@ export class Quarantine {
 		const [only, ...others] = suspects;
 		const name = only === undefined || others.length > 0 ? undefined : inputName(only);
 		if (name === undefined) this.#unexplained++;
-		else setBounded(this.#failures, name, (this.#failures.get(name) ?? 0) + 1, limits.quarantined);
+		else setBounded(this.#failures, name, (this.#failures.get(name) ?? 0) + 1, MAX_QUARANTINED);
 		this.#crashes++;
 		this.#epoch = epoch < 0 ? null : epoch;
 		await this.#save();
@@ -90,7 +94,7 @@ export class Quarantine {
 
 	/** Quarantines stored statements that crashed the core, so that peers cannot deliver them again. */
 	async condemn(hashes: readonly string[]): Promise<void> {
-		for (const hash of hashes) setBounded(this.#failures, STATEMENT + hash, CRASHES_TO_QUARANTINE, limits.quarantined);
+		for (const hash of hashes) setBounded(this.#failures, STATEMENT + hash, CRASHES_TO_QUARANTINE, MAX_QUARANTINED);
 		if (hashes.length > 0) await this.#save();
 	}
 

@@ -4,10 +4,12 @@ import { cborWorkId, hexBytes } from '../../../codec/wire.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { Streams } from '../../../ports/streams.ts';
 import { asRequest } from './as-request.ts';
 
+/** Jobs whose step timings are kept: two active deadlines of a large miner. */
+const STEP_TIMES = 8 * 1024;
+const TIMES_ANSWER_MS = 2_000;
 export const TIMES_PROTOCOL = '/poster/times/1';
 const ANSWER_BYTES = 256;
 
@@ -30,7 +32,7 @@ export class StepTimes {
 		const times = this.#times.get(work) ?? {};
 		times[step] = Math.round(ms);
 		this.#onStep(step, ms);
-		setBounded(this.#times, work, times, limits.stepTimes);
+		setBounded(this.#times, work, times, STEP_TIMES);
 	}
 
 	get(work: WorkId): StepMs {
@@ -53,7 +55,7 @@ export class StepTimes {
 /** Fetches a peer's timings. Returns none if the request fails. */
 export async function fetchStepTimes(streams: Streams, peer: NodeId, work: WorkId): Promise<StepMs> {
 	try {
-		const options = { timeoutMs: limits.timesAnswerMs, maxResponseBytes: ANSWER_BYTES };
+		const options = { timeoutMs: TIMES_ANSWER_MS, maxResponseBytes: ANSWER_BYTES };
 		const answer = await streams.call(peer, TIMES_PROTOCOL, encodeCbor(hexBytes(work)), options);
 		const values = cborTuple(decodeCbor(answer, ANSWER_BYTES, 'times'), COMPUTE_STEPS.length, 'times');
 		const times: Partial<Record<ComputeStep, number>> = {};

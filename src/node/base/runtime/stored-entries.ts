@@ -15,6 +15,15 @@ import type { Log } from '../../../ports/log.ts';
 import type { Store } from '../../../ports/store.ts';
 import type { Quarantine } from './quarantine.ts';
 
+/** Maximum store entries to set aside individually at startup. More indicate a different kind of bug. */
+const MAX_SET_ASIDE = 64;
+/** Maximum own results and messages to keep among the entries that were set aside: one per known job. */
+const MAX_OWN_ASIDE = 16_384;
+/**
+ * After a crash, the restored core is test-run for this much simulated time, so that every rule runs several times.
+ */
+const TRIAL_MS = 5_000;
+
 type Entry = readonly [key: string, value: Uint8Array];
 
 /** Key prefixes of manifests, proof timings, set-aside entries, operator settings and the history. */
@@ -56,7 +65,7 @@ export async function startCore(
 	const stay = new Set(kept);
 	const gone = all.filter((entry) => !stay.has(entry));
 	if (gone.length > 0) {
-		const names = gone.slice(0, limits.setAside).map(([key]) => key);
+		const names = gone.slice(0, MAX_SET_ASIDE).map(([key]) => key);
 		log.error({ error: failure, entries: gone.length, keys: names }, 'stored entries are set aside');
 		await setAside(store, gone);
 		await quarantine.condemn(aside.flatMap(hashOf));
@@ -83,7 +92,7 @@ function failureOf(
 		if (crashes === 0) return undefined;
 		core.step(state, { type: 'tick' }, 0);
 		if (height !== null) core.step(state, { type: 'head', epoch: epoch(height) }, 0);
-		for (let now = 0; now <= limits.trialMs; now += limits.tickMs) core.step(state, { type: 'tick' }, now);
+		for (let now = 0; now <= TRIAL_MS; now += limits.tickMs) core.step(state, { type: 'tick' }, now);
 		return undefined;
 	} catch (error) {
 		return error;
@@ -118,7 +127,7 @@ function bisect(entries: readonly Entry[], trial: (entries: readonly Entry[]) =>
 		}
 		const culprit = kept[fails - 1];
 		const isBlameless = culprit === undefined || COUNTERS.includes(culprit[0]) || trial([]) !== undefined;
-		if (isBlameless || aside.length >= limits.setAside) return { kept, aside, failure };
+		if (isBlameless || aside.length >= MAX_SET_ASIDE) return { kept, aside, failure };
 		aside.push(culprit);
 		kept = kept.filter((entry) => entry !== culprit);
 	}
@@ -134,7 +143,7 @@ async function setAside(store: Store, entries: readonly Entry[]): Promise<void> 
 	for await (const [key, value] of store.entries(ASIDE)) {
 		(isOwnWork([key.slice(ASIDE.length), value]) ? own : before).push(key);
 	}
-	const kept = new Set(own.slice(-limits.ownAside));
+	const kept = new Set(own.slice(-MAX_OWN_ASIDE));
 	before.push(...own.filter((key) => !kept.has(key)));
 	const copied = entries.filter((entry) => isOwnWork(entry) || !kept.has(ASIDE + entry[0]));
 	await store.write([

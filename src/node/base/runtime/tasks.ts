@@ -5,6 +5,9 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { NodeAlarms } from './alarms.ts';
 
+/** `task-failed` lasts at least this long, so that a task that fails now and then is one incident. */
+export const TASK_ALARM_MS = 60_000;
+
 /** A task handles the errors that it expects, such as an unreachable peer. The signal aborts at shutdown. */
 export type Task = (signal: AbortSignal) => void | Promise<void>;
 
@@ -113,7 +116,7 @@ export class Tasks implements Disposable {
 			return this.#report(name, error);
 		}
 		const failedAt = this.#failedAt.get(name);
-		if (failedAt === undefined || this.#ports.clock.now() - failedAt < limits.taskAlarmMs) return;
+		if (failedAt === undefined || this.#ports.clock.now() - failedAt < TASK_ALARM_MS) return;
 		this.#failedAt.delete(name);
 		this.#ports.alarms.clear('task-failed', name);
 	}

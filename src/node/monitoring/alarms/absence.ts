@@ -5,7 +5,7 @@ import type { Alarm } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isGranted, type Roster, type RosterPeer } from '../../../domain/roster.ts';
-import { countOf } from '../../../domain/text.ts';
+import { countOf } from '../../../text/format.ts';
 
 export type Liveness = Pick<MemberView, 'id' | 'isUp' | 'silentMs'>;
 

@@ -2,10 +2,13 @@
 
 import { TEXTS } from '../../../domain/alarm-texts.ts';
 import type { Code, Severity } from '../../../domain/alarms.ts';
-import { limits } from '../../../domain/limits.ts';
-import { minersText } from '../../../domain/miner-list.ts';
-import { countOf } from '../../../domain/text.ts';
+import { countOf } from '../../../text/format.ts';
+import { minersText } from '../../../text/lists.ts';
 import type { Incident } from './incident.ts';
+
+/** An incident is notified again when it affects this many times as many sectors, and at least this many more. */
+const ALERT_GROWTH_FACTOR = 2;
+const ALERT_GROWTH_SECTORS = 5;
 
 export interface Group {
 	readonly cause: Incident;
@@ -66,5 +69,5 @@ export function sectorsOf(incidents: readonly Incident[]): number {
 
 /** A first count is no growth, because sectors are often counted only after their cause has shown. */
 export function hasGrown(before: number, now: number): boolean {
-	return before > 0 && now >= Math.max(before * limits.alertGrowthFactor, before + limits.alertGrowthSectors);
+	return before > 0 && now >= Math.max(before * ALERT_GROWTH_FACTOR, before + ALERT_GROWTH_SECTORS);
 }

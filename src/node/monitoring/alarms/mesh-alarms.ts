@@ -15,6 +15,8 @@ import { incidentsOf, keepStarts } from './describe.ts';
 import { brokenBy, endingOf } from './faults.ts';
 import { fairShare, type Incident, incidentSchema, mergeIncidents } from './incident.ts';
 
+/** Minimum interval between two statements that differ only in an alarm's figures. */
+const INCIDENT_UPDATE_MS = 30_000;
 /** The texts of unchanged alarms are reused for this long. They also depend on the members' names and setups. */
 const TEXTS_MS = 5_000;
 
@@ -170,7 +172,7 @@ export class MeshAlarms {
 			fitStatement,
 		);
 		const key = [report.starting, report.absent, ...incidents.map(({ id, severity }) => id + severity)].join();
-		if (key === this.#published.key && clock.now() - this.#published.atMs < limits.incidentUpdateMs) return;
+		if (key === this.#published.key && clock.now() - this.#published.atMs < INCIDENT_UPDATE_MS) return;
 		this.#published = { key, atMs: clock.now() };
 		values.publish(REPORT, 'all', { ...report, incidents });
 	}

@@ -7,12 +7,15 @@ import type { Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { type Incident, incidentSchema } from './incident.ts';
 
+/** Webhooks and Alertmanagers of one node. The config allows 8 of each. */
+const ALERT_RECEIVERS = 16;
+
 /** The response holds the ids of the member's receivers. */
 const STALLED: Query<Incident, string[]> = {
 	name: 'store-stalled',
 	callers: 'members',
 	request: incidentSchema,
-	response: z.array(z.hex().length(16)).max(limits.alertReceivers),
+	response: z.array(z.hex().length(16)).max(ALERT_RECEIVERS),
 };
 
 export class StallRelay {

@@ -1,11 +1,14 @@
 /** What a receiver is told about one fault, and its text. */
-import { limits } from '../../../domain/limits.ts';
-import { minersText } from '../../../domain/miner-list.ts';
-import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
+
+import { coarseDuration, countOf, powerText } from '../../../text/format.ts';
+import { minersText } from '../../../text/lists.ts';
 import { isLoss, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import { rescueSteps, type Verdict } from '../verdict/api.ts';
+
+/** Consequences that an alarm lists one by one. More get one line for each code. */
+const ALERT_CONSEQUENCES = 8;
 
 export interface Notification {
 	readonly status: 'firing' | 'resolved';
@@ -77,7 +80,7 @@ function consequenceLines(label: string, consequences: readonly Incident[]): str
 
 /** The consequences for each line: one by one if they are few, and otherwise by code. */
 export function consequenceGroups(consequences: readonly Incident[]): Incident[][] {
-	if (consequences.length <= limits.alertConsequences) return consequences.map((one) => [one]);
+	if (consequences.length <= ALERT_CONSEQUENCES) return consequences.map((one) => [one]);
 	return [...Map.groupBy(consequences, ({ code }) => code).values()];
 }
 

@@ -16,6 +16,13 @@ import type { Receipt, ReceiptBody, Receipts } from './receipts.ts';
 import type { Receiver } from './receivers.ts';
 import { stateOf, wasSent } from './transitions.ts';
 
+/** The delay between the turns of successive senders. It exceeds the request timeout. */
+const ALERT_TURN_MS = 12_000;
+/** Delays of the first sender's first retries. Afterwards each sender retries in its turn. */
+const ALERT_RETRY_MS = [1_000, 2_000, 4_000] as const;
+/** Interval at which firing alerts are sent again to Alertmanager, which forgets them when it restarts. */
+const ALERT_REFRESH_MS = 60_000;
+
 interface Pending extends Change {
 	readonly sinceMs: number;
 	readonly heldUntilMs: number;
@@ -80,7 +87,7 @@ export class Notifier {
 
 		const due = [...this.#pending.values()].filter((change) => {
 			if (change.isForAuthor && authorOf(change) === this.#self) return now >= change.dueMs;
-			return rank < limits.alertSenders && now >= Math.max(change.dueMs, this.#progressMs) + rank * limits.alertTurnMs;
+			return rank < limits.alertSenders && now >= Math.max(change.dueMs, this.#progressMs) + rank * ALERT_TURN_MS;
 		});
 		const requestOf = (change: Change): Notification[] => this.#request(change, newest);
 		const toSend = due
@@ -95,7 +102,7 @@ export class Notifier {
 		if (next !== undefined) {
 			if (await this.#send(requestOf(next), rank)) this.#record(next);
 		} else if (firing.length > 0 && rank < limits.alertSenders && now >= this.#refreshMs) {
-			if (await this.#send(firing, rank)) this.#refreshMs = now + limits.alertRefreshMs;
+			if (await this.#send(firing, rank)) this.#refreshMs = now + ALERT_REFRESH_MS;
 		}
 	}
 
@@ -163,9 +170,9 @@ export class Notifier {
 			return true;
 		}
 		// Turns follow the wall clock, so that two senders do not reach a recovered receiver at the same moment.
-		const roundMs = limits.alertSenders * limits.alertTurnMs;
-		const untilTurnMs = roundMs - ((this.#clock.wallMs() + rank * limits.alertTurnMs) % roundMs);
-		const quickMs = rank === 0 ? limits.alertRetryMs[this.#failures] : undefined;
+		const roundMs = limits.alertSenders * ALERT_TURN_MS;
+		const untilTurnMs = roundMs - ((this.#clock.wallMs() + rank * ALERT_TURN_MS) % roundMs);
+		const quickMs = rank === 0 ? ALERT_RETRY_MS[this.#failures] : undefined;
 		this.#retryMs = this.#clock.now() + (quickMs ?? untilTurnMs);
 		this.#failures++;
 		return false;

@@ -11,6 +11,9 @@ import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/
 import { incidentSchema } from '../alarms/incident.ts';
 import type { InTurn } from '../observations/members/members.ts';
 
+/** The receipt of a resolved incident is kept at least this long, so that every sender sees it. */
+export const ALERT_RECEIPT_MS = 600_000;
+
 const receiptSchema = z.object({
 	status: z.enum(['firing', 'resolved']),
 	incident: incidentSchema,
@@ -75,7 +78,7 @@ export class Receipts {
 		const firing = new Set(all.filter(({ status }) => status === 'firing').map(({ incident }) => incident.id));
 		const kept = this.#own.filter(
 			({ incident: { id }, wallMs }) =>
-				newest.get(id)?.author === self && (firing.has(id) || nowWallMs - wallMs < limits.alertReceiptMs),
+				newest.get(id)?.author === self && (firing.has(id) || nowWallMs - wallMs < ALERT_RECEIPT_MS),
 		);
 		if (kept.length < this.#own.length) this.#save(kept);
 		return {

@@ -4,14 +4,20 @@ import { unescape as unescapeUrl } from 'node:querystring';
 import { z } from 'zod';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import { registerSecret } from '../../../domain/safe-text.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Http } from '../../../ports/http.ts';
+import { registerSecret } from '../../../text/safe-text.ts';
 import { withTimeout } from '../../base/runtime/with-timeout.ts';
 import { headline } from '../alarms/incident.ts';
 import { bodyLines, type Notification } from './notification.ts';
 import { formatOf, timestamp, type WebhookRequest } from './webhook-formats.ts';
 
+/** The longest `Retry-After` that is obeyed. */
+const ALERT_RETRY_AFTER_MS = 3_600_000;
+/** Alertmanager resolves an alert that is not sent again for this long. */
+const ALERT_VALID_MS = 3_600_000;
+/** Alertmanager resolves the alert of `alerts test` after this time. */
+const ALERT_TEST_MS = 120_000;
 const REFUSAL_BYTES = 16_384;
 const ACCEPTED = { errcode: 0, code: 0, ok: true };
 const seconds = z.object({ retry_after: z.number() }).transform(({ retry_after }) => retry_after);
@@ -74,7 +80,7 @@ export function httpReceiver(kind: ReceiverKind, address: string, options: Recei
 	const { requires, requests, pauseMs = 0 } = formatOf(url);
 	let readyMs = 0;
 	const pause = (ms: number): void => {
-		readyMs = Math.max(readyMs, options.clock.now() + Math.min(ms, limits.alertRetryAfterMs));
+		readyMs = Math.max(readyMs, options.clock.now() + Math.min(ms, ALERT_RETRY_AFTER_MS));
 	};
 	const post = (body: object, query: WebhookRequest['query'] = {}): Promise<string | null> => {
 		const target = new URL(url);
@@ -188,6 +194,6 @@ function alertmanagerAlert(notification: Notification, { network, clock }: Recei
 		// The reporter's clock may be ahead, and Alertmanager refuses an alert that ends before it starts.
 		startsAt: timestamp(Math.min(sinceWallMs, now)),
 		// Nothing resolves a test alert. It must outlive Alertmanager's `group_wait`, 30 s by default.
-		endsAt: timestamp(status === 'resolved' ? now : now + (code === 'test' ? limits.alertTestMs : limits.alertValidMs)),
+		endsAt: timestamp(status === 'resolved' ? now : now + (code === 'test' ? ALERT_TEST_MS : ALERT_VALID_MS)),
 	};
 }

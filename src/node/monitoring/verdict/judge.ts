@@ -13,6 +13,9 @@ import type { Situation } from './path/situation.ts';
 import { PlanWatch } from './plan-watch.ts';
 import { rate, withOpenAlarms } from './rating.ts';
 
+/** The same for a slot's first proof, which waits for a gap in the real work and can take 80 epochs. */
+export const PROOF_PENDING_EPOCHS = 240;
+
 export interface Judgment {
 	/** One for each miner in the roster. */
 	readonly verdicts: readonly Verdict[];
@@ -88,7 +91,7 @@ export class Judge {
 			now - (fromMs ?? now) >= Math.max(limits.unknownAlarmMs, epochs * epochMs);
 		const overdue = blind.filter(({ miner }) => {
 			const { sinceMs, stuckMs } = this.#blind.get(miner) ?? {};
-			return hasLasted(stuckMs, limits.unknownAlarmEpochs) || hasLasted(sinceMs, limits.proofPendingEpochs);
+			return hasLasted(stuckMs, limits.unknownAlarmEpochs) || hasLasted(sinceMs, PROOF_PENDING_EPOCHS);
 		});
 		return new Map(overdue.map(({ miner, reason, advice }) => [miner, { miner, reason, advice: advice ?? '' }]));
 	}

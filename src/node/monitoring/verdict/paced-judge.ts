@@ -1,9 +1,11 @@
 /** A judgment costs time for every miner and member. So it is reused for a while, unless the incidents or the roster change. */
-import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { calmPauseMs } from '../observations/calm-pause.ts';
 import type { Judge, Judgment } from './judge.ts';
+
+/** While something is wrong, a verdict is reused for this long, or for a quarter of an epoch if that is less. */
+const VERDICT_MAX_MS = 2_000;
 
 type Observe = (mesh: MeshStatus) => Parameters<Judge['judge']>[0];
 
@@ -33,7 +35,7 @@ export class PacedJudge {
 		this.isWaiting = isUnsettled || open.length + starting.size > 0;
 		const epochMs = core.shortEpochMs();
 		const pauseMs = this.isWaiting
-			? Math.min(epochMs / 4, limits.verdictMaxMs)
+			? Math.min(epochMs / 4, VERDICT_MAX_MS)
 			: calmPauseMs(judgment.verdicts.length, epochMs);
 		this.#last = { judgment, key, untilMs: clock.now() + pauseMs };
 		return judgment;

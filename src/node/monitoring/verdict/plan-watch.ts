@@ -3,12 +3,20 @@
 import { minerAddress } from '../../../codec/address.ts';
 import type { Facts } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
-import { countOf } from '../../../domain/text.ts';
+import { countOf } from '../../../text/format.ts';
 import { type Unknown, unknown } from './path/evidence.ts';
 import type { Situation } from './path/situation.ts';
 import { type PlannedDeadline, plan } from './planning/plan.ts';
 import { fixesOf, whyNot } from './planning/problems.ts';
+
+/** A plan must not fit for both of these to raise `plan-does-not-fit`, so that the alarm of a cause comes first. */
+export const PLAN_ALARM_EPOCHS = 6;
+const PLAN_ALARM_MS = 6_000;
+/**
+ * How long the verdict reuses a plan while no member, incident or rehearsal changes. If all fits, this is per two
+ * miners. At least one epoch.
+ */
+const PLAN_REUSE_MS = 10_000;
 
 export class PlanWatch {
 	#planned = { key: '', untilMs: 0, misfits: new Map<string, PlannedDeadline[]>(), onReserve: new Set<string>() };
@@ -25,7 +33,7 @@ export class PlanWatch {
 	): ReadonlyMap<string, Facts<'plan-does-not-fit'>> {
 		const misfits = this.#misfits(situation, now);
 		const isSettled = synced && areMembersSettled(situation, startMs);
-		const delayMs = Math.max(limits.planAlarmMs, limits.planAlarmEpochs * situation.epochMs);
+		const delayMs = Math.max(PLAN_ALARM_MS, PLAN_ALARM_EPOCHS * situation.epochMs);
 		const sinceMs = new Map<string, number>();
 		const raised = new Map<string, Facts<'plan-does-not-fit'>>();
 		for (const [miner, deadlines] of misfits) {
@@ -79,7 +87,7 @@ export class PlanWatch {
 			const onReserve = new Set(
 				deadlines.flatMap(({ miner, reservePartitions }) => (reservePartitions > 0 ? miner : [])),
 			);
-			const reuseMs = limits.planReuseMs * (misfits.size === 0 ? Math.max(1, miners.length / 2) : 1);
+			const reuseMs = PLAN_REUSE_MS * (misfits.size === 0 ? Math.max(1, miners.length / 2) : 1);
 			this.#planned = { key, untilMs: now + Math.max(reuseMs, situation.epochMs), misfits, onReserve };
 		}
 		return this.#planned.misfits;

@@ -15,6 +15,9 @@ import { EVIDENCE } from '../observations/rehearsal/evidence.ts';
 import type { Health } from '../observations/sectors/api.ts';
 import type { Situation } from './path/situation.ts';
 
+/** How long plans reuse the usual time to fetch vanilla proofs, which takes a pass over the history. */
+const PLAN_GATHER_MS = 60_000;
+
 /** What this node knows about the mesh and its miners. All of it is in memory. */
 export interface Observers {
 	readonly members: MemberDirectory;
@@ -34,7 +37,7 @@ export function situations(
 	return (incidents) => {
 		if (clock.now() >= gather.untilMs) {
 			const times = history.report({ limit: limits.historyPage }).rows.flatMap((row) => gatherMs(row) ?? []);
-			gather = { ms: percentile(times, 50), untilMs: clock.now() + limits.planGatherMs };
+			gather = { ms: percentile(times, 50), untilMs: clock.now() + PLAN_GATHER_MS };
 		}
 		const modeOf = new Map(roster().miners.map((entry) => [entry.miner, modes.of(entry).mode]));
 		let made: Map<string, StoredResult[]> | undefined;

@@ -11,6 +11,8 @@ import { homePaths, openHome } from '../../base/home/home.ts';
 import { restoredFile } from '../../base/home/restored.ts';
 import { type Archive, type Header, openArchive } from './archive.ts';
 
+/** Store entries per write of a restore. */
+const BACKUP_BATCH_ENTRIES = 1_000;
 /** The backup is unpacked here first. It is inside the home, which may be a mount point. */
 const STAGING = 'restoring.tmp';
 
@@ -81,7 +83,7 @@ async function unpack({ header, items }: Archive, folder: string): Promise<void>
 			const value = Buffer.from(item.data, 'base64');
 			if ('file' in item) await writeFileAtomic(join(folder, item.file), value, item.mode & 0o777);
 			else batch.push({ type: 'put', key: item.key, value });
-			if (batch.length >= limits.backupBatchEntries) await store.write(batch.splice(0));
+			if (batch.length >= BACKUP_BATCH_ENTRIES) await store.write(batch.splice(0));
 		}
 		await store.write(batch);
 	} finally {

@@ -1,5 +1,5 @@
 /** The most likely cause of a lost block. */
-import { duration } from '../../../domain/text.ts';
+import { duration } from '../../../text/format.ts';
 import type { BlockRow, Cause } from './row.ts';
 
 /** Lotus and Curio ask two thirds of an epoch before a block is due. A late answer that took less than half was asked late. */

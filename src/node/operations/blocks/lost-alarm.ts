@@ -1,8 +1,10 @@
 /** The `block-lost` alarms. */
 import type { Facts } from '../../../domain/alarms.ts';
-import { limits } from '../../../domain/limits.ts';
 import { adviceFor, causeOf, causeText, isOurFault } from './cause.ts';
 import { type BlockRow, perChallenge } from './row.ts';
+
+/** How long `block-lost` stays listed. */
+const BLOCK_ALARM_MS = 1_800_000;
 
 /** By subject. Every miner has an orphan now and then, so a block that the mesh served in time counts only after another loss. */
 export function lostBlocks(rows: readonly BlockRow[], wallMs: number): ReadonlyMap<string, Facts<'block-lost'>> {
@@ -12,7 +14,7 @@ export function lostBlocks(rows: readonly BlockRow[], wallMs: number): ReadonlyM
 		const { miner, outcome, checkedWallMs } = row;
 		const isRepeat = previous.get(miner)?.outcome === 'lost';
 		previous.set(miner, row);
-		if (outcome !== 'lost' || wallMs - (checkedWallMs ?? 0) > limits.blockAlarmMs) continue;
+		if (outcome !== 'lost' || wallMs - (checkedWallMs ?? 0) > BLOCK_ALARM_MS) continue;
 		if (!isOurFault(row) && !isRepeat) continue;
 		alarms.set(`${miner} epoch ${row.epoch}`, {
 			miner,
@@ -30,7 +32,7 @@ export function failedRequests(
 	wallMs: number,
 	epochMs: number,
 ): ReadonlyMap<string, Facts<'block-lost'>> {
-	const recent = perChallenge(rows).filter((row) => wallMs - row.wallMs <= limits.blockAlarmMs);
+	const recent = perChallenge(rows).filter((row) => wallMs - row.wallMs <= BLOCK_ALARM_MS);
 	const failed = recent.map((row) => ({ ...row, cause: causeOf(row, epochMs) })).filter(isOurFault);
 	return new Map(
 		failed.map((row) => {

@@ -9,7 +9,6 @@ import type { ItemFilter, View } from '../../../core/api.ts';
 import type { CoreReader } from '../../../core/reader.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId, WorkId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import type { Challenge, ChallengeKey, WorkItem } from '../../../domain/work.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -19,6 +18,15 @@ import type { ComputePartition, ComputeRequest, ComputeState, StepMs } from '../
 import { claimRow, namesIn } from '../control/views.ts';
 import { type CheckDeadline, Diagnosis } from './diagnosis.ts';
 import type { Announced, DryRunClient } from './dry-runs.ts';
+
+/** Maximum running or finished `compute` runs that a node keeps. */
+export const COMPUTE_RUNS = 16;
+/** Time allowed for an announced dry run to reach this node by gossip or sync. */
+const COMPUTE_SEEN_MS = 60_000;
+/** A run fails after this long without any proving slot in the mesh. A restarted prover is back by then. */
+const COMPUTE_OFFERED_MS = 90_000;
+/** Refresh interval of a `compute` run's state. */
+const COMPUTE_POLL_MS = 250;
 
 export interface ComputeParts extends Needs<'clock' | 'log' | 'streams' | 'roster' | 'times'> {
 	readonly core: Pick<CoreReader, 'view' | 'members' | 'storedResults'>;
@@ -203,14 +211,14 @@ export class ComputeRuns {
 				finish(run, 'done');
 				break;
 			}
-			if (!seen && run.wallMs - announcedMs > limits.computeSeenMs)
+			if (!seen && run.wallMs - announcedMs > COMPUTE_SEEN_MS)
 				fail(run, 'this node never received the announced partitions');
 			else if (items.some(({ cancelled }) => cancelled)) this.cancel(run.id);
 			else if (this.#lacksProver(run, view)) fail(run, NO_PROVER);
 			// The core drops a job some time after its close.
 			else if ((seen && items.length === 0) || items.some(({ epochsLeft }) => epochsLeft < 0)) {
 				fail(run, 'the run expired before it finished');
-			} else await this.#parts.clock.sleep(limits.computePollMs);
+			} else await this.#parts.clock.sleep(COMPUTE_POLL_MS);
 		}
 	}
 
@@ -221,7 +229,7 @@ export class ComputeRuns {
 			.some(({ self, isUp, record }) => isUp && (self ? slots.length : (record?.slots ?? 0)) > 0);
 		const isWaiting = items.some(({ result }) => result === null) && items.every(({ holders }) => holders.length === 0);
 		if (offered || !isWaiting) run.offeredMs = run.wallMs;
-		return run.wallMs - run.offeredMs > limits.computeOfferedMs;
+		return run.wallMs - run.offeredMs > COMPUTE_OFFERED_MS;
 	}
 
 	async #refresh(run: Run, view: View): Promise<void> {
@@ -257,7 +265,7 @@ export class ComputeRuns {
 
 	/** Evicts the oldest finished run if the table is full. */
 	#makeRoom(): void {
-		if (this.#runs.size < limits.computeRuns) return;
+		if (this.#runs.size < COMPUTE_RUNS) return;
 		const over = [...this.#runs.values()].find(({ state }) => state !== 'running');
 		if (over === undefined) {
 			throw new PosterError('compute-too-many', `${this.#runs.size} runs are already in progress`, {

@@ -16,6 +16,9 @@ import { REMOVE_CLAIMS, RESET_CLAIMS } from '../claims/commands.ts';
 import type { ClaimRow, ClaimsReport } from './api.ts';
 import { claimsReport, shownItems, withOutcome } from './views.ts';
 
+/** `claims --detail` without `--all` fetches attempts up to this age, which exceeds the life of any listed job. */
+const ATTEMPTS_SHOWN_MS = 3 * 3_600_000;
+
 const ClaimsQuery = z.object({ all: queryFlag, detail: queryFlag });
 
 /** Returns the function that builds the report. With `all`, it includes every partition that the core still holds. */
@@ -61,7 +64,7 @@ export function startClaims(
 		const { all, detail } = readQuery(context, ClaimsQuery);
 		const report = claims(all);
 		if (!detail || report.claims.length === 0) return context.json(report);
-		const details = await collectAttempts(node, members.list(), all ? limits.historyMs : limits.attemptsShownMs);
+		const details = await collectAttempts(node, members.list(), all ? limits.historyMs : ATTEMPTS_SHOWN_MS);
 		const rows = report.claims.map((row) => ({ ...row, detail: details.get(row.work) ?? detailOf([]) }));
 		return context.json({ ...report, claims: rows });
 	});

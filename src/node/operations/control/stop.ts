@@ -3,6 +3,11 @@ import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { RequestService } from '../../proving/requests/request-service.ts';
 
+/** How long a drained node waits for a peer to store its last proofs. */
+const DRAIN_HANDOVER_MS = 10_000;
+/** The time that a stopping node gives its adapters to deliver the last proof. */
+const REQUEST_DELIVER_MS = 2_000;
+
 type StopParts = Needs<'clock' | 'log' | 'core' | 'enqueue' | 'tasks' | 'control'>;
 
 /**
@@ -22,7 +27,7 @@ export function startStop(
 	let handedOverAt: number | undefined;
 	const hasCallers = (): boolean => {
 		if (service.openCalls() > 0) calledAt = clock.now();
-		return clock.now() - calledAt < limits.requestDeliverMs;
+		return clock.now() - calledAt < REQUEST_DELIVER_MS;
 	};
 	const check = (): void => {
 		const now = clock.now();
@@ -33,7 +38,7 @@ export function startStop(
 		if (!isDraining || jobs.length > 0) return;
 		idleSince ??= now;
 		const isWaiting = core.holdsOnlyCopy() && core.members().some(({ isConnected }) => isConnected);
-		if (!isWaiting || now - idleSince >= limits.drainHandoverMs) handedOverAt ??= now;
+		if (!isWaiting || now - idleSince >= DRAIN_HANDOVER_MS) handedOverAt ??= now;
 		// Peers fetch the last proof's step times at their next poll.
 		if (handedOverAt !== undefined && now - handedOverAt >= 2 * limits.operationsPollMs) stop();
 	};

@@ -3,14 +3,16 @@
 import { minerAddress } from '../../../codec/address.ts';
 import type { ItemFilter, ItemView, View } from '../../../core/api.ts';
 import type { NodeId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { HistoryRow } from '../../monitoring/observations/history/row.ts';
 import type { ClaimRow, ClaimsReport, NodeFacts, StatusReport } from './api.ts';
+
+/** How long `claims` shows a closed deadline. By then its last message is confirmed or lost. */
+export const CLAIMS_SHOWN_EPOCHS = 20;
 
 export const noItems: ItemFilter = () => false;
 
 /** `claims` shows open deadlines and recently closed ones. */
-export const shownItems: ItemFilter = (_, epochsLeft) => epochsLeft >= -limits.claimsShownEpochs;
+export const shownItems: ItemFilter = (_, epochsLeft) => epochsLeft >= -CLAIMS_SHOWN_EPOCHS;
 
 /** `view` must be filtered by `shownItems`. */
 export function claimsReport(view: View, node: string): ClaimsReport {

@@ -1,6 +1,7 @@
 /** Sums up the miners' verdicts for the top of the page. */
-import { minersText } from '../../../domain/miner-list.ts';
-import { countOf } from '../../../domain/text.ts';
+
+import { countOf } from '../../../text/format.ts';
+import { minersText } from '../../../text/lists.ts';
 import { groupsOf, leadOf, severityOf } from '../../monitoring/alarms/group.ts';
 import { headline, type Incident } from '../../monitoring/alarms/incident.ts';
 import type { Verdict } from '../../monitoring/verdict/api.ts';

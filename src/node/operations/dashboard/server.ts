@@ -24,6 +24,10 @@ import { blockTrendOf } from './block-trend.ts';
 import { type Reports, snapshotOf } from './snapshot.ts';
 import { trendOf } from './trend.ts';
 
+/** A large response is reused for longer, by this much per partition or history row. That bounds the CPU share. */
+const DASHBOARD_MS_PER_PARTITION = 6;
+const DASHBOARD_MS_PER_ROW = 0.5;
+
 export interface DashboardOptions extends Needs<'clock' | 'log' | 'http'> {
 	/** Undefined for the loopback port of the previous run, or else a free one. */
 	readonly address: string | undefined;
@@ -102,7 +106,7 @@ function dashboardApp(
 	serveCached(
 		'/api/snapshot',
 		() => snapshotOf(reports(), clock.wallMs()),
-		({ partitions }) => Math.max(limits.dashboardSnapshotMs, partitions.length * limits.dashboardMsPerPartition),
+		({ partitions }) => Math.max(limits.dashboardSnapshotMs, partitions.length * DASHBOARD_MS_PER_PARTITION),
 	);
 	serveCached(
 		'/api/paths',
@@ -117,12 +121,12 @@ function dashboardApp(
 		serveCached(
 			`/api/trend/${days}`,
 			() => trendOf(history(clock.wallMs() - days * DAY_MS)),
-			({ totals }) => Object.values(totals).reduce((a, b) => a + b) * limits.dashboardMsPerRow,
+			({ totals }) => Object.values(totals).reduce((a, b) => a + b) * DASHBOARD_MS_PER_ROW,
 		);
 		serveCached(
 			`/api/blocks/${days}`,
 			() => blockTrendOf(blocks({ sinceWallMs: clock.wallMs() - days * DAY_MS })),
-			({ requests }) => requests * limits.dashboardMsPerRow,
+			({ requests }) => requests * DASHBOARD_MS_PER_ROW,
 		);
 	}
 	app.get('/api/deadline/:miner{[0-9]{1,15}}/:index{[0-9]{1,2}}', async (context) => {

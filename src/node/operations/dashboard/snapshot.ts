@@ -16,6 +16,9 @@ import { type Connections, connectionsOf } from '../control/connections.ts';
 import type { MinerFunds } from '../control/miner-metrics.ts';
 import { type Banner, bannerOf } from './banner.ts';
 
+/** Storage paths in a snapshot. The page loads the others when you ask for them. */
+const DASHBOARD_PATHS = 8;
+
 export interface Reports {
 	readonly claims: ClaimsReport;
 	readonly alerts: AlertsReport;
@@ -107,7 +110,7 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 			deadlines: verdicts.length > 1 ? [] : miner.deadlines,
 			next: nextProof(miner, epoch),
 		})),
-		paths: paths.slice(0, limits.dashboardPaths),
+		paths: paths.slice(0, DASHBOARD_PATHS),
 		pathCount: paths.length,
 		brokenPaths: paths.filter(isBroken).length,
 		nodes,

@@ -1,6 +1,8 @@
 /** Reduces the history to the points of the margin and gas plots. */
-import { limits } from '../../../domain/limits.ts';
 import type { HistoryReport } from '../../monitoring/observations/history/row.ts';
+
+/** Points per series in a dashboard plot. */
+export const DASHBOARD_POINTS = 400;
 
 export interface TrendPoint {
 	readonly wallMs: number;
@@ -19,7 +21,7 @@ export interface Trend {
 
 export function trendOf({ totals, rows }: HistoryReport): Trend {
 	const fromMs = rows[0]?.wallMs ?? 0;
-	const intervalMs = ((rows.at(-1)?.wallMs ?? 0) - fromMs + 1) / limits.dashboardPoints;
+	const intervalMs = ((rows.at(-1)?.wallMs ?? 0) - fromMs + 1) / DASHBOARD_POINTS;
 	const intervals = Map.groupBy(rows, ({ wallMs }) => Math.floor((wallMs - fromMs) / intervalMs));
 	const points = [...intervals.values()].map((group): TrendPoint => {
 		const margins = group.map(({ marginMs }) => marginMs).filter((ms) => ms !== null);

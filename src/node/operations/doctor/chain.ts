@@ -14,8 +14,8 @@ import { sectorSizeOf } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import { hasSender } from '../../../domain/roster.ts';
 import { adviceOf, type Setup } from '../../../domain/setup.ts';
-import { duration } from '../../../domain/text.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
+import { duration } from '../../../text/format.ts';
 import { configuredEpochMs } from '../../base/config/config.ts';
 import { servedMiners, walletsOf } from '../../base/config/served-miners.ts';
 import { toolOf } from '../../monitoring/observations/members/setup.ts';
@@ -26,6 +26,8 @@ import { requiredPermission, type SubmitterConfig, Wallets } from '../../proving
 import { feeDebtFacts } from '../recovery/fee-debt.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, failure, findingOf, ok, skip } from './finding.ts';
 
+/** The miners that `doctor` reads from the full node at once. */
+const DOCTOR_MINERS = 8;
 const SYNC_FIX = "Resync the full node. If it is in sync, correct this machine's clock.";
 /** The longest wait for a new head. */
 const HEAD_WAIT_MS = 15_000;
@@ -37,7 +39,7 @@ export class ChainChecks implements AsyncDisposable {
 	readonly #node: ExaminedNode;
 	readonly #served: ReturnType<typeof servedMiners>;
 	readonly #ports: Omit<FullNodePorts, 'verifier'>;
-	readonly #turns = new Semaphore(limits.doctorMiners);
+	readonly #turns = new Semaphore(DOCTOR_MINERS);
 	readonly #stack = new AsyncDisposableStack();
 	readonly #reachable: { readonly chain: LotusChain; readonly head: TipSet }[] = [];
 

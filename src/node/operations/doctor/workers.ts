@@ -1,10 +1,10 @@
 /** Checks the parameters and the memory of a node whose workers have started. */
 import { minerAddress } from '../../../codec/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { minersText } from '../../../domain/miner-list.ts';
 import { circuitName, sectorSizeOf } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { VerifyingKey } from '../../../ports/verifier.ts';
+import { minersText } from '../../../text/lists.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { ProofKeys, WinningTypes } from '../../proving/params/proof-keys.ts';
 import { reserveSlotNames } from '../../proving/workers/builtin-provers.ts';

@@ -6,7 +6,7 @@ import type { Facts } from '../../../domain/alarms.ts';
 import type { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import { coarseDuration, countOf, powerText } from '../../../domain/text.ts';
+import { coarseDuration, countOf, powerText } from '../../../text/format.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Place } from '../../monitoring/observations/sectors/copies.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';

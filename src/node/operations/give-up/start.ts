@@ -15,11 +15,14 @@ import { HeldAlarm } from './held-alarm.ts';
 import { heldDeadlines, heldRow, sectorSet, standingGiveUps } from './reports.ts';
 import { select } from './selection.ts';
 
+/** Longest interval between a submitter's looks at the proofs that it holds. */
+const HELD_POLL_MS = 5_000;
+
 type Node = Needs<'core' | 'clock' | 'log' | 'roster' | 'enqueue' | 'alarms' | 'tasks' | 'control'>;
 
 export function startGiveUp(node: Node, health: HealthMonitor): void {
 	const alarm = new HeldAlarm(node, health);
-	const pauseMs = (): number => Math.min(limits.heldPollMs, Math.max(limits.tickMs, node.core.shortEpochMs()));
+	const pauseMs = (): number => Math.min(HELD_POLL_MS, Math.max(limits.tickMs, node.core.shortEpochMs()));
 	node.tasks.every('held-proofs', pauseMs, (signal) => alarm.update(signal));
 	const { routes } = node.control;
 	routes.get('/sectors/give-up', (context) => context.json(list(node, health)));

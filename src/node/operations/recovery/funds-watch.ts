@@ -17,6 +17,11 @@ import type { DeadlineSectors } from '../../monitoring/observations/sectors/api.
 import type { RecoveryPorts } from './check-faults.ts';
 import { PartitionShapes } from './partition-shapes.ts';
 
+/** The advice for a low balance funds this many proving periods. */
+const TOP_UP_PERIODS = 30;
+/** Lifetime of a submitter's published balance. It is published again after half of that, or when it changes. */
+const FUNDS_EPOCHS = 120;
+
 const Funds = z.object({
 	sender: z.string(),
 	balanceFil: z.string(),
@@ -28,7 +33,7 @@ const Funds = z.object({
 export type Funds = z.infer<typeof Funds>;
 
 /** Each submitter's figures. The subject is the miner's address. */
-export const FUNDS: ValueType<Funds> = { name: 'funds', schema: Funds, epochs: limits.fundsEpochs, renew: false };
+export const FUNDS: ValueType<Funds> = { name: 'funds', schema: Funds, epochs: FUNDS_EPOCHS, renew: false };
 
 const LOW_LIMIT_CLEARS_AT = 1.125;
 
@@ -149,7 +154,7 @@ export class FundsWatch {
 	/** The base fee changes in every epoch, which alone is not worth a statement. */
 	#publish({ miner, epoch }: ChainView, funds: Funds): void {
 		const last = this.#published.get(miner);
-		if (last?.balanceFil === funds.balanceFil && epoch - last.epoch < limits.fundsEpochs / 2) return;
+		if (last?.balanceFil === funds.balanceFil && epoch - last.epoch < FUNDS_EPOCHS / 2) return;
 		if (this.#ports.health.state(miner) === undefined) return;
 		this.#published.set(miner, { epoch, balanceFil: funds.balanceFil });
 		this.#values.publish(FUNDS, minerAddress(miner), funds);
@@ -162,7 +167,7 @@ export class FundsWatch {
 	): Facts<'low-balance'> | null {
 		const wanted = this.#low.has(miner) ? limits.fundedPeriods : limits.lowBalancePeriods;
 		if (daysLeft === null || daysLeft >= wanted) return null;
-		const amount = Math.ceil(Number(dailyFil) * limits.topUpPeriods + Number(onceFil));
+		const amount = Math.ceil(Number(dailyFil) * TOP_UP_PERIODS + Number(onceFil));
 		const extra = onceFil === '0' ? '' : ` The coming skips and recoveries add up to ${onceFil} FIL.`;
 		return {
 			miner,

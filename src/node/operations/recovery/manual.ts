@@ -13,6 +13,10 @@ import { checkFaults, isPastCutoff, modeOf, type RecoveryPorts } from './check-f
 import { feeDebtFacts } from './fee-debt.ts';
 import type { DeadlineRecovery, RecoverReport, RecoverRequest } from './report.ts';
 
+/** `recover` commands that a submitter remembers, and how long it works on one that is no longer polled. */
+const RECOVER_COMMANDS = 64;
+const RECOVER_IDLE_MS = 60_000;
+
 interface Deadline {
 	readonly work: RecoveryItem;
 	readonly close: number;
@@ -57,7 +61,7 @@ export class ManualRecovery {
 		const mode = modeOf(this.#ports, actorId(request.miner));
 		if (mode !== 'active') throw declaresNothing(miner, mode);
 		const run = this.#runs.get(request.id) ?? this.#start(request);
-		setBounded(this.#runs, request.id, run, limits.recoverCommands);
+		setBounded(this.#runs, request.id, run, RECOVER_COMMANDS);
 		run.polledAt = this.#ports.clock.now();
 		if (run.error !== undefined) throw run.error;
 		const { deadlines: found, problems } = run;
@@ -89,7 +93,7 @@ export class ManualRecovery {
 				deadline.bad += bad.size;
 				const room = limits.recoverProblems - run.problems.length;
 				run.problems.push(...problems.filter(({ sector }) => bad.has(sector)).slice(0, room));
-				if (this.#ports.clock.now() - run.polledAt < limits.recoverIdleMs) continue;
+				if (this.#ports.clock.now() - run.polledAt < RECOVER_IDLE_MS) continue;
 				this.#runs.delete(id);
 				return;
 			}

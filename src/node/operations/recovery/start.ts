@@ -2,7 +2,6 @@
 import { minerAddress } from '../../../codec/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import { hasSender, minerIds } from '../../../domain/roster.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { readJson } from '../../base/control/body.ts';
@@ -17,6 +16,9 @@ import { forwardRecover, RECOVER } from './forward.ts';
 import { FundsWatch } from './funds-watch.ts';
 import { declaresNothing, ManualRecovery } from './manual.ts';
 import { type RecoverReport, RecoverRequest } from './report.ts';
+
+/** The least time between two checks of a submitter for a new head, at which it plans recoveries and checks funds. */
+const RECOVERY_POLL_MS = 250;
 
 const RecoverBody = RecoverRequest.partial({ miner: true }).strict();
 
@@ -76,7 +78,7 @@ export function startRecovery(
 	const funds = new FundsWatch(ports, node, (miner) => chain.submitter.lastEstimate(miner));
 	const automatic = new AutomaticRecovery(ports);
 	let seen = -1;
-	tasks.onChange('recovery', limits.recoveryPollMs, async (signal) => {
+	tasks.onChange('recovery', RECOVERY_POLL_MS, async (signal) => {
 		const { head } = chain.follower;
 		if (head === undefined || head.height === seen) return;
 		seen = head.height;

@@ -8,9 +8,9 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { safeText } from '../../../domain/safe-text.ts';
-import { countOf } from '../../../domain/text.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
+import { countOf } from '../../../text/format.ts';
+import { safeText } from '../../../text/safe-text.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { withTimeout } from '../../base/runtime/with-timeout.ts';
@@ -20,6 +20,10 @@ import { rangesText } from '../../monitoring/observations/sectors/text.ts';
 import { permissionAdvice } from '../../proving/storage/path-alarms.ts';
 import type { OwnSectors } from './own-sectors.ts';
 import type { Vanished, VanishedSectors } from './vanished-sectors.ts';
+
+/** Without a chain node, this many sectors of a miner that leave one path within this many epochs raise an alarm. */
+const VANISHED_SECTORS = 16;
+const VANISHED_EPOCHS = 120;
 
 /** The miners share a round's samples. One miner's reads run in sequence, so its share is limited. */
 const [ROUND_SECTORS, MINER_SECTORS] = [64, 16];
@@ -140,7 +144,7 @@ export class FileWatch {
 		const sectors = this.#withoutCopies(miner, isInService ? entry.sectors.subtract(heldIn(pages)) : Bitfield.empty);
 		vanished.set({ ...entry, sectors });
 		if (sectors.size === 0) return [];
-		if (sectors.size >= Math.min(limits.vanishedSectors, Math.max(2, heldIn(pages).size))) {
+		if (sectors.size >= Math.min(VANISHED_SECTORS, Math.max(2, heldIn(pages).size))) {
 			return [await this.#explain({ miner, path, sectors, cause: 'the replica or the cache is gone' }, signal)];
 		}
 		// A sector that ends loses both its replica and its cache.
@@ -149,7 +153,7 @@ export class FileWatch {
 			return [await this.#explain({ miner, path, sectors: cacheless, cause: 'the cache is gone' }, signal)];
 		const cached = path !== null && cacheless ? await caches(miner, path, sectors, signal) : Bitfield.empty;
 		if (cached.size > 0) return [{ miner, path, sectors: cached, cause: 'the replica is gone' }];
-		const isOld = clock.wallMs() - entry.sinceWallMs > limits.vanishedEpochs * core.longEpochMs();
+		const isOld = clock.wallMs() - entry.sinceWallMs > VANISHED_EPOCHS * core.longEpochMs();
 		if (cacheless && isOld && current()?.sectors === sectors) vanished.set({ ...entry, sectors: Bitfield.empty });
 		return [];
 	}

@@ -2,8 +2,10 @@
 import { dirname, join } from 'node:path';
 import { type RepairedCopy, type RepairFault, type RepairJob, repairSector } from '../../../adapters/native/repair.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { PlannedSector, RepairPlan } from './plan.ts';
+
+/** A repair gives up on a file operation after this time. The largest one reads 8 MiB at the idle I/O priority. */
+const REPAIR_OPERATION_MS = 120_000;
 
 export interface RepairError {
 	readonly code: string;
@@ -45,7 +47,7 @@ export async function repairPlanned(plan: RepairPlan, planned: PlannedSector, ru
 	if (commR === null) return [failed(notLive(plan, planned))];
 	const storage = plan.storage.filter((path) => !run.unsearched.has(path));
 	if (storage.length === 0) return [failed(orOutage({ code: 'no-replica', reason: NO_PATHS, path: null }, run))];
-	const job = { ...plan, timeoutMs: limits.repairOperationMs, ...run, storage, sector, commR };
+	const job = { ...plan, timeoutMs: REPAIR_OPERATION_MS, ...run, storage, sector, commR };
 	const outcome = await repairSector({ ...job, pAux: planned.pAux ?? undefined }, run.progress).catch(expected);
 	if (outcome instanceof PosterError) {
 		const { code, message, advice = '' } = outcome;

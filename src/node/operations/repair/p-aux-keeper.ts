@@ -8,6 +8,11 @@ import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import { P_AUX_BYTES, type PAuxStore } from './p-aux-store.ts';
 import { forEachPath, outageOf, pathsOf } from './storage-paths.ts';
 
+/** `p_aux` files per round. A new sector waits for at most one round, however many old ones lack a copy. */
+export const P_AUX_BATCH_SECTORS = 2 * 1024;
+/** Copies from vanilla proofs that wait to be written, per miner. The sector's next proof replaces a dropped one. */
+const P_AUX_PENDING = 32 * 1024;
+
 export interface KeeperPorts {
 	readonly clock: Clock;
 	readonly store: PAuxStore;
@@ -34,7 +39,7 @@ export class PAuxKeeper {
 	/** A vanilla proof ends with the content of `p_aux`, which the worker has checked against CommR. */
 	proven(miner: ActorId, sector: number, proof: Uint8Array): void {
 		const pending = this.#proven.get(miner) ?? new Map<number, Uint8Array>();
-		if (pending.size < limits.pAuxPending) pending.set(sector, new Uint8Array(proof.subarray(-P_AUX_BYTES)));
+		if (pending.size < P_AUX_PENDING) pending.set(sector, new Uint8Array(proof.subarray(-P_AUX_BYTES)));
 		this.#proven.set(miner, pending);
 	}
 
@@ -99,6 +104,6 @@ export class PAuxKeeper {
 				if (folders.size < limits.repairPathsAtOnce) folders.add(folder);
 				return folders.has(folder);
 			});
-		return chosen.take(limits.pAuxBatchSectors).toArray();
+		return chosen.take(P_AUX_BATCH_SECTORS).toArray();
 	}
 }

@@ -13,6 +13,9 @@ import { INVENTORY } from '../../proving/storage/sector-queries.ts';
 import type { PAuxStore } from './p-aux-store.ts';
 import { forEachPath, outageOf } from './storage-paths.ts';
 
+/** The processes that list replica names for one repair. Further paths share them. */
+export const REPAIR_LISTINGS = 64;
+
 /** The response to `POST /sectors/repair/suspects`. */
 export interface Suspects {
 	/** Live sectors on this node that failed a check, have no cache, or are faulty on chain. */
@@ -74,7 +77,7 @@ export async function findSuspects(
 		if (reason === undefined) working.push(path);
 		else unsearched.push({ path, reason });
 	}
-	await forEachPath(Map.groupBy(working, (_, i) => i % limits.repairListings).values(), list);
+	await forEachPath(Map.groupBy(working, (_, i) => i % REPAIR_LISTINGS).values(), list);
 	const suspects = bad.reduce((all, some) => all.union(some), Bitfield.empty);
 	const found: Bitfield[] = [];
 	for (const { index } of (await health.refresh(miner)).deadlines) {

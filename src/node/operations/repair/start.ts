@@ -26,6 +26,17 @@ import { findSuspects, planSectors, type RepairPlan } from './plan.ts';
 import { pathsOf } from './storage-paths.ts';
 import { VanishedSectors } from './vanished-sectors.ts';
 
+/** A node with a prover leaves most cores to it, because a nice value does not count across cgroups. */
+const REPAIR_CORE_SHARE = 0.25;
+/** A path's share of a round ends after this time, so that a slow path does not hold back the others. */
+const P_AUX_ROUND_MS = 60_000;
+/** The least time between two looks for sectors without a copy. A look that finds none reads no file. */
+const P_AUX_POLL_MS = 1_000;
+/** Pause between batches, each of which starts up to `limits.repairPathsAtOnce` processes. */
+const P_AUX_PAUSE_MS = 1_000;
+/** A `p_aux` that could not be read is tried again after this many epochs. */
+const P_AUX_RETRY_EPOCHS = 20;
+
 const number = z.int().min(0);
 const MinerBody = z.strictObject({ miner: number.transform(actorId).optional() });
 const PlanBody = MinerBody.extend({
@@ -119,7 +130,7 @@ function keepCopies(
 	const { store, worker, scans } = shared;
 	const read: KeeperPorts['read'] = async (miner, storage, sectors) => {
 		const search = { worker, storage, minerId: miner, timeoutMs: limits.repairLookupMs };
-		const round = { signal: tasks.signal, timeoutMs: limits.pAuxRoundMs };
+		const round = { signal: tasks.signal, timeoutMs: P_AUX_ROUND_MS };
 		try {
 			return await withTimeout(clock, round, (signal) => workers.files.readPAuxFiles(search, sectors, signal));
 		} catch (error) {
@@ -136,18 +147,18 @@ function keepCopies(
 		read,
 	});
 	vanilla.onProof((miner, sector, proof) => keeper.proven(miner, sector, proof));
-	tasks.onChange('p-aux/proven', limits.pAuxPollMs, () => keeper.saveProven());
+	tasks.onChange('p-aux/proven', P_AUX_POLL_MS, () => keeper.saveProven());
 	let retriedAt = clock.now();
-	tasks.onChange('p-aux/new', limits.pAuxPollMs, async (signal) => {
+	tasks.onChange('p-aux/new', P_AUX_POLL_MS, async (signal) => {
 		for (let hasMore = true; hasMore && !signal.aborted; ) {
 			hasMore = false;
 			for (const [miner, holdings] of scans) {
 				if (!(await keeper.copyNext(miner, holdings))) continue;
 				hasMore = true;
-				await clock.sleep(limits.pAuxPauseMs, signal);
+				await clock.sleep(P_AUX_PAUSE_MS, signal);
 			}
 		}
-		if (clock.now() - retriedAt < limits.pAuxRetryEpochs * core.longEpochMs()) return;
+		if (clock.now() - retriedAt < P_AUX_RETRY_EPOCHS * core.longEpochMs()) return;
 		retriedAt = clock.now();
 		keeper.retry();
 	});
@@ -186,7 +197,7 @@ function repairRoutes(node: Node, health: HealthMonitor, shared: Shared): void {
 			worker,
 			storage: pathsFor(miner),
 			unsearched: (scans.get(miner)?.problems ?? []).filter(({ kind }) => kind !== 'slow'),
-			threads: Math.ceil(availableParallelism() * (config.prover === undefined ? 1 : limits.repairCoreShare)),
+			threads: Math.ceil(availableParallelism() * (config.prover === undefined ? 1 : REPAIR_CORE_SHARE)),
 			...(await planSectors(health, store, { ...body, miner }, signal)),
 		} satisfies RepairPlan);
 	});

@@ -21,6 +21,9 @@ import type { Needs } from '../../base/node-base.ts';
 import type { SetupOf } from '../../monitoring/observations/members/setup.ts';
 import type { Wallets } from '../../proving/chain/wallets.ts';
 
+/** Interval at which it looks meanwhile. */
+const ROLE_CHECK_POLL_MS = 50;
+
 /** `proofType` is null until a chain node has read it. */
 const Request = z.object({ miner: u53, proofType: count.nullable() });
 const Response = z.object({
@@ -81,7 +84,7 @@ export function serveRoleChecks(parts: RoleCheckParts): void {
 export function patience(clock: Clock, signal?: AbortSignal): (isTrue: () => boolean) => Promise<boolean> {
 	const end = clock.now() + limits.roleCheckWaitMs;
 	return async (isTrue) => {
-		while (!isTrue() && clock.now() < end) await clock.sleep(limits.roleCheckPollMs, signal);
+		while (!isTrue() && clock.now() < end) await clock.sleep(ROLE_CHECK_POLL_MS, signal);
 		return isTrue();
 	};
 }

@@ -13,6 +13,9 @@ import type { Needs } from '../../base/node-base.ts';
 import { endpointOptions } from './open-full-node.ts';
 import { requiredPermission, type Wallets } from './wallets.ts';
 
+/** Timeout of each call with which a reload tests a full node. */
+const TRIAL_CALL_MS = 5_000;
+
 export interface ChainSettingsParts extends LotusChainComponents, Needs<'settings' | 'roster'> {
 	readonly chain: LotusChain;
 	readonly wallet: Wallets | undefined;
@@ -31,7 +34,7 @@ export function followChainSettings(parts: ChainSettingsParts, applied: () => vo
 	settings.follow(['chain', 'submitter'], async (next): Promise<Commit> => {
 		await using trials = new AsyncDisposableStack();
 		const connect = (endpoints: readonly EndpointOptions[]): LotusChain => {
-			const options = { endpoints, network: parts.roster().network, timeoutMs: limits.trialCallMs };
+			const options = { endpoints, network: parts.roster().network, timeoutMs: TRIAL_CALL_MS };
 			return trials.adopt(new LotusChain(parts, options), (trial) => trial.close());
 		};
 		const entries = fullNodesOf(next);

@@ -17,6 +17,12 @@ import type { Streams } from '../../../ports/streams.ts';
 import { asRequest } from '../../base/runtime/as-request.ts';
 import type { DryRun, DryRunRequest } from './dry-run.ts';
 
+/** Dry runs requested by peers that a chain node remembers so that it can cancel them. */
+export const DRY_RUNS_ASKED = 64;
+/** Dry runs that a chain node prepares concurrently for peers, at most one per peer. This protects the full node. */
+export const DRY_RUNS_MADE = 4;
+/** Timeout of a dry run request. The chain node first reads the deadline's partitions and sectors. */
+const DRY_RUN_ANSWER_MS = 30_000;
 export const DRY_RUN_PROTOCOL = '/poster/dry-run/1';
 const REQUEST_BYTES = 64;
 const MAX_INDEX = 0xffff;
@@ -41,7 +47,7 @@ export function serveDryRuns(streams: Streams, { start, withdraw, allows }: DryR
 	const service: DryRunService = {
 		async start(request, peer) {
 			const run = await start(request);
-			setBounded(asked, `${peer} ${request.nonce}`, run.challenge, limits.dryRunsAsked);
+			setBounded(asked, `${peer} ${request.nonce}`, run.challenge, DRY_RUNS_ASKED);
 			return run;
 		},
 		cancel(challenge, peer) {
@@ -64,7 +70,7 @@ export function serveDryRuns(streams: Streams, { start, withdraw, allows }: DryR
 				return encodeCbor([[]]);
 			}
 			if (!allows(peer, request)) throw refused(request);
-			if (making.has(peer) || making.size >= limits.dryRunsMade) throw busy();
+			if (making.has(peer) || making.size >= DRY_RUNS_MADE) throw busy();
 			making.add(peer);
 			const { challenge, due } = await service.start(request, peer).finally(() => making.delete(peer));
 			const pages = [];
@@ -96,7 +102,7 @@ export async function cancelDryRun(streams: Streams, peer: NodeId, nonce: number
 
 async function ask(streams: Streams, peer: NodeId, request: readonly unknown[]): Promise<readonly unknown[]> {
 	const answer = await streams.call(peer, DRY_RUN_PROTOCOL, encodeCbor(request), {
-		timeoutMs: limits.dryRunAnswerMs,
+		timeoutMs: DRY_RUN_ANSWER_MS,
 		maxResponseBytes: limits.pullAnswerBytes,
 	});
 	const fields = cborList(decodeCbor(answer, limits.pullAnswerBytes, 'dry run'), 3, 'dry run');

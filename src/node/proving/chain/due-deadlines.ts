@@ -2,7 +2,9 @@
 import type { DeadlineInfo } from '../../../domain/chain.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type DeadlineIndex, deadlineIndex, type Epoch, epoch } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
+
+/** Maximum deadlines between challenge and close at one time. Every real network has at most two. */
+const DEADLINES_IN_PLAY = 16;
 
 export interface DeadlineWindow {
 	readonly periodStart: Epoch;
@@ -31,7 +33,7 @@ export function deadlineAfter(info: DeadlineInfo, steps: number): DeadlineWindow
  */
 export function dueDeadlines(info: DeadlineInfo): readonly DeadlineWindow[] {
 	const due: DeadlineWindow[] = [];
-	for (let steps = 0; steps <= limits.deadlinesInPlay; steps++) {
+	for (let steps = 0; steps <= DEADLINES_IN_PLAY; steps++) {
 		const window = deadlineAfter(info, steps);
 		if (window.challenge > info.currentEpoch) return due;
 		if (info.currentEpoch < window.close) due.push(window);
@@ -39,7 +41,7 @@ export function dueDeadlines(info: DeadlineInfo): readonly DeadlineWindow[] {
 	const { currentEpoch, open, challengeWindow, challengeLookback } = info;
 	throw new PosterError(
 		'chain-bad-answer',
-		`more than ${limits.deadlinesInPlay} deadlines would be active at epoch ${currentEpoch}`,
+		`more than ${DEADLINES_IN_PLAY} deadlines would be active at epoch ${currentEpoch}`,
 		{
 			advice: "No known network has these deadline parameters. Check chain.url and the full node's version.",
 			meta: { currentEpoch, open, challengeWindow, challengeLookback },

@@ -21,6 +21,9 @@ import type { Chain } from '../../../ports/chain.ts';
 import type { ManifestStore } from './manifest-store.ts';
 import { unionOf } from './recovery-batch.ts';
 
+/** Partitions whose sectors are loaded in one batch. */
+export const CHAIN_PARTITIONS_PER_CALL = 8;
+
 export interface DueQuery {
 	readonly miner: ActorId;
 	readonly deadline: DeadlineIndex;
@@ -151,8 +154,8 @@ export class DuePartitions {
 		found: Map<string, Known>,
 	): Promise<void> {
 		const partitions = wanted.filter(({ toProve }) => toProve.size > 0);
-		for (let from = 0; from < partitions.length; from += limits.chainPartitionsPerCall) {
-			const some = partitions.slice(from, from + limits.chainPartitionsPerCall);
+		for (let from = 0; from < partitions.length; from += CHAIN_PARTITIONS_PER_CALL) {
+			const some = partitions.slice(from, from + CHAIN_PARTITIONS_PER_CALL);
 			const union = some.reduce((all, { toProve }) => all.union(toProve), Bitfield.empty);
 			const sectors = await this.#chain.sectors(miner, union, at);
 			for (const { key, index, size, toProve, recovering } of some) {

@@ -9,7 +9,6 @@ import type { Event } from '../../../core/api.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId, MonoMs } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import { hasSender } from '../../../domain/roster.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Clock } from '../../../ports/clock.ts';
@@ -17,6 +16,14 @@ import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import { type Followed, SenderTurns, type Turn } from './sender-turns.ts';
 import { EMPTY_POOL, type PoolRead, readPool, type ViewReader } from './view-reader.ts';
+
+/** Miners whose state is read concurrently. */
+export const CHAIN_MINERS_AT_ONCE = 8;
+/**
+ * Poll ChainHead after this long without contact with the full node, and the delay before a failed read is retried.
+ */
+const CHAIN_SILENCE_MS = 5_000;
+const CHAIN_RETRY_MS = 1_000;
 
 export interface FollowerPorts {
 	readonly chain: Chain;
@@ -137,7 +144,7 @@ export class ChainFollower {
 		const { signal } = this.#abort;
 		while (!signal.aborted) {
 			const quietMs = clock.now() - this.#lastContactAt;
-			await clock.sleep(Math.max(limits.chainRetryMs, limits.chainSilenceMs - quietMs), signal);
+			await clock.sleep(Math.max(CHAIN_RETRY_MS, CHAIN_SILENCE_MS - quietMs), signal);
 			if (clock.now() - this.#lastContactAt < this.#silenceMs()) continue;
 			await this.#attempt('ChainHead', async () => {
 				const before = this.#latest;
@@ -153,7 +160,7 @@ export class ChainFollower {
 	#silenceMs(): number {
 		const { miners, epochMs = () => 0 } = this.#options;
 		const isIdle = !this.#lost && !miners().some((one) => this.#turns.isBusy(one));
-		return Math.max(limits.chainSilenceMs, isIdle ? epochMs() / 2 : 0);
+		return Math.max(CHAIN_SILENCE_MS, isIdle ? epochMs() / 2 : 0);
 	}
 
 	/** Reads miners concurrently, one view per miner at a time, so a large deadline does not delay other miners. */
@@ -163,7 +170,7 @@ export class ChainFollower {
 			this.#wake = Promise.withResolvers<void>();
 			const head = this.#latest;
 			if (head === undefined || this.#abort.signal.aborted) continue;
-			const free = limits.chainMinersAtOnce - this.#reading.size;
+			const free = CHAIN_MINERS_AT_ONCE - this.#reading.size;
 			for (const next of this.#due(head).slice(0, free)) this.#readNext(next, head).catch(failed);
 		}
 	}
@@ -202,7 +209,7 @@ export class ChainFollower {
 			this.#options.enqueue({ type: 'chain-view', view });
 		});
 		if ((await pool) !== null && viewRead) this.#lastRead.set(miner, refreshes === this.#refreshes ? head : null);
-		else await this.#ports.clock.sleep(limits.chainRetryMs, this.#abort.signal);
+		else await this.#ports.clock.sleep(CHAIN_RETRY_MS, this.#abort.signal);
 		this.#reading.delete(miner);
 		this.#wake.resolve();
 	}

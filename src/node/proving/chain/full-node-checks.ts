@@ -3,11 +3,15 @@ import { stepOf } from '../../../adapters/chain/errors.ts';
 import type { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import { expected } from '../../../domain/errors.ts';
-import { limits } from '../../../domain/limits.ts';
 import { tokenAdvice } from '../../../domain/setup.ts';
-import { shellCommand } from '../../../domain/shell.ts';
+import { shellCommand } from '../../../text/shell.ts';
 import type { NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { Tasks } from '../../base/runtime/tasks.ts';
+
+/** Interval between checks of each full node's API token. Two epochs if that is less. */
+export const TOKEN_CHECK_MS = 30_000;
+/** Heads are compared twice per epoch to detect forks, but not more often than this. */
+const HEAD_CHECK_MIN_MS = 1_000;
 
 export interface FullNodeCheckParts {
 	readonly chain: LotusChain;
@@ -60,7 +64,7 @@ export function startFullNodeChecks(
 		failing.add(url);
 	};
 	const epochMs = (): number => chain.blockDelaySeconds * 1000;
-	const checkMs = (): number => Math.min(limits.tokenCheckMs, 2 * epochMs() || limits.tokenCheckMs);
+	const checkMs = (): number => Math.min(TOKEN_CHECK_MS, 2 * epochMs() || TOKEN_CHECK_MS);
 	tasks.every('full-node-checks', checkMs, async () => {
 		const checks = chain.checks(needed(), chain.hasFallback ? senders() : []);
 		const files = tokenFiles();
@@ -68,7 +72,7 @@ export function startFullNodeChecks(
 		for (const url of failing) if (!checks.has(url)) clear(url);
 		await Promise.all([...checks].map(([url, check], index) => update(url, check, files[index])));
 	});
-	const pauseMs = (): number => Math.max(limits.headCheckMinMs, epochMs() / 2);
+	const pauseMs = (): number => Math.max(HEAD_CHECK_MIN_MS, epochMs() / 2);
 	tasks.every('full-node-heads', pauseMs, async () => {
 		const advice = 'Reconnect, upgrade or resync the full node with the lighter chain.';
 		const forks = (await chain.compareHeads()).map(

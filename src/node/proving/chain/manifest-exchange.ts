@@ -14,6 +14,8 @@ import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { ManifestStore } from './manifest-store.ts';
 
+/** Timeout for fetching a manifest (at most 112 KiB) from one peer. */
+const MANIFEST_ANSWER_MS = 5_000;
 export const MANIFEST_PROTOCOL = '/poster/manifest/1';
 const ROOT_BYTES = 32;
 
@@ -83,7 +85,7 @@ export class ManifestExchange {
 		const { streams, manifestStore, log } = this.#ports;
 		try {
 			const bytes = await streams.call(peer, MANIFEST_PROTOCOL, hexToBytes(root), {
-				timeoutMs: limits.manifestAnswerMs,
+				timeoutMs: MANIFEST_ANSWER_MS,
 				maxResponseBytes: limits.manifestBytes,
 			});
 			if (bytes.length === 0) return false;

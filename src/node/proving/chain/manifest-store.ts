@@ -6,9 +6,10 @@ import { decodeManifest, encodeManifest, type Manifest, manifestRoot } from '../
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { Hex32 } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { Store } from '../../../ports/store.ts';
 
+/** Size of the decoded manifest cache. A full manifest takes 325 KB, so the cache takes at most 21 MB. */
+export const MANIFESTS_DECODED = 64;
 const PREFIX = 'm/';
 
 export class ManifestStore {
@@ -69,7 +70,7 @@ export class ManifestStore {
 	}
 
 	#remember(root: Hex32, manifest: Manifest): Manifest {
-		setBounded(this.#decoded, root, manifest, limits.manifestsDecoded);
+		setBounded(this.#decoded, root, manifest, MANIFESTS_DECODED);
 		return manifest;
 	}
 }

@@ -5,9 +5,11 @@ import type { PartitionState, SectorOnChain } from '../../../domain/chain.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { proofGas, shapeOf } from '../../../domain/gas.ts';
 import { type DeadlineIndex, partitionIndex } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { Gas, SectorDeclaration } from '../../../domain/message.ts';
 import { actorRefusal, isOutOfGas } from './actor-refusal.ts';
+
+/** Parameters of a recovery message. With its other fields it fits `limits.submissionBytes`. */
+export const RECOVERY_BYTES = 30 * 1024;
 
 export interface BatchLimits {
 	readonly maxPartitions: number;
@@ -56,7 +58,7 @@ export function nextBatch(
 		const sectors = Bitfield.of(Iterator.from(undeclared([partition]).intersect(wanted)).take(room));
 		if (sectors.size === 0) continue;
 		bytes += DECLARATION_BYTES + encodeBitfield(sectors).length;
-		if (bytes > limits.recoveryBytes) break;
+		if (bytes > RECOVERY_BYTES) break;
 		batch.push({ deadline, partition: partitionIndex(index), sectors });
 		room -= sectors.size;
 	}

@@ -1,7 +1,9 @@
 /** Decides whose account is read at a head. A sender with nothing to send rests, and is read only in its turn. */
 import type { ChainView } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
+
+/** Senders with nothing to send whose balance is read at one head. They take turns. */
+export const IDLE_SENDERS_PER_HEAD = 4;
 
 export interface Followed {
 	readonly miner: ActorId;
@@ -29,8 +31,8 @@ export class SenderTurns {
 	take(miners: readonly Followed[]): Turn {
 		const all = [...new Set(miners.map(({ sender }) => sender))];
 		const busy = new Set(miners.filter((one) => this.isBusy(one)).map(({ sender }) => sender));
-		const inTurn = [...all.slice(this.#next), ...all].slice(0, limits.idleSendersPerHead);
-		this.#next = (this.#next + limits.idleSendersPerHead) % (all.length || 1);
+		const inTurn = [...all.slice(this.#next), ...all].slice(0, IDLE_SENDERS_PER_HEAD);
+		this.#next = (this.#next + IDLE_SENDERS_PER_HEAD) % (all.length || 1);
 		return { busy, resting: new Set(all.filter((sender) => !busy.has(sender) && !inTurn.includes(sender))) };
 	}
 

@@ -24,6 +24,9 @@ import { PendingRecoveries } from './pending-recoveries.ts';
 import { acceptedPart, type BatchLimits, nextBatch, recoveringProofGas, undeclared } from './recovery-batch.ts';
 import { nextNonceOf, poolOf } from './view-reader.ts';
 
+/** A recovery that needs more gas is halved: a quarter of a block, which leaves room for the proofs behind it. */
+const RECOVERY_GAS = 2_500_000_000;
+
 export interface SubmitterPorts {
 	readonly chain: Chain;
 	readonly wallet: Wallet | undefined;
@@ -121,7 +124,7 @@ export class Submitter {
 				const batch = await acceptedPart(declarations, (part) =>
 					this.#estimate(work.miner, { kind: 'declare-recovered', declarations: part }, head.key),
 				);
-				if (batch.gas.limit > limits.recoveryGas && maxSectors > 0) continue;
+				if (batch.gas.limit > RECOVERY_GAS && maxSectors > 0) continue;
 				const proofGas: number[] = [];
 				for (const { partition, sectors } of batch.declarations) {
 					const state = partitions[partition] as PartitionState;

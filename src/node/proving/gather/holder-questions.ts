@@ -11,6 +11,9 @@ import type { ManifestStore } from '../chain/manifest-store.ts';
 import { SpoolFolder } from './spool-folder.ts';
 import { type GatherPorts, WorkGather } from './work-gather.ts';
 
+/** Spool space for skip checks: 4 x 16 x 25,520 bytes. */
+const QUESTION_SPOOL_BYTES = 2 * 1024 * 1024;
+
 export interface HolderQuestionsPorts extends Omit<GatherPorts, 'local' | 'spools'> {
 	readonly manifestStore: ManifestStore;
 }
@@ -39,7 +42,7 @@ export class HolderQuestions {
 	/** Rejects `spool-io`. */
 	static async create(ports: HolderQuestionsPorts, options: HolderQuestionsOptions): Promise<HolderQuestions> {
 		// Spools of a previous run do not record which holder sent them.
-		const spools = await SpoolFolder.open(options.folder, limits.questionSpoolBytes, { empty: true });
+		const spools = await SpoolFolder.open(options.folder, QUESTION_SPOOL_BYTES, { empty: true });
 		return new HolderQuestions(ports, options, spools);
 	}
 

@@ -20,6 +20,11 @@ import { SectorBatch } from './sector-batch.ts';
 import type { SpoolFolder } from './spool-folder.ts';
 import { pullVanilla } from './vanilla-stream.ts';
 
+/** Pending checks per stream (0.8 MB) before reading pauses. */
+export const GATHER_CHECKS = 32;
+/** Invalid proofs per stream before the remaining sectors are requested elsewhere. A check costs 25 ms. */
+export const GATHER_FORGED = 16;
+
 export type GatherEvent = EventOf<'gathered' | 'gather-ended' | 'gather-lost'>;
 
 /** This node's own storage, see VanillaServer. */
@@ -281,7 +286,7 @@ export class ShareChecks {
 			this.#onFinished();
 		});
 		this.#running.add(check);
-		if (this.#running.size >= limits.gatherChecks) {
+		if (this.#running.size >= GATHER_CHECKS) {
 			// `Promise.race` would attach a handler to every running check, for every proof.
 			await new Promise<void>((resolve) => {
 				this.#onFinished = resolve;
@@ -312,7 +317,7 @@ export class ShareChecks {
 	#refused(sector: SectorNumber, code: string): void {
 		this.#report(sector, code);
 		this.#forged++;
-		if (this.#forged < limits.gatherForged) return;
+		if (this.#forged < GATHER_FORGED) return;
 		this.#failure ??= new PosterError('vanilla-forged', `the peer sent ${this.#forged} invalid vanilla proofs`);
 	}
 }

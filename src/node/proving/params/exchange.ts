@@ -18,6 +18,8 @@ import { unlessMissing } from '../../base/home/files.ts';
 import { asRequest } from '../../base/runtime/as-request.ts';
 import { framesOf } from '../../base/runtime/frames-of.ts';
 
+/** Segment size for transfers between peers. At 100 Mbit/s, a segment delays vanilla proofs by about a second. */
+export const PARAMS_SEGMENT_BYTES = 16 * 1024 * 1024;
 export const PARAMS_PROTOCOL = '/poster/params/1';
 const REQUEST_BYTES = 256;
 const NAME_CHARS = 200;
@@ -36,7 +38,7 @@ export function serveParams(streams: Streams, folder: string): void {
 		}
 		const { size } = file.info;
 		await writer.write(encodeCbor([size]));
-		await sendSegment(path, { from: offset, to: Math.min(size, offset + limits.paramsSegmentBytes) }, writer, signal);
+		await sendSegment(path, { from: offset, to: Math.min(size, offset + PARAMS_SEGMENT_BYTES) }, writer, signal);
 	});
 }
 
@@ -98,7 +100,7 @@ async function pullSegment(
 	const reader = await streams.pull(peer, PARAMS_PROTOCOL, encodeCbor([name, offset]), {
 		signal,
 		timeoutMs: limits.paramsSilenceMs,
-		maxResponseBytes: limits.paramsSegmentBytes + ANSWER_BYTES,
+		maxResponseBytes: PARAMS_SEGMENT_BYTES + ANSWER_BYTES,
 	});
 	const release = (): void => reader.abort(new PosterError('stream-aborted', 'the rest of the file is not wanted'));
 	let total: number | undefined;

@@ -12,6 +12,9 @@ import { Queries } from '../../base/messaging/queries.ts';
 import { pullParams } from './exchange.ts';
 import { type ListedFile, PARAMETER_LIST } from './listing.ts';
 
+/** Time to wait for a member that has the parameters. Members accept a new node only after they have the new roster. */
+const PARAMS_MEMBER_WAIT_MS = 30_000;
+
 export interface MemberSources {
 	/** Members with the most files come first. */
 	readonly sources: readonly ParameterSource[];
@@ -40,7 +43,7 @@ export async function findMemberSources(
 	};
 	const isSettled = (): boolean =>
 		lists.size === members.length || new Set([...lists.values()].flat().map(({ name }) => name)).size === files.length;
-	for (const end = clock.now() + limits.paramsMemberWaitMs; !isSettled() && clock.now() < end; ) {
+	for (const end = clock.now() + PARAMS_MEMBER_WAIT_MS; !isSettled() && clock.now() < end; ) {
 		await clock.sleep(limits.joinRetryMs, signal);
 		await Promise.all(
 			mesh

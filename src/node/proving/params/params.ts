@@ -9,8 +9,8 @@ import type { ParameterSource } from '../../../adapters/params/source.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ParameterFile } from '../../../domain/parameters.ts';
-import { bytesText } from '../../../domain/text.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { bytesText } from '../../../text/format.ts';
 import { makeFolder } from '../../base/home/files.ts';
 import { takeLock } from '../../base/home/lock.ts';
 

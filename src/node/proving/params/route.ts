@@ -6,10 +6,12 @@
 import type { HttpBindings } from '@hono/node-server';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { Roster } from '../../../domain/roster.ts';
 import type { ControlServer } from '../../base/control/server.ts';
 import type { PeerFile } from './exchange.ts';
+
+/** Concurrent transfers from peers per node. */
+const PARAMS_TRANSFERS = 4;
 
 export interface ParamsSource {
 	readonly roster: () => Roster;
@@ -25,7 +27,7 @@ export function paramsRoute(control: ControlServer, source: ParamsSource): void 
 		if (context.req.method === 'HEAD') return context.body(null, 405, { allow: 'GET' });
 		const { peer, name } = context.req.param();
 		const offset = Number(/^bytes=(\d{1,15})-$/.exec(context.req.header('range') ?? '')?.[1] ?? 0);
-		if (transfers >= limits.paramsTransfers) throw busy(transfers);
+		if (transfers >= PARAMS_TRANSFERS) throw busy(transfers);
 		transfers++;
 		let isOver = false;
 		const over = (): void => {

@@ -1,9 +1,16 @@
 /** What one slot has learned about its engines for one proof type, and the order in which they get a job. */
 import { z } from 'zod';
 import { assert } from '../../../domain/errors.ts';
-import { limits } from '../../../domain/limits.ts';
-import { duration } from '../../../domain/text.ts';
 import type { GpuKernels } from '../../../ports/prover.ts';
+import { duration } from '../../../text/format.ts';
+
+/**
+ * Delay before a failed engine is tried again. It grows fourfold with each failure, because a trial is a whole proof.
+ */
+const ENGINE_RETRY_MS = 60_000;
+const ENGINE_RETRY_MAX_MS = 24 * 3_600_000;
+/** A set of kernels that lost its trial gets another after this long. */
+const ENGINE_COMPARE_MS = 7 * 24 * 3_600_000;
 
 /** A set of kernels stands for the built-in prover on a GPU, and `blst` for that prover without its vector arithmetic. */
 export type EngineName = 'own' | GpuKernels | 'blst' | 'stock';
@@ -165,7 +172,7 @@ export class EngineChoice {
 	/** Backs off from an engine's next trial. */
 	postpone(name: EngineName, nowMs: number): void {
 		const engine = this.#engine(name);
-		engine.trialMs = nowMs + Math.min(limits.engineRetryMs * 4 ** engine.setbacks++, limits.engineRetryMaxMs);
+		engine.trialMs = nowMs + Math.min(ENGINE_RETRY_MS * 4 ** engine.setbacks++, ENGINE_RETRY_MAX_MS);
 	}
 
 	/** Why the best engine is the best. */
@@ -209,5 +216,5 @@ export class EngineChoice {
 
 /** A slower engine gets another trial after a long time, because a passing load may have slowed it. */
 function nextTrialMs({ isWarm, failure }: Finding, nowMs: number): number {
-	return isWarm && failure === null ? nowMs + limits.engineCompareMs : nowMs;
+	return isWarm && failure === null ? nowMs + ENGINE_COMPARE_MS : nowMs;
 }

@@ -6,13 +6,18 @@ import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { sectorSizeOf } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import { duration } from '../../../domain/text.ts';
 import type { ProofJob, ProofOutput } from '../../../ports/prover.ts';
+import { duration } from '../../../text/format.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { withTimeout } from '../../base/runtime/with-timeout.ts';
 import { dropJob } from './drop-job.ts';
 import type { SlotBenchmark } from './measure.ts';
 import type { ProofTimes } from './proof-times.ts';
+
+/** A sample proof waits this long for a time without real work on its node. Then it needs only its own device. */
+const REHEARSAL_QUIET_EPOCHS = 120;
+/** A sample proof is hung after this many times the slot's p95, which covers a cold start with the slower engine. */
+const REHEARSAL_HUNG_PROOFS = 64;
 
 interface MinerDeadlines {
 	readonly minerId: number;
@@ -80,7 +85,7 @@ export class IdleSlot {
 	/** On a node that is never idle, the proof runs beside those of the other slots. */
 	wantsIdleNode(waitingSinceMs: number): boolean {
 		const { core, clock } = this.#parts;
-		return clock.now() - waitingSinceMs < limits.rehearsalQuietEpochs * core.longEpochMs();
+		return clock.now() - waitingSinceMs < REHEARSAL_QUIET_EPOCHS * core.longEpochMs();
 	}
 
 	isIdle(isAlone: boolean): boolean {
@@ -134,7 +139,7 @@ export class IdleSlot {
 	): Promise<ProofOutput | PosterError | undefined> {
 		const { clock, measuring } = this.#parts;
 		const { name, sharesGpu } = this.slot;
-		const hungMs = limits.rehearsalHungProofs * (this.usualMs() ?? limits.measureMs);
+		const hungMs = REHEARSAL_HUNG_PROOFS * (this.usualMs() ?? limits.measureMs);
 		const timeoutMs = Math.min(limits.measureMs, Math.max(hungMs, attempt.timeoutMs, limits.hedgeLeastMs));
 		const prove = async (signal: AbortSignal): Promise<ProofOutput | PosterError | undefined> => {
 			const made = await measuring.rehearse(name, job, isAlone, signal).catch(expected);

@@ -10,6 +10,8 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { ProofEngine, ProofPhase } from '../../../ports/prover.ts';
 import { isReading, type Spread } from './proof-times.ts';
 
+/** Shortest idle time that counts as a hang. Shorter waits can be normal thread synchronization. */
+export const HUNG_LEAST_MS = 1_000;
 const HUNG_TIMES = 2;
 /** The longest delay that setTimeout accepts. */
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
@@ -60,7 +62,7 @@ export class PhaseWatch {
 		const hung = (): void => this.#options.hung(phase);
 		if (timeoutMs >= limits.hedgeLeastMs || isReading(phase))
 			this.#wait(Math.max(timeoutMs, limits.hedgeLeastMs), hung);
-		else this.#waitAwake(Math.max(timeoutMs, limits.hungLeastMs), hung);
+		else this.#waitAwake(Math.max(timeoutMs, HUNG_LEAST_MS), hung);
 	}
 
 	#waitAwake(ms: number, hung: () => void): void {

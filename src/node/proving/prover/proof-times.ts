@@ -14,6 +14,8 @@ import type { Log } from '../../../ports/log.ts';
 import type { ProofEngine } from '../../../ports/prover.ts';
 import type { Store } from '../../../ports/store.ts';
 
+/** Timed phases per proof. A prover has about five. */
+const PROOF_PHASES = 16;
 const PREFIX = 't/';
 /** Bound on how much slower the stock engine is. It can take over at any time, after a failure of the own engine. */
 const STOCK_SLOWDOWN = 4;
@@ -98,7 +100,7 @@ export class ProofTimes {
 		const last = this.#known.get(key);
 		// Discard the samples of another engine or device.
 		const before = last?.engine === engine && last.device === device ? last : undefined;
-		const phases = Object.entries(phaseMs).slice(0, limits.proofPhases);
+		const phases = Object.entries(phaseMs).slice(0, PROOF_PHASES);
 		const known: Samples = {
 			slot,
 			proofType,

@@ -9,6 +9,9 @@ import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 
+/** The longest proof time at which a reserve slot is offered to callers: Lotus's 79 epochs, less 8 and the wait. */
+const RESERVE_REQUEST_MS = 2_100_000;
+
 /** `miners` is null for every miner. */
 const slot = z.object({ proofTypes: z.array(z.int()).readonly(), miners: z.array(z.int()).readonly().nullable() });
 export type AdvertisedSlot = z.infer<typeof slot>;
@@ -43,9 +46,7 @@ export class RequestSlots {
 		const slots = this.#core.slots();
 		if (slots.length > 0) return slots;
 		return this.#core.reserveSlots().flatMap(({ miners, times }) => {
-			const proofTypes = times
-				.filter(({ p95Ms }) => p95Ms <= limits.reserveRequestMs)
-				.map(({ proofType }) => proofType);
+			const proofTypes = times.filter(({ p95Ms }) => p95Ms <= RESERVE_REQUEST_MS).map(({ proofType }) => proofType);
 			return proofTypes.length === 0 ? [] : { miners, proofTypes };
 		});
 	}

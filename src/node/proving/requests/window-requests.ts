@@ -30,6 +30,11 @@ import type { ManifestStore } from '../chain/manifest-store.ts';
 import type { Answered } from './answered.ts';
 import { invalidRequest, type ParsedRequest } from './parse-request.ts';
 
+/** Later requests for a deadline get the time that remains, but at least this much. */
+const REQUEST_LEAST_MS = 300_000;
+/** How often a node lists the time left again, for provers that have restarted. */
+export const REQUEST_RENEW_MS = 30_000;
+
 export interface WindowRequestsParts extends Needs<'core' | 'clock' | 'enqueue'> {
 	readonly manifestStore: Pick<ManifestStore, 'put'>;
 	readonly hasProver: (challenge: SectorChallenge) => boolean;
@@ -131,7 +136,7 @@ export class WindowRequests {
 			else if (now >= dueAtOf(pending)) pending.outcome.reject(hasProver(pending) ? timedOut() : noProver(pending));
 			else reportProgress(pending, core.requestProgress(work));
 		}
-		if (this.#pending.size > 0 && now - this.#timesAt >= limits.requestRenewMs) this.#publishTimes();
+		if (this.#pending.size > 0 && now - this.#timesAt >= REQUEST_RENEW_MS) this.#publishTimes();
 		// The callers of a previous run are gone.
 		const list = core
 			.extensions(OPEN_REQUESTS_KEY)
@@ -183,7 +188,7 @@ export class WindowRequests {
 		const key = `${miner}/${randomness}`;
 		const closeAt = Math.min(this.#closes.get(key) ?? Number.POSITIVE_INFINITY, now + budgetMs);
 		this.#closes.set(key, closeAt);
-		return Math.max(closeAt, now + limits.requestLeastMs);
+		return Math.max(closeAt, now + REQUEST_LEAST_MS);
 	}
 
 	#publish(): void {

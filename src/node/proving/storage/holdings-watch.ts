@@ -13,6 +13,10 @@ import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { pathAlarms } from './path-alarms.ts';
 
+/** Sector numbers per DHT key. */
+const DIRECTORY_BLOCK_SECTORS = 1024;
+/** Pause between incremental scans of the storage paths. A new sector must be findable within 60 s. */
+export const HOLDINGS_SCAN_MS = 10_000;
 const WORKER_ADVICE = 'Check the log for errors of the vanilla worker.';
 
 export interface HoldingsPorts extends Needs<'alarms' | 'clock' | 'log'> {
@@ -72,8 +76,8 @@ export class HoldingsWatch {
 			const next = Promise.withResolvers<void>();
 			this.#wake = next.resolve;
 			await this.#scan();
-			const twoEpochsMs = Math.max(limits.healthPollMinMs, 2 * (this.#options.epochMs?.() ?? limits.holdingsScanMs));
-			const cancel = this.#ports.clock.after(Math.min(limits.holdingsScanMs, twoEpochsMs), next.resolve);
+			const twoEpochsMs = Math.max(limits.healthPollMinMs, 2 * (this.#options.epochMs?.() ?? HOLDINGS_SCAN_MS));
+			const cancel = this.#ports.clock.after(Math.min(HOLDINGS_SCAN_MS, twoEpochsMs), next.resolve);
 			await next.promise;
 			cancel();
 		}
@@ -154,8 +158,8 @@ async function blocksOf(clock: Clock, pages: Pages): Promise<readonly number[]> 
 	const blocks = new Set<number>();
 	for (const { bounds } of pages.values()) {
 		for (let i = 0, block = 0; i < bounds.length; i += 2) {
-			block = Math.max(block, Math.floor((bounds[i] as number) / limits.directoryBlockSectors));
-			while (block * limits.directoryBlockSectors < (bounds[i + 1] as number)) blocks.add(block++);
+			block = Math.max(block, Math.floor((bounds[i] as number) / DIRECTORY_BLOCK_SECTORS));
+			while (block * DIRECTORY_BLOCK_SECTORS < (bounds[i + 1] as number)) blocks.add(block++);
 		}
 		await clock.nextTurn();
 	}

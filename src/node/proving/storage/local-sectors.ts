@@ -8,10 +8,10 @@ import { setBounded } from '../../../domain/bounded-map.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { safeText } from '../../../domain/safe-text.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Random } from '../../../ports/random.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
+import { safeText } from '../../../text/safe-text.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import type { Notices } from '../../base/messaging/notices.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
@@ -21,6 +21,9 @@ import { hasSamePaths, listPaths, type PathList } from './path-list.ts';
 import { challengeGroup, sectorKey } from './prefetch-plan.ts';
 import { CHECK, type FailedCheck, INVENTORY } from './sector-queries.ts';
 import type { VanillaServer } from './vanilla-server.ts';
+
+/** A storage node then reports its unfinished reads, and is asked for them again. */
+export const CHECK_ANSWER_MS = 15_000;
 
 export interface LocalPorts {
 	readonly random: Random;
@@ -192,7 +195,7 @@ export class SectorHealth {
 		});
 		const overdue = Promise.withResolvers<void>();
 		await Promise.race([Promise.all(reads), overdue.promise]).finally(
-			this.#ports.clock.after(limits.checkAnswerMs, overdue.resolve),
+			this.#ports.clock.after(CHECK_ANSWER_MS, overdue.resolve),
 		);
 		isOpen = false;
 		return { good, failed };

@@ -10,6 +10,9 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Holdings, StorageProblem, VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';
 
+/** A new vanilla worker notices a hung path within 60 s. Until then, the alarms of the previous worker hold. */
+export const PATH_PROBLEM_MS = 65_000;
+
 export interface LocalSourceParts {
 	/** `generation` counts the workers, from 0. */
 	readonly open: (paths: readonly string[], generation: number) => VanillaSource;
@@ -217,7 +220,7 @@ export class LocalSource implements VanillaSource {
 		from.calls++;
 		this.#current = successor;
 		this.#inService.splice(0, Infinity, ...successor.paths);
-		this.#inherited = { from, confirmed: new Set(), untilMs: this.#parts.clock.now() + limits.pathProblemMs };
+		this.#inherited = { from, confirmed: new Set(), untilMs: this.#parts.clock.now() + PATH_PROBLEM_MS };
 		this.#release(from);
 		this.#onSwitch();
 	}

@@ -3,8 +3,8 @@
 import { minerAddress } from '../../../codec/address.ts';
 import type { Diagnosis, Facts } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { shellCommand } from '../../../domain/shell.ts';
 import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';
+import { shellCommand } from '../../../text/shell.ts';
 import { sectorsByPath } from './pages.ts';
 
 /** The facts by path. `count` is the number of sectors that were last seen there. */

@@ -15,6 +15,13 @@ import type { Log } from '../../../ports/log.ts';
 import type { ReadFailure, VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';
 import { type Folder, ReadLimiter } from './read-scheduling.ts';
 
+/** Requested sectors that may queue for one storage path: the windows of 32 responses. */
+export const VANILLA_ASKED = 1024;
+/** Sectors remembered as being read during a worker crash. They are retried one at a time. */
+const VANILLA_DEATHS = 4096;
+/** Failed sectors remembered for the rest of the epoch; beyond that they are read again when asked for. */
+const VANILLA_FAILURES = 4096;
+
 export type ReadOutcome = { readonly proof: Uint8Array } | ReadFailure;
 
 export interface SectorRead {
@@ -45,7 +52,7 @@ interface Task extends SectorRead {
 }
 
 /** The prefetcher and WinningPoSt limit themselves. */
-const QUEUE_LIMITS: Partial<Record<Priority, number>> = { requested: limits.vanillaAsked, check: limits.checkQueue };
+const QUEUE_LIMITS: Partial<Record<Priority, number>> = { requested: VANILLA_ASKED, check: limits.checkQueue };
 
 const STOPPED: ReadOutcome = { failure: 'unavailable', detail: 'the node is shutting down' };
 const QUEUE_FULL: ReadOutcome = { failure: 'unavailable', detail: 'the read queue is full' };
@@ -220,7 +227,7 @@ export class ReadQueue {
 		if (this.#stopping.signal.aborted) this.#settle(task, STOPPED);
 		else if (this.#isSuspect(task)) this.#setAside(task, cause);
 		else {
-			setBounded(this.#crashes, task.key, (this.#crashes.get(task.key) ?? 0) + 1, limits.vanillaDeaths);
+			setBounded(this.#crashes, task.key, (this.#crashes.get(task.key) ?? 0) + 1, VANILLA_DEATHS);
 			this.#leave(task);
 			this.#queueOf(task.folder, task.priority).add(task);
 		}
@@ -240,7 +247,7 @@ export class ReadQueue {
 	}
 
 	#remember({ key, priority }: Task, outcome: ReadFailure): void {
-		if (priority !== 'check' && this.#failures.size < limits.vanillaFailures) this.#failures.set(key, outcome);
+		if (priority !== 'check' && this.#failures.size < VANILLA_FAILURES) this.#failures.set(key, outcome);
 	}
 
 	#settle(task: Task, outcome: ReadOutcome): void {

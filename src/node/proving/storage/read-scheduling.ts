@@ -1,6 +1,9 @@
 /** Spreads sector reads over the storage paths. */
 import { limits } from '../../../domain/limits.ts';
 
+/** Concurrent read jobs. The rest of `NATIVE_JOBS` is left for WinningPoSt and scans. */
+export const VANILLA_READ_JOBS = 192;
+
 /** A storage path, as `VanillaSource.folderOf` returns it. */
 export type Folder = number | undefined;
 
@@ -23,7 +26,7 @@ export class ReadLimiter {
 	}
 
 	allows(folder: Folder): boolean {
-		const [reads, free] = [this.readsOf(folder), limits.vanillaReadJobs - this.#total];
+		const [reads, free] = [this.readsOf(folder), VANILLA_READ_JOBS - this.#total];
 		if (reads === 0) return free > 0;
 		return reads < Math.min(this.#perPath, (free - limits.vanillaFirstReads) / this.#reads.size);
 	}
@@ -67,7 +70,7 @@ export class FolderQueues<T> {
 
 	/** Takes the next item whose storage path is below its limit. */
 	take(limiter: ReadLimiter): T | undefined {
-		if (limiter.total >= limits.vanillaReadJobs) return undefined;
+		if (limiter.total >= VANILLA_READ_JOBS) return undefined;
 		for (const [folder, queue] of this.#queues) {
 			// The sector may have moved since it was queued.
 			if (!limiter.allows(this.#folderOf(queue[0] as T))) continue;

@@ -27,6 +27,9 @@ import { type ProofListener, type ReadOutcome, ReadQueue, type SectorRead } from
 import { FolderQueues, interleave, ReadLimiter } from './read-scheduling.ts';
 import { RecordWriter } from './record-writer.ts';
 
+/** A response without a finished read for this long ends if it may block others. The prover then asks again. */
+export const VANILLA_STALL_MS = 10_000;
+
 export interface VanillaServerPorts extends Needs<'clock' | 'log' | 'metrics'> {
 	readonly source: VanillaSource;
 }
@@ -128,7 +131,7 @@ export class VanillaServer {
 					continue;
 				}
 				if (running.size === 0) return;
-				const cancel = this.#clock.after(limits.vanillaStallMs, () => wake.resolve('stalled'));
+				const cancel = this.#clock.after(VANILLA_STALL_MS, () => wake.resolve('stalled'));
 				const cause = await wake.promise.finally(cancel);
 				wake = Promise.withResolvers();
 				if (cause === 'stalled' && ready.length === 0 && this.#shouldGiveWay([...running])) break;

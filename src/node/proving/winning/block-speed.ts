@@ -1,9 +1,15 @@
 /** Judges by the latest measurement whether this node's WinningPoSt is fast enough for a block. */
-import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { ProofDone } from '../prover/proof-times.ts';
+
+/**
+ * A prover that is too slow for a block is measured again after this long. The interval doubles while it stays slow.
+ */
+export const WINNING_MEASURE_MS = 60_000;
+/** The longest such interval, and that of a fast prover. A measurement pauses WindowPoSt as a block does. */
+export const WINNING_MEASURE_MAX_MS = 3_600_000;
 
 const ADVICE =
 	'lotus-miner no longer uses this prover, and Curio or Damocles may miss blocks. Free its CPU, add a faster prover with [winning], or see docs/proving.md#choosing-the-engine.';
@@ -35,7 +41,7 @@ export class BlockSpeed {
 
 	isDue(proofType: PoStProofType): boolean {
 		const { slow = 0, atMs = Number.NEGATIVE_INFINITY } = this.#latest.get(proofType) ?? {};
-		const backoffMs = slow === 0 ? Number.POSITIVE_INFINITY : limits.winningMeasureMs * 2 ** (slow - 1);
-		return this.#ports.clock.now() - atMs >= Math.min(backoffMs, limits.winningMeasureMaxMs);
+		const backoffMs = slow === 0 ? Number.POSITIVE_INFINITY : WINNING_MEASURE_MS * 2 ** (slow - 1);
+		return this.#ports.clock.now() - atMs >= Math.min(backoffMs, WINNING_MEASURE_MAX_MS);
 	}
 }

@@ -9,6 +9,13 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { type Attempt, firstGood } from './first-good.ts';
 
+/** A free prover races for a proof after this long. The other wins of the epoch get the free provers first. */
+export const WINNING_RACE_MS = 250;
+/** Cap on a prover's hedging delay, which is otherwise twice its own estimate. */
+const WINNING_PATIENCE_MAX_MS = 10_000;
+/** Queued proofs per node. Fewer may queue if their turn would come after `limits.winningMs`. */
+const WINNING_QUEUE = 7;
+
 export interface Offer {
 	readonly peer: NodeId;
 	readonly usualMs: number;
@@ -23,7 +30,7 @@ export interface Place {
 
 /** The most proofs that may be ahead of a request. Its turn must come before its timeout. */
 export function mostAhead(usualMs: number): number {
-	return Math.min(limits.winningQueue, Math.ceil(limits.winningMs / usualMs) - 1);
+	return Math.min(WINNING_QUEUE, Math.ceil(limits.winningMs / usualMs) - 1);
 }
 
 /** `offers` is sorted, fastest first. Rejects with a prover's failure or the signal's reason. */
@@ -37,8 +44,7 @@ export async function proveSoonest<T>(
 	const used = new Set<NodeId>();
 	let failure: unknown;
 	const attempt = ({ peer, usualMs }: Offer, maxAhead: number, isRace: boolean): Attempt<T> => ({
-		patienceMs:
-			maxAhead * usualMs + Math.min(Math.max(2 * usualMs, limits.winningPatienceMs), limits.winningPatienceMaxMs),
+		patienceMs: maxAhead * usualMs + Math.min(Math.max(2 * usualMs, limits.winningPatienceMs), WINNING_PATIENCE_MAX_MS),
 		go: async (until) => {
 			if (used.has(peer))
 				throw new PosterError('winning-busy', 'the prover has this request already', {
@@ -61,7 +67,7 @@ export async function proveSoonest<T>(
 	// The race starts late, so that the other wins of this epoch get the free provers first.
 	const both = [queued, racing].map((attempts) => ({
 		go: (until: AbortSignal) => firstGood(clock, attempts, 1, until),
-		patienceMs: limits.winningRaceMs,
+		patienceMs: WINNING_RACE_MS,
 	}));
 	return firstGood(clock, both, 1, signal).catch((error: unknown) => {
 		throw signal.aborted ? error : (failure ?? error);

@@ -3,7 +3,6 @@ import { join } from 'node:path';
 import type { MemberView } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import { makeFolder } from '../../base/home/files.ts';
@@ -17,6 +16,9 @@ import type { WindowPause } from './window-pause.ts';
 import { WinningProver } from './winning-prover.ts';
 import { WinningRequests } from './winning-requests.ts';
 import { type LocalSectors, WinningServer } from './winning-server.ts';
+
+/** The window of `per_epoch` while the epoch duration is unknown. Its default then stays within a peer's call quota. */
+export const WINNING_UNKNOWN_EPOCH_MS = 2_500;
 
 export interface Winning {
 	readonly requests: WinningRequests;
@@ -52,8 +54,7 @@ export async function openWinning(
 	await makeFolder(folder);
 	const { miners, perEpoch, maxProofMs } = config.winning;
 	// Without a chain node, a private network's epochs are never measured. A long guess would refuse real blocks.
-	const budget = (): EpochBudget =>
-		new EpochBudget(clock, perEpoch, () => core.shortEpochMs(limits.winningUnknownEpochMs));
+	const budget = (): EpochBudget => new EpochBudget(clock, perEpoch, () => core.shortEpochMs(WINNING_UNKNOWN_EPOCH_MS));
 	const prover =
 		workers.winning === undefined || winningTypes.provable.length === 0
 			? undefined

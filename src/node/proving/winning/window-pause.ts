@@ -1,7 +1,11 @@
 /** Pauses this machine's WindowPoSt slots during a WinningPoSt. They resume without losing work. */
-import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { ProverSlot } from '../../../ports/prover.ts';
+
+/** Longest pause of WindowPoSt. A worker paused by a frame resumes by itself after twice this time. */
+export const WINNING_PAUSE_MS = 30_000;
+/** Interval of progress reports for paused slots. The core's shortest hang timeout is 10 s. */
+const PAUSED_PROGRESS_MS = 3_000;
 
 type Slot = Pick<ProverSlot, 'name' | 'pause'>;
 
@@ -18,7 +22,7 @@ export class WindowPause {
 	/** The earliest start of the next pause. */
 	#earliestMs = Number.NEGATIVE_INFINITY;
 
-	/** `report` is called when a pause starts, every `limits.pausedProgressMs` during it, and when it ends. */
+	/** `report` is called when a pause starts, every `PAUSED_PROGRESS_MS` during it, and when it ends. */
 	constructor(clock: Clock, slots: readonly Slot[], report: (slots: ReadonlySet<string>) => void) {
 		this.#clock = clock;
 		this.#slots = slots;
@@ -37,7 +41,7 @@ export class WindowPause {
 	}
 
 	/**
-	 * Pauses until every caller has called the returned function, at most for `limits.winningPauseMs`. Each pause is
+	 * Pauses until every caller has called the returned function, at most for `WINNING_PAUSE_MS`. Each pause is
 	 * followed by an equally long time without one, so WindowPoSt always gets half of the time.
 	 */
 	begin(): () => void {
@@ -74,10 +78,10 @@ export class WindowPause {
 			this.#earliestMs = endedMs + (endedMs - startedMs);
 			this.#report(slots);
 		};
-		const cancelTimeout = this.#clock.after(limits.winningPauseMs, end);
+		const cancelTimeout = this.#clock.after(WINNING_PAUSE_MS, end);
 		let cancelTick = (): void => undefined;
 		const tick = (): void => {
-			cancelTick = this.#clock.after(limits.pausedProgressMs, tick);
+			cancelTick = this.#clock.after(PAUSED_PROGRESS_MS, tick);
 			this.#report(slots);
 		};
 		tick();

@@ -23,6 +23,11 @@ import { withChecked } from './checked-spool.ts';
 import { mostAhead } from './prover-queues.ts';
 import type { WindowPause } from './window-pause.ts';
 
+/** A WinningPoSt is hung after this long without progress. The first one reads 200 MB. */
+const WINNING_PROOF_MS = 120_000;
+/** Retry interval after a failed warm-up. */
+const WINNING_WARM_MS = 60_000;
+
 export interface WinningProverPorts extends Needs<'clock' | 'log' | 'alarms'> {
 	readonly slot: ProverSlot;
 	readonly checker: VanillaChecker;
@@ -177,7 +182,7 @@ export class WinningProver {
 		const hung = new AbortController();
 		const giveUp = (): void =>
 			hung.abort(new PosterError('prover-hung', 'the WinningPoSt prover hung', { advice: HUNG }));
-		let cancelTimeout = clock.after(limits.winningProofMs, giveUp);
+		let cancelTimeout = clock.after(WINNING_PROOF_MS, giveUp);
 		// The timings apply only to a warm worker that has the CPU to itself. A slow measurement must not kill it.
 		const hasTimeouts = isBlock && pause.isOn && this.#isWarm(proofType);
 		const watch = new PhaseWatch(clock, {
@@ -194,7 +199,7 @@ export class WinningProver {
 			watch.onPhase(phase);
 			if (phase.state !== 'progress') return;
 			cancelTimeout();
-			cancelTimeout = clock.after(limits.winningProofMs, giveUp);
+			cancelTimeout = clock.after(WINNING_PROOF_MS, giveUp);
 		};
 		const startedMs = clock.now();
 		try {
@@ -273,7 +278,7 @@ export class WinningProver {
 				if (!isPosterError(error)) throw error;
 				log.warn({ error, code: error.code, proofType: due }, 'WinningPoSt warm-up failed');
 				// A trial has its own backoff, and its crash must not keep the engine in use cold.
-				if (!isTrial || this.#hasTrial(due)) await clock.sleep(limits.winningWarmMs, signal).catch(ignore);
+				if (!isTrial || this.#hasTrial(due)) await clock.sleep(WINNING_WARM_MS, signal).catch(ignore);
 			}
 		}
 	}

@@ -29,6 +29,15 @@ import { type Offer, type Place, proveSoonest } from './prover-queues.ts';
 import type { WinningProver } from './winning-prover.ts';
 import { generateVanilla, type LocalSectors } from './winning-server.ts';
 
+/** For a caller without a prover of its own, a request asks for offers this many times, a second apart. */
+const WINNING_OFFER_ROUNDS = 15;
+/** Timeout for a peer's offer to prove, which needs no I/O. */
+const WINNING_OFFER_MS = 2_000;
+/** Peers asked for an offer. That is plenty for choosing two. */
+const WINNING_OFFERS = 16;
+/** Storage nodes asked in parallel. The first valid response wins. */
+const WINNING_HOLDERS = 2;
+
 export interface WinningRequestsParts extends Needs<'streams' | 'clock' | 'log' | 'metrics'> {
 	readonly self: NodeId;
 	readonly checker: VanillaChecker;
@@ -118,7 +127,7 @@ export class WinningRequests {
 				Object.assign(steps, from, { readMs: clock.now() - startedMs });
 				return vanilla;
 			});
-			const offered = this.#awaitOffers(challenge, read === undefined ? limits.winningOfferRounds : 1, signal);
+			const offered = this.#awaitOffers(challenge, read === undefined ? WINNING_OFFER_ROUNDS : 1, signal);
 			const [vanilla, offers] = await Promise.all([checked, offered]);
 			const { proof, peer } = await this.#proof(challenge, vanilla, offers, signal);
 			const ms = clock.now() - startedMs;
@@ -169,7 +178,7 @@ export class WinningRequests {
 			go: async (until: AbortSignal) => check(await source(until)),
 			patienceMs: limits.winningPatienceMs,
 		}));
-		const first = firstGood(this.#parts.clock, attempts, own.length + limits.winningHolders, signal);
+		const first = firstGood(this.#parts.clock, attempts, own.length + WINNING_HOLDERS, signal);
 		return orFail(first, signal, 'winning-no-holder', 'no storage node supplied the vanilla proof');
 	}
 
@@ -198,12 +207,12 @@ export class WinningRequests {
 	/** The warm provers, fastest first. */
 	async #offers({ proofType, miner }: WinningChallenge, signal: AbortSignal): Promise<readonly Offer[]> {
 		const { self, provers, prover, log } = this.#parts;
-		const asked = provers(miner).slice(0, limits.winningOffers);
+		const asked = provers(miner).slice(0, WINNING_OFFERS);
 		const answers = asked.map(async (peer): Promise<Offer[]> => {
 			try {
 				if (peer === self) return prover === undefined ? [] : [{ peer, usualMs: prover.offer(proofType) }];
 				const ask = { kind: 'offer', proofType, miner } as const;
-				const answer = await this.#ask(peer, ask, ask, signal, limits.winningOfferMs);
+				const answer = await this.#ask(peer, ask, ask, signal, WINNING_OFFER_MS);
 				return [{ peer, usualMs: decodeOfferAnswer(answer) }];
 			} catch (error) {
 				if (!isPosterError(error)) throw error;

@@ -24,6 +24,9 @@ import type { LocalVanilla } from '../gather/work-gather.ts';
 import type { EpochBudget } from './epoch-budget.ts';
 import type { WinningProver } from './winning-prover.ts';
 
+/** Retry interval for an unavailable disk. A sleeping disk takes about ten seconds to spin up. */
+const WINNING_REOPEN_MS = 1_000;
+
 export interface LocalSectors extends LocalVanilla {
 	readonly pathOf?: (challenge: WinningChallenge) => string | undefined;
 }
@@ -107,7 +110,7 @@ export async function generateVanilla(
 		if (record.failure !== 'unavailable') {
 			throw refused('winning-not-here', `cannot generate the vanilla proof: ${record.failure}`);
 		}
-		await clock.sleep(limits.winningReopenMs, signal);
+		await clock.sleep(WINNING_REOPEN_MS, signal);
 	}
 }
 

@@ -2,9 +2,11 @@
 import type { NativeComponents } from '../../../adapters/native/native-child.ts';
 import type { NativeProverSlot } from '../../../adapters/native/prover.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
-import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { OwnProver } from './builtin-provers.ts';
+
+/** How long start-up waits for a prover. A worker of the wrong version rejects its arguments at once. */
+export const NATIVE_REFUSAL_MS = 5_000;
 
 export interface StartedProvers {
 	readonly own: readonly OwnProver[];
@@ -55,7 +57,7 @@ function isForeign({ config }: OwnProver): boolean {
 /** Only rejected arguments are fatal. Other failures may be temporary, and the worker is restarted. */
 async function requireStart(slot: NativeProverSlot, clock: Clock): Promise<undefined> {
 	const patience = new AbortController();
-	const cancel = clock.after(limits.nativeRefusalMs, () =>
+	const cancel = clock.after(NATIVE_REFUSAL_MS, () =>
 		patience.abort(
 			new PosterError('native-start-timeout', `the worker of ${slot.name} is not ready yet`, {
 				advice: 'The node starts without it. See its stderr lines in the log.',

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName, parameterFiles } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import { bytesText, coarseDuration } from '../../../domain/text.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Random } from '../../../ports/random.ts';
+import { bytesText, coarseDuration } from '../../../text/format.ts';
 import { largestOwnType, leastBytes, pointBytes, type Workload } from './resources.ts';
 
 export interface Shortage {

@@ -8,7 +8,7 @@ import { isLoopback } from '../../../compat/listen.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { parameterFiles, WINNING_TYPES } from '../../../domain/parameters.ts';
-import { shellCommand } from '../../../domain/shell.ts';
+import { shellCommand } from '../../../text/shell.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { readToken } from '../../base/config/token-file.ts';
 import type { Endpoint, Findings } from './findings.ts';

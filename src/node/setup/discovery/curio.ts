@@ -3,7 +3,7 @@ import { parse } from 'node:path';
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { minersText } from '../../../domain/miner-list.ts';
+import { minersText } from '../../../text/lists.ts';
 import { apiInfo, miner } from '../../base/config/fields.ts';
 import { type Findings, feeLimit, type Source } from './findings.ts';
 import { decodeAsGo, type ForeignFile, keysOf, notTaken } from './foreign-file.ts';

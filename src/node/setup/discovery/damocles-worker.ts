@@ -3,7 +3,7 @@ import { dirname, resolve } from 'node:path';
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
 import { scanStores } from '../../../compat/storage/store-paths.ts';
-import { parseSectorSize } from '../../../domain/values.ts';
+import { parseSectorSize } from '../../../input/values.ts';
 import { miner, parsed } from '../../base/config/fields.ts';
 import type { Findings, Source } from './findings.ts';
 import { decodeAsRust, type ForeignFile, keysOf, notTaken, readForeignToml } from './foreign-file.ts';

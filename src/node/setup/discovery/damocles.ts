@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import { damoclesPaths } from '../../../compat/storage/store-paths.ts';
-import { minersText } from '../../../domain/miner-list.ts';
+import { minersText } from '../../../text/lists.ts';
 import { apiInfo, miner } from '../../base/config/fields.ts';
 import type { Endpoint, Findings, Source } from './findings.ts';
 import { decodeAsGo, type ForeignFile, keysOf, notTaken } from './foreign-file.ts';

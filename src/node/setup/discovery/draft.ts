@@ -2,9 +2,9 @@
 import { pathsWithReplicas } from '../../../adapters/native/probe-storage.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
-import { minersText } from '../../../domain/miner-list.ts';
 import { WINDOW_TYPES, WINNING_TYPES } from '../../../domain/parameters.ts';
 import { hasSender, type Role, type RosterMiner } from '../../../domain/roster.ts';
+import { minersText } from '../../../text/lists.ts';
 import { type Config, resolveConfig } from '../../base/config/config.ts';
 import { overlay } from '../../base/config/layers.ts';
 import { isTable, type Table } from '../../base/config/normalize.ts';

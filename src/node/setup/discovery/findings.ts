@@ -2,7 +2,7 @@
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { SectorSizeName } from '../../../domain/parameters.ts';
-import { parseFil } from '../../../domain/values.ts';
+import { parseFil } from '../../../input/values.ts';
 import { parsed } from '../../base/config/fields.ts';
 import type { Table } from '../../base/config/normalize.ts';
 

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { PosterError } from '../../../domain/errors.ts';
-import { parseFil } from '../../../domain/values.ts';
+import { parseFil } from '../../../input/values.ts';
 import { readCurioLayers } from './curio.ts';
 import type { Facts, Findings, Source } from './findings.ts';
 import type { ForeignFile } from './foreign-file.ts';

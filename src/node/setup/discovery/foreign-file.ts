@@ -3,7 +3,7 @@ import type { z } from 'zod';
 import { lowerKeys } from '../../../compat/storage/store-paths.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import { decodeText } from '../../../domain/values.ts';
+import { decodeText } from '../../../input/values.ts';
 import { parseToml } from '../../base/config/layers.ts';
 import { isTable, type Table } from '../../base/config/normalize.ts';
 import { readSmallFile } from '../../base/home/files.ts';

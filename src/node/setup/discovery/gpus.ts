@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import { parseList } from '../../../domain/values.ts';
+import { parseList } from '../../../input/values.ts';
 import type { Table } from '../../base/config/normalize.ts';
 
 export const RESERVE_SLOT: Table = { kind: 'cpu', reserve: true };

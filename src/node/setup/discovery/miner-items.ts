@@ -1,7 +1,7 @@
 /** Finds the miners in one line of a list, or in one cell of a table. */
 import { isPosterError, type PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { badValue, parseList, parseMiner } from '../../../domain/values.ts';
+import { badValue, parseList, parseMiner } from '../../../input/values.ts';
 
 export interface Line {
 	/** Absent if the whole list is one line. */

@@ -3,7 +3,7 @@
  * of several columns. Text that could be read in two ways is refused.
  */
 import type { ActorId } from '../../../domain/ids.ts';
-import { badValue } from '../../../domain/values.ts';
+import { badValue } from '../../../input/values.ts';
 import {
 	COMMENT,
 	hasMiner,

@@ -16,10 +16,14 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { canonicalNetwork } from '../../../domain/network.ts';
 import { SECTOR_SIZES, type SectorSizeName } from '../../../domain/parameters.ts';
-import { parseMiner, parseSectorSize, parseSize } from '../../../domain/values.ts';
+import { parseMiner, parseSectorSize, parseSize } from '../../../input/values.ts';
 import { readToken } from '../../base/config/token-file.ts';
 import type { Endpoint, Findings, Source } from './findings.ts';
 
+/** Sealed files per storage path that `init` lists to find sector sizes and further miners. */
+const DISCOVERY_SECTORS = 10_000;
+/** Time to list a whole storage path, if only the sector files name the miners. */
+const DISCOVERY_LISTING_MS = 90_000;
 export const SECTOR_FILES = 'the sector files';
 
 export type Call = <T>(method: string, params: readonly unknown[], read: (result: unknown) => T) => Promise<T>;
@@ -126,14 +130,14 @@ export async function askMiner(endpoint: Endpoint, findings: Findings, needsPath
 
 /** Lists the paths in full, so that a miner with few sectors is found too. */
 export function listSectorMiners(paths: readonly string[], findings: Findings): Promise<Source> {
-	return readSectorFiles(paths, findings, Number.MAX_SAFE_INTEGER, limits.discoveryListingMs);
+	return readSectorFiles(paths, findings, Number.MAX_SAFE_INTEGER, DISCOVERY_LISTING_MS);
 }
 
 /** A sealed file is named after its miner and is as long as its sector. A path that cannot be read becomes a note. */
 export async function readSectorFiles(
 	paths: readonly string[],
 	findings: Findings,
-	entries: number = limits.discoverySectors,
+	entries: number = DISCOVERY_SECTORS,
 	timeoutMs?: number,
 ): Promise<Source> {
 	const samples = await probeStorage('sample', [paths, entries], timeoutMs);

@@ -3,7 +3,7 @@ import { createReadStream, existsSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import { badValue, decodeText } from '../../../domain/values.ts';
+import { badValue, decodeText } from '../../../input/values.ts';
 import { parseToml } from '../../base/config/layers.ts';
 import { fileError } from '../../base/home/files.ts';
 import { isCurioLayer } from './curio.ts';

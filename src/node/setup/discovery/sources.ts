@@ -1,8 +1,8 @@
 /** Collects what the given files, the environment and the usual repos say about this machine. */
 import { minerAddress } from '../../../codec/address.ts';
 import type { Caller } from '../../../compat/adapter-list.ts';
-import { minersText } from '../../../domain/miner-list.ts';
 import type { Role } from '../../../domain/roster.ts';
+import { minersText } from '../../../text/lists.ts';
 import { endpointsFromEnv, fromEnv } from '../../base/config/environment.ts';
 import { expandPath } from '../../base/config/paths.ts';
 import { type Endpoint, Findings, type Source } from './findings.ts';

@@ -2,7 +2,7 @@
 import { minerAddress } from '../../../codec/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { minersText } from '../../../domain/miner-list.ts';
+import { minersText } from '../../../text/lists.ts';
 import { withBases } from '../../base/config/layers.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { configSchema } from '../../base/config/schema.ts';

@@ -28,7 +28,7 @@ export interface AdmissionParts {
 
 export function admission(parts: AdmissionParts): GuestHandler {
 	const { home, keeper, log } = parts;
-	// One join at a time, so that each builds on the previous roster. `limits.guestConnections` bounds the queue.
+	// One join at a time, so that each builds on the previous roster. `GUEST_CONNECTIONS` bounds the queue.
 	const turn = new Semaphore(1);
 	return {
 		// A used or expired invitation can still connect, to learn why it is refused.

@@ -1,7 +1,7 @@
 /** Reads the value of --invite or --join: a ticket, or a file with a ticket or a manual invitation. */
 import { existsSync } from 'node:fs';
 import { limits } from '../../../domain/limits.ts';
-import { decodeText, unquote } from '../../../domain/values.ts';
+import { decodeText, unquote } from '../../../input/values.ts';
 import { parsePath } from '../../base/config/paths.ts';
 import { readSmallFile } from '../../base/home/files.ts';
 import { type Invite, readInvite } from '../../base/membership/invite.ts';

@@ -9,6 +9,9 @@ import { Semaphore } from '../../../ports/semaphore.ts';
 import type { Home } from '../../base/home/home.ts';
 import { isCurrentKey, readKeyring, saveKeyring, saveMeshKey } from '../../base/home/mesh-key.ts';
 
+/** Mesh keys that a home keeps. The oldest unused one is dropped. They fit in `limits.keyFileBytes`. */
+export const KEYRING_KEYS = 24;
+
 export interface KeyringPorts {
 	readonly home: Home;
 	readonly roster: () => Pick<Roster, 'meshKey'>;
@@ -109,7 +112,7 @@ export class Keyring {
 		try {
 			const held = byId([...this.#held.values(), ...keys]);
 			const needed = byId([...this.accepted(), ...keys]);
-			for (const id of held.keys()) if (held.size > limits.keyringKeys && !needed.has(id)) held.delete(id);
+			for (const id of held.keys()) if (held.size > KEYRING_KEYS && !needed.has(id)) held.delete(id);
 			await saveKeyring(this.#ports.home, [...held.values()]);
 			this.#held = held;
 		} finally {

@@ -18,6 +18,23 @@ import type { Needs } from '../../base/node-base.ts';
 import { Keyring } from './keyring.ts';
 import { keyAlarms, type MeshKeyReport } from './report.ts';
 
+/** During a rotation: how often a node checks the grace periods and asks for the current key, and for an older key. */
+const KEY_POLL_MS = 1_000;
+const OLDER_KEY_POLL_MS = 30_000;
+/** Members that a node asks for a mesh key at once, and the time that each has to answer. */
+const KEY_SOURCES = 3;
+const KEY_ANSWER_MS = 5_000;
+/**
+ * How long a member may lack the current mesh key before `mesh-key-missing`. At most half of the grace period that is
+ * left.
+ */
+export const KEY_LATE_MS = 60_000;
+/**
+ * Lifetime of a member's statement that it has the mesh key. It is renewed halfway, so it outlasts the longest grace
+ * period.
+ */
+const HELD_KEY_EPOCHS = 200_000;
+
 /** The keys that the answering node's own roster names. That roster also decides whether the caller is a member. */
 export const MESH_KEYS: Query<null, readonly MeshKey[]> = {
 	name: 'mesh-keys',
@@ -30,7 +47,7 @@ export const MESH_KEYS: Query<null, readonly MeshKey[]> = {
 const HELD_KEY: ValueType<{ readonly id: string }> = {
 	name: 'mesh-key',
 	schema: z.object({ id: z.string() }),
-	epochs: limits.heldKeyEpochs,
+	epochs: HELD_KEY_EPOCHS,
 	renew: true,
 };
 
@@ -68,9 +85,9 @@ export async function startRotation(node: RotationParts): Promise<void> {
 	});
 	// Separate tasks, so that a slow member or a full disk cannot delay the end of a grace period.
 	const isWaiting = (): boolean => rotation.isUnderWay();
-	tasks.onChange('mesh-key/apply', limits.keyPollMs, () => rotation.apply(), isWaiting);
-	tasks.onChange('mesh-key/fetch', limits.keyPollMs, (signal) => rotation.fetch(signal), isWaiting);
-	tasks.onChange('mesh-key/settle', limits.keyPollMs, () => rotation.settle(), isWaiting);
+	tasks.onChange('mesh-key/apply', KEY_POLL_MS, () => rotation.apply(), isWaiting);
+	tasks.onChange('mesh-key/fetch', KEY_POLL_MS, (signal) => rotation.fetch(signal), isWaiting);
+	tasks.onChange('mesh-key/settle', KEY_POLL_MS, () => rotation.settle(), isWaiting);
 	keeper.onChange(() => {
 		void tasks.run('mesh-key/apply', () => rotation.apply());
 		void tasks.run('mesh-key/fetch', (signal) => rotation.fetch(signal));
@@ -121,7 +138,7 @@ class Rotation {
 		if (meshKey !== null && this.#keyring.current() !== undefined) values.publish(HELD_KEY, '', { id: meshKey.id });
 		// The operator must hear of a member before even a short grace period ends.
 		const leftMs = (meshKey?.graceEndsMs ?? 0) - clock.wallMs();
-		const lateAt = clock.now() + (leftMs > 0 ? Math.min(limits.keyLateMs, leftMs / 2) : limits.keyLateMs);
+		const lateAt = clock.now() + (leftMs > 0 ? Math.min(KEY_LATE_MS, leftMs / 2) : KEY_LATE_MS);
 		const lacking = members.filter(({ hasKey }) => !hasKey);
 		this.#lateAt = new Map(lacking.map(({ name }) => [name, Math.min(lateAt, this.#lateAt.get(name) ?? lateAt)]));
 		const isLate = (name: string): boolean => (this.#lateAt.get(name) ?? lateAt) <= clock.now();
@@ -137,11 +154,11 @@ class Rotation {
 		const peers = mesh.peers();
 		if (peers.length === 0 || keyring.missing().length === 0) return;
 		if (keyring.current() !== undefined && clock.now() < this.#fetchOlderAt) return;
-		this.#fetchOlderAt = clock.now() + limits.olderKeyPollMs;
+		this.#fetchOlderAt = clock.now() + OLDER_KEY_POLL_MS;
 		const holders = this.#holders();
 		const turns = shuffled(random, peers).map((peer) => ({ peer, turn: -Number(holders.has(peer)) }));
 		const ask = async ({ peer }: { readonly peer: NodeId }): Promise<void> => {
-			const keys = await queries.ask(peer, MESH_KEYS, null, { signal, timeoutMs: limits.keyAnswerMs }).catch(expected);
+			const keys = await queries.ask(peer, MESH_KEYS, null, { signal, timeoutMs: KEY_ANSWER_MS }).catch(expected);
 			if (keys instanceof Error) return;
 			await keyring.receive(keys, signal);
 			this.apply();
@@ -149,7 +166,7 @@ class Rotation {
 		await Promise.all(
 			turns
 				.sort((a, b) => a.turn - b.turn)
-				.slice(0, limits.keySources)
+				.slice(0, KEY_SOURCES)
 				.map(ask),
 		);
 	}

@@ -2,7 +2,16 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { WebSocket } from 'ws';
+import { HEAD_COMPARE_WAIT_MS } from '../../../../src/adapters/chain/fork-choice.ts';
+import { HEAD_CONNECTION_SILENCE_MS, HEAD_FRAMES } from '../../../../src/adapters/chain/head-subscription.ts';
+import {
+	HEAD_POLL_PHASE_MS,
+	HEAD_RETRY_MS,
+	HEAD_SILENCE_EPOCHS,
+	HEAD_STALL_EPOCHS,
+} from '../../../../src/adapters/chain/heads.ts';
 import { LotusChain } from '../../../../src/adapters/chain/lotus-chain.ts';
+import { HEAD_FRAME_BYTES } from '../../../../src/adapters/chain/rpc-endpoint.ts';
 import { headChangesFromJson } from '../../../../src/codec/lotus-json-state.ts';
 import type { HeadChange } from '../../../../src/domain/chain.ts';
 import { monoMs } from '../../../../src/domain/ids.ts';
@@ -161,7 +170,7 @@ test('a lost subscription is renewed and starts with current', async (t) => {
 		'no JSON': (socket) => socket.send('{'),
 		'a frame of another shape': (socket) => socket.send(JSON.stringify({ method: 'xrpc.ch.val', params: [1, [{}]] })),
 		'a binary frame': (socket) => socket.send(Uint8Array.of(1)),
-		'a frame beyond its bound': (socket) => socket.send('x'.repeat(limits.headFrameBytes + 1)),
+		'a frame beyond its bound': (socket) => socket.send('x'.repeat(HEAD_FRAME_BYTES + 1)),
 	};
 	for (const [what, end] of Object.entries(ends)) {
 		await t.test(what, async (t) => {
@@ -199,7 +208,7 @@ test('a failed subscribe call is retried', async (t) => {
 });
 
 for (const [rule, isPaused, waitMs, waits] of [
-	['a silent WebSocket is dropped even if TCP stays open', true, limits.headConnectionSilenceMs / 2, 2],
+	['a silent WebSocket is dropped even if TCP stays open', true, HEAD_CONNECTION_SILENCE_MS / 2, 2],
 	['a live connection is renewed after ten block delays without a head', false, 300_000, 1],
 ] as const) {
 	test(rule, async (t) => {
@@ -224,8 +233,8 @@ for (const [rule, isPaused, waitMs, waits] of [
 
 test('server pings reset the liveness timer and head changes reset the stall timer', async (t) => {
 	for (const [ms, sign] of [
-		[limits.headConnectionSilenceMs / 2, (socket: WebSocket) => socket.ping()],
-		[version.BlockDelay * 1000 * limits.headSilenceEpochs, (socket: WebSocket) => changes(socket, ['apply', second])],
+		[HEAD_CONNECTION_SILENCE_MS / 2, (socket: WebSocket) => socket.ping()],
+		[version.BlockDelay * 1000 * HEAD_SILENCE_EPOCHS, (socket: WebSocket) => changes(socket, ['apply', second])],
 	] as const) {
 		const armed: (() => void)[] = [];
 		const counting: Clock = {
@@ -275,7 +284,7 @@ test('without WebSocket the head is polled, and a gap is reported as current', a
 });
 
 test('a stalled full node causes a failover, but a stalled chain does not', async (t) => {
-	const standMs = version.BlockDelay * 1000 * limits.headStallEpochs;
+	const standMs = version.BlockDelay * 1000 * HEAD_STALL_EPOCHS;
 	for (const ahead of [0, limits.headBehindEpochs + 1]) {
 		let beSilent = (): void => undefined;
 		const clock: Clock = {
@@ -319,8 +328,8 @@ test('a polled full node is abandoned after exactly four block delays without a 
 	});
 	const opened = await follow(t, [standsAt(first), standsAt(second)], clock);
 	assert.deepEqual(kinds(await take(opened, 2)), [`current ${first}`, `current ${second}`]);
-	const silenceMs = version.BlockDelay * 1000 * limits.headStallEpochs;
-	assert.ok(nowMs >= silenceMs && nowMs < silenceMs + limits.headPollPhaseMs, `after ${nowMs} ms`);
+	const silenceMs = version.BlockDelay * 1000 * HEAD_STALL_EPOCHS;
+	assert.ok(nowMs >= silenceMs && nowMs < silenceMs + HEAD_POLL_PHASE_MS, `after ${nowMs} ms`);
 });
 
 test('calls follow the subscription when it fails over', async (t) => {
@@ -353,7 +362,7 @@ test('resubscription backs off when a server repeatedly sends one head and disco
 	await take(await follow(t, [{ socket: hangUp }], watched), 5);
 	assert.deepEqual(
 		pauses.slice(0, 4),
-		[1, 2, 4, 8].map((times) => times * limits.headRetryMs),
+		[1, 2, 4, 8].map((times) => times * HEAD_RETRY_MS),
 	);
 });
 
@@ -435,13 +444,13 @@ test('a slow consumer causes a resubscription instead of unbounded buffering', a
 				if (flooded) return;
 				flooded = true;
 				socket.on('close', hungUp.resolve);
-				for (let i = 0; i < limits.headFrames + 10; i++) changes(socket, ['apply', second]);
+				for (let i = 0; i < HEAD_FRAMES + 10; i++) changes(socket, ['apply', second]);
 			}),
 		},
 	]);
 	await take(opened, 1);
 	await hungUp.promise;
-	const buffered = await take(opened, limits.headFrames + 1);
+	const buffered = await take(opened, HEAD_FRAMES + 1);
 	assert.deepEqual(kinds(buffered.slice(-2)), [`apply ${second}`, `current ${first}`]);
 });
 
@@ -535,7 +544,7 @@ test('calls do not move to a syncing full node during a head comparison', async 
 	const clock: Clock = {
 		...promptClock,
 		now: () => monoMs(promptClock.now() + laterMs),
-		after: (ms, run) => systemClock.after(ms === limits.headCompareWaitMs && ++compared === 3 ? 500 : ms, run),
+		after: (ms, run) => systemClock.after(ms === HEAD_COMPARE_WAIT_MS && ++compared === 3 ? 500 : ms, run),
 	};
 	const [own, tip] = [100, 10_000];
 	const hung: NodeScript = {

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { AddressInfo } from 'node:net';
 import { createServer, type Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import { BulkDecoder } from '../../../../src/adapters/chain/bulk-decoder.ts';
+import { BulkDecoder, CHAIN_INLINE_BYTES } from '../../../../src/adapters/chain/bulk-decoder.ts';
 import { LotusChain } from '../../../../src/adapters/chain/lotus-chain.ts';
 import { sealedCidOfCommR } from '../../../../src/codec/cid.ts';
 import { messageFromJson, signedMessageFromJson } from '../../../../src/codec/lotus-json.ts';
@@ -364,7 +364,7 @@ test('a search error other than "not on chain" is thrown', async (t) => {
 });
 
 test('an error inside a large answer keeps its code and text', async (t) => {
-	const padding = 'x'.repeat(limits.chainInlineBytes);
+	const padding = 'x'.repeat(CHAIN_INLINE_BYTES);
 	const { chain } = await open(t, {
 		call: ({ id }) => ({ body: { id, error: { code: 1, message: 'load failed' }, padding } }),
 	});

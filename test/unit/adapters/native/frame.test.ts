@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { FrameDecoder, type FrameHeader, frameHead } from '../../../../src/adapters/native/frame.ts';
+import {
+	FrameDecoder,
+	type FrameHeader,
+	frameHead,
+	NATIVE_FRAME_BYTES,
+} from '../../../../src/adapters/native/frame.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 
 const frames = fc.array(
@@ -53,7 +58,7 @@ test('a body that arrives in one chunk is not copied', () => {
 });
 
 for (const [what, bytes] of [
-	['a length above the bound', prefix(limits.nativeFrameBytes + 1, 2, '{}')],
+	['a length above the bound', prefix(NATIVE_FRAME_BYTES + 1, 2, '{}')],
 	['a length of 4 GiB - 1', prefix(0xffff_ffff, 2)],
 	['a header above its bound', prefix(limits.nativeHeaderBytes + 5, limits.nativeHeaderBytes + 1)],
 	['a header longer than its frame', prefix(6, 3, '{}')],
@@ -70,5 +75,5 @@ test('outgoing frames respect the size limits', () => {
 	assert.throws(() => frameHead({ type: 'x', text: 'y'.repeat(limits.nativeHeaderBytes) }, 0), {
 		code: 'native-protocol',
 	});
-	assert.throws(() => frameHead({ type: 'x' }, limits.nativeFrameBytes), { code: 'native-protocol' });
+	assert.throws(() => frameHead({ type: 'x' }, NATIVE_FRAME_BYTES), { code: 'native-protocol' });
 });

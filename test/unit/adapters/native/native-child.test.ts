@@ -4,7 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { getPriority, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { after, describe, type TestContext, test } from 'node:test';
-import { NativeChild } from '../../../../src/adapters/native/native-child.ts';
+import { NATIVE_JOBS, NATIVE_RESTART_MAX_MS, NativeChild } from '../../../../src/adapters/native/native-child.ts';
+import { NATIVE_STDERR_LINES } from '../../../../src/adapters/native/stderr-log.ts';
 import type { WorkerOptions } from '../../../../src/adapters/native/worker-process.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -257,9 +258,9 @@ describe('a native child', { concurrency: 4 }, () => {
 		await enough.promise;
 		assert.deepEqual(
 			pauses,
-			pauses.map((_, i) => Math.min(limits.nativeRestartMs * 2 ** i, limits.nativeRestartMaxMs)),
+			pauses.map((_, i) => Math.min(limits.nativeRestartMs * 2 ** i, NATIVE_RESTART_MAX_MS)),
 		);
-		assert.equal(pauses.at(-1), limits.nativeRestartMaxMs);
+		assert.equal(pauses.at(-1), NATIVE_RESTART_MAX_MS);
 	});
 
 	test('a worker that dies twice in a row is out of service until it is up again', async (t) => {
@@ -356,7 +357,7 @@ describe('a native child', { concurrency: 4 }, () => {
 	test('jobs are bounded', async (t) => {
 		const { native } = child(t, 'mute');
 		const listener = { frame: () => undefined, lost: () => undefined };
-		for (let i = 0; i < limits.nativeJobs; i++) await native.open(listener);
+		for (let i = 0; i < NATIVE_JOBS; i++) await native.open(listener);
 		await assert.rejects(native.open(listener), { code: 'native-busy' });
 	});
 
@@ -365,7 +366,7 @@ describe('a native child', { concurrency: 4 }, () => {
 		await native.request({ type: 'ask' }, NOTHING);
 		await native.close();
 		const lines = log.entries.filter((entry) => entry.message === 'native worker stderr');
-		assert.equal(lines.length, limits.nativeStderrLines);
+		assert.equal(lines.length, NATIVE_STDERR_LINES);
 		assert.match((lines[0] as { facts: { line: string } }).facts.line, /^line 0 /);
 	});
 });

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { SectorIndex } from '../../../../src/adapters/native/sector-index.ts';
 import { NativeVanillaSource } from '../../../../src/adapters/native/vanilla-source.ts';
 import { actorId, sectorNumber } from '../../../../src/domain/ids.ts';
-import { limits } from '../../../../src/domain/limits.ts';
+import { HOLDINGS_SCAN_MS } from '../../../../src/node/proving/storage/holdings-watch.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const sectorsOf = ({ pages }: SectorIndex['holdings']) => [...pages.values()].flatMap((page) => [...page]);
@@ -19,7 +19,7 @@ test('the list format of release 0.1 is accepted, and such a worker is scanned o
 	const source = new NativeVanillaSource({ request } as never, clock);
 	while (clock.now() <= 60_000) {
 		assert.deepEqual(sectorsOf(await source.holdings(actorId(1000))), [3, 65_535, 2 ** 40 + 5]);
-		clock.advance(limits.holdingsScanMs);
+		clock.advance(HOLDINGS_SCAN_MS);
 	}
 	assert.equal(request.mock.callCount(), 2);
 	assert.deepEqual(

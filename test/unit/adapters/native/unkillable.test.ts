@@ -5,8 +5,9 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { NativeChild } from '../../../../src/adapters/native/native-child.ts';
+import { NATIVE_RESTART_MAX_MS, NativeChild } from '../../../../src/adapters/native/native-child.ts';
 import { NativeProverSlot } from '../../../../src/adapters/native/prover.ts';
+import { NATIVE_KILL_MS, NATIVE_STOP_MS } from '../../../../src/adapters/native/worker-process.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { actorId, hex32, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -56,7 +57,7 @@ test('an unkillable worker fails its jobs and is replaced', async (t) => {
 	const asked = assert.rejects(child.request({ type: 'ask' }, new Uint8Array(0)), { code: 'native-stuck' });
 	await until('the answer is waited for', () => clock.timers > 0);
 	clock.advance(limits.nativeAnswerMs);
-	clock.advance(limits.nativeKillMs);
+	clock.advance(NATIVE_KILL_MS);
 	await asked;
 	clock.advance(limits.nativeRestartMs);
 	assert.notEqual((await child.start())['pid'], pid);
@@ -83,7 +84,7 @@ test('an unkillable prover keeps its slot out of service until it exits', async 
 	const before = clock.timers;
 	stop.abort(new PosterError('prover-hung', 'stands still'));
 	await until('its end is waited for', () => clock.timers > before);
-	clock.advance(limits.nativeKillMs);
+	clock.advance(NATIVE_KILL_MS);
 	await hung;
 	assert.deepEqual(told, ['native-unkillable']);
 	const next = slot.prove(job, () => undefined, new AbortController().signal);
@@ -92,7 +93,7 @@ test('an unkillable prover keeps its slot out of service until it exits', async 
 
 	release();
 	await until('it is started again', () => clock.timers > 0);
-	clock.advance(limits.nativeRestartMaxMs);
+	clock.advance(NATIVE_RESTART_MAX_MS);
 	await until('it is back', () => told.length > 1);
 	assert.deepEqual(told, ['native-unkillable', true]);
 });
@@ -101,7 +102,7 @@ test('shutdown does not wait for an unkillable worker', async (t) => {
 	const { child, clock } = await hanging(t, 'stubborn', false);
 	const closed = child.close();
 	await until('its end is waited for', () => clock.timers > 1);
-	clock.advance(2 * limits.nativeStopMs);
-	clock.advance(limits.nativeKillMs);
+	clock.advance(2 * NATIVE_STOP_MS);
+	clock.advance(NATIVE_KILL_MS);
 	await closed;
 });

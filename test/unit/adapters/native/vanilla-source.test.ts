@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { NativeChild } from '../../../../src/adapters/native/native-child.ts';
 import { SilenceWatch } from '../../../../src/adapters/native/silence-watch.ts';
-import { NativeVanillaSource } from '../../../../src/adapters/native/vanilla-source.ts';
+import { NativeVanillaSource, VANILLA_SILENCE_MS } from '../../../../src/adapters/native/vanilla-source.ts';
 import type { VanillaRequest } from '../../../../src/codec/vanilla.ts';
 import { actorId, hex32, monoMs, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -20,8 +20,8 @@ const WORKER = resolve(import.meta.dirname, '../../../support/fakes/native-worke
 /** The silence timeout expires after 30 ms. */
 const hasty: Clock = {
 	...systemClock,
-	now: () => monoMs(systemClock.now() * (limits.vanillaSilenceMs / 30)),
-	after: (ms, run) => systemClock.after((ms * 30) / limits.vanillaSilenceMs, run),
+	now: () => monoMs(systemClock.now() * (VANILLA_SILENCE_MS / 30)),
+	after: (ms, run) => systemClock.after((ms * 30) / VANILLA_SILENCE_MS, run),
 };
 
 const request: VanillaRequest = {
@@ -128,7 +128,7 @@ test('a slow consumer does not get a finished worker killed', async (t) => {
 	assert.deepEqual((await answers.next()).value, { sector: 5, failure: 'missing', detail: 'no file' });
 	// This round trip ensures that the `done` frame has arrived.
 	await child.request({ type: 'ask' }, new Uint8Array(0));
-	advance(2 * limits.vanillaSilenceMs);
+	advance(2 * VANILLA_SILENCE_MS);
 	assert.deepEqual(await answers.next(), { done: true, value: undefined });
 	assert.equal(child.pid, pid);
 });

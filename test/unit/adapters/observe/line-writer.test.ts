@@ -6,8 +6,7 @@ import { closeSync, constants, existsSync, mkdtempSync, openSync, readFileSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { LineWriter } from '../../../../src/adapters/observe/line-writer.ts';
-import { limits } from '../../../../src/domain/limits.ts';
+import { LineWriter, LOG_STALL_MS, LOG_WAITING_CHARS } from '../../../../src/adapters/observe/line-writer.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { until } from '../../../support/until.ts';
 
@@ -59,15 +58,15 @@ test('a stalled reader causes a reported loss of lines instead of an endless wai
 	const lost: number[] = [];
 	const writer = new LineWriter(clock, pipe, (lines) => void lost.push(lines));
 	const line = `${'x'.repeat(1023)}\n`;
-	const most = limits.logWaitingChars / line.length;
+	const most = LOG_WAITING_CHARS / line.length;
 
 	for (let i = 0; i < most + 5; i++) writer.write(line);
 	await until('the pipe is full', () => clock.timers === 1);
-	clock.advance(limits.logStallMs);
+	clock.advance(LOG_STALL_MS);
 	await writer.flush();
 	assert.deepEqual(lost, []);
 
-	const taken = Buffer.alloc(limits.logWaitingChars);
+	const taken = Buffer.alloc(LOG_WAITING_CHARS);
 	readSync(pipe, taken);
 	writer.write('again\n');
 	await writer.flush();

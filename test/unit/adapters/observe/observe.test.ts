@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { createClock } from '../../../../src/adapters/observe/clock.ts';
 import { createLog } from '../../../../src/adapters/observe/log.ts';
-import { monitorLoop } from '../../../../src/adapters/observe/loop-delay.ts';
+import { LOOP_BLOCK_MS, monitorLoop } from '../../../../src/adapters/observe/loop-delay.ts';
 import { createMetrics } from '../../../../src/adapters/observe/metrics.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -109,7 +109,7 @@ test('the loop monitor resets after each report and warns of a block', async () 
 	};
 	const monitor = monitorLoop(clock, metrics, log);
 	await clock.sleep(20);
-	const blocked = clock.now() + limits.loopBlockMs + 50;
+	const blocked = clock.now() + LOOP_BLOCK_MS + 50;
 	while (clock.now() < blocked);
 	await clock.sleep(20);
 	timers.shift()?.();

@@ -5,7 +5,9 @@ import type { Announcement } from '../../../../src/codec/announcement.ts';
 import { decodePayload, encodePayload } from '../../../../src/codec/envelope.ts';
 import { workItem } from '../../../../src/codec/work-id.ts';
 import type { ChainView } from '../../../../src/core/api.ts';
-import { isCancelled } from '../../../../src/core/deadlines/quorum.ts';
+import { ANNOUNCEMENT_SPAN_EPOCHS } from '../../../../src/core/deadlines/announcements.ts';
+import { isCancelled, LONE_ANNOUNCER_EPOCHS } from '../../../../src/core/deadlines/quorum.ts';
+import { FIRST_SYNC_MS } from '../../../../src/core/membership/identity.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { attoFil, deadlineIndex, epoch, type Hex32, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -70,7 +72,7 @@ test('in a full table, the local view evicts partitions known only from peers', 
 
 test('a challenge with an excessive window is ignored', () => {
 	const bench = new CoreBench({ self: ['prover'], liar: ['chain'] });
-	const endless = challengeOf({ close: epoch(160 + limits.announcementSpanEpochs + 1) });
+	const endless = challengeOf({ close: epoch(160 + ANNOUNCEMENT_SPAN_EPOCHS + 1) });
 	bench.receive('liar', { kind: 'ann', body: page(endless, 0, 1) }, 165);
 	assert.equal(bench.state.partitions.size, 0);
 	assert.equal(bench.state.ignored.get('announcement-not-timely'), 1);
@@ -78,12 +80,11 @@ test('a challenge with an excessive window is ignored', () => {
 
 test('announcements and tombstones are ignored outside their time window', () => {
 	const near = (at: number) => fc.integer({ min: at - 3, max: at + 3 });
-	const { announcementAheadEpochs, announcementGraceEpochs, announcementSpanEpochs } = limits;
 	const drawn = fc.record({
 		open: fc.integer({ min: 1_000, max: 3_000 }),
-		span: fc.oneof(fc.integer({ min: 21, max: 200 }), near(announcementSpanEpochs)),
-		ahead: fc.oneof(near(announcementAheadEpochs), near(0), fc.integer({ min: -2_000, max: 500 })),
-		late: fc.option(near(announcementGraceEpochs)),
+		span: fc.oneof(fc.integer({ min: 21, max: 200 }), near(ANNOUNCEMENT_SPAN_EPOCHS)),
+		ahead: fc.oneof(near(limits.announcementAheadEpochs), near(0), fc.integer({ min: -2_000, max: 500 })),
+		late: fc.option(near(limits.announcementGraceEpochs)),
 		kind: fc.constantFrom('ann', 'tomb'),
 		// A dry run's window starts at its open, however old its challenge is.
 		dryAge: fc.option(fc.oneof(fc.constant(0), near(2_880))),
@@ -98,9 +99,9 @@ test('announcements and tombstones are ignored outside their time window', () =>
 			bench.give({ type: 'head', epoch: epoch(now) });
 			const { id } = workItem('corenet', challenge, dueOf(0));
 			const isTimely =
-				span <= announcementSpanEpochs &&
-				open <= now + announcementAheadEpochs &&
-				now <= open + span + announcementGraceEpochs;
+				span <= ANNOUNCEMENT_SPAN_EPOCHS &&
+				open <= now + limits.announcementAheadEpochs &&
+				now <= open + span + limits.announcementGraceEpochs;
 			if (kind === 'tomb') bench.receive('liar', { kind, body: { challenge, reason: 'reorg', works: [id] } }, now);
 			else bench.receive('liar', { kind: 'ann', body: page(challenge, 0, 1) }, now);
 			const refused = [...bench.state.ignored.keys()].filter((reason) => reason.endsWith('-not-timely'));
@@ -219,7 +220,7 @@ test('a reorg retracts all partitions of a deadline in a statement that peers ca
 
 test('a single announcer is accepted after a wait, even if the other chain node keeps reporting lower epochs', () => {
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], liar: ['chain'] });
-	while (bench.now < limits.firstSyncMs) bench.second();
+	while (bench.now < FIRST_SYNC_MS) bench.second();
 	const record = { kind: 'rec', body: idleRecord({ chain: true }) } as const;
 	const item = itemOf(1);
 	const { partition, sectorCount, sectorRoot } = item;
@@ -239,5 +240,5 @@ test('a single announcer is accepted after a wait, even if the other chain node 
 		bench.second();
 	}
 	const waited = bench.now - since;
-	assert.ok(waited >= limits.loneAnnouncerEpochs * 30_000 && waited < 90_000, `after ${waited} ms`);
+	assert.ok(waited >= LONE_ANNOUNCER_EPOCHS * 30_000 && waited < 90_000, `after ${waited} ms`);
 });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { UNREAD_HEADS, UNREAD_MS } from '../../../../src/core/deadlines/chain-view.ts';
 import { view } from '../../../../src/core/poster.ts';
 import { attoFil, epoch, hex32 } from '../../../../src/domain/ids.ts';
-import { limits } from '../../../../src/domain/limits.ts';
 import { CoreBench, MINER, OTHER_MINER } from '../../../support/core.ts';
 
 test("miner-unread is raised while heads arrive without the miner's state", () => {
@@ -20,12 +20,12 @@ test("miner-unread is raised while heads arrive without the miner's state", () =
 			bench.give({ type: 'chain-view', view: told });
 		}
 	};
-	heads(5 * limits.unreadHeads);
+	heads(5 * UNREAD_HEADS);
 	assert.deepEqual(unread(), [], 'a burst of heads leaves no time for a read');
 	read();
 	heads(1);
-	for (let ms = 0; ms < limits.unreadMs; ms += 1_000) bench.second();
-	heads(limits.unreadHeads - 1);
+	for (let ms = 0; ms < UNREAD_MS; ms += 1_000) bench.second();
+	heads(UNREAD_HEADS - 1);
 	assert.deepEqual(unread(), []);
 	heads(1);
 	assert.deepEqual(unread(), ['f01000', 'f02000']);
@@ -45,8 +45,8 @@ test("a miner's alarms clear when it leaves the roster", () => {
 	const sender = { address: 'f1a', nonce: 0, pool: null, fault: { reason: 'no funds', advice: 'Fund it.' } };
 	const told = { miner: OTHER_MINER, epoch: epoch(165), challenges: [], baseFee: attoFil(100n), sender };
 	bench.give({ type: 'chain-view', view: told });
-	for (let i = 0; i < limits.unreadHeads; i++) bench.give({ type: 'head', epoch: epoch(166 + i) });
-	for (let ms = 0; ms < limits.unreadMs; ms += 1_000) bench.second();
+	for (let i = 0; i < UNREAD_HEADS; i++) bench.give({ type: 'head', epoch: epoch(166 + i) });
+	for (let ms = 0; ms < UNREAD_MS; ms += 1_000) bench.second();
 	bench.give({ type: 'head', epoch: epoch(200) });
 	assert.deepEqual(alarms(), ['miner-unread f01000', 'miner-unread f02000', 'sender-refused f02000']);
 	const { roster } = bench.state.roster;

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { resultHash, workItem } from '../../../../src/codec/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
+import { MANIFEST_FETCHES } from '../../../../src/core/deadlines/manifests.ts';
 import { addPartition } from '../../../../src/core/deadlines/partitions.ts';
+import { LONE_ANNOUNCER_EPOCHS } from '../../../../src/core/deadlines/quorum.ts';
+import { RETIRED_PER_SECOND } from '../../../../src/core/deadlines/retention.ts';
 import { currentLoad } from '../../../../src/core/leases/index.ts';
 import { neededMs } from '../../../../src/core/leases/load.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
@@ -90,14 +93,14 @@ test('manifest requests are bounded, omit closed deadlines and back off', () => 
 	bench.give({ type: 'connected', peer: bench.id('chain') });
 	const roots = (effects: readonly Effect[]): readonly Hex32[] =>
 		effects.flatMap((effect) => (effect.type === 'fetch-manifest' ? [effect.root] : []));
-	const items = Array.from({ length: 2 * limits.manifestFetches }, (_, i) => ({
+	const items = Array.from({ length: 2 * MANIFEST_FETCHES }, (_, i) => ({
 		partition: partitionIndex(i),
 		sectorCount: 2,
 		sectorRoot: hex32(String(i).padStart(64, '0')),
 	}));
 	const { challenge } = announcementOf(0);
 	const open = roots([...bench.receive('chain', { kind: 'ann', body: { challenge, items } }, 165), ...bench.second()]);
-	assert.equal(open.length, limits.manifestFetches);
+	assert.equal(open.length, MANIFEST_FETCHES);
 	const [first] = open;
 	assert.ok(first !== undefined);
 	const asked = new Map(open.map((root) => [root, 1]));
@@ -118,7 +121,7 @@ test('manifests of confirmed partitions are fetched before those of unconfirmed 
 	const bench = new CoreBench({ self: ['prover'], a: ['chain'], b: ['chain'], liar: ['chain'] });
 	bench.give({ type: 'connected', peer: bench.id('a') });
 	const { challenge, items } = announcementOf(0);
-	const falsely = Array.from({ length: 2 * limits.manifestFetches }, (_, i) => ({
+	const falsely = Array.from({ length: 2 * MANIFEST_FETCHES }, (_, i) => ({
 		partition: partitionIndex(i),
 		sectorCount: 2,
 		sectorRoot: hex32(String(i).padStart(64, '0')),
@@ -129,7 +132,7 @@ test('manifests of confirmed partitions are fetched before those of unconfirmed 
 		...bench.second(),
 	];
 	for (let i = 0; i < 10; i++) bench.second();
-	bench.give({ type: 'head', epoch: epoch(165 + limits.loneAnnouncerEpochs) });
+	bench.give({ type: 'head', epoch: epoch(165 + LONE_ANNOUNCER_EPOCHS) });
 	for (const name of ['a', 'b']) bench.receive(name, { kind: 'ann', body: { challenge, items } }, 167);
 	const roots = (effects: readonly Effect[]): readonly Hex32[] =>
 		effects.flatMap((effect) => (effect.type === 'fetch-manifest' ? [effect.root] : []));
@@ -223,7 +226,7 @@ test('a far-future partition is retired once the epoch is known', () => {
 
 test('an expired deadline is retired in batches until it is gone', () => {
 	const bench = new CoreBench({ self: ['chain'] });
-	const due = Array.from({ length: 3 * limits.retiredPerSecond }, (_, i) => announcementOf(i).items[0] as never);
+	const due = Array.from({ length: 3 * RETIRED_PER_SECOND }, (_, i) => announcementOf(i).items[0] as never);
 	const { challenge } = announcementOf(0);
 	const sender = { address: 'f1sender', nonce: 0, pool: [] };
 	const challenges = [{ challenge, due, posted: null }];
@@ -237,7 +240,7 @@ test('an expired deadline is retired in batches until it is gone', () => {
 		return bench.state.partitions.size;
 	});
 	assert.ok(
-		left.every((size, i) => (left[i - 1] ?? due.length) - size <= limits.retiredPerSecond),
+		left.every((size, i) => (left[i - 1] ?? due.length) - size <= RETIRED_PER_SECOND),
 		left.join(),
 	);
 	assert.equal(left.at(-1), 0);

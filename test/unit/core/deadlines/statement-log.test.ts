@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { challengeKey } from '../../../../src/codec/work-id.ts';
 import { isCancelled } from '../../../../src/core/deadlines/quorum.ts';
+import { ANNOUNCER_STATEMENTS } from '../../../../src/core/deadlines/statement-log.ts';
 import { buildDigest } from '../../../../src/core/sync/digest.ts';
 import { epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -49,11 +50,11 @@ function wordsOf(authors: string, each: number): readonly Word[] {
 }
 
 test('all nodes keep the same statements and partitions of an announcer that exceeds its quota', () => {
-	const words = wordsOf('b', limits.announcerStatements + 20);
+	const words = wordsOf('b', ANNOUNCER_STATEMENTS + 20);
 	const forwards = heard(words);
 	assert.equal(
 		forwards.state.announcements.statements.get(challengeKey('corenet', challenge))?.size,
-		limits.announcerStatements,
+		ANNOUNCER_STATEMENTS,
 	);
 	assert.deepEqual(known(heard([...words].reverse())), known(forwards));
 	const named = forwards.state.announcements.statements

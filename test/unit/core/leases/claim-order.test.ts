@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Effect, EffectOf } from '../../../../src/core/api.ts';
+import { FIRST_SYNC_MS } from '../../../../src/core/membership/identity.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { deadlineIndex, epoch, hex32, type WorkId } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -213,7 +214,7 @@ test('the backoff after a failure grows, up to an eighth of the time left', () =
 	bench.announce(item);
 	const waits: number[] = [];
 	while (bench.state.jobs.has(item.id)) {
-		const leftMs = (item.close - limits.marginEpochs - 165) * 30_000 - bench.now + limits.firstSyncMs;
+		const leftMs = (item.close - limits.marginEpochs - 165) * 30_000 - bench.now + FIRST_SYNC_MS;
 		const mostMs = Math.max(limits.gatherPauseMs, leftMs / 8) + limits.tickMs;
 		bench.give({ type: 'gather-lost', work: item.id, code: 'spool-io' });
 		const waited = bench.msUntil('claim', 600_000);

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { encodePages } from '../../../../src/codec/holdings-page.ts';
 import { resultHash, workItem } from '../../../../src/codec/work-id.ts';
 import type { Effect, SectorFault } from '../../../../src/core/api.ts';
+import { GATHER_HOLDER_MS } from '../../../../src/core/leases/skip-sectors.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { epoch, hex32, partitionIndex, sectorNumber, workIdOf } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -147,7 +148,7 @@ test('a holder that has not connected yet is waited for, even if a connected one
 		}
 		effects.push(...bench.second());
 	}
-	assert.ok((job.gatheredAt ?? 0) >= job.startedAt + limits.gatherHolderMs);
+	assert.ok((job.gatheredAt ?? 0) >= job.startedAt + GATHER_HOLDER_MS);
 });
 
 test('a gather is released when a reorg replaces its challenge', () => {

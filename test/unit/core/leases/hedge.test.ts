@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Lease } from '../../../../src/codec/lease.ts';
+import { SPLIT_MS } from '../../../../src/core/leases/copies.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { actorId, epoch, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -234,8 +235,8 @@ test('leases across a split do not count as slow until the split timeout', () =>
 	const bench = new ClaimBench({ others: 8 });
 	const item = itemOfIdleRank(bench, 0);
 	const beacon = splitOff(bench, item);
-	const waited = bench.msUntil('hedge', 2 * limits.splitMs, beacon);
-	const expected = limits.splitMs - limits.leaseMs;
+	const waited = bench.msUntil('hedge', 2 * SPLIT_MS, beacon);
+	const expected = SPLIT_MS - limits.leaseMs;
 	assert.ok(waited !== null && Math.abs(waited - expected) <= 2 * limits.tickMs, `${waited}`);
 });
 

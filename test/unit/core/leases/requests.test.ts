@@ -10,7 +10,11 @@ import {
 	UNREADABLE_KEY,
 } from '../../../../src/codec/requests.ts';
 import { resultHash } from '../../../../src/codec/work-id.ts';
+import { REQUEST_KEPT_MS } from '../../../../src/core/deadlines/requests.ts';
+import { REQUEST_HOLDER_MS } from '../../../../src/core/leases/request-reports.ts';
+import { FIRST_SYNC_MS } from '../../../../src/core/membership/identity.ts';
 import { CoreReader } from '../../../../src/core/reader.ts';
+import { GATHER_RETRY_MS } from '../../../../src/core/sectors/attempts.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { withoutSender } from '../../../../src/domain/roster.ts';
@@ -42,7 +46,7 @@ function chainless(rolesOfB = []) {
 	const bench = new CoreBench({ self: ['prover'], a: [], b: rolesOfB, disk: ['storage'], p: ['prover'], c: ['chain'] });
 	for (const name of ['a', 'b', 'disk']) bench.give({ type: 'connected', peer: bench.id(name) });
 	bench.receive('disk', { kind: 'hold', body: { miner: MINER, sectors } }, -1);
-	wait(bench, limits.firstSyncMs);
+	wait(bench, FIRST_SYNC_MS);
 	return bench;
 }
 
@@ -86,7 +90,7 @@ test('a request is proven without an epoch, and its proof is kept for a retry an
 	list(bench, 'a', []);
 	assert.deepEqual(decided(list(bench, 'a', [REQUEST]), 'claim'), []);
 	list(bench, 'a', []);
-	const later = wait(bench, limits.requestKeptMs + limits.namelessManifestMs + 2000);
+	const later = wait(bench, REQUEST_KEPT_MS + limits.namelessManifestMs + 2000);
 	assert.equal(of(later, 'forget-manifest').length, 1);
 	assert.deepEqual(
 		[...bench.disk.keys()].filter((key) => key.includes(work)),
@@ -172,7 +176,7 @@ test('the sectors of an offline holder are reported only after a long wait', () 
 	const bench = chainless();
 	bench.give({ type: 'disconnected', peer: bench.id('disk'), cause: 'closed' });
 	list(bench, 'a', [REQUEST]);
-	wait(bench, limits.requestHolderMs - 5000);
+	wait(bench, REQUEST_HOLDER_MS - 5000);
 	assert.deepEqual(reported(bench), []);
 	wait(bench, 40_000);
 	assert.deepEqual(reported(bench), [1, 2]);
@@ -182,10 +186,10 @@ test('the wait for a holder starts at the first failed gather, not when the requ
 	const bench = chainless();
 	bench.give({ type: 'slots', slots: [] });
 	list(bench, 'a', [REQUEST]);
-	wait(bench, limits.requestHolderMs);
+	wait(bench, REQUEST_HOLDER_MS);
 	bench.give({ type: 'disconnected', peer: bench.id('disk'), cause: 'closed' });
 	bench.give({ type: 'slots', slots: ['slot0'] });
-	wait(bench, limits.requestHolderMs - 5000);
+	wait(bench, REQUEST_HOLDER_MS - 5000);
 	assert.deepEqual(reported(bench), []);
 });
 
@@ -266,7 +270,7 @@ test('sectors resumed from the spool do not delay the retry of an unavailable on
 	bench.give({ type: 'gathered', work, peer: bench.id('self'), ok: Bitfield.of([1]), failed: [] });
 	bench.give({ type: 'gathered', work, peer, ok: Bitfield.empty, failed: [{ sector: 2, code: 'unavailable' }] });
 	bench.give({ type: 'gather-ended', work, peer, code: null });
-	assert.equal(of(wait(bench, limits.gatherRetryMs + 1000), 'gather').length, 1);
+	assert.equal(of(wait(bench, GATHER_RETRY_MS + 1000), 'gather').length, 1);
 });
 
 test('supplied vanilla proofs are fetched at once after storage has hung or failed', () => {

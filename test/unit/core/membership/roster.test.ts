@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { peerOf } from '../../../../src/core/membership/index.ts';
+import { ROSTER_SPREAD_MS } from '../../../../src/core/membership/peers.ts';
 import { hex32 } from '../../../../src/domain/ids.ts';
-import { limits } from '../../../../src/domain/limits.ts';
 import { CoreBench, idleRecord as record } from '../../../support/core.ts';
 
 const OTHER = hex32('99'.repeat(32));
@@ -31,8 +31,8 @@ test('a roster of another version is a conflict only if a running peer keeps it'
 	const { bench, reports, isRaised } = mesh();
 	const other = { rosterVersion: 7, rosterHash: OTHER };
 	reports('a', other);
-	bench.now += 10 * limits.rosterSpreadMs;
-	for (let ms = 0; ms <= limits.rosterSpreadMs; ms += 5_000) {
+	bench.now += 10 * ROSTER_SPREAD_MS;
+	for (let ms = 0; ms <= ROSTER_SPREAD_MS; ms += 5_000) {
 		assert.equal(isRaised(), false);
 		reports('a', other);
 		bench.now += 5_000;

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { resultHash, workItem } from '../../../../src/codec/work-id.ts';
+import { MAX_OFFERS, OFFER_MS } from '../../../../src/core/proofs/replication.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';
-import { limits } from '../../../../src/domain/limits.ts';
 import { CoreBench, DUE_CHALLENGE as challenge, idleRecord, MINER, published } from '../../../support/core.ts';
 
 const NOW = challenge.open;
@@ -47,7 +47,7 @@ function prover(skipped = Bitfield.empty): CoreBench {
 /** Counts the offers made in the given number of intervals. */
 function offers(bench: CoreBench, pauses: number): number {
 	let count = 0;
-	for (let ms = 0; ms < pauses * limits.offerMs; ms += 1_000) count += published(bench.second(), 'res').length;
+	for (let ms = 0; ms < pauses * OFFER_MS; ms += 1_000) count += published(bench.second(), 'res').length;
 	return count;
 }
 
@@ -73,11 +73,11 @@ test('two replicas are not enough, even with a submitter', () => {
 test('offers of an unacknowledged result eventually stop', () => {
 	const bench = prover();
 	let told = 0;
-	for (let i = 0; i < limits.offers + 5; i++) {
+	for (let i = 0; i < MAX_OFFERS + 5; i++) {
 		told += offers(bench, 1);
 		bench.receive('sub', { kind: 'rec', body: empty }, NOW);
 	}
-	assert.equal(told, limits.offers);
+	assert.equal(told, MAX_OFFERS);
 });
 
 test('skip alarms list the first skipped sectors', () => {

@@ -5,6 +5,7 @@ import type { Effect, SlotFilter, SlotOut } from '../../../../src/core/api.ts';
 import type { Partition } from '../../../../src/core/deadlines/index.ts';
 import { retire } from '../../../../src/core/deadlines/retention.ts';
 import { currentLoad, whyNotClaim } from '../../../../src/core/leases/index.ts';
+import { TAKERS_MS } from '../../../../src/core/leases/peer-leases.ts';
 import type { State } from '../../../../src/core/poster.ts';
 import { createState, step, updateDeadlines } from '../../../../src/core/poster.ts';
 import { spareMs } from '../../../../src/core/slots/index.ts';
@@ -239,8 +240,8 @@ test('a faster peer is not waited for if it released the partition or does not s
 		return on.state.jobs.has(item.id);
 	};
 	assert.equal(claimed(true, 0), true);
-	assert.equal(claimed(false, limits.takersMs - 5_000), false);
-	assert.equal(claimed(false, limits.takersMs + 5_000), true);
+	assert.equal(claimed(false, TAKERS_MS - 5_000), false);
+	assert.equal(claimed(false, TAKERS_MS + 5_000), true);
 });
 
 test('a lost spool does not count as a slot failure', () => {

@@ -6,11 +6,13 @@ import { resultHash } from '../../../../src/codec/work-id.ts';
 import type { Effect, EffectOf } from '../../../../src/core/api.ts';
 import type { Partition } from '../../../../src/core/deadlines/index.ts';
 import { retire } from '../../../../src/core/deadlines/retention.ts';
+import { FIRST_SYNC_MS } from '../../../../src/core/membership/identity.ts';
 import { ranking } from '../../../../src/core/membership/index.ts';
 import { updateDeadlines } from '../../../../src/core/poster.ts';
 import { progressOf } from '../../../../src/core/submission/index.ts';
 import { isLive } from '../../../../src/core/submission/messages.ts';
-import { submittersOnTurn } from '../../../../src/core/submission/turns.ts';
+import { STALE_VIEW_EPOCHS } from '../../../../src/core/submission/readiness.ts';
+import { ABSENT_STEPS, submittersOnTurn } from '../../../../src/core/submission/turns.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { attoFil, deadlineIndex, epoch, hex32, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -89,13 +91,13 @@ test('a view more than two epochs old is used only near the close', () => {
 			if (of(effects, 'prepare').length > 0) return at;
 			assert.equal(
 				progressOf(bench.state, workIn(bench, 0)).reason,
-				late > limits.staleViewEpochs ? 'old-view' : 'too-early',
+				late > STALE_VIEW_EPOCHS ? 'old-view' : 'too-early',
 			);
 		}
 		return undefined;
 	};
-	assert.equal(signedAt(limits.staleViewEpochs), NOW + limits.staleViewEpochs);
-	assert.equal(signedAt(limits.staleViewEpochs + 1), close - limits.hurryEpochs);
+	assert.equal(signedAt(STALE_VIEW_EPOCHS), NOW + STALE_VIEW_EPOCHS);
+	assert.equal(signedAt(STALE_VIEW_EPOCHS + 1), close - limits.hurryEpochs);
 	// The delay for doubtful skips also follows the head epoch.
 	assert.equal(signedAt(limits.doubtfulEpochs, Bitfield.of([1])), close - limits.hurryEpochs);
 });
@@ -159,8 +161,8 @@ test('an offline site delays signing by at most three steps, and submitters with
 		Array.from({ length: 48 }, (_, i) => ({ item: { ...workOf(0), deadline: deadlineIndex(i) } }) as Partition).every(
 			(work) => submittersOnTurn(bench.state, work, steps)[0] === bench.id('self'),
 		);
-	assert.equal(isFirstAfter(limits.absentSteps), true);
-	assert.equal(isFirstAfter(limits.absentSteps - 1), false);
+	assert.equal(isFirstAfter(ABSENT_STEPS), true);
+	assert.equal(isFirstAfter(ABSENT_STEPS - 1), false);
 	for (const name of names) bench.receive(name, { kind: 'rec', body: idleRecord({ chain: false }) }, NOW);
 	assert.equal(isFirstAfter(0), true);
 });
@@ -339,7 +341,7 @@ test('after a long pause a node syncs before it signs', () => {
 	bench.now += limits.leaseMs + limits.tickMs;
 	assert.deepEqual(of([...bench.see(NOW), ...bench.second()], 'prepare'), []);
 	const asked = [...bench.second()];
-	for (let ms = 0; ms < limits.firstSyncMs; ms += 1_000) asked.push(...bench.second());
+	for (let ms = 0; ms < FIRST_SYNC_MS; ms += 1_000) asked.push(...bench.second());
 	assert.equal(of(asked, 'prepare').length, 1, 'nobody answers');
 });
 

@@ -9,6 +9,7 @@ import { objectedSectors, ownObjections } from '../../../../src/core/proofs/inde
 import { objectionsOf } from '../../../../src/core/proofs/state.ts';
 import type { Message } from '../../../../src/core/submission/index.ts';
 import { addMessage } from '../../../../src/core/submission/messages.ts';
+import { QUESTION_SECTORS } from '../../../../src/core/submission/skip-checks.ts';
 import { availableSubmitters } from '../../../../src/core/submission/turns.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { epoch, hex32, partitionIndex, sectorNumber } from '../../../../src/domain/ids.ts';
@@ -108,7 +109,7 @@ test('an objection needs a sector that the requested holder delivered and that i
 
 test('requests to a holder are small, an epoch apart, and made at most twice per sector', () => {
 	const bench = submitter({ connected: ['store'] });
-	const skipped = range(100, 100 + limits.questionSectors + 4);
+	const skipped = range(100, 100 + QUESTION_SECTORS + 4);
 	const asked: number[][] = [];
 	let effects = prove(bench, skipped);
 	for (let i = 0; i < 8; i++) {
@@ -116,8 +117,8 @@ test('requests to a holder are small, an epoch apart, and made at most twice per
 		assert.deepEqual(questions(answer(bench, 'store', Bitfield.empty)), [], 'not twice in an epoch');
 		effects = wait(bench);
 	}
-	const most = [...skipped].slice(0, limits.questionSectors);
-	const rest = [...skipped].slice(limits.questionSectors);
+	const most = [...skipped].slice(0, QUESTION_SECTORS);
+	const rest = [...skipped].slice(QUESTION_SECTORS);
 	assert.deepEqual(asked, [most, rest, most, rest]);
 });
 

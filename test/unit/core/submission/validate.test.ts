@@ -10,6 +10,11 @@ import { leastPremiumAt } from '../../../../src/core/submission/fee-policy.ts';
 import type { Message } from '../../../../src/core/submission/index.ts';
 import { addMessage, markDead } from '../../../../src/core/submission/messages.ts';
 import { nextNonce } from '../../../../src/core/submission/nonces.ts';
+import {
+	FORGED_SUBMISSIONS,
+	MESSAGE_CHECKS,
+	MESSAGE_CHECKS_PER_AUTHOR,
+} from '../../../../src/core/submission/validate.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { attoFil, epoch } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -73,10 +78,10 @@ function forged({ submission }: { submission: Submission }, i: number, premium =
 test('forged messages are dropped, and a repeat is not checked again', () => {
 	const { state, own, receive } = bench();
 	const before = state.messages.size;
-	for (let i = 0; i < limits.forgedSubmissions * 2; i++) assert.equal(receive(forged(own, i), 'bad'), 1);
+	for (let i = 0; i < FORGED_SUBMISSIONS * 2; i++) assert.equal(receive(forged(own, i), 'bad'), 1);
 	assert.equal(state.messages.size, before);
-	assert.equal(state.senders.get(own.sender)?.forged.length, limits.forgedSubmissions);
-	assert.equal(receive(forged(own, limits.forgedSubmissions * 2 - 1), 'bad'), 0);
+	assert.equal(state.senders.get(own.sender)?.forged.length, FORGED_SUBMISSIONS);
+	assert.equal(receive(forged(own, FORGED_SUBMISSIONS * 2 - 1), 'bad'), 0);
 });
 
 test("one author's unvalidated messages cannot fill the table", () => {
@@ -198,7 +203,7 @@ test('concurrent signature checks are bounded overall and per author', () => {
 	const { state, own, receive } = bench();
 	let asked = 0;
 	for (let i = 0; i < 20; i++) asked += receive(forged(own, i), null);
-	assert.equal(asked, limits.messageChecksPerAuthor);
+	assert.equal(asked, MESSAGE_CHECKS_PER_AUTHOR);
 	for (let judged = 0; judged < 20; judged++) {
 		const [cid] = [...state.messages].find(([, { signatureCheck }]) => signatureCheck === 'running') ?? [];
 		assert.ok(cid !== undefined, 'the next one is asked about');
@@ -207,7 +212,7 @@ test('concurrent signature checks are bounded overall and per author', () => {
 	}
 	assert.equal(asked, 20);
 	let all = 0;
-	for (let i = 0; i < limits.messageChecks; i++) {
+	for (let i = 0; i < MESSAGE_CHECKS; i++) {
 		for (const author of ['x', 'y', 'z', 'u', 'v', 'w']) {
 			const submission = forged(own, 1_000 + 100 * i + author.charCodeAt(0));
 			const message = addMessage(state, state.partitions.get(submission.work) as Partition, submission);
@@ -215,7 +220,7 @@ test('concurrent signature checks are bounded overall and per author', () => {
 		}
 	}
 	all += step(state, { type: 'tick' }, state.now).after.filter(({ type }) => type === 'check-message').length;
-	assert.equal(all, limits.messageChecks);
+	assert.equal(all, MESSAGE_CHECKS);
 });
 
 /** Delivers a view with the partition posted or not. By default the message's nonce is used up. */

@@ -6,6 +6,7 @@ import { type Digest, encodePull, type Pull } from '../../../../src/codec/sync.t
 import type { Effect, EffectOf, Event } from '../../../../src/core/api.ts';
 import { createState, type State, step } from '../../../../src/core/poster.ts';
 import { resultsOf } from '../../../../src/core/proofs/index.ts';
+import { SYNC_TIMEOUT_MS } from '../../../../src/core/sync/anti-entropy.ts';
 import { buildDigest } from '../../../../src/core/sync/digest.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import {
@@ -219,7 +220,7 @@ test('a peer that advertises new data and never answers cannot monopolize sync',
 					? { type: 'sync-answered', peer, digest }
 					: { type: 'pulled', peer, ok: peer !== silent, more: false };
 			// Every call to the silent peer times out.
-			open.push({ event: answer, due: bench.now + (peer === silent ? limits.syncTimeoutMs : 0) });
+			open.push({ event: answer, due: bench.now + (peer === silent ? SYNC_TIMEOUT_MS : 0) });
 		}
 	};
 	const newer = { node: bench.id('honest'), incarnation: 9_999, sequence: 1 };

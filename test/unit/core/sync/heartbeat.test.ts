@@ -4,8 +4,9 @@ import fc from 'fast-check';
 import { decodePayload, encodePayload } from '../../../../src/codec/envelope.ts';
 import { workItem } from '../../../../src/codec/work-id.ts';
 import { view } from '../../../../src/core/poster.ts';
+import { HEADS_LONG } from '../../../../src/core/runtime/epoch-clock.ts';
 import { currentEpoch, longEpochMs } from '../../../../src/core/runtime/index.ts';
-import { buildRecord } from '../../../../src/core/sync/heartbeat.ts';
+import { buildRecord, RECORD_HAVES_BYTES } from '../../../../src/core/sync/heartbeat.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { epoch, hex32, partitionIndex, workIdOf } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -242,7 +243,7 @@ test('one fast chain node cannot change the epoch duration, even if it reports f
 		assert.equal(longEpochMs(bench.state.clock), at < 108 ? 30_000 : 4_000);
 		for (let i = 0; i < 4; i++) bench.second();
 	}
-	assert.ok(bench.state.clock.intervals.length <= limits.headsLong);
+	assert.ok(bench.state.clock.intervals.length <= HEADS_LONG);
 });
 
 test('a record with many large deadlines fits one message by listing the latest closes', () => {
@@ -267,8 +268,8 @@ test('a record with many large deadlines fits one message by listing the latest 
 	);
 	const head = { network: 'n', from: bench.id('self'), incarnation: 1, sequence: 1, epoch: epoch(1) };
 	const bytes = encodePayload({ ...head, kind: 'rec', body }).length;
-	assert.ok(bytes <= limits.recordHavesBytes + 1_024, `${bytes} bytes`);
-	assert.ok(limits.recordHavesBytes + 20 * 1_024 < limits.gossipBytes);
+	assert.ok(bytes <= RECORD_HAVES_BYTES + 1_024, `${bytes} bytes`);
+	assert.ok(RECORD_HAVES_BYTES + 20 * 1_024 < limits.gossipBytes);
 });
 
 test("the view shows a peer's most recent release", () => {

@@ -8,7 +8,7 @@ import { filText, findShortfall } from '../../../../domain/fees.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { hasSender } from '../../../../domain/roster.ts';
-import { parseFil } from '../../../../domain/values.ts';
+import { parseFil } from '../../../../input/values.ts';
 import type { CallerSources } from './caller-watch.ts';
 import { CALLERS, type Caller, callerOf, offersFor } from './callers.ts';
 import { type LotusSetup, lotusSetupOf } from './lotus-setup.ts';

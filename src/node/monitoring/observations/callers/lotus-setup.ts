@@ -11,7 +11,7 @@ import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { decodeText, parseFil, parseMiner } from '../../../../domain/values.ts';
+import { decodeText, parseFil, parseMiner } from '../../../../input/values.ts';
 import { mounts } from '../../../../mounts/index.ts';
 import { lotusWorkerMiners } from '../../../base/config/live-targets.ts';
 import { fitStatement } from '../../../base/messaging/bounds.ts';

@@ -2,12 +2,16 @@
 
 import type { TipSet } from '../../../../domain/chain.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { coarseDuration, powerText } from '../../../../domain/text.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { Clock } from '../../../../ports/clock.ts';
+import { coarseDuration, powerText } from '../../../../text/format.ts';
 import type { MinerSummary } from '../sectors/api.ts';
 import type { ReportedAlarm } from '../sectors/sector-alarms.ts';
 
+/** Lower bound on that time, for chains with short epochs. */
+const CHAIN_STALL_MIN_MS = 5_000;
+/** The lower bound until the head first advances, because a test chain may start paused. */
+const CHAIN_STALL_START_MS = 60_000;
 /** The newest network version that this release was tested with. */
 export const KNOWN_NETWORK_VERSION = 28;
 
@@ -107,7 +111,7 @@ export class FullNodeWatch {
 		if (head === undefined) return 0;
 		const now = this.#clock.now();
 		if (this.#progress?.height !== head.height) {
-			const minMs = this.#progress === undefined ? limits.chainStallStartMs : limits.chainStallMinMs;
+			const minMs = this.#progress === undefined ? CHAIN_STALL_START_MS : CHAIN_STALL_MIN_MS;
 			this.#progress = { height: head.height, at: now, minMs };
 		}
 		const quietMs = now - this.#progress.at;

@@ -1,10 +1,14 @@
 /** Raises `clock-skew` on a node whose wall clock differs from those of the other members. */
 import type { Facts } from '../../../../domain/alarms.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { coarseDuration } from '../../../../domain/text.ts';
 import { shuffled } from '../../../../ports/random.ts';
+import { coarseDuration } from '../../../../text/format.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { MemberDirectory } from './members.ts';
+
+/** Each node compares its wall clock with this many random members, at this interval. */
+const CLOCK_PEERS = 3;
+const CLOCK_CHECK_EPOCHS = 4;
 
 /** How far a member's clock is ahead of this node's. */
 export interface ClockOffset {
@@ -16,10 +20,10 @@ export function watchClocks(
 	{ random, core, alarms, tasks }: Needs<'random' | 'core' | 'alarms' | 'tasks'>,
 	members: Pick<MemberDirectory, 'clockOffsetMs'>,
 ): void {
-	const pauseMs = (): number => limits.clockCheckEpochs * core.shortEpochMs();
+	const pauseMs = (): number => CLOCK_CHECK_EPOCHS * core.shortEpochMs();
 	tasks.every('clocks', pauseMs, async () => {
 		const connected = core.members().filter(({ self, isConnected }) => !self && isConnected);
-		const peers = shuffled(random, connected).slice(0, limits.clockPeers);
+		const peers = shuffled(random, connected).slice(0, CLOCK_PEERS);
 		const answers = await Promise.all(
 			peers.map(async ({ id, name }) => ({ name, ms: await members.clockOffsetMs(id) })),
 		);

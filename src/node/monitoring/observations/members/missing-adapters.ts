@@ -3,11 +3,13 @@
 import { minerAddress } from '../../../../codec/address.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import { limits } from '../../../../domain/limits.ts';
 import { hasSender, isAssigned, isGranted, type Roster } from '../../../../domain/roster.ts';
 import { notGranted } from '../../../base/config/roles.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
 import type { Member } from './members.ts';
+
+/** A miner without a sender has no adapter for this long before that raises an alarm. */
+export const ADAPTER_MISSING_MS = 15_000;
 
 export class MissingAdapters {
 	readonly #modes: Pick<MinerModes, 'isKnown' | 'of'>;
@@ -28,7 +30,7 @@ export class MissingAdapters {
 			)
 			.filter(({ miner }) => !members.some((member) => mayHaveAdapter(member, miner)));
 		this.#sinceMs = new Map(lacking.map(({ miner }) => [miner, this.#sinceMs.get(miner) ?? nowMs]));
-		const overdue = [...this.#sinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= limits.adapterMissingMs);
+		const overdue = [...this.#sinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= ADAPTER_MISSING_MS);
 		return new Map(overdue.map(([miner]) => [`${minerAddress(miner)}/adapter`, factsOf(minerAddress(miner))]));
 	}
 }

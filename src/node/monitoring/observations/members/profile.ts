@@ -45,7 +45,7 @@ const Adapter = z.object({
 	miners: z.array(z.int()).nullable(),
 	window: z.boolean(),
 	winning: z.boolean(),
-	/** Since the node started. Later requests within `limits.adapterRequestMs` do not change it. */
+	/** Since the node started. Later requests within `ADAPTER_REQUEST_MS` do not change it. */
 	lastRequestWallMs: z.int().nullable(),
 	/** True while an adapter that calls the other system is not connected to it. */
 	connecting: z.boolean().optional(),

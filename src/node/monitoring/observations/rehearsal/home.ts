@@ -2,8 +2,8 @@
 import { access, constants, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { limits } from '../../../../domain/limits.ts';
-import { shellCommand } from '../../../../domain/shell.ts';
-import { bytesText } from '../../../../domain/text.ts';
+import { bytesText } from '../../../../text/format.ts';
+import { shellCommand } from '../../../../text/shell.ts';
 import { DiskCheck } from './disk-check.ts';
 import type { LocalParts } from './parts.ts';
 import type { Step, StepSource } from './step.ts';

@@ -2,7 +2,7 @@
 
 import { readKeyFiles } from '../../../../adapters/chain/key-file-wallet.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
-import { shellCommand } from '../../../../domain/shell.ts';
+import { shellCommand } from '../../../../text/shell.ts';
 import { walletsOf } from '../../../base/config/served-miners.ts';
 import { IN_FULL_NODE, type Wallets } from '../../../proving/chain/wallets.ts';
 import { DiskCheck, hungFacts } from './disk-check.ts';

@@ -12,7 +12,7 @@ import { expected, isPosterError } from '../../../../domain/errors.ts';
 import type { NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { isLargeMesh } from '../../../../domain/neighbours.ts';
-import { shellCommand } from '../../../../domain/shell.ts';
+import { shellCommand } from '../../../../text/shell.ts';
 import { bytes } from '../../../base/messaging/bounds.ts';
 import type { Query } from '../../../base/messaging/queries.ts';
 import type { Needs } from '../../../base/node-base.ts';

@@ -9,9 +9,9 @@ import { expected, hasCode, isPosterError, PosterError } from '../../../../domai
 import { actorId, type Hex32, sectorNumber } from '../../../../domain/ids.ts';
 import { circuitName, type ParameterFile, parameterFiles, sectorSizeOf } from '../../../../domain/parameters.ts';
 import { isWindowProofType, type PoStProofType, PROOF_BYTES, proofShape } from '../../../../domain/proof.ts';
-import { shellCommand } from '../../../../domain/shell.ts';
 import { mounts } from '../../../../mounts/index.ts';
 import type { VerifyingKey } from '../../../../ports/verifier.ts';
+import { shellCommand } from '../../../../text/shell.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import { slotName } from '../../../proving/workers/builtin-provers.ts';
 import { DiskCheck, hungFacts } from './disk-check.ts';

@@ -11,6 +11,21 @@ import { calmPauseMs } from '../calm-pause.ts';
 import { EVIDENCE, type Outcome } from './evidence.ts';
 import type { Problem, Step, StepResult, StepSource } from './step.ts';
 
+/** The shortest and longest pause between two looks for due steps. Within these, it is a quarter of an epoch. */
+const REHEARSAL_TICK_MIN_MS = 100;
+export const REHEARSAL_TICK_MAX_MS = 2_000;
+/** One look starts at most one in this many steps, so that a round causes no burst. */
+const REHEARSAL_SPREAD = 8;
+/**
+ * An attempt may take this long, and a step must fail for this long before it raises an alarm. With the default
+ * interval of 6 epochs, a hang is confirmed within about 12 epochs.
+ */
+export const REHEARSAL_PATIENCE_EPOCHS = 3;
+/** After an alarm, the pause before a retry grows up to this many times the duration of the failed attempt. */
+const REHEARSAL_BACKOFF = 4;
+/** Outcomes in the evidence for one miner, so that it fits one statement. */
+const REHEARSAL_OUTCOMES = 400;
+
 export interface RunnerPorts extends Needs<'clock' | 'log' | 'alarms' | 'tasks'> {
 	readonly core: Pick<CoreReader, 'shortEpochMs' | 'longEpochMs'>;
 	readonly values: Pick<SharedValues, 'publish' | 'retract'>;
@@ -58,7 +73,7 @@ export class RehearsalRunner {
 		const { tasks, core } = this.#ports;
 		const pauseMs = (): number => {
 			const calmMs = this.#isCalm ? calmPauseMs(this.#ports.miners().length, core.shortEpochMs()) : 0;
-			return Math.max(calmMs, limits.rehearsalTickMinMs, Math.min(core.shortEpochMs() / 4, limits.rehearsalTickMaxMs));
+			return Math.max(calmMs, REHEARSAL_TICK_MIN_MS, Math.min(core.shortEpochMs() / 4, REHEARSAL_TICK_MAX_MS));
 		};
 		tasks.every('rehearsal', pauseMs, () => this.tick());
 	}
@@ -69,7 +84,7 @@ export class RehearsalRunner {
 		const due = [...this.#steps]
 			.filter(([, progress]) => progress.running === undefined && this.#dueMs(progress) <= now)
 			.sort(([, a], [, b]) => (a.last?.endedMs ?? -1) - (b.last?.endedMs ?? -1));
-		const room = Math.min(Math.ceil(this.#steps.size / limits.rehearsalSpread) + 1, MAX_STARTS);
+		const room = Math.min(Math.ceil(this.#steps.size / REHEARSAL_SPREAD) + 1, MAX_STARTS);
 		this.#isCalm = due.length <= room && this.#steps.values().every(({ passed, failures }) => passed && !failures);
 		for (const [key, progress] of due.slice(0, room))
 			void this.#ports.tasks.run(`rehearsal/${key}`, () => this.#attempt(progress));
@@ -106,7 +121,7 @@ export class RehearsalRunner {
 		if (last.wasDeferred) return last.endedMs + Math.min(epochMs, limits.rehearsalPatienceMs);
 		if (isChanged || failures === undefined) return last.endedMs + epochMs;
 		if (passed !== false) return last.endedMs - failures.lastTookMs + epochMs;
-		const backoffMs = failures.lastTookMs * Math.min(failures.count, limits.rehearsalBackoff);
+		const backoffMs = failures.lastTookMs * Math.min(failures.count, REHEARSAL_BACKOFF);
 		return last.endedMs + Math.max(epochMs, Math.min(backoffMs, everyMs / 2));
 	}
 
@@ -146,7 +161,7 @@ export class RehearsalRunner {
 	}
 
 	#patienceMs(): number {
-		return Math.max(limits.rehearsalPatienceMs, limits.rehearsalPatienceEpochs * this.#ports.core.longEpochMs());
+		return Math.max(limits.rehearsalPatienceMs, REHEARSAL_PATIENCE_EPOCHS * this.#ports.core.longEpochMs());
 	}
 
 	/** Other features raise some of these codes too, so only the runner's own alarms are cleared. */
@@ -186,7 +201,7 @@ export class RehearsalRunner {
 			if (before?.summary === summary && clock.now() - before.atMs < this.#renewalEpochs() * core.shortEpochMs())
 				continue;
 			this.#published.set(miner, { summary, atMs: clock.now() });
-			const outcomes = owed.slice(0, limits.rehearsalOutcomes).map(([, progress]) => this.#outcomeOf(progress, miner));
+			const outcomes = owed.slice(0, REHEARSAL_OUTCOMES).map(([, progress]) => this.#outcomeOf(progress, miner));
 			values.publish(EVIDENCE, minerAddress(miner), { enabled, outcomes });
 		}
 	}

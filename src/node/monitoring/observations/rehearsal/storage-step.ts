@@ -8,7 +8,6 @@ import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected } from '../../../../domain/errors.ts';
 import { type ActorId, type NodeId, sectorNumber } from '../../../../domain/ids.ts';
-import { limits } from '../../../../domain/limits.ts';
 import { type PoStProofType, proofShape } from '../../../../domain/proof.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
 import type { Gatherer } from '../../../proving/gather/gatherer.ts';
@@ -21,6 +20,8 @@ import type { SpoolStep } from './spool-step.ts';
 import type { Attempt, Problem, Step, StepResult } from './step.ts';
 import { NO_COMMITMENT, randomSectors } from './stored-sectors.ts';
 
+/** The sectors that all provers together fetch from one storage node in a round, unless that is under one each. */
+export const REHEARSAL_SECTORS_PER_NODE = 48;
 /** A sector that no node holds. Asking for it tests the stream and the vanilla worker when no real sector is known. */
 const ABSENT_SECTOR = { number: sectorNumber(2 ** 32 - 1), commR: NO_COMMITMENT };
 const NO_ANSWER = 'no answer';
@@ -166,7 +167,7 @@ export class StorageStep {
 			const proofType = proofTypeOfMiner(this.#parts, miner) ?? (proofTypes[0] as number);
 			return { ...challenge, proofType, sectors: [ABSENT_SECTOR] };
 		}
-		const share = Math.max(1, Math.floor(limits.rehearsalSectorsPerNode / core.members('prover').length));
+		const share = Math.max(1, Math.floor(REHEARSAL_SECTORS_PER_NODE / core.members('prover').length));
 		const wanted = Math.min(settings.current.rehearsal.sectors, share, proofShape(pool.proofType).partitionSectors);
 		const chosen = randomSectors(random, numbersOf(pool.sectors), wanted);
 		return {

@@ -4,13 +4,15 @@ import type { ChainView, PoolMessage } from '../../../../core/api.ts';
 import type { TipSet } from '../../../../domain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
-import { limits } from '../../../../domain/limits.ts';
 import { sendsNothing } from '../../../../domain/mode.ts';
 import { hasSender } from '../../../../domain/roster.ts';
 import type { SenderCheck } from '../../../proving/chain/sender-check.ts';
 import type { Wallets } from '../../../proving/chain/wallets.ts';
 import { ownProblem, type StepParts } from './parts.ts';
 import type { Problem, StepResult, StepSource } from './step.ts';
+
+/** Trial messages that a submitter signs per epoch. With many miners, each one's turn comes less often than a round. */
+const REHEARSAL_SENDERS_PER_EPOCH = 2;
 
 export interface SubmissionParts {
 	readonly follower: { readonly head: TipSet | undefined; readonly status: 'following' | 'lost' };
@@ -43,7 +45,7 @@ export function submissionSteps(
 		roster()
 			.miners.filter((entry) => hasSender(entry) && chain.signs(entry.miner) && core.hasRole('submitter', entry.miner))
 			.map(({ miner, sender }, _, all) => ({
-				everyEpochs: Math.max(settings.current.rehearsal.intervalEpochs, all.length / limits.rehearsalSendersPerEpoch),
+				everyEpochs: Math.max(settings.current.rehearsal.intervalEpochs, all.length / REHEARSAL_SENDERS_PER_EPOCH),
 				step: 'submission',
 				target: sender,
 				variant: minerAddress(miner),

@@ -3,7 +3,7 @@ import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { hasCode, isPosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Component } from '../../../../domain/path.ts';
-import { shellCommand } from '../../../../domain/shell.ts';
+import { shellCommand } from '../../../../text/shell.ts';
 import { type LocalParts, ownProblem } from './parts.ts';
 import type { Problem } from './step.ts';
 

@@ -17,6 +17,11 @@ import { FILES_GONE, type Place } from './copies.ts';
 import type { MinerMembers, StorageMember } from './members.ts';
 import type { COMMITMENTS } from './wire.ts';
 
+/** Consecutive answers without a finished read, after which the sectors count as unavailable. */
+const CHECK_ATTEMPTS = 8;
+/** Unlisted sectors per batch that all storage nodes search for. Each search touches every disk. */
+export const CHECK_SEARCHES = 16;
+
 export interface CheckerPorts {
 	readonly queries: Queries;
 	readonly streams: Streams;
@@ -44,7 +49,7 @@ export async function checkBatch(
 		.map((member) => ({ member, held: member.listed?.intersect(all) ?? Bitfield.empty }));
 	const unlisted = holders.reduce((rest, { held }) => rest.subtract(held), all);
 	// A node does not list an incomplete sector, but it can say which file is missing.
-	const searched = Bitfield.of(Iterator.from(unlisted).take(limits.checkSearches));
+	const searched = Bitfield.of(Iterator.from(unlisted).take(CHECK_SEARCHES));
 	const good: number[] = [];
 	const problems: SectorProblem[] = [];
 	const answered = new Set<number>();
@@ -89,7 +94,7 @@ async function* answersOf(
 	let left = interleave(request.sectors);
 	let detail = member.reachable ? 'the disks did not finish the reads' : 'the node is not connected';
 	// Every sector gets its turn before the attempts run out.
-	const allowed = (): number => limits.checkAttempts + Math.floor((left.length - 1) / limits.checkSectors);
+	const allowed = (): number => CHECK_ATTEMPTS + Math.floor((left.length - 1) / limits.checkSectors);
 	for (let attempts = 0; member.reachable && left.length > 0 && attempts < allowed(); ) {
 		const sectors = left.slice(0, limits.checkSectors);
 		const answer = await ask(ports, member, { ...request, sectors }, signal).catch(expected);

@@ -13,6 +13,9 @@ import { pageRange, runsOf } from '../../../proving/storage/pages.ts';
 import { INVENTORY } from '../../../proving/storage/sector-queries.ts';
 import type { StorageMember } from './members.ts';
 
+/** Inventory responses per storage node and poll. The next poll fetches the rest. */
+export const INVENTORY_RESPONSES = 64;
+
 type Report = ResponseOf<typeof INVENTORY>;
 
 type Failure = Report['failed'][number];
@@ -94,7 +97,7 @@ export class Inventory {
 	async #fetch(queries: Queries, wanted: Wanted, signal: AbortSignal): Promise<string | null> {
 		const { version } = this.member;
 		const wantsSpeeds = wanted.speeds || version !== undefined;
-		for (let asked = 0; asked < limits.inventoryResponses; asked++) {
+		for (let asked = 0; asked < INVENTORY_RESPONSES; asked++) {
 			const options = { signal, timeoutMs: limits.healthAskMs };
 			const report = await queries
 				.ask(this.member.id, INVENTORY, { miner: wanted.miner, speeds: wantsSpeeds, ...this.#cursor }, options)

@@ -5,11 +5,13 @@
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { isSamePartitions, type PartitionState, type TipSet } from '../../../../domain/chain.ts';
 import { type ActorId, deadlineIndex } from '../../../../domain/ids.ts';
-import { limits } from '../../../../domain/limits.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { deadlineAfter } from '../../../proving/chain/due-deadlines.ts';
 import type { DeadlineTimes, MinerState } from './api.ts';
 
+/** Deadlines and partitions that are read again per epoch, besides the open and just closed deadlines. */
+export const HEALTH_DEADLINES_PER_EPOCH = 6;
+const HEALTH_PARTITIONS_PER_EPOCH = 24;
 /** A tipset shows its parent's state, so cron's faults appear up to this many epochs after the close. */
 const SETTLE_EPOCHS = 2;
 
@@ -65,9 +67,9 @@ export class MinerReader {
 	#inTurn(head: TipSet): ReadonlySet<number> {
 		const epochs = Math.max(1, Math.abs(head.height - (this.#state?.head.height ?? 0)));
 		const chosen = new Set<number>();
-		let budget = epochs * limits.healthPartitionsPerEpoch;
+		let budget = epochs * HEALTH_PARTITIONS_PER_EPOCH;
 		for (const [index, { partitions }] of this.#read) {
-			if (budget <= 0 || chosen.size === epochs * limits.healthDeadlinesPerEpoch) break;
+			if (budget <= 0 || chosen.size === epochs * HEALTH_DEADLINES_PER_EPOCH) break;
 			chosen.add(index);
 			budget -= partitions.length;
 		}

@@ -19,6 +19,16 @@ import { faultAlarm, precheckAlarms, type ReportedAlarm, riskAlarm, unindexedAla
 import { summarize } from './summary.ts';
 import { unindexedRisks } from './unindexed.ts';
 
+/**
+ * Every poll fetches the read speeds of a miner with at most `TIMED_PATHS` paths. Each further path adds
+ * `SPEED_MS_PER_PATH` between two fetches.
+ */
+const TIMED_PATHS = 32;
+const SPEED_MS_PER_PATH = 1_000;
+/** An absent node or sector raises an alarm only after both have passed, so that a restart or a move raises none. */
+export const RISK_DELAY_EPOCHS = 3;
+const RISK_DELAY_MS = 3_000;
+
 export interface WatchPorts extends Needs<'queries' | 'clock'> {
 	readonly chain: Chain;
 	readonly members: MinerMembers;
@@ -95,7 +105,7 @@ export class MinerWatch {
 	async checkUnlisted(health: Pick<Health, 'check'>, miner: ActorId): Promise<void> {
 		const { clock, members, signal } = this.#ports;
 		if (this.#unlisted.size === 0) this.copies.unlisted = new Map();
-		if (this.#unlisted.size === 0 || clock.now() - this.#checkedAt < limits.riskDelayEpochs * members.epochMs()) return;
+		if (this.#unlisted.size === 0 || clock.now() - this.#checkedAt < RISK_DELAY_EPOCHS * members.epochMs()) return;
 		this.#checkedAt = clock.now();
 		const { problems } = await health.check(miner, this.#unlisted, { signal });
 		const unreadable = problems.filter(({ cause }) => cause === 'unreadable');
@@ -106,7 +116,7 @@ export class MinerWatch {
 	#areSpeedsDue(): boolean {
 		const now = this.#ports.clock.now();
 		const paths = this.#coverage?.paths.length ?? 0;
-		if (now - this.#speedsAt < (paths - limits.timedPaths) * limits.speedMsPerPath) return false;
+		if (now - this.#speedsAt < (paths - TIMED_PATHS) * SPEED_MS_PER_PATH) return false;
 		this.#speedsAt = now;
 		return true;
 	}
@@ -131,7 +141,7 @@ export class MinerWatch {
 			epochMs: members.epochMs(),
 		};
 		const now = this.#ports.clock.now();
-		const delayMs = Math.max(limits.riskDelayMs, limits.riskDelayEpochs * situation.epochMs);
+		const delayMs = Math.max(RISK_DELAY_MS, RISK_DELAY_EPOCHS * situation.epochMs);
 		// Curio sends its own vanilla proofs, so a mesh that watches its miner may have no storage node.
 		const isBlind = situation.mode === 'watch' && members.storage(state.miner).length === 0;
 		// A first listing takes minutes on large paths, and its sectors are unseen meanwhile.

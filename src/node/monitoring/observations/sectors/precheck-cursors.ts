@@ -9,6 +9,11 @@ import { count, list } from '../../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../../base/messaging/shared-values.ts';
 import type { DeadlineSectors, MinerState, PrecheckCoverage } from './api.ts';
 
+/** The cursors are shared at most this often, which is the progress that a restart can lose. */
+const PRECHECK_PUBLISH_EPOCHS = 2;
+/** Lifetime of the shared cursors: two days, so that they outlast a day without a chain node. */
+const PRECHECK_CURSOR_EPOCHS = 5760;
+
 const Pass = z.object({
 	/** The epoch of its last batch. */
 	at: z.int32(),
@@ -33,7 +38,7 @@ export type Cursor = z.infer<typeof Cursor>;
 const CURSORS: ValueType<Cursor[]> = {
 	name: 'precheck',
 	schema: list(Cursor, limits.queryItems) as z.ZodType<Cursor[]>,
-	epochs: limits.precheckCursorEpochs,
+	epochs: PRECHECK_CURSOR_EPOCHS,
 	renew: false,
 };
 
@@ -67,7 +72,7 @@ export class PrecheckCursors {
 	/** Sends this node's progress, unless it has just done so. */
 	publish({ miner, head }: MinerState): void {
 		const epochs = head.height - (this.#publishedAt.get(miner) ?? Number.NEGATIVE_INFINITY);
-		if (epochs < limits.precheckPublishEpochs || !this.#unpublished.delete(miner)) return;
+		if (epochs < PRECHECK_PUBLISH_EPOCHS || !this.#unpublished.delete(miner)) return;
 		this.#publishedAt.set(miner, head.height);
 		this.#values.publish(CURSORS, String(miner), [...this.of(miner).values()]);
 	}

@@ -14,6 +14,8 @@ import type { WatchPorts } from './miner-watch.ts';
 import { isCut, liveSectors } from './precheck-cursors.ts';
 import { PRECHECKS } from './wire.ts';
 
+/** With spare rate, a deadline is pre-checked again after this many epochs per sector. */
+const PRECHECK_EPOCHS_PER_SECTOR = 5;
 const MINUTE_MS = 60_000;
 /** A batch holds this share of a minute's sectors, so that the disks see no bursts. */
 const BATCHES_PER_MINUTE = 10;
@@ -106,7 +108,7 @@ export class Precheck {
 			const isDoubted = position < DOUBTED_DEADLINES && (pass?.at ?? 0) < this.#options.doubtEpoch(state.miner);
 			if (isDoubted || (left <= lead && age + left > lead)) return [{ state, deadline, rank: left }];
 			if (position === 0 && sectors <= share && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: lead }];
-			if (age < Math.max(minAge, sectors * limits.precheckEpochsPerSector)) return [];
+			if (age < Math.max(minAge, sectors * PRECHECK_EPOCHS_PER_SECTOR)) return [];
 			return [{ state, deadline, rank: lead + 1 + (pass?.whole === false ? 0 : 1 + 1 / age) }];
 		});
 	}

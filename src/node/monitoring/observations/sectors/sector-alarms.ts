@@ -2,7 +2,7 @@
 
 import type { Alarm, Diagnosis } from '../../../../domain/alarms.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { coarseDuration, countOf, powerText } from '../../../../domain/text.ts';
+import { coarseDuration, countOf, powerText } from '../../../../text/format.ts';
 import { permissionAdvice } from '../../../proving/storage/path-alarms.ts';
 import type { DeadlineSummary, MinerState, MinerSummary, SectorProblem } from './api.ts';
 import { type Copies, type Copy, copyAt, type Place } from './copies.ts';

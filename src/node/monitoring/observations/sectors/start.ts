@@ -29,7 +29,7 @@ import { healthRoutes } from './routes.ts';
 
 /** The growth of the pause between the first polls. */
 const RAMP = 1.2;
-/** Reports are fetched this often without a notice. Two rounds fit into `limits.verdictStaleEpochs`. */
+/** Reports are fetched this often without a notice. Two rounds fit into `VERDICT_STALE_EPOCHS`. */
 const REFRESH_EPOCHS = 8;
 
 export interface HealthParts {

@@ -1,11 +1,13 @@
 /** Turns observations into evidence. Only this file can make a pass, and it needs a fresh observation for each. */
-import { limits } from '../../../../domain/limits.ts';
 import type { Role } from '../../../../domain/roster.ts';
-import { coarseDuration, countOf } from '../../../../domain/text.ts';
+import { coarseDuration, countOf } from '../../../../text/format.ts';
 import type { Incident } from '../../alarms/incident.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
+
+/** A miner is not called safe if its state on chain was last read this long ago. */
+const VERDICT_STALE_EPOCHS = 20;
 
 /** Why a verdict is unknown. If several apply, the verdict names the first. */
 export const DOUBTS = [
@@ -57,7 +59,7 @@ export function fromHeartbeat({ name, state }: Member): Evidence {
 
 /** Passes if every live sector has a usable copy, and none is faulty. */
 export function fromSummary(address: string, summary: MinerSummary | undefined, epoch: number): Evidence {
-	if (summary === undefined || epoch < 0 || epoch - summary.epoch > limits.verdictStaleEpochs) {
+	if (summary === undefined || epoch < 0 || epoch - summary.epoch > VERDICT_STALE_EPOCHS) {
 		const reason = `No chain node has reported the current state of ${address}.`;
 		return unknown('state-unread', reason, `Run \`poster-node deadlines --miner ${address}\` for the cause.`);
 	}

@@ -3,7 +3,7 @@ import { minerAddress } from '../../../../codec/address.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { minersText } from '../../../../domain/miner-list.ts';
+import { minersText } from '../../../../text/lists.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
 import { holdersOf, sectorsLostWith, sharedSectors } from '../../observations/sectors/holders.ts';

@@ -1,6 +1,6 @@
 /** Why a deadline does not fit, and what helps. */
 import type { Role } from '../../../../domain/roster.ts';
-import { countOf } from '../../../../domain/text.ts';
+import { countOf } from '../../../../text/format.ts';
 import type { Reading } from './reading.ts';
 
 /** `no-prover`: no working slot accepts the partitions and reaches their sectors, or none has been timed. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Membership } from '../../../../../src/adapters/libp2p/connections/membership.ts';
-import { PeerQuotas } from '../../../../../src/adapters/libp2p/limits/peer-quotas.ts';
+import { BAN_FORGET_MS, Membership } from '../../../../../src/adapters/libp2p/connections/membership.ts';
+import { MAX_STRIKES, PeerQuotas, STRIKE_FORGIVE_MS } from '../../../../../src/adapters/libp2p/limits/peer-quotas.ts';
 import { monoMs, nodeId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
@@ -47,7 +47,7 @@ test('consecutive bans double up to a limit, and the length resets after a quiet
 	}
 	for (let more = 0; more < 10; more += 1) pass(membership.ban(a, 'garbage'));
 	assert.equal(membership.ban(a, 'garbage'), limits.banMostMs);
-	pass(limits.banMostMs + limits.banForgetMs);
+	pass(limits.banMostMs + BAN_FORGET_MS);
 	assert.equal(membership.ban(a, 'garbage'), limits.banMs);
 });
 
@@ -62,10 +62,10 @@ test('lifting a ban also clears its history', () => {
 
 test('a few strikes are forgiven, and more with time', () => {
 	const { quotas, pass } = atTime();
-	for (let strike = 0; strike < limits.strikes; strike += 1) assert.equal(quotas.strike(a), false);
+	for (let strike = 0; strike < MAX_STRIKES; strike += 1) assert.equal(quotas.strike(a), false);
 	assert.equal(quotas.strike(a), true);
 	assert.equal(quotas.strike(b), false);
-	pass(limits.strikeForgiveMs);
+	pass(STRIKE_FORGIVE_MS);
 	assert.equal(quotas.strike(a), false);
 	assert.equal(quotas.strike(a), true);
 });

@@ -5,10 +5,19 @@ import type { KadDHT } from '@libp2p/kad-dht';
 import { Key } from 'interface-datastore';
 import { base32 } from 'multiformats/bases/base32';
 import type { CID } from 'multiformats/cid';
-import { ALL_BLOCKS, DhtDirectory, holdingsKey } from '../../../../../src/adapters/libp2p/dht/directory.ts';
+import {
+	ALL_BLOCKS,
+	DhtDirectory,
+	DIRECTORY_LOOK_MS,
+	DIRECTORY_MINER_RENEW_MS,
+	holdingsKey,
+	PROVIDE_BACKLOG,
+	PROVIDE_BACKLOG_INTERVAL_MS,
+	PROVIDE_INTERVAL_MS,
+	PROVIDE_RETRY_MAX_MS,
+} from '../../../../../src/adapters/libp2p/dht/directory.ts';
 import { ProviderRecords } from '../../../../../src/adapters/libp2p/dht/provider-records.ts';
 import { actorId } from '../../../../../src/domain/ids.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
@@ -67,25 +76,26 @@ test('provides back off while they fail and speed up after a success', async (t)
 	const { directory, provided, pauses } = setup(taken);
 	t.after(() => directory.stop());
 	directory.provide(miner, [0, 1]);
-	await until('the pause has grown', () => pauses.includes(limits.provideRetryMaxMs));
+	await until('the pause has grown', () => pauses.includes(PROVIDE_RETRY_MAX_MS));
 	assert.deepEqual(
 		pauses.slice(0, 5),
-		[1, 2, 4, 8, 16].map((times) => times * limits.provideIntervalMs),
+		[1, 2, 4, 8, 16].map((times) => times * PROVIDE_INTERVAL_MS),
 	);
 	const before = pauses.length;
 	for (const block of [0, 1]) taken.add(block);
-	await until('it is quick again', () => pauses.slice(before).includes(limits.provideIntervalMs));
+	await until('it is quick again', () => pauses.slice(before).includes(PROVIDE_INTERVAL_MS));
 	assert.ok(provided.length > 0);
 });
 
 test('the miner key is provided at once, and a backlog of block keys slowly', async (t) => {
-	const blocks = Array.from({ length: limits.provideBacklog + 2 }, (_, block) => block);
+	const blocks = Array.from({ length: PROVIDE_BACKLOG + 2 }, (_, block) => block);
 	const { directory, provided, pauses } = setup(new Set([ALL_BLOCKS, ...blocks]));
 	t.after(() => directory.stop());
 	directory.provide(miner, blocks);
 	await until('all keys are provided', () => provided.length > blocks.length);
 	assert.deepEqual(provided, [ALL_BLOCKS, ...blocks]);
-	const { provideIntervalMs: fast, provideBacklogIntervalMs: slow } = limits;
+	const fast = PROVIDE_INTERVAL_MS;
+	const slow = PROVIDE_BACKLOG_INTERVAL_MS;
 	assert.deepEqual(pauses.slice(0, 5), [fast, fast, slow, slow, fast]);
 });
 
@@ -93,10 +103,10 @@ test("a miner's key is renewed long before its block keys", async (t) => {
 	const { directory, provided, pauses, time } = setup(new Set([ALL_BLOCKS, 0]));
 	t.after(() => directory.stop());
 	directory.provide(miner, [0]);
-	await until('both keys are provided', () => pauses.includes(limits.directoryLookMs));
-	time.now = limits.directoryMinerRenewMs;
+	await until('both keys are provided', () => pauses.includes(DIRECTORY_LOOK_MS));
+	time.now = DIRECTORY_MINER_RENEW_MS;
 	pauses.length = 0;
-	await until('no key is due', () => pauses.includes(limits.directoryLookMs));
+	await until('no key is due', () => pauses.includes(DIRECTORY_LOOK_MS));
 	assert.deepEqual(provided, [ALL_BLOCKS, 0, ALL_BLOCKS]);
 });
 

@@ -1,12 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { multiaddr } from '@multiformats/multiaddr';
-import { HandshakeLimiter, RefusedHosts } from '../../../../../src/adapters/libp2p/limits/handshake-limiter.ts';
+import {
+	HandshakeLimiter,
+	REFUSED_HOSTS,
+	REFUSED_PER_HOST,
+	RefusedHosts,
+} from '../../../../../src/adapters/libp2p/limits/handshake-limiter.ts';
 import { monoMs } from '../../../../../src/domain/ids.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 
-const { burst, perSecond } = limits.refusedPerHost;
+const { burst, perSecond } = REFUSED_PER_HOST;
 const name = (host: number): string => `10.0.${host >> 8}.${host & 255}`;
 const address = (host: number, port: number) => multiaddr(`/ip4/${name(host)}/tcp/${port}`);
 
@@ -34,7 +38,7 @@ test('a host with too many failed handshakes is blocked temporarily, on all port
 test('a full table evicts the least recently refused host', () => {
 	const { hosts } = setup();
 	for (let i = 0; i < burst; i += 1) hosts.refused(address(0, 1));
-	for (let host = 1; host <= limits.refusedHosts * 2; host += 1) {
+	for (let host = 1; host <= REFUSED_HOSTS * 2; host += 1) {
 		hosts.refused(address(host, 1));
 		hosts.refused(address(0, 1));
 	}

@@ -5,7 +5,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Membership } from '../../../../../src/adapters/libp2p/connections/membership.ts';
-import { PeerQuotas, type Quota } from '../../../../../src/adapters/libp2p/limits/peer-quotas.ts';
+import {
+	MAX_STRIKES,
+	PeerQuotas,
+	type Quota,
+	STRIKE_FORGIVE_MS,
+} from '../../../../../src/adapters/libp2p/limits/peer-quotas.ts';
 import { Violations } from '../../../../../src/adapters/libp2p/limits/violations.ts';
 import { nodeId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
@@ -65,19 +70,19 @@ for (const [quota, { perSecond, burst }] of quotas) {
 
 test('one violation per ten seconds is tolerated, and the ninth above that rate leads to a ban', () => {
 	const { clock, violations, dropped } = bench();
-	for (let piece = 0; piece < limits.strikes; piece++) violations.garbage(member, 'test', 'unparsable');
+	for (let piece = 0; piece < MAX_STRIKES; piece++) violations.garbage(member, 'test', 'unparsable');
 	for (let piece = 0; piece < DAY_SECONDS / 10; piece++) {
-		clock.advance(limits.strikeForgiveMs);
+		clock.advance(STRIKE_FORGIVE_MS);
 		violations.garbage(member, 'test', 'unparsable');
 	}
 	assert.deepEqual(dropped, []);
 	// At twice the rate, every second violation uses up a strike.
 	const after: number[] = [];
 	for (let piece = 1; dropped.length === 0; piece++) {
-		clock.advance(limits.strikeForgiveMs / 2);
+		clock.advance(STRIKE_FORGIVE_MS / 2);
 		violations.garbage(other, 'test', 'unparsable');
 		after.push(piece);
 	}
 	assert.deepEqual(dropped, [other]);
-	assert.equal(after.length, 2 * limits.strikes);
+	assert.equal(after.length, 2 * MAX_STRIKES);
 });

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { Membership } from '../../../../../src/adapters/libp2p/connections/membership.ts';
 import { RequestPacer } from '../../../../../src/adapters/libp2p/limits/request-pacer.ts';
 import { TokenBucket } from '../../../../../src/adapters/libp2p/limits/token-bucket.ts';
+import { PULL_BYTES_PACE } from '../../../../../src/adapters/libp2p/streams/streams.ts';
 import { monoMs, nodeId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
@@ -24,7 +25,7 @@ test("requests for a hundred partitions are paced to stay within the holder's qu
 	};
 	const membership = new Membership(clock, memoryMetrics());
 	membership.replace([peer]);
-	const pace = new RequestPacer(clock, membership, limits.pullBytesPace);
+	const pace = new RequestPacer(clock, membership, PULL_BYTES_PACE);
 	const quota = new TokenBucket(clock, limits.quotas['pull-bytes']);
 	for (let i = 0; i < 100; i++) {
 		await pace.turn(peer, PARTITION, AbortSignal.abort());
@@ -37,8 +38,8 @@ test("requests for a hundred partitions are paced to stay within the holder's qu
 test('an aborted wait rejects with the abort reason', async () => {
 	const membership = new Membership(systemClock, memoryMetrics());
 	membership.replace([peer]);
-	const pace = new RequestPacer(systemClock, membership, limits.pullBytesPace);
-	await pace.turn(peer, limits.pullBytesPace.burst, AbortSignal.abort());
+	const pace = new RequestPacer(systemClock, membership, PULL_BYTES_PACE);
+	await pace.turn(peer, PULL_BYTES_PACE.burst, AbortSignal.abort());
 	const reason = new Error('given up');
-	await assert.rejects(pace.turn(peer, limits.pullBytesPace.burst, AbortSignal.abort(reason)), reason);
+	await assert.rejects(pace.turn(peer, PULL_BYTES_PACE.burst, AbortSignal.abort(reason)), reason);
 });

@@ -1,13 +1,17 @@
 /** Eviction of slow bulk readers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PullSlots, type ServedPull } from '../../../../../src/adapters/libp2p/streams/pull-slots.ts';
+import {
+	BULK_SLOW_BYTES,
+	BULK_SLOW_MS,
+	PullSlots,
+	type ServedPull,
+} from '../../../../../src/adapters/libp2p/streams/pull-slots.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { nodeId } from '../../../../../src/domain/ids.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 
-const SLOW_SECONDS = limits.bulkSlowMs / 1_000;
+const SLOW_SECONDS = BULK_SLOW_MS / 1_000;
 
 interface Begun {
 	readonly abort: AbortController;
@@ -49,10 +53,10 @@ test('each waiting peer evicts the slowest reader, if it is below the minimum ra
 	const running = ['a', 'a', 'b', 'c'].map(begin) as [Begun, Begun, Begun, Begun];
 	const [slow, slowest, slower, fast] = running;
 	const rates = [
-		[slow, limits.bulkSlowBytes / 2],
+		[slow, BULK_SLOW_BYTES / 2],
 		[slowest, 1],
 		[slower, 2],
-		[fast, 2 * limits.bulkSlowBytes],
+		[fast, 2 * BULK_SLOW_BYTES],
 	] as const;
 	await read(rates, 2 * SLOW_SECONDS);
 	assert.ok(!running.some(isLost), 'nobody waits');
@@ -73,7 +77,7 @@ test('a reader gets a grace period that excludes disk time', async () => {
 	const waiting = begin('c');
 	const reading = running.map((each) => [each, 1] as const);
 	await read(reading, SLOW_SECONDS - 1);
-	clock.advance(10 * limits.bulkSlowMs);
+	clock.advance(10 * BULK_SLOW_MS);
 	assert.ok(!running.some(isLost));
 	await read(reading, 1);
 	await waiting.pull;

@@ -15,7 +15,6 @@ import {
 	partitionIndex,
 	workIdOf,
 } from '../../../../../src/domain/ids.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
 import type { Challenge } from '../../../../../src/domain/work.ts';
 import { Prober } from '../../../../../src/node/base/membership/prober.ts';
 import {
@@ -27,7 +26,13 @@ import {
 } from '../../../../../src/node/base/membership/sync-exchange.ts';
 import { fetchStepTimes, StepTimes } from '../../../../../src/node/base/runtime/step-times.ts';
 import type { DryRun, DryRunRequest } from '../../../../../src/node/proving/chain/dry-run.ts';
-import { cancelDryRun, requestDryRun, serveDryRuns } from '../../../../../src/node/proving/chain/dry-run-exchange.ts';
+import {
+	cancelDryRun,
+	DRY_RUNS_ASKED,
+	DRY_RUNS_MADE,
+	requestDryRun,
+	serveDryRuns,
+} from '../../../../../src/node/proving/chain/dry-run-exchange.ts';
 import { MemoryNetwork, type MemoryNode } from '../../../../support/fakes/memory-mesh.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
@@ -286,9 +291,9 @@ test('a chain node limits concurrent dry runs per member and in total', async ()
 	const first = ask(others[0], 1);
 	await until('the first is being made', () => made === 1);
 	await assert.rejects(ask(others[0], 2), { code: 'compute-busy' });
-	const more = others.slice(1, limits.dryRunsMade).map((node) => ask(node, 3));
-	await until('as many as may be are being made', () => made === limits.dryRunsMade);
-	await assert.rejects(ask(others[limits.dryRunsMade], 4), { code: 'compute-busy' });
+	const more = others.slice(1, DRY_RUNS_MADE).map((node) => ask(node, 3));
+	await until('as many as may be are being made', () => made === DRY_RUNS_MADE);
+	await assert.rejects(ask(others[DRY_RUNS_MADE], 4), { code: 'compute-busy' });
 	going.resolve();
 	await Promise.all([first, ...more]);
 	await ask(others[0], 5);
@@ -308,7 +313,7 @@ test('only the member that requested a dry run can cancel it', async () => {
 	await assert.rejects(cancelDryRun(a.streams, b.id, 8), { code: 'compute-unknown' });
 	await cancelDryRun(a.streams, b.id, 7);
 	assert.deepEqual(taken, [7]);
-	for (let nonce = 100; nonce < 100 + limits.dryRunsAsked; nonce++)
+	for (let nonce = 100; nonce < 100 + DRY_RUNS_ASKED; nonce++)
 		await requestDryRun(a.streams, b.id, { ...request, nonce });
 	await assert.rejects(cancelDryRun(a.streams, b.id, 7), { code: 'compute-unknown' });
 	await requestDryRun(a.streams, b.id, { ...request, nonce: 101 });

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
+import { RELAYED_MESSAGES } from '../../../../../src/adapters/libp2p/gossip/gossip.ts';
 import { type Envelope, sealEnvelope } from '../../../../../src/codec/envelope.ts';
 import { sha256Hex } from '../../../../../src/codec/work-id.ts';
 import type { EventOf } from '../../../../../src/core/api.ts';
@@ -8,7 +9,12 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { actorId, epoch, monoMs, workIdOf } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import type { Roster } from '../../../../../src/domain/roster.ts';
-import { Inbound } from '../../../../../src/node/base/membership/inbound.ts';
+import {
+	AUTHOR_STATEMENTS,
+	Inbound,
+	RELAY_STATEMENTS,
+	STATEMENT_RUNS,
+} from '../../../../../src/node/base/membership/inbound.ts';
 import type { Identity } from '../../../../../src/ports/identity.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
@@ -120,7 +126,7 @@ test('a statement of another network is rejected', () => {
 	assert.equal(take(statement(author, { network: 'mainnet' })), 'reject');
 });
 
-const { burst } = limits.authorStatements;
+const { burst } = AUTHOR_STATEMENTS;
 /** Some thousand real signatures would take seconds. */
 const believing = { id: author.id, sign: () => new Uint8Array(64), verify: () => true };
 const none = new Uint8Array(0);
@@ -139,7 +145,7 @@ test('an author over its quota is reported as flooding, and others are unaffecte
 test("replayed statements neither get another peer banned nor use the author's direct quota", () => {
 	const { take } = quota();
 	const raw = statement(author);
-	const relays = limits.relayStatements.burst;
+	const relays = RELAY_STATEMENTS.burst;
 	for (let i = 0; i < relays; i++) assert.equal(take(raw, stranger.id), i < burst ? 'accept' : 'ignore');
 	assert.equal(take(raw, stranger.id), 'flood');
 	assert.equal(take(raw), 'accept');
@@ -147,10 +153,9 @@ test("replayed statements neither get another peer banned nor use the author's d
 });
 
 test('the relay rate stays within the quota of the receiving peers', () => {
-	const { relayedMessages, relayStatements, pingIntervalMs, pingTimeoutMs } = limits;
-	const stalledSeconds = (pingIntervalMs + pingTimeoutMs) / 1000;
-	assert.ok(relayStatements.perSecond >= relayedMessages.perSecond);
-	assert.ok(relayStatements.burst >= relayedMessages.burst + relayedMessages.perSecond * stalledSeconds);
+	const stalledSeconds = (limits.pingIntervalMs + limits.pingTimeoutMs) / 1000;
+	assert.ok(RELAY_STATEMENTS.perSecond >= RELAYED_MESSAGES.perSecond);
+	assert.ok(RELAY_STATEMENTS.burst >= RELAYED_MESSAGES.burst + RELAYED_MESSAGES.perSecond * stalledSeconds);
 });
 
 test("enclosed refusals are charged to the result's author and not to the holders", () => {
@@ -174,7 +179,7 @@ test("enclosed refusals are charged to the result's author and not to the holder
 
 test('a statement with large bitfields costs more quota', () => {
 	const { take } = quota();
-	const runs = 64 * limits.statementRuns;
+	const runs = 64 * STATEMENT_RUNS;
 	const scattered = Bitfield.ofRuns(Array.from({ length: runs }, (_, i) => ({ start: 2 * i, end: 2 * i + 1 })));
 	const large = statement(author, { body: { miner: actorId(1000), sectors: scattered } } as never);
 	let taken = 0;

@@ -9,8 +9,8 @@ import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { BATCH } from '../../../../../src/node/base/messaging/batches.ts';
-import { sectorId, text } from '../../../../../src/node/base/messaging/bounds.ts';
-import { MINER_NODES, Queries } from '../../../../../src/node/base/messaging/queries.ts';
+import { QUERY_TEXT_CHARS, sectorId, text } from '../../../../../src/node/base/messaging/bounds.ts';
+import { MINER_NODES, QUERIES_AT_ONCE, Queries } from '../../../../../src/node/base/messaging/queries.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 
@@ -43,7 +43,7 @@ test('a query for each of forty miners is answered, leaves calls free, and delay
 	const cancel = new AbortController();
 	const cancelled = a.ask('b', SLOW, 'late', { signal: cancel.signal });
 	assert.equal(await a.ask('b', GREET, 'hello'), 'hello a');
-	assert.equal(running, limits.queriesAtOnce);
+	assert.equal(running, QUERIES_AT_ONCE);
 	cancel.abort();
 	await assert.rejects(cancelled, { code: 'stream-aborted' });
 	gate.resolve();
@@ -138,10 +138,10 @@ test('the operator key authorizes its own node while the key is there, and no ot
 });
 
 test('a long text is cut in both directions, and a number out of range is an expected error', async () => {
-	const long = 'x'.repeat(limits.queryTextChars + 1);
+	const long = 'x'.repeat(QUERY_TEXT_CHARS + 1);
 	const CUT = { ...GREET, name: 'cut', request: text, response: text };
 	b.handle(CUT, (word) => `${word.length} ${long}`);
 	const reply = await a.ask('b', { ...GREET, name: 'cut' }, long);
-	assert.deepEqual([Number.parseInt(reply, 10), reply.length], [limits.queryTextChars, limits.queryTextChars]);
+	assert.deepEqual([Number.parseInt(reply, 10), reply.length], [QUERY_TEXT_CHARS, QUERY_TEXT_CHARS]);
 	await assert.rejects(a.ask('b', { ...GREET, request: sectorId }, 2 ** 53 - 1), { code: 'query-format' });
 });

@@ -10,7 +10,7 @@ const SOURCES = resolve(import.meta.dirname, '../../../../../src');
 test('the core version depends only on the names and contents of the core, codec and domain sources', async (t) => {
 	const root = await mkdtemp(join(tmpdir(), 'poster-core-version-'));
 	t.after(() => rm(root, { recursive: true, force: true }));
-	for (const folder of ['domain', 'codec', 'core', 'ports']) {
+	for (const folder of ['text', 'domain', 'codec', 'core', 'ports']) {
 		await cp(join(SOURCES, folder), join(root, folder), { recursive: true });
 	}
 	const original = sourceVersion(root);

@@ -5,6 +5,11 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
+import {
+	RECORDER_QUEUE_BYTES,
+	RECORDER_RETRY_MS,
+	RECORDER_SEGMENT_MS,
+} from '../../../../../src/node/base/recorder/recorder.ts';
 import { openReplay } from '../../../../../src/node/base/recorder/replay.ts';
 import {
 	type SegmentFile,
@@ -42,7 +47,7 @@ test('each segment starts with a snapshot and can be replayed alone', async () =
 	const path = folder();
 	const core = new RecordedCore(path);
 	await core.live(core.mesh.beginning());
-	const end = core.now + 2.5 * limits.recorderSegmentMs;
+	const end = core.now + 2.5 * RECORDER_SEGMENT_MS;
 	while (core.now < end) await core.live([{ event: { type: 'tick' }, now: core.now + 2_000 }]);
 	await core.recorder.close();
 	const names = (await readdir(path)).sort();
@@ -130,16 +135,16 @@ test('after a backward clock change, earlier segments are deleted before the cur
 		const known = new Set(await readdir(path).catch(() => []));
 		await (await files.create(startMs)).close();
 		const name = (await readdir(path)).find((each) => !known.has(each)) as string;
-		await utimes(join(path, name), startMs / 1_000, (startMs + limits.recorderSegmentMs) / 1_000);
+		await utimes(join(path, name), startMs / 1_000, (startMs + RECORDER_SEGMENT_MS) / 1_000);
 		await files.prune();
 		return name;
 	};
 	const ahead = new SegmentFiles(path);
-	for (let i = 0; i < 6; i++) await record(ahead, beforeMs + i * limits.recorderSegmentMs);
+	for (let i = 0; i < 6; i++) await record(ahead, beforeMs + i * RECORDER_SEGMENT_MS);
 	const files = new SegmentFiles(path);
 	const written: string[] = [];
 	for (let i = 0; i < 6; i++) {
-		written.push(await record(files, afterMs + i * limits.recorderSegmentMs));
+		written.push(await record(files, afterMs + i * RECORDER_SEGMENT_MS));
 		const kept = (await readdir(path)).sort();
 		assert.deepEqual(kept.slice(0, i + 1), written);
 		assert.equal(kept.length, 6, 'an hour');
@@ -160,7 +165,7 @@ test('a disk error pauses recording without affecting steps', async () => {
 	disk.failing = undefined;
 	await core.live(core.mesh.life(10));
 	assert.equal(await sizes(path), 0, 'it pauses');
-	core.now += limits.recorderRetryMs;
+	core.now += RECORDER_RETRY_MS;
 	const before = core.steps;
 	await core.live([{ event: { type: 'tick' }, now: core.now }]);
 	await core.recorder.close();
@@ -188,7 +193,7 @@ test('a hung disk does not grow memory or block steps or shutdown', async (t) =>
 	const core = new RecordedCore(disk);
 	disk.hangs = true;
 	await core.live(core.mesh.beginning());
-	const full = Math.ceil(limits.recorderQueueBytes / 30_000);
+	const full = Math.ceil(RECORDER_QUEUE_BYTES / 30_000);
 	for (let i = 0; i < full; i++) {
 		const name = `${i}`.padEnd(30_000, 'x');
 		const facts = { type: 'decision', decision: { name: 'claim', reason: 'test', facts: { name } } } as const;
@@ -196,7 +201,7 @@ test('a hung disk does not grow memory or block steps or shutdown', async (t) =>
 	}
 	assert.equal(core.metrics.total('poster_recorder_failed_total', { code: 'recorder-slow' }), 1);
 	const { created } = disk;
-	core.now += limits.recorderRetryMs;
+	core.now += RECORDER_RETRY_MS;
 	await core.live([{ event: { type: 'tick' }, now: core.now }]);
 	assert.equal(disk.created, created, 'nothing new is begun while the disk hangs');
 	await core.recorder.close();

@@ -3,8 +3,12 @@ import { test } from 'node:test';
 import type { Effect, Event, Step } from '../../../../../src/core/api.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { epoch, monoMs } from '../../../../../src/domain/ids.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
-import { Loop } from '../../../../../src/node/base/runtime/loop.ts';
+import {
+	LOOP_BATCH_EVENTS,
+	LOOP_OUTSIDE_EVENTS,
+	Loop,
+	STORE_SLOW_MS,
+} from '../../../../../src/node/base/runtime/loop.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
@@ -86,8 +90,8 @@ test('a hung store is reported as stalled, and only the newest chain state stays
 	loop.enqueue(head(1));
 	await until('it writes', () => store.isWaitedFor);
 	assert.equal(loop.stalledMs(), 0);
-	now = limits.storeSlowMs;
-	assert.equal(loop.stalledMs(), limits.storeSlowMs);
+	now = STORE_SLOW_MS;
+	assert.equal(loop.stalledMs(), STORE_SLOW_MS);
 	for (let height = 2; height < 20; height++) loop.enqueue(head(height));
 	store.release();
 	await until('it goes on', () => ran.includes('c/19'));
@@ -97,13 +101,13 @@ test('a hung store is reported as stalled, and only the newest chain state stays
 
 test('the events of one batch share one synced write, in order', async () => {
 	const { store, ran, loop } = setup(keeping);
-	for (let height = 0; height < limits.loopBatchEvents + 1; height++) loop.enqueue(head(height));
-	await until('all ran', () => ran.length === limits.loopBatchEvents + 1);
+	for (let height = 0; height < LOOP_BATCH_EVENTS + 1; height++) loop.enqueue(head(height));
+	await until('all ran', () => ran.length === LOOP_BATCH_EVENTS + 1);
 	assert.equal(store.batches.length, 2);
-	assert.equal(store.batches[0]?.length, limits.loopBatchEvents);
+	assert.equal(store.batches[0]?.length, LOOP_BATCH_EVENTS);
 	assert.deepEqual(
 		ran,
-		Array.from({ length: limits.loopBatchEvents + 1 }, (_, height) => `c/${height}`),
+		Array.from({ length: LOOP_BATCH_EVENTS + 1 }, (_, height) => `c/${height}`),
 	);
 	await loop.stop();
 });
@@ -117,11 +121,11 @@ test('peer requests are dropped above the limit, and local events never are', as
 	store.hold();
 	loop.enqueue(head(1));
 	const asked: Event = { type: 'pull-asked', request: 1, peer: 'p' as never, pull: {} as never };
-	for (let i = 0; i < limits.loopOutsideEvents + 10; i++) loop.enqueue(asked);
+	for (let i = 0; i < LOOP_OUTSIDE_EVENTS + 10; i++) loop.enqueue(asked);
 	loop.enqueue(head(2));
 	store.release();
 	await until('all were stepped', () => seen.filter((type) => type === 'head').length === 2);
-	assert.equal(seen.filter((type) => type === 'pull-asked').length, limits.loopOutsideEvents);
+	assert.equal(seen.filter((type) => type === 'pull-asked').length, LOOP_OUTSIDE_EVENTS);
 	assert.equal(metrics.total('poster_loop_dropped_total'), 10);
 	await loop.stop();
 });

@@ -6,8 +6,7 @@ import { after, test } from 'node:test';
 import { sha256Hex } from '../../../../../src/codec/work-id.ts';
 import type { Event } from '../../../../../src/core/api.ts';
 import { epoch } from '../../../../../src/domain/ids.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
-import { Quarantine } from '../../../../../src/node/base/runtime/quarantine.ts';
+import { MAX_QUARANTINED, Quarantine } from '../../../../../src/node/base/runtime/quarantine.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'poster-quarantine-'));
 after(() => rm(folder, { recursive: true, force: true }));
@@ -84,13 +83,13 @@ test('names in an older format are dropped, and the crash count is kept', async 
 test('the list evicts its oldest entries, and a damaged file counts as empty', async () => {
 	const path = join(folder, 'bound.json');
 	const quarantine = await Quarantine.load(path);
-	for (let id = 0; id < limits.quarantined + 1; id++) {
+	for (let id = 0; id < MAX_QUARANTINED + 1; id++) {
 		await quarantine.blame([statement(id)], 7);
 		await quarantine.blame([statement(id)], 7);
 	}
 	const loaded = await Quarantine.load(path);
 	assert.equal(loaded.has(sha256Hex(rawOf(0))), false);
-	assert.equal(loaded.has(sha256Hex(rawOf(limits.quarantined))), true);
+	assert.equal(loaded.has(sha256Hex(rawOf(MAX_QUARANTINED))), true);
 	await writeFile(path, '{"not');
 	assert.equal((await Quarantine.load(path)).has(sha256Hex(rawOf(5))), false);
 });

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
+import { TASK_ALARM_MS, Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
 import { recordedAlarms } from '../../../../support/alarms.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
@@ -26,7 +26,7 @@ test('a task that fails now and then is retried, and is one alarm and one error 
 	await pass(20);
 	assert.deepEqual([runs, changes], [21, ['+task-failed poll']]);
 	assert.equal(log.entries.filter(({ level }) => level === 'error').length, 1);
-	await pass(limits.taskAlarmMs / 1000);
+	await pass(TASK_ALARM_MS / 1000);
 	assert.deepEqual(changes, ['+task-failed poll', '-task-failed poll']);
 });
 

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { renderAlarms } from '../../../../../src/cli/render/alarms.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
 import { withDerivedAlarms } from '../../../../../src/node/monitoring/alarms/derived.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
-import { Receipts } from '../../../../../src/node/monitoring/notifications/receipts.ts';
+import { ALERT_RECEIPT_MS, Receipts } from '../../../../../src/node/monitoring/notifications/receipts.ts';
 import { item } from '../../../../support/views.ts';
 import { AlertsFixture } from './fixture.ts';
 
@@ -101,7 +100,7 @@ test("receipts do not pile up, but a resolve stays while a dead sender's receipt
 	const published = () => [...statements.values()].flatMap(({ value }) => value.map(({ status }) => status));
 	dead.add({ status: 'firing', incident }, 0);
 	next.add({ status: 'resolved', incident }, 1);
-	const laterMs = 2 * limits.alertReceiptMs;
+	const laterMs = 2 * ALERT_RECEIPT_MS;
 	next.read(laterMs);
 	assert.deepEqual(new Set(published()), new Set(['firing', 'resolved']));
 	for (const receipts of [dead, next]) receipts.read(laterMs);

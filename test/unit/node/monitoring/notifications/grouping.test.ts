@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { renderIncidents } from '../../../../../src/cli/render/alarms.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
+import { ALERT_RECOVERY_EPOCHS } from '../../../../../src/node/monitoring/alarms/delays.ts';
 import { Past } from '../../../../../src/node/monitoring/alarms/past.ts';
 import { notificationText } from '../../../../../src/node/monitoring/notifications/notification.ts';
 import { AlertsFixture, alarm, atRisk, faulty, lostDisk, ofDeadline } from './fixture.ts';
@@ -147,7 +148,7 @@ test('faulty sectors that do not recover within a proving period of the repair a
 	await fixture.told();
 	fixture.alarms.disks = [];
 	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable']);
-	fixture.clock.advance((limits.alertRecoveryEpochs - 70) * 1000);
+	fixture.clock.advance((ALERT_RECOVERY_EPOCHS - 70) * 1000);
 	assert.deepEqual(await fixture.told(20), []);
 	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
 });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { safeText } from '../../../../../src/domain/safe-text.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
 import { httpReceiver } from '../../../../../src/node/monitoring/notifications/receivers.ts';
+import { safeText } from '../../../../../src/text/safe-text.ts';
 import { alertReceiver } from '../../../../support/fakes/alert-receiver.ts';
 import { jsonServer } from '../../../../support/fakes/json-server.ts';
 import { systemClock } from '../../../../support/system-clock.ts';

@@ -4,7 +4,8 @@ import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { delaysFor } from '../../../../../src/node/monitoring/alarms/delays.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
-import { Judge } from '../../../../../src/node/monitoring/verdict/judge.ts';
+import { Judge, PROOF_PENDING_EPOCHS } from '../../../../../src/node/monitoring/verdict/judge.ts';
+import { PLAN_ALARM_EPOCHS } from '../../../../../src/node/monitoring/verdict/plan-watch.ts';
 import { plan } from '../../../../../src/node/monitoring/verdict/planning/plan.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { MINUTE, member, minerWith, prover, situationOf } from '../../../../support/operations.ts';
@@ -163,10 +164,7 @@ test("a slot's first proof has longer, and a brief restart meanwhile raises noth
 	]) {
 		const mesh = meshOf();
 		change(mesh);
-		assert.deepEqual(
-			[mesh.after(limits.proofPendingEpochs * EPOCH_MS - 2), mesh.verdict().cause],
-			[[], 'proof-pending'],
-		);
+		assert.deepEqual([mesh.after(PROOF_PENDING_EPOCHS * EPOCH_MS - 2), mesh.verdict().cause], [[], 'proof-pending']);
 		mesh.member('chain').state = 'down';
 		assert.deepEqual(mesh.after(1), []);
 		mesh.member('chain').state = 'up';
@@ -211,7 +209,7 @@ test("a fault of the only prover is critical, and costs the miner's power at the
 		const stakes = { powerBytes: POWER, epochsLeft: 160, leftMs: 80 * MINUTE };
 		assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', cause: code, advice: fix, ...stakes });
 		assert.equal(mesh.severityOf(id), 'critical');
-		assert.deepEqual(mesh.after(limits.planAlarmEpochs * EPOCH_MS), ['plan-does-not-fit'], code);
+		assert.deepEqual(mesh.after(PLAN_ALARM_EPOCHS * EPOCH_MS), ['plan-does-not-fit'], code);
 	}
 });
 
@@ -413,7 +411,7 @@ test("a verdict shows only its own miner's power", () => {
 test('a plan that does not fit is an alarm once it lasts, and clears with the repair', () => {
 	const mesh = meshOf([prover('a', 10), prover('b', 10, { slots: 0 })], [minerWith(1000, { 0: 4, 9: 1 })]);
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause: 'unconfirmed' });
-	assert.deepEqual(mesh.after(limits.planAlarmEpochs * EPOCH_MS - 1), []);
+	assert.deepEqual(mesh.after(PLAN_ALARM_EPOCHS * EPOCH_MS - 1), []);
 	assert.deepEqual(mesh.after(1), ['plan-does-not-fit']);
 	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'plan-does-not-fit', powerBytes: 4 * POWER, epochsLeft: 160 });
 	mesh.member('store').state = 'draining';

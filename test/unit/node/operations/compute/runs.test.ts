@@ -3,11 +3,10 @@ import { test } from 'node:test';
 import { challengeKey } from '../../../../../src/codec/work-id.ts';
 import { isPosterError, PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, deadlineIndex, epoch, hex32, monoMs, partitionIndex } from '../../../../../src/domain/ids.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
 import { type Challenge, challengeKeyOf } from '../../../../../src/domain/work.ts';
 import { StepTimes } from '../../../../../src/node/base/runtime/step-times.ts';
 import { dryRunClient } from '../../../../../src/node/operations/compute/dry-runs.ts';
-import { ComputeRuns } from '../../../../../src/node/operations/compute/runs.ts';
+import { COMPUTE_RUNS, ComputeRuns } from '../../../../../src/node/operations/compute/runs.ts';
 import { serveDryRuns } from '../../../../../src/node/proving/chain/dry-run-exchange.ts';
 import { MemoryNetwork } from '../../../../support/fakes/memory-mesh.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
@@ -108,7 +107,7 @@ test('a cancelled run stays cancelled', async () => {
 
 test('finished runs are evicted to make room for new ones', async () => {
 	const { runs } = announcing({ nonce: nonces() });
-	for (let started = 0; started <= limits.computeRuns; started++) {
+	for (let started = 0; started <= COMPUTE_RUNS; started++) {
 		const id = await runs.start(asked);
 		await until('it ended', () => runs.state(id)?.state === 'failed');
 	}

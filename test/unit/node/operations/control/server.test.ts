@@ -5,12 +5,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
+import { CONTROL_IDLE_MS } from '../../../../../src/compat/listener.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, deadlineIndex, nodeId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
+import { CONTROL_QUEUED_EVENTS, CONTROL_STREAMS } from '../../../../../src/node/base/control/events.ts';
 import { withoutPeer } from '../../../../../src/node/base/membership/roster-changes.ts';
 import { signRoster } from '../../../../../src/node/base/membership/roster-file.ts';
 import type { ClaimsReport, StatusReport } from '../../../../../src/node/operations/control/api.ts';
+import { CLAIMS_SHOWN_EPOCHS } from '../../../../../src/node/operations/control/views.ts';
 import { FakeControlSource, serveFakeControl } from '../../../../support/fakes/control-source.ts';
 import { until } from '../../../../support/until.ts';
 import { holder, item, result, self, submission, view } from '../../../../support/views.ts';
@@ -73,10 +76,7 @@ test('responses advertise the keep-alive timeout', async (t) => {
 	const { call } = await running(t);
 	const response = await call('/status');
 	await response.text();
-	assert.deepEqual(
-		[response.status, response.headers.get('keep-alive')],
-		[200, `timeout=${limits.controlIdleMs / 1_000}`],
-	);
+	assert.deepEqual([response.status, response.headers.get('keep-alive')], [200, `timeout=${CONTROL_IDLE_MS / 1_000}`]);
 });
 
 test('only /metrics works without the token', async (t) => {
@@ -194,12 +194,12 @@ test("claims and status reflect the node's view", async (t) => {
 });
 
 test('claims omits old deadlines, and other routes build no job views', async (t) => {
-	const closed = [1, limits.claimsShownEpochs, limits.claimsShownEpochs + 1].map((ago) => item({ epochsLeft: -ago }));
+	const closed = [1, CLAIMS_SHOWN_EPOCHS, CLAIMS_SHOWN_EPOCHS + 1].map((ago) => item({ epochsLeft: -ago }));
 	const { call, source } = await running(t, new FakeControlSource(view([item(), ...closed]), roster, operator));
 	const { claims } = (await (await call('/claims')).json()) as ClaimsReport;
 	assert.deepEqual(
 		claims.map(({ epochsLeft }) => epochsLeft),
-		[40, -1, -limits.claimsShownEpochs],
+		[40, -1, -CLAIMS_SHOWN_EPOCHS],
 	);
 	await call('/status');
 	await call('/peers');
@@ -293,7 +293,7 @@ test('a stalled event client is disconnected without affecting others', async (t
 	const slow = await call('/events');
 	await until('the reader is there', () => source.listeners === 1);
 	const big = 'x'.repeat(1024);
-	for (let i = 0; i < limits.controlQueuedEvents * 4 && source.listeners > 0; i++) {
+	for (let i = 0; i < CONTROL_QUEUED_EVENTS * 4 && source.listeners > 0; i++) {
 		for (let j = 0; j < 64; j++) source.emit('decision', { big });
 		await new Promise(setImmediate);
 	}
@@ -307,7 +307,7 @@ test('event streams are limited, and closing one frees its slot', async (t) => {
 	const leaving = new AbortController();
 	// Keep references, because fetch cancels the body of a garbage-collected response.
 	const open: Response[] = [];
-	while (open.length < limits.controlStreams) open.push(await call('/events', { signal: leaving.signal }));
+	while (open.length < CONTROL_STREAMS) open.push(await call('/events', { signal: leaving.signal }));
 	const refused = await call('/events');
 	assert.equal(refused.status, 503);
 	assert.equal(await codeOf(refused), 'control-busy');

@@ -5,10 +5,9 @@ import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { limits } from '../../../../../src/domain/limits.ts';
 import { bannerOf } from '../../../../../src/node/operations/dashboard/banner.ts';
 import { serveDashboard } from '../../../../../src/node/operations/dashboard/server.ts';
-import { trendOf } from '../../../../../src/node/operations/dashboard/trend.ts';
+import { DASHBOARD_POINTS, trendOf } from '../../../../../src/node/operations/dashboard/trend.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { silentLog } from '../../../../support/silent-log.ts';
 import { host } from '../../../../support/system-host.ts';
@@ -79,7 +78,7 @@ test('a plot has a bounded number of points, and keeps the closest call and ever
 	rows[1234].marginMs = 30;
 	rows[4321] = { wallMs: 4321, outcome: 'missed', marginMs: null, gasUsed: null };
 	const { points } = trendOf({ rows });
-	assert.equal(points.length, limits.dashboardPoints);
+	assert.equal(points.length, DASHBOARD_POINTS);
 	assert.partialDeepStrictEqual(points, [{ marginMs: 30 }, { marginMs: 900, gas: 7, missed: 1 }]);
 });
 

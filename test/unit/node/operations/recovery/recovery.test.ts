@@ -6,14 +6,13 @@ import { encodeDeclarations } from '../../../../../src/codec/miner-params.ts';
 import { CoreReader } from '../../../../../src/core/reader.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { AutomaticRecovery } from '../../../../../src/node/operations/recovery/automatic.ts';
 import { FeeDebtWatch } from '../../../../../src/node/operations/recovery/fee-debt.ts';
 import { forwardRecover } from '../../../../../src/node/operations/recovery/forward.ts';
 import { FundsWatch } from '../../../../../src/node/operations/recovery/funds-watch.ts';
 import { ManualRecovery } from '../../../../../src/node/operations/recovery/manual.ts';
-import { nextBatch } from '../../../../../src/node/proving/chain/recovery-batch.ts';
+import { nextBatch, RECOVERY_BYTES } from '../../../../../src/node/proving/chain/recovery-batch.ts';
 import { CoreBench, MINER } from '../../../../support/core.ts';
 import { GAS_TABLE } from '../../../../support/gas-table.ts';
 import { silentLog as log } from '../../../../support/silent-log.ts';
@@ -254,5 +253,5 @@ test('a batch keeps to the limits on partitions, sectors and bytes', () => {
 		[2349, 1],
 	);
 	assert.equal(batch(10, 25_000).length, 5);
-	assert.ok(encodeDeclarations(batch(10, 25_000)).length <= limits.recoveryBytes);
+	assert.ok(encodeDeclarations(batch(10, 25_000)).length <= RECOVERY_BYTES);
 });

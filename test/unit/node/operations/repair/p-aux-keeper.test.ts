@@ -5,8 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { PAGE_SECTORS } from '../../../../../src/codec/holdings-page.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
-import { PAuxKeeper } from '../../../../../src/node/operations/repair/p-aux-keeper.ts';
+import { P_AUX_BATCH_SECTORS, PAuxKeeper } from '../../../../../src/node/operations/repair/p-aux-keeper.ts';
 import { PAuxStore } from '../../../../../src/node/operations/repair/p-aux-store.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 
@@ -94,7 +93,7 @@ test('the copy from a real vanilla proof equals the file', async (t) => {
 
 test('a new sector goes before the backlog', async (t) => {
 	const w = await world(t);
-	const old = Array.from({ length: 2 * limits.pAuxBatchSectors + 2 }, (_, sector) => sector);
+	const old = Array.from({ length: 2 * P_AUX_BATCH_SECTORS + 2 }, (_, sector) => sector);
 	await w.keeper.copyNext(MINER, holdingsOf(old));
 	await w.keeper.copyNext(MINER, holdingsOf([...old, old.length]));
 	assert.deepEqual(await w.store.get(MINER, old.length), filled(1));

@@ -5,7 +5,11 @@ import type { PartitionState, SectorOnChain, TipSet, TipSetKey } from '../../../
 import { actorId, cidText, deadlineIndex, type Hex32, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { type EffectParts, Effects } from '../../../../../src/node/compose/effects.ts';
-import { DuePartitions, type DueQuery } from '../../../../../src/node/proving/chain/due-partitions.ts';
+import {
+	CHAIN_PARTITIONS_PER_CALL,
+	DuePartitions,
+	type DueQuery,
+} from '../../../../../src/node/proving/chain/due-partitions.ts';
 import { ManifestStore } from '../../../../../src/node/proving/chain/manifest-store.ts';
 import type { Chain } from '../../../../../src/ports/chain.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
@@ -114,7 +118,7 @@ test('a deleted manifest is stored and reported again while it is due', async ()
 });
 
 test('concurrent view reads do not drop partitions from a dry run', async () => {
-	const count = limits.chainPartitionsPerCall + 1;
+	const count = CHAIN_PARTITIONS_PER_CALL + 1;
 	let calls = 0;
 	const states = { [HEAD]: Array.from({ length: count }, (_, index) => partition(10 * index)) };
 	const { newProcess, read } = setup(states, () => {

@@ -4,8 +4,7 @@ import type { ChainView, Event } from '../../../../../src/core/api.ts';
 import type { TipSet } from '../../../../../src/domain/chain.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, attoFil, cidText, epoch, monoMs } from '../../../../../src/domain/ids.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
-import { ChainFollower } from '../../../../../src/node/proving/chain/follower.ts';
+import { CHAIN_MINERS_AT_ONCE, ChainFollower } from '../../../../../src/node/proving/chain/follower.ts';
 import type { ViewReader } from '../../../../../src/node/proving/chain/view-reader.ts';
 import type { Chain } from '../../../../../src/ports/chain.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
@@ -93,7 +92,7 @@ test('a slow miner does not delay others and then skips to the newest head', asy
 });
 
 test('failing miners cannot starve a healthy one of read slots', async (t) => {
-	const broken = Array.from({ length: limits.chainMinersAtOnce }, (_, index) => 1001 + index);
+	const broken = Array.from({ length: CHAIN_MINERS_AT_ONCE }, (_, index) => 1001 + index);
 	const { views, tell } = watching(t, [...broken, 2000], (miner) =>
 		miner === 2000 ? Promise.resolve() : Promise.reject(new PosterError('chain-rpc', 'no')),
 	);

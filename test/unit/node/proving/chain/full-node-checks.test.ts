@@ -3,10 +3,9 @@ import { type TestContext, test } from 'node:test';
 import { rpcCall } from '../../../../../src/adapters/chain/json-rpc.ts';
 import { LotusChain } from '../../../../../src/adapters/chain/lotus-chain.ts';
 import { RpcEndpoint } from '../../../../../src/adapters/chain/rpc-endpoint.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
-import { startFullNodeChecks } from '../../../../../src/node/proving/chain/full-node-checks.ts';
+import { startFullNodeChecks, TOKEN_CHECK_MS } from '../../../../../src/node/proving/chain/full-node-checks.ts';
 import { requiredPermission } from '../../../../../src/node/proving/chain/wallets.ts';
 import { recordedAlarms } from '../../../../support/alarms.ts';
 import { startChain } from '../../../../support/chain-bench.ts';
@@ -30,7 +29,7 @@ async function watch(t: TestContext, section: string, granted: 'invalid' | 'read
 	t.after(() => tasks[Symbol.dispose]());
 	startFullNodeChecks({ chain, tasks, alarms, tokenFiles: () => ['/etc/my token'] }, () => requiredPermission(config));
 	const nextCheck = () => {
-		clock.advance(limits.tokenCheckMs);
+		clock.advance(TOKEN_CHECK_MS);
 		return until('the check has run', () => clock.timers === 2);
 	};
 	await nextCheck();

@@ -9,7 +9,7 @@ import { RpcEndpoint } from '../../../../../src/adapters/chain/rpc-endpoint.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { adviceOf } from '../../../../../src/domain/setup.ts';
 import { Tasks } from '../../../../../src/node/base/runtime/tasks.ts';
-import { startFullNodeChecks } from '../../../../../src/node/proving/chain/full-node-checks.ts';
+import { startFullNodeChecks, TOKEN_CHECK_MS } from '../../../../../src/node/proving/chain/full-node-checks.ts';
 import { recordedAlarms } from '../../../../support/alarms.ts';
 import { startChain } from '../../../../support/chain-bench.ts';
 import { BENCH_MINER } from '../../../../support/devnet-bench.ts';
@@ -56,7 +56,7 @@ async function follow(t: TestContext, senders = []) {
 	const idle = () => until('the checks have run', () => clock.timers === 2);
 	await idle();
 	const compare = () => {
-		clock.advance(limits.tokenCheckMs);
+		clock.advance(TOKEN_CHECK_MS);
 		return idle();
 	};
 	return { first, fallback, chain, alarms, changes, seen, mine, follows, compare };

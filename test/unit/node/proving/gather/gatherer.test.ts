@@ -22,6 +22,7 @@ import { ManifestStore } from '../../../../../src/node/proving/chain/manifest-st
 import { Gatherer } from '../../../../../src/node/proving/gather/gatherer.ts';
 import { SpoolFolder } from '../../../../../src/node/proving/gather/spool-folder.ts';
 import type { GatherEvent } from '../../../../../src/node/proving/gather/work-gather.ts';
+import { GATHER_CHECKS, GATHER_FORGED } from '../../../../../src/node/proving/gather/work-gather.ts';
 import { VanillaServer } from '../../../../../src/node/proving/storage/vanilla-server.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
 import type { BulkWriter } from '../../../../../src/ports/streams.ts';
@@ -185,7 +186,7 @@ test('invalid vanilla proofs are rejected, and repeated ones end the share', asy
 	const bad = summary(events, 'forger');
 	assert.deepEqual(bad.ok, [0]);
 	assert.deepEqual(bad.ended, ['vanilla-forged']);
-	assert.ok(bad.failed.length >= limits.gatherForged && bad.failed.length < limits.gatherForged + limits.gatherChecks);
+	assert.ok(bad.failed.length >= GATHER_FORGED && bad.failed.length < GATHER_FORGED + GATHER_CHECKS);
 	assert.ok(bad.failed.every(([, code]) => code === 'merkle'));
 	assert.equal(metrics.total('poster_gather_sectors_total', { outcome: 'merkle' }), bad.failed.length);
 	gatherer.gather(effect(manifest, [share('honest', range(0, 100))]));
@@ -416,12 +417,12 @@ test('a slow checker applies backpressure to peers', async () => {
 	const sources = [honest('a'), honest('b')];
 	checker.hold();
 	gatherer.gather(effect(manifest, [share('a', range(0, 200)), share('b', range(200, 400))]));
-	await until('both wait', () => checker.checking === 2 * limits.gatherChecks);
+	await until('both wait', () => checker.checking === 2 * GATHER_CHECKS);
 	const read = sources.reduce((sum, { attempts }) => sum + attempts.length, 0);
 	assert.ok(read < 400, 'the peers were read to the end');
 	checker.release();
 	await until('ended', () => endedShares(events) === 2);
-	assert.ok(checker.mostChecking <= 2 * limits.gatherChecks);
+	assert.ok(checker.mostChecking <= 2 * GATHER_CHECKS);
 	await gatherer.close();
 });
 

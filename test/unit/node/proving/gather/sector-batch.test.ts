@@ -2,8 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { sectorNumber } from '../../../../../src/domain/ids.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
-import { SectorBatch, type SectorOutcomes } from '../../../../../src/node/proving/gather/sector-batch.ts';
+import {
+	SECTOR_BATCH,
+	SECTOR_BATCH_MS,
+	SectorBatch,
+	type SectorOutcomes,
+} from '../../../../../src/node/proving/gather/sector-batch.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 
@@ -12,7 +16,7 @@ function setUp() {
 	const clock: Clock = {
 		...systemClock,
 		after: (ms, run) => {
-			assert.equal(ms, limits.sectorBatchMs);
+			assert.equal(ms, SECTOR_BATCH_MS);
 			timers.add(run);
 			return () => timers.delete(run);
 		},
@@ -23,9 +27,9 @@ function setUp() {
 
 test('a full batch is emitted, and the next one starts empty', () => {
 	const { batch, out, timers } = setUp();
-	for (let i = 0; i < limits.sectorBatch + 1; i++) batch.add(sectorNumber(i));
+	for (let i = 0; i < SECTOR_BATCH + 1; i++) batch.add(sectorNumber(i));
 	assert.equal(out.length, 1);
-	assert.equal(out[0]?.ok.size, limits.sectorBatch);
+	assert.equal(out[0]?.ok.size, SECTOR_BATCH);
 	assert.equal(timers.size, 1);
 });
 

@@ -8,9 +8,13 @@ import { fetchParameterFile } from '../../../../../src/adapters/params/fetch.ts'
 import { httpSource } from '../../../../../src/adapters/params/source.ts';
 import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import { type NodeId, nodeId } from '../../../../../src/domain/ids.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
 import { PUBLISHED_PARAMETERS } from '../../../../../src/domain/parameters.ts';
-import { PARAMS_PROTOCOL, pullParams, serveParams } from '../../../../../src/node/proving/params/exchange.ts';
+import {
+	PARAMS_PROTOCOL,
+	PARAMS_SEGMENT_BYTES,
+	pullParams,
+	serveParams,
+} from '../../../../../src/node/proving/params/exchange.ts';
 import { FakeControlSource, serveFakeControl } from '../../../../support/fakes/control-source.ts';
 import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 import { madeParameters } from '../../../../support/parameter-file.ts';
@@ -39,7 +43,7 @@ test('a member serves a published file from any offset, across segments', async 
 	const { mine, theirs } = pair();
 	const folder = join(root, 'folder');
 	await mkdir(folder);
-	const bytes = Buffer.alloc(limits.paramsSegmentBytes + 3_000_000);
+	const bytes = Buffer.alloc(PARAMS_SEGMENT_BYTES + 3_000_000);
 	for (let at = 0; at < bytes.length; at += 4_096) bytes.writeUInt32LE(at, at);
 	await writeFile(join(folder, NAME), bytes);
 	serveParams(theirs, folder);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { PhaseWatch } from '../../../../../src/node/proving/prover/phase-watch.ts';
+import { HUNG_LEAST_MS, PhaseWatch } from '../../../../../src/node/proving/prover/phase-watch.ts';
 import { trackProgress } from '../../../../../src/node/proving/prover/proof-progress.ts';
 import { ProofTimes } from '../../../../../src/node/proving/prover/proof-times.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
@@ -95,7 +95,7 @@ test('a short phase times out after twice its p95 only if the worker was idle', 
 	);
 	assert.equal(
 		hungAfter(() => 'asleep', 1),
-		limits.hungLeastMs,
+		HUNG_LEAST_MS,
 	);
 	assert.equal(
 		hungAfter(() => `${ticks++}`),
@@ -133,7 +133,7 @@ test('a phase may take twice its p95, at least some seconds; each attempt twice 
 	watchOf(2).onPhase({ phase: 'prove', state: 'start' });
 	assert.deepEqual(
 		timers.map(({ ms }) => ms),
-		[limits.hungLeastMs / 2, 120_000, 480_000],
+		[HUNG_LEAST_MS / 2, 120_000, 480_000],
 	);
 	assert.deepEqual(
 		timers.map(({ cancelled }) => cancelled),

@@ -3,8 +3,7 @@ import { type TestContext, test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId } from '../../../../../src/domain/ids.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
-import { HoldingsWatch } from '../../../../../src/node/proving/storage/holdings-watch.ts';
+import { HOLDINGS_SCAN_MS, HoldingsWatch } from '../../../../../src/node/proving/storage/holdings-watch.ts';
 import type { Holdings } from '../../../../../src/ports/vanilla.ts';
 import { recordedAlarms } from '../../../../support/alarms.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
@@ -32,7 +31,7 @@ function watching(t: TestContext, holdings: () => Promise<Holdings>, miners = [1
 	const rescans = async (count: number) => {
 		await idle();
 		for (let i = 0; i < count; i++) {
-			clock.advance(limits.holdingsScanMs);
+			clock.advance(HOLDINGS_SCAN_MS);
 			await idle();
 		}
 	};

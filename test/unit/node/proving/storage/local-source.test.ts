@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { LocalSource } from '../../../../../src/node/proving/storage/local-source.ts';
+import { LocalSource, PATH_PROBLEM_MS } from '../../../../../src/node/proving/storage/local-source.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 
@@ -85,7 +85,7 @@ test('the alarm of a hung path outlasts the switch, and that of a removed path e
 	assert.deepEqual(await world.troubled(), ['/hung', '/dead']);
 	world.source.configure(['/hung']);
 	assert.deepEqual(await world.troubled(), ['/hung']);
-	world.clock.advance(limits.pathProblemMs);
+	world.clock.advance(PATH_PROBLEM_MS);
 	assert.deepEqual(await world.troubled(), []);
 });
 

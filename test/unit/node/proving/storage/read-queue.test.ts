@@ -4,7 +4,8 @@ import type { SectorChallenge } from '../../../../../src/codec/vanilla.ts';
 import { type SectorNumber, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { challengeGroup, readOf, sectorKey } from '../../../../../src/node/proving/storage/prefetch-plan.ts';
-import { type ReadOutcome, ReadQueue } from '../../../../../src/node/proving/storage/read-queue.ts';
+import { type ReadOutcome, ReadQueue, VANILLA_ASKED } from '../../../../../src/node/proving/storage/read-queue.ts';
+import { VANILLA_READ_JOBS } from '../../../../../src/node/proving/storage/read-scheduling.ts';
 import { MINER } from '../../../../support/core.ts';
 import { FakeVanillaSource } from '../../../../support/fakes/fake-vanilla.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
@@ -100,13 +101,13 @@ test('missing is cached for an epoch, and unavailable is not cached', async () =
 });
 
 test('a full queue answers unavailable, except for a WinningPoSt sector', async () => {
-	const { source, queue, opened, ask, win } = setUp(limits.vanillaWindow + limits.vanillaAsked + 2);
+	const { source, queue, opened, ask, win } = setUp(limits.vanillaWindow + VANILLA_ASKED + 2);
 	source.hold();
-	ask(0, limits.vanillaWindow + limits.vanillaAsked + 1);
-	const won = win(limits.vanillaWindow + limits.vanillaAsked + 1);
+	ask(0, limits.vanillaWindow + VANILLA_ASKED + 1);
+	const won = win(limits.vanillaWindow + VANILLA_ASKED + 1);
 	source.release();
 	assert.ok('proof' in (await won));
-	await until('all others are opened', () => opened.size === limits.vanillaWindow + limits.vanillaAsked);
+	await until('all others are opened', () => opened.size === limits.vanillaWindow + VANILLA_ASKED);
 	await queue.stop();
 });
 
@@ -138,13 +139,13 @@ test('a healthy path keeps several reads in flight, however many paths hang', as
 		await new Promise(setImmediate);
 		const depth = source.attempts.filter((sector) => sector >= hung).length;
 		assert.ok(depth >= { 1: limits.vanillaWindow, 6: 4, 40: 1 }[paths], `${depth} beside ${paths}`);
-		assert.ok(source.attempts.length <= limits.vanillaReadJobs);
+		assert.ok(source.attempts.length <= VANILLA_READ_JOBS);
 		await queue.stop();
 	}
 });
 
 test('the requests and checks that wait for a hung path leave room for those of other paths', async () => {
-	const hung = limits.vanillaAsked + 2 * limits.vanillaWindow;
+	const hung = VANILLA_ASKED + 2 * limits.vanillaWindow;
 	const { source, queue, opened, ask, check } = setUp(hung + 2);
 	for (let sector = 0; sector < hung; sector++) {
 		source.folders.set(sectorNumber(sector), 1);

@@ -8,7 +8,7 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { hex32, nodeId, type SectorNumber, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { proofShape } from '../../../../../src/domain/proof.ts';
-import { VanillaServer } from '../../../../../src/node/proving/storage/vanilla-server.ts';
+import { VANILLA_STALL_MS, VanillaServer } from '../../../../../src/node/proving/storage/vanilla-server.ts';
 import { CoreBench, MINER } from '../../../../support/core.ts';
 import { fakeVanilla } from '../../../../support/fakes/fake-proofs.ts';
 import { FakeVanillaSource } from '../../../../support/fakes/fake-vanilla.ts';
@@ -384,7 +384,7 @@ test('responses that wait for a slow path free their streams, and the late proof
 	const { source, server } = setUp(manifest, 1000, clock);
 	const stall = async () => {
 		await new Promise(setImmediate);
-		clock.advance(limits.vanillaStallMs);
+		clock.advance(VANILLA_STALL_MS);
 		await new Promise(setImmediate);
 	};
 	source.hold();

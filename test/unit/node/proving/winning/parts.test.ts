@@ -5,11 +5,11 @@ import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { CoreReader } from '../../../../../src/core/reader.ts';
 import { createEpochClock } from '../../../../../src/core/runtime/epoch-clock.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
 import { PhaseWatch } from '../../../../../src/node/proving/prover/phase-watch.ts';
 import { EpochBudget } from '../../../../../src/node/proving/winning/epoch-budget.ts';
 import { firstGood } from '../../../../../src/node/proving/winning/first-good.ts';
-import { WindowPause } from '../../../../../src/node/proving/winning/window-pause.ts';
+import { WINNING_UNKNOWN_EPOCH_MS } from '../../../../../src/node/proving/winning/start.ts';
+import { WINNING_PAUSE_MS, WindowPause } from '../../../../../src/node/proving/winning/window-pause.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { until } from '../../../../support/until.ts';
 
@@ -142,7 +142,7 @@ test('pausable slots pause until the proof is done or the limit expires', () => 
 	assert.deepEqual(pausedMs(), [3_000, 0, 0]);
 	clock.advance(3_000);
 	pause.begin();
-	clock.advance(limits.winningPauseMs);
+	clock.advance(WINNING_PAUSE_MS);
 	assert.deepEqual(
 		told.filter((word) => word !== 'told of a'),
 		['stopped', 'goes on'],
@@ -186,7 +186,7 @@ test('the rate limit admits a block every second unless epochs are known to be l
 	const admitted = [unknown, measured, createEpochClock(30_000, 30_000)].map((epochs) => {
 		const clock = new ManualClock();
 		const budget = new EpochBudget(clock, 4, () =>
-			new CoreReader({ config: {}, clock: epochs }).shortEpochMs(limits.winningUnknownEpochMs),
+			new CoreReader({ config: {}, clock: epochs }).shortEpochMs(WINNING_UNKNOWN_EPOCH_MS),
 		);
 		return Array.from({ length: 20 }).filter(() => {
 			clock.advance(1_000);

@@ -8,7 +8,9 @@ import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { ProofTimes } from '../../../../../src/node/proving/prover/proof-times.ts';
+import { WINNING_MEASURE_MAX_MS } from '../../../../../src/node/proving/winning/block-speed.ts';
 import { EpochBudget } from '../../../../../src/node/proving/winning/epoch-budget.ts';
+import { WINNING_RACE_MS } from '../../../../../src/node/proving/winning/prover-queues.ts';
 import { WindowPause } from '../../../../../src/node/proving/winning/window-pause.ts';
 import { WinningProver } from '../../../../../src/node/proving/winning/winning-prover.ts';
 import { WinningRequests } from '../../../../../src/node/proving/winning/winning-requests.ts';
@@ -112,7 +114,7 @@ async function meshOf(t, proofMs, { entries = ['entry'], loadMs = 1_000 } = {}) 
 	};
 	/** Starts the hourly measurement of a prover. */
 	const measure = async (name) => {
-		clock.advance(limits.winningMeasureMaxMs);
+		clock.advance(WINNING_MEASURE_MAX_MS);
 		nodes[name].prover.start(assert.ifError);
 		await pass(0);
 		assert.deepEqual(nodes[name].slot.started, [0]);
@@ -153,7 +155,7 @@ test('a win whose turn would come after the timeout is refused at once', async (
 test('a free prover races, and saves the block if the first one hangs', async (t) => {
 	const { nodes, win } = await meshOf(t, { a: 4_000, b: 4_000 });
 	nodes.a.slot.proofMs = 100_000;
-	assert.deepEqual(await win('entry'), [4_000 + limits.winningRaceMs]);
+	assert.deepEqual(await win('entry'), [4_000 + WINNING_RACE_MS]);
 });
 
 test('the queue of a prover that disconnects moves to the other one', async (t) => {

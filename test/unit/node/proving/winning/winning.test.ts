@@ -20,6 +20,7 @@ import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
 import { Engines } from '../../../../../src/node/proving/prover/engines.ts';
 import { ProofTimes } from '../../../../../src/node/proving/prover/proof-times.ts';
 import { VanillaServer } from '../../../../../src/node/proving/storage/vanilla-server.ts';
+import { WINNING_MEASURE_MAX_MS, WINNING_MEASURE_MS } from '../../../../../src/node/proving/winning/block-speed.ts';
 import { EpochBudget } from '../../../../../src/node/proving/winning/epoch-budget.ts';
 import { WindowPause } from '../../../../../src/node/proving/winning/window-pause.ts';
 import { WinningProver } from '../../../../../src/node/proving/winning/winning-prover.ts';
@@ -447,7 +448,7 @@ test('a prover that is too slow for a block is withdrawn, still proves, and retu
 	prover.start((error) => assert.fail(String(error)));
 	t.after(() => prover.stop());
 	told.length = 0;
-	await measured(limits.winningMeasureMs);
+	await measured(WINNING_MEASURE_MS);
 	assert.deepEqual(
 		[state(), told],
 		[
@@ -456,10 +457,10 @@ test('a prover that is too slow for a block is withdrawn, still proves, and retu
 		],
 	);
 	proofMs = 15_000;
-	await measured(2 * limits.winningMeasureMs);
+	await measured(2 * WINNING_MEASURE_MS);
 	assert.deepEqual(state(), [[3], []]);
 	proofMs = 38_000;
-	await measured(limits.winningMeasureMaxMs);
+	await measured(WINNING_MEASURE_MAX_MS);
 	assert.deepEqual(state(), [[], ['winning-slow']]);
 });
 

@@ -5,8 +5,8 @@ import { join, resolve } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, hex32 } from '../../../../../src/domain/ids.ts';
-import { limits } from '../../../../../src/domain/limits.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
+import { NATIVE_REFUSAL_MS } from '../../../../../src/node/proving/workers/require-provers.ts';
 import { startWorkers, type Workers } from '../../../../../src/node/proving/workers/workers.ts';
 import type { ProofJob } from '../../../../../src/ports/prover.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
@@ -93,7 +93,7 @@ test('a silent worker delays start-up only briefly', async (t) => {
 	const clock = {
 		...systemClock,
 		after: (ms: number, run: () => void) => {
-			if (ms !== limits.nativeRefusalMs) return systemClock.after(ms, run);
+			if (ms !== NATIVE_REFUSAL_MS) return systemClock.after(ms, run);
 			waited.push(ms);
 			return systemClock.after(1, run);
 		},

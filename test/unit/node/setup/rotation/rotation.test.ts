@@ -9,9 +9,9 @@ import { meshKeyId } from '../../../../../src/codec/mesh-key.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { createHome, openHome } from '../../../../../src/node/base/home/home.ts';
 import { readCurrentKey, saveMeshKey } from '../../../../../src/node/base/home/mesh-key.ts';
-import { Keyring } from '../../../../../src/node/setup/rotation/keyring.ts';
+import { KEYRING_KEYS, Keyring } from '../../../../../src/node/setup/rotation/keyring.ts';
 import { keyAlarms } from '../../../../../src/node/setup/rotation/report.ts';
-import { startRotation } from '../../../../../src/node/setup/rotation/start.ts';
+import { KEY_LATE_MS, startRotation } from '../../../../../src/node/setup/rotation/start.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { silentLog as log } from '../../../../support/silent-log.ts';
 import { host } from '../../../../support/system-host.ts';
@@ -88,8 +88,8 @@ test('the keyring and the open grace periods are bounded, and no accepted key is
 	const { home, roster, keyring, open } = await world();
 	for (let i = 0; i < limits.rosterOlderMeshKeys; i++) roster.meshKey = await keyring.create(HOUR_MS, signal);
 	await assert.rejects(keyring.create(HOUR_MS, signal), { code: 'mesh-key-limit' });
-	for (let i = 0; i < limits.keyringKeys; i++) await keyring.create(0, signal);
-	assert.equal((await readFile(home.paths.keyring, 'utf8')).split('\n\n').length, limits.keyringKeys);
+	for (let i = 0; i < KEYRING_KEYS; i++) await keyring.create(0, signal);
+	assert.equal((await readFile(home.paths.keyring, 'utf8')).split('\n\n').length, KEYRING_KEYS);
 	assert.equal((await open()).accepted().length, limits.rosterOlderMeshKeys + 1);
 });
 
@@ -121,7 +121,7 @@ for (const graceMs of [10_000, HOUR_MS]) {
 		};
 		await pass(0);
 		assert.equal(alarms.size, 0);
-		await pass(Math.min(graceMs / 2, limits.keyLateMs));
+		await pass(Math.min(graceMs / 2, KEY_LATE_MS));
 		assert.deepEqual([[...alarms.keys()], accepted], [['away'], [1, 0]]);
 		assert.match(alarms.get('away').advice, /poster-node start` on away before/);
 		await pass(graceMs);

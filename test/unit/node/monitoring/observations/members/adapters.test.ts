@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { limits } from '../../../../../../src/domain/limits.ts';
 import { withoutSender } from '../../../../../../src/domain/roster.ts';
-import { MissingAdapters } from '../../../../../../src/node/monitoring/observations/members/missing-adapters.ts';
+import {
+	ADAPTER_MISSING_MS,
+	MissingAdapters,
+} from '../../../../../../src/node/monitoring/observations/members/missing-adapters.ts';
 import { connectionsOf } from '../../../../../../src/node/operations/control/connections.ts';
 
 const member = (profile, changes = {}) => ({
@@ -16,7 +18,7 @@ const member = (profile, changes = {}) => ({
 const withAdapter = (miners) => ({ adapters: [{ name: 'curio/x', miners }] });
 const NONE = { adapters: [] };
 
-function missing(members, { mode = 'shadow', isKnown = true, waitMs = limits.adapterMissingMs } = {}) {
+function missing(members, { mode = 'shadow', isKnown = true, waitMs = ADAPTER_MISSING_MS } = {}) {
 	const roster = { miners: [withoutSender(1000), { miner: 1001, sender: 'f1sender' }] };
 	const adapters = new MissingAdapters({ isKnown, of: () => ({ mode }) });
 	adapters.alarms(roster, members, 0);
@@ -34,7 +36,7 @@ test('no adapter is missing while the mesh cannot know, or for a watched miner',
 	for (const other of [member(NONE, { state: 'down' }), member({}), member(null)]) {
 		assert.deepEqual(missing([member(NONE), other]), []);
 	}
-	for (const options of [{ mode: 'watch' }, { isKnown: false }, { waitMs: limits.adapterMissingMs - 1 }]) {
+	for (const options of [{ mode: 'watch' }, { isKnown: false }, { waitMs: ADAPTER_MISSING_MS - 1 }]) {
 		assert.deepEqual(missing([member(NONE)], options), []);
 	}
 });

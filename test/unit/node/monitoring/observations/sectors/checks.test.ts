@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
-import { limits } from '../../../../../../src/domain/limits.ts';
 import type { CheckResult } from '../../../../../../src/node/monitoring/observations/sectors/api.ts';
+import { CHECK_ANSWER_MS } from '../../../../../../src/node/proving/storage/local-sectors.ts';
 import { checkOn, holder, localMiners, partition } from '../../../../../support/local-miners.ts';
 import { until } from '../../../../../support/until.ts';
 
@@ -30,7 +30,7 @@ test('a read that finishes between two requests counts, and is not repeated', as
 	store.read = async () => (reads++ === 0 ? late.promise : CORRUPT);
 	const checked = checkOn([store], [1]);
 	await until('the read has begun', () => reads === 1);
-	store.clock.advance(limits.checkAnswerMs);
+	store.clock.advance(CHECK_ANSWER_MS);
 	await new Promise(setImmediate);
 	late.resolve(GOOD);
 	assert.deepEqual([...(await checked).good], [1]);
@@ -58,7 +58,7 @@ test('the sectors of a hung path do not keep healthy ones from passing their che
 		result = checked;
 	});
 	await until('the check has ended', () => {
-		store.clock.advance(limits.checkAnswerMs);
+		store.clock.advance(CHECK_ANSWER_MS);
 		return result !== undefined;
 	});
 	assert.deepEqual([...result.good], range(1900, 2000));

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../../src/domain/limits.ts';
+import { RISK_DELAY_EPOCHS } from '../../../../../../src/node/monitoring/observations/sectors/miner-watch.ts';
 import { readDeadline, readFaults } from '../../../../../../src/node/monitoring/observations/sectors/reports.ts';
 import { LOCATE, SELECT } from '../../../../../../src/node/monitoring/observations/sectors/wire.ts';
 import { checkOn, holder, localMiners, MINER, partition } from '../../../../../support/local-miners.ts';
@@ -149,7 +150,7 @@ test('risks beyond the limit are counted in the first alarm', async () => {
 	const miners = localMiners({ 20: [partition(sectors)] }, [store]);
 	await miners.pass(1);
 	store.scan(...disks.map((disk) => ({ ...disk, problem: 'not mounted' })));
-	const alarms = await miners.pass(limits.riskDelayEpochs + 2);
+	const alarms = await miners.pass(RISK_DELAY_EPOCHS + 2);
 	assert.deepEqual(
 		alarms.flatMap(({ facts }) => facts.omitted ?? []),
 		[3],

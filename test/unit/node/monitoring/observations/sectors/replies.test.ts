@@ -9,7 +9,10 @@ import {
 	fetchChanges,
 	HISTORY_CHANGES,
 } from '../../../../../../src/node/monitoring/observations/history/replication.ts';
-import { Inventory } from '../../../../../../src/node/monitoring/observations/sectors/inventory.ts';
+import {
+	INVENTORY_RESPONSES,
+	Inventory,
+} from '../../../../../../src/node/monitoring/observations/sectors/inventory.ts';
 import { HealthMonitor } from '../../../../../../src/node/monitoring/observations/sectors/monitor.ts';
 import { CHECK } from '../../../../../../src/node/proving/storage/sector-queries.ts';
 import { checkOn, holder, MINER, ownQueries } from '../../../../../support/local-miners.ts';
@@ -39,7 +42,7 @@ test('a refused check fails instead of reporting bad sectors', async () => {
 test('an endless inventory takes a bounded number of requests and pages', async () => {
 	let asked = 0;
 	const ask = async () => {
-		assert.ok(++asked <= limits.inventoryResponses);
+		assert.ok(++asked <= INVENTORY_RESPONSES);
 		const pages = Array.from({ length: 1000 }, (_, i) => [asked * 10_000 + i, new Uint8Array(6)]);
 		return { run: 'run', revision: asked, more: true, paths: [], pages, failed: [] };
 	};

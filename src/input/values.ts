@@ -2,9 +2,9 @@
  * Parsers for the values that operators type. Flags, config and environment share them. Each throws `bad-value` with
  * the cause and an example. No message quotes the input, which could be a secret in the wrong place.
  */
-import { PosterError } from './errors.ts';
-import { type ActorId, type AttoFil, actorId, attoFil } from './ids.ts';
-import { SECTOR_SIZES, type SectorSizeName } from './parameters.ts';
+import { PosterError } from '../domain/errors.ts';
+import { type ActorId, type AttoFil, actorId, attoFil } from '../domain/ids.ts';
+import { SECTOR_SIZES, type SectorSizeName } from '../domain/parameters.ts';
 
 /** The caller adds the name of the flag or option. */
 export function badValue(message: string): PosterError {
