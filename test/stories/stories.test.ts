@@ -22,7 +22,7 @@ for (const name of stories) {
 /** Every documented decision and alarm, alone and with each of its reasons. */
 function decisions(): ReadonlySet<string> {
 	const known = new Set(['alarm', ...[...page('alarms').matchAll(/^## (.+)$/gm)].map(([, code]) => `alarm ${code}`)]);
-	for (const [decision, reasons] of rowsOf(page('reason-codes'), 'What was decided')) {
+	for (const [decision, reasons] of rowsOf(page('development/decisions'), 'What was decided')) {
 		const [name = ''] = namesIn(decision);
 		for (const told of [name, ...namesIn(reasons).map((reason) => `${name} ${reason}`)]) known.add(told);
 	}

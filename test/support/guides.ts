@@ -8,7 +8,8 @@ export const PATH = ['getting-started', 'attach', 'take-over', 'operations'];
 /** The path, and the reference pages that have steps too. */
 export const GUIDES = [
 	...PATH,
-	...['adapters', 'modes', 'proving', 'reports', 'readiness', 'monitoring', 'sectors', 'troubleshooting', 'setup'],
+	...['adapters', 'modes', 'proving', 'reports', 'readiness', 'monitoring'],
+	...['lost-sectors', 'sectors', 'troubleshooting', 'setup'],
 ];
 
 /** Commands that cannot run against a devnet mesh, by what they need. Every other command must run there. */
@@ -19,6 +20,7 @@ const NEEDS = {
 	'its own chain, which demo.test.ts starts': /^poster-node demo$/,
 	'the end of the trial': /^rm -r /,
 	'a GPU': /^poster-node .*--gpus all/,
+	'lost or damaged sectors': /^poster-node sectors (give-up|repair)/,
 	'the published parameters': /^poster-node (params (fetch|verify)|bench prove --size 32GiB)/,
 	'a release build, which the install stage of the gate makes': /^npm ci && npm run release$/,
 };

@@ -59,12 +59,16 @@ test('messages, comments and deployment files refer to existing pages and headin
 	assert.deepEqual(broken, []);
 });
 
-test('the README links to every page of the manual', () => {
-	const readme = read('README.md');
-	assert.deepEqual(
-		pages.filter((page) => dirname(page) === 'docs' && !readme.includes(`(${page})`)),
-		[],
-	);
+test('the README links to every page for operators, and CONTRIBUTING.md to every page for developers', () => {
+	for (const [index, folder] of [
+		['README.md', 'docs'],
+		['CONTRIBUTING.md', 'docs/development'],
+	] as const) {
+		assert.deepEqual(
+			pages.filter((page) => dirname(page) === folder && !read(index).includes(`(${page})`)),
+			[],
+		);
+	}
 });
 
 test('the module map lists exactly the directories of the source', () => {

@@ -28,8 +28,8 @@ test('docs/reason-codes.md lists every reason not to send, as the CLI prints it'
 	);
 });
 
-test('docs/reason-codes.md lists every decision and every literal reason in the core', () => {
-	const rows = rowsOf(written, 'What was decided');
+test('docs/development/decisions.md lists every decision and every literal reason in the core', () => {
+	const rows = rowsOf(page('development/decisions'), 'What was decided');
 	const documented = new Map<string, Set<string>>();
 	for (const [decision, reason] of rows) {
 		const [name = ''] = namesIn(decision);
@@ -54,5 +54,5 @@ test('docs/reason-codes.md lists every decision and every literal reason in the 
 	}
 	assert.ok(logged.length > 30, `${logged.length} reasons are found in the core`);
 	const missing = logged.filter(([name = '', why = '']) => documented.get(name)?.has(why) !== true);
-	assert.deepEqual(missing, [], 'missing from docs/reason-codes.md');
+	assert.deepEqual(missing, [], 'missing from docs/development/decisions.md');
 });
