@@ -1,4 +1,4 @@
-/** The extensions `new-sectors/<miner id>/<close>` and `arriving/<miner id>/<close>` (docs/protocol.md). */
+/** The extensions `new-sectors/<miner id>/<close>` and `arriving/<miner id>/<close>` (docs/development/protocol.md). */
 import { Bitfield } from '../domain/bitfield.ts';
 import type { ActorId, Epoch } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';

@@ -1,4 +1,4 @@
-/** The extension `give-up/<miner id>/<version>` (docs/protocol.md). */
+/** The extension `give-up/<miner id>/<version>` (docs/development/protocol.md). */
 import { type ActorId, actorId, type Epoch } from '../domain/ids.ts';
 import { EXTENSION_SECTORS, type Extension, extensionData } from './extension.ts';
 import * as wire from './wire.ts';

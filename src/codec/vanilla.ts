@@ -24,7 +24,7 @@ export interface VanillaRequest extends wire.Value<typeof VANILLA_REQUEST> {
 }
 
 /**
- * The native worker's failure reasons (docs/worker-protocol.md), in wire order. `unavailable` says nothing about the
+ * The native worker's failure reasons (docs/development/worker-protocol.md), in wire order. `unavailable` says nothing about the
  * sector's health: retry, or ask another holder.
  */
 export const SECTOR_FAILURES = ['missing', 'short', 'unreadable', 'mismatch', 'failed', 'unavailable'] as const;

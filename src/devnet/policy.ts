@@ -64,7 +64,7 @@ export function checkPolicy(policy: Policy): void {
 	const check = (holds: boolean, rule: string): void => {
 		if (!holds) {
 			throw new PosterError('devnet-options', `policy: ${rule}`, {
-				advice: 'See docs/devnet.md for the policy options.',
+				advice: 'See docs/development/embedded-chain.md for the policy options.',
 			});
 		}
 	};

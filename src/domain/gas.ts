@@ -1,6 +1,6 @@
 /**
  * Predicts the gas limit of a proof that the full node has not estimated. The prediction errs upwards.
- * docs/benchmarks.md has the measurements that the constants cover.
+ * docs/development/benchmarks.md has the measurements that the constants cover.
  */
 
 import { Bitfield } from './bitfield.ts';

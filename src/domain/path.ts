@@ -1,6 +1,6 @@
 /**
  * The components through which a miner is proven, and what each depends on. Every alarm belongs to one of them. The
- * verdict, the plans and the grouping of alarms derive from this table (docs/adr/0024).
+ * verdict, the plans and the grouping of alarms derive from this table (docs/development/adr/0024).
  */
 import type { Role } from './roster.ts';
 

@@ -1,4 +1,4 @@
-/** Runs the real worker as an external prover, using only docs/worker-protocol.md, and verifies its proof. */
+/** Runs the real worker as an external prover, using only docs/development/worker-protocol.md, and verifies its proof. */
 import assert from 'node:assert/strict';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';

@@ -1,5 +1,5 @@
 /**
- * Classifies messages that were paid for an already proven partition. docs/adr/0013 allows five causes:
+ * Classifies messages that were paid for an already proven partition. docs/development/adr/0013 allows five causes:
  * - `split`: signed while both the mesh and the chain view were split
  * - `late`: signed within 3 epochs of the close
  * - `reverted`: a reorg undid a failure, and there was no time to wait for confirmation

@@ -21,7 +21,7 @@ const PUSH_MS = 20;
 const DIRECTORY_MS = 200;
 const MANIFEST_MS = [10, 80] as const;
 const PROBE_MS = [2, 100] as const;
-/** Encoded sizes of the parts of a digest (docs/protocol.md). */
+/** Encoded sizes of the parts of a digest (docs/development/protocol.md). */
 const DIGEST_RECORD_BYTES = 60;
 const DIGEST_CHALLENGE_BYTES = 150;
 const FRAME_BYTES = 100;

@@ -1,4 +1,4 @@
-/** The gas that the v18 miner actor used, with the partition of each measurement. docs/benchmarks.md has the method. */
+/** The gas that the v18 miner actor used, with the partition of each measurement. docs/development/benchmarks.md has the method. */
 import { readFileSync } from 'node:fs';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 

@@ -13,7 +13,7 @@ const NETWORK_FIELDS: ReadonlySet<string> = new Set([
 	...['MinerPower', 'NetworkPower', 'RawBytePower', 'QualityAdjPower', 'VerifiedDealWeight', 'SectorNumber'],
 	...['VMApplied', 'Behind', 'Duration', 'Params'],
 ]);
-/** Fields that the embedded chain leaves empty, as docs/devnet.md says. */
+/** Fields that the embedded chain leaves empty, as docs/development/embedded-chain.md says. */
 const EMPTY_FIELDS: ReadonlySet<string> = new Set(['PeerId', 'ExecutionTrace', 'ActiveSyncs', 'BeaconEntries']);
 /** Methods whose entire result is network-specific. */
 const NETWORK_METHODS =

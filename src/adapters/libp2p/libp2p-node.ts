@@ -1,4 +1,4 @@
-/** Configures libp2p for a private mesh. The gossipsub options are in `gossip/gossip.ts`. See docs/architecture.md#network. */
+/** Configures libp2p for a private mesh. The gossipsub options are in `gossip/gossip.ts`. See docs/development/architecture.md#network. */
 import type { ServerOpts } from 'node:net';
 import type { GossipSub } from '@chainsafe/libp2p-gossipsub';
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys';

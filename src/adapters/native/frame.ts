@@ -1,5 +1,5 @@
 /**
- * Frames of the native worker's pipes (docs/worker-protocol.md): u32 LE total ‖ u32 LE header length ‖ JSON ‖ body.
+ * Frames of the native worker's pipes (docs/development/worker-protocol.md): u32 LE total ‖ u32 LE header length ‖ JSON ‖ body.
  * The decoder copies a byte at most once and holds only bytes that arrived: a prefix alone allocates nothing.
  */
 import { PosterError } from '../../domain/errors.ts';
@@ -107,7 +107,7 @@ export class FrameDecoder {
 	}
 }
 
-/** The format of docs/worker-protocol.md. */
+/** The format of docs/development/worker-protocol.md. */
 export const FRAMES: WireFormat = {
 	decoder: () => new FrameDecoder(),
 	encode: (header, body) => [frameHead(header, body.length), body],
@@ -128,7 +128,7 @@ function parseHeader(bytes: Buffer): FrameHeader {
 /** Advice for a protocol error of the built-in worker. */
 export const FRAME_ADVICE = 'The binary is not a poster-native of this version: unset POSTER_NATIVE, or rebuild it.';
 
-/** A frame or field that docs/worker-protocol.md does not allow. */
+/** A frame or field that docs/development/worker-protocol.md does not allow. */
 export function frameError(what: string, cause?: unknown): PosterError {
 	return new PosterError('native-protocol', `worker protocol error: ${what}`, { cause, advice: FRAME_ADVICE });
 }

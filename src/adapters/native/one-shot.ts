@@ -1,4 +1,4 @@
-/** Runs a one-shot command of the native worker, which prints one JSON object per line (docs/worker-protocol.md). */
+/** Runs a one-shot command of the native worker, which prints one JSON object per line (docs/development/worker-protocol.md). */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';

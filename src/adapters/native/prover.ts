@@ -197,7 +197,7 @@ const HUNG = 'prover-hung';
 /** Settings under which the own engine may run. */
 const OWN_ENGINE_SETTINGS: ReadonlySet<unknown> = new Set(['auto', 'own']);
 
-/** The frame protocol of docs/worker-protocol.md. Vanilla proofs are passed in a spool file. */
+/** The frame protocol of docs/development/worker-protocol.md. Vanilla proofs are passed in a spool file. */
 const OWN_DIALECT: ProverDialect = {
 	request: async (job) => ({ header: proveHeader(job), body: encodeSectorList(job.statement.sectors) }),
 	cancels: 'unhung',

@@ -1,4 +1,4 @@
-/** Runs the worker's commands `repair`, `replicas` and `p-aux` (docs/repair.md). The worker limits the time of each file operation. */
+/** Runs the worker's commands `repair`, `replicas` and `p-aux` (docs/lost-sectors.md). The worker limits the time of each file operation. */
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { z } from 'zod';

@@ -1,5 +1,5 @@
 /**
- * The sector list in a request body: u64 LE number ‖ 32-byte comm_r per sector, ascending (docs/worker-protocol.md).
+ * The sector list in a request body: u64 LE number ‖ 32-byte comm_r per sector, ascending (docs/development/worker-protocol.md).
  */
 import type { Hex32, SectorNumber } from '../../domain/ids.ts';
 

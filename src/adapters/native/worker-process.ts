@@ -315,7 +315,7 @@ const NATIVE_ADVICE: Advice = {
 };
 const FOREIGN_ADVICE: Advice = {
 	spawn: 'The config must name an executable for this machine, as `worker` or `bin`.',
-	protocol: 'The program must follow docs/worker-protocol.md and write nothing else to stdout.',
+	protocol: 'The program must follow docs/development/worker-protocol.md and write nothing else to stdout.',
 };
 
 /** Recognizes a `bad-arguments` exit, from the frame or the exit code. */

@@ -73,7 +73,7 @@ export async function readGenesis(file: string): Promise<GenesisContent> {
 	} catch (error) {
 		throw new PosterError('devnet-genesis', `${file} cannot be read: ${(error as Error).message}`, {
 			cause: error,
-			advice: 'See docs/devnet.md for the JSON format.',
+			advice: 'See docs/development/embedded-chain.md for the JSON format.',
 		});
 	}
 	return parseGenesis(content, file);
@@ -83,7 +83,7 @@ export function parseGenesis(content: unknown, name: string): GenesisContent {
 	const parsed = GenesisShape.safeParse(content);
 	if (!parsed.success) {
 		throw new PosterError('devnet-genesis', `${name} is not a valid genesis file:\n${z.prettifyError(parsed.error)}`, {
-			advice: 'See docs/devnet.md for the JSON format.',
+			advice: 'See docs/development/embedded-chain.md for the JSON format.',
 		});
 	}
 	const { miners, policy } = parsed.data;

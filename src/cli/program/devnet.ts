@@ -18,7 +18,7 @@ export function addDevnetCommands(root: Command): void {
 		.option('--dir <dir>', 'directory for tokens, keys and sectors (default: ~/.poster-devnet)', pathText)
 		.option(
 			'--genesis <file>',
-			'genesis file, see docs/devnet.md (default: miner f01000 with newly sealed sectors)',
+			'genesis file, see docs/development/embedded-chain.md (default: miner f01000 with newly sealed sectors)',
 			pathText,
 		)
 		.option('--sectors <count>', 'number of sectors of the default miner', count(1, 96), 8)

@@ -1,6 +1,6 @@
 /**
  * Counts the copies of a proof in progress. Slow leases do not count, so peers that hold leases without working cannot
- * block a partition (docs/adr/0011).
+ * block a partition (docs/development/adr/0011).
  */
 
 import type { NodeId } from '../../domain/ids.ts';

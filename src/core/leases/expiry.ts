@@ -11,7 +11,7 @@ import type { PeerLease, Uses } from './state.ts';
 
 export type LiveLease = PeerLease & { readonly node: NodeId };
 
-/** A proof is slow after 1.5 x T95. Detecting a hung phase is left to the node that runs it (docs/adr/0006). */
+/** A proof is slow after 1.5 x T95. Detecting a hung phase is left to the node that runs it (docs/development/adr/0006). */
 const SLOW_TENTHS = 15;
 /** Other phases get longer, because a queued job waits for the proof before it. */
 const WAITING_TENTHS = 25;

@@ -195,7 +195,7 @@ function isConfinedTo({ suppliers }: Demand, to: ReadonlySet<string>): boolean {
 
 /**
  * The time that the eligible slots need for all partitions closing no later than this one; at least one proof. Later
- * deadlines run afterwards (docs/adr/0012), and add whatever does not fit before their own close.
+ * deadlines run afterwards (docs/development/adr/0012), and add whatever does not fit before their own close.
  */
 export function neededMs(state: LeasesContext, partition: Partition, load: Load): number {
 	const tally = tallyOf(state, load);

@@ -1,6 +1,6 @@
 /**
  * A partition whose sectors cannot all be gathered. One prover keeps asking for them. If they stay missing, an idle
- * prover proves the rest early, and the submitters hold that proof (docs/adr/0021).
+ * prover proves the rest early, and the submitters hold that proof (docs/development/adr/0021).
  */
 
 import { Bitfield } from '../../domain/bitfield.ts';

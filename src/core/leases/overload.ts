@@ -1,6 +1,6 @@
 /**
  * What happens when more is due than the slots can prove. The operator gets an alarm. The miner that causes the overload
- * has a backlog, which waits for the other miners' partitions that it would make late (docs/adr/0012).
+ * has a backlog, which waits for the other miners' partitions that it would make late (docs/development/adr/0012).
  */
 
 import type { ActorId } from '../../domain/ids.ts';

@@ -1,7 +1,7 @@
 /**
  * The chain verifies a proof that covers a recovering sector, for many times the gas. If the fee limit or the
  * balance may not pay for that, the submitter requests a fallback proof that skips the recovering sectors. Sending it
- * retracts the recovery, and the healthy sectors keep their power (docs/adr/0023).
+ * retracts the recovery, and the healthy sectors keep their power (docs/development/adr/0023).
  */
 
 import { Bitfield } from '../../domain/bitfield.ts';

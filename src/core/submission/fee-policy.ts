@@ -1,6 +1,6 @@
 /**
  * Chooses the gas limit, premium and fee cap of every message. The fee cap is generous, because it costs nothing unless
- * the base fee rises. The premium is paid in full, so it follows what the last tipsets paid (docs/adr/0016).
+ * the base fee rises. The premium is paid in full, so it follows what the last tipsets paid (docs/development/adr/0016).
  */
 
 import { max, min } from '../../domain/fees.ts';

@@ -155,7 +155,7 @@ function detectDoubleSubmission(state: Uses<'partitions' | 'messages'>, message:
 	}
 }
 
-/** In the first two cases, the mesh chose to pay twice (docs/adr/0013). */
+/** In the first two cases, the mesh chose to pay twice (docs/development/adr/0013). */
 function whySentTwice(landed: Message, failed: Message): { readonly reason: string; readonly advice?: string } {
 	const advice = 'Only the gas of one message was lost. `poster-node history` shows the proof that landed.';
 	if (landed.sender !== failed.sender)

@@ -1,6 +1,6 @@
 /**
  * Simplified gas: a fixed amount per outcome, message storage, and the actor's work on sectors. The amounts are fitted to
- * the measurements in docs/benchmarks.md. The real chain meters every instruction. The node's own model in
+ * the measurements in docs/development/benchmarks.md. The real chain meters every instruction. The node's own model in
  * `domain/gas.ts` must share no code with this file, or tests could not find its errors.
  */
 import { Bitfield } from '../../domain/bitfield.ts';

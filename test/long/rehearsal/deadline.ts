@@ -152,7 +152,7 @@ export async function closeDeadline(mesh: Mesh, { close }: Epochs) {
 }
 
 /**
- * Provers wait some epochs for an unmounted disk before they prove the rest (docs/protocol.md). A reduced run skips to the
+ * Provers wait some epochs for an unmounted disk before they prove the rest (docs/development/protocol.md). A reduced run skips to the
  * latest start instead, once everything else has been fetched.
  */
 async function skipToLatestStart(mesh: Mesh, incomplete: ReadonlySet<string>) {

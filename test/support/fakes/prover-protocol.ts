@@ -1,4 +1,4 @@
-/** The prover's side of docs/worker-protocol.md. It runs any number of jobs at once and handles cancellation. */
+/** The prover's side of docs/development/worker-protocol.md. It runs any number of jobs at once and handles cancellation. */
 import { readFile } from 'node:fs/promises';
 import { FrameDecoder, type FrameHeader, frameHead, type NativeFrame } from '../../../src/adapters/native/frame.ts';
 import type { CommittedSector } from '../../../src/codec/manifest.ts';

@@ -1,4 +1,4 @@
-/** Both sides of the core's rules that count sectors or partitions. docs/testing.md lists them all. */
+/** Both sides of the core's rules that count sectors or partitions. docs/development/testing.md lists them all. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeArrivals, encodeArrivals } from '../../../src/codec/arrivals.ts';

@@ -73,13 +73,13 @@ test('the README links to every page for operators, and CONTRIBUTING.md to every
 
 test('the module map lists exactly the directories of the source', () => {
 	for (const parent of ['src', 'src/core', 'src/node', 'src/adapters']) {
-		const section = read('docs/architecture.md').split(`### ${parent}\n`)[1]?.split('\n#')[0] ?? '';
+		const section = read('docs/development/architecture.md').split(`### ${parent}\n`)[1]?.split('\n#')[0] ?? '';
 		const listed = [...section.matchAll(/^ {4}([\w-]+)\//gm)].map(([, name]) => name);
 		const entries = readdirSync(join(repository, parent), { withFileTypes: true });
 		const directories = entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
 		assert.deepEqual(new Set(listed), new Set(directories), parent);
 	}
-	const groups = read('docs/architecture.md')
+	const groups = read('docs/development/architecture.md')
 		.split('### src/node\n')[1]
 		.split('\n#')[0]
 		.split(/^ {4}(?=\w)/m);
@@ -131,7 +131,7 @@ test('mentioned stages exist, and the page on testing lists every stage', () => 
 			for (const [, name = ''] of read(page).matchAll(new RegExp(`${command} -- ([a-z][\\w-]*)`, 'g')))
 				assert.ok(name in stages, `${page}: ${command} -- ${name}`);
 		}
-		const table = read('docs/testing.md').split(`## ${heading}\n\n`)[1]?.split('\n\n')[0] ?? '';
+		const table = read('docs/development/testing.md').split(`## ${heading}\n\n`)[1]?.split('\n\n')[0] ?? '';
 		const listed = table.split('\n').flatMap((row) => row.split('|')[1]?.match(/(?<=`)[\w-]+(?=`)/g) ?? []);
 		assert.deepEqual(listed, Object.keys(stages));
 	}

@@ -1,4 +1,4 @@
-/** Both sides of the node's rules that count sectors or paths. docs/testing.md lists them all. */
+/** Both sides of the node's rules that count sectors or paths. docs/development/testing.md lists them all. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../src/domain/bitfield.ts';

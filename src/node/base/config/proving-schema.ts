@@ -128,7 +128,7 @@ export const prover = z
 				example: '"128 GiB"',
 			}),
 		external: z.array(external).max(limits.externalProvers).default([]).register(optionDocs, {
-			what: 'External provers (docs/worker-protocol.md). Set slots = 0 to use only these.',
+			what: 'External provers (docs/development/worker-protocol.md). Set slots = 0 to use only these.',
 			unit: '[{ bin = path, args = [strings], env = { NAME = "value" }, protocol = "frames" or "damocles", concurrency = parallel proofs, weight = priority (built-in slots have 1), ready_timeout_ms = ms, cpus, nice, proof_types, miners }]',
 			trade:
 				'The node verifies every proof that they return. A Damocles ext-prover needs all sectors of a partition on this node.',
@@ -173,7 +173,7 @@ export const winning = z
 		worker: command.optional().register(optionDocs, {
 			what: 'Program that computes WinningPoSt instead of the native CPU worker.',
 			unit: 'command and arguments',
-			trade: 'It must implement the prove mode of docs/worker-protocol.md for the WinningPoSt proof types.',
+			trade: 'It must implement the prove mode of docs/development/worker-protocol.md for the WinningPoSt proof types.',
 			example: '["/opt/poster-native-gpu", "prove", "--params", "/var/tmp/filecoin-proof-parameters"]',
 		}),
 	})

@@ -111,7 +111,7 @@ const storage = z
 		worker: command.optional().register(optionDocs, {
 			what: 'Program that generates vanilla proofs instead of the native worker.',
 			unit: 'command and arguments',
-			trade: 'It must implement the vanilla mode of docs/worker-protocol.md.',
+			trade: 'It must implement the vanilla mode of docs/development/worker-protocol.md.',
 			example: '["/opt/poster-native", "vanilla"]',
 		}),
 	})

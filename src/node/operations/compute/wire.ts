@@ -1,4 +1,4 @@
-/** The queries that start and end a dry run on a chain node (docs/protocol.md). */
+/** The queries that start and end a dry run on a chain node (docs/development/protocol.md). */
 import { z } from 'zod';
 import { limits } from '../../../domain/limits.ts';
 import type { Challenge } from '../../../domain/work.ts';

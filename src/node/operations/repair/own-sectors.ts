@@ -16,7 +16,7 @@ import {
 import { randomChallenge } from '../../monitoring/observations/sectors/checker.ts';
 import { P_AUX_BYTES, type PAuxStore } from './p-aux-store.ts';
 
-/** How the worker names the commitment that a sector's files have (docs/worker-protocol.md). */
+/** How the worker names the commitment that a sector's files have (docs/development/worker-protocol.md). */
 const FOUND_COMMITMENT = /comm_r ([0-9a-f]{64})/;
 const ALL_SECTORS = Bitfield.ofBounds([0, Number.MAX_SAFE_INTEGER]);
 

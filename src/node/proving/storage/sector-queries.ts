@@ -1,4 +1,4 @@
-/** The queries that a storage node answers about its sectors (docs/protocol.md). */
+/** The queries that a storage node answers about its sectors (docs/development/protocol.md). */
 import { z } from 'zod';
 import { SECTOR_FAILURES } from '../../../codec/vanilla.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -1,4 +1,4 @@
-/** The processes and slots of external provers (docs/worker-protocol.md). */
+/** The processes and slots of external provers (docs/development/worker-protocol.md). */
 import { basename } from 'node:path';
 import { DAMOCLES_LINES } from '../../../adapters/native/damocles-lines.ts';
 import { damoclesDialect } from '../../../adapters/native/damocles-prover.ts';

@@ -1,4 +1,4 @@
-/** Disks with sectors, and the vanilla worker that reads them. Its texts and times are those of docs/worker-protocol.md. */
+/** Disks with sectors, and the vanilla worker that reads them. Its texts and times are those of docs/development/worker-protocol.md. */
 import { hash } from 'node:crypto';
 import { withCause } from '../../../../src/adapters/native/storage-texts.ts';
 import { PAGE_SECTORS } from '../../../../src/codec/holdings-page.ts';

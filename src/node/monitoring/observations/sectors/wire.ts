@@ -1,4 +1,4 @@
-/** The queries that chain nodes answer about sectors (docs/protocol.md). */
+/** The queries that chain nodes answer about sectors (docs/development/protocol.md). */
 import { z } from 'zod';
 import { limits } from '../../../../domain/limits.ts';
 import { count, list, sectorId, text, u53 } from '../../../base/messaging/bounds.ts';
