@@ -1,6 +1,6 @@
-/** Parsers for command line values. Commander adds the option's name to their errors. */
+/** The options that commands share, and parsers for their values. Commander adds the option's name to their errors. */
 import { existsSync } from 'node:fs';
-import { type Command, InvalidArgumentError, Option } from 'commander';
+import { type Command, type CommandOptions, InvalidArgumentError, Option } from 'commander';
 import { normalizeAddress, parseAddress } from '../codec/address.ts';
 import { isPosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
@@ -29,14 +29,32 @@ export const MAX_INDEX = 0xffff;
 
 const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
 
-export function homeOption(): Option {
-	return new Option('--home <dir>', 'node home directory').argParser(pathText).default(defaultHome(), '~/.poster-node');
+/** Declares a command that takes --home and --json. Each example omits the program's name. */
+export function command(
+	parent: Command,
+	usage: string,
+	description: string,
+	examples: readonly string[] = [],
+	options: CommandOptions = {},
+): Command {
+	const added = parent.command(usage, options).description(description).addOption(homeOption()).addOption(jsonOption());
+	const heading = examples.length === 1 ? '\nExample:' : '\nExamples:';
+	return examples.length === 0 ? added : added.addHelpText('after', [heading, ...examples].join('\n  poster-node '));
 }
 
-export function operatorKeyOption(): Option {
-	return new Option('--operator-key <file>', 'sign with this key (default: operator.key in the home)').argParser(
-		pathText,
-	);
+/** Declares the subcommand `show`, which also runs if no subcommand is named. */
+export function showCommand(parent: Command, description: string, examples?: readonly string[]): Command {
+	return command(parent, 'show', description, examples, { isDefault: true });
+}
+
+/** Declares a command that signs with an operator key. */
+export function signingCommand(...declaration: Parameters<typeof command>): Command {
+	const help = 'sign with this key (default: operator.key in the home)';
+	return command(...declaration).option('--operator-key <file>', help, pathText);
+}
+
+export function homeOption(): Option {
+	return new Option('--home <dir>', 'node home directory').argParser(pathText).default(defaultHome(), '~/.poster-node');
 }
 
 export function jsonOption(): Option {

@@ -9,15 +9,12 @@ import { addBackupCommands } from './program/backup.ts';
 import { addBenchCommands } from './program/bench.ts';
 import { addDevnetCommands } from './program/devnet.ts';
 import { addExtProverCommands } from './program/ext-prover.ts';
-import { addGiveUpCommand } from './program/give-up.ts';
 import { addHealthCommands } from './program/health.ts';
 import { addHomeCommands } from './program/home.ts';
 import { addModeCommand } from './program/mode.ts';
 import { addMonitoringCommands } from './program/monitoring.ts';
 import { addMaintenanceCommands, addReportCommands } from './program/operations.ts';
 import { addParamsCommands } from './program/params.ts';
-import { addRecoverCommand } from './program/recover.ts';
-import { addRepairCommand } from './program/repair.ts';
 import { addRosterCommands } from './program/roster.ts';
 import { addServiceCommand } from './program/service.ts';
 import { addTroubleshootingCommands } from './program/troubleshooting.ts';
@@ -26,7 +23,7 @@ import { addTroubleshootingCommands } from './program/troubleshooting.ts';
 const HELP_GROUPS = [
 	['Set up:', addHomeCommands, addServiceCommand, addRosterCommands, addParamsCommands, addBenchCommands],
 	['Watch the mesh:', addMonitoringCommands, addReportCommands],
-	['Check and recover sectors:', addHealthCommands, addRepairCommand, addGiveUpCommand, addRecoverCommand],
+	['Check and recover sectors:', addHealthCommands],
 	['Plan and make changes:', addMaintenanceCommands, addModeCommand, addBackupCommands],
 	['Troubleshoot:', addTroubleshootingCommands],
 	['Try it without a miner:', addDevnetCommands],

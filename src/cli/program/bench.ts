@@ -1,14 +1,10 @@
 /** Benchmark commands. */
 import type { Command } from 'commander';
-import { count, homeOption, jsonOption, pathText, sectorSizes } from '../options.ts';
+import { command, count, pathText, sectorSizes } from '../options.ts';
 
 export function addBenchCommands(root: Command): void {
-	root
-		.command('bench')
-		.description('benchmark this machine')
-		.command('prove')
-		.description('benchmark each proving slot and save the timings')
-		.addOption(homeOption())
+	const bench = root.command('bench').description('benchmark this machine');
+	command(bench, 'prove', 'benchmark each proving slot and save the timings')
 		.option(
 			'--config <file>',
 			'config file (default: config.toml in the home, or one CPU slot if there is no home)',
@@ -20,6 +16,5 @@ export function addBenchCommands(root: Command): void {
 		.option('--repeat <count>', 'proofs per size and slot, after one warm-up proof', count(1, 64), 3)
 		.option('--self-test', 'first compare a proof of the built-in prover with that of rust-fil-proofs')
 		.option('--no-keep', 'do not save the timings')
-		.addOption(jsonOption())
 		.action(async (options) => (await import('../commands/bench.ts')).benchProveCommand(options));
 }

@@ -4,11 +4,10 @@ import { parseApiInfo, splitApiInfos } from '../../adapters/chain/endpoint-url.t
 import { badValue, parseList, unquote } from '../../input/values.ts';
 import { parseWallet } from '../../node/base/config/fields.ts';
 import {
+	command,
 	count,
 	durationMs,
 	flag,
-	homeOption,
-	jsonOption,
 	listenAddresses,
 	listFlag,
 	minerIds,
@@ -20,6 +19,7 @@ import {
 	roleList,
 	sectorSizes,
 	senders,
+	showCommand,
 } from '../options.ts';
 
 const INIT_HELP = `
@@ -43,10 +43,11 @@ Examples:
   poster-node start --bootstrap /ip4/192.0.2.1/tcp/4101 --invite gpu-1.invite --gpus all`;
 
 export function addHomeCommands(root: Command): void {
-	const init = root
-		.command('init')
-		.description("create a new mesh from this machine's Lotus, Curio or Damocles setup, or join one")
-		.addOption(homeOption())
+	const init = command(
+		root,
+		'init',
+		"create a new mesh from this machine's Lotus, Curio or Damocles setup, or join one",
+	)
 		.option('--name <name>', 'name of this machine in the roster (default: its host name)', nameText)
 		.option('--site <name>', 'site or data center of this machine', nameText, 'main')
 		.addOption(
@@ -69,33 +70,23 @@ export function addHomeCommands(root: Command): void {
 		)
 		.option('--roles <list>', 'roles of this machine (default: all that it has the means for)', roleList)
 		.addOption(new Option('--join <file>', 'invitation from `roster invite`').conflicts(['miner', 'sender']))
-		.addOption(jsonOption())
 		.addHelpText('after', INIT_HELP)
 		.action(async (options) => (await import('../commands/init.ts')).init(options));
-	const start = root
-		.command('start')
-		.description('run the node; with an invitation, join a mesh first')
-		.addOption(homeOption())
+	const start = command(root, 'start', 'run the node; with an invitation, join a mesh first')
 		.option('--config <file>', 'config file (default: config.toml in the home)', pathText)
 		.option('--bootstrap <multiaddr>', 'peer to dial first, or its host:port (repeatable)', peerAddresses)
 		.option('--invite <file or string>', 'invitation from `roster invite`')
-		.addOption(jsonOption())
 		.addHelpText('after', START_HELP)
 		.action(async (options) => (await import('../commands/start.ts')).start(options));
 	[init, start].forEach(addMachineFlags);
-	root
-		.command('config')
-		.description("show this node's settings")
-		.command('show', { isDefault: true })
-		.description('print the effective settings and where each one comes from, without secrets')
-		.addOption(homeOption())
+	const config = root.command('config').description("show this node's settings");
+	showCommand(config, 'print the effective settings and where each one comes from, without secrets')
 		.option('--config <file>', "config file (default: the running node's, or config.toml in the home)", pathText)
-		.addOption(jsonOption())
 		.action(async (options) => (await import('../commands/config.ts')).configShow(options));
 }
 
-function addMachineFlags(command: Command): void {
-	command
+function addMachineFlags(target: Command): void {
+	target
 		.optionsGroup('Machine flags:')
 		.option('--conf-dir <dir>', "directory with a shared config.toml, which this node's config overrides", pathText)
 		.option('--storage <dir>', 'directory that contains sealed/ and cache/ (repeatable)', pathList)

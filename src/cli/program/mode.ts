@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { limits } from '../../domain/limits.ts';
-import { count, homeOption, jsonOption, minersOption, operatorKeyOption } from '../options.ts';
+import { count, minersOption, signingCommand } from '../options.ts';
 
 /** A deadline is open for this many epochs. */
 const WINDOW_EPOCHS = 60;
@@ -18,9 +18,7 @@ Examples:
   poster-node mode all active`;
 
 export function addModeCommand(root: Command): void {
-	root
-		.command('mode')
-		.description("show or change the miners' modes on the whole mesh, without a restart")
+	signingCommand(root, 'mode', "show or change the miners' modes on the whole mesh, without a restart")
 		.usage('[options] [miners|all] [mode]')
 		.argument('[word...]', 'the miners (optional if the mesh has one) and the mode')
 		.addOption(minersOption().hideHelp())
@@ -29,9 +27,6 @@ export function addModeCommand(root: Command): void {
 			`when standby starts to send (default: ${limits.standbyEpochs})`,
 			count(limits.lastEpochs, WINDOW_EPOCHS),
 		)
-		.addOption(homeOption())
-		.addOption(operatorKeyOption())
-		.addOption(jsonOption())
 		.addHelpText('after', HELP)
 		.action(async (words, options) => (await import('../commands/mode.ts')).mode(options, words));
 }

@@ -2,74 +2,52 @@
 import { type Command, Option } from 'commander';
 import { limits } from '../../domain/limits.ts';
 import { badValue, parseDuration } from '../../input/values.ts';
-import { flag, homeOption, jsonOption, nameText, withScope } from '../options.ts';
+import { command, flag, nameText, showCommand, withScope } from '../options.ts';
 
 const HOUR_MS = 3_600_000;
 
 export function addMonitoringCommands(root: Command): void {
-	withScope(root.command('status'))
-		.description("show the node's state and alarms")
-		.addOption(homeOption())
-		.addOption(jsonOption())
-		.action(async (options) => (await import('../commands/status.ts')).status(options));
-	root
-		.command('dashboard')
-		.description("print the URL of the node's live, read-only page")
-		.addOption(homeOption())
-		.addOption(jsonOption())
-		.addHelpText('after', '\nExample:\n  poster-node dashboard')
-		.action(async (options) => (await import('../commands/dashboard.ts')).dashboard(options));
+	withScope(command(root, 'status', "show the node's state and alarms")).action(async (options) =>
+		(await import('../commands/status.ts')).status(options),
+	);
+	command(root, 'dashboard', "print the URL of the node's live, read-only page", ['dashboard']).action(
+		async (options) => (await import('../commands/dashboard.ts')).dashboard(options),
+	);
 	const alerts = root
 		.command('alerts')
 		.description('show the alarms of the whole mesh, and silence or test notifications')
 		.addHelpText('after', '\nExample:\n  poster-node alerts');
-	withScope(alerts.command('show', { isDefault: true }))
-		.description("list the mesh's incidents, acks and mutes, and this node's receivers")
-		.addOption(homeOption())
-		.addOption(jsonOption())
-		.addHelpText('after', '\nExample:\n  poster-node alerts show --json')
-		.action(async (options) => (await import('../commands/alerts.ts')).alertsShow(options));
-	alerts
-		.command('ack')
-		.description('acknowledge an incident on all nodes, until it grows or the time is up')
+	withScope(
+		showCommand(alerts, "list the mesh's incidents, acks and mutes, and this node's receivers", ['alerts show --json']),
+	).action(async (options) => (await import('../commands/alerts.ts')).alertsShow(options));
+	command(alerts, 'ack', 'acknowledge an incident on all nodes, until it grows or the time is up', [
+		'alerts ack 5c1f0b7e --for 8h --reason "disk ordered"',
+	])
 		.argument('[incident]', 'the id or the alarm code that `alerts` shows')
 		.option('--all', 'acknowledge every open incident')
 		.addOption(forOption(limits.ackMs))
 		.addOption(reasonOption())
-		.addOption(homeOption())
-		.addOption(jsonOption())
-		.addHelpText('after', '\nExample:\n  poster-node alerts ack 5c1f0b7e --for 8h --reason "disk ordered"')
 		.action(async (incident, options) => (await import('../commands/alerts.ts')).alertsAck(options, incident));
-	alerts
-		.command('mute')
-		.description('send no notifications for a member, an alarm or the whole mesh, during maintenance')
+	command(alerts, 'mute', 'send no notifications for a member, an alarm or the whole mesh, during maintenance', [
+		'alerts mute --node storage-1 --for 2h',
+	])
 		.option('--node <name>', "mute this member's incidents and their consequences", nameText)
 		.option('--code <code>', 'mute this alarm and its consequences', nameText)
 		.addOption(new Option('--all', 'mute everything').conflicts(['node', 'code']))
 		.addOption(forOption(limits.muteMs))
 		.addOption(reasonOption())
-		.addOption(homeOption())
-		.addOption(jsonOption())
-		.addHelpText('after', '\nExample:\n  poster-node alerts mute --node storage-1 --for 2h')
 		.action(async (options) => (await import('../commands/alerts.ts')).alertsMute(options));
 	for (const kind of ['ack', 'mute'] as const) {
-		alerts
-			.command(`un${kind}`)
-			.description(`end ${kind === 'ack' ? 'an ack' : 'a mute'}, and notify what is still open`)
+		command(alerts, `un${kind}`, `end ${kind === 'ack' ? 'an ack' : 'a mute'}, and notify what is still open`, [
+			`alerts un${kind} --all`,
+		])
 			.argument(`[${kind}]`, kind === 'ack' ? 'its id or alarm code' : 'its id, member or alarm code')
 			.option('--all', `end every ${kind}`)
-			.addOption(homeOption())
-			.addOption(jsonOption())
-			.addHelpText('after', `\nExample:\n  poster-node alerts un${kind} --all`)
 			.action(async (target, options) => (await import('../commands/alerts.ts')).alertsEnd(options, kind, target));
 	}
-	alerts
-		.command('test')
-		.description("send a test notification to each receiver in the running node's [alerts]")
-		.addOption(homeOption())
-		.addOption(jsonOption())
-		.addHelpText('after', '\nExample:\n  poster-node alerts test')
-		.action(async (options) => (await import('../commands/alerts.ts')).alertsTest(options));
+	command(alerts, 'test', "send a test notification to each receiver in the running node's [alerts]", [
+		'alerts test',
+	]).action(async (options) => (await import('../commands/alerts.ts')).alertsTest(options));
 }
 
 function forOption(defaultMs: number): Option {

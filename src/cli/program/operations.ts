@@ -1,47 +1,34 @@
 /** Commands that report on the whole mesh, or steer its work. */
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { limits } from '../../domain/limits.ts';
-import { count, homeOption, jsonOption, minerId, operatorKeyOption, sizeBytes, withScope } from '../options.ts';
+import { command, count, minerId, signingCommand, sizeBytes, withScope } from '../options.ts';
 import { sinceWallMs } from '../since.ts';
 
 const YEAR_MINUTES = 525_600;
 
 export function addReportCommands(root: Command): void {
 	addClaimsCommands(root);
-	declare(root, 'nodes', "list every member's roles, version, hardware, slots and proof times", ['nodes'])
+	command(root, 'nodes', "list every member's roles, version, hardware, slots and proof times", ['nodes'])
 		.option('--all', 'give every member of a large mesh its own row')
 		.action(async (options) => (await import('../commands/reports.ts')).nodes(options));
-	declare(root, 'history', 'show who proved and signed each partition of the last 90 days', [
+	const history = command(root, 'history', 'show who proved and signed each partition of the last 90 days', [
 		'history --miner f01000 --since 24h',
 		'history --since 2026-01-31 --csv > history.csv',
-	])
-		.option('--miner <id>', 'only this miner', minerId)
-		.option('--since <time>', 'a duration such as 7d, or a date such as 2026-01-31 (UTC)', (text) => sinceWallMs(text))
-		.option(
-			'--limit <rows>',
-			`only the newest rows (default: ${limits.historyShown} in the table, else all)`,
-			count(1, limits.historyRows),
-		)
-		.addOption(new Option('--csv', 'print the rows as CSV').conflicts('json'))
-		.action(async (options) => (await import('../commands/reports.ts')).history(options));
-	declare(root, 'blocks', 'show each WinningPoSt request of the last 90 days, and whether its block is on chain', [
-		'blocks --miner f01000 --since 24h',
-		'blocks --since 2026-01-01 --until 2026-02-01 --csv > blocks.csv',
-	])
-		.option('--miner <id>', 'only this miner', minerId)
-		.option('--since <time>', 'a duration such as 7d, or a date such as 2026-01-31 (UTC)', (text) => sinceWallMs(text))
-		.option('--until <time>', 'the end of the period, in the same form', (text) => sinceWallMs(text))
-		.option(
-			'--limit <rows>',
-			`only the newest rows (default: ${limits.historyShown} in the table, else all)`,
-			count(1, limits.historyRows),
-		)
-		.addOption(new Option('--csv', 'print the rows as CSV').conflicts('json'))
+	]);
+	withRows(history).action(async (options) => (await import('../commands/reports.ts')).history(options));
+	const blocks = command(
+		root,
+		'blocks',
+		'show each WinningPoSt request of the last 90 days, and whether its block is on chain',
+		['blocks --miner f01000 --since 24h', 'blocks --since 2026-01-01 --until 2026-02-01 --csv > blocks.csv'],
+	);
+	withRows(blocks)
+		.option('--until <time>', 'the end of the period, in the form of --since', (text) => sinceWallMs(text))
 		.action(async (options) => (await import('../commands/reports.ts')).blocks(options));
 }
 
 export function addMaintenanceCommands(root: Command): void {
-	const plan = declare(root, 'plan', 'check whether the next 48 deadlines of each miner fit the measured proof times', [
+	const plan = command(root, 'plan', 'check whether the next 48 deadlines of each miner fit the measured proof times', [
 		'plan',
 		'plan --lose prover-2 --add 5PiB',
 	]);
@@ -49,21 +36,21 @@ export function addMaintenanceCommands(root: Command): void {
 		.option('--lose <node>', 'plan without this member, or without one of its slots, such as gpu-1/gpu-0', onlyOnce)
 		.option('--add <size>', 'plan with this much more raw storage', addedBytes)
 		.action(async (options) => (await import('../commands/reports.ts')).plan(options));
-	declare(root, 'maintenance <node>', 'find the next interval in which no deadline needs a member', [
+	command(root, 'maintenance <node>', 'find the next interval in which no deadline needs a member', [
 		'maintenance storage-1 --minutes 40',
 	])
 		.requiredOption('--minutes <count>', 'the downtime, including the restart', count(1, YEAR_MINUTES))
 		.action(async (node, options) => (await import('../commands/reports.ts')).maintenance(options, node));
-	declare(root, 'reload', 'apply the edited config to the running node, as SIGHUP does', ['reload']).action(
+	command(root, 'reload', 'apply the edited config to the running node, as SIGHUP does', ['reload']).action(
 		async (options) => (await import('../commands/reload.ts')).reload(options),
 	);
-	declare(root, 'stop', 'shut the node down gracefully', ['stop', 'stop --drain'])
+	command(root, 'stop', 'shut the node down gracefully', ['stop', 'stop --drain'])
 		.option('--drain', 'finish open requests and running proofs first, and wait until the node has stopped')
 		.action(async (options) => (await import('../commands/stop.ts')).stop(options));
 }
 
 function addClaimsCommands(root: Command): void {
-	const claims = declare(root, 'claims', 'list due partitions with their prover, progress and wait reason', [
+	const claims = command(root, 'claims', 'list due partitions with their prover, progress and wait reason', [
 		'claims --watch',
 		'claims --all --detail',
 	])
@@ -72,27 +59,29 @@ function addClaimsCommands(root: Command): void {
 		.option('--detail', 'show each attempt with its start, elapsed time, heartbeat and error')
 		.action(async (options) => (await import('../commands/claims.ts')).claims(options));
 	// `claims` itself consumes --home and --json, wherever they stand.
-	declare(claims, 'reset <id...>', 'clear failures and quarantine on every node (operator only)', [
+	signingCommand(claims, 'reset <id...>', 'clear failures and quarantine on every node (operator only)', [
 		'claims reset 3fa9c1d2',
-	])
-		.addOption(operatorKeyOption())
-		.action(async (ids, { operatorKey }) =>
-			(await import('../commands/claims-change.ts')).claimsReset({ ...claims.opts(), operatorKey }, ids),
-		);
-	declare(claims, 'remove <id...>', 'drop a dry run or an outside request (operator only)', ['claims remove 3fa9c1d2'])
-		.addOption(operatorKeyOption())
-		.action(async (ids, { operatorKey }) =>
-			(await import('../commands/claims-change.ts')).claimsRemove({ ...claims.opts(), operatorKey }, ids),
-		);
+	]).action(async (ids, { operatorKey }) =>
+		(await import('../commands/claims-change.ts')).claimsReset({ ...claims.opts(), operatorKey }, ids),
+	);
+	signingCommand(claims, 'remove <id...>', 'drop a dry run or an outside request (operator only)', [
+		'claims remove 3fa9c1d2',
+	]).action(async (ids, { operatorKey }) =>
+		(await import('../commands/claims-change.ts')).claimsRemove({ ...claims.opts(), operatorKey }, ids),
+	);
 }
 
-function declare(parent: Command, usage: string, description: string, examples: readonly string[]): Command {
-	return parent
-		.command(usage)
-		.description(description)
-		.addOption(homeOption())
-		.addOption(jsonOption())
-		.addHelpText('after', ['\nExample:', ...examples].join('\n  poster-node '));
+/** Adds the flags that choose rows of the history. */
+function withRows(report: Command): Command {
+	return report
+		.option('--miner <id>', 'only this miner', minerId)
+		.option('--since <time>', 'a duration such as 7d, or a date such as 2026-01-31 (UTC)', (text) => sinceWallMs(text))
+		.option(
+			'--limit <rows>',
+			`only the newest rows (default: ${limits.historyShown} in the table, else all)`,
+			count(1, limits.historyRows),
+		)
+		.addOption(new Option('--csv', 'print the rows as CSV').conflicts('json'));
 }
 
 /** Commander would silently keep the last value, and the plan would promise too much. */

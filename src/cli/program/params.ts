@@ -1,18 +1,14 @@
 /** Commands for proof parameter files. */
 import { type Command, Option } from 'commander';
 import { SECTOR_SIZES } from '../../domain/parameters.ts';
-import { count, homeOption, jsonOption, kindOption, pathText, sectorSizes, sources } from '../options.ts';
+import { command, count, kindOption, pathText, sectorSizes, sources } from '../options.ts';
 
 export function addParamsCommands(root: Command): void {
 	const params = root.command('params').description('manage proof parameters');
 	const scoped = (name: string, description: string): Command =>
-		params
-			.command(name)
-			.description(description)
-			.addOption(homeOption())
+		command(params, name, description)
 			.option('--config <file>', 'config file (default: config.toml in the home)', pathText)
-			.option('--dir <dir>', 'parameter directory (default: proofs.params, or FIL_PROOFS_PARAMETER_CACHE)', pathText)
-			.addOption(jsonOption());
+			.option('--dir <dir>', 'parameter directory (default: proofs.params, or FIL_PROOFS_PARAMETER_CACHE)', pathText);
 	scoped('fetch', "download the missing parameter files that this node's roles need")
 		.option(
 			'--size <size>',

@@ -3,22 +3,21 @@ import { Argument, type Command, Option } from 'commander';
 import { MODES } from '../../domain/mode.ts';
 import { ROLES } from '../../domain/roster.ts';
 import {
+	command,
 	count,
 	durationMs,
-	homeOption,
-	jsonOption,
 	minerId,
 	minerIds,
 	minerList,
 	minersOption,
 	nameText,
 	networkText,
-	operatorKeyOption,
 	pathList,
 	pathText,
 	peerAddresses,
 	roleList,
 	senderAddress,
+	signingCommand,
 } from '../options.ts';
 import { addRosterOperatorCommands } from './roster-operator.ts';
 
@@ -35,16 +34,10 @@ const peer = {
 
 export function addRosterCommands(root: Command): void {
 	const roster = root.command('roster').description('manage members, miners and keys (changes need an operator key)');
-	roster
-		.command('show')
-		.description("print this node's current roster")
-		.addOption(homeOption())
-		.addOption(jsonOption())
-		.action(async (options) => (await import('../commands/roster.ts')).rosterShow(options));
-	roster
-		.command('add')
-		.description('add a member')
-		.addOption(homeOption())
+	command(roster, 'show', "print this node's current roster").action(async (options) =>
+		(await import('../commands/roster.ts')).rosterShow(options),
+	);
+	signingCommand(roster, 'add', 'add a member')
 		.requiredOption('--id <peer id>', 'peer id that `poster-node init --join` printed')
 		.addOption(peer.name().makeOptionMandatory())
 		.addOption(peer.site().default('main'))
@@ -52,49 +45,28 @@ export function addRosterCommands(root: Command): void {
 		.addOption(peer.slots().default(1))
 		.addOption(peer.roles().makeOptionMandatory())
 		.addOption(peer.miners().default([], 'all'))
-		.addOption(operatorKeyOption())
-		.addOption(jsonOption())
 		.action(async (options) => (await import('../commands/roster.ts')).rosterAdd(options));
-	roster
-		.command('set <peer>')
-		.description('change a member, by name or peer id; omitted options keep their values')
-		.addOption(homeOption())
+	signingCommand(roster, 'set <peer>', 'change a member, by name or peer id; omitted options keep their values')
 		.addOption(peer.name())
 		.addOption(peer.site())
 		.addOption(peer.weight())
 		.addOption(peer.slots())
 		.addOption(peer.roles())
 		.addOption(peer.miners())
-		.addOption(operatorKeyOption())
-		.addOption(jsonOption())
 		.action(async (idOrName, options) => (await import('../commands/roster.ts')).rosterSet(options, idOrName));
-	roster
-		.command('remove <peer>')
-		.description('remove a member, by name or peer id')
-		.addOption(homeOption())
-		.addOption(operatorKeyOption())
-		.addOption(jsonOption())
-		.action(async (peer, options) => (await import('../commands/roster.ts')).rosterRemove(options, peer));
+	signingCommand(roster, 'remove <peer>', 'remove a member, by name or peer id').action(async (peer, options) =>
+		(await import('../commands/roster.ts')).rosterRemove(options, peer),
+	);
 	addRosterMinerCommands(roster.command('miner').description('manage the miners that the mesh proves for'));
-	roster
-		.command('network')
-		.description('change the network name; every node exits and must be restarted')
-		.addArgument(new Argument('<name>', 'name that StateNetworkName returns').argParser(networkText))
-		.addOption(homeOption())
-		.addOption(operatorKeyOption())
-		.addOption(jsonOption())
+	signingCommand(roster, 'network', 'change the network name; every node exits and must be restarted')
+		.argument('<name>', 'name that StateNetworkName returns', networkText)
 		.action(async (name, options) => (await import('../commands/roster.ts')).rosterNetwork(options, name));
 	addInviteCommands(roster);
 	addRosterOperatorCommands(
 		roster.command('operator').description('manage the operator keys, such as an offline spare'),
 	);
-	roster
-		.command('rotate-key')
-		.description('replace the mesh key without an outage; unused invitations stop working')
-		.addOption(homeOption())
+	signingCommand(roster, 'rotate-key', 'replace the mesh key without an outage; unused invitations stop working')
 		.option('--grace <duration>', 'time for offline members to catch up, at most 30d (default: 7d)', durationMs)
-		.addOption(operatorKeyOption())
-		.addOption(jsonOption())
 		.addHelpText('after', ROTATE_HELP)
 		.action(async (options) => (await import('../commands/rotate-key.ts')).rotateKey(options));
 }
@@ -113,10 +85,7 @@ Examples:
   poster-node roster invite --name disks-1 --roles storage --expires 1h --out disks-1.invite`;
 
 function addInviteCommands(roster: Command): void {
-	roster
-		.command('invite')
-		.description('create a single-use invitation for a new machine')
-		.addOption(homeOption())
+	command(roster, 'invite', 'create a single-use invitation for a new machine')
 		.addOption(peer.name())
 		.addOption(peer.roles())
 		.addOption(peer.site())
@@ -126,16 +95,11 @@ function addInviteCommands(roster: Command): void {
 		.option('--expires <duration>', 'lifetime of the invitation (default: 24h)', durationMs)
 		.option('--out <file>', 'write it to a file with mode 0600 instead of printing it', pathText)
 		.option('--address <multiaddr>', "address to include besides the running node's own (repeatable)", peerAddresses)
-		.addOption(jsonOption())
 		.addHelpText('after', INVITE_HELP)
 		.action(async (options) => (await import('../commands/invite.ts')).rosterInvite(options));
-	roster
-		.command('revoke <name>')
-		.description('revoke an unused invitation')
-		.addOption(homeOption())
-		.addOption(jsonOption())
-		.addHelpText('after', '\nExample:\n  poster-node roster revoke gpu-1')
-		.action(async (name, options) => (await import('../commands/invite.ts')).rosterRevoke(options, name));
+	command(roster, 'revoke <name>', 'revoke an unused invitation', ['roster revoke gpu-1']).action(
+		async (name, options) => (await import('../commands/invite.ts')).rosterRevoke(options, name),
+	);
 }
 
 const IMPORT_HELP = `
@@ -155,13 +119,8 @@ Examples:
   poster-node roster miner senders --miner f01000 --borrow`;
 
 function addFleetCommands(miner: Command): void {
-	miner
-		.command('import')
-		.description('add the new miners of Lotus, Curio or Damocles, of storage paths or of a list')
-		.addArgument(
-			new Argument('[paths...]', 'repos, config files, storage paths or lists; - is stdin').argParser(pathList),
-		)
-		.addOption(homeOption())
+	signingCommand(miner, 'import', 'add the new miners of Lotus, Curio or Damocles, of storage paths or of a list')
+		.argument('[paths...]', 'repos, config files, storage paths or lists; - is stdin', pathList)
 		.option('--from <path>', 'a further path, as in `init` (repeatable)', pathList)
 		.option('--miner <list>', 'further miners, such as f01000,f01001', minerIds)
 		.addOption(
@@ -171,14 +130,13 @@ function addFleetCommands(miner: Command): void {
 			]),
 		)
 		.option('--dry-run', 'check the miners and print the result, but change nothing')
-		.addOption(operatorKeyOption())
-		.addOption(jsonOption())
 		.addHelpText('after', IMPORT_HELP)
 		.action(async (paths, options) => (await import('../commands/roster-import.ts')).rosterMinerImport(options, paths));
-	miner
-		.command('senders')
-		.description('create the missing sender keys, print what each owner must do, and put ready senders into the roster')
-		.addOption(homeOption())
+	signingCommand(
+		miner,
+		'senders',
+		'create the missing sender keys, print what each owner must do, and put ready senders into the roster',
+	)
 		.addOption(minersOption('miners, or "all"').makeOptionMandatory())
 		.option('--keys <dir>', "directory of the key files (default: the submitter's, or keys/ in the home)", pathText)
 		.addOption(
@@ -195,8 +153,6 @@ function addFleetCommands(miner: Command): void {
 			]),
 		)
 		.option('--token-file <file>', 'with --borrow: a full node token that can sign, if the node finds none', pathText)
-		.addOption(operatorKeyOption())
-		.addOption(jsonOption())
 		.addHelpText('after', SENDERS_HELP)
 		.action(async (options) => (await import('../commands/roster-senders.ts')).rosterMinerSenders(options));
 }
@@ -204,11 +160,8 @@ function addFleetCommands(miner: Command): void {
 function addRosterMinerCommands(miner: Command): void {
 	const idArgument = (): Argument => new Argument('<id>', 'miner address, such as f01000').argParser(minerId);
 	const senderOf = "f1 or f3 address that submits the miner's proofs; use it for nothing else";
-	miner
-		.command('add')
-		.description('add a miner, and report the roles that it still lacks')
+	signingCommand(miner, 'add', 'add a miner, and report the roles that it still lacks')
 		.addArgument(idArgument())
-		.addOption(homeOption())
 		.option('--sender <address>', `${senderOf} (default: send nothing)`, senderAddress)
 		.addOption(
 			new Option(
@@ -216,35 +169,19 @@ function addRosterMinerCommands(miner: Command): void {
 				'use watch, shadow or standby while another system proves the miner (default with --sender: active)',
 			).choices(MODES),
 		)
-		.addOption(operatorKeyOption())
-		.addOption(jsonOption())
 		.action(async (id, options) => (await import('../commands/roster-miner.ts')).rosterMinerAdd(options, id));
 	addFleetCommands(miner);
-	miner
-		.command('show')
-		.description("print a miner's mode, and the members that can do each role for it")
+	command(miner, 'show', "print a miner's mode, and the members that can do each role for it")
 		.addArgument(idArgument())
-		.addOption(homeOption())
-		.addOption(jsonOption())
 		.action(async (id, options) => (await import('../commands/roster-miner.ts')).rosterMinerShow(options, id));
-	miner
-		.command('sender')
-		.description("change a miner's sender address")
+	signingCommand(miner, 'sender', "change a miner's sender address")
 		.addArgument(idArgument())
-		.addArgument(new Argument('<address>', senderOf).argParser(senderAddress))
+		.argument('<address>', senderOf, senderAddress)
 		.option('--force', 'change it although an older submitter would send pending proofs again')
-		.addOption(homeOption())
-		.addOption(operatorKeyOption())
-		.addOption(jsonOption())
 		.action(async (id, address, options) =>
 			(await import('../commands/roster-miner.ts')).rosterMinerSender(options, id, address),
 		);
-	miner
-		.command('remove')
-		.description('remove a miner')
+	signingCommand(miner, 'remove', 'remove a miner')
 		.addArgument(idArgument())
-		.addOption(homeOption())
-		.addOption(operatorKeyOption())
-		.addOption(jsonOption())
 		.action(async (id, options) => (await import('../commands/roster-miner.ts')).rosterMinerRemove(options, id));
 }

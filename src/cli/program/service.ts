@@ -1,13 +1,10 @@
 /** The command that runs a node under systemd. */
 import type { Command } from 'commander';
 import { badValue } from '../../input/values.ts';
-import { flag, homeOption, jsonOption, pathText } from '../options.ts';
+import { command, flag, pathText } from '../options.ts';
 
 export function addServiceCommand(root: Command): void {
-	root
-		.command('service')
-		.description('print or install the systemd unit that fits this home')
-		.addOption(homeOption())
+	command(root, 'service', 'print or install the systemd unit that fits this home')
 		.option('--install', 'install or update the unit (needs root)')
 		.option(
 			'--name <name>',
@@ -15,10 +12,9 @@ export function addServiceCommand(root: Command): void {
 			flag(unitName),
 		)
 		.option('--config <file>', 'config file (default: config.toml in the home)', pathText)
-		.addOption(jsonOption())
 		.addHelpText('after', '\nExample:\n  sudo poster-node service --install --home ~/.poster-node')
-		.action(async (options, command: Command) =>
-			(await import('../commands/service.ts')).service(options, command.getOptionValueSource('home') === 'default'),
+		.action(async (options, self: Command) =>
+			(await import('../commands/service.ts')).service(options, self.getOptionValueSource('home') === 'default'),
 		);
 }
 
