@@ -7,6 +7,7 @@ import { limits } from '../domain/limits.ts';
 import { readSecretFile } from '../node/base/home/files.ts';
 import { homePaths } from '../node/base/home/home.ts';
 import { lockHolder } from '../node/base/home/lock.ts';
+import type { Routes } from '../node/entry/routes.ts';
 import type { ControlEvent } from '../node/operations/control/api.ts';
 
 /** The longest time for a streamed response of the control API, such as the history for a backup. */
@@ -22,21 +23,8 @@ const ErrorShape = z.object({
 	error: z.object({ code: z.string(), message: z.string(), advice: z.string().nullable() }),
 });
 
-export interface ControlClient {
-	/** The URL and headers for a request whose response is not JSON. */
-	access(path: string): { readonly url: string; readonly headers: Readonly<Record<string, string>> };
-	/** Returns the parsed response. Rejects with the API's error, or `node-not-running` if no node responds. */
-	get<T>(path: string): Promise<T>;
-	/** As `get`, but leaves the JSON unparsed. */
-	text(path: string): Promise<string>;
-	/** As `get`, for a response that is too large for memory. */
-	stream(path: string): Promise<IncomingMessage>;
-	/** `timeoutMs` overrides the default for slow requests. */
-	post<T>(path: string, body: Uint8Array | object, timeoutMs?: number): Promise<T>;
-	delete(path: string): Promise<void>;
-	/** Subscribes to `/events` until the signal aborts or the node stops. */
-	events(signal: AbortSignal): Promise<AsyncIterable<ControlEvent>>;
-}
+export type Gets = Routes<'GET'>;
+export type Posts = Routes<'POST'>;
 
 /**
  * Why no node answers. `starting`: a process holds the home but does not listen. `busy`: the node took too long.
@@ -71,7 +59,7 @@ async function connect(home: string): Promise<ControlClient> {
 	const bytes = await readSecretFile(homePaths(home).control, limits.keyFileBytes);
 	const file = bytes && ControlFileShape.safeParse(parseJson(bytes.toString('utf8'))).data;
 	if (file === undefined) throw notRunning(home);
-	const client = new HttpClient(file, home);
+	const client = new ControlClient(file, home);
 	// A killed node leaves the file behind, and another program or node may have taken its port.
 	const status = await client.get('/status').catch((error: unknown) => {
 		throw isPosterError(error, 'control-token') ? notRunning(home, error) : error;
@@ -85,7 +73,8 @@ export function unlessOlder(error: unknown): undefined {
 	if (!isPosterError(error, 'control-not-found')) throw error;
 }
 
-class HttpClient implements ControlClient {
+/** A request rejects with the API's error, or with `node-not-running` if no node responds. */
+export class ControlClient {
 	readonly #file: z.infer<typeof ControlFileShape>;
 	readonly #home: string;
 
@@ -94,37 +83,53 @@ class HttpClient implements ControlClient {
 		this.#home = home;
 	}
 
+	/** The URL and headers for a request that another HTTP client sends. */
 	access(path: string): { readonly url: string; readonly headers: Readonly<Record<string, string>> } {
 		return { url: `${this.#file.url}${path}`, headers: { authorization: `Bearer ${this.#file.token}` } };
 	}
 
-	get<T>(path: string): Promise<T> {
-		return this.#request('GET', path);
+	get<Path extends keyof Gets>(path: Path, query?: Gets[Path]['query']): Promise<Gets[Path]['answer']> {
+		return this.#request('GET', withSearch(path, query));
 	}
 
-	post<T>(path: string, body: Uint8Array | object, timeoutMs?: number): Promise<T> {
-		return this.#request(
-			'POST',
-			path,
-			body instanceof Uint8Array ? Buffer.from(body) : JSON.stringify(body),
-			timeoutMs,
-		);
+	/** `timeoutMs` overrides the default for slow requests. */
+	post<Path extends keyof Posts>(
+		path: Path,
+		body: Posts[Path]['body'],
+		timeoutMs?: number,
+		query?: object,
+	): Promise<Posts[Path]['answer']> {
+		const content = body instanceof Uint8Array ? Buffer.from(body) : JSON.stringify(body);
+		return this.#request('POST', withSearch(path, query), content, timeoutMs);
 	}
 
-	text(path: string): Promise<string> {
-		return this.#text('GET', path);
+	/** As `get`, but leaves the JSON unparsed. */
+	text<Path extends keyof Gets>(path: Path, query?: Gets[Path]['query']): Promise<string> {
+		return this.#text('GET', withSearch(path, query));
 	}
 
-	stream(path: string): Promise<IncomingMessage> {
+	/** As `get`, for a response that is too large for memory. */
+	stream(path: keyof Gets): Promise<IncomingMessage> {
 		return this.#send('GET', path, undefined, AbortSignal.timeout(CONTROL_STREAM_MS));
 	}
 
-	async delete(path: string): Promise<void> {
+	async delete(path: keyof Routes<'DELETE'>): Promise<void> {
 		await this.#request('DELETE', path);
 	}
 
+	/** As `post`, for a route that answers with one value per line. It ends if the node stays silent for too long. */
+	async lines<Path extends keyof Posts>(
+		path: Path,
+		body: Posts[Path]['body'],
+	): Promise<AsyncIterable<Posts[Path]['answer']>> {
+		const response = await this.#send('POST', path, JSON.stringify(body), new AbortController().signal);
+		response.setTimeout(CONTROL_STREAM_MS, () => response.destroy());
+		return jsonLines(response, '');
+	}
+
+	/** Subscribes to `/events` until the signal aborts or the node stops. */
 	async events(signal: AbortSignal): Promise<AsyncIterable<ControlEvent>> {
-		return serverSentEvents(await this.#send('GET', '/events', undefined, signal));
+		return jsonLines(await this.#send('GET', '/events', undefined, signal), 'data: ');
 	}
 
 	async #request<T>(method: string, path: string, body?: string | Buffer, timeoutMs?: number): Promise<T> {
@@ -181,16 +186,21 @@ class HttpClient implements ControlClient {
 	}
 }
 
-const EVENT_DATA = 'data: ';
+function withSearch(path: string, query: object = {}): string {
+	const search = new URLSearchParams();
+	for (const [name, value] of Object.entries(query)) if (value !== undefined) search.set(name, String(value));
+	return search.size === 0 ? path : `${path}?${search.toString()}`;
+}
 
-async function* serverSentEvents(body: AsyncIterable<Uint8Array>): AsyncGenerator<ControlEvent> {
+/** Parses the lines that start with `prefix`. */
+async function* jsonLines<T>(body: AsyncIterable<Uint8Array>, prefix: string): AsyncGenerator<T> {
 	let rest = '';
 	const decoder = new TextDecoder();
 	for await (const chunk of body) {
 		const lines = (rest + decoder.decode(chunk, { stream: true })).split('\n');
 		rest = lines.pop() ?? '';
 		for (const line of lines) {
-			if (line.startsWith(EVENT_DATA)) yield JSON.parse(line.slice(EVENT_DATA.length)) as ControlEvent;
+			if (line.startsWith(prefix)) yield JSON.parse(line.slice(prefix.length));
 		}
 	}
 }

@@ -44,7 +44,7 @@ export function requireOneMiner(options: MinersOptions): void {
 
 /** The roster's rows for `wanted`, or all of them. Rejects `unknown-miner`. */
 export async function chosenMiners(node: ControlClient, wanted: readonly ActorId[] = []): Promise<readonly ModeRow[]> {
-	const { miners } = await node.get<{ miners: readonly ModeRow[] }>('/modes');
+	const { miners } = await node.get('/modes');
 	const known = miners.map(({ miner }) => actorIdOfAddress(miner));
 	const addresses = wanted.map((miner) => minerAddress(chooseMiner(known, miner)));
 	return miners.filter(({ miner }) => wanted.length === 0 || addresses.includes(miner));

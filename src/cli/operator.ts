@@ -39,7 +39,7 @@ export async function sendOperatorCommand<T>(
 ): Promise<Delivery> {
 	const operator = await requireOperator(options);
 	const node = await connectControl(options.home);
-	const { version } = await node.get<{ version: number }>('/operator');
+	const { version } = await node.get('/operator');
 	return node.post('/operator', signCommand(operator, command, { subject, value, version }));
 }
 

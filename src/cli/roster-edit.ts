@@ -20,8 +20,6 @@ import {
 	supersedes,
 	verifyRoster,
 } from '../node/base/membership/roster-file.ts';
-import type { NodesReport } from '../node/monitoring/observations/members/report.ts';
-import type { StatusReport } from '../node/operations/control/api.ts';
 import type { Identity } from '../ports/identity.ts';
 import { type ControlClient, findControl } from './control-client.ts';
 import type { SigningOptions } from './operator.ts';
@@ -133,7 +131,7 @@ export async function requireUpgradedMembers(
 			{ advice: 'Nothing was changed. Start this node, then repeat the command.' },
 		);
 	}
-	const { nodes } = await node.get<NodesReport>('/nodes');
+	const { nodes } = await node.get('/nodes');
 	const older = nodes.filter(({ version }) => version === null || Number(/^0\.(\d+)\./.exec(version)?.[1]) < minor);
 	if (older.length === 0) return;
 	const list = older.map(
@@ -153,7 +151,7 @@ export async function requireUpgradedMembers(
 /** Describes how the new roster reaches peers. `before` excludes a member that this change added. */
 export async function propagationText(node: Pick<ControlClient, 'get'> | undefined, before: Roster): Promise<string> {
 	if (node === undefined) return 'Roster saved. Peers receive it after this node starts.';
-	const { id, members, connected } = await node.get<StatusReport>('/status');
+	const { id, members, connected } = await node.get('/status');
 	const wasAlone = before.peers.every((peer) => peer.id === id);
 	if (wasAlone || members === 0 || connected > 0) return 'The running node is publishing it.';
 	return 'Roster saved. No peer is connected; peers receive it when they connect, unless they have removed this node.';
@@ -173,8 +171,7 @@ async function liveRoster(
 	home: Home,
 	node: ControlClient,
 ): Promise<{ live: SignedRoster; differing: readonly string[] }> {
-	// Releases before 0.5 do not report `differing`.
-	const { file, differing = [] } = await node.get<{ file: string; differing?: readonly string[] }>('/roster');
+	const { file, differing = [] } = await node.get('/roster');
 	return {
 		live: verifyRoster(Buffer.from(file, 'base64'), home.operatorId, home.identity, 'the running node'),
 		differing,

@@ -109,7 +109,7 @@ test('a restored node that has reached no member stays unable to edit the roster
 	await restoreHome(at('one.backup'), paths.root, Date.now());
 	let [isAnswered, poll] = [false, async () => undefined];
 	startBackup({
-		control: { routes: { get: () => undefined } },
+		control: { routes: { on: () => undefined } },
 		home: { paths },
 		core: { hasSynced: (orTimedOut) => orTimedOut || isAnswered },
 		tasks: { every: (_name, _ms, run) => (poll = run) },

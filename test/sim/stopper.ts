@@ -38,7 +38,7 @@ export class SimStopper {
 			core: new Proxy({}, { get: (_, method: 'load') => () => node.reader()[method]() }),
 			enqueue: node.give.bind(node),
 			tasks: { every },
-			control: { routes: { post: routes.set.bind(routes) } },
+			control: { routes: { on: (_method: string, path: string, handler: () => void) => routes.set(path, handler) } },
 		};
 		const drain = (): void => {
 			this.#drainedLife = node.life;
@@ -50,6 +50,6 @@ export class SimStopper {
 			node.later(ENDING_MS, () => world.crash(node) && stopped());
 		});
 		if (how === 'signal') signal();
-		else routes.get('/drain')?.({ json: () => {} });
+		else routes.get('/drain')?.({ status: () => {}, json: () => {} });
 	}
 }

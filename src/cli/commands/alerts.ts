@@ -1,27 +1,20 @@
 /** `alerts` and its subcommands. */
 
 import { limits } from '../../domain/limits.ts';
-import type { AlertsReport, ReceiverRow } from '../../node/monitoring/notifications/alerts.ts';
-import type { SilenceReport } from '../../node/monitoring/notifications/silence-routes.ts';
-import type { Verdict } from '../../node/monitoring/verdict/api.ts';
-import { connectControl } from '../control-client.ts';
+import type { ReceiverRow } from '../../node/monitoring/notifications/alerts.ts';
+import type { SilenceReport } from '../../node/monitoring/notifications/routes.ts';
+import { connectControl, type Posts } from '../control-client.ts';
 import { EXIT, usageError } from '../exit.ts';
 import { type CommonOptions, printJson, printRemark, printResult, printText } from '../output.ts';
 import { incidentsIn, renderIncidents, silenceTarget, silenceText } from '../render/alarms.ts';
 import { isBrief, requireMiners, type Scope } from '../render/fleet.ts';
 import { renderVerdicts } from '../render/verdict.ts';
 
-/** Nodes before release 0.4 report neither verdicts nor silences. */
-interface ShownReport extends Omit<AlertsReport, 'verdicts' | 'silences'> {
-	readonly verdicts?: readonly Verdict[];
-	readonly silences?: AlertsReport['silences'];
-}
-
 const CAUSES_SHOWN = 10;
 
 interface SilenceOptions extends CommonOptions {
 	readonly all?: boolean;
-	readonly for?: number;
+	readonly for: number;
 	readonly reason?: string;
 	readonly node?: string;
 	readonly code?: string;
@@ -29,7 +22,7 @@ interface SilenceOptions extends CommonOptions {
 
 export async function alertsShow(options: CommonOptions & Scope): Promise<void> {
 	const node = await connectControl(options.home);
-	const report = await node.get<ShownReport>('/alerts');
+	const report = await node.get('/alerts');
 	const { notifiers, receivers, verdicts = [], silences = [] } = report;
 	requireMiners(verdicts, options);
 	if (options.json) return printJson(report);
@@ -52,7 +45,7 @@ export async function alertsShow(options: CommonOptions & Scope): Promise<void> 
 
 export async function alertsAck(options: SilenceOptions, target: string | undefined): Promise<void> {
 	requireOne(options, target, 'an incident');
-	const report = await post(options, 'ack', { target, forMs: options.for, reason: options.reason });
+	const report = await post(options, '/alerts/ack', { target, forMs: options.for, reason: options.reason });
 	printResult(options.json, report, () => report.silences.map(silenceText).join('\n') || 'The mesh has no alarms.');
 }
 
@@ -61,7 +54,7 @@ export async function alertsMute(options: SilenceOptions): Promise<void> {
 	if (!options.all && node === undefined && code === undefined) {
 		throw usageError('say what to mute', 'Pass --node, --code or both, or --all.');
 	}
-	const report = await post(options, 'mute', { node, code, forMs: options.for, reason });
+	const report = await post(options, '/alerts/mute', { node, code, forMs: options.for, reason });
 	const undo = `To end it early, run \`poster-node alerts unmute ${report.silences[0]?.id.slice(0, limits.incidentIdChars)}\`.`;
 	printResult(options.json, report, () => [...report.silences.map(silenceText), undo].join('\n'));
 }
@@ -72,7 +65,7 @@ export async function alertsEnd(
 	target: string | undefined,
 ): Promise<void> {
 	requireOne(options, target, kind === 'ack' ? 'an ack' : 'a mute');
-	const report = await post(options, `un${kind}`, { target });
+	const report = await post(options, `/alerts/un${kind}`, { target });
 	const lines = report.silences.map((silence) => `Ended the ${kind} of ${silenceTarget(silence)}.`);
 	printResult(options.json, report, () => lines.join('\n') || `No ${kind} is in force.`);
 }
@@ -82,10 +75,14 @@ function requireOne({ all = false }: SilenceOptions, target: string | undefined,
 	throw usageError(`name ${what} or pass --all${all ? ', but not both' : ''}`, '`poster-node alerts` lists the ids.');
 }
 
-async function post({ home, json }: CommonOptions, action: string, body: object): Promise<SilenceReport> {
+async function post<Path extends `/alerts/${'' | 'un'}${'ack' | 'mute'}`>(
+	{ home, json }: CommonOptions,
+	path: Path,
+	body: Posts[Path]['body'],
+): Promise<SilenceReport> {
 	const node = await connectControl(home);
 	const timeoutMs = limits.operatorAnswerMs + limits.controlAnswerMs;
-	const report = await node.post<SilenceReport>(`/alerts/${action}`, body, timeoutMs);
+	const report = await node.post(path, body, timeoutMs);
 	if (!json && report.unreached.length > 0) {
 		printRemark(
 			`Not confirmed by ${report.unreached.join(', ')}. A member that is down learns it when it returns. Releases before 0.4 ignore it.`,
@@ -97,7 +94,7 @@ async function post({ home, json }: CommonOptions, action: string, body: object)
 export async function alertsTest(options: CommonOptions): Promise<void> {
 	const node = await connectControl(options.home);
 	const timeoutMs = limits.alertRequestMs + limits.controlAnswerMs;
-	const { receivers } = await node.post<Pick<AlertsReport, 'receivers'>>('/alerts/test', {}, timeoutMs);
+	const { receivers } = await node.post('/alerts/test', {}, timeoutMs);
 	const ok = receivers.every(({ error }) => error === null);
 	if (!ok) process.exitCode = EXIT.failed;
 	if (options.json) return printJson({ ok, receivers });

@@ -1,13 +1,12 @@
 /** `bans` lists and lifts the running node's bans for protocol violations. */
 
-import type { BanRow } from '../../node/base/membership/routes.ts';
 import { connectControl } from '../control-client.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 import { renderBans } from '../render/bans.ts';
 
 export async function bansShow(options: CommonOptions): Promise<void> {
 	const node = await connectControl(options.home);
-	const { bans } = await node.get<{ bans: readonly BanRow[] }>('/bans');
+	const { bans } = await node.get('/bans');
 	printResult(options.json, { bans }, () => renderBans(bans));
 }
 

@@ -1,15 +1,12 @@
 /** `check` challenges a deadline's sectors without computing a SNARK. */
 
-import { createInterface } from 'node:readline';
-import { Readable } from 'node:stream';
 import { minerAddress } from '../../codec/address.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import type { CheckProgress, CheckReport } from '../../node/monitoring/observations/sectors/reports.ts';
-import type { CheckLine } from '../../node/monitoring/observations/sectors/routes.ts';
 import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
-import { type ControlClient, connectControl } from '../control-client.ts';
+import { type ControlClient, connectControl, type Posts } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { forMiners, isSeveral, type MinersOptions } from '../for-miners.ts';
 import { openLine } from '../progress-line.ts';
@@ -57,15 +54,12 @@ function renderChecks(reports: readonly CheckReport[], kind: 'live' | 'faulty'):
 
 async function request(
 	node: ControlClient,
-	body: object,
+	body: Posts['/check']['body'],
 	show: (progress: CheckProgress) => void,
 ): Promise<CheckReport> {
-	const { url, headers } = node.access('/check');
 	let cause: unknown;
 	try {
-		const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) });
-		for await (const text of createInterface({ input: Readable.from(response.body ?? [], { objectMode: false }) })) {
-			const line = JSON.parse(text) as CheckLine;
+		for await (const line of await node.lines('/check', body)) {
 			if ('report' in line) return line.report;
 			if ('error' in line)
 				throw new PosterError(line.error.code, line.error.message, { advice: line.error.advice ?? '' });

@@ -3,7 +3,7 @@ import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { parseList } from '../../input/values.ts';
 import { REMOVE_CLAIMS, RESET_CLAIMS } from '../../node/operations/claims/commands.ts';
-import type { ClaimRow, ClaimsReport } from '../../node/operations/control/api.ts';
+import type { ClaimRow } from '../../node/operations/control/api.ts';
 import { connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
 import { deliveryText, requireOperator, type SigningOptions, sendOperatorCommand } from '../operator.ts';
@@ -44,7 +44,7 @@ function whyNoRetry({ result, leftMs }: ClaimRow): string {
 async function allClaims(options: SigningOptions): Promise<readonly ClaimRow[]> {
 	await requireOperator(options);
 	const node = await connectControl(options.home);
-	return (await node.get<ClaimsReport>('/claims?all')).claims;
+	return (await node.get('/claims', { all: true })).claims;
 }
 
 /** An ID is any unambiguous prefix of a work id. */

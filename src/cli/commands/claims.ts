@@ -5,7 +5,6 @@ import { createLogUpdate } from 'log-update';
 import { expected, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { AlertsReport } from '../../node/monitoring/notifications/alerts.ts';
-import type { ClaimsReport } from '../../node/operations/control/api.ts';
 import { type ControlClient, connectControl, findControl } from '../control-client.ts';
 import { type CommonOptions, printJson, printRemark, printText, safeScreen } from '../output.ts';
 import { renderClaims } from '../render/claims.ts';
@@ -18,10 +17,10 @@ export interface ClaimsOptions extends CommonOptions {
 
 export async function claims(options: ClaimsOptions): Promise<void> {
 	const node = await connectControl(options.home);
-	const path = `/claims?all=${options.all ?? false}&detail=${options.detail ?? false}`;
+	const { all = false, detail = false } = options;
 	const print = options.watch ? liveTable() : printText;
 	const show = async (from: ControlClient): Promise<void> => {
-		const report = await from.get<ClaimsReport>(path);
+		const report = await from.get('/claims', { all, detail });
 		if (options.json) return printJson(report);
 		print(renderClaims(report, process.stdout.columns, await incidentsOf(from)));
 	};
@@ -54,7 +53,7 @@ async function refresh(
 
 /** Undefined for a node of release 0.1, which lacks the route. */
 async function incidentsOf(node: ControlClient): Promise<AlertsReport['incidents'] | undefined> {
-	const report = await node.get<AlertsReport>('/alerts').catch(expected);
+	const report = await node.get('/alerts').catch(expected);
 	return report instanceof Error ? undefined : report.incidents;
 }
 

@@ -3,21 +3,15 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLogUpdate } from 'log-update';
-import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { makeWritableFolder, writeFileAtomic } from '../../node/base/home/files.ts';
 import type { ComputeState } from '../../node/operations/control/api.ts';
-import { type ControlClient, connectControl } from '../control-client.ts';
+import { type ControlClient, connectControl, type Posts } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { type CommonOptions, printRemark, printResult, safeScreen } from '../output.ts';
 import { renderCompute } from '../render/compute.ts';
 
-export interface ComputeOptions extends CommonOptions {
-	readonly deadline: number;
-	readonly partition?: number;
-	readonly miner?: ActorId;
-	readonly submit?: boolean;
-	readonly includeFaulty?: boolean;
+export interface ComputeOptions extends CommonOptions, Readonly<Posts['/compute']['body']> {
 	readonly strict?: boolean;
 	readonly out?: string;
 }
@@ -47,10 +41,10 @@ async function run(node: ControlClient, options: ComputeOptions): Promise<Comput
 	for (const signal of CANCELLING) process.once(signal, cancel);
 	try {
 		const asked = { deadline, partition, miner, submit, includeFaulty };
-		const { id } = await node.post<{ id: string }>('/compute', asked, limits.computeStartMs);
+		const { id } = await node.post('/compute', asked, limits.computeStartMs);
 		const show = options.json ? () => undefined : progressTable();
 		for (;;) {
-			const state = await node.get<ComputeState>(`/compute/${id}`);
+			const state = await node.get(`/compute/${id}`);
 			if (state.state !== 'running') return state;
 			show(state);
 			if (cancelled) await node.delete(`/compute/${id}`);

@@ -33,9 +33,9 @@ export async function readSettings({ home, config }: ConfigOptions, redaction?: 
 	const found = await findControl(home).catch(expected);
 	if (found instanceof Error && silenceOf(found) !== 'busy') throw found;
 	const control = found instanceof Error ? undefined : found;
-	const report = await control?.get<SettingsReport>('/config').catch(unlessOlder);
+	const report = await control?.get('/config').catch(unlessOlder);
 	if (control !== undefined && report !== undefined && resolve(config ?? report.file) === report.file) {
-		const edits = await control.get<ReloadReport>('/reload').catch(expected);
+		const edits = await control.get('/reload').catch(expected);
 		return { ...report, running: true, notes: editNotes(edits) };
 	}
 	const file = resolve(config ?? homePaths(home).config);

@@ -5,14 +5,9 @@ import { isLoopback } from '../../compat/listen.ts';
 import { connectControl } from '../control-client.ts';
 import { type CommonOptions, printJson, printRemark, printText } from '../output.ts';
 
-/** Includes the read-only token. Rejects `node-not-running`. */
-export async function dashboardUrl(home: string): Promise<string> {
-	const node = await connectControl(home);
-	return (await node.get<{ url: string }>('/dashboard')).url;
-}
-
 export async function dashboard(options: CommonOptions): Promise<void> {
-	const url = await dashboardUrl(options.home);
+	const node = await connectControl(options.home);
+	const { url } = await node.get('/dashboard');
 	if (options.json) return printJson({ url });
 	printText(url);
 	printRemark('Anyone with this URL can view the mesh, but cannot change it.');

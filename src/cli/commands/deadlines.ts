@@ -24,7 +24,7 @@ export type ReportOptions = CommonOptions & Scope;
 export async function connectAndRead(options: ReportOptions): Promise<[ControlClient, MinersReport]> {
 	const node = await connectControl(options.home);
 	const miner = options.miner?.length === 1 ? options.miner[0] : undefined;
-	const read = await node.post<MinersReport>('/miners', { miner }, limits.computeStartMs);
+	const read = await node.post('/miners', { miner }, limits.computeStartMs);
 	requireMiners([...read.miners, ...read.errors], options);
 	const report = { ...read, miners: inScope(read.miners, options), errors: inScope(read.errors, options) };
 	for (const errors of alike(report.errors, ({ miner, message }) => message.replaceAll(miner, ''))) {
@@ -88,7 +88,7 @@ async function faultsOf(
 	{ miner, minerId, deadlines }: MinerSummary,
 ): Promise<readonly FaultRow[]> {
 	try {
-		return (await node.post<{ faults: FaultRow[] }>('/faults', { miner: minerId }, limits.computeStartMs)).faults;
+		return (await node.post('/faults', { miner: minerId }, limits.computeStartMs)).faults;
 	} catch (error) {
 		if (!isPosterError(error, 'control-not-found', 'chain-no-node')) throw error;
 	}
@@ -103,6 +103,5 @@ async function faultsOf(
 }
 
 async function partitionsOf(node: ControlClient, miner: number, deadline: number): Promise<readonly PartitionRow[]> {
-	return (await node.post<{ partitions: PartitionRow[] }>('/partitions', { miner, deadline }, limits.computeStartMs))
-		.partitions;
+	return (await node.post('/partitions', { miner, deadline }, limits.computeStartMs)).partitions;
 }

@@ -2,7 +2,6 @@
 
 import { minerAddress } from '../../codec/address.ts';
 import { limits } from '../../domain/limits.ts';
-import type { GiveUpList, GiveUpResult } from '../../node/operations/give-up/api.ts';
 import { connectControl } from '../control-client.ts';
 import { forMiners, type MinersOptions, requireOneMiner } from '../for-miners.ts';
 import { printResult } from '../output.ts';
@@ -21,7 +20,7 @@ export async function giveUp(options: GiveUpOptions, ranges: readonly (readonly 
 	const client = await connectControl(home);
 	const sectors = ranges.length > 0 ? ranges : undefined;
 	if ((sectors ?? deadline ?? node ?? path ?? undo) === undefined) {
-		const all = await client.get<GiveUpList>('/sectors/give-up');
+		const all = await client.get('/sectors/give-up');
 		const isShown = (row: { readonly miner: string }): boolean =>
 			miners.length === 0 || miners.map(minerAddress).includes(row.miner);
 		const list = { ...all, givenUp: all.givenUp.filter(isShown), held: all.held.filter(isShown) };
@@ -29,7 +28,7 @@ export async function giveUp(options: GiveUpOptions, ranges: readonly (readonly 
 	}
 	if (sectors !== undefined) requireOneMiner(options);
 	const body = { sectors, deadline, node, path, undo, dryRun };
-	await forMiners<GiveUpResult>(client, options, {
+	await forMiners(client, options, {
 		run: (miner) => client.post('/sectors/give-up', { miner, ...body }, limits.computeStartMs),
 		render: renderGiveUp,
 		atOnce: limits.minersPerCommand,

@@ -7,7 +7,6 @@ import { openHome } from '../../node/base/home/home.ts';
 import { readSigningKey } from '../../node/base/home/operator-key-file.ts';
 import { requireInviteTarget, writeInvite } from '../../node/base/membership/invite.ts';
 import { requireSignerIsMember } from '../../node/base/membership/roster-changes.ts';
-import type { StatusReport } from '../../node/operations/control/api.ts';
 import { createInvitation, type Invitation, revokeInvitation } from '../../node/setup/join/invitations.ts';
 import { encodeTicket } from '../../node/setup/join/ticket.ts';
 import { shellCommand } from '../../text/shell.ts';
@@ -31,7 +30,7 @@ const ROLE_FLAGS: Readonly<Record<string, string>> = { chain: ' --full-node API_
 export async function rosterInvite(options: InviteOptions): Promise<void> {
 	const { home, out, address = [], json, ...terms } = options;
 	const mesh = await known(home);
-	const own = (await mesh.node?.get<StatusReport>('/status'))?.addresses ?? [];
+	const own = (await mesh.node?.get('/status'))?.addresses ?? [];
 	// A loopback address helps only on this machine, so it comes last.
 	const isLoopback = (text: string): number => Number(/^\/ip(4\/127\.|6\/::1\/)/.test(text));
 	const addresses = [...address, ...own.toSorted((a, b) => isLoopback(a) - isLoopback(b))];

@@ -5,7 +5,6 @@ import { join, resolve } from 'node:path';
 import { runNative } from '../../adapters/native/one-shot.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { folderSource, gatewaySource, httpSource, type ParameterSource } from '../../adapters/params/source.ts';
-import type { PeerView } from '../../core/api.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { circuitName, type ParameterFile, PUBLISHED_PARAMETERS, type SectorSizeName } from '../../domain/parameters.ts';
 import {
@@ -129,7 +128,7 @@ async function sourcesOf(source: string, home: string, clock: Clock): Promise<re
 	if (isUrl(source)) return [gatewaySource(clock, source)];
 	if (source !== MESH_SOURCE) return [folderSource(resolve(source))];
 	const node = await connectControl(home);
-	const { peers } = await node.get<{ readonly peers: readonly PeerView[] }>('/peers');
+	const { peers } = await node.get('/peers');
 	const provers = peers.filter(({ connected, roles }) => connected && roles.includes('prover'));
 	if (provers.length === 0) return [emptyMesh(home)];
 	return provers.map((peer) => {

@@ -23,7 +23,7 @@ export async function recover(sectors: readonly number[], options: MinersOptions
 	const run = async (miner: ActorId | undefined): Promise<RecoverReport> => {
 		const request = { id: randomUUID(), miner, sectors };
 		for (;;) {
-			const report = await node.post<RecoverReport>('/recover', request, 3 * limits.callHandlerMs);
+			const report = await node.post('/recover', request, 3 * limits.callHandlerMs);
 			latest.set(report.miner, report);
 			if (report.state !== 'running') return report;
 			const deadlines = [...latest.values()].flatMap((each) => each.deadlines);

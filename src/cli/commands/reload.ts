@@ -9,7 +9,7 @@ import { type CommonOptions, printResult } from '../output.ts';
 
 export async function reload({ home, json }: CommonOptions): Promise<void> {
 	const node = await connectControl(home);
-	const report = await node.post<ReloadReport>('/reload', {}, limits.reloadMs + limits.controlAnswerMs).catch(explain);
+	const report = await node.post('/reload', {}, limits.reloadMs + limits.controlAnswerMs).catch(explain);
 	printResult(json, report, () => reloadText(report));
 }
 

@@ -3,10 +3,7 @@
 import { minerAddress } from '../../codec/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { HistoryReport } from '../../node/monitoring/observations/history/row.ts';
-import type { NodesReport } from '../../node/monitoring/observations/members/report.ts';
-import type { BlocksReport } from '../../node/operations/blocks/report.ts';
-import { connectControl } from '../control-client.ts';
+import { connectControl, type Gets } from '../control-client.ts';
 import { usageError } from '../exit.ts';
 import { type CommonOptions, printText } from '../output.ts';
 import { blocksCsv, renderBlocks } from '../render/blocks.ts';
@@ -28,20 +25,20 @@ export interface PlanOptions extends CommonOptions, Scope {
 }
 
 export async function nodes(options: CommonOptions & Scope): Promise<void> {
-	await show<NodesReport>(options, '/nodes', {}, (report) => renderNodes(report, options));
+	await show(options, '/nodes', {}, (report) => renderNodes(report, options));
 }
 
 export async function history(options: HistoryOptions): Promise<void> {
 	const { miner, since, csv, json, limit = csv || json ? undefined : limits.historyShown } = options;
 	const query = { miner: addressOf(miner), sinceWallMs: since, limit };
-	await show<HistoryReport>(options, '/history', query, csv ? historyCsv : renderHistory);
+	await show(options, '/history', query, csv ? historyCsv : renderHistory);
 }
 
 export async function blocks(options: HistoryOptions & { readonly until?: number }): Promise<void> {
 	const { miner, since, until, csv, json, limit = csv || json ? undefined : limits.historyShown } = options;
 	if ((until ?? Infinity) < (since ?? 0)) throw usageError('--until is before --since', 'Swap the two times.');
 	const query = { miner: addressOf(miner), sinceWallMs: since, untilWallMs: until, limit };
-	await show<BlocksReport>(options, '/blocks', query, csv ? blocksCsv : renderBlocks);
+	await show(options, '/blocks', query, csv ? blocksCsv : renderBlocks);
 }
 
 export async function plan(options: PlanOptions): Promise<void> {
@@ -50,7 +47,7 @@ export async function plan(options: PlanOptions): Promise<void> {
 	const query = { lose, addBytes: add, miner: add === undefined ? undefined : addressOf(miner[0]) };
 	// The miners share the provers, so the growth of one concerns all of them.
 	const scope = add === undefined ? options : { all: options.all ?? false };
-	await show<Parameters<typeof renderPlan>[0]>(options, '/plan', query, (report) => {
+	await show(options, '/plan', query, (report) => {
 		requireMiners(report.verdicts ?? report.deadlines, scope);
 		return renderPlan(report, scope);
 	});
@@ -64,15 +61,12 @@ function addressOf(miner: ActorId | undefined): string | undefined {
 	return miner === undefined ? undefined : minerAddress(miner);
 }
 
-async function show<Report>(
+async function show<Path extends keyof Gets>(
 	{ home, json }: CommonOptions,
-	path: string,
-	query: Readonly<Record<string, string | number | undefined>>,
-	render: (report: Report) => string,
+	path: Path,
+	query: Gets[Path]['query'],
+	render: (report: Gets[Path]['answer']) => string,
 ): Promise<void> {
-	const search = new URLSearchParams();
-	for (const [name, value] of Object.entries(query)) if (value !== undefined) search.set(name, String(value));
 	const node = await connectControl(home);
-	const url = `${path}?${search.toString()}`;
-	printText(json ? await node.text(url) : render(await node.get<Report>(url)));
+	printText(json ? await node.text(path, query) : render(await node.get(path, query)));
 }

@@ -38,7 +38,7 @@ export async function borrowSenders(options: BorrowOptions): Promise<void> {
 	const rows = await chosenMiners(node, options.miner);
 	const miners = rows.flatMap(({ miner, sender }) => (sender === null ? actorIdOfAddress(miner) : []));
 	const token = options.tokenFile && (await tokenIn(options.tokenFile));
-	const { offers } = await node.post<{ offers: readonly Offer[] }>('/borrow', { miners, token }, ANSWER_MS);
+	const { offers } = await node.post('/borrow', { miners, token }, ANSWER_MS);
 	const loans = offers.flatMap(({ miner, sender, ...rest }) =>
 		sender ? { miner: actorId(miner), sender, ...rest } : [],
 	);

@@ -127,7 +127,7 @@ function askRoles(node: ControlClient, miner: ActorId): Promise<MinerRolesReport
 }
 
 async function askMode(node: ControlClient, miner: ActorId): Promise<ModeRow | null> {
-	const { miners } = await node.get<{ miners: readonly ModeRow[] }>('/modes');
+	const { miners } = await node.get('/modes');
 	return miners.find((row) => row.miner === minerAddress(miner)) ?? null;
 }
 

@@ -93,7 +93,7 @@ async function adoptSettings(node: ControlClient | undefined, operator: Identity
 			advice: 'Nothing was changed. Start this node, then repeat the command.',
 		});
 	}
-	const { settings } = await node.get<{ settings: readonly string[] | null }>('/operator/settings');
+	const { settings } = await node.get('/operator/settings');
 	if (settings === null) {
 		throw new PosterError('operator-settings-unknown', `${why}, and this node has not learned them yet`, {
 			advice: 'Nothing was changed. Repeat the command when the node has synced with a peer.',

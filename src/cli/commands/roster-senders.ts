@@ -14,7 +14,6 @@ import { type Config, loadConfig } from '../../node/base/config/config.ts';
 import { inOneVersion, requireMiner, withSender, withSubmitter } from '../../node/base/membership/roster-changes.ts';
 import { ownEntry } from '../../node/base/membership/roster-file.ts';
 import { toolOf } from '../../node/monitoring/observations/members/setup.ts';
-import type { StatusReport } from '../../node/operations/control/api.ts';
 import { fullNodesOf } from '../../node/proving/chain/chain-settings.ts';
 import type { ModeRow } from '../../node/proving/modes/miner-modes.ts';
 import { type Call, connectFullNode, readOnlyEndpoints } from '../../node/setup/discovery/probes.ts';
@@ -53,7 +52,7 @@ export async function rosterMinerSenders(options: SendersOptions): Promise<void>
 	const { paths, identity } = mesh.home;
 	const config = await loadConfig(paths.config);
 	const self = ownEntry(mesh.newest.roster, identity.id);
-	const { miners: modes } = await node.get<{ miners: readonly ModeRow[] }>('/modes');
+	const { miners: modes } = await node.get('/modes');
 	// A key of the mesh's own replaces a borrowed one.
 	const chosen = chosenMiners(mesh, self, config, options.miner).map((entry) =>
 		modes.some(({ borrowed }) => borrowed === entry.sender) ? withoutSender(entry.miner) : entry,
@@ -141,7 +140,7 @@ async function prepareSubmitter(
 		return { isConfigured: false, changes: [], steps: [step] };
 	}
 	await node.post('/reload', {}, limits.reloadMs + limits.controlAnswerMs);
-	const { roles, inactiveRoles } = await node.get<StatusReport>('/status');
+	const { roles, inactiveRoles } = await node.get('/status');
 	return {
 		isConfigured: true,
 		changes: wasConfigured ? [] : [`Added ${folder} to submitter.wallets in ${paths.config}, and reloaded it.`],

@@ -1,8 +1,8 @@
 /** The `roster` commands for members and the network. */
 
 import { PosterError } from '../../domain/errors.ts';
-import { type ActorId, nodeId } from '../../domain/ids.ts';
-import type { Role } from '../../domain/roster.ts';
+import { nodeId } from '../../domain/ids.ts';
+import type { RosterPeer } from '../../domain/roster.ts';
 import {
 	type PeerChange,
 	withChangedPeer,
@@ -18,14 +18,8 @@ import { changeRoster, known } from '../roster-edit.ts';
 import { keyRows } from './roster-operator.ts';
 import { meshKeyLines, meshKeyStatus } from './rotate-key.ts';
 
-export interface RosterAddOptions extends SigningOptions {
+export interface RosterAddOptions extends SigningOptions, Omit<RosterPeer, 'id'> {
 	readonly id: string;
-	readonly name: string;
-	readonly site: string;
-	readonly weight: number;
-	readonly slots: number;
-	readonly roles: readonly Role[];
-	readonly miners: readonly ActorId[];
 }
 
 export async function rosterShow(options: CommonOptions): Promise<void> {

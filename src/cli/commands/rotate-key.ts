@@ -31,7 +31,7 @@ export async function rotateKey(options: CommonOptions & { readonly grace?: numb
 			const node = mesh.node ?? (await connectControl(options.home));
 			// Checked before the node stores a key. A member that has followed one rotation can follow the next.
 			if (roster.meshKey === undefined) await requireUpgradedMembers(mesh);
-			meshKey = await node.post<RosterMeshKey>('/mesh-key', { graceMs });
+			meshKey = await node.post('/mesh-key', { graceMs });
 			return { ...roster, version: roster.version + 1, meshKey };
 		},
 	});
@@ -54,7 +54,7 @@ async function awaitMembers(home: string, { id }: RosterMeshKey): Promise<MeshKe
 	const node = await connectControl(home);
 	const end = performance.now() + ROTATION_WAIT_MS;
 	for (;;) {
-		const report = await node.get<MeshKeyReport>('/mesh-key');
+		const report = await node.get('/mesh-key');
 		if (report.meshKey?.id !== id) {
 			throw new PosterError('roster-edit-lost', 'a concurrent roster change has replaced this rotation', {
 				advice: 'Check the members and the mesh key with `poster-node roster show`, then repeat the command if needed.',
@@ -68,7 +68,7 @@ async function awaitMembers(home: string, { id }: RosterMeshKey): Promise<MeshKe
 /** For `roster show`. Undefined until the first rotation. */
 export async function meshKeyStatus({ newest, node }: Known): Promise<MeshKeyStatus | undefined> {
 	const { meshKey } = newest.roster;
-	return meshKey && statusOf(meshKey, await node?.get<MeshKeyReport>('/mesh-key'));
+	return meshKey && statusOf(meshKey, await node?.get('/mesh-key'));
 }
 
 function statusOf({ generation, graceEndsMs }: RosterMeshKey, report: MeshKeyReport | undefined): MeshKeyStatus {

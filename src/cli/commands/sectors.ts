@@ -3,11 +3,7 @@
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { MinerSummary } from '../../node/monitoring/observations/sectors/api.ts';
-import type {
-	SectorFilter,
-	SectorLocation,
-	SelectedSectors,
-} from '../../node/monitoring/observations/sectors/reports.ts';
+import type { SectorFilter, SectorLocation } from '../../node/monitoring/observations/sectors/reports.ts';
 import { rangesText } from '../../node/monitoring/observations/sectors/text.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import type { ControlClient } from '../control-client.ts';
@@ -93,9 +89,7 @@ async function locate(
 	const found: SectorLocation[] = [];
 	for (let from = 0; from < numbers.length; from += limits.sectorsLocated) {
 		const body = { miner: minerId, sectors: numbers.slice(from, from + limits.sectorsLocated) };
-		found.push(
-			...(await node.post<{ sectors: SectorLocation[] }>('/sectors/locate', body, limits.computeStartMs)).sectors,
-		);
+		found.push(...(await node.post('/sectors/locate', body, limits.computeStartMs)).sectors);
 	}
 	return { miner, sectors: found };
 }
@@ -107,10 +101,11 @@ async function select(
 	countsOnly: boolean,
 ): Promise<Selection> {
 	const body = { miner: summary.minerId, filter };
-	const { deadlines } = await node.post<{ deadlines: SelectedSectors[] }>(
-		`/sectors/select${countsOnly ? '?counts' : ''}`,
+	const { deadlines } = await node.post(
+		'/sectors/select',
 		body,
 		limits.computeStartMs,
+		countsOnly ? { counts: '' } : {},
 	);
 	const count = deadlines.reduce((sum, row) => sum + row.count, 0);
 	return { miner: summary.miner, count, powerBytes: count * summary.sectorSize, deadlines };

@@ -1,6 +1,5 @@
 /** `status`. */
 
-import type { StatusReport } from '../../node/operations/control/api.ts';
 import { connectControl } from '../control-client.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 import { requireMiners, type Scope } from '../render/fleet.ts';
@@ -8,7 +7,7 @@ import { renderStatus } from '../render/status.ts';
 
 export async function status(options: CommonOptions & Scope): Promise<void> {
 	const node = await connectControl(options.home);
-	const report = await node.get<StatusReport>('/status');
+	const report = await node.get('/status');
 	requireMiners(report.verdicts ?? report.miners ?? [], options);
 	printResult(options.json, report, () => renderStatus(report, Date.now(), options));
 }

@@ -5,23 +5,20 @@ import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { homePaths } from '../../node/base/home/home.ts';
 import { lockHolder } from '../../node/base/home/lock.ts';
-import type { MaintenanceReport } from '../../node/monitoring/verdict/planning/maintenance.ts';
-import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/operations/control/api.ts';
+import type { ControlEvent } from '../../node/operations/control/api.ts';
 import { countOf } from '../../text/format.ts';
 import { type ControlClient, connectControl, silenceOf } from '../control-client.ts';
-import { printJson, printRemark, printText } from '../output.ts';
+import { type CommonOptions, printJson, printRemark, printText } from '../output.ts';
 import { stopWarning } from '../render/plan.ts';
 
-export interface StopOptions {
-	readonly home: string;
+export interface StopOptions extends CommonOptions {
 	readonly drain?: boolean;
-	readonly json?: boolean;
 }
 
 /** Without `drain`, this returns before the shutdown is complete. */
 export async function stop({ home, drain, json }: StopOptions): Promise<void> {
 	const node = await connectControl(home);
-	const { id, pid } = await node.get<StatusReport>('/status');
+	const { id, pid } = await node.get('/status');
 	if (!drain) {
 		await node.post('/stop', {});
 		if (json) printJson({ stopping: true, pid });
@@ -49,7 +46,7 @@ export async function stop({ home, drain, json }: StopOptions): Promise<void> {
 /** Returns the number of running proofs, once the node will stop by itself. */
 async function startDrain(node: ControlClient, onWait: (proofs: number, requests?: number) => void): Promise<number> {
 	try {
-		const { proofs, requests } = await node.post<{ proofs: number; requests?: number }>('/drain', {});
+		const { proofs, requests } = await node.post('/drain', {});
 		onWait(proofs, requests);
 		return proofs;
 	} catch (error) {
@@ -61,7 +58,7 @@ async function startDrain(node: ControlClient, onWait: (proofs: number, requests
 /** Release 0.1 has no `/drain`, and keeps claiming partitions until it stops. */
 async function stopWhenIdle(node: ControlClient, onWait: (proofs: number) => void): Promise<number> {
 	const leases = async (): Promise<number> =>
-		(await node.get<ClaimsReport>('/claims')).claims.filter(({ why }) => why === 'own').length;
+		(await node.get('/claims')).claims.filter(({ why }) => why === 'own').length;
 	const proofs = await leases();
 	if (proofs > 0) {
 		printRemark('Release 0.1 cannot drain, so this command stops the node when it holds no lease. Keep it running.');
@@ -96,7 +93,7 @@ async function watchFailures(events: AsyncIterable<ControlEvent>): Promise<numbe
 
 async function warnIfNeeded(node: ControlClient, id: string): Promise<void> {
 	try {
-		const warning = stopWarning(await node.get<MaintenanceReport>(`/maintenance?node=${id}&minutes=1`));
+		const warning = stopWarning(await node.get('/maintenance', { node: id, minutes: 1 }));
 		if (warning !== null) printRemark(warning);
 	} catch (error) {
 		if (!isPosterError(error, 'plan-no-deadlines', 'member-unknown', 'control-not-found')) throw error;

@@ -55,7 +55,7 @@ async function prove(home: string, given: unknown): Promise<Answer> {
 	try {
 		// Reconnect for each request, because a restarted node has a new port.
 		const node = await connectControl(home);
-		const { proof } = await node.post<{ proof: string }>(
+		const { proof } = await node.post(
 			'/winning-post',
 			{ miner: miner_id, proofType: proof_type, randomness: seed, sector: sector_id, commR: comm_r },
 			limits.winningMs + limits.controlAnswerMs,

@@ -2,7 +2,7 @@
 import { PosterError } from '../../domain/errors.ts';
 import type { Home } from '../../node/base/home/home.ts';
 import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/operations/control/api.ts';
-import { type ControlClient, connectControl } from '../control-client.ts';
+import { type ControlClient, connectControl, type Gets } from '../control-client.ts';
 import type { OwnedProcess } from './processes.ts';
 
 export type EventListener = (event: ControlEvent, node: ClusterNode) => void;
@@ -62,8 +62,8 @@ export class ClusterNode {
 		return this.#control;
 	}
 
-	get<T>(path: string): Promise<T> {
-		return this.control.get<T>(path);
+	get<Path extends keyof Gets>(path: Path): Promise<Gets[Path]['answer']> {
+		return this.control.get(path);
 	}
 
 	claims(): Promise<ClaimsReport> {

@@ -87,7 +87,7 @@ export async function measure(
 	for (const { work, result } of claims) {
 		const prover = result === null ? undefined : cluster.nodes.get(result.prover);
 		if (prover?.running !== true) continue;
-		const { times } = await prover.get<{ times: Readonly<Record<string, StepMs>> }>('/times');
+		const { times } = await prover.get('/times');
 		measured.push(times[work] ?? {});
 	}
 	const defined = (values: readonly (number | undefined)[]): number[] => values.filter((value) => value !== undefined);

@@ -182,7 +182,7 @@ class DemoRun {
 		const others = names.filter((name) => name !== BOOTSTRAP);
 		await cluster.startNodes(others, cluster.node(BOOTSTRAP).addresses);
 		await cluster.untilConnected(names, DEMO_CONNECT_MS);
-		const { url } = await cluster.node(DASHBOARD_NODE).get<{ url: string }>('/dashboard');
+		const { url } = await cluster.node(DASHBOARD_NODE).get('/dashboard');
 		screen.note(`Dashboard: ${url}`);
 	}
 

@@ -20,7 +20,7 @@ export function checkConfig(file: string, edits: ReloadReport | PosterError): re
 
 /** For a node that does not check its own settings. One before release 0.5 cannot reload. */
 export async function* checkEdits(file: string, { control, status }: Running): AsyncGenerator<Finding> {
-	const edits = await control.get<ReloadReport>('/reload').catch(expected);
+	const edits = await control.get('/reload').catch(expected);
 	if (!(edits instanceof Error)) return yield* editFindings(edits);
 	if (edits.code !== 'control-not-found')
 		return yield warn(`the running node cannot reload its config: ${edits.message}`, edits.advice ?? RELOAD);

@@ -2,12 +2,8 @@
 import { resolve } from 'node:path';
 import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { SettingsReport } from '../../node/base/config/settings.ts';
-import type { NodesReport } from '../../node/monitoring/observations/members/report.ts';
-import type { CheckReport } from '../../node/monitoring/observations/rehearsal/run-checks.ts';
 import { attempt, type CheckResult, run, stepResults } from '../../node/operations/doctor/finding.ts';
 import type { DoctorReport } from '../../node/operations/doctor/start.ts';
-import type { ReloadReport } from '../../node/operations/reload/reloader.ts';
 import type { Log } from '../../ports/log.ts';
 import { silenceOf, unlessOlder } from '../control-client.ts';
 import { withIncident } from './causes.ts';
@@ -44,9 +40,9 @@ export async function* examine(target: Target, log: Log): AsyncGenerator<CheckRe
 async function* examineMember(target: Target, member: Member, log: Log): AsyncGenerator<CheckResult> {
 	const { running, home, roster } = member;
 	// A node of release 0.1 reports neither its peers nor the mesh's alarms.
-	const peers = running?.status.meshAlarms && running.control.get<NodesReport>('/nodes?clocks');
+	const peers = running?.status.meshAlarms && running.control.get('/nodes', { clocks: true });
 	peers?.catch(expected);
-	const own = running && (yield* attempt('node', running.control.get<SettingsReport>('/config').catch(unlessOlder)));
+	const own = running && (yield* attempt('node', running.control.get('/config').catch(unlessOlder)));
 	const file = target.config ?? own?.file ?? home.paths.config;
 	const isInForce = running !== undefined && resolve(file) === own?.file;
 	yield* run('node', [checkProcess(member)]);
@@ -64,13 +60,10 @@ async function* examineMember(target: Target, member: Member, log: Log): AsyncGe
 }
 
 async function* examineRunning(member: Member, { control }: Running, file: string, log: Log): Examination {
-	const asked = control.post<DoctorReport>('/doctor', {}, DOCTOR_ANSWER_MS);
+	const asked = control.post('/doctor', {}, DOCTOR_ANSWER_MS);
 	const stepsMs = limits.checksWaitMs + limits.controlAnswerMs;
-	const steps = control.post<{ checks: readonly CheckReport[] }>('/checks', {}, stepsMs);
-	const [edits] = await Promise.all([
-		control.get<ReloadReport>('/reload').catch(expected),
-		Promise.allSettled([asked, steps]),
-	]);
+	const steps = control.post('/checks', {}, stepsMs);
+	const [edits] = await Promise.all([control.get('/reload').catch(expected), Promise.allSettled([asked, steps])]);
 	yield* run('config', checkConfig(file, edits));
 	yield* run('service', checkRunningService(member.home, file));
 	const { checks = [], head } = (yield* attempt('node', asked)) ?? {};

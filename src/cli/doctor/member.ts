@@ -31,7 +31,7 @@ export async function openMember(root: string): Promise<Member> {
 
 export async function askNode(root: string): Promise<Running> {
 	const control = await connectControl(root);
-	const status = await control.get<StatusReport>('/status');
+	const status = await control.get('/status');
 	const meshAlarms = status.meshAlarms?.map((incident) => ({ ...incident, ...withPlace(incident) }));
 	return { control, status: { ...status, ...(meshAlarms && { meshAlarms }) } };
 }

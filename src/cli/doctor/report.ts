@@ -16,8 +16,6 @@ import { readSmallFile, unlessMissing, writeFileAtomic } from '../../node/base/h
 import { type HomePaths, homePaths, openHome } from '../../node/base/home/home.ts';
 import { findRecordings, openReplay } from '../../node/base/recorder/replay.ts';
 import { programVersion } from '../../node/base/runtime/version.ts';
-import type { NodesReport } from '../../node/monitoring/observations/members/report.ts';
-import type { StatusReport } from '../../node/operations/control/api.ts';
 import { ENGINE_PREFIX } from '../../node/proving/prover/engines.ts';
 import { ProofTimes } from '../../node/proving/prover/proof-times.ts';
 import { thisMachine } from '../../node/proving/workers/resources.ts';
@@ -116,9 +114,9 @@ async function readHardware(): Promise<object> {
 
 async function askNode(control: ControlClient): Promise<object> {
 	const [{ verdicts: _verdicts, meshAlarms, ...status }, members, history] = await Promise.all([
-		control.get<StatusReport>('/status'),
-		part(control.get<NodesReport>('/nodes')),
-		part(control.get(`/history?limit=${REPORT_HISTORY_ROWS}`)),
+		control.get('/status'),
+		part(control.get('/nodes')),
+		part(control.get('/history', { limit: REPORT_HISTORY_ROWS })),
 	]);
 	const engines = 'nodes' in members ? members.nodes.find(({ self }) => self)?.engines : undefined;
 	return { ...status, engines, meshAlarms, members, history };

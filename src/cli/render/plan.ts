@@ -5,6 +5,7 @@ import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import type { Interval, MaintenanceReport } from '../../node/monitoring/verdict/planning/maintenance.ts';
 import type { PlannedDeadline, PlanReport } from '../../node/monitoring/verdict/planning/plan.ts';
 import { fixesOf, PROBLEMS, tightestFirst, whyNot } from '../../node/monitoring/verdict/planning/problems.ts';
+import type { MaintenanceAnswer, PlanAnswer } from '../../node/monitoring/verdict/planning/start.ts';
 import { countOf, duration } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
@@ -13,10 +14,6 @@ import { firstRows } from './deadlines.ts';
 import { alike, DETAIL_HINT, inScope, isBrief, namesOf, type Scope } from './fleet.ts';
 import { type Column, renderTable } from './table.ts';
 import { renderVerdicts } from './verdict.ts';
-
-/** Nodes before release 0.4 omit the verdicts and the keys in `Later`. */
-type Served<Report, Later extends keyof Report> = Omit<Report, Later> &
-	Partial<Pick<Report, Later>> & { readonly verdicts?: readonly Verdict[] };
 
 const ALARMS_NAMED = 5;
 
@@ -40,7 +37,7 @@ const columns: readonly Column<PlannedDeadline>[] = [
 	},
 ];
 
-export function renderPlan(report: Served<PlanReport, 'attached'>, scope: Scope = {}): string {
+export function renderPlan(report: PlanAnswer, scope: Scope = {}): string {
 	const { attached = [], verdicts } = report;
 	const brief = isBrief(scope, new Set([...report.deadlines, ...attached].map(({ miner }) => miner)).size);
 	const outlookOf = ({ problems, reserveOnly }: PlanReport['attached'][number]): string => {
@@ -99,7 +96,7 @@ function alarmLines(alarms: readonly string[]): readonly string[] {
 	return ['Fix these alarms first (see `poster-node alerts`):', ...named.map((alarm) => `- ${alarm}`)];
 }
 
-export function renderMaintenance(report: Served<MaintenanceReport, 'attached' | 'awaitingRecovery'>): string {
+export function renderMaintenance(report: MaintenanceAnswer): string {
 	const { node, minutes, interval, longest, problems, soleSectors, down, attached = [], awaitingRecovery = 0 } = report;
 	const lines: string[] = [];
 	if (interval === null) {
@@ -134,8 +131,7 @@ export function renderMaintenance(report: Served<MaintenanceReport, 'attached' |
 }
 
 /** Null if the mesh does not need the node. */
-export function stopWarning(report: MaintenanceReport): string | null {
-	const { interval, problems } = report;
+export function stopWarning({ interval, problems }: MaintenanceAnswer): string | null {
 	if (problems.length === 0) return null;
 	const backBy = interval?.startInMs === 0 ? interval.endWallMs : null;
 	const when = backBy === null ? 'at once' : `before ${dateText(backBy)} UTC`;

@@ -77,8 +77,6 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 		() => relay.tell(ownStall()),
 		() => isStalling() || ownStall() !== undefined,
 	);
-
-	node.control.routes.get('/verdicts', (context) => context.json({ verdicts: latest().verdicts }));
 	startPlanning(node, situation, latest);
 	const notifiable = (): Status | undefined =>
 		status?.synced && isInRoster()

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { importsOf, sources } from './sources.ts';
 
 /** Top to bottom. A group imports only the groups after it. */
-const GROUPS = ['compose', 'setup', 'operations', 'monitoring', 'proving', 'base'];
+const GROUPS = ['entry', 'compose', 'setup', 'operations', 'monitoring', 'proving', 'base'];
 /** The code that restores, steps or records the core's state. */
 const HOLDS_STATE = /^node\/(compose\/open-base\.ts|base\/runtime\/stored-entries\.ts|base\/recorder\/)/;
 /** Exports of the core's modules that do not touch its state. */
@@ -46,7 +46,7 @@ test('monitoring and operations cannot end the node, and their timers and listen
 
 test('compose registers no route, query or task', () => {
 	for (const [file, code] of filesIn(/^node\/compose\//)) {
-		assert.doesNotMatch(code, /[rR]outes\.(get|post|delete)|queries\.handle|tasks\.(every|run)/, file);
+		assert.doesNotMatch(code, /\sserve\(|[rR]outes\.(get|post|delete)|queries\.handle|tasks\.(every|run)/, file);
 	}
 });
 

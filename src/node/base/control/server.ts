@@ -25,7 +25,7 @@ export interface ControlFile {
 type ErrorStatus = 400 | 404 | 409 | 413 | 503;
 
 export class ControlServer {
-	/** A `PosterError` that a route throws reaches the client. */
+	/** Features add theirs with `serve`. */
 	readonly routes = new Hono();
 	/** These need no token, and `metrics.address` may offer them to a network. They change nothing and show no secret. */
 	readonly publicRoutes = new Hono();

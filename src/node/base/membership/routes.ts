@@ -3,8 +3,9 @@ import type { CoreReader } from '../../../core/reader.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Roster } from '../../../domain/roster.ts';
 import type { Mesh } from '../../../ports/mesh.ts';
-import { readBody } from '../control/body.ts';
+import { readBody, serve } from '../control/routes.ts';
 import { type ControlServer, errorBody } from '../control/server.ts';
 import type { OperatorCommands } from '../messaging/operator-commands.ts';
 import type { RosterKeeper } from './roster-keeper.ts';
@@ -28,39 +29,38 @@ export interface MembershipParts {
 }
 
 /** A roster or a command needs the operator's signature. The control token alone cannot issue one. */
-export function membershipRoutes({ control: { routes }, keeper, operator, core, mesh }: MembershipParts): void {
-	routes.get('/roster', (context) => {
-		const { roster, hash, bytes } = keeper.current;
-		const differing = core.members().filter(({ self, isUp, record }) => !self && isUp && record?.rosterHash !== hash);
-		return context.json({ roster, hash, file: base64(bytes), differing: differing.map(({ name }) => name) });
-	});
-	routes.post('/roster', async (context) => {
-		const offered = await readBody(context, limits.rosterBytes);
-		const { roster, hash, bytes } = await keeper.accept(offered);
-		if (offered.equals(bytes)) return context.json({ version: roster.version, hash });
-		throw new PosterError('roster-older', `this node already has roster version ${roster.version}`, {
-			advice: 'Check the current roster with `poster-node roster show`, then repeat the change.',
-		});
-	});
-	routes.get('/operator', (context) => context.json({ version: operator.nextVersion() }));
-	routes.get('/operator/settings', (context) => context.json({ settings: operator.settings?.map(base64) ?? null }));
-	routes.post('/operator', async (context) =>
-		context.json(await operator.submit(await readBody(context, limits.controlBodyBytes))),
-	);
+export function membershipRoutes({ control, keeper, operator, core, mesh }: MembershipParts) {
 	const nameOf = (id: NodeId): string => keeper.current.roster.peers.find((peer) => peer.id === id)?.name ?? id;
 	const bans = (): readonly BanRow[] =>
 		mesh.bans().map(({ peer, ...ban }) => ({ id: peer, name: nameOf(peer), ...ban }));
-	routes.get('/bans', (context) => context.json({ bans: bans() }));
-	routes.delete('/bans/:peer', (context) => {
-		const wanted = context.req.param('peer');
-		const ban = bans().find(({ id, name }) => id === wanted || name === wanted);
-		if (ban !== undefined && mesh.pardon(ban.id)) return context.json({ lifted: ban.id });
-		const advice = 'Bans are local to each node. Run `poster-node bans` on the node that refuses the peer.';
-		return context.json(errorBody('ban-unknown', `${wanted} is not banned here`, advice), 404);
+	return serve(control, {
+		// Releases before 0.5 do not report `differing`.
+		'GET /roster': (): { roster: Roster; hash: string; file: string; differing?: readonly string[] } => {
+			const { roster, hash, bytes } = keeper.current;
+			const differing = core.members().filter(({ self, isUp, record }) => !self && isUp && record?.rosterHash !== hash);
+			return { roster, hash, file: base64(bytes), differing: differing.map(({ name }) => name) };
+		},
+		'POST /roster': async (context) => {
+			const offered = await readBody(context, limits.rosterBytes);
+			const { roster, hash, bytes } = await keeper.accept(offered);
+			if (offered.equals(bytes)) return { version: roster.version, hash };
+			throw new PosterError('roster-older', `this node already has roster version ${roster.version}`, {
+				advice: 'Check the current roster with `poster-node roster show`, then repeat the change.',
+			});
+		},
+		'GET /operator': () => ({ version: operator.nextVersion() }),
+		'GET /operator/settings': () => ({ settings: operator.settings?.map(base64) ?? null }),
+		'POST /operator': async (context) => operator.submit(await readBody(context, limits.controlBodyBytes)),
+		'GET /bans': () => ({ bans: bans() }),
+		'DELETE /bans/:peer': (context) => {
+			const wanted = context.req.param('peer');
+			const ban = bans().find(({ id, name }) => id === wanted || name === wanted);
+			if (ban !== undefined && mesh.pardon(ban.id)) return { lifted: ban.id };
+			const advice = 'Bans are local to each node. Run `poster-node bans` on the node that refuses the peer.';
+			return context.json(errorBody('ban-unknown', `${wanted} is not banned here`, advice), 404);
+		},
+		'GET /debug/mesh': () => ({ addresses: mesh.addresses(), peers: mesh.peers(), bans: mesh.bans() }),
 	});
-	routes.get('/debug/mesh', (context) =>
-		context.json({ addresses: mesh.addresses(), peers: mesh.peers(), bans: mesh.bans() }),
-	);
 }
 
 function base64(bytes: Uint8Array): string {

@@ -10,6 +10,7 @@ const INCIDENT_TEXT_CHARS = 600;
 export const QUERY_TEXT_CHARS = 4096;
 
 export const list = <T>(item: z.ZodType<T>, max: number): z.ZodType<readonly T[]> => z.array(item).max(max);
+export const isSmall = (fields: object): boolean => Object.keys(fields).length <= limits.queryItems;
 export const count = z.uint32();
 /** A miner, a size or a time. */
 export const u53 = z.int().min(0);

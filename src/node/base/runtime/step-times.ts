@@ -39,7 +39,7 @@ export class StepTimes {
 		return this.#times.get(work) ?? {};
 	}
 
-	all(): Readonly<Record<WorkId, StepMs>> {
+	all(): Readonly<Record<string, StepMs>> {
 		return Object.fromEntries(this.#times);
 	}
 

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { expected } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Query } from '../../base/messaging/queries.ts';
+import { query } from '../../base/messaging/fields.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { type Incident, incidentSchema } from './incident.ts';
 
@@ -11,12 +11,7 @@ import { type Incident, incidentSchema } from './incident.ts';
 const ALERT_RECEIVERS = 16;
 
 /** The response holds the ids of the member's receivers. */
-const STALLED: Query<Incident, string[]> = {
-	name: 'store-stalled',
-	callers: 'members',
-	request: incidentSchema,
-	response: z.array(z.hex().length(16)).max(ALERT_RECEIVERS),
-};
+const STALLED = query('store-stalled', 'members', incidentSchema, z.array(z.hex().length(16)).max(ALERT_RECEIVERS));
 
 export class StallRelay {
 	readonly #node: Needs<'clock' | 'core' | 'queries' | 'roster'>;

@@ -2,7 +2,7 @@
 import type { Needs } from '../../base/node-base.ts';
 import { Alerts, type AlertsOptions } from './alerts.ts';
 import { httpReceivers, type Receiver } from './receivers.ts';
-import { silenceRoutes } from './silence-routes.ts';
+import { alertRoutes } from './routes.ts';
 
 export type NotificationNeeds = Needs<
 	| 'settings'
@@ -24,7 +24,7 @@ export function startNotifications(
 	node: NotificationNeeds,
 	parts: Pick<AlertsOptions, 'latest' | 'inTurn' | 'maySend'>,
 ): Alerts {
-	const { settings, clock, core, tasks, control } = node;
+	const { settings, clock, core, tasks } = node;
 	const { self, network } = core.config;
 	const config = settings.current.alerts;
 	const options = { network, clock, http: node.http, signal: tasks.signal };
@@ -37,10 +37,6 @@ export function startNotifications(
 		const receivers = receiversOf(next.alerts);
 		return () => alerts.configure(next.alerts, receivers);
 	});
-	control.routes.get('/alerts', (context) => context.json(alerts.report()));
-	control.routes.post('/alerts/test', async (context) =>
-		context.json({ receivers: await alerts.test(core.nameOf(self)) }),
-	);
-	silenceRoutes(node, alerts);
+	alertRoutes(node, alerts);
 	return alerts;
 }

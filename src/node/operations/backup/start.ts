@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises';
 import { Readable } from 'node:stream';
 import { limits } from '../../../domain/limits.ts';
 import type { Store } from '../../../ports/store.ts';
+import { serve } from '../../base/control/routes.ts';
 import { restoredFile } from '../../base/home/restored.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { END } from './archive.ts';
@@ -14,12 +15,7 @@ export function startBackup({
 	home,
 	core,
 	tasks,
-}: Needs<'control' | 'store' | 'home' | 'core' | 'tasks'>): void {
-	// Only this process can open the store.
-	control.routes.get('/backup/store', (context) => {
-		const body = Readable.toWeb(Readable.from(storeLines(store), { objectMode: false })) as ReadableStream;
-		return context.body(body, 200, { 'content-type': 'application/x-ndjson' });
-	});
+}: Needs<'control' | 'store' | 'home' | 'core' | 'tasks'>) {
 	const done = new AbortController();
 	const clearMark = async (): Promise<void> => {
 		// A node that reaches nobody, as after a missed key rotation, still has the roster of the backup.
@@ -28,6 +24,13 @@ export function startBackup({
 		done.abort();
 	};
 	tasks.every('restore', limits.operationsPollMs, clearMark, done.signal);
+	return serve(control, {
+		// Only this process can open the store.
+		'GET /backup/store': (context) => {
+			const body = Readable.toWeb(Readable.from(storeLines(store), { objectMode: false })) as ReadableStream;
+			return context.body(body, 200, { 'content-type': 'application/x-ndjson' });
+		},
+	});
 }
 
 async function* storeLines(store: Store): AsyncGenerator<string> {

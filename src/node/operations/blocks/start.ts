@@ -1,18 +1,18 @@
 /** Records every WinningPoSt request in a table of the history, and reports what became of the blocks. */
 import { z } from 'zod';
 import { actorIdOfAddress, minerAddress } from '../../../codec/address.ts';
-import { expected, PosterError } from '../../../domain/errors.ts';
+import { expected } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
-import { queryAmount, queryMiner, readQuery } from '../../base/control/body.ts';
+import { queryAmount, queryMiner, serve, withQuery } from '../../base/control/routes.ts';
 import { list, u53 } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Task } from '../../base/runtime/tasks.ts';
 import type { Incident } from '../../monitoring/alarms/incident.ts';
 import { fetchChanges, historySources, Replicator } from '../../monitoring/observations/history/replication.ts';
-import { jsonBody } from '../../monitoring/observations/history/start.ts';
+import { jsonBody, unknownMiner } from '../../monitoring/observations/history/start.ts';
 import { type Changes, Table } from '../../monitoring/observations/history/table.ts';
 import type { MemberDirectory } from '../../monitoring/observations/members/members.ts';
 import type { EndedRequest, WinningLog } from '../../proving/winning/request-log.ts';
@@ -138,17 +138,23 @@ export function startBlocks(
 	});
 	queries.handle(BLOCK_CHANGES, (cursor) => loaded.then(() => table.changesAfter(cursor)));
 	queries.handle(GAP_CHANGES, (cursor) => loaded.then(() => gaps.changesAfter(cursor)));
-	node.control.routes.get('/blocks', async (context) => {
-		const filter = readQuery(context, BlocksQuery);
-		await loaded;
-		await replicator.catchUp();
-		const found = report(filter);
-		if (filter.miner === undefined || found.miners.length > 0) return jsonBody(context, node.clock, found);
-		throw new PosterError('miner-unknown', `the roster has no miner ${filter.miner}`, {
-			advice: `Its miners are: ${miners().join(', ')}`,
-		});
-	});
+	blocksRoutes(node, report, () => loaded.then(() => replicator.catchUp()));
 	return report;
+}
+
+export function blocksRoutes(
+	node: Needs<'control' | 'clock' | 'roster'>,
+	report: Blocks,
+	catchUp: () => Promise<unknown>,
+) {
+	return serve(node.control, {
+		'GET /blocks': withQuery(BlocksQuery, async (filter, context) => {
+			await catchUp();
+			const found = report(filter);
+			if (filter.miner === undefined || found.miners.length > 0) return jsonBody(context, node.clock, found);
+			throw unknownMiner(node.roster(), filter.miner);
+		}),
+	});
 }
 
 /** Undefined for a malformed request. */

@@ -6,7 +6,8 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { safeText } from '../../../text/safe-text.ts';
 import { text, u53 } from '../../base/messaging/bounds.ts';
-import type { Queries, Query } from '../../base/messaging/queries.ts';
+import { query } from '../../base/messaging/fields.ts';
+import type { Queries } from '../../base/messaging/queries.ts';
 import type { ControlEvent } from '../../base/runtime/event-hub.ts';
 import { effectiveRoles, type Member } from '../../monitoring/observations/members/members.ts';
 
@@ -26,12 +27,7 @@ const Reported = z.object({
 type Reported = z.infer<typeof Reported>;
 
 /** The request is the greatest age of interest. */
-export const ATTEMPTS: Query<number, Reported[]> = {
-	name: 'attempts',
-	callers: 'members',
-	request: u53,
-	response: z.array(Reported).max(limits.attemptsKept),
-};
+export const ATTEMPTS = query('attempts', 'members', u53, z.array(Reported).max(limits.attemptsKept));
 
 export interface Attempt extends Omit<Reported, 'ageMs'> {
 	readonly node: string;

@@ -5,7 +5,7 @@ import { challengeKey } from '../../../codec/work-id.ts';
 import { actorId, deadlineIndex, partitionIndex } from '../../../domain/ids.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
-import { readJson } from '../../base/control/body.ts';
+import { accepted, serve, withBody } from '../../base/control/routes.ts';
 import { type ControlServer, errorBody } from '../../base/control/server.ts';
 import type { RequestOf } from '../../base/messaging/fields.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -66,17 +66,15 @@ export function startCompute(
 	queries.handle(CANCEL_DRY_RUN, service.cancel);
 }
 
-export function computeRoutes({ routes }: ControlServer, runs: Pick<ComputeRuns, 'start' | 'state' | 'cancel'>): void {
+export function computeRoutes(control: ControlServer, runs: Pick<ComputeRuns, 'start' | 'state' | 'cancel'>) {
 	const unknown = (context: Context): Response =>
 		context.json(errorBody('compute-unknown', 'the run is unknown or has expired'), 404);
-	routes.post('/compute', async (context) =>
-		context.json({ id: await runs.start(await readJson(context, ComputeBody)) }, 202),
-	);
-	routes.get('/compute/:id', (context) => {
-		const state = runs.state(context.req.param('id'));
-		return state === undefined ? unknown(context) : context.json(state);
+	return serve(control, {
+		'POST /compute': withBody(ComputeBody, async (request, context) =>
+			accepted(context, { id: await runs.start(request) }),
+		),
+		'GET /compute/:id': (context) => runs.state(context.req.param('id') ?? '') ?? unknown(context),
+		'DELETE /compute/:id': (context) =>
+			runs.cancel(context.req.param('id') ?? '') ? { cancelled: true } : unknown(context),
 	});
-	routes.delete('/compute/:id', (context) =>
-		runs.cancel(context.req.param('id')) ? context.json({ cancelled: true }) : unknown(context),
-	);
 }

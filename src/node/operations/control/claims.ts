@@ -5,7 +5,7 @@ import type { ItemFilter } from '../../../core/api.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { type WorkId, workIdOf } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { queryFlag, readQuery } from '../../base/control/body.ts';
+import { queryFlag, serve, withQuery } from '../../base/control/routes.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import { rowKey } from '../../monitoring/observations/history/row.ts';
@@ -21,9 +21,13 @@ const ATTEMPTS_SHOWN_MS = 3 * 3_600_000;
 
 const ClaimsQuery = z.object({ all: queryFlag, detail: queryFlag });
 
+type ClaimsParts = Needs<
+	'clock' | 'core' | 'enqueue' | 'hub' | 'alarms' | 'tasks' | 'queries' | 'operator' | 'control' | 'stack'
+>;
+
 /** Returns the function that builds the report. With `all`, it includes every partition that the core still holds. */
 export function startClaims(
-	node: Needs<'clock' | 'core' | 'enqueue' | 'hub' | 'alarms' | 'tasks' | 'queries' | 'operator' | 'control' | 'stack'>,
+	node: ClaimsParts,
 	{ members, health, history }: Pick<Monitors, 'members' | 'health' | 'history'>,
 	requests: { remove(work: WorkId): boolean },
 ): (all: boolean) => ClaimsReport {
@@ -60,13 +64,18 @@ export function startClaims(
 			next: nextDeadline({ ...view, summaries: health.summaries() }),
 		};
 	};
-	node.control.routes.get('/claims', async (context) => {
-		const { all, detail } = readQuery(context, ClaimsQuery);
-		const report = claims(all);
-		if (!detail || report.claims.length === 0) return context.json(report);
-		const details = await collectAttempts(node, members.list(), all ? limits.historyMs : ATTEMPTS_SHOWN_MS);
-		const rows = report.claims.map((row) => ({ ...row, detail: details.get(row.work) ?? detailOf([]) }));
-		return context.json({ ...report, claims: rows });
-	});
+	claimsRoutes(node, members, claims);
 	return claims;
+}
+
+export function claimsRoutes(node: ClaimsParts, members: Monitors['members'], claims: (all: boolean) => ClaimsReport) {
+	return serve(node.control, {
+		'GET /claims': withQuery(ClaimsQuery, async ({ all, detail }): Promise<ClaimsReport> => {
+			const report = claims(all);
+			if (!detail || report.claims.length === 0) return report;
+			const details = await collectAttempts(node, members.list(), all ? limits.historyMs : ATTEMPTS_SHOWN_MS);
+			const rows = report.claims.map((row) => ({ ...row, detail: details.get(row.work) ?? detailOf([]) }));
+			return { ...report, claims: rows };
+		}),
+	});
 }

@@ -7,6 +7,7 @@ import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import { ownRoles } from '../../base/config/roles.ts';
 import { unnamedMiners } from '../../base/config/served-miners.ts';
+import { serve } from '../../base/control/routes.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
@@ -14,7 +15,7 @@ import type { Loop } from '../../base/runtime/loop.ts';
 import type { Monitors } from '../../monitoring/start.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
 import type { ProofTimes } from '../../proving/prover/proof-times.ts';
-import type { NodeFacts } from './api.ts';
+import type { NodeFacts, StatusReport } from './api.ts';
 import { connectionsOf } from './connections.ts';
 import { exportFunds, exportMargins, latestFunds } from './miner-metrics.ts';
 import { ScrapedAlerts } from './scraped-alerts.ts';
@@ -62,9 +63,9 @@ export async function startStatus(
 		proofTimes,
 		follower,
 	}: StatusParts,
-): Promise<void> {
+) {
 	const { config, clock, roster, core, alarms, stack } = node;
-	const { routes, publicRoutes } = node.control;
+	const { publicRoutes } = node.control;
 	const startedWallMs = clock.wallMs();
 	const monitor = monitorLoop(clock, metrics, node.log);
 	stack.defer(() => monitor.stop());
@@ -84,19 +85,6 @@ export async function startStatus(
 		miners: health.summaries().map(({ deadlines: _deadlines, paths: _paths, ...totals }) => totals),
 		storeStalledMs: loop.stalledMs(),
 	});
-	routes.get('/status', (context) => {
-		const { incidents, verdicts } = alerts.report();
-		return context.json({
-			...statusReport(nodeView(core, alarms, noItems), facts(), roster().version),
-			modes: modes.rows(roster()),
-			verdicts,
-			meshAlarms: incidents,
-			...connectionsOf(members.list(), incidents),
-		});
-	});
-	routes.get('/modes', (context) => context.json({ miners: modes.rows(roster()) }));
-	routes.get('/peers', (context) => context.json({ peers: core.view(noItems).peers }));
-	routes.get('/times', (context) => context.json({ times: node.times.all() }));
 	const gauges = new ViewMetrics(metrics, (miner) => follower?.follows(miner) ?? false);
 	const startAlerts = (): ScrapedAlerts => {
 		const started = new ScrapedAlerts(node);
@@ -117,4 +105,19 @@ export async function startStatus(
 	const { address } = config.metrics;
 	if (address !== undefined)
 		await keepListening(node, 'metrics-listener', () => node.http.listen(publicRoutes, 'metrics.address', address));
+	return serve(node.control, {
+		'GET /status': (): StatusReport => {
+			const { incidents, verdicts } = alerts.report();
+			return {
+				...statusReport(nodeView(core, alarms, noItems), facts(), roster().version),
+				modes: modes.rows(roster()),
+				verdicts,
+				meshAlarms: incidents,
+				...connectionsOf(members.list(), incidents),
+			};
+		},
+		'GET /modes': () => ({ miners: modes.rows(roster()) }),
+		'GET /peers': () => ({ peers: core.view(noItems).peers }),
+		'GET /times': () => ({ times: node.times.all() }),
+	});
 }

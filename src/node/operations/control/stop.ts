@@ -1,5 +1,7 @@
 /** Serves `stop` and `stop --drain`, and finishes the open requests after a signal. */
 import { limits } from '../../../domain/limits.ts';
+import { accepted, serve } from '../../base/control/routes.ts';
+import type { ControlServer } from '../../base/control/server.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { RequestService } from '../../proving/requests/request-service.ts';
 
@@ -48,16 +50,12 @@ export function startStop(
 		if (!isChecking) tasks.every('drain', limits.operationsPollMs, check);
 		isChecking = true;
 	};
-	control.routes.post('/stop', (context) => {
-		stop();
-		return context.json({ stopping: true }, 202);
-	});
-	control.routes.post('/drain', (context) => {
+	stopRoutes(control, stop, () => {
 		const open = { proofs: core.load().busySlots, requests: service.openCalls() };
 		if (drainedAt === undefined) log.info(open, 'draining');
 		drainedAt ??= clock.now();
 		begin();
-		return context.json(open, 202);
+		return open;
 	});
 	return () => {
 		const requests = service.openCalls();
@@ -65,4 +63,19 @@ export function startStop(
 		signalledAt = clock.now();
 		begin();
 	};
+}
+
+/** An older release omits `requests`. */
+export function stopRoutes(
+	control: ControlServer,
+	stop: () => void,
+	drain: () => { proofs: number; requests?: number },
+) {
+	return serve(control, {
+		'POST /stop': (context) => {
+			stop();
+			return accepted(context, { stopping: true });
+		},
+		'POST /drain': (context) => accepted(context, drain()),
+	});
 }

@@ -19,6 +19,7 @@ import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts'
 import { fleetPaths } from '../../monitoring/observations/sectors/fleet-paths.ts';
 import type { DeadlineReport } from '../../monitoring/observations/sectors/reports.ts';
 import type { Blocks } from '../blocks/start.ts';
+import type { DashboardApi } from './api.ts';
 import { loadAssets } from './assets.ts';
 import { blockTrendOf } from './block-trend.ts';
 import { type Reports, snapshotOf } from './snapshot.ts';
@@ -93,9 +94,13 @@ function dashboardApp(
 		return next();
 	});
 	app.use('/api/*', bearerAuth({ token }));
-	const serveCached = <T>(path: string, build: () => T, lifetimeMs: (value: T) => number): void => {
+	const serveCached = <Path extends keyof DashboardApi>(
+		path: Path,
+		build: () => DashboardApi[Path],
+		lifetimeMs: (value: DashboardApi[Path]) => number,
+	): void => {
 		let cached: { readonly json: string; readonly untilMs: number } | undefined;
-		app.get(path, (context) => {
+		app.get(`/${path}`, (context) => {
 			if (cached === undefined || clock.now() >= cached.untilMs) {
 				const value = build();
 				cached = { json: JSON.stringify(value), untilMs: clock.now() + lifetimeMs(value) };
@@ -104,27 +109,28 @@ function dashboardApp(
 		});
 	};
 	serveCached(
-		'/api/snapshot',
+		'api/snapshot',
 		() => snapshotOf(reports(), clock.wallMs()),
 		({ partitions }) => Math.max(limits.dashboardSnapshotMs, partitions.length * DASHBOARD_MS_PER_PARTITION),
 	);
 	serveCached(
-		'/api/paths',
+		'api/paths',
 		() => fleetPaths(summaries()),
 		() => limits.dashboardSnapshotMs,
 	);
 	app.get('/api/miner/:miner{[0-9]{1,15}}', (context) => {
 		const summary = summaries().find(({ minerId }) => minerId === Number(context.req.param('miner')));
-		return summary === undefined ? context.notFound() : context.json({ ...summary, paths: fleetPaths([summary]) });
+		if (summary === undefined) return context.notFound();
+		return context.json({ ...summary, paths: fleetPaths([summary]) } satisfies DashboardApi['api/miner/:miner']);
 	});
 	for (const days of [1, 7, 90]) {
 		serveCached(
-			`/api/trend/${days}`,
+			`api/trend/${days}`,
 			() => trendOf(history(clock.wallMs() - days * DAY_MS)),
 			({ totals }) => Object.values(totals).reduce((a, b) => a + b) * DASHBOARD_MS_PER_ROW,
 		);
 		serveCached(
-			`/api/blocks/${days}`,
+			`api/blocks/${days}`,
 			() => blockTrendOf(blocks({ sinceWallMs: clock.wallMs() - days * DAY_MS })),
 			({ requests }) => requests * DASHBOARD_MS_PER_ROW,
 		);
@@ -134,7 +140,8 @@ function dashboardApp(
 		const report = await Promise.try(() => deadline(actorId(Number(miner)), deadlineIndex(Number(index)))).catch(
 			expected,
 		);
-		return context.json(report instanceof Error ? { error: report.message } : report);
+		const answer = report instanceof Error ? { error: report.message } : report;
+		return context.json(answer satisfies DashboardApi['api/deadline/:miner/:index']);
 	});
 	app.get('/:name?', async (context) => {
 		assets ??= await loadAssets();

@@ -4,6 +4,8 @@ import { PosterError } from '../../../domain/errors.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
+import { serve } from '../../base/control/routes.ts';
+import type { ControlServer } from '../../base/control/server.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
@@ -12,7 +14,7 @@ import type { Monitors } from '../../monitoring/start.ts';
 import type { Blocks } from '../blocks/start.ts';
 import type { ClaimsReport } from '../control/api.ts';
 import { latestFunds } from '../control/miner-metrics.ts';
-import { type DashboardOptions, serveDashboard } from './server.ts';
+import { type Dashboard, type DashboardOptions, serveDashboard } from './server.ts';
 
 /** Returns the page's URL, unless its address cannot be bound yet. */
 export async function startDashboard(
@@ -54,12 +56,18 @@ export async function startDashboard(
 		blocks: monitors.blocks,
 	};
 	const dashboard = await keepListening(node, 'dashboard-listener', () => serveDashboard(options));
-	node.control.routes.get('/dashboard', (context) => {
-		const url = dashboard()?.url;
-		if (url !== undefined) return context.json({ url });
-		throw new PosterError('dashboard-closed', 'the dashboard cannot listen on dashboard.address', {
-			advice: '`poster-node status` shows the cause.',
-		});
-	});
+	dashboardRoutes(node.control, dashboard);
 	return dashboard()?.url;
+}
+
+export function dashboardRoutes(control: ControlServer, dashboard: () => Dashboard | undefined) {
+	return serve(control, {
+		'GET /dashboard': () => {
+			const url = dashboard()?.url;
+			if (url !== undefined) return { url };
+			throw new PosterError('dashboard-closed', 'the dashboard cannot listen on dashboard.address', {
+				advice: '`poster-node status` shows the cause.',
+			});
+		},
+	});
 }

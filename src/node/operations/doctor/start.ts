@@ -1,6 +1,7 @@
 /** Serves the checks of `doctor` that depend on the settings. Only the node knows its flags, variables and mounts. */
 import { PrometheusMetrics } from '../../../adapters/observe/metrics.ts';
 import type { Log } from '../../../ports/log.ts';
+import { serve } from '../../base/control/routes.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { ChainChecks } from './chain.ts';
@@ -22,13 +23,15 @@ const ignore = (): void => undefined;
 /** The clients of a check must not write into the node's log. */
 const SILENT: Log = { debug: ignore, info: ignore, warn: ignore, error: ignore, child: () => SILENT };
 
-export function startDoctor(node: DoctorParts, health: Summaries): void {
+export function startDoctor(node: DoctorParts, health: Summaries) {
 	let running: Promise<DoctorReport> | undefined;
-	node.control.routes.post('/doctor', async (context) => {
-		running ??= examine(node, health).finally(() => {
-			running = undefined;
-		});
-		return context.json(await running);
+	return serve(node.control, {
+		'POST /doctor': () => {
+			running ??= examine(node, health).finally(() => {
+				running = undefined;
+			});
+			return running;
+		},
 	});
 }
 

@@ -6,7 +6,7 @@ import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
-import { badRequest, readJson } from '../../base/control/body.ts';
+import { badRequest, serve, withBody } from '../../base/control/routes.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
 import { chooseMiner } from '../../monitoring/observations/sectors/reports.ts';
@@ -20,15 +20,14 @@ const HELD_POLL_MS = 5_000;
 
 type Node = Needs<'core' | 'clock' | 'log' | 'roster' | 'enqueue' | 'alarms' | 'tasks' | 'control'>;
 
-export function startGiveUp(node: Node, health: HealthMonitor): void {
+export function startGiveUp(node: Node, health: HealthMonitor) {
 	const alarm = new HeldAlarm(node, health);
 	const pauseMs = (): number => Math.min(HELD_POLL_MS, Math.max(limits.tickMs, node.core.shortEpochMs()));
 	node.tasks.every('held-proofs', pauseMs, (signal) => alarm.update(signal));
-	const { routes } = node.control;
-	routes.get('/sectors/give-up', (context) => context.json(list(node, health)));
-	routes.post('/sectors/give-up', async (context) =>
-		context.json(await decide(node, health, await readJson(context, GiveUpRequest))),
-	);
+	return serve(node.control, {
+		'GET /sectors/give-up': () => list(node, health),
+		'POST /sectors/give-up': withBody(GiveUpRequest, (request) => decide(node, health, request)),
+	});
 }
 
 function list({ core, roster }: Node, health: HealthMonitor): GiveUpList {

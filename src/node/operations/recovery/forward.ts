@@ -2,15 +2,11 @@
 import { minerAddress } from '../../../codec/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { actorId, type NodeId } from '../../../domain/ids.ts';
-import { MINER_NODES, type Queries, type Query } from '../../base/messaging/queries.ts';
+import { query } from '../../base/messaging/fields.ts';
+import { MINER_NODES, type Queries } from '../../base/messaging/queries.ts';
 import { RecoverReport, RecoverRequest } from './report.ts';
 
-export const RECOVER: Query<RecoverRequest, RecoverReport> = {
-	name: 'recover',
-	callers: MINER_NODES,
-	request: RecoverRequest,
-	response: RecoverReport,
-};
+export const RECOVER = query('recover', MINER_NODES, RecoverRequest, RecoverReport);
 
 /** If a submitter dies, the next one starts the run again and skips what is declared by then. */
 export async function forwardRecover(

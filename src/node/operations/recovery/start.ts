@@ -4,7 +4,7 @@ import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { hasSender, minerIds } from '../../../domain/roster.ts';
 import type { Chain } from '../../../ports/chain.ts';
-import { readJson } from '../../base/control/body.ts';
+import { serve, withBody } from '../../base/control/routes.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Health } from '../../monitoring/observations/sectors/api.ts';
 import { chooseMiner } from '../../monitoring/observations/sectors/reports.ts';
@@ -50,16 +50,7 @@ export function startRecovery(
 ): void {
 	const { settings, roster, core, tasks, queries } = node;
 	settings.follow(['recovery']);
-	// Repeating a request with the same id reports its progress.
-	node.control.routes.post('/recover', async (context) => {
-		const request = await readJson(context, RecoverBody);
-		const miner = chooseMiner(minerIds(roster()), request.miner === undefined ? undefined : actorId(request.miner));
-		if (core.watchedMiners().includes(miner)) throw declaresNothing(minerAddress(miner), 'watch');
-		if (!roster().miners.some((entry) => entry.miner === miner && hasSender(entry)))
-			throw declaresNothing(minerAddress(miner), 'shadow');
-		const submitters = core.members('submitter', miner).filter(({ isUp }) => isUp);
-		return context.json(await forwardRecover(queries, submitters, { ...request, miner }));
-	});
+	recoveryRoutes(node);
 	if (chain === undefined) return;
 	const miners = (): readonly ActorId[] =>
 		minerIds({ miners: roster().miners.filter(hasSender) }).filter(
@@ -90,5 +81,19 @@ export function startRecovery(
 			if (debts.has(miner)) continue;
 			void tasks.run(`recovery/${minerAddress(miner)}`, () => automatic.run(miner, head.height, signal));
 		}
+	});
+}
+
+export function recoveryRoutes({ control, roster, core, queries }: Needs<'control' | 'roster' | 'core' | 'queries'>) {
+	return serve(control, {
+		// Repeating a request with the same id reports its progress.
+		'POST /recover': withBody(RecoverBody, (request) => {
+			const miner = chooseMiner(minerIds(roster()), request.miner === undefined ? undefined : actorId(request.miner));
+			if (core.watchedMiners().includes(miner)) throw declaresNothing(minerAddress(miner), 'watch');
+			if (!roster().miners.some((entry) => entry.miner === miner && hasSender(entry)))
+				throw declaresNothing(minerAddress(miner), 'shadow');
+			const submitters = core.members('submitter', miner).filter(({ isUp }) => isUp);
+			return forwardRecover(queries, submitters, { ...request, miner });
+		}),
 	});
 }

@@ -2,6 +2,8 @@
 import type { NodeLog } from '../../../adapters/observe/log.ts';
 import { loadWithOrigins } from '../../base/config/config.ts';
 import type { ConfigSource } from '../../base/config/start-options.ts';
+import { serve } from '../../base/control/routes.ts';
+import type { ControlServer } from '../../base/control/server.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { Reloader } from './reloader.ts';
 
@@ -18,13 +20,19 @@ export function startReload(node: ReloadParts, source: ConfigSource | undefined)
 	settings.follow(['log_level'], (next) => () => log.setLevel(next.logLevel));
 	// The options of a shared file are compared one by one.
 	settings.follow(['extends']);
-	control.routes.get('/config', (context) => context.json(reloader.settings()));
-	control.routes.get('/reload', async (context) => context.json(await reloader.preview()));
-	control.routes.post('/reload', async (context) => context.json(await reloader.reload('command')));
+	reloadRoutes(control, reloader);
 	source?.onHangup(() => {
 		if (tasks.signal.aborted) log.unfiltered.info({}, 'ignoring SIGHUP during the shutdown');
 		// The reloader logs a failure and raises its alarm.
 		else reloader.reload('SIGHUP').catch(() => undefined);
 	});
 	return reloader;
+}
+
+export function reloadRoutes(control: ControlServer, reloader: Reloader) {
+	return serve(control, {
+		'GET /config': () => reloader.settings(),
+		'GET /reload': () => reloader.preview(),
+		'POST /reload': () => reloader.reload('command'),
+	});
 }

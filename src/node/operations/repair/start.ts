@@ -9,7 +9,7 @@ import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import type { Holdings } from '../../../ports/vanilla.ts';
-import { readJson } from '../../base/control/body.ts';
+import { serve, withBody } from '../../base/control/routes.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { withTimeout } from '../../base/runtime/with-timeout.ts';
 import type { StepSource } from '../../monitoring/observations/rehearsal/step.ts';
@@ -59,11 +59,6 @@ type Node = Needs<
 	| 'queries'
 > & { readonly workers: Pick<Workers, 'files'> };
 
-/** The response to `POST /sectors/forget`. */
-export interface ForgetReport {
-	readonly forgotten: readonly { readonly miner: string; readonly path: string | null; readonly count: number }[];
-}
-
 interface Shared {
 	readonly store: PAuxStore;
 	readonly worker: readonly string[];
@@ -82,17 +77,8 @@ export async function startRepair(
 	const worker = config.storage?.paths.length ? await nativeCommand(config, log, tasks.signal) : [];
 	const shared = { store: new PAuxStore(join(home.paths.root, 'p-aux')), worker, scans };
 	if (storage !== undefined && worker.length > 0) keepCopies(node, storage, shared);
-	repairRoutes(node, health, shared);
 	const watch = storage && (await watchFiles(node, storage, shared));
-	node.control.routes.post('/sectors/forget', async (context) => {
-		const entries = (await watch?.forget()) ?? [];
-		const forgotten = entries.map(({ miner, path, sectors }) => ({
-			miner: minerAddress(miner),
-			path,
-			count: sectors.size,
-		}));
-		return context.json({ forgotten } satisfies ForgetReport);
-	});
+	repairRoutes(node, health, shared, watch);
 	const scanned = (miner: ActorId, holdings: Holdings): void => {
 		scans.set(miner, holdings);
 		watch?.scanned(miner, holdings);
@@ -164,41 +150,51 @@ function keepCopies(
 	});
 }
 
-function repairRoutes(node: Node, health: HealthMonitor, shared: Shared): void {
+export function repairRoutes(node: Node, health: HealthMonitor, shared: Shared, watch: FileWatch | undefined) {
 	const { config, settings, roster, core, tasks, control } = node;
 	const { store, worker, scans } = shared;
 	const pathsFor = (miner: ActorId): readonly string[] =>
 		pathsOf(scans.get(miner), settings.current.storage?.paths ?? []);
-	control.routes.post('/sectors/repair/suspects', async (context) => {
-		const miner = chooseMiner(minerIds(roster()), (await readJson(context, MinerBody)).miner);
-		const [paths, holdings] = [pathsFor(miner), scans.get(miner)];
-		if (paths.length === 0 || !core.hasRole('storage', miner)) {
-			const others = core.members('storage', miner).filter(({ self }) => !self);
-			throw new PosterError('repair-no-storage', `this node has no storage paths for ${minerAddress(miner)}`, {
-				advice: `Run the command on a storage node that mounts the sectors. Others in the roster: ${others.map(({ name }) => name).join(', ') || 'none'}`,
-			});
-		}
-		if (holdings === undefined) {
-			throw new PosterError('storage-scanning', 'the first scan of the storage paths has not finished', {
-				advice: 'Try again in a moment.',
-			});
-		}
-		const signal = AbortSignal.any([tasks.signal, context.req.raw.signal]);
-		return context.json(await findSuspects(health, miner, { worker, paths, holdings }, signal));
-	});
-	control.routes.post('/sectors/repair/plan', async (context) => {
-		const body = await readJson(context, PlanBody);
-		const miner = chooseMiner(minerIds(roster()), body.miner);
-		const signal = AbortSignal.any([tasks.signal, context.req.raw.signal]);
-		return context.json({
-			node: core.nameOf(core.self),
-			miner: minerAddress(miner),
-			minerId: miner,
-			worker,
-			storage: pathsFor(miner),
-			unsearched: (scans.get(miner)?.problems ?? []).filter(({ kind }) => kind !== 'slow'),
-			threads: Math.ceil(availableParallelism() * (config.prover === undefined ? 1 : REPAIR_CORE_SHARE)),
-			...(await planSectors(health, store, { ...body, miner }, signal)),
-		} satisfies RepairPlan);
+	return serve(control, {
+		'POST /sectors/forget': async () => {
+			const entries = (await watch?.forget()) ?? [];
+			const forgotten = entries.map(({ miner, path, sectors }) => ({
+				miner: minerAddress(miner),
+				path,
+				count: sectors.size,
+			}));
+			return { forgotten };
+		},
+		'POST /sectors/repair/suspects': withBody(MinerBody, (body, context) => {
+			const miner = chooseMiner(minerIds(roster()), body.miner);
+			const [paths, holdings] = [pathsFor(miner), scans.get(miner)];
+			if (paths.length === 0 || !core.hasRole('storage', miner)) {
+				const others = core.members('storage', miner).filter(({ self }) => !self);
+				throw new PosterError('repair-no-storage', `this node has no storage paths for ${minerAddress(miner)}`, {
+					advice: `Run the command on a storage node that mounts the sectors. Others in the roster: ${others.map(({ name }) => name).join(', ') || 'none'}`,
+				});
+			}
+			if (holdings === undefined) {
+				throw new PosterError('storage-scanning', 'the first scan of the storage paths has not finished', {
+					advice: 'Try again in a moment.',
+				});
+			}
+			const signal = AbortSignal.any([tasks.signal, context.req.raw.signal]);
+			return findSuspects(health, miner, { worker, paths, holdings }, signal);
+		}),
+		'POST /sectors/repair/plan': withBody(PlanBody, async (body, context): Promise<RepairPlan> => {
+			const miner = chooseMiner(minerIds(roster()), body.miner);
+			const signal = AbortSignal.any([tasks.signal, context.req.raw.signal]);
+			return {
+				node: core.nameOf(core.self),
+				miner: minerAddress(miner),
+				minerId: miner,
+				worker,
+				storage: pathsFor(miner),
+				unsearched: (scans.get(miner)?.problems ?? []).filter(({ kind }) => kind !== 'slow'),
+				threads: Math.ceil(availableParallelism() * (config.prover === undefined ? 1 : REPAIR_CORE_SHARE)),
+				...(await planSectors(health, store, { ...body, miner }, signal)),
+			};
+		}),
 	});
 }

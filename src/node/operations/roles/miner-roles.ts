@@ -6,7 +6,7 @@ import { type ActorId, actorId, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds, type Role } from '../../../domain/roster.ts';
 import { grantedPeers, notGranted, type RoleFault, requiredRoles } from '../../base/config/roles.ts';
-import { readJson } from '../../base/control/body.ts';
+import { serve, withBody } from '../../base/control/routes.ts';
 import { u53 } from '../../base/messaging/bounds.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Member, MemberDirectory } from '../../monitoring/observations/members/members.ts';
@@ -29,23 +29,21 @@ export interface MinerRolesReport {
 
 type Parts = Needs<'clock' | 'roster' | 'core' | 'queries' | 'control'>;
 
-const Body = z.strictObject({ miner: u53 });
+const Body = z.strictObject({ miner: u53.transform(actorId) });
 
-export function serveMinerRoles(parts: Parts, members: Pick<MemberDirectory, 'list'>): void {
+export function serveMinerRoles(parts: Parts, members: Pick<MemberDirectory, 'list'>) {
 	const { roster, core, control } = parts;
-	control.routes.post('/roster/miner', async (context) => {
-		const miner = actorId((await readJson(context, Body)).miner);
-		if (!minerIds(roster()).includes(miner)) {
-			throw new PosterError('roster-unknown-miner', `the roster has no miner ${minerAddress(miner)}`, {
-				advice: 'Add it with `poster-node roster miner add`.',
-			});
-		}
-		const { items } = core.view((item, epochsLeft) => item.miner === miner && epochsLeft > 0);
-		const pendingProofs = items.filter(({ posted, submission }) => !posted && submission?.cid).length;
-		return context.json({
-			roles: await roleRows(parts, members.list(), miner),
-			pendingProofs,
-		} satisfies MinerRolesReport);
+	return serve(control, {
+		'POST /roster/miner': withBody(Body, async ({ miner }): Promise<MinerRolesReport> => {
+			if (!minerIds(roster()).includes(miner)) {
+				throw new PosterError('roster-unknown-miner', `the roster has no miner ${minerAddress(miner)}`, {
+					advice: 'Add it with `poster-node roster miner add`.',
+				});
+			}
+			const { items } = core.view((item, epochsLeft) => item.miner === miner && epochsLeft > 0);
+			const pendingProofs = items.filter(({ posted, submission }) => !posted && submission?.cid).length;
+			return { roles: await roleRows(parts, members.list(), miner), pendingProofs };
+		}),
 	});
 }
 

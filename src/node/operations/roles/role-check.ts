@@ -16,7 +16,8 @@ import type { Chain } from '../../../ports/chain.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
 import { count, list, text, u53 } from '../../base/messaging/bounds.ts';
-import { MINER_NODES, type Query } from '../../base/messaging/queries.ts';
+import { query } from '../../base/messaging/fields.ts';
+import { MINER_NODES } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { SetupOf } from '../../monitoring/observations/members/setup.ts';
 import type { Wallets } from '../../proving/chain/wallets.ts';
@@ -32,12 +33,7 @@ const Response = z.object({
 });
 export type RoleCheck = z.infer<typeof Response>;
 
-export const ROLE_CHECK: Query<z.infer<typeof Request>, RoleCheck> = {
-	name: 'role-check',
-	callers: MINER_NODES,
-	request: Request,
-	response: Response,
-};
+export const ROLE_CHECK = query('role-check', MINER_NODES, Request, Response);
 
 export interface RoleCheckParts extends Needs<'clock' | 'roster' | 'core' | 'queries'> {
 	readonly chain: Pick<Chain, 'head' | 'minerInfo'> | undefined;

@@ -3,7 +3,8 @@ import { z } from 'zod';
 import { AdapterList } from '../../../compat/adapter-list.ts';
 import { ExtProverWatch } from '../../../compat/damocles/ext-prover-watch.ts';
 import { limits } from '../../../domain/limits.ts';
-import { readJson } from '../../base/control/body.ts';
+import { serve, withBody } from '../../base/control/routes.ts';
+import type { ControlServer } from '../../base/control/server.ts';
 import type { Needs } from '../../base/node-base.ts';
 
 const Announcement = z.object({ kind: z.enum(['window', 'winning']) });
@@ -20,11 +21,10 @@ export function listAdapters({
 	);
 	const extProvers = new ExtProverWatch({ clock, adapters });
 	const hasAdapters = (): boolean => adapters.list().length > 0;
-	control.routes.post('/ext-prover', async (context) => {
+	extProverRoutes(control, (kind) => {
 		const isFirst = !hasAdapters();
-		extProvers.announced((await readJson(context, Announcement)).kind);
+		extProvers.announced(kind);
 		if (isFirst) tasks.changed();
-		return context.json({});
 	});
 	for (const kind of Announcement.shape.kind.options) {
 		control.routes.use(`/${kind}-post`, (_context, next) => {
@@ -34,4 +34,13 @@ export function listAdapters({
 	}
 	tasks.onChange('ext-provers', limits.compatPollMs, () => extProvers.check(), hasAdapters);
 	return adapters;
+}
+
+export function extProverRoutes(control: ControlServer, announced: (kind: 'window' | 'winning') => void) {
+	return serve(control, {
+		'POST /ext-prover': withBody(Announcement, ({ kind }) => {
+			announced(kind);
+			return {};
+		}),
+	});
 }

@@ -5,7 +5,7 @@ import { minerField, sectorField } from '../../../compat/input.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { hex32 } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { badRequest, readJson } from '../../base/control/body.ts';
+import { badRequest, serve, withBody } from '../../base/control/routes.ts';
 import type { ControlServer } from '../../base/control/server.ts';
 import type { RequestService } from './request-service.ts';
 
@@ -37,30 +37,34 @@ const WINNING_CODES: Readonly<Record<string, string>> = {
 	'request-unsupported': 'winning-no-key',
 };
 
-export function requestRoutes(control: ControlServer, service: RequestService, hasWinning: boolean): void {
+export function requestRoutes(control: ControlServer, service: RequestService, hasWinning: boolean) {
 	control.setStatuses({ 'winning-timeout': 503, 'winning-too-many': 503 });
-	control.routes.post('/window-post', async (context) => {
-		const batch = await readJson(context, WindowBody, limits.compatMessageBytes);
-		const { signal } = context.req.raw;
-		const { proof, skipped } = await proveBatch(service, batch, signal).catch((error: unknown) => {
-			throw signal.aborted ? badRequest('the client disconnected') : error;
-		});
-		return context.json({ proof: proof && Buffer.from(proof).toString('base64'), skipped });
-	});
-	control.routes.post('/winning-post', async (context) => {
-		const { sector, commR, ...challenge } = await readJson(context, WinningBody);
-		if (!hasWinning) {
-			throw new PosterError('winning-off', 'WinningPoSt is not enabled on this node', {
-				advice: 'Add a [winning] section to config.toml and restart the node (docs/proving.md#winningpost).',
+	return serve(control, {
+		'POST /window-post': withBody(
+			WindowBody,
+			async (batch, context) => {
+				const { signal } = context.req.raw;
+				const { proof, skipped } = await proveBatch(service, batch, signal).catch((error: unknown) => {
+					throw signal.aborted ? badRequest('the client disconnected') : error;
+				});
+				return { proof: proof && Buffer.from(proof).toString('base64'), skipped };
+			},
+			limits.compatMessageBytes,
+		),
+		'POST /winning-post': withBody(WinningBody, async ({ sector, commR, ...challenge }, context) => {
+			if (!hasWinning) {
+				throw new PosterError('winning-off', 'WinningPoSt is not enabled on this node', {
+					advice: 'Add a [winning] section to config.toml and restart the node (docs/proving.md#winningpost).',
+				});
+			}
+			const request = { ...challenge, source: 'control', sectors: [{ number: sector, commR, updated: false }] };
+			const signal = AbortSignal.any([control.closing, context.req.raw.signal]);
+			const { proof, prover, ms } = await service.winningProof(request, signal).catch((error: unknown) => {
+				if (signal.aborted) throw badRequest('the client disconnected');
+				if (!isPosterError(error)) throw error;
+				throw new PosterError(WINNING_CODES[error.code] ?? error.code, error.message, { advice: error.advice });
 			});
-		}
-		const request = { ...challenge, source: 'control', sectors: [{ number: sector, commR, updated: false }] };
-		const signal = AbortSignal.any([control.closing, context.req.raw.signal]);
-		const { proof, prover, ms } = await service.winningProof(request, signal).catch((error: unknown) => {
-			if (signal.aborted) throw badRequest('the client disconnected');
-			if (!isPosterError(error)) throw error;
-			throw new PosterError(WINNING_CODES[error.code] ?? error.code, error.message, { advice: error.advice });
-		});
-		return context.json({ proof: Buffer.from(proof).toString('base64'), prover, ms });
+			return { proof: Buffer.from(proof).toString('base64'), prover, ms };
+		}),
 	});
 }

@@ -4,7 +4,7 @@ import { parseToken } from '../../../adapters/chain/endpoint-url.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import { readJson } from '../../base/control/body.ts';
+import { serve, withBody } from '../../base/control/routes.ts';
 import { list, shownText, text, u53 } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -28,14 +28,15 @@ export interface Offer extends Choice {
 
 type Parts = LendParts & Needs<'core' | 'queries' | 'control'>;
 
-export function startBorrow(node: Parts): void {
-	node.control.routes.post('/borrow', async (context) =>
-		context.json({ offers: await askChainNodes(node, await readJson(context, Body)) }),
-	);
-	if (node.chain === undefined) return;
-	node.queries.handle(BORROW, ({ miners, taken, token }) => {
-		const senders = node.roster().miners.map(({ sender }) => sender);
-		return lendKeys(node, miners.map(actorId), new Set([...taken, ...senders]), token && parseToken(token));
+export function startBorrow(node: Parts) {
+	if (node.chain !== undefined) {
+		node.queries.handle(BORROW, ({ miners, taken, token }) => {
+			const senders = node.roster().miners.map(({ sender }) => sender);
+			return lendKeys(node, miners.map(actorId), new Set([...taken, ...senders]), token && parseToken(token));
+		});
+	}
+	return serve(node.control, {
+		'POST /borrow': withBody(Body, async (request) => ({ offers: await askChainNodes(node, request) })),
 	});
 }
 

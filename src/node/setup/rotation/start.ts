@@ -9,7 +9,7 @@ import { expected } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { shuffled } from '../../../ports/random.ts';
-import { readJson } from '../../base/control/body.ts';
+import { serve, withBody } from '../../base/control/routes.ts';
 import { restoredFile } from '../../base/home/restored.ts';
 import { bytes, count, list } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';
@@ -73,16 +73,11 @@ export interface RotationParts
 }
 
 /** Call it before the network starts, so that the first handshake already has every key. */
-export async function startRotation(node: RotationParts): Promise<void> {
+export async function startRotation(node: RotationParts) {
 	const { tasks, control, queries, keeper } = node;
 	const keyring = await Keyring.open(node);
 	const rotation = new Rotation(node, keyring);
 	queries.handle(MESH_KEYS, () => keyring.named());
-	control.routes.get('/mesh-key', (context) => context.json(rotation.report()));
-	control.routes.post('/mesh-key', async (context) => {
-		const { graceMs } = await readJson(context, NewKeyRequest);
-		return context.json(await keyring.create(graceMs, tasks.signal));
-	});
 	// Separate tasks, so that a slow member or a full disk cannot delay the end of a grace period.
 	const isWaiting = (): boolean => rotation.isUnderWay();
 	tasks.onChange('mesh-key/apply', KEY_POLL_MS, () => rotation.apply(), isWaiting);
@@ -91,6 +86,10 @@ export async function startRotation(node: RotationParts): Promise<void> {
 	keeper.onChange(() => {
 		void tasks.run('mesh-key/apply', () => rotation.apply());
 		void tasks.run('mesh-key/fetch', (signal) => rotation.fetch(signal));
+	});
+	return serve(control, {
+		'GET /mesh-key': () => rotation.report(),
+		'POST /mesh-key': withBody(NewKeyRequest, ({ graceMs }) => keyring.create(graceMs, tasks.signal)),
 	});
 }
 

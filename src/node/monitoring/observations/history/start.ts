@@ -6,9 +6,9 @@ import { minerAddress } from '../../../../codec/address.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { minerIds } from '../../../../domain/roster.ts';
+import { minerIds, type Roster } from '../../../../domain/roster.ts';
 import type { Clock } from '../../../../ports/clock.ts';
-import { queryAmount, queryMiner, readQuery } from '../../../base/control/body.ts';
+import { queryAmount, queryMiner, type Streamed, serve, withQuery } from '../../../base/control/routes.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { fetchStepTimes, type StepMs } from '../../../base/runtime/step-times.ts';
 import type { Task } from '../../../base/runtime/tasks.ts';
@@ -119,21 +119,32 @@ export function startHistory(
 	);
 	queries.handle(HISTORY_CHANGES, (cursor) => load().then(() => history.changesAfter(cursor)));
 	queries.handle(EVENT_CHANGES, (cursor) => load().then(() => events.changesAfter(cursor)));
-	node.control.routes.get('/history', async (context) => {
-		const filter = readQuery(context, HistoryQuery);
-		await load();
-		await replicator.catchUp();
-		if (filter.miner !== undefined) requireKnownMiner(history, minerIds(roster()).map(minerAddress), filter.miner);
-		return jsonBody(context, node.clock, { ...history.report(filter), events: events.list(filter) });
-	});
+	historyRoutes(node, history, events, () => load().then(() => replicator.catchUp()));
 	return history;
 }
 
-/** A mistyped miner must not look like one that missed nothing. A removed miner keeps its history. */
-function requireKnownMiner(history: History, miners: readonly string[], wanted: string): void {
-	if (miners.includes(wanted) || history.report({ miner: wanted, limit: 1 }).rows.length > 0) return;
-	throw new PosterError('miner-unknown', `the roster has no miner ${wanted}`, {
-		advice: `Its miners are: ${miners.join(', ')}`,
+export function historyRoutes(
+	node: Needs<'control' | 'clock' | 'roster'>,
+	history: History,
+	events: EventLog,
+	catchUp: () => Promise<unknown>,
+) {
+	return serve(node.control, {
+		'GET /history': withQuery(HistoryQuery, async (filter, context) => {
+			await catchUp();
+			const { miner } = filter;
+			const isListed = miner === undefined || minerIds(node.roster()).map(minerAddress).includes(miner);
+			// A removed miner keeps its history.
+			if (!isListed && history.report({ miner, limit: 1 }).rows.length === 0) throw unknownMiner(node.roster(), miner);
+			return jsonBody(context, node.clock, { ...history.report(filter), events: events.list(filter) });
+		}),
+	});
+}
+
+/** A mistyped miner must not look like one that missed nothing. */
+export function unknownMiner(roster: Roster, wanted: string): PosterError {
+	return new PosterError('miner-unknown', `the roster has no miner ${wanted}`, {
+		advice: `Its miners are: ${minerIds(roster).map(minerAddress).join(', ')}`,
 	});
 }
 
@@ -141,7 +152,7 @@ export function jsonBody<Report extends { readonly rows: readonly object[] }>(
 	context: Context,
 	clock: Clock,
 	report: Report,
-): Response {
+): Streamed<Report> {
 	const body = NodeStream.from(jsonChunks(clock, report)) as ReadableStream;
 	return context.body(body, 200, { 'content-type': 'application/json' });
 }

@@ -5,7 +5,7 @@ import { parseApiInfo } from '../../../../adapters/chain/endpoint-url.ts';
 import type { AdapterList } from '../../../../compat/adapter-list.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { ProverSlot } from '../../../../ports/prover.ts';
-import { queryFlag, readQuery } from '../../../base/control/body.ts';
+import { queryFlag, serve, withQuery } from '../../../base/control/routes.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { fullNodesOf } from '../../../proving/chain/chain-settings.ts';
 import { slotName } from '../../../proving/workers/builtin-provers.ts';
@@ -34,7 +34,7 @@ export async function startInventory(
 	slots: readonly ProverSlot[],
 	engines: () => readonly NodeEngine[],
 	adapters: Pick<AdapterList, 'list'>,
-): Promise<void> {
+) {
 	const profile = await ownProfile(node, slots);
 	const publish = (): void =>
 		node.values.publish(PROFILE, '', {
@@ -48,9 +48,9 @@ export async function startInventory(
 	// The state of an adapter changes outside the core.
 	node.tasks.onChange('profile', limits.operationsPollMs, publish, () => adapters.list().length > 0);
 	node.queries.handle(WALL_CLOCK, () => node.clock.wallMs());
-	node.control.routes.get('/nodes', async (context) =>
-		context.json(readQuery(context, NodesQuery).clocks ? await members.reportWithClocks() : members.report()),
-	);
+	return serve(node.control, {
+		'GET /nodes': withQuery(NodesQuery, ({ clocks }) => (clocks ? members.reportWithClocks() : members.report())),
+	});
 }
 
 /** Reads the hardware once, and returns a function that builds the current profile. */

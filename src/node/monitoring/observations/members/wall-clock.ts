@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { u53 } from '../../../base/messaging/bounds.ts';
-import type { Query } from '../../../base/messaging/queries.ts';
+import { query } from '../../../base/messaging/fields.ts';
 
 /** A member's Unix time in milliseconds. */
-export const WALL_CLOCK: Query<null, number> = { name: 'clock', callers: 'members', request: z.null(), response: u53 };
+export const WALL_CLOCK = query('clock', 'members', z.null(), u53);

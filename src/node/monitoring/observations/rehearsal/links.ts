@@ -14,14 +14,14 @@ import { limits } from '../../../../domain/limits.ts';
 import { isLargeMesh } from '../../../../domain/neighbours.ts';
 import { shellCommand } from '../../../../text/shell.ts';
 import { bytes } from '../../../base/messaging/bounds.ts';
-import type { Query } from '../../../base/messaging/queries.ts';
+import { query } from '../../../base/messaging/fields.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { PROFILE } from '../members/profile.ts';
 
 /** Releases 0.2 to 0.6 read the request and refuse it, which tests one direction. Release 0.1 resets the stream. */
-const ECHO: Query<Uint8Array, Uint8Array> = { name: 'echo', callers: 'members', request: bytes, response: bytes };
+const ECHO = query('echo', 'members', bytes, bytes);
 /** A firewall may reset only one end, which dials again before the other notices. So that end tells the other. */
-const RESETTING: Query<null, null> = { name: 'resetting', callers: 'members', request: z.null(), response: z.null() };
+const RESETTING = query('resetting', 'members', z.null(), z.null());
 /** More than a jumbo frame. */
 const ECHO_BYTES = 10_000;
 /** A request can meet two stalled connections, with a dial in between. Their errors say more than a timeout. */

@@ -3,6 +3,7 @@
 import { isLargeMesh } from '../../../../domain/neighbours.ts';
 import { adviceOf } from '../../../../domain/setup.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
+import { serve } from '../../../base/control/routes.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { setups } from '../members/setup.ts';
 import { type RehearsalCheck, runChecks } from './run-checks.ts';
@@ -16,7 +17,7 @@ const LARGE_MESH_ROUNDS = 5;
 export function startRehearsal(
 	node: Needs<'settings' | 'clock' | 'log' | 'roster' | 'core' | 'alarms' | 'tasks' | 'values' | 'control'>,
 	checks: readonly RehearsalCheck[],
-): void {
+) {
 	// Only provers and submitters owe evidence, so the quiet members of a large mesh publish none.
 	const miners = () => (node.core.hasQuietRoles() ? [] : servedMinerIds(node.roster(), node.core.self));
 	const renewalRounds = (): number => (isLargeMesh(node.roster().peers) ? LARGE_MESH_ROUNDS : 1);
@@ -24,12 +25,15 @@ export function startRehearsal(
 	node.settings.follow(['rehearsal']);
 	new RehearsalRunner({ ...node, miners, renewalRounds }, () => node.settings.current.rehearsal, sources).start();
 	// The command line does not know this node's setup, so each step becomes part of its advice here.
-	const withStep = ({ facts, ...problem }: Problem): object => {
+	const withStep = <Found extends Problem>(problem: Found): Found => {
+		const { facts } = problem;
 		const advice = adviceOf(facts, setups(node)([node.core.nameOf(node.core.self)], facts.miner));
-		return { ...problem, facts: facts.step ? { ...facts, advice, step: undefined } : facts };
+		return facts.step ? { ...problem, facts: { ...facts, advice, step: undefined } } : problem;
 	};
-	node.control.routes.post('/checks', async (context) => {
-		const reports = await runChecks(node.clock, checks, node.tasks);
-		return context.json({ checks: reports.map((report) => ({ ...report, problems: report.problems.map(withStep) })) });
+	return serve(node.control, {
+		'POST /checks': async () => {
+			const reports = await runChecks(node.clock, checks, node.tasks);
+			return { checks: reports.map((report) => ({ ...report, problems: report.problems.map(withStep) })) };
+		},
 	});
 }

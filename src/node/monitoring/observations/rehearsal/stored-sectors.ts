@@ -6,7 +6,8 @@ import { limits } from '../../../../domain/limits.ts';
 import { isWindowProofType } from '../../../../domain/proof.ts';
 import type { Random } from '../../../../ports/random.ts';
 import { count, list, sectorId, u53 } from '../../../base/messaging/bounds.ts';
-import { MINER_NODES, type Query } from '../../../base/messaging/queries.ts';
+import { query } from '../../../base/messaging/fields.ts';
+import { MINER_NODES } from '../../../base/messaging/queries.ts';
 
 /** No sector has this commitment. It is not zero, which rust-fil-proofs refuses before it reads a file. */
 export const NO_COMMITMENT = hex32('01'.padEnd(64, '0'));
@@ -19,12 +20,7 @@ const Response = z.object({
 });
 
 /** Random sectors of the miner. The response is null if none can be read with one of the proof types. */
-export const STORED_SECTORS: Query<z.infer<typeof Request>, z.infer<typeof Response> | null> = {
-	name: 'stored-sectors',
-	callers: MINER_NODES,
-	request: Request,
-	response: Response.nullable(),
-};
+export const STORED_SECTORS = query('stored-sectors', MINER_NODES, Request, Response.nullable());
 
 /** At most `wanted` of the sectors. */
 export function randomSectors(random: Random, sectors: Bitfield, wanted: number): Bitfield {

@@ -1,9 +1,14 @@
 /** What the rest of the node can learn about miners' sectors: their state on chain, their copies and their health. */
+
+import { z } from 'zod';
 import type { SectorFailure } from '../../../../codec/vanilla.ts';
 import type { Bitfield } from '../../../../domain/bitfield.ts';
 import type { DeadlineInfo, MinerInfo, PartitionState, TipSet } from '../../../../domain/chain.ts';
 import type { ActorId, Hex32 } from '../../../../domain/ids.ts';
-import type { PathSpeed } from '../../../../ports/vanilla.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { count, isSmall, list, text, u53 } from '../../../base/messaging/bounds.ts';
+import { optional } from '../../../base/messaging/fields.ts';
+import { speed } from '../../../proving/storage/sector-queries.ts';
 
 export interface Health {
 	/** Cached, and available on every node. A miner is absent until a chain node has read it. */
@@ -24,13 +29,14 @@ export interface MinerState {
 }
 
 /** The epochs of a deadline's open window, or else of its next one. */
-export interface DeadlineTimes {
-	readonly index: number;
-	readonly faultCutoff: number;
-	readonly challenge: number;
-	readonly open: number;
-	readonly close: number;
-}
+const DeadlineTimes = z.object({
+	index: count,
+	faultCutoff: z.int32(),
+	challenge: z.int32(),
+	open: z.int32(),
+	close: z.int32(),
+});
+export type DeadlineTimes = Readonly<z.infer<typeof DeadlineTimes>>;
 
 export interface DeadlineSectors extends DeadlineTimes {
 	/** The array keeps its identity while its sectors do not change. */
@@ -39,80 +45,91 @@ export interface DeadlineSectors extends DeadlineTimes {
 	readonly proven: Bitfield;
 }
 
-export interface SectorCounts {
+const SectorCounts = z.object({
 	/** Includes terminated sectors. */
-	readonly all: number;
-	readonly live: number;
-	readonly active: number;
+	all: count,
+	live: count,
+	active: count,
 	/** Includes recovering sectors. */
-	readonly faulty: number;
-	readonly recovering: number;
-}
+	faulty: count,
+	recovering: count,
+});
+export type SectorCounts = Readonly<z.infer<typeof SectorCounts>>;
 
 /** Counts of live sectors. A copy is usable if its node and path are up and it did not fail its last check. */
-export interface Coverage {
+const Coverage = z.object({
 	/** No usable copy. */
-	readonly noHolder: number;
+	noHolder: count,
 	/** Exactly one usable copy. Paths with the same sectorstore.json id count as one. */
-	readonly oneHolder: number;
+	oneHolder: count,
 	/** No usable copy, and due to be proven: not faulty, or recovering. */
-	readonly atRisk: number;
+	atRisk: count,
 	/** By node name: the sectors that only this node can serve. */
-	readonly lostWith: Readonly<Record<string, number>>;
-}
+	lostWith: z.record(text, count).refine(isSmall),
+});
+export type Coverage = Readonly<z.infer<typeof Coverage>>;
 
-export interface DeadlineSummary extends DeadlineTimes, SectorCounts, Coverage {
-	readonly partitions: number;
+const DeadlineSummary = z.object({
+	...SectorCounts.shape,
+	...Coverage.shape,
+	...DeadlineTimes.shape,
+	partitions: count,
 	/** Partitions that have sectors to prove. */
-	readonly duePartitions: number;
-	readonly provenPartitions: number;
-}
+	duePartitions: count,
+	provenPartitions: count,
+});
+export type DeadlineSummary = Readonly<z.infer<typeof DeadlineSummary>>;
 
-export interface PathSummary {
-	readonly node: string;
+const PathSummary = z.object({
+	node: text,
 	/** Null if the node does not report its paths. */
-	readonly path: string | null;
+	path: optional,
 	/** From sectorstore.json. */
-	readonly id: string | null;
-	/** Includes sectors that are not live. */
-	readonly sectors: number;
+	id: optional,
 	/** Why the path cannot be read. */
-	readonly problem: string | null;
+	problem: optional,
+	/** Includes sectors that are not live. */
+	sectors: count,
 	/** Absent until the node has read from the path, and for releases before 0.4. */
-	readonly speed?: PathSpeed;
-}
+	speed,
+});
+export type PathSummary = Readonly<z.infer<typeof PathSummary>>;
 
-export interface PrecheckCoverage {
+const PrecheckCoverage = z.object({
 	/** Live sectors that were pre-checked within the last `epochs`. */
-	readonly checked: number;
+	checked: count,
 	/** Sectors that a pass omits, in deadlines whose last two passes were cut short by the challenge. */
-	readonly behind: number;
-	readonly epochs: number;
-}
+	behind: count,
+	epochs: count,
+});
+export type PrecheckCoverage = Readonly<z.infer<typeof PrecheckCoverage>>;
 
-/** Plain JSON. */
-export interface MinerSummary extends SectorCounts, Coverage {
+/** Plain JSON. Chain nodes send it in their answer to the `miner` query. */
+export const MinerSummary = z.object({
+	...SectorCounts.shape,
+	...Coverage.shape,
 	/** Such as `f01000`. */
-	readonly miner: string;
-	readonly minerId: number;
+	miner: text,
+	minerId: u53,
 	/** The head at which the state was read. */
-	readonly epoch: number;
-	readonly sectorSize: number;
-	readonly proofType: number;
-	readonly partitionSectors: number;
-	readonly periodStart: number;
-	readonly provingPeriod: number;
-	readonly currentDeadline: number;
+	epoch: z.int32(),
+	sectorSize: u53,
+	proofType: count,
+	partitionSectors: count,
+	periodStart: z.int32(),
+	provingPeriod: count,
+	currentDeadline: count,
 	/** The power that the chain credits now, so without faulty sectors. Absent if the chain node does not report it. */
-	readonly qualityAdjustedBytes?: number;
+	qualityAdjustedBytes: z.number().min(0).exactOptional(),
 	/** By index. */
-	readonly deadlines: readonly DeadlineSummary[];
+	deadlines: list(DeadlineSummary, limits.queryItems),
 	/** Empty on a member that does not work for the miner. It gets only the names of the `holders`. */
-	readonly paths: readonly PathSummary[];
-	readonly holders?: readonly string[];
+	paths: list(PathSummary, limits.queryItems),
+	holders: list(text, limits.rosterPeers).exactOptional(),
 	/** Absent if no chain node has pre-checked the miner lately. */
-	readonly precheck?: PrecheckCoverage;
-}
+	precheck: PrecheckCoverage.exactOptional(),
+});
+export type MinerSummary = Readonly<z.infer<typeof MinerSummary>>;
 
 export interface CheckOptions {
 	readonly signal: AbortSignal;

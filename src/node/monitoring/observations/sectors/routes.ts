@@ -8,7 +8,7 @@ import { expected, PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, actorId, deadlineIndex } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { minerIds, type Roster } from '../../../../domain/roster.ts';
-import { readJson } from '../../../base/control/body.ts';
+import { type Streamed, serve, withBody } from '../../../base/control/routes.ts';
 import { type ControlErrorBody, errorBody } from '../../../base/control/server.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { HealthMonitor } from './monitor.ts';
@@ -25,7 +25,7 @@ import {
 import { LOCATE, SELECT } from './wire.ts';
 
 /** One line of the response to `POST /check`. The last line is the report or an error. */
-export type CheckLine = { readonly progress: CheckProgress } | { readonly report: CheckReport } | ControlErrorBody;
+type CheckLine = { readonly progress: CheckProgress } | { readonly report: CheckReport } | ControlErrorBody;
 
 const index = z.int().min(0);
 const MinerBody = z.strictObject({ miner: index.transform(actorId).optional() });
@@ -36,40 +36,28 @@ const SelectBody = MinerBody.extend({
 	filter: z.union([z.enum(['no-holder', 'one-holder']), z.strictObject({ lose: z.string() })]),
 });
 
-export function healthRoutes(
-	{ control: { routes }, roster }: Needs<'control' | 'roster'>,
-	health: HealthMonitor,
-): void {
+export function healthRoutes({ control, roster }: Needs<'control' | 'roster'>, health: HealthMonitor) {
 	const minerOf = (wanted: ActorId | undefined): ActorId => chooseMiner(minerIds(roster()), wanted);
-	routes.get('/miners', (context) => context.json({ miners: health.summaries() }));
-	routes.post('/miners', async (context) =>
-		context.json(await readMiners(health, (await readJson(context, MinerBody)).miner)),
-	);
-	routes.post('/partitions', async (context) => {
-		const body = await readJson(context, DeadlineBody);
-		const miner = minerOf(body.miner);
-		return context.json({
-			miner: minerAddress(miner),
-			partitions: await readPartitions(health, miner, body.deadline),
-		});
-	});
-	routes.post('/faults', async (context) =>
-		context.json({ faults: await readFaults(health, minerOf((await readJson(context, MinerBody)).miner)) }),
-	);
-	routes.post('/sectors/locate', async (context) => {
-		const { miner, sectors } = await readJson(context, LocateBody);
-		return context.json({ sectors: await health.ask(LOCATE, { miner: minerOf(miner), sectors }) });
-	});
-	routes.post('/sectors/select', async (context) => {
-		const { miner, filter } = await readJson(context, SelectBody);
-		const countsOnly = context.req.query('counts') !== undefined;
-		return context.json({
-			deadlines: await health.ask(SELECT, { miner: minerOf(miner), filter: byName(roster(), filter), countsOnly }),
-		});
-	});
-	routes.post('/check', async (context) => {
-		const body = await readJson(context, CheckBody);
-		return streamCheck(context, health, { ...body, miner: minerOf(body.miner) });
+	return serve(control, {
+		'GET /miners': () => ({ miners: health.summaries() }),
+		'POST /miners': withBody(MinerBody, ({ miner }) => readMiners(health, miner)),
+		'POST /partitions': withBody(DeadlineBody, async (body) => {
+			const miner = minerOf(body.miner);
+			return { miner: minerAddress(miner), partitions: await readPartitions(health, miner, body.deadline) };
+		}),
+		'POST /faults': withBody(MinerBody, async ({ miner }) => ({ faults: await readFaults(health, minerOf(miner)) })),
+		'POST /sectors/locate': withBody(LocateBody, async ({ miner, sectors }) => ({
+			sectors: await health.ask(LOCATE, { miner: minerOf(miner), sectors }),
+		})),
+		'POST /sectors/select': withBody(SelectBody, async ({ miner, filter }, context) => {
+			const countsOnly = context.req.query('counts') !== undefined;
+			return {
+				deadlines: await health.ask(SELECT, { miner: minerOf(miner), filter: byName(roster(), filter), countsOnly }),
+			};
+		}),
+		'POST /check': withBody(CheckBody, (body, context) =>
+			streamCheck(context, health, { ...body, miner: minerOf(body.miner) }),
+		),
 	});
 }
 
@@ -78,7 +66,7 @@ function streamCheck(
 	context: Context,
 	health: HealthMonitor,
 	{ miner, deadline, faulty }: z.infer<typeof CheckBody> & { miner: ActorId },
-): Response {
+): Streamed<CheckLine> {
 	context.header('content-type', 'application/x-ndjson');
 	return stream(context, async (output) => {
 		const left = new AbortController();

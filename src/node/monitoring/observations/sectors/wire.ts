@@ -1,56 +1,14 @@
 /** The queries that chain nodes answer about sectors (docs/development/protocol.md). */
 import { z } from 'zod';
 import { limits } from '../../../../domain/limits.ts';
-import { count, list, sectorId, text, u53 } from '../../../base/messaging/bounds.ts';
+import { count, isSmall, list, sectorId, text } from '../../../base/messaging/bounds.ts';
 import { deadline, miner, optional, partitionSet, proofType, query, sector } from '../../../base/messaging/fields.ts';
 import { MINER_NODES } from '../../../base/messaging/queries.ts';
-import { speed } from '../../../proving/storage/sector-queries.ts';
+import { MinerSummary } from './api.ts';
 import { holdersOf } from './holders.ts';
 
-const isSmall = (fields: object): boolean => Object.keys(fields).length <= limits.queryItems;
 const place = z.object({ node: text, path: optional });
 const copy = place.extend({ id: optional, problem: optional });
-const counts = z.object({
-	all: count,
-	live: count,
-	active: count,
-	faulty: count,
-	recovering: count,
-	noHolder: count,
-	oneHolder: count,
-	atRisk: count,
-	lostWith: z.record(text, count).refine(isSmall),
-});
-
-const summary = counts.extend({
-	miner: text,
-	minerId: u53,
-	epoch: z.int32(),
-	sectorSize: u53,
-	proofType: count,
-	partitionSectors: count,
-	periodStart: z.int32(),
-	provingPeriod: count,
-	currentDeadline: count,
-	qualityAdjustedBytes: z.number().min(0).exactOptional(),
-	deadlines: list(
-		counts.extend({
-			index: count,
-			faultCutoff: z.int32(),
-			challenge: z.int32(),
-			open: z.int32(),
-			close: z.int32(),
-			partitions: count,
-			duePartitions: count,
-			provenPartitions: count,
-		}),
-		limits.queryItems,
-	),
-	paths: list(copy.extend({ sectors: count, speed }), limits.queryItems),
-	holders: list(text, limits.rosterPeers).exactOptional(),
-	precheck: z.object({ checked: count, behind: count, epochs: count }).exactOptional(),
-});
-
 const facts = z
 	.object({ reason: text, advice: text })
 	.catchall(z.union([text, z.number()]))
@@ -74,7 +32,7 @@ export const MINER = query(
 	},
 	z.object({ miner, fresh: z.boolean(), digests }),
 	z.object({
-		summary,
+		summary: MinerSummary,
 		digests,
 		epochMs: z
 			.number()

@@ -1,29 +1,32 @@
-/** Serves `plan` and `maintenance`. */
+/** Serves the verdicts, `plan` and `maintenance`. */
 import { z } from 'zod';
 import { limits } from '../../../../domain/limits.ts';
-import { queryAmount, queryMiner, readQuery } from '../../../base/control/body.ts';
+import { type Added, queryAmount, queryMiner, serve, withQuery } from '../../../base/control/routes.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { Judgment } from '../judge.ts';
 import type { Situations } from '../situations.ts';
-import { maintenance } from './maintenance.ts';
-import { plan } from './plan.ts';
+import { type MaintenanceReport, maintenance } from './maintenance.ts';
+import { type PlanReport, plan } from './plan.ts';
 
 const addBytes = queryAmount.max(limits.planAddBytes);
 const PlanQuery = z.strictObject({ lose: z.string(), addBytes, miner: queryMiner }).partial();
 const MaintenanceQuery = z.strictObject({ node: z.string(), minutes: queryAmount.positive() });
 
-export function startPlanning(
-	{ control: { routes } }: Needs<'control'>,
-	situation: Situations,
-	latest: () => Judgment,
-): void {
-	routes.get('/plan', (context) => {
-		const { incidents, verdicts } = latest();
-		return context.json({ ...plan(situation(incidents), readQuery(context, PlanQuery)), verdicts });
-	});
-	routes.get('/maintenance', (context) => {
-		const { incidents, verdicts } = latest();
-		const { node, minutes } = readQuery(context, MaintenanceQuery);
-		return context.json({ ...maintenance(situation(incidents), node, minutes), verdicts });
+type Verdicts = Partial<Pick<Judgment, 'verdicts'>>;
+/** Releases before 0.4 omit the verdicts and the added keys. */
+export type PlanAnswer = Added<PlanReport, 'attached'> & Verdicts;
+export type MaintenanceAnswer = Added<MaintenanceReport, 'attached' | 'awaitingRecovery'> & Verdicts;
+
+export function startPlanning({ control }: Needs<'control'>, situation: Situations, latest: () => Judgment) {
+	return serve(control, {
+		'GET /plan': withQuery(PlanQuery, (request): PlanAnswer => {
+			const { incidents, verdicts } = latest();
+			return { ...plan(situation(incidents), request), verdicts };
+		}),
+		'GET /maintenance': withQuery(MaintenanceQuery, ({ node, minutes }): MaintenanceAnswer => {
+			const { incidents, verdicts } = latest();
+			return { ...maintenance(situation(incidents), node, minutes), verdicts };
+		}),
+		'GET /verdicts': () => ({ verdicts: latest().verdicts }),
 	});
 }

@@ -1,7 +1,7 @@
 /** The incidents, each with the consequences that it explains. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import type { Fault, Snapshot } from '../snapshot.ts';
+import type { Fault, Snapshot } from '../api.ts';
 import { count, duration } from './format.ts';
 import { card, empty, tag, useFirst, withCode } from './parts.ts';
 

@@ -2,7 +2,7 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import uPlot from 'uplot';
-import type { BlockBar, BlockTrend } from '../block-trend.ts';
+import type { BlockBar, BlockTrend } from '../api.ts';
 import { chart, useDays } from './chart.ts';
 import { duration, number, sum } from './format.ts';
 import { card, empty, tag } from './parts.ts';
@@ -37,7 +37,7 @@ const TIMES: readonly Series[] = [
 
 export function Blocks({ theme }: { theme: string }): VNode | null {
 	const [days, ranges] = useDays();
-	const { data } = usePoll<BlockTrend>(`api/blocks/${days}`, REFRESH_MS);
+	const { data } = usePoll(`api/blocks/${days}`, REFRESH_MS);
 	if (data === undefined) return null;
 	const { miners, requests, barMs, bars } = data;
 	const warnings = [...Map.groupBy(miners, ({ ineligibleReason }) => ineligibleReason)].map(

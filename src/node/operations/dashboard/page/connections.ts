@@ -1,8 +1,7 @@
 /** The adapters through which other systems request proofs, and the full nodes. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import type { Connection } from '../../control/connections.ts';
-import type { Snapshot } from '../snapshot.ts';
+import type { Connection, Snapshot } from '../api.ts';
 import { count, duration } from './format.ts';
 import { card, table, tag, tally, useFolded } from './parts.ts';
 

@@ -1,8 +1,7 @@
 /** The partitions and the bad sectors of the deadline that was clicked. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import type { MinerSummary } from '../../../monitoring/observations/sectors/api.ts';
-import type { DeadlineReport } from '../../../monitoring/observations/sectors/reports.ts';
+import type { DeadlineReport, MinerSummary } from '../api.ts';
 import { count, number } from './format.ts';
 import { empty, table, tag, useFirst } from './parts.ts';
 import { usePoll } from './poll.ts';
@@ -18,10 +17,7 @@ export function DeadlineDetail({
 	index: number;
 	close: () => void;
 }): VNode {
-	const { state, data } = usePoll<DeadlineReport | { error: string }>(
-		`api/deadline/${miner.minerId}/${index}`,
-		REFRESH_MS,
-	);
+	const { state, data } = usePoll(`api/deadline/${miner.minerId}/${index}`, REFRESH_MS);
 	const title = `Deadline ${index} of ${miner.miner}`;
 	const waiting = state === 'loading' ? 'Loading.' : 'The node does not answer.';
 	return html`<section class="detail" aria-label=${title}>

@@ -2,8 +2,7 @@
 import { html } from 'htm/preact';
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { DeadlineSummary, MinerSummary } from '../../../monitoring/observations/sectors/api.ts';
-import type { Snapshot } from '../snapshot.ts';
+import type { DeadlineSummary, MinerSummary, Snapshot } from '../api.ts';
 import { DeadlineDetail } from './deadline-detail.ts';
 import { count, duration, number, size } from './format.ts';
 import { card, empty } from './parts.ts';

@@ -2,9 +2,7 @@
 import { html } from 'htm/preact';
 import type { ComponentChildren, VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { MinerSummary } from '../../../monitoring/observations/sectors/api.ts';
-import type { FleetPath } from '../../../monitoring/observations/sectors/fleet-paths.ts';
-import type { Snapshot } from '../snapshot.ts';
+import type { FleetPath, Snapshot } from '../api.ts';
 import { legend, Timeline } from './deadlines.ts';
 import { duration, number, size } from './format.ts';
 import { copies, pathTable } from './machines.ts';
@@ -121,7 +119,7 @@ function detail({ verdict, summary }: Row, snapshot: Snapshot): VNode {
 }
 
 function Sectors({ id, epoch, epochMs, nodes }: Snapshot & { id: number }): VNode {
-	const { state, data: miner } = usePoll<MinerSummary & { paths: readonly FleetPath[] }>(`api/miner/${id}`, REFRESH_MS);
+	const { state, data: miner } = usePoll(`api/miner/${id}`, REFRESH_MS);
 	const [paths, more] = useFirst<FleetPath>(miner?.paths ?? [], 4);
 	if (miner === undefined) return empty(state === 'loading' ? 'Loading.' : 'The node does not answer.');
 	return html`<${Timeline} ...${{ miner, epoch, epochMs }} />

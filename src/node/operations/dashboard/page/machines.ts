@@ -2,9 +2,7 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import { useState } from 'preact/hooks';
-import type { MinerSummary } from '../../../monitoring/observations/sectors/api.ts';
-import type { FleetPath } from '../../../monitoring/observations/sectors/fleet-paths.ts';
-import type { Snapshot } from '../snapshot.ts';
+import type { FleetPath, MinerSummary, Snapshot } from '../api.ts';
 import { count, duration, number, size, sum } from './format.ts';
 import { card, empty, folded, moreButton, table, tag, tally, useFolded } from './parts.ts';
 import { usePoll } from './poll.ts';
@@ -72,7 +70,7 @@ export function Storage({ miners, nodes, paths, pathCount, brokenPaths }: Snapsh
 }
 
 function AllPaths({ first, miners, nodes }: Mesh & { first: readonly FleetPath[] }): VNode | null {
-	const all = usePoll<FleetPath[]>('api/paths', PATHS_REFRESH_MS).data ?? first;
+	const all = usePoll('api/paths', PATHS_REFRESH_MS).data ?? first;
 	const brokenFirst = all.toSorted((a, b) => Number(!faultOf(a, nodes)) - Number(!faultOf(b, nodes)));
 	return pathTable(brokenFirst, miners, nodes);
 }

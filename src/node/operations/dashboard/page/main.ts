@@ -2,8 +2,7 @@
 import { html } from 'htm/preact';
 import { render, type VNode } from 'preact';
 import { useEffect, useLayoutEffect, useState } from 'preact/hooks';
-import type { Banner } from '../banner.ts';
-import type { Snapshot } from '../snapshot.ts';
+import type { Banner, Snapshot } from '../api.ts';
 import { Alarms } from './alarms.ts';
 import { Blocks } from './blocks.ts';
 import { Adapters, FullNodes, isFailing } from './connections.ts';
@@ -22,7 +21,7 @@ const REFRESH_MS = 1_000;
 const ICON_COLORS = { ok: 'seagreen', warning: 'orange', critical: 'crimson', unknown: 'gray' };
 
 function Page(): VNode {
-	const polled = usePoll<Snapshot>('api/snapshot', REFRESH_MS);
+	const polled = usePoll('api/snapshot', REFRESH_MS);
 	const [theme, toggleTheme] = useTheme();
 	const { data } = polled;
 	const isLive = polled.state === 'live';

@@ -1,7 +1,7 @@
 /** A miner's verdict, mode, power and funds. */
 import { html } from 'htm/preact';
 import type { ComponentChildren, VNode } from 'preact';
-import type { Snapshot } from '../snapshot.ts';
+import type { Snapshot } from '../api.ts';
 import { count, duration, number, size } from './format.ts';
 import { card, tag, withCode } from './parts.ts';
 

@@ -1,8 +1,7 @@
 /** The overall verdict and the key figures. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import type { Banner } from '../banner.ts';
-import type { Snapshot } from '../snapshot.ts';
+import type { Banner, Snapshot } from '../api.ts';
 import { count, duration, size, sum } from './format.ts';
 import { withCode } from './parts.ts';
 

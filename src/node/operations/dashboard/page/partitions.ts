@@ -1,7 +1,7 @@
 /** The open partitions as bars. Those that need attention come first. */
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
-import type { PartitionBar, Snapshot } from '../snapshot.ts';
+import type { PartitionBar, Snapshot } from '../api.ts';
 import { duration, number } from './format.ts';
 import { card, empty, tag, useFirst } from './parts.ts';
 

@@ -2,7 +2,7 @@
 import { html } from 'htm/preact';
 import type { VNode } from 'preact';
 import type uPlot from 'uplot';
-import type { Trend, TrendPoint } from '../trend.ts';
+import type { TrendPoint } from '../api.ts';
 import { chart, useDays } from './chart.ts';
 import { duration, number } from './format.ts';
 import { card, empty } from './parts.ts';
@@ -38,7 +38,7 @@ const MEASURES: readonly Measure[] = [
 
 export function Plots({ theme }: { theme: string }): VNode {
 	const [days, ranges] = useDays();
-	const { data } = usePoll<Trend>(`api/trend/${days}`, REFRESH_MS);
+	const { data } = usePoll(`api/trend/${days}`, REFRESH_MS);
 	if (data === undefined) return card('History', ranges, empty('Loading the history.'));
 	const { totals, feeFil, points } = data;
 	if (points.length === 0) return card('History', ranges, empty('No proof of this mesh has landed in this period.'));

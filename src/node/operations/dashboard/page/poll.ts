@@ -1,5 +1,6 @@
 /** Keeps a response of the node up to date. */
 import { useEffect, useState } from 'preact/hooks';
+import type { DashboardApi } from '../api.ts';
 
 const TIMEOUT_MS = 8_000;
 const RETRY_MS = 2_000;
@@ -10,13 +11,13 @@ export interface Polled<T> {
 	readonly data?: T;
 }
 
-export function usePoll<T>(path: string, intervalMs: number): Polled<T> {
-	const [polled, setPolled] = useState<Polled<T>>({ state: 'loading' });
+export function usePoll<Path extends keyof DashboardApi>(path: Path, intervalMs: number): Polled<DashboardApi[Path]> {
+	const [polled, setPolled] = useState<Polled<DashboardApi[Path]>>({ state: 'loading' });
 	useEffect(() => {
 		let isActive = true;
 		const poll = async (): Promise<void> => {
 			while (isActive) {
-				const next = await request<T>(path);
+				const next = await request(path);
 				if (isActive) setPolled((last) => ({ ...last, ...next }));
 				await new Promise((resolve) => setTimeout(resolve, next.state === 'live' ? intervalMs : RETRY_MS));
 			}
@@ -29,11 +30,11 @@ export function usePoll<T>(path: string, intervalMs: number): Polled<T> {
 	return polled;
 }
 
-async function request<T>(path: string): Promise<Polled<T>> {
+async function request<Path extends keyof DashboardApi>(path: Path): Promise<Polled<DashboardApi[Path]>> {
 	try {
 		const headers = { authorization: `Bearer ${location.hash.slice(1)}` };
 		const response = await fetch(path, { headers, signal: AbortSignal.timeout(TIMEOUT_MS) });
-		if (response.ok) return { state: 'live', data: (await response.json()) as T };
+		if (response.ok) return { state: 'live', data: await response.json() };
 		return { state: response.status === 400 || response.status === 401 ? 'refused' : 'disconnected' };
 	} catch {
 		return { state: 'disconnected' };

@@ -110,7 +110,7 @@ for (const graceMs of [10_000, HOUR_MS]) {
 			core: { self: 'op', members: () => members },
 			mesh: { peers: () => [] },
 			values: { publish: ignore, list: () => [] },
-			control: { routes: { get: ignore, post: ignore } },
+			control: { routes: { on: ignore } },
 			tasks: { onChange: (_name, _pauseMs, task) => tasks.push(task) },
 			alarms: { replace: (_code, all) => (alarms = all) },
 			net: { keys: { use: (keys) => (accepted = generations(keys)), isRefusedBy: () => false } },

@@ -1,14 +1,14 @@
-/** Serves `alerts ack`, `alerts mute`, `alerts unack` and `alerts unmute`. */
+/** Serves `alerts` and its subcommands. */
 import { z } from 'zod';
 import type { MemberView } from '../../../core/reader.ts';
 import { ALARMS } from '../../../domain/alarms.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import { readJson } from '../../base/control/body.ts';
-import type { Query } from '../../base/messaging/queries.ts';
+import { type Added, serve, withBody } from '../../base/control/routes.ts';
+import { query } from '../../base/messaging/fields.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { type Group, groupsOf } from '../alarms/group.ts';
-import type { Alerts } from './alerts.ts';
+import type { Alerts, AlertsReport } from './alerts.ts';
 import { type Silence, silenceSchema } from './silences.ts';
 
 const name = z.string().min(1).max(limits.extensionKeyChars);
@@ -29,14 +29,9 @@ export interface SilenceReport {
 	readonly unreached: readonly string[];
 }
 
-const HAND_OVER: Query<Silence, null> = {
-	name: 'alert-silence',
-	callers: 'members',
-	request: silenceSchema,
-	response: z.null(),
-};
+const HAND_OVER = query('alert-silence', 'members', silenceSchema, z.null());
 
-export function silenceRoutes(parts: Needs<'control' | 'core' | 'roster' | 'queries'>, alerts: Alerts): void {
+export function alertRoutes(parts: Needs<'control' | 'core' | 'roster' | 'queries'>, alerts: Alerts) {
 	const { control, core, roster, queries } = parts;
 	queries.handle(HAND_OVER, (silence) => {
 		alerts.silences.adopt(silence);
@@ -54,33 +49,35 @@ export function silenceRoutes(parts: Needs<'control' | 'core' | 'roster' | 'quer
 		return { silences, unreached: (await Promise.all(core.members().map(tell))).flat().sort() };
 	};
 	const by = (): string => core.nameOf(core.self);
-	control.routes.post('/alerts/ack', async (context) => {
-		const { target, ...rest } = await readJson(context, AckBody);
-		const groups = chooseGroups(groupsOf(alerts.report().incidents), target);
-		return context.json(await handOver(groups.map((group) => alerts.silences.ack(group, { ...rest, by: by() }))));
+	const end = (kind: Silence['kind'], target: string | undefined): Promise<SilenceReport> => {
+		const all = alerts.silences.list().filter((silence) => silence.kind === kind);
+		const silences = all.filter(({ id, node, code, incident }) => isNamed(target, id, node, code, incident?.code));
+		if (target !== undefined && silences.length === 0) throw unknown(`no ${kind} matches ${target}`, LIST_ADVICE);
+		return handOver(silences.map((silence) => alerts.silences.end(silence)));
+	};
+	return serve(control, {
+		// Releases before 0.4 report neither verdicts nor silences.
+		'GET /alerts': (): Added<AlertsReport, 'verdicts' | 'silences'> => alerts.report(),
+		'POST /alerts/test': async () => ({ receivers: await alerts.test(by()) }),
+		'POST /alerts/ack': withBody(AckBody, ({ target, ...rest }) => {
+			const groups = chooseGroups(groupsOf(alerts.report().incidents), target);
+			return handOver(groups.map((group) => alerts.silences.ack(group, { ...rest, by: by() })));
+		}),
+		'POST /alerts/mute': withBody(MuteBody, ({ node, code, ...rest }) => {
+			const names = roster().peers.map((peer) => peer.name);
+			if (node !== undefined && !names.includes(node)) {
+				throw unknown(`the roster has no member ${node}`, `Its members are: ${names.sort().join(', ')}`);
+			}
+			// A member with a later release may raise a code that this one lacks.
+			const codes = [...Object.keys(ALARMS), ...alerts.report().incidents.map((incident) => incident.code)];
+			if (code !== undefined && !codes.includes(code)) {
+				throw unknown(`there is no alarm ${code}`, 'docs/alarms.md lists the codes.');
+			}
+			return handOver([alerts.silences.mute({ node, code }, { ...rest, by: by() })]);
+		}),
+		'POST /alerts/unack': withBody(EndBody, ({ target }) => end('ack', target)),
+		'POST /alerts/unmute': withBody(EndBody, ({ target }) => end('mute', target)),
 	});
-	control.routes.post('/alerts/mute', async (context) => {
-		const { node, code, ...rest } = await readJson(context, MuteBody);
-		const names = roster().peers.map((peer) => peer.name);
-		if (node !== undefined && !names.includes(node)) {
-			throw unknown(`the roster has no member ${node}`, `Its members are: ${names.sort().join(', ')}`);
-		}
-		// A member with a later release may raise a code that this one lacks.
-		const codes = [...Object.keys(ALARMS), ...alerts.report().incidents.map((incident) => incident.code)];
-		if (code !== undefined && !codes.includes(code)) {
-			throw unknown(`there is no alarm ${code}`, 'docs/alarms.md lists the codes.');
-		}
-		return context.json(await handOver([alerts.silences.mute({ node, code }, { ...rest, by: by() })]));
-	});
-	for (const kind of ['ack', 'mute'] as const) {
-		control.routes.post(`/alerts/un${kind}`, async (context) => {
-			const { target } = await readJson(context, EndBody);
-			const all = alerts.silences.list().filter((silence) => silence.kind === kind);
-			const silences = all.filter(({ id, node, code, incident }) => isNamed(target, id, node, code, incident?.code));
-			if (target !== undefined && silences.length === 0) throw unknown(`no ${kind} matches ${target}`, LIST_ADVICE);
-			return context.json(await handOver(silences.map((silence) => alerts.silences.end(silence))));
-		});
-	}
 }
 
 const LIST_ADVICE = '`poster-node alerts` lists the incidents, acks and mutes with their ids.';
