@@ -4,30 +4,10 @@ import { join } from 'node:path';
 import { limits } from '../src/domain/limits.ts';
 
 const repository = join(import.meta.dirname, '..');
-/** Files in src/domain/limits, in page order. */
-const SUBJECTS = [
-	'core',
-	'protocol',
-	'recovery',
-	'network',
-	'proving',
-	'storage',
-	'repair',
-	'requests',
-	'full-node',
-	'health',
-	'rehearsal',
-	'node',
-	'monitoring',
-	'setup',
-	'operations',
-	'compat',
-	'devnet',
-];
 const HEAD = `# Limits
 
-These limits are fixed. For the settings that an operator can change, see [Configuration](config.md).
-\`npm run docs\` generates this page from \`src/domain/limits/\`.
+These are the fixed limits that you can meet. An epoch lasts 30 s on mainnet. For the settings that you can change, see [Configuration](config.md).
+\`npm run docs\` generates this page from \`src/domain/limits/operator.ts\`. The code explains its internal limits.
 `;
 
 interface Group {
@@ -37,20 +17,15 @@ interface Group {
 
 /** Throws if a limit has no doc comment. */
 export function limitsPage(): string {
-	return [HEAD, ...SUBJECTS.map(subjectSection)].join('\n');
+	const text = readFileSync(join(repository, 'src/domain/limits/operator.ts'), 'utf8');
+	const [, ...blocks] = text.split(/^\t\/\/ /m);
+	return [HEAD, ...blocks.map(section)].join('\n');
 }
 
-function subjectSection(subject: string): string {
-	const text = readFileSync(join(repository, `src/domain/limits/${subject}.ts`), 'utf8');
-	const [intro = '', ...blocks] = text.split(/^\t?(?=\/\/ )/m);
-	const title = `## ${/\/\*\* (.*)\.? \*\//.exec(intro)?.[1]?.replace(/\.$/, '') ?? subject}\n`;
-	const lists = [intro.slice(intro.indexOf('export const')), ...blocks].map((block) => {
-		const heading = /^\/\/ (.*)\.$/m.exec(block)?.[1];
-		const items = groupsOf(block).map(listItem);
-		if (items.length === 0) return '';
-		return `${heading === undefined ? '' : `### ${heading}\n\n`}${items.join('')}`;
-	});
-	return [title, ...lists.filter((list) => list !== '')].join('\n');
+/** The first line of a block is its heading. */
+function section(block: string): string {
+	const [heading] = block.split('.\n');
+	return `## ${heading}\n\n${groupsOf(block).map(listItem).join('')}`;
 }
 
 /** A doc comment applies to every limit up to the next comment. */
@@ -86,7 +61,6 @@ function valueAt(path: string): unknown {
 
 function display(name: string, value: unknown): string {
 	if (typeof value === 'number') return quantity(name, value);
-	if (Array.isArray(value)) return value.map((one) => display(name, one)).join(', ');
 	if (typeof value !== 'object' || value === null || !('perSecond' in value && 'burst' in value)) return '';
 	const { perSecond, burst } = value as { readonly perSecond: number; readonly burst: number };
 	return `${quantity(name, perSecond)} per second, burst ${quantity(name, burst)}`;
@@ -99,12 +73,14 @@ function quantity(name: string, value: number): string {
 	};
 	const found = /bytes$/i.test(name)
 		? inUnits([
+				[1 << 30, 'GiB'],
 				[1 << 20, 'MiB'],
 				[1 << 10, 'KiB'],
 				[1, 'B'],
 			])
 		: /Ms$/.test(name)
 			? inUnits([
+					[86_400_000, 'd'],
 					[3_600_000, 'h'],
 					[60_000, 'min'],
 					[1_000, 's'],

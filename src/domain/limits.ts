@@ -1,6 +1,6 @@
 /**
- * All limits of the program, grouped by subject. Every queue, map, frame, timeout and retry needs an entry with a
- * reason. `docs/limits.md` is generated from these files.
+ * The limits that an operator can meet, and those that several files share, grouped by subject. Any other limit stands
+ * beside its use. Every queue, map, frame, timeout and retry needs a limit with a reason.
  */
 
 import { compatLimits } from './limits/compat.ts';
@@ -12,23 +12,19 @@ import { monitoringLimits } from './limits/monitoring.ts';
 import { networkLimits } from './limits/network.ts';
 import { nodeLimits } from './limits/node.ts';
 import { operationLimits } from './limits/operations.ts';
+import { operatorLimits } from './limits/operator.ts';
 import { protocolLimits } from './limits/protocol.ts';
 import { provingLimits } from './limits/proving.ts';
-import { recoveryLimits } from './limits/recovery.ts';
 import { rehearsalLimits } from './limits/rehearsal.ts';
-import { repairLimits } from './limits/repair.ts';
 import { requestLimits } from './limits/requests.ts';
 import { setupLimits } from './limits/setup.ts';
-import { storageLimits } from './limits/storage.ts';
 
 export const limits = {
+	...operatorLimits,
 	...protocolLimits,
 	...coreLimits,
-	...recoveryLimits,
 	...networkLimits,
 	...provingLimits,
-	...storageLimits,
-	...repairLimits,
 	...requestLimits,
 	...setupLimits,
 	...fullNodeLimits,

@@ -65,7 +65,7 @@ import type { StateSource } from './state-cache.ts';
 
 /** Timeout of a read of the market premium, for which every view waits. */
 const MARKET_CALL_MS = 3_000;
-/** Keys that such a check looks up again in the wallet of each full node, if there are several. */
+/** Keys that a periodic check looks up again in the wallet of each full node, if there are several. */
 export const KEYS_PER_CHECK = 2;
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
 const WINNING_POST_CHALLENGE_SEED = 3;

@@ -9,7 +9,7 @@ import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ProbeAnswer, ProbeRequest, Probes } from './storage-probes.ts';
 
-/** Timeout of the process that makes those calls. */
+/** Timeout of the process that looks at the paths. */
 const PATH_PROBE_PROCESS_MS = 120_000;
 /** The extension is .ts in a checkout and .js in the published package. */
 const PROGRAM = join(import.meta.dirname, `storage-probes${extname(import.meta.filename)}`);

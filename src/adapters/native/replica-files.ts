@@ -6,7 +6,7 @@ import { limits } from '../../domain/limits.ts';
 import type { ProvenSector } from '../../ports/verifier.ts';
 import { probeStorage } from './probe-storage.ts';
 
-/** The same for listing a path's sectors for an external prover. */
+/** Timeout for listing a path's sectors for an external prover. */
 const PATH_SEARCH_MS = 60_000;
 
 export interface ReplicaFiles {

@@ -31,7 +31,7 @@ import type { Job, LeasesContext } from './state.ts';
 
 /** An idle reserve slot compares the unproven partitions with the other slots this often. */
 const RESERVE_CHECK_MS = 1_000;
-/** The time that a reserve slot allows for that wait and for gathering, when it computes its latest start. */
+/** The latest start of a reserve slot allows this long for `limits.reserveWaitEpochs` and for gathering. */
 const RESERVE_LEAD_EPOCHS = 3;
 /** Slots that fail or hang get this many proof times to recover: enough to detect a hang and retry once. */
 const RESERVE_DOUBT_PROOFS = 4;

@@ -1,9 +1,7 @@
 /** Timeouts and bounds of the core's rules. */
-import { KIB } from './units.ts';
+import { KIB, PROVING_PERIOD_EPOCHS, RENEW_MS } from './units.ts';
 
-const RENEW_MS = 3_000;
 const BEACON_MS = 30_000;
-const PROVING_PERIOD_EPOCHS = 2_880;
 
 export const coreLimits = {
 	/** Minimum lease age before it can count as slow. Small proofs vary by more than their own duration. */
@@ -17,8 +15,6 @@ export const coreLimits = {
 	beaconEpochs: 4,
 	/** Minimum interval between a node's records, which batches a burst of changes. */
 	recordPauseMs: 50,
-	/** A lease expires after its holder has been silent for four renewals. */
-	leaseMs: 4 * RENEW_MS,
 	/** Probe timeout. A silent holder is probed this long before its lease would expire. */
 	probeMs: 1_200,
 	/** A node stays in the ranking this long after its last record: three idle heartbeats plus 5 s. */
@@ -31,8 +27,6 @@ export const coreLimits = {
 	healthMost: 8,
 	/** Interval between digest exchanges with a random peer. */
 	syncMs: 10_000,
-	/** Safety margin: proofs are planned to be ready this many epochs before the close. */
-	marginEpochs: 8,
 	/**
 	 * Statements are synced, and messages searched for, this long after the close. Announcements may be
 	 * `announcementAheadEpochs` early.
@@ -43,15 +37,6 @@ export const coreLimits = {
 	retentionEpochs: PROVING_PERIOD_EPOCHS,
 	/** Holdings expire after 7 days of 30 s epochs. */
 	holdingsEpochs: 7 * PROVING_PERIOD_EPOCHS,
-	/**
-	 * Partitions tracked at once: one day of a 1 EiB miner (14,285) plus the next deadlines. Beyond that, the oldest are
-	 * evicted early.
-	 */
-	works: 16_384,
-	/**
-	 * Open partitions that one announcer may add per miner without local confirmation: two deadlines of a 7 EiB miner.
-	 */
-	announcerWorks: 4096,
 	/** Unverified results per partition, concurrent verifications, and the retry delay for an unavailable verifier. */
 	candidates: 4,
 	verifications: 8,
@@ -91,50 +76,23 @@ export const coreLimits = {
 	 * of 10 MB for 300 partitions, plus retries.
 	 */
 	namelessManifestMs: 900_000,
-	/** Epochs from a deadline's open to its first message, confirmation depth, and epochs between submitters' turns. */
-	submitDelayEpochs: 4,
-	confirmationEpochs: 5,
-	turnEpochs: 2,
 	/**
 	 * This close to the deadline's end, turns last one epoch. Within `lastEpochs`, submitters stop waiting for each
 	 * other.
 	 */
 	hurryEpochs: 8,
 	lastEpochs: 3,
-	/**
-	 * Results with unbacked or many skips are held until this many epochs before the close. That leaves two submitter
-	 * turns before `marginEpochs`. Every release uses the same value.
-	 */
-	doubtfulEpochs: 12,
-	/**
-	 * A result that skips a few sectors whose files are still arriving is held until this many epochs before the close.
-	 * If they arrive by then, it waits for the better proof until `doubtfulEpochs`.
-	 */
-	arrivingEpochs: 20,
-	/** A sector is new if it was activated or updated less than this long before its deadline opens. */
-	newSectorEpochs: PROVING_PERIOD_EPOCHS,
-	/** A result has many skips if they exceed this number, or this share of its sectors. */
-	manySkips: 10,
-	manySkipsPermille: 10,
 	/** Retry delay after the chain rejects a message, and the number of rejections that raises an alarm. */
 	refusedRetryEpochs: 2,
 	refusalsAlarming: 2,
 	/** Pending messages per sender. The mpool refuses more. */
 	pendingMessages: 1_000,
-	/** A message is first replaced after this many epochs, or after one within `hurryEpochs` of the close. */
-	stuckEpochs: 5,
-	/** `submission-stuck` is raised when a nonce has waited this long. */
-	stuckAlarmEpochs: 10,
-	/** The total premium, 0.01 FIL, up to which a stuck message is raised although the last tipsets paid far less. */
-	blindPremiumAttoFil: 10n ** 16n,
 	/**
 	 * A message counts as displaced if it is not found this long after its nonce was used. This allows for small reorgs.
 	 */
 	displacedEpochs: 2,
 	/** Size of a state snapshot. With 50 members, 3,000 partitions take about 1.5 MB and a full table about 8 MB. */
 	snapshotBytes: 32 * KIB * KIB,
-	/** Active alarms. Beyond this, an alarm of the most frequent code is dropped. */
-	alarms: 256,
 	/** An alarm about a past action clears after one proving period without a repeat. */
 	alarmMs: 86_400_000,
 	/** Crashes and failures remembered per partition. */

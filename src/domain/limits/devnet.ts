@@ -13,6 +13,4 @@ export const devnetLimits = {
 	// Demo cluster.
 	/** Polling interval for node status and the chain head. */
 	demoPollMs: 100,
-	/** How long `demo --keep` leaves its mesh running. */
-	demoKeepMs: 3_600_000,
 } as const;

@@ -11,8 +11,6 @@ export const healthLimits = {
 	reportRequests: 8,
 	/** `sectors-at-risk` alarms per miner. The largest losses come first. */
 	riskAlarms: 32,
-	/** A full node is stalled after this many epochs without progress, or if it lags by as many. Null rounds are shorter. */
-	chainStallEpochs: 10,
 	/** Index pages in one inventory response. A node with 1.3 million scattered sectors has 7.8 MB. */
 	inventoryBytes: 1024 * KIB,
 	/** Sectors per check request, at about 90 bytes each. */
@@ -27,7 +25,4 @@ export const healthLimits = {
 	failedRechecks: 16,
 	/** Each deadline is pre-checked within this many epochs before its challenge: six hours. */
 	precheckLeadEpochs: 720,
-	/** Sector numbers in one `sectors` list, and sectors looked up at once. Counts are always complete. */
-	sectorsListed: 10_000,
-	sectorsLocated: 256,
 } as const;

@@ -1,11 +1,7 @@
 /** Operator commands, reports and the history. */
-const DAY_MS = 86_400_000;
+import { DAY_MS } from './units.ts';
 
 export const operationLimits = {
-	/** Operator keys at one time. A signature is tried against each of them. */
-	operatorKeys: 8,
-	/** Key additions and removals in the life of a mesh. Every roster carries them all, at about 250 bytes each. */
-	operatorKeyChanges: 256,
 	/** Predecessors that a roster names. They show a node whether its own edit survived. */
 	rosterAncestors: 64,
 	/** Earlier mesh keys whose grace periods a roster can name. */
@@ -24,13 +20,8 @@ export const operationLimits = {
 	lastHeartbeatMs: 2_000,
 	/** Lifetime of a node's profile and of an operator setting's statement: 30 days. Both are renewed. */
 	operationsEpochs: 86_400,
-	/** Partitions in one `claims reset` or `claims remove`, which must fit in a query. */
-	commandWorks: 128,
 	/** Attempts that a prover remembers for `claims --detail`, and removed jobs that `claims` hides. */
 	attemptsKept: 4096,
-	/** Age and number of history rows, which are also held in memory. 90 days of 150 PiB take 190,000 rows. */
-	historyMs: 90 * DAY_MS,
-	historyRows: 200_000,
 	/** Rows per replication request, write batch and response chunk. */
 	historyPage: 1000,
 	/** How often a node records new outcomes and fetches those of other members. */
@@ -47,9 +38,23 @@ export const operationLimits = {
 	/** A chain node reads each miner's power and eligibility this often, for at most `blockChanceMiners` per head. */
 	blockChanceEpochs: 20,
 	blockChanceMiners: 8,
-	/** A verdict must be unknown for both of these to raise `verdict-unknown`: 20 minutes on mainnet. */
-	unknownAlarmEpochs: 40,
-	unknownAlarmMs: 120_000,
 	/** The largest `plan --add`: 64 EiB. */
 	planAddBytes: 2 ** 66,
+
+	// Sector repair.
+	/** Timeout for reading a `p_aux` or a part of a directory listing. */
+	repairLookupMs: 30_000,
+	/** Sectors per request for their commitments. One check request holds as many. */
+	repairPlanSectors: 128,
+	/** Storage paths that are read at once for `p_aux` files or replica names. Each has one read in flight. */
+	repairPathsAtOnce: 8,
+
+	// Fault recovery and funds.
+	/** Failed sector copies that `recover` lists. */
+	recoverProblems: 100,
+	/** Assumed gas limit and premium (attoFIL) of a plain proof that has no estimate yet. The limit covers consecutive sector numbers. */
+	postGas: 26_000_000,
+	postPremium: 100_000n,
+	/** The mesh declares a recovery, or holds a proof through rising prices, only while the fee limit and the balance pay this many times for the proof. */
+	feeRoom: 2n,
 } as const;

@@ -28,12 +28,6 @@ export const protocolLimits = {
 	// Mesh protocol.
 	/** Length of `StateNetworkName`. The longest known name has 16 characters. */
 	networkNameChars: 64,
-	/** Members and miners per roster, and the length of a member's name. */
-	rosterPeers: 4096,
-	rosterMiners: 1024,
-	rosterNameChars: 64,
-	/** Proving slots of one node. */
-	slots: 64,
 	/** Sectors in the largest partition. */
 	manifestSectors: 2349,
 	/** 2,349 entries of [u53, 32 bytes, flag] take at most 46 bytes each. */
@@ -61,8 +55,6 @@ export const protocolLimits = {
 	refusalBytes: 4 * KIB,
 	/** Size of the signed message in a SUB. Most are under 600 bytes. */
 	submissionBytes: 32 * KIB,
-	/** Challenges open at a time, dry runs included: 512 miners with two deadlines each. */
-	openChallenges: 1024,
 	/** ANN pages and TOMBs of one challenge from all announcers. */
 	challengeStatements: 256,
 	/** SUBs per challenge: one per partition, plus replacements. */
@@ -80,8 +72,6 @@ export const protocolLimits = {
 	holdingsKnown: 8192,
 	/** Runs in all HOLD statements of one member, enough for eight miners in the worst case. */
 	holdingsRuns: 512 * KIB,
-	/** Holdings pages of one node over all its miners: 67 million sector numbers in at most 8 MiB. */
-	holdingsPages: 1024,
 	/** Key and data of an extension statement. With the envelope they fit `gossipBytes`. */
 	extensionKeyChars: 128,
 	extensionBytes: 60 * KIB,

@@ -5,15 +5,11 @@ export const rehearsalLimits = {
 	/** In `doctor`, a step waits this long for a peer, a disk or a worker, and all steps together may take this long. */
 	checksStepMs: 15_000,
 	checksWaitMs: 60_000,
-	/** The storage paths of a running node in which `doctor` opens files. It only looks for sealed/ in the others. */
-	doctorOpenedPaths: 16,
 	/** The sectors of a storage node from which a prover draws its samples, and how long it keeps them. */
 	rehearsalPoolSectors: 16,
 	rehearsalPoolEpochs: 240,
 	/** The sectors of a miner without a chain node that a storage node samples or offers at once. Each costs it two reads. */
 	rehearsalStoredSectors: 4,
-	/** A disk is slow if one proof needs longer to read its parameters: a third of a deadline. */
-	paramsReadMs: 10 * 60_000,
 	/** A test of the parameter disk reads this much, unless that takes longer than this time. It runs once an hour. */
 	paramsSampleBytes: 2 ** 26,
 	paramsSampleMs: 2_000,

@@ -1,14 +1,8 @@
-/** Limits of proofs that outside systems request, and of the miner modes. */
-import { KIB } from './units.ts';
+/** Limits of proofs that outside systems request. */
 
 export const requestLimits = {
-	// Requested proofs.
-	/** Open requests per node. Their list takes 11 KiB. */
-	openRequests: 128,
 	/** Callers that wait on one node, including those that share a request. Each kind of PoSt has its own count. */
 	requestCallers: 512,
-	/** Vanilla proofs that a node holds for its callers: 36 full partitions. */
-	requestVanillaBytes: 2 * KIB * KIB * KIB,
 	/** The time from a deadline's challenge to its close. No request gets more. */
 	requestMs: 2_400_000,
 	/** Lotus starts 1 epoch after the challenge, which leaves 79. */
@@ -23,14 +17,6 @@ export const requestLimits = {
 	requestNoProverMs: 30_000,
 	/** How often a node checks its open requests, and the least time between two updates of its advertised slots. */
 	requestCheckMs: 250,
-	/** How long open requests delay a shutdown by signal. The service manager's stop timeout must be longer. */
-	requestStopMs: 600_000,
-
-	// Curio.
-
-	// Miner modes.
-	/** By default, standby sends this many epochs before the close. That leaves 12 before messages count as urgent. */
-	standbyEpochs: 20,
 } as const;
 
 export interface CallerTimes {

@@ -4,15 +4,9 @@ import { KIB } from './units.ts';
 export const setupLimits = {
 	/** Timeout of each question that `init` asks a full node, a miner or the GPU driver. An operator is waiting. */
 	discoveryMs: 10_000,
-	/** Default and longest lifetime of an invitation. Its record is deleted after it has been expired for the longest lifetime. */
-	invitationMs: 86_400_000,
-	invitationMostMs: 30 * 86_400_000,
 	/** Maximum size of a join request. */
 	joinRequestBytes: KIB,
 	/** Attempts to redeem an invitation, and the pause between them. The pause also applies to polls for parameters. */
 	joinTries: 4,
 	joinRetryMs: 1_000,
-	/** Default and longest grace period of a replaced mesh key. A week covers a machine that is under repair. */
-	keyGraceMs: 7 * 86_400_000,
-	keyGraceMostMs: 30 * 86_400_000,
 } as const;

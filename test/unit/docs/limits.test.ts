@@ -3,13 +3,13 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { limitsPage } from '../../../scripts/docs-limits.ts';
-import { limits } from '../../../src/domain/limits.ts';
+import { operatorLimits } from '../../../src/domain/limits/operator.ts';
 
-test('docs/limits.md is up to date and lists every limit', async () => {
+test('docs/limits.md is up to date and lists every limit that an operator can meet', async () => {
 	const page = limitsPage();
 	const named = new Set([...page.matchAll(/\*\*([\w.-]+)\*\*/g)].map(([, name]) => name?.split('.')[0]));
 	assert.deepEqual(
-		Object.keys(limits).filter((name) => !named.has(name)),
+		Object.keys(operatorLimits).filter((name) => !named.has(name)),
 		[],
 	);
 	const written = await readFile(join(import.meta.dirname, '../../../docs/limits.md'), 'utf8');

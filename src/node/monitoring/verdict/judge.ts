@@ -13,7 +13,7 @@ import type { Situation } from './path/situation.ts';
 import { PlanWatch } from './plan-watch.ts';
 import { rate, withOpenAlarms } from './rating.ts';
 
-/** The same for a slot's first proof, which waits for a gap in the real work and can take 80 epochs. */
+/** Delay of `verdict-unknown` for a slot's first proof, which waits for a gap in real work and can take 80 epochs. */
 export const PROOF_PENDING_EPOCHS = 240;
 
 export interface Judgment {

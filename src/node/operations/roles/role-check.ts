@@ -22,7 +22,7 @@ import type { Needs } from '../../base/node-base.ts';
 import type { SetupOf } from '../../monitoring/observations/members/setup.ts';
 import type { Wallets } from '../../proving/chain/wallets.ts';
 
-/** Interval at which it looks meanwhile. */
+/** Interval at which a member looks for the roster, the sectors and the key of a new miner. */
 const ROLE_CHECK_POLL_MS = 50;
 
 /** `proofType` is null until a chain node has read it. */

@@ -22,7 +22,7 @@ import { challengeGroup, sectorKey } from './prefetch-plan.ts';
 import { CHECK, type FailedCheck, INVENTORY } from './sector-queries.ts';
 import type { VanillaServer } from './vanilla-server.ts';
 
-/** A storage node then reports its unfinished reads, and is asked for them again. */
+/** After this long, a storage node reports the unfinished reads of a check, and is asked for them again. */
 export const CHECK_ANSWER_MS = 15_000;
 
 export interface LocalPorts {

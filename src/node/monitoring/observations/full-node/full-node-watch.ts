@@ -8,7 +8,7 @@ import { coarseDuration, powerText } from '../../../../text/format.ts';
 import type { MinerSummary } from '../sectors/api.ts';
 import type { ReportedAlarm } from '../sectors/sector-alarms.ts';
 
-/** Lower bound on that time, for chains with short epochs. */
+/** Lower bound on the time of `limits.chainStallEpochs`, for chains with short epochs. */
 const CHAIN_STALL_MIN_MS = 5_000;
 /** The lower bound until the head first advances, because a test chain may start paused. */
 const CHAIN_STALL_START_MS = 60_000;
