@@ -11,13 +11,8 @@ import { type BulkResponse, decodeBulk } from './responses.ts';
 /** Larger bulk responses are decoded in a worker thread. Smaller ones parse in under 5 ms. */
 export const CHAIN_INLINE_BYTES = 256 * 1024;
 
-interface Waiting {
-	readonly resolve: (result: unknown) => void;
-	readonly reject: (error: Error) => void;
-}
-
 export class BulkDecoder {
-	readonly #waiting = new Map<number, Waiting>();
+	readonly #waiting = new Map<number, PromiseWithResolvers<unknown>>();
 	#worker: Worker | undefined;
 	#jobs = 0;
 
@@ -26,11 +21,11 @@ export class BulkDecoder {
 		if (body.length < CHAIN_INLINE_BYTES) return decodeBulk(body, response);
 		this.#worker ??= this.#start();
 		const job: ReadJob = { job: this.#jobs++, ...response, body };
-		const { promise, resolve, reject } = Promise.withResolvers<unknown>();
-		this.#waiting.set(job.job, { resolve, reject });
+		const result = Promise.withResolvers<unknown>();
+		this.#waiting.set(job.job, result);
 		this.#worker.ref();
 		this.#worker.postMessage(job, [body.buffer]);
-		return promise;
+		return result.promise;
 	}
 
 	async close(): Promise<void> {
@@ -59,7 +54,7 @@ export class BulkDecoder {
 			return;
 		}
 		const { code, message, meta, advice } = outcome.error;
-		waiting?.reject(new PosterError(code, message, { meta, ...(advice === undefined ? {} : { advice }) }));
+		waiting?.reject(new PosterError(code, message, { meta, advice }));
 	}
 
 	#failAll(cause: unknown): void {

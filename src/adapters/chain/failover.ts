@@ -65,11 +65,6 @@ export class Failover {
 		return this.#clock.now() - (this.#timedOutAt.get(endpoint) ?? Number.NEGATIVE_INFINITY) < limits.headCompareMs;
 	}
 
-	/** Admits every reachable endpoint. Rejects like `each`. */
-	async admitAll(): Promise<void> {
-		await this.each((endpoint) => this.admit(endpoint));
-	}
-
 	/**
 	 * Runs `run` on all endpoints and returns the results that arrive within `limits.chainOthersMs` of the first. Rejects
 	 * `chain-network` if any node is on the wrong network, or the most informative error if all of them fail.

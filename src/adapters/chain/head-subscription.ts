@@ -17,19 +17,14 @@ export const HEAD_FRAMES = 1024;
 export const HEAD_CONNECTION_SILENCE_MS = 20_000;
 const METHOD = 'ChainNotify';
 
-export interface SubscriptionOptions {
-	/** The subscription fails after this long without a head change. */
-	readonly silenceMs: number;
-}
-
 /**
  * Yields one list of head changes per frame until the signal aborts. Rejects `chain-no-websocket` if the server only
- * supports HTTP, or a chain port error.
+ * supports HTTP, or a chain port error, also after `silenceMs` without a head change.
  */
 export async function* subscribeHeads(
 	clock: Clock,
 	endpoint: RpcEndpoint,
-	{ silenceMs }: SubscriptionOptions,
+	silenceMs: number,
 	signal: AbortSignal,
 ): AsyncGenerator<readonly HeadChange[]> {
 	if (signal.aborted) return;

@@ -105,7 +105,7 @@ async function* subscription(
 	const silenceMs = Math.max(HEAD_SILENCE_MIN_MS, silenceEpochs * epochMs);
 	try {
 		const end = isAlone ? Number.POSITIVE_INFINITY : clock.now() + limits.headCompareMs;
-		for await (const changes of subscribeHeads(clock, endpoint, { silenceMs }, signal)) {
+		for await (const changes of subscribeHeads(clock, endpoint, silenceMs, signal)) {
 			if (failover.isSlow(endpoint) && failover.current !== endpoint) break;
 			// Read state from the node that sent the tipset. Another node may not have it yet.
 			failover.prefer(endpoint);

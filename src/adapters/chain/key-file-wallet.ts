@@ -5,6 +5,7 @@
 
 import { join } from 'node:path';
 import { z } from 'zod';
+import { parseJson } from '../../codec/json-read.ts';
 import { signingBytes } from '../../codec/message.ts';
 import { expected, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
@@ -116,13 +117,8 @@ export async function readKeyFile(path: string): Promise<SigningKey> {
 function parseKey(text: string, path: string): SigningKey {
 	const hex = text.trim();
 	if (!/^([0-9a-fA-F]{2})+$/.test(hex)) throw malformed(path, 'it is not hex');
-	let json: unknown;
-	try {
-		json = JSON.parse(Buffer.from(hex, 'hex').toString('utf8'));
-	} catch (error) {
-		if (error instanceof SyntaxError) throw malformed(path, 'it does not contain JSON');
-		throw error;
-	}
+	const json = parseJson(Buffer.from(hex, 'hex').toString('utf8'));
+	if (json === undefined) throw malformed(path, 'it does not contain JSON');
 	const parsed = keyInfo.safeParse(json);
 	if (!parsed.success) throw malformed(path, 'it does not contain a secp256k1 or bls key');
 	const { Type, PrivateKey } = parsed.data;

@@ -167,8 +167,8 @@ export class LotusChain implements StateSource {
 	 * Checks the network of every full node. An unreachable one is checked before its first use instead. Rejects
 	 * `chain-network`, or the most informative error if all of them fail.
 	 */
-	admit(): Promise<void> {
-		return this.#failover.admitAll();
+	async admit(): Promise<void> {
+		await this.#failover.each((endpoint) => this.#failover.admit(endpoint));
 	}
 
 	async close(): Promise<void> {

@@ -219,6 +219,6 @@ function checkError(cause: unknown): PosterError {
 	}
 	return new PosterError('check-unavailable', 'the check worker is unavailable', {
 		cause,
-		...(isPosterError(cause) && cause.advice !== undefined ? { advice: cause.advice } : {}),
+		advice: isPosterError(cause) ? cause.advice : undefined,
 	});
 }

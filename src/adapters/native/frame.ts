@@ -2,6 +2,7 @@
  * Frames of the native worker's pipes (docs/development/worker-protocol.md): u32 LE total ‖ u32 LE header length ‖ JSON ‖ body.
  * The decoder copies a byte at most once and holds only bytes that arrived: a prefix alone allocates nothing.
  */
+import { Uint8ArrayList } from 'uint8arraylist';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 
@@ -41,70 +42,41 @@ export function frameHead(header: FrameHeader, bodyBytes: number): Buffer {
 
 /** Cuts a byte stream into frames. Throws `native-protocol` at the first byte that cannot belong to one. */
 export class FrameDecoder {
-	#chunks: Buffer[] = [];
-	#held = 0;
-	/** Bytes of the frame that is being collected, prefix included; 0 while its prefix is incomplete. */
-	#frameBytes = 0;
-	#headerBytes = 0;
+	readonly #held = new Uint8ArrayList();
 
 	/** Frames completed by the chunk, in order. */
 	*push(chunk: Buffer): Generator<NativeFrame> {
-		this.#chunks.push(chunk);
-		this.#held += chunk.length;
-		for (;;) {
-			if (this.#frameBytes === 0 && !this.#readPrefix()) return;
-			if (this.#held < this.#frameBytes) return;
-			const frame = this.#take(this.#frameBytes);
-			const body = frame.subarray(PREFIX_BYTES + this.#headerBytes);
-			const header = parseHeader(frame.subarray(PREFIX_BYTES, PREFIX_BYTES + this.#headerBytes));
-			this.#frameBytes = 0;
+		this.#held.append(chunk);
+		while (this.#held.length >= PREFIX_BYTES) {
+			const { frameBytes, bodyStart } = readPrefix(this.#peek(PREFIX_BYTES));
+			if (this.#held.length < frameBytes) return;
+			const frame = this.#peek(frameBytes);
+			this.#held.consume(frameBytes);
+			const header = parseHeader(frame.subarray(PREFIX_BYTES, bodyStart));
+			const body = frame.subarray(bodyStart);
 			yield { header, body: body.length === 0 ? NO_BODY : body };
 		}
 	}
 
 	/** True between frames, where the stream may end cleanly. */
 	get idle(): boolean {
-		return this.#held === 0;
+		return this.#held.length === 0;
 	}
 
-	#readPrefix(): boolean {
-		if (this.#held < PREFIX_BYTES) return false;
-		const prefix = this.#peek(PREFIX_BYTES);
-		const total = prefix.readUInt32LE(0);
-		const header = prefix.readUInt32LE(4);
-		if (total > NATIVE_FRAME_BYTES) throw frameError(`a frame of ${total} bytes`);
-		if (header > limits.nativeHeaderBytes || total < 4 + header) throw frameError(`a header of ${header} bytes`);
-		this.#frameBytes = 4 + total;
-		this.#headerBytes = header;
-		return true;
-	}
-
+	/** Returns the first bytes. Copies them only if they span several chunks. */
 	#peek(bytes: number): Buffer {
-		const first = this.#chunks[0];
-		if (first !== undefined && first.length >= bytes) return first;
-		const joined = this.#take(bytes);
-		this.#chunks.unshift(joined);
-		this.#held += bytes;
-		return joined;
+		const { buffer, byteOffset } = this.#held.subarray(0, bytes);
+		return Buffer.from(buffer, byteOffset, bytes);
 	}
+}
 
-	/** Removes the first bytes. Copies them only if they span several chunks. */
-	#take(bytes: number): Buffer {
-		const parts: Buffer[] = [];
-		let missing = bytes;
-		let taken = 0;
-		while (missing > 0) {
-			const chunk = this.#chunks[taken] as Buffer;
-			const part = chunk.length <= missing ? chunk : chunk.subarray(0, missing);
-			parts.push(part);
-			missing -= part.length;
-			if (part.length === chunk.length) taken++;
-			else this.#chunks[taken] = chunk.subarray(part.length);
-		}
-		this.#chunks.splice(0, taken);
-		this.#held -= bytes;
-		return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts, bytes);
-	}
+/** Both results include the prefix. */
+function readPrefix(prefix: Buffer): { frameBytes: number; bodyStart: number } {
+	const total = prefix.readUInt32LE(0);
+	const header = prefix.readUInt32LE(4);
+	if (total > NATIVE_FRAME_BYTES) throw frameError(`a frame of ${total} bytes`);
+	if (header > limits.nativeHeaderBytes || total < 4 + header) throw frameError(`a header of ${header} bytes`);
+	return { frameBytes: 4 + total, bodyStart: PREFIX_BYTES + header };
 }
 
 /** The format of docs/development/worker-protocol.md. */

@@ -8,6 +8,7 @@
  * - Two jobs in one process die together. Each is retried once with the worker to itself, and only a job that crashes
  * alone is reported as crashed.
  */
+import { raceSignal } from 'race-signal';
 import { assert, isPosterError, type PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
@@ -126,15 +127,8 @@ export class GpuDevice {
 	}
 
 	async #untilLeft(signal: AbortSignal): Promise<void> {
-		const stopped = Promise.withResolvers<void>();
-		const stop = (): void => stopped.resolve();
-		signal.addEventListener('abort', stop, { once: true });
-		try {
-			if (!signal.aborted) await Promise.race([this.#left.promise, stopped.promise]);
-			if (signal.aborted) throw cancelled(signal);
-		} finally {
-			signal.removeEventListener('abort', stop);
-		}
+		await raceSignal(this.#left.promise, signal, { translateError: cancelled });
+		if (signal.aborted) throw cancelled(signal);
 	}
 
 	#fault(error: unknown): void {

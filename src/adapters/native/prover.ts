@@ -165,7 +165,7 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 			if (signal.aborted) throw cancelled(signal);
 			throw new PosterError('prover-unavailable', `slot ${this.name} has no worker`, {
 				cause,
-				...(isPosterError(cause) && cause.advice !== undefined ? { advice: cause.advice } : {}),
+				advice: isPosterError(cause) ? cause.advice : undefined,
 			});
 		}
 	}
@@ -280,7 +280,7 @@ export function cancelled(signal: AbortSignal): PosterError {
 function lost(cause: PosterError, ownEngine: boolean): PosterError {
 	// A deliberate exit was caused by another job.
 	const isDeliberate = cause.code === CANCELLED || cause.meta['exitCode'] === 0;
-	const init = cause.advice === undefined ? { cause } : { cause, advice: cause.advice };
+	const init = { cause, advice: cause.advice };
 	if (isPosterError(cause, 'native-failed')) {
 		return new PosterError('prover-failed', cause.message, { ...init, meta: cause.meta });
 	}

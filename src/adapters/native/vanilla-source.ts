@@ -162,6 +162,6 @@ function readResult({ header, body }: NativeFrame, missing: Set<SectorNumber>, v
 function unavailable(cause: unknown): PosterError {
 	return new PosterError('vanilla-unavailable', 'the vanilla worker did not respond', {
 		cause,
-		...(isPosterError(cause) && cause.advice !== undefined ? { advice: cause.advice } : {}),
+		advice: isPosterError(cause) ? cause.advice : undefined,
 	});
 }

@@ -84,15 +84,15 @@ export class NativeVerifier implements Verifier {
 
 function unavailable(cause: unknown): PosterError {
 	const failed = isPosterError(cause, 'native-failed') ? cause : undefined;
-	const advice = isPosterError(cause) && cause.advice !== undefined ? { advice: cause.advice } : {};
+	const advice = isPosterError(cause) ? cause.advice : undefined;
 	if (failed !== undefined && NO_KEY.has(failed.meta['code'])) {
-		return new PosterError('verifier-no-key', failed.message, { cause, ...advice });
+		return new PosterError('verifier-no-key', failed.message, { cause, advice });
 	}
 	// Put the reason for a failed start into the message, where the operator will see it.
 	const why = isPosterError(cause, 'native-fatal', 'native-spawn', 'native-exited', 'native-refused')
 		? `: ${cause.message}`
 		: '';
-	return new PosterError('verifier-unavailable', `the verifier is unavailable${why}`, { cause, ...advice });
+	return new PosterError('verifier-unavailable', `the verifier is unavailable${why}`, { cause, advice });
 }
 
 function wrongStatement(error: unknown): Verdict {
