@@ -1,5 +1,7 @@
 /** A progress line. On a terminal, log-update redraws it. Elsewhere it prints one line per 10 %. */
-import { createLogUpdate } from 'log-update';
+
+import { createRequire } from 'node:module';
+import type * as logUpdate from 'log-update';
 import { safeScreen } from './output.ts';
 
 const TENTHS = 10;
@@ -16,8 +18,14 @@ export function openLine(output: NodeJS.WriteStream): ProgressLine {
 	return output.isTTY ? terminalLine(output) : plainLine(output);
 }
 
+/** Returns a function that redraws a text. Only a terminal needs the library, which loads slowly. */
+export function liveText(output: NodeJS.WriteStream): typeof logUpdate.default {
+	const { createLogUpdate }: typeof logUpdate = createRequire(import.meta.url)('log-update');
+	return createLogUpdate(output);
+}
+
 function terminalLine(output: NodeJS.WriteStream): ProgressLine {
-	const update = createLogUpdate(output);
+	const update = liveText(output);
 	return {
 		show: (_, text) => update(safeScreen(text)),
 		note: (text) => {

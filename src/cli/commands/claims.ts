@@ -1,12 +1,12 @@
 /** `claims` lists due partitions, their provers, and why this node has not claimed them. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createLogUpdate } from 'log-update';
 import { expected, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { AlertsReport } from '../../node/monitoring/notifications/alerts.ts';
 import { type ControlClient, connectControl, findControl } from '../control-client.ts';
 import { type CommonOptions, printJson, printRemark, printText, safeScreen } from '../output.ts';
+import { liveText } from '../progress-line.ts';
 import { renderClaims } from '../render/claims.ts';
 
 export interface ClaimsOptions extends CommonOptions {
@@ -60,7 +60,7 @@ async function incidentsOf(node: ControlClient): Promise<AlertsReport['incidents
 /** Redraws the table on a terminal, and appends it elsewhere. */
 function liveTable(): (text: string) => void {
 	if (!process.stdout.isTTY) return (text) => printText(`${text}\n`);
-	const update = createLogUpdate(process.stdout);
+	const update = liveText(process.stdout);
 	return (text) => update(safeScreen(text));
 }
 

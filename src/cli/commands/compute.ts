@@ -2,13 +2,13 @@
 
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createLogUpdate } from 'log-update';
 import { limits } from '../../domain/limits.ts';
 import { makeWritableFolder, writeFileAtomic } from '../../node/base/home/files.ts';
 import type { ComputeState } from '../../node/operations/control/api.ts';
 import { type ControlClient, connectControl, type Posts } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { type CommonOptions, printRemark, printResult, safeScreen } from '../output.ts';
+import { liveText } from '../progress-line.ts';
 import { renderCompute } from '../render/compute.ts';
 
 export interface ComputeOptions extends CommonOptions, Readonly<Posts['/compute']['body']> {
@@ -61,7 +61,7 @@ function progressTable(): (state: ComputeState) => void {
 		printRemark('Proving. Press Ctrl-C to cancel.');
 		return () => undefined;
 	}
-	const update = createLogUpdate(process.stderr);
+	const update = liveText(process.stderr);
 	return (state) => update(safeScreen(renderCompute(state, process.stderr.columns)));
 }
 

@@ -1,6 +1,6 @@
 /** The demo's output: permanent notes above a live table. Without a terminal, only changes are printed. */
-import { createLogUpdate } from 'log-update';
 import type { ClaimsReport } from '../../node/operations/control/api.ts';
+import { liveText } from '../progress-line.ts';
 import { renderClaims } from '../render/claims.ts';
 import type { PreparationProgress } from './preparation.ts';
 import { progressText } from './progress-text.ts';
@@ -21,7 +21,7 @@ export function openScreen(output: NodeJS.WriteStream): Screen {
 }
 
 function terminalScreen(output: NodeJS.WriteStream): Screen {
-	const update = createLogUpdate(output);
+	const update = liveText(output);
 	let table: { readonly text: string; readonly hint: string } | undefined;
 	return {
 		note(text) {

@@ -1,8 +1,12 @@
 /** Addresses of mesh nodes. The peer id is optional, because the roster decides who may answer. */
+
+import { createRequire } from 'node:module';
 import { isIP } from 'node:net';
-import { type Multiaddr, multiaddr } from '@multiformats/multiaddr';
+import type * as multiaddrs from '@multiformats/multiaddr';
 import { publicKeyOf } from '../../../adapters/identity/ed25519.ts';
 import { badValue, unquote } from '../../../input/values.ts';
+
+const require = createRequire(import.meta.url);
 
 export const DEFAULT_PORT = 4101;
 const EXPECTED = `expected a multiaddr such as "/ip4/192.0.2.1/tcp/${DEFAULT_PORT}", or host:port`;
@@ -32,7 +36,9 @@ export function parseListenAddress(text: string): string {
 	);
 }
 
-function toMultiaddr(text: string): Multiaddr | undefined {
+function toMultiaddr(text: string): multiaddrs.Multiaddr | undefined {
+	// Every command loads this file, but few parse an address, and the library loads slowly.
+	const { multiaddr }: typeof multiaddrs = require('@multiformats/multiaddr');
 	const [, host, port] =
 		isIP(text) === 0 ? (/^(?:tcp:\/\/)?\[?([\w.:-]+?)\]?:(\d+)$/i.exec(text) ?? []) : [text, text, DEFAULT_PORT];
 	try {

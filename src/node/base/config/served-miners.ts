@@ -1,4 +1,7 @@
 /** The miners that the roster assigns to a node, and the wallets that its config offers for them. */
+
+import { minerAddress } from '../../../codec/address.ts';
+import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { isAssigned, type Roster } from '../../../domain/roster.ts';
 
@@ -28,4 +31,21 @@ export function unnamedMiners(configured: WalletConfig['miners'], { miners }: Ro
 export function walletsOf(config: WalletConfig | undefined, id?: ActorId): readonly string[] {
 	if (config === undefined || config.miners.length === 0) return config?.wallets ?? [];
 	return [...new Set(config.miners.filter(({ miner }) => miner === (id ?? miner)).map(({ wallet }) => wallet))];
+}
+
+/** Without `wanted`, returns the roster's only miner. Throws `unknown-miner` or `which-miner`, after `prefix`. */
+export function chooseMiner(known: readonly ActorId[], wanted: ActorId | undefined, prefix = ''): ActorId {
+	const names = known.map(minerAddress).join(', ');
+	if (wanted !== undefined) {
+		if (known.includes(wanted)) return wanted;
+		throw new PosterError(`${prefix}unknown-miner`, `the roster has no miner ${minerAddress(wanted)}`, {
+			advice: `Its miners are: ${names}`,
+			meta: { miner: wanted },
+		});
+	}
+	const [only] = known;
+	if (only !== undefined && known.length === 1) return only;
+	throw new PosterError(`${prefix}which-miner`, `the roster has ${known.length} miners`, {
+		advice: `Choose one with --miner: ${names}`,
+	});
 }

@@ -11,9 +11,9 @@ import { expected, isPosterError, PosterError } from '../../../domain/errors.ts'
 import type { ActorId, NodeId, WorkId } from '../../../domain/ids.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import type { Challenge, ChallengeKey, WorkItem } from '../../../domain/work.ts';
+import { chooseMiner } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { fetchStepTimes } from '../../base/runtime/step-times.ts';
-import { chooseMiner } from '../../monitoring/observations/sectors/reports.ts';
 import type { ComputePartition, ComputeRequest, ComputeState, StepMs } from '../control/api.ts';
 import { claimRow, namesIn } from '../control/views.ts';
 import { type CheckDeadline, Diagnosis } from './diagnosis.ts';

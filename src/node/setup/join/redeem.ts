@@ -1,5 +1,4 @@
 /** The new machine's side of a join. */
-import { callAsGuest } from '../../../adapters/libp2p/connections/guests.ts';
 import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -41,6 +40,8 @@ async function callHost(
 	ticket: Ticket,
 	{ identity, slots, bootstrap, clock, signal }: RedeemOptions,
 ): Promise<Uint8Array> {
+	// No other step of a setup needs libp2p, which loads slowly.
+	const { callAsGuest } = await import('../../../adapters/libp2p/connections/guests.ts');
 	const digest = ticketDigest(ticket);
 	const signature = identity.sign(joinStatement(digest));
 	const request = encodeCbor({ id: identity.id, digest, slots, signature, rosterFormat: 2 });

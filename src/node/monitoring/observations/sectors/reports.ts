@@ -6,6 +6,7 @@ import type { PartitionState } from '../../../../domain/chain.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import type { ActorId, DeadlineIndex } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { chooseMiner } from '../../../base/config/served-miners.ts';
 import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
 import type { CheckOptions, MinerSummary, SectorProblem } from './api.ts';
 import type { HealthMonitor } from './monitor.ts';
@@ -80,23 +81,6 @@ export interface DeadlineCheck extends Omit<CheckOptions, 'progress'> {
 export type SectorFilter = RequestOf<typeof SELECT>['filter'];
 export type SectorLocation = ResponseOf<typeof LOCATE>[number];
 export type SelectedSectors = ResponseOf<typeof SELECT>[number];
-
-/** Without `wanted`, returns the roster's only miner. Throws `unknown-miner` or `which-miner`, after `prefix`. */
-export function chooseMiner(known: readonly ActorId[], wanted: ActorId | undefined, prefix = ''): ActorId {
-	const names = known.map(minerAddress).join(', ');
-	if (wanted !== undefined) {
-		if (known.includes(wanted)) return wanted;
-		throw new PosterError(`${prefix}unknown-miner`, `the roster has no miner ${minerAddress(wanted)}`, {
-			advice: `Its miners are: ${names}`,
-			meta: { miner: wanted },
-		});
-	}
-	const [only] = known;
-	if (only !== undefined && known.length === 1) return only;
-	throw new PosterError(`${prefix}which-miner`, `the roster has ${known.length} miners`, {
-		advice: `Choose one with --miner: ${names}`,
-	});
-}
 
 /** Reads one miner or all at the head. Rejects only if none can be read. */
 export async function readMiners(health: HealthMonitor, wanted: ActorId | undefined): Promise<MinersReport> {

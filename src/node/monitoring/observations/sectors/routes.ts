@@ -8,6 +8,7 @@ import { expected, PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, actorId, deadlineIndex } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { minerIds, type Roster } from '../../../../domain/roster.ts';
+import { chooseMiner } from '../../../base/config/served-miners.ts';
 import { type Streamed, serve, withBody } from '../../../base/control/routes.ts';
 import { type ControlErrorBody, errorBody } from '../../../base/control/server.ts';
 import type { Needs } from '../../../base/node-base.ts';
@@ -16,7 +17,6 @@ import {
 	type CheckProgress,
 	type CheckReport,
 	checkDeadline,
-	chooseMiner,
 	readFaults,
 	readMiners,
 	readPartitions,
