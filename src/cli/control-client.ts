@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { parseJson } from '../codec/json-read.ts';
 import { isPosterError, PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
+import { ControlErrorBody, ControlFile } from '../node/base/control/bodies.ts';
 import { readSecretFile } from '../node/base/home/files.ts';
 import { homePaths } from '../node/base/home/home.ts';
 import { lockHolder } from '../node/base/home/lock.ts';
@@ -16,12 +17,8 @@ const CONTROL_STREAM_MS = 600_000;
 /** Both `fetch` and an import of node:http load undici, which is a large part of a short command's time. */
 const { request } = process.getBuiltinModule('node:http');
 
-const ControlFileShape = z.object({ url: z.url(), token: z.string().min(1), pid: z.int() });
 /** The pid in /status identifies the node that wrote control.json. */
 const StatusShape = z.object({ pid: z.int() });
-const ErrorShape = z.object({
-	error: z.object({ code: z.string(), message: z.string(), advice: z.string().nullable() }),
-});
 
 export type Gets = Routes<'GET'>;
 export type Posts = Routes<'POST'>;
@@ -57,7 +54,7 @@ export function findControl(home: string): Promise<ControlClient | undefined> {
 
 async function connect(home: string): Promise<ControlClient> {
 	const bytes = await readSecretFile(homePaths(home).control, limits.keyFileBytes);
-	const file = bytes && ControlFileShape.safeParse(parseJson(bytes.toString('utf8'))).data;
+	const file = bytes && ControlFile.safeParse(parseJson(bytes.toString('utf8'))).data;
 	if (file === undefined) throw notRunning(home);
 	const client = new ControlClient(file, home);
 	// A killed node leaves the file behind, and another program or node may have taken its port.
@@ -75,10 +72,10 @@ export function unlessOlder(error: unknown): undefined {
 
 /** A request rejects with the API's error, or with `node-not-running` if no node responds. */
 export class ControlClient {
-	readonly #file: z.infer<typeof ControlFileShape>;
+	readonly #file: ControlFile;
 	readonly #home: string;
 
-	constructor(file: z.infer<typeof ControlFileShape>, home: string) {
+	constructor(file: ControlFile, home: string) {
 		this.#file = file;
 		this.#home = home;
 	}
@@ -162,11 +159,8 @@ export class ControlClient {
 	}
 
 	#controlError(answer: unknown): PosterError {
-		const parsed = ErrorShape.safeParse(answer);
-		if (!parsed.success) return notRunning(this.#home, parsed.error);
-		const { code, message, advice } = parsed.data.error;
-		const older = 'The running node may be an older release. Restart it, or run this command on an upgraded node.';
-		return new PosterError(code, message, { advice: advice ?? (code === 'control-not-found' ? older : undefined) });
+		const parsed = ControlErrorBody.safeParse(answer);
+		return parsed.success ? errorOf(parsed.data) : notRunning(this.#home, parsed.error);
 	}
 
 	async #send(
@@ -184,6 +178,11 @@ export class ControlClient {
 		if ((response.statusCode ?? 0) < 300) return response;
 		throw this.#controlError(parseJson(await this.#read(response, signal)));
 	}
+}
+
+export function errorOf({ error: { code, message, advice } }: ControlErrorBody): PosterError {
+	const older = 'The running node may be an older release. Restart it, or run this command on an upgraded node.';
+	return new PosterError(code, message, { advice: advice ?? (code === 'control-not-found' ? older : undefined) });
 }
 
 function withSearch(path: string, query: object = {}): string {

@@ -107,58 +107,53 @@ async function measure(
 	await checkGpuLocks(config);
 	const command = config.native.worker ?? [await nativeWorker(signal)];
 	const scratch = await openScratch('poster-bench-prove-');
+	await using stack = new AsyncDisposableStack();
+	stack.defer(() => scratch.remove());
 	const line = openLine(process.stderr);
-	try {
-		const folders = { scratch: join(scratch.path, 'workers'), decoded: decoded ?? join(scratch.path, 'decoded') };
-		const commands = { command, gpuCommand: await gpuCommand(config, log, signal) };
-		const workers = startWorkers({ clock, log }, { config, ...commands, ...folders });
-		try {
-			const { proofTypes: all, slotFilters } = await readProofKeys(config, workers.verifier, log);
-			const proofTypes = chosen(all, size);
-			await workers.requireProvers();
-			const wanted = { config, members: 1, proofTypes, slotFilters };
-			checkGpuMemory(workers.slots, wanted);
-			const memory = checkResources(wanted, machine);
-			workers.setMemoryMode(memory);
-			const selfTests: DeviceSelfTest[] = [];
-			const winning = config.winning && (await readWinningTypes(config, workers.verifier, log)).provable;
-			const plan = planSelfTests({
-				config,
-				...commands,
-				decoded: decodedFolder({ config, ...folders }),
-				scratch: scratch.path,
-				memory,
-				proofTypes,
-				winning: ofSizes(winning ?? [], size),
-				slotFilters,
-			});
-			for (const { on, ...test } of wantsTest ? plan : []) {
-				const what = `${circuitName(test.proofType)} on ${on}`;
-				line.show(`self-test ${what}`, `${what}: running the self-test`, 0);
-				selfTests.push({ on, ...(await selfTest(test, signal)) });
-			}
-			const results = await benchProve(clock, {
-				workers: { ...workers, slots: slotsInMemory(workers.slots, wanted, machine) },
-				proofTypes,
-				slotFilters,
-				repetitions: repeat,
-				onStep: (step) =>
-					line.show(
-						`${step.slot} ${step.proof} ${step.stock} ${step.kernels} ${step.repetition}`,
-						renderBenchStep(step),
-						0,
-					),
-				signal,
-			});
-			if (results.length === 0) throw nothingToMeasure();
-			return { selfTests, results };
-		} finally {
-			await workers.close();
-		}
-	} finally {
-		line.done();
-		await scratch.remove();
+	stack.defer(() => line.done());
+	const folders = { scratch: join(scratch.path, 'workers'), decoded: decoded ?? join(scratch.path, 'decoded') };
+	const commands = { command, gpuCommand: await gpuCommand(config, log, signal) };
+	const workers = startWorkers({ clock, log }, { config, ...commands, ...folders });
+	stack.defer(() => workers.close());
+	const { proofTypes: all, slotFilters } = await readProofKeys(config, workers.verifier, log);
+	const proofTypes = chosen(all, size);
+	await workers.requireProvers();
+	const wanted = { config, members: 1, proofTypes, slotFilters };
+	checkGpuMemory(workers.slots, wanted);
+	const memory = checkResources(wanted, machine);
+	workers.setMemoryMode(memory);
+	const selfTests: DeviceSelfTest[] = [];
+	const winning = config.winning && (await readWinningTypes(config, workers.verifier, log)).provable;
+	const plan = planSelfTests({
+		config,
+		...commands,
+		decoded: decodedFolder({ config, ...folders }),
+		scratch: scratch.path,
+		memory,
+		proofTypes,
+		winning: ofSizes(winning ?? [], size),
+		slotFilters,
+	});
+	for (const { on, ...test } of wantsTest ? plan : []) {
+		const what = `${circuitName(test.proofType)} on ${on}`;
+		line.show(`self-test ${what}`, `${what}: running the self-test`, 0);
+		selfTests.push({ on, ...(await selfTest(test, signal)) });
 	}
+	const results = await benchProve(clock, {
+		workers: { ...workers, slots: slotsInMemory(workers.slots, wanted, machine) },
+		proofTypes,
+		slotFilters,
+		repetitions: repeat,
+		onStep: (step) =>
+			line.show(
+				`${step.slot} ${step.proof} ${step.stock} ${step.kernels} ${step.repetition}`,
+				renderBenchStep(step),
+				0,
+			),
+		signal,
+	});
+	if (results.length === 0) throw nothingToMeasure();
+	return { selfTests, results };
 }
 
 /** True if no flag overrides the home's config. */

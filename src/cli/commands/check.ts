@@ -6,7 +6,7 @@ import type { ActorId } from '../../domain/ids.ts';
 import type { CheckProgress, CheckReport } from '../../node/monitoring/observations/sectors/reports.ts';
 import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
-import { type ControlClient, connectControl, type Posts } from '../control-client.ts';
+import { type ControlClient, connectControl, errorOf, type Posts } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { forMiners, isSeveral, type MinersOptions } from '../for-miners.ts';
 import { openLine } from '../progress-line.ts';
@@ -61,8 +61,7 @@ async function request(
 	try {
 		for await (const line of await node.lines('/check', body)) {
 			if ('report' in line) return line.report;
-			if ('error' in line)
-				throw new PosterError(line.error.code, line.error.message, { advice: line.error.advice ?? '' });
+			if ('error' in line) throw errorOf(line);
 			show(line.progress);
 		}
 	} catch (error) {

@@ -8,17 +8,17 @@ import type { WindowBatch } from '../../compat/damocles/partitions.ts';
 import { sectorField } from '../../compat/input.ts';
 import { errorText } from '../../compat/ports.ts';
 import { postJson } from '../../compat/rpc-client.ts';
-import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { loadConfig } from '../../node/base/config/config.ts';
+import { ControlErrorBody } from '../../node/base/control/bodies.ts';
 import { openHome } from '../../node/base/home/home.ts';
 import type { WindowProof } from '../../ports/proof-service.ts';
 import { announceExtProver } from '../announce-ext-prover.ts';
-import { connectControl } from '../control-client.ts';
+import { connectControl, errorOf } from '../control-client.ts';
 
 const RESPONSE = z.union([
 	z.object({ proof: z.string().nullable(), skipped: z.array(sectorField).default([]) }),
-	z.object({ error: z.object({ code: z.string(), message: z.string(), advice: z.string().nullable() }) }),
+	ControlErrorBody,
 ]);
 const NO_STORAGE =
 	'this node has no [storage] section, so a storage node that fails makes its sectors faulty. Set storage.damocles_config.';
@@ -58,10 +58,7 @@ async function ask(home: string, stage: Stage, task: WindowBatch, signal: AbortS
 	const access = (await connectControl(home)).access(path);
 	const { body } = await postJson({ ...access, json, timeoutMs: limits.damoclesJobMs }, signal);
 	const response = RESPONSE.parse(parseJson(body.toString()));
-	if ('error' in response) {
-		const { code, message, advice } = response.error;
-		throw new PosterError(code, message, { advice: advice ?? undefined });
-	}
+	if ('error' in response) throw errorOf(response);
 	return { proof: response.proof === null ? null : Buffer.from(response.proof, 'base64'), skipped: response.skipped };
 }
 

@@ -24,7 +24,7 @@ import { MAX_SLOTS } from '../../node/setup/join/messages.ts';
 import { usageError } from '../exit.ts';
 import { homeFlag } from '../home-flag.ts';
 import { hasOwnConfig, hostName, isManualSetup, type NewHomeOptions, writeConfig } from '../new-home.ts';
-import { printJson, printText } from '../output.ts';
+import { printJson, printResult, printText } from '../output.ts';
 import { renderChoices, renderSteps } from '../render/choices.ts';
 
 export interface InitOptions extends NewHomeOptions {
@@ -39,8 +39,7 @@ export async function init(options: InitOptions): Promise<void> {
 	if (options.join === undefined) return createMesh(options);
 	const { joinMesh } = await import('./join.ts');
 	const { text, ...report } = await joinMesh(options, options.join, new AbortController().signal);
-	if (options.json) printJson(report);
-	else printText(`${text}\nNext, on this machine: ${startText(report.home)}`);
+	printResult(options.json, report, () => `${text}\nNext, on this machine: ${startText(report.home)}`);
 }
 
 async function createMesh(options: InitOptions): Promise<void> {

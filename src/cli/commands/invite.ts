@@ -11,7 +11,7 @@ import { createInvitation, type Invitation, revokeInvitation } from '../../node/
 import { encodeTicket } from '../../node/setup/join/ticket.ts';
 import { shellCommand } from '../../text/shell.ts';
 import { usageError } from '../exit.ts';
-import { printJson, printRemark, printText } from '../output.ts';
+import { printJson, printRemark, printResult, printText } from '../output.ts';
 import { type Known, known } from '../roster-edit.ts';
 
 export interface InviteOptions extends Partial<Invitation['member']> {
@@ -102,6 +102,5 @@ export async function rosterRevoke({ home, json }: InviteOptions, name: string):
 			advice: '`poster-node roster show` lists them. To remove a member, use `poster-node roster remove`.',
 		});
 	}
-	if (json) printJson({ revoked: name });
-	else printText(`Revoked the invitation for ${name}.`);
+	printResult(json, { revoked: name }, () => `Revoked the invitation for ${name}.`);
 }

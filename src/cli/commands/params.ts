@@ -61,10 +61,8 @@ export async function paramsFetch(options: ParamsFetchOptions): Promise<void> {
 	const named = options.source ?? config?.proofs.sources ?? parseConfig('', '').proofs.sources;
 	const sources = (await Promise.all(named.map((source) => sourcesOf(source, options.home, clock)))).flat();
 	const fetched = await watched({ folder, files }, (all) => fetchParameters(clock, sources, all));
-	if (options.json) {
-		printJson({ dir: folder, files: fetched.map(({ file, source }) => ({ file: file.name, source })) });
-		return;
-	}
+	if (options.json)
+		return printJson({ dir: folder, files: fetched.map(({ file, source }) => ({ file: file.name, source })) });
 	const lines = fetched.map(
 		({ file, source }) => `${fileTitle(file)}: ${source === null ? 'already present' : `from ${source}`}`,
 	);

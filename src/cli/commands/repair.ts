@@ -2,7 +2,7 @@
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { type RepairRow, repairPlanned } from '../../node/operations/repair/outcome.ts';
-import type { RepairPlan, Suspects } from '../../node/operations/repair/plan.ts';
+import type { RepairPlan } from '../../node/operations/repair/plan.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { type CommonOptions, printResult, printText } from '../output.ts';
@@ -39,7 +39,7 @@ async function run(
 	const { miner } = options;
 	const onlyBad = numbers.length === 0;
 	if (onlyBad) line.show('search', 'Looking for bad sectors on this node', 0);
-	const suspects: Suspects = onlyBad
+	const suspects = onlyBad
 		? await node.post('/sectors/repair/suspects', { miner }, REPAIR_PLAN_MS)
 		: { sectors: [...new Set(numbers)], unsearched: [] };
 	const plan = await readPlan(node, { miner, onlyBad }, suspects.sectors, line);

@@ -65,9 +65,7 @@ async function replayFile(file: string, options: ReplayOptions): Promise<Segment
 
 function printStep(node: string, made: ReplayedStep, { json }: ReplayOptions): void {
 	for (const { work, ...described } of made.decisions) {
-		const { wallMs, step } = made;
-		printResult(json, { wallMs, step, node, ...described, work }, () =>
-			renderReplayed({ wallMs, step, node, ...described, work }),
-		);
+		const decision = { wallMs: made.wallMs, step: made.step, node, ...described, work };
+		printResult(json, decision, () => renderReplayed(decision));
 	}
 }

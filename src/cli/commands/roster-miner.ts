@@ -11,6 +11,7 @@ import type { MinerRolesReport, RoleRow } from '../../node/operations/roles/mine
 import type { ModeRow } from '../../node/proving/modes/miner-modes.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
+import { usageError } from '../exit.ts';
 import type { SigningOptions } from '../operator.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 import { senderText } from '../render/roster.ts';
@@ -33,7 +34,7 @@ interface MinerState {
 export async function rosterMinerAdd(options: AddOptions, miner: ActorId): Promise<void> {
 	const { sender = withoutSender(miner).sender, mode } = options;
 	if (options.sender === undefined && mode !== undefined && !sendsNothing(mode)) {
-		throw new PosterError('usage', `${mode} mode needs a sender`, { advice: 'Add --sender, or omit --mode.' });
+		throw usageError(`${mode} mode needs a sender`, 'Add --sender, or omit --mode.');
 	}
 	const edited = await editRoster(options, {
 		evolve: (roster) => withMiner(roster, { miner, sender }),

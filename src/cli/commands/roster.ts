@@ -1,6 +1,5 @@
 /** The `roster` commands for members and the network. */
 
-import { PosterError } from '../../domain/errors.ts';
 import { nodeId } from '../../domain/ids.ts';
 import type { RosterPeer } from '../../domain/roster.ts';
 import {
@@ -11,6 +10,7 @@ import {
 	withPeer,
 } from '../../node/base/membership/roster-changes.ts';
 import { isOutdated, openInvitations } from '../../node/setup/join/invitations.ts';
+import { usageError } from '../exit.ts';
 import type { SigningOptions } from '../operator.ts';
 import { type CommonOptions, printResult, printText } from '../output.ts';
 import { renderOperatorKeys, renderRoster } from '../render/roster.ts';
@@ -65,9 +65,7 @@ export async function rosterSet(options: SigningOptions & PeerChange, idOrName: 
 	const { home: _, json: __, operatorKey: ___, ...peerChange } = options;
 	const names = Object.keys(peerChange);
 	if (names.length === 0) {
-		throw new PosterError('usage', 'no option to change was given', {
-			advice: `Example: poster-node roster set ${idOrName} --slots 2`,
-		});
+		throw usageError('no option to change was given', `Example: poster-node roster set ${idOrName} --slots 2`);
 	}
 	await changeRoster(
 		options,

@@ -7,8 +7,8 @@ import { homePaths } from '../../node/base/home/home.ts';
 import { lockHolder } from '../../node/base/home/lock.ts';
 import type { ControlEvent } from '../../node/operations/control/api.ts';
 import { countOf } from '../../text/format.ts';
-import { type ControlClient, connectControl, silenceOf } from '../control-client.ts';
-import { type CommonOptions, printJson, printRemark, printText } from '../output.ts';
+import { type ControlClient, connectControl, silenceOf, unlessOlder } from '../control-client.ts';
+import { type CommonOptions, printRemark, printResult } from '../output.ts';
 import { stopWarning } from '../render/plan.ts';
 
 export interface StopOptions extends CommonOptions {
@@ -21,8 +21,11 @@ export async function stop({ home, drain, json }: StopOptions): Promise<void> {
 	const { id, pid } = await node.get('/status');
 	if (!drain) {
 		await node.post('/stop', {});
-		if (json) printJson({ stopping: true, pid });
-		else printText(`The node (process ${pid}) is releasing its leases and shutting down.`);
+		printResult(
+			json,
+			{ stopping: true, pid },
+			() => `The node (process ${pid}) is releasing its leases and shutting down.`,
+		);
 		return;
 	}
 	await warnIfNeeded(node, id);
@@ -39,20 +42,15 @@ export async function stop({ home, drain, json }: StopOptions): Promise<void> {
 	while ((await lockHolder(homePaths(home).lock))?.pid === pid) await sleep(limits.watchMs);
 	ending.abort();
 	const failed = await unproven;
-	if (json) printJson({ stopping: true, pid, proofs, failed });
-	else printText(`The node (process ${pid}) has stopped.`);
+	printResult(json, { stopping: true, pid, proofs, failed }, () => `The node (process ${pid}) has stopped.`);
 }
 
 /** Returns the number of running proofs, once the node will stop by itself. */
 async function startDrain(node: ControlClient, onWait: (proofs: number, requests?: number) => void): Promise<number> {
-	try {
-		const { proofs, requests } = await node.post('/drain', {});
-		onWait(proofs, requests);
-		return proofs;
-	} catch (error) {
-		if (!isPosterError(error, 'control-not-found')) throw error;
-		return stopWhenIdle(node, onWait);
-	}
+	const open = await node.post('/drain', {}).catch(unlessOlder);
+	if (open === undefined) return stopWhenIdle(node, onWait);
+	onWait(open.proofs, open.requests);
+	return open.proofs;
 }
 
 /** Release 0.1 has no `/drain`, and keeps claiming partitions until it stops. */

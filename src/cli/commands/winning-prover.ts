@@ -11,10 +11,7 @@ import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { announceExtProver } from '../announce-ext-prover.ts';
 import { connectControl } from '../control-client.ts';
-
-export interface WinningProverOptions {
-	readonly home: string;
-}
+import type { CommonOptions } from '../output.ts';
 
 const READY = 'winning_post processor ready';
 
@@ -28,7 +25,7 @@ const Task = z.object({
 type Answer = { readonly output: { readonly proofs: readonly string[] } } | { readonly err_msg: string };
 
 /** Resolves when stdin ends. Rejects `node-not-running`, `winning-line`. */
-export async function winningProver({ home }: WinningProverOptions): Promise<void> {
+export async function winningProver({ home }: CommonOptions): Promise<void> {
 	await connectControl(home);
 	announceExtProver(home, 'winning');
 	process.stdout.write(`${READY}\n`);

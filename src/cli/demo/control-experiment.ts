@@ -2,7 +2,7 @@
  * The negative control: a real proof for a second miner, with one bit flipped. The chain accepts it optimistically. It
  * must lose its dispute, or surviving a dispute would mean nothing.
  */
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtempDisposable } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LotusChain } from '../../adapters/chain/lotus-chain.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
@@ -76,13 +76,9 @@ async function drawRandomness({ chain, miner, challenge, log }: ControlExperimen
 
 async function prove(experiment: ControlExperiment, statement: PostStatement): Promise<Uint8Array> {
 	const { native, chain, sealed, folder, log } = experiment;
-	const scratch = await mkdtemp(join(folder, 'control-'));
-	try {
-		const { testParameters } = chain.started;
-		return await proveDirectly({ native, scratch, storage: sealed.dir, testParameters, log }, statement);
-	} finally {
-		await rm(scratch, { recursive: true });
-	}
+	await using scratch = await mkdtempDisposable(join(folder, 'control-'));
+	const { testParameters } = chain.started;
+	return await proveDirectly({ native, scratch: scratch.path, storage: sealed.dir, testParameters, log }, statement);
 }
 
 function tampered(proof: Uint8Array): Uint8Array {

@@ -8,9 +8,8 @@ import { z } from 'zod';
 import { defaultCacheDir, ensureNative } from '../../adapters/native/build.ts';
 import { runNative } from '../../adapters/native/one-shot.ts';
 import type { GenesisSector } from '../../devnet/genesis.ts';
-import { hasCode } from '../../domain/errors.ts';
 import { hex32, sectorNumber } from '../../domain/ids.ts';
-import { makeFolder } from '../../node/base/home/files.ts';
+import { makeFolder, unlessMissing } from '../../node/base/home/files.ts';
 import type { ProvenSector } from '../../ports/verifier.ts';
 
 const NATIVE_SOURCES = resolve(import.meta.dirname, '../../../native');
@@ -94,13 +93,8 @@ const ManifestShape = z.object({
 });
 
 async function readManifest(dir: string): Promise<readonly GenesisSector[]> {
-	let content: string;
-	try {
-		content = await readFile(join(dir, 'manifest.json'), 'utf8');
-	} catch (error) {
-		if (hasCode(error, 'ENOENT')) return [];
-		throw error;
-	}
+	const content = await unlessMissing(readFile(join(dir, 'manifest.json'), 'utf8'), dir);
+	if (content === undefined) return [];
 	return ManifestShape.parse(JSON.parse(content)).sectors.map(({ number, commR, sealProof, snap }) => ({
 		number,
 		commR: hex32(commR),

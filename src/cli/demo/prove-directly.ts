@@ -7,7 +7,6 @@ import { NativeVanillaSource } from '../../adapters/native/vanilla-source.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { Log } from '../../ports/log.ts';
-import type { VanillaSource } from '../../ports/vanilla.ts';
 import type { PostStatement } from '../../ports/verifier.ts';
 
 export interface DirectProver {
@@ -37,31 +36,21 @@ export async function proveDirectly(prover: DirectProver, statement: PostStateme
 	const slot = new NativeProverSlot('demo', child('prove', '--params', testParameters, '--test-params'), clock);
 	try {
 		const session = await checker.begin(statement, join(scratch, 'spool'));
-		await gather(source, statement, async (sector, proof) => {
-			const verdict = await session.check(sector, proof);
+		for await (const generated of source.generate(statement, signal)) {
+			const { sector } = generated;
+			if ('failure' in generated)
+				throw new PosterError(
+					'demo-prove',
+					`cannot generate the vanilla proof of sector ${sector}: ${generated.detail}`,
+				);
+			const verdict = await session.check(sector, generated.proof);
 			if (!verdict.ok)
 				throw new PosterError('demo-prove', `invalid vanilla proof for sector ${sector}: ${verdict.detail}`);
-		});
+		}
 		await session.finish();
 		const made = await slot.prove({ statement, spool: session.spool }, () => undefined, signal);
 		return made.proof;
 	} finally {
 		await Promise.all([source.close(), checker.close(), slot.close()]);
-	}
-}
-
-async function gather(
-	source: VanillaSource,
-	statement: PostStatement,
-	take: (sector: PostStatement['sectors'][number]['number'], proof: Uint8Array) => Promise<void>,
-): Promise<void> {
-	for await (const generated of source.generate(statement, new AbortController().signal)) {
-		if ('failure' in generated) {
-			throw new PosterError(
-				'demo-prove',
-				`cannot generate the vanilla proof of sector ${generated.sector}: ${generated.detail}`,
-			);
-		}
-		await take(generated.sector, generated.proof);
 	}
 }

@@ -10,17 +10,7 @@ import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { Http } from '../../../ports/http.ts';
 import type { Log } from '../../../ports/log.ts';
 import { writeFileAtomic } from '../home/files.ts';
-
-export interface ControlErrorBody {
-	readonly error: { readonly code: string; readonly message: string; readonly advice: string | null };
-}
-
-/** Content of control.json in the home. */
-export interface ControlFile {
-	readonly url: string;
-	readonly token: string;
-	readonly pid: number;
-}
+import type { ControlErrorBody, ControlFile } from './bodies.ts';
 
 type ErrorStatus = 400 | 404 | 409 | 413 | 503;
 

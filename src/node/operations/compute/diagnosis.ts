@@ -3,7 +3,8 @@ import { Bitfield } from '../../../domain/bitfield.ts';
 import type { Challenge } from '../../../domain/work.ts';
 import type { CheckedSector, CheckReport, DeadlineCheck } from '../../monitoring/observations/sectors/reports.ts';
 import { sectorsToProve } from '../../proving/chain/due-partitions.ts';
-import type { ComputePartition, ComputeRequest } from '../control/api.ts';
+import type { ComputePartition } from '../control/api.ts';
+import type { ComputeRequest } from './wire.ts';
 
 export type CheckDeadline = (check: DeadlineCheck) => Promise<CheckReport>;
 

@@ -14,10 +14,11 @@ import type { Challenge, ChallengeKey, WorkItem } from '../../../domain/work.ts'
 import { chooseMiner } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { fetchStepTimes } from '../../base/runtime/step-times.ts';
-import type { ComputePartition, ComputeRequest, ComputeState, StepMs } from '../control/api.ts';
+import type { ComputePartition, ComputeState, StepMs } from '../control/api.ts';
 import { claimRow, namesIn } from '../control/views.ts';
 import { type CheckDeadline, Diagnosis } from './diagnosis.ts';
 import type { Announced, DryRunClient } from './dry-runs.ts';
+import type { ComputeRequest } from './wire.ts';
 
 /** Maximum running or finished `compute` runs that a node keeps. */
 export const COMPUTE_RUNS = 16;

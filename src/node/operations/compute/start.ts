@@ -1,8 +1,6 @@
 /** Serves `compute`. A chain node also prepares and announces the dry runs of the other members. */
 import type { Context } from 'hono';
-import { z } from 'zod';
 import { challengeKey } from '../../../codec/work-id.ts';
-import { actorId, deadlineIndex, partitionIndex } from '../../../domain/ids.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import { accepted, serve, withBody } from '../../base/control/routes.ts';
@@ -17,17 +15,7 @@ import { serveDryRuns } from '../../proving/chain/dry-run-exchange.ts';
 import type { DuePartitions } from '../../proving/chain/due-partitions.ts';
 import { dryRunClient } from './dry-runs.ts';
 import { ComputeRuns } from './runs.ts';
-import { CANCEL_DRY_RUN, DRY_RUN } from './wire.ts';
-
-/** A sanity bound. The chain's real limits are checked later. */
-const index = z.int().min(0).max(0xffff);
-const ComputeBody = z.strictObject({
-	miner: z.int().min(0).transform(actorId).exactOptional(),
-	deadline: index.transform(deadlineIndex),
-	partition: index.transform(partitionIndex).exactOptional(),
-	submit: z.boolean().default(false),
-	includeFaulty: z.boolean().exactOptional(),
-});
+import { CANCEL_DRY_RUN, ComputeRequest, DRY_RUN } from './wire.ts';
 
 /** `chain` is undefined without a full node. */
 export function startCompute(
@@ -70,7 +58,7 @@ export function computeRoutes(control: ControlServer, runs: Pick<ComputeRuns, 's
 	const unknown = (context: Context): Response =>
 		context.json(errorBody('compute-unknown', 'the run is unknown or has expired'), 404);
 	return serve(control, {
-		'POST /compute': withBody(ComputeBody, async (request, context) =>
+		'POST /compute': withBody(ComputeRequest, async (request, context) =>
 			accepted(context, { id: await runs.start(request) }),
 		),
 		'GET /compute/:id': (context) => runs.state(context.req.param('id') ?? '') ?? unknown(context),

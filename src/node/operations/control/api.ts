@@ -1,6 +1,6 @@
 import type { View } from '../../../core/api.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
-import type { ActorId, DeadlineIndex, NodeId, PartitionIndex } from '../../../domain/ids.ts';
+import type { NodeId } from '../../../domain/ids.ts';
 import type { OwnRoles } from '../../base/config/roles.ts';
 import type { ControlEvent } from '../../base/runtime/event-hub.ts';
 import type { StepMs } from '../../base/runtime/step-times.ts';
@@ -37,11 +37,9 @@ export interface NodeFacts extends OwnRoles {
 	readonly miners?: readonly Omit<MinerSummary, 'deadlines' | 'paths'>[];
 }
 
-export interface StatusReport extends NodeFacts, Partial<Connections> {
-	readonly id: NodeId;
+/** How this node sees the mesh. */
+interface MeshFacts {
 	readonly network: string;
-	readonly rosterVersion: number;
-	readonly modes?: readonly ModeRow[];
 	readonly epoch: number;
 	readonly epochMs: number;
 	readonly synced: boolean;
@@ -54,9 +52,15 @@ export interface StatusReport extends NodeFacts, Partial<Connections> {
 	readonly connected: number;
 	/** Also counts the running members that a large mesh dials on demand. Absent before release 0.7. */
 	readonly reachable?: number;
+	readonly alarms: readonly Alarm[];
+}
+
+export interface StatusReport extends NodeFacts, MeshFacts, Partial<Connections> {
+	readonly id: NodeId;
+	readonly rosterVersion: number;
+	readonly modes?: readonly ModeRow[];
 	readonly slots: View['slots'];
 	readonly slotsOut: View['slotsOut'];
-	readonly alarms: readonly Alarm[];
 	/** The alarms of all members, including this one. Release 0.1 does not report them. */
 	readonly meshAlarms?: readonly Incident[];
 	/** One for each miner in the roster. Releases before 0.4 do not report them. */
@@ -118,35 +122,11 @@ export interface ClaimHolder {
 	readonly replaces: string | null;
 }
 
-export interface ClaimsReport {
+export interface ClaimsReport extends MeshFacts {
 	readonly node: string;
-	readonly network: string;
-	readonly epoch: number;
-	readonly epochMs: number;
-	readonly synced: boolean;
-	readonly inRoster: boolean;
-	/** Members with the chain role. Without one, the mesh knows no epoch and only serves requests. */
-	readonly chainNodes: number;
-	readonly connected: number;
-	/** Also counts the running members that a large mesh dials on demand. Absent before release 0.7. */
-	readonly reachable?: number;
-	readonly members: number;
 	readonly claims: readonly ClaimRow[];
 	/** The first deadline with partitions whose challenge is still ahead. */
 	readonly next: NextDeadline | null;
-	readonly alarms: readonly Alarm[];
-}
-
-export interface ComputeRequest {
-	/** Defaults to the roster's only miner. */
-	readonly miner?: ActorId;
-	readonly deadline: DeadlineIndex;
-	/** Defaults to every partition with sectors to prove. */
-	readonly partition?: PartitionIndex;
-	/** Follow the real challenge until its proofs are on chain. The deadline must be due. */
-	readonly submit: boolean;
-	/** Also prove the sectors that are faulty on chain. */
-	readonly includeFaulty?: boolean;
 }
 
 export { COMPUTE_STEPS, type ComputeStep } from '../../base/runtime/step-times.ts';

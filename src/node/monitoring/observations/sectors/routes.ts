@@ -9,8 +9,9 @@ import { type ActorId, actorId, deadlineIndex } from '../../../../domain/ids.ts'
 import { limits } from '../../../../domain/limits.ts';
 import { minerIds, type Roster } from '../../../../domain/roster.ts';
 import { chooseMiner } from '../../../base/config/served-miners.ts';
+import type { ControlErrorBody } from '../../../base/control/bodies.ts';
 import { type Streamed, serve, withBody } from '../../../base/control/routes.ts';
-import { type ControlErrorBody, errorBody } from '../../../base/control/server.ts';
+import { errorBody } from '../../../base/control/server.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { HealthMonitor } from './monitor.ts';
 import {
