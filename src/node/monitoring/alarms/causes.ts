@@ -110,8 +110,8 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		return isAtOnce && overlap(hostsOf(effect), hostsOf(cause));
 	},
 
-	/** A slot can report its failure, and be notified, before the rehearsal does. */
-	(pair) => brokenBy(pair.cause) === 'slot' && pair.gapMs > 0 && sameComponent(pair),
+	/** The slots of one member show a common fault one after another, each when it next proves. */
+	(pair) => brokenBy(pair.cause) === 'slot' && pair.effect.component === 'slot' && pair.gapMs > 0 && samePlace(pair),
 ];
 
 function sameComponent(pair: Pair): boolean {

@@ -12,6 +12,8 @@ interface Latest {
 export class ObservedSlot implements ProverSlot {
 	readonly name: string;
 	readonly latest = new Map<PoStProofType, Latest>();
+	/** The types of which the rehearsal needs a newer result. */
+	readonly wanted = new Set<PoStProofType>();
 	readonly #slot: ProverSlot;
 	#coolings = 0;
 
@@ -50,6 +52,8 @@ export class ObservedSlot implements ProverSlot {
 			if (isPosterError(made) && made.code !== 'prover-cancelled')
 				this.latest.set(statement.proofType, { statement, made });
 			throw error;
+		} finally {
+			this.wanted.delete(statement.proofType);
 		}
 	}
 

@@ -20,6 +20,7 @@ import type { ProofTimes } from '../prover/proof-times.ts';
 import { engineEvents } from '../prover/proving.ts';
 import { BlockSpeed } from './block-speed.ts';
 import { withChecked } from './checked-spool.ts';
+import type { ObservedSlot } from './observed-slot.ts';
 import { mostAhead } from './prover-queues.ts';
 import type { WindowPause } from './window-pause.ts';
 
@@ -29,7 +30,7 @@ const WINNING_PROOF_MS = 120_000;
 const WINNING_WARM_MS = 60_000;
 
 export interface WinningProverPorts extends Needs<'clock' | 'log' | 'alarms'> {
-	readonly slot: ProverSlot;
+	readonly slot: ProverSlot & Partial<Pick<ObservedSlot, 'wanted'>>;
 	readonly checker: VanillaChecker;
 	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
 	readonly pause: WindowPause;
@@ -255,7 +256,8 @@ export class WinningProver {
 	}
 
 	#isDue(proofType: PoStProofType): boolean {
-		return !this.#isWarm(proofType) || this.#speed.isDue(proofType) || this.#hasTrial(proofType);
+		const isWanted = this.#ports.slot.wanted?.has(proofType) === true;
+		return isWanted || !this.#isWarm(proofType) || this.#speed.isDue(proofType) || this.#hasTrial(proofType);
 	}
 
 	/** A failed engine waits until the one in use is warm. */

@@ -1,7 +1,8 @@
 /**
  * The WinningPoSt prover proves a sample by itself after a start and every hour. This step verifies those proofs, and
- * makes the prover start over when its parameters change.
+ * asks for another if the step is due sooner. It makes the prover start over when its parameters change.
  */
+import { PosterError } from '../../../../domain/errors.ts';
 import type { PoStProofType } from '../../../../domain/proof.ts';
 import type { ObservedSlot } from '../../../proving/winning/observed-slot.ts';
 import type { ParamsStep } from './params-step.ts';
@@ -9,12 +10,16 @@ import { minersOfSize, type StepParts } from './parts.ts';
 import { checkProof } from './proof-check.ts';
 import type { Attempt, Step, StepResult } from './step.ts';
 
+const HUNG_ADVICE = 'Check the load and the memory of the machine, and restart the node.';
+
 export class WinningStep {
 	readonly #parts: StepParts;
 	readonly #slot: ObservedSlot;
 	readonly #proofType: PoStProofType;
 	readonly #files: ParamsStep;
 	#changes = 0;
+	/** The result that passed last, when it first did, and since when the step waits for a newer one. */
+	#passed: { readonly result: object; readonly atMs: number; askedMs?: number } | undefined;
 
 	constructor(parts: StepParts, slot: ObservedSlot, proofType: PoStProofType, files: ParamsStep) {
 		this.#parts = parts;
@@ -33,17 +38,28 @@ export class WinningStep {
 		const everyEpochs = settings.current.rehearsal.proofIntervalEpochs;
 		return miners.length === 0 || everyEpochs === 0
 			? []
-			: [{ ...step, inputs, everyEpochs, run: (attempt) => this.#run(attempt) }];
+			: [{ ...step, inputs, everyEpochs, run: (attempt) => this.#run(attempt, everyEpochs) }];
 	}
 
-	async #run(attempt: Attempt): Promise<StepResult> {
+	async #run(attempt: Attempt, everyEpochs: number): Promise<StepResult> {
 		if (this.#changes !== this.#files.changes) this.#proveAgain();
 		const latest = this.#slot.latest.get(this.#proofType);
 		if (latest === undefined) return 'later';
 		const proof = { ...latest, slot: this.#slot.name, program: this.#parts.config.winning?.worker?.[0] };
+		const now = this.#parts.clock.now();
+		const passed = latest === this.#passed?.result ? this.#passed : undefined;
+		if (passed !== undefined && now - passed.atMs >= everyEpochs * this.#parts.core.shortEpochMs()) {
+			this.#slot.wanted.add(this.#proofType);
+			passed.askedMs ??= now;
+			if (now - passed.askedMs < attempt.timeoutMs) return 'later';
+			const made = new PosterError('prover-hung', 'its sample proof does not end', { advice: HUNG_ADVICE });
+			return checkProof(this.#parts, this.#files, { ...proof, made }, attempt);
+		}
 		const result = await checkProof(this.#parts, this.#files, proof, attempt);
+		if (result === 'later') return result;
+		if (result.length === 0) this.#passed = passed ?? { result: latest, atMs: now };
 		// Blame for the verifier or its key must not take a working prover out of use.
-		if (result !== 'later' && result.length > 0 && (await this.#files.check(attempt)).length === 0) this.#proveAgain();
+		else if ((await this.#files.check(attempt)).length === 0) this.#proveAgain();
 		return result;
 	}
 
