@@ -126,3 +126,16 @@ test('a miner is not safe while the sample proof of its only slot hangs', async 
 	await world.epochs(16);
 	assert.deepEqual(await statesOf(world), ['unknown']);
 });
+
+test('a hung WinningPoSt prover is notified before a block needs it, and its other slots add nothing', async () => {
+	const config = { rehearsal: { proof_interval_epochs: 6 } };
+	using world = await startHealthy([{ ...ADAPTER, config }, storage('s1')], {
+		...attached('curio', 'shadow'),
+		hasWinning: true,
+	});
+	const repair = await inject(world, `prover-hangs ${ADAPTER.name}`);
+	assert.match((await expectNext(world, 'critical rehearsal-failed')).text, /winning/);
+	await repair();
+	await inject(world, `prover-out-of-memory ${ADAPTER.name}`);
+	await expectNone(world, 15);
+});
