@@ -8,6 +8,7 @@ import { HASH_CHARS, isInterned, SMALL, TAG } from './format.ts';
 const INITIAL_BYTES = 4096;
 const STATEMENT_FIELDS = JSON.stringify(['envelope', 'raw']);
 
+const PLAIN_ASCII = /^[ -~]*$/;
 const encoder = new TextEncoder();
 
 /** A node in the trie of field orders, which caches the sorted field list. */
@@ -158,6 +159,12 @@ export class Packer {
 	}
 
 	#utf8(text: string): void {
+		// Most texts are short field names, for which the encoder's allocation costs more than this loop.
+		if (PLAIN_ASCII.test(text)) {
+			this.#varint(text.length);
+			for (let i = 0; i < text.length; i++) this.#byte(text.charCodeAt(i));
+			return;
+		}
 		const bytes = encoder.encode(text);
 		this.#varint(bytes.length);
 		this.#append(bytes);

@@ -11,10 +11,14 @@ const FOLDERS = ['text', 'domain', 'codec', 'core'];
 /** The build writes this file, because the compiled program has no sources. */
 export const CORE_VERSION_FILE = 'core-version.txt';
 
+let version: string | undefined;
+
 /** 64 hex digits. */
 export function coreVersion(): string {
-	if (import.meta.filename.endsWith('.ts')) return sourceVersion(SOURCES);
-	return readFileSync(join(SOURCES, CORE_VERSION_FILE), 'utf8').trim();
+	version ??= import.meta.filename.endsWith('.ts')
+		? sourceVersion(SOURCES)
+		: readFileSync(join(SOURCES, CORE_VERSION_FILE), 'utf8').trim();
+	return version;
 }
 
 /** Sorts paths and normalizes line endings, so that the hash is the same on every platform. */
