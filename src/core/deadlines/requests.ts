@@ -15,8 +15,9 @@ import { epoch, type NodeId, type WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { isAssigned } from '../../domain/roster.ts';
 import type { WorkItem } from '../../domain/work.ts';
+import { extensionsWith } from '../extensions/index.ts';
 import { recordExpiresAt, senderOf, type Version } from '../membership/index.ts';
-import { currentEpoch, isReached, longEpochMs, msUntil } from '../runtime/index.ts';
+import { currentEpoch, isReached, longEpochMs, msUntil, type StatementOf } from '../runtime/index.ts';
 import { addPartition, byKind } from './partitions.ts';
 import { evictFor, retire } from './retention.ts';
 import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
@@ -39,7 +40,7 @@ export function requestsIn(partitions: DeadlinesContext['partitions']): readonly
 }
 
 export function trackRequests(state: DeadlinesContext, usage: Usage): void {
-	const listings = state.extensions.keys().flatMap((author) => listingsOf(state, author));
+	const listings = extensionsWith(state, OPEN_REQUESTS_KEY).flatMap((envelope) => listingsOf(state, envelope));
 	for (const { item, from } of listings) {
 		if (state.partitions.has(item.id)) continue;
 		evictFor(state, usage, [item], from);
@@ -58,13 +59,12 @@ export function trackRequests(state: DeadlinesContext, usage: Usage): void {
 }
 
 /** A silent member's requests lapse. A short outage does not cancel them, because that would discard running proofs. */
-function listingsOf(state: Uses<'roster' | 'peers' | 'extensions'>, from: NodeId): readonly Listing[] {
-	const envelope = state.extensions.get(from)?.get(OPEN_REQUESTS_KEY)?.envelope;
+function listingsOf(state: Uses<'roster' | 'peers'>, envelope: StatementOf<'ext'>['envelope']): readonly Listing[] {
+	const { from, body, incarnation, sequence } = envelope;
 	const member = state.roster.byId.get(from);
-	if (envelope === undefined || member === undefined) return [];
+	if (body.key !== OPEN_REQUESTS_KEY || member === undefined) return [];
 	const peer = state.peers.get(from);
 	if (from !== state.config.self && (peer?.record == null || isReached(state, recordExpiresAt(peer)))) return [];
-	const { body, incarnation, sequence } = envelope;
 	const listings =
 		listingsCache.get(body) ??
 		decodeOpenRequests(body).map((request) => ({

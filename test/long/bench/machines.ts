@@ -31,6 +31,7 @@ const round = (value: number): number => Math.round(value * 10) / 10;
 const note = (text: string): void => console.log(`${Math.round(process.cpuUsage().user / 1e6)} CPU s: ${text}`);
 
 async function measureIdle(world: World) {
+	note(`${world.machines.length} members have started.`);
 	await world.epochs(SETTLE_EPOCHS);
 	await world.untilHealthy(10);
 	note(`${world.machines.length} members say "safe" in epoch ${world.chain.height}.`);
