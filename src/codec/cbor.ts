@@ -12,17 +12,24 @@ export function encodeCbor(value: unknown): Uint8Array {
 
 /** Throws `bad-cbor` for oversized or non-canonical input. `what` names the value in errors. */
 export function decodeCbor(bytes: Uint8Array, maxBytes: number, what: string): unknown {
+	const value = decodeAnyCbor(bytes, maxBytes, what);
+	const canonical = orBadCbor(what, () => encode(value));
+	if (!equalBytes(canonical, bytes)) throw badCbor(`${what} is not in canonical CBOR`);
+	return value;
+}
+
+/** Omits the test for the canonical form, which takes half of the time. Use it only for values that nobody hashes. */
+export function decodeAnyCbor(bytes: Uint8Array, maxBytes: number, what: string): unknown {
 	if (bytes.length > maxBytes) throw badCbor(`${what} has ${bytes.length} bytes, at most ${maxBytes} are allowed`);
-	let value: unknown;
-	let canonical: Uint8Array;
+	return orBadCbor(what, () => decode(bytes));
+}
+
+function orBadCbor<T>(what: string, run: () => T): T {
 	try {
-		value = decode(bytes);
-		canonical = encode(value);
+		return run();
 	} catch (cause) {
 		throw badCbor(`${what} is not CBOR`, cause);
 	}
-	if (!equalBytes(canonical, bytes)) throw badCbor(`${what} is not in canonical CBOR`);
-	return value;
 }
 
 export function cborTuple(value: unknown, length: number, what: string): readonly unknown[] {

@@ -29,6 +29,9 @@ import { Tasks } from '../base/runtime/tasks.ts';
 import { reserveSlotNames } from '../proving/workers/builtin-provers.ts';
 import type { Services } from './services.ts';
 
+/** In a large mesh some member always has news, and little of it concerns a storage node or a relay. */
+const QUIET_WAKE_MS = 5_000;
+
 /** The epoch duration of public networks, used as the initial estimate. */
 const EPOCH_SECONDS_GUESS = 30;
 const SECOND_MS = 1000;
@@ -64,7 +67,7 @@ export async function openBase(
 	stack.defer(() => recorder.close());
 	let decidedAt = core.decidedAt();
 	const settled = (): void => {
-		if (core.decidedAt() !== decidedAt) tasks.changed();
+		if (core.decidedAt() !== decidedAt) tasks.changed(core.hasQuietRoles() ? QUIET_WAKE_MS : 0);
 		decidedAt = core.decidedAt();
 	};
 	const { loop, enqueue } = guardedLoop(services, {

@@ -47,6 +47,9 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 	});
 	const notify = tasks.guard('alerts', () => alerts.notify());
 
+	const notifies = (): boolean => alerts.notified().length > 0;
+	const isBystander = (): boolean => core.hasQuietRoles() && !notifies() && node.alarms.list().length === 0;
+
 	const pass = (): void => {
 		// A pass that throws must not leave an old "safe" behind. It also stops the heartbeat, which the operator notices.
 		status = undefined;
@@ -54,15 +57,18 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 		const mesh = meshAlarms.update({
 			...observe(),
 			relayed: relay.list(),
-			notifies: alerts.notified().length > 0,
+			notifies: notifies(),
 			clockOffsetsMs: observers.members.clockOffsetsMs,
 		});
-		status = { ...mesh, ...verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh.incidents) }) };
+		status = {
+			...mesh,
+			...verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh.incidents) }, isBystander()),
+		};
 		notify();
 	};
-	const isWaiting = (): boolean => verdicts.isWaiting || alerts.isWaiting() || state().storeStalledMs > 0;
-	const isBystander = (): boolean =>
-		core.hasQuietRoles() && alerts.notified().length === 0 && node.alarms.list().length === 0;
+	// A quiet member hears of changes late, which must not delay a notification.
+	const isWaiting = (): boolean =>
+		(core.hasQuietRoles() && notifies()) || verdicts.isWaiting || alerts.isWaiting() || state().storeStalledMs > 0;
 	const passPauseMs = (): number => (isBystander() ? BYSTANDER_PAUSE_MS : limits.alertTickMs);
 	tasks.onChange('verdict', passPauseMs, pass, isWaiting);
 

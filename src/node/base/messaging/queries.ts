@@ -3,7 +3,7 @@
  * [code, message, advice] for an error.
  */
 import { z } from 'zod';
-import { cborText, cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
+import { cborText, cborTuple, decodeAnyCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { actorId, type NodeId } from '../../../domain/ids.ts';
@@ -135,7 +135,7 @@ export class Queries {
 		const response = await (peer === this.#self
 			? withTimeout(this.#clock, { signal, timeoutMs }, (late) => this.#answer(peer, bytes, late), 'stream-timeout')
 			: this.#call(peer, query, bytes, { signal, timeoutMs }));
-		const fields = valid(query.name, Reply.safeParse(decodeCbor(response, limits.queryResponseBytes, 'response')));
+		const fields = valid(query.name, Reply.safeParse(decodeAnyCbor(response, limits.queryResponseBytes, 'response')));
 		if (fields.length === 1) return valid(query.name, query.response.safeParse(fields[0]));
 		throw new PosterError(fields[0], fields[1], { advice: fields[2] });
 	}
@@ -184,7 +184,7 @@ export class Queries {
 
 	async #answer(peer: NodeId, bytes: Uint8Array, signal: AbortSignal, isInBatch = false): Promise<Uint8Array> {
 		const [name, request] = asRequest(() => {
-			const fields = cborTuple(decodeCbor(bytes, limits.queryBytes, 'query'), 2, 'query');
+			const fields = cborTuple(decodeAnyCbor(bytes, limits.queryBytes, 'query'), 2, 'query');
 			return [cborText(fields[0], NAME_CHARS, 'query name'), fields[1]] as const;
 		});
 		const handler = this.#handlers.get(name);

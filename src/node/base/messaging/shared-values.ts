@@ -1,6 +1,6 @@
 /** Typed values that a node replicates to every member. Each one is an extension statement that holds CBOR. */
 import type { z } from 'zod';
-import { decodeCbor, encodeCbor, equalBytes } from '../../../codec/cbor.ts';
+import { decodeAnyCbor, encodeCbor, equalBytes } from '../../../codec/cbor.ts';
 import type { Extension } from '../../../codec/extension.ts';
 import type { Event } from '../../../core/api.ts';
 import type { CoreReader } from '../../../core/reader.ts';
@@ -110,7 +110,7 @@ export class SharedValues {
 /** Returns undefined for a retracted or malformed value. */
 function decode<T>(schema: z.ZodType<T>, data: Uint8Array): T | undefined {
 	try {
-		return schema.parse(decodeCbor(data, limits.extensionBytes, 'shared value'));
+		return schema.parse(decodeAnyCbor(data, limits.extensionBytes, 'shared value'));
 	} catch {
 		return undefined;
 	}

@@ -24,6 +24,7 @@ export class Tasks implements Disposable {
 	/** When each task with an alarm last failed. */
 	readonly #failedAt = new Map<string, number>();
 	#nextChange = Promise.withResolvers<void>();
+	#wokeMs = -Infinity;
 	#cancelRefresh: (() => void) | undefined;
 	/** Aborts at shutdown. */
 	readonly signal: AbortSignal = this.#stopping.signal;
@@ -66,12 +67,20 @@ export class Tasks implements Disposable {
 		repeat().catch((error: unknown) => this.#report(name, error));
 	}
 
-	/** Wakes the tasks of `onChange`. They also wake after `limits.refreshMs` without a change, so none stays outdated. */
-	changed(): void {
-		this.#nextChange.resolve();
-		this.#nextChange = Promise.withResolvers();
+	/**
+	 * Wakes the tasks of `onChange`, but no sooner than `gapMs` after they last woke. They also wake after
+	 * `limits.refreshMs` without a change, so none stays outdated.
+	 */
+	changed(gapMs = 0): void {
+		const { clock } = this.#ports;
+		const waitMs = Math.max(0, this.#wokeMs + gapMs - clock.now());
+		if (waitMs === 0) {
+			this.#wokeMs = clock.now();
+			this.#nextChange.resolve();
+			this.#nextChange = Promise.withResolvers();
+		}
 		this.#cancelRefresh?.();
-		if (!this.signal.aborted) this.#cancelRefresh = this.#ports.clock.after(limits.refreshMs, () => this.changed());
+		if (!this.signal.aborted) this.#cancelRefresh = clock.after(waitMs || limits.refreshMs, () => this.changed());
 	}
 
 	/** Runs the task once, unless one with this name is still running. Never rejects. */

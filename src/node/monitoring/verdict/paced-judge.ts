@@ -23,7 +23,8 @@ export class PacedJudge {
 		this.#observe = observe;
 	}
 
-	judge(mesh: MeshStatus): Judgment {
+	/** No notification waits for the judgment of a bystander. */
+	judge(mesh: MeshStatus, isBystander: boolean): Judgment {
 		const { clock, core, roster } = this.#node;
 		const { incidents, impending, starting, delays } = mesh;
 		const open = [...incidents, ...impending].map(({ id, severity, silenced }) => [id, severity, silenced?.kind]);
@@ -34,9 +35,10 @@ export class PacedJudge {
 		const isUnsettled = judgment.verdicts.some(({ state, cause }) => state !== 'safe' && cause !== 'no-sectors');
 		this.isWaiting = isUnsettled || open.length + starting.size > 0;
 		const epochMs = core.shortEpochMs();
-		const pauseMs = this.isWaiting
-			? Math.min(epochMs / 4, VERDICT_MAX_MS)
-			: calmPauseMs(judgment.verdicts.length, epochMs);
+		const pauseMs =
+			this.isWaiting && !isBystander
+				? Math.min(epochMs / 4, VERDICT_MAX_MS)
+				: calmPauseMs(judgment.verdicts.length, epochMs);
 		this.#last = { judgment, key, untilMs: clock.now() + pauseMs };
 		return judgment;
 	}

@@ -68,7 +68,7 @@ export class LocalMiners {
 
 	fullNodeAlarms(): readonly ReportedAlarm[] {
 		for (const known of this.#watches.keys()) if (!this.follows(known)) this.#watches.delete(known);
-		return this.fullNode.alarms([...this.#watches.keys()].flatMap((miner) => this.report(miner)?.summary ?? []));
+		return this.fullNode.alarms([...this.#watches.values()].flatMap(({ report }) => report?.summary ?? []));
 	}
 
 	/** While the full node is unreachable, storage is compared with the last known state. */
