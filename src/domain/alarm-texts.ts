@@ -29,6 +29,7 @@ type Text<C extends Code> = {
 	(Facts<C> extends Pick<Diagnosis, 'advice'> ? unknown : { readonly fix: Sentence<C> });
 
 const WORK_ID_CHARS = 8;
+const SOFTWARE = { 'lotus-miner': 'lotus-miner', sptool: 'Curio', 'damocles-manager': 'Damocles' };
 
 const run = (...words: readonly (string | number | undefined)[]): string =>
 	`\`${shellCommand(['poster-node', ...words.map(String)])}\``;
@@ -80,7 +81,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	// Members
 	'key-cloned': { title: 'Two processes use one identity', cause: (a) => `Another process signs with the key of ${a.reporter}.`, fix: (a) => `Run \`poster-node stop\` in the copy of the home of ${a.reporter}, and restart the original.` },
 	'mesh-key-missing': { title: 'A member lacks the current mesh key' },
-	'store-stalled': { title: 'A node cannot write its store', fix: (a) => a.advice ?? `Free disk space in the home of ${a.reporter}. \`poster-node doctor\` there tests it. The node resumes by itself.` },
+	'store-stalled': { title: 'A node cannot write its database', fix: (a) => a.advice ?? `Free disk space in the home of ${a.reporter}. \`poster-node doctor\` there tests it. The node resumes by itself.` },
 	'node-isolated': { title: 'A member reaches no other member', fix: (a) => `Repair the network or firewall of ${a.reporter}, or start the other members. \`poster-node doctor\` on ${a.reporter} tests each connection.` },
 	'member-down': { title: 'A member is down', many: (count) => `${count} members are down`, fix: downFix },
 	'clock-skew': { title: "A member's clock is wrong" },
@@ -98,7 +99,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 
 	// Provers
 	'params-unusable': { title: 'A parameter file is unusable', fix: doctor('tests the file') },
-	'rehearsal-failed': { title: 'A rehearsal failed', fix: doctor('repeats the test') },
+	'rehearsal-failed': { title: 'A routine self-test failed', fix: doctor('repeats the test') },
 	'verifier-unavailable': { title: 'A node cannot verify proofs', cause: (a) => `The verify worker of ${a.reporter} fails, so the node can neither accept nor submit a proof.`, fix: (a) => `Run \`poster-node params verify\` on ${a.reporter}, and free memory.` },
 	'keys-differ': { title: 'A member uses different verifying keys', cause: (a) => `The verifying keys of ${a.subject} have another digest than those of ${a.reporter}.`, fix: (a) => `Run \`poster-node params verify\` on ${a.subject} and on ${a.reporter}.` },
 	'slot-out-of-service': { title: 'A proving slot is out of service', fix: (a) => after(a, `Fix the worker's error, which \`poster-node status\` on ${a.reporter} shows.`) },
@@ -109,7 +110,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'prover-resources': { title: 'A prover lacks memory or disk speed', fix: (a) => after(a, `\`free -h\` and \`iostat -x 5\` on ${a.reporter} show the load.`) },
 	'reserve-in-use': { title: 'A reserve slot proves what the other slots cannot finish in time', fix: () => 'Restore or add a GPU. `poster-node plan` shows the deadlines that depend on the reserve slot.' },
 	'winning-slow': { title: 'WinningPoSt is too slow for a block', fix: doctor('shows the engine') },
-	'spool-unusable': { title: 'A prover cannot use its spool', fix: doctor('tests the spool') },
+	'spool-unusable': { title: 'A prover cannot use its spool directory', fix: doctor('tests the spool') },
 
 	// Storage, links and adapters
 	'storage-unavailable': { title: 'A storage path is unavailable', fix: doctor('tests each path') },
@@ -126,8 +127,8 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'foreign-message': { title: "Another program uses the mesh's sender", fix: (a) => ending({ step: 'message', target: a.subject }, 'Find the program, and give it or the mesh another control address.', a) },
 	'fee-debt': { title: 'Fee debt stops blocks and the recovery of sectors' },
 	'sectors-at-risk': { title: 'Sectors cannot be proven', fix: (a) => (a.step === 'attach' ? a.advice : after(a, `Then run ${run('check', '--miner', a.miners, '--deadline', a.deadline)}.`)) },
-	'requests-missing': { title: 'The other system does not request its proofs', fix: (a) => after(a, '`poster-node status` shows the last request of each adapter.') },
-	'plan-does-not-fit': { title: 'A coming deadline does not fit the running members' },
+	'requests-missing': { title: 'Your miner software does not request its proofs', fix: (a) => after(a, '`poster-node status` shows the last request of each adapter.') },
+	'plan-does-not-fit': { title: 'A coming deadline cannot be proven by the running members' },
 	infeasible: { title: 'The provers cannot finish before the close', cause: capacityText, fix: () => 'Restore or add provers or slots. `poster-node plan` shows what is missing.' },
 	'nothing-left-to-prove': { title: 'No sector of a partition is readable', cause: () => 'No storage node returned a vanilla proof for any of the sectors.', fix: (a) => `Restore the storage nodes and their mounts now. ${badSectors(a)} names the causes.` },
 	'proof-held': { title: 'A proof that skips sectors is held', fix: (a) => after(a, `If the sectors are lost, send the proof now with ${run('sectors', 'give-up', '--miner', a.miners, '--deadline', a.deadline)}.`) },
@@ -142,13 +143,13 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'block-lost': { title: 'A block was lost', many: (count) => `${count} blocks were lost`, fix: (a) => after(a, `${run('blocks', '--miner', a.miner)} shows the times of each request.`) },
 	'blocks-missing': { title: 'A miner has stopped producing blocks', many: (count) => `${count} miners have stopped producing blocks`, fix: miningFix },
 	'precheck-behind': { title: 'Pre-checks do not reach every sector' },
-	'verdict-unknown': { title: 'The mesh cannot tell whether a miner is safe', fix: (a) => after(a, '`poster-node status` says which evidence is missing.') },
+	'verdict-unknown': { title: 'The mesh cannot tell whether a miner is safe', fix: (a) => after(a, '`poster-node status` says what the mesh could not test.') },
 
 	// Beside the path
 	'alert-delivery': { title: 'Notifications are not delivered', fix: (a) => `Repair the receiver, or correct its URL and run \`poster-node reload\`. Then run \`poster-node alerts test\` on ${a.reporter}.` },
 	'bad-submission': { title: 'A member published an invalid message', fix: (a) => `Upgrade ${a.subject}. If its key may be stolen, run ${run('roster', 'remove', a.subject)}.` },
 	'double-submission': { title: 'A partition was paid for twice', cause: (a) => a.reason ?? 'Two messages for it landed on chain.', fix: (a) => a.advice ?? `If this repeats, repair the network between the submitters. \`poster-node doctor\` on ${a.reporter} shows its connections.` },
-	'entries-set-aside': { title: 'Store entries could not be loaded', cause: (a) => `${a.reporter} started without stored entries that it cannot load (${a.entries} in all).`, fix: (a) => `Look for disk errors in \`dmesg\` on ${a.reporter}, then restart the node.` },
+	'entries-set-aside': { title: 'Database entries could not be loaded', cause: (a) => `${a.reporter} started without stored entries that it cannot load (${a.entries} in all).`, fix: (a) => `Look for disk errors in \`dmesg\` on ${a.reporter}, then restart the node.` },
 	'holdings-too-large': { title: 'A sector list is too large to publish', cause: (a) => `The list of ${a.sectors} sectors needs more than ${a.maxPages} pages.`, fix: (a) => `Divide the storage paths of ${a.reporter} among several nodes. ${run('sectors', '--miner', a.miners)} lists them.` },
 	'key-file-unusable': { title: 'A key file would fail the next start', fix: doctor('tests the file') },
 	'network-version-unknown': { title: 'The network is newer than this release', fix: (a) => after(a, '`poster-node claims` shows them.') },
@@ -167,5 +168,8 @@ export function textsOf<C extends Code>(
 	const setup = { ...names.setup, fullNode: facts.program ?? names.setup.fullNode };
 	const advice = adviceOf(facts as Alarm['facts'], setup);
 	const alarm = { ...facts, ...names, setup, ...(advice && { advice }) };
-	return { cause: cause?.(alarm) ?? reason, fix: fix?.(alarm) ?? advice };
+	// Few raisers know which software runs the miner.
+	const named = (text: string): string =>
+		setup.tool ? text.replace(/your miner software/gi, SOFTWARE[setup.tool]) : text;
+	return { cause: named(cause?.(alarm) ?? reason), fix: named(fix?.(alarm) ?? advice) };
 }

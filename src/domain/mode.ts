@@ -28,5 +28,5 @@ export function rescueAdvice(miners: string, hasSender: boolean): string {
 /** Standby mode covers the deadline that is open when the other system returns. */
 export function wayBackAdvice(miners: string, flags: string): string {
 	const set = (mode: string): string => `\`poster-node mode ${miners} ${mode}${flags}\``;
-	return `The way back: when the other system proves again, run ${set('standby')}, or both may pay for a proof. Once its log shows that it sends them, run ${set('watch')}.`;
+	return `The way back: when your miner software proves again, run ${set('standby')}, or both may pay for a proof. Once its log shows that it sends them, run ${set('watch')}.`;
 }

@@ -42,3 +42,8 @@ export function countOf(count: number, noun: string): string {
 export function epochText(epoch: number): string {
 	return epoch < 0 ? 'epoch unknown' : `epoch ${epoch}`;
 }
+
+/** Sorts store-2 before store-10. */
+export function compareNames(a: string, b: string): number {
+	return a.localeCompare(b, 'en', { numeric: true });
+}

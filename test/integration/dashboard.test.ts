@@ -95,7 +95,7 @@ test('the dashboard follows a mesh', needsBrowser, async (t) => {
 		await section('Miners')
 			.getByText(/Sender pays for(over a year|[\d.]+ days)/)
 			.waitFor();
-		assert.match(await section('Miners').textContent(), /f01100 safe.*oldest evidence.*Quality-adjusted192 GiB/);
+		assert.match(await section('Miners').textContent(), /f01100 safe.*Tested within the last.*Quality-adjusted192 GiB/);
 		await screenshot(page, 'safe');
 	});
 

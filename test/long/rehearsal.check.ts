@@ -20,7 +20,7 @@ const FLEET_REPORTS: Readonly<Record<string, RegExp>> = {
 	'chain-1-sectors-lose-storage-1': /12 miners: 192 sectors \(6 TiB\) lost if storage-1 dies/,
 	'chain-1-faults': /12 miners: 192 live sectors \(6 TiB\), no faults/,
 	'chain-1-alerts': /No running node sends notifications/,
-	'chain-1-nodes': /^chain-1 .* chain,submitter .*\nprover-1 .*\nprover-2 .*\nstorage-1 /m,
+	'chain-1-nodes': /^chain-1 .* chain,submitter,bootstrap .*\nprover-1 .*\nprover-2 .*\nstorage-1 /m,
 	'chain-1-maintenance-storage-1-minutes-10': /Only it serves 192 sectors/,
 	'storage-1-status': /^Sectors +192 on this machine$/m,
 	'storage-1-doctor': /^ok +storage +8 paths are readable$/m,

@@ -7,6 +7,7 @@ import { connectControl, type Posts } from '../control-client.ts';
 import { EXIT, usageError } from '../exit.ts';
 import { type CommonOptions, printJson, printRemark, printResult, printText } from '../output.ts';
 import { incidentsIn, renderIncidents, silenceTarget, silenceText } from '../render/alarms.ts';
+import { dateText } from '../render/date.ts';
 import { isBrief, requireMiners, type Scope } from '../render/fleet.ts';
 import { renderVerdicts } from '../render/verdict.ts';
 
@@ -108,5 +109,5 @@ export async function alertsTest(options: CommonOptions): Promise<void> {
 function receiverText({ receiver, error, deliveredWallMs }: ReceiverRow): string {
 	if (error !== null) return `${receiver}: FAILED, ${error}`;
 	if (deliveredWallMs === null) return `${receiver}: this node has sent nothing since it started`;
-	return `${receiver}: delivered at ${new Date(deliveredWallMs).toISOString()}`;
+	return `${receiver}: delivered at ${dateText(deliveredWallMs)} UTC`;
 }

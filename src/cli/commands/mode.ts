@@ -116,9 +116,9 @@ export function describeMode({
 }: ModeRow): string {
 	if (isKnown === false) return `${miner}: not known yet. This node sends nothing until it has synced with a peer.`;
 	const meaning = {
-		watch: 'follows the miner and proves only on request, so another system must submit the proofs',
-		shadow: `sends nothing, so another system must submit the proofs${sender === null ? ' (the miner has no sender)' : ''}`,
-		standby: `sends what the other system has not landed, from ${beforeCloseEpochs} epochs before the close`,
+		watch: 'follows the miner and proves only on request, so your miner software must send the proofs',
+		shadow: `sends nothing, so your miner software must send the proofs${sender === null ? ' (the miner has no sender)' : ''}`,
+		standby: `sends what your miner software has not landed, from ${beforeCloseEpochs} epochs before the close`,
 		active: 'sends every proof',
 	};
 	return `${miner}: ${name}. The mesh ${meaning[name]}.${borrowed ? ' The sender is borrowed.' : ''}`;

@@ -153,7 +153,9 @@ function textOf({ mode, roles, askedMembers }: MinerState, miner: ActorId): stri
 	const byDefault = sends ? 'active, unless you have set another mode' : 'shadow, because it has no sender';
 	const lines = [mode === null ? `${address}: ${byDefault}.` : describeMode(mode)];
 	if (sends && (mode?.mode ?? 'active') === 'active') {
-		lines.push(`If another system still proves it, run \`poster-node mode ${address} standby\`, or both will pay.`);
+		lines.push(
+			`If your miner software still proves it, run \`poster-node mode ${address} standby\`, or both will pay.`,
+		);
 	}
 	for (const { role, ready, faults } of roles) {
 		lines.push(`  ${role.padEnd('submitter'.length)}  ${ready.join(', ') || 'MISSING'}`);

@@ -54,7 +54,9 @@ export async function service(options: ServiceOptions, isDefaultHome: boolean): 
 	}
 	const config = await loadConfig(ownConfig ?? paths.config);
 	const plan = { name, user: owner.name, program: [PROGRAM], home, config: ownConfig, ...needsOf(config, home, owner) };
-	const unit = HEADER + unitText(plan);
+	const { stdout } = await run('systemctl', ['--version']).catch(() => ({ stdout: '' }));
+	const type = Number(/\d+/.exec(stdout)?.[0]) < 246 ? 'simple' : 'notify';
+	const unit = HEADER + unitText({ ...plan, type });
 	const file = join(UNIT_FOLDER, `${name}.service`);
 	const report = { name, file, user: owner.name, unit, variables: Object.keys(variables) };
 	const notes = [...flagNotes(installed), ...workerNotes(config, plan)];
@@ -76,7 +78,8 @@ export async function service(options: ServiceOptions, isDefaultHome: boolean): 
 			`Installed ${file}. It runs ${home} as ${owner.name}.`,
 			...notes,
 			`\nRun next:\n  ${next.join('\n  ')}\n`,
-			`That waits until the node is ready, including any download of parameters. \`sudo journalctl -fu ${name}\` shows the log.`,
+			...(type === 'notify' ? ['That waits until the node is ready, including any download of parameters.'] : []),
+			`\`sudo journalctl -fu ${name}\` shows the log.`,
 		].join('\n'),
 	);
 }

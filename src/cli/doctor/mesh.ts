@@ -84,7 +84,7 @@ export function* checkAlarms({ running }: Member): Findings {
 	for (const group of groups) {
 		const { cause, consequences } = group;
 		const [miner, ...others] = new Set([cause, ...consequences].flatMap((one) => minersOf(one) ?? EVERY_MINER));
-		const finding = bySeverity(severityOf(group))(`${cause.code}: ${headline(leadOf(group))}`, fixOf(group));
+		const finding = bySeverity(severityOf(group))(`${headline(leadOf(group))} [${cause.code}]`, fixOf(group));
 		yield { ...finding, ...(miner && others.length === 0 && { miner }), incident: cause.id };
 	}
 }

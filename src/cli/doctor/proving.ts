@@ -18,7 +18,9 @@ export function* checkSlots(
 	// `checkAlarms` reports a WinningPoSt that is too slow.
 	for (const { proof, engine, whole } of proofTimes) {
 		if (!proof.startsWith('winning') || alarms.some(({ subject }) => subject === proof)) continue;
-		yield ok(`${proof} takes ${duration(whole.p50Ms)} with the ${engine ?? 'stock'} engine`);
+		yield ok(
+			`${proof} takes ${duration(whole.p50Ms)} with ${engine === 'own' ? 'the built-in prover' : 'rust-fil-proofs'}`,
+		);
 	}
 	for (const row of nodes.find(({ self }) => self)?.engines ?? []) {
 		const message = `${row.slot}, ${row.proof}: ${engineText(row)}: ${row.reason}`;

@@ -166,7 +166,7 @@ function addRosterMinerCommands(miner: Command): void {
 		.addOption(
 			new Option(
 				'--mode <mode>',
-				'use watch, shadow or standby while another system proves the miner (default with --sender: active)',
+				'use watch, shadow or standby while your miner software proves the miner (default with --sender: active)',
 			).choices(MODES),
 		)
 		.action(async (id, options) => (await import('../commands/roster-miner.ts')).rosterMinerAdd(options, id));

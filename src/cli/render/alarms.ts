@@ -1,17 +1,23 @@
 /** Formats alarms for `alerts`, `status` and `claims`. */
 
 import { styleText } from 'node:util';
+import { TEXTS } from '../../domain/alarm-texts.ts';
 import { limits } from '../../domain/limits.ts';
 import { deadlineText } from '../../node/monitoring/alarms/describe.ts';
 import { fixOf, type Group, groupsOf, leadOf, severityOf } from '../../node/monitoring/alarms/group.ts';
 import { headline, type Incident } from '../../node/monitoring/alarms/incident.ts';
-import { consequenceGroups, consequenceText, omittedLines } from '../../node/monitoring/notifications/notification.ts';
+import {
+	consequenceGroups,
+	consequenceText,
+	omittedLines,
+	unnamedIn,
+} from '../../node/monitoring/notifications/notification.ts';
 import type { Silence } from '../../node/monitoring/notifications/silences.ts';
 import type { Verdict } from '../../node/monitoring/verdict/api.ts';
 import type { StatusReport } from '../../node/operations/control/api.ts';
 import { duration } from '../../text/format.ts';
 import { dateText } from './date.ts';
-import { alike, firstLines, inScope, type Scope } from './fleet.ts';
+import { alike, firstLines, inScope, nodesText, type Scope } from './fleet.ts';
 
 type Alarm = StatusReport['alarms'][number];
 
@@ -19,7 +25,7 @@ const CODES_NAMED = 4;
 
 /** For a node of release 0.1, which reports no incidents. */
 export function renderAlarms(alarms: readonly Alarm[]): readonly string[] {
-	const lines = alarms.map((alarm) => styleText('red', `alarm ${alarm.code}: ${textOf(alarm)}`));
+	const lines = alarms.map((alarm) => styleText('red', `ALARM    ${textOf(alarm)} [${alarm.code}]`));
 	return lines.length === 0 ? [] : [...lines, 'See docs/alarms.md for the meaning and fix of each alarm.'];
 }
 
@@ -59,22 +65,23 @@ export function renderIncidents(
 
 function titleOf(group: Group, text: string): string {
 	const severity = severityOf(group);
-	return styleText(severity === 'critical' ? 'red' : 'yellow', `alarm ${group.cause.code} (${severity}): ${text}`);
+	const line = `${severity.toUpperCase().padEnd(9)}${text} [${group.cause.code}]`;
+	return styleText(severity === 'critical' ? 'red' : 'yellow', line);
 }
 
 function groupLines(group: Group, wallMs: number, all: boolean): readonly string[] {
 	const { cause, consequences } = group;
 	const { id, code, detail, nodes, sinceWallMs, silenced } = cause;
-	const reporters = nodes.length > 3 ? `${nodes.length} nodes` : nodes.join(', ');
+	const lead = leadOf(group);
 	const state = silenced?.kind === 'ack' ? 'acknowledged' : 'muted';
-	const also = (same: readonly Incident[]): string => `  Also:  ${same[0]?.code}: ${consequenceText(same)}`;
+	const also = (same: readonly Incident[]): string => `  Also:  ${consequenceText(same)} [${same[0]?.code}]`;
 	const inFull = (one: Incident): string[] => [also([one]), ...(one.code === code ? [`         Fix: ${one.fix}`] : [])];
 	return [
-		titleOf(group, headline(leadOf(group))),
+		titleOf(group, headline(lead)),
 		...(detail === '' ? [] : [`  Cause: ${detail}`]),
 		`  Fix:   ${all ? cause.fix : fixOf(group)}`,
-		...(all ? consequences.flatMap(inFull) : consequenceGroups(consequences).map(also)),
-		`  Since: ${duration(Math.max(0, wallMs - sinceWallMs))} ago, reported by ${reporters} (docs/alarms.md#${code})`,
+		...(all ? consequences.flatMap(inFull) : consequenceGroups(unnamedIn(lead, consequences)).map(also)),
+		`  Since: ${duration(Math.max(0, wallMs - sinceWallMs))} ago, reported by ${nodesText(nodes)} (docs/alarms.md#${code})`,
 		`  Id:    ${shortId(id)}${silenced ? `, ${state} until ${dateText(silenced.untilWallMs)} UTC` : ''}`,
 	];
 }
@@ -95,15 +102,10 @@ function shortId(id: string): string {
 }
 
 /** Shows a partition or recovery by its miner and deadline. Its job id appears only in `--json` and the log. */
-function textOf({ subject, facts }: Alarm): string {
-	const { work, miner: _miner, deadline: _deadline, partition, ...details } = facts;
-	const deadline = deadlineText(facts);
-	if (deadline === undefined) return [subject, ...pairs(facts)].join(' ');
-	const place = partition === undefined ? deadline : `${deadline} partition ${partition}`;
+function textOf({ code, subject, facts }: Alarm): string {
+	const { work, ...shown } = facts;
 	// If the facts name a job, the subject is the member that caused the alarm.
-	return [...(work === undefined ? [] : [subject]), place, ...pairs(details)].join(' ');
-}
-
-function pairs(facts: Alarm['facts']): readonly string[] {
-	return Object.entries(facts).map(([key, value]) => `${key}=${value}`);
+	const isJob = work === undefined && deadlineText(facts) !== undefined;
+	const pairs = Object.entries(shown).map(([key, value]) => `${key}=${value}`);
+	return [`${TEXTS[code]?.title ?? code}:`, ...(isJob ? [] : [subject]), ...pairs].join(' ');
 }

@@ -7,6 +7,7 @@ import { countOf, duration } from '../../text/format.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';
 import { dateText } from './date.ts';
+import { namesOf } from './fleet.ts';
 import { type Column, renderTable } from './table.ts';
 
 const OUTCOME_STYLE = { included: 'green', lost: 'red', unknown: 'yellow', test: 'dim' } as const;
@@ -36,11 +37,6 @@ const minerColumns: readonly Column<MinerBlocks>[] = [
 	{ title: 'Unknown', align: 'right', cell: ({ unknown }) => String(unknown) },
 	{ title: 'On chain', align: 'right', cell: ({ onChain }) => String(onChain ?? '-') },
 	{ title: 'Expected', align: 'right', cell: ({ expected }) => expected?.toFixed(1) ?? '-' },
-	{
-		title: 'Count',
-		align: 'left',
-		cell: ({ tooFew }) => (tooFew ? { text: 'too few', style: 'red' } : tooFew === null ? '-' : 'plausible'),
-	},
 ];
 
 const csvColumns: CsvColumns<BlockRow> = {
@@ -73,16 +69,17 @@ export function renderBlocks({ sinceWallMs, untilWallMs, miners, requests, rows 
 			? 'shown'
 			: 'quiet',
 	);
+	const short = miners.filter(({ tooFew }) => tooFew);
 	const notes = [
 		quiet.length > 0 && `Not shown: ${countOf(quiet.length, 'miner')} with no known win and no expected block.`,
-		miners.some(({ tooFew }) => tooFew) && "Bad luck does not explain so few blocks. Check the block producer's log.",
+		short.length > 0 && `Bad luck does not explain so few blocks of ${namesOf(short)}. Check the block producer's log.`,
 		...miners.flatMap(({ miner, ineligibleReason: why }) =>
 			why === null ? [] : `Warning: ${miner} is not eligible for blocks. ${safeText(why)}`,
 		),
 		miners.some(({ expected }) => expected === null) &&
 			'Inclusion and the expected number need a chain node. Watch mode gives them with a read-only token.',
 		miners.some(({ unknown }) => unknown > 0) &&
-			'A request is unknown until a chain node has checked it, a few epochs later. It may be a test of the caller.',
+			'A request is unknown until a chain node has checked it, a few epochs later. It may be a test by the block producer.',
 		rows.length < requests && `The table shows the newest ${rows.length}. For more, use --limit or --csv.`,
 	];
 	const period = `from ${dateText(sinceWallMs).slice(0, -3)} to ${dateText(untilWallMs).slice(0, -3)} UTC`;

@@ -38,17 +38,10 @@ export function choicesOf(roster: Roster, config: Config, findings: Findings): C
 		['listen', network.listen],
 		['shared config', config.extends],
 	];
-	return rows.flatMap(([setting, value, fact]) =>
-		value === undefined
-			? []
-			: [
-					{
-						setting,
-						value: safeText([value].flat().join(', ')),
-						source: fact === undefined ? null : findings.origin(fact),
-					},
-				],
-	);
+	return rows.flatMap(([setting, value, fact]) => {
+		const source = fact === undefined ? null : findings.origin(fact);
+		return value === undefined ? [] : { setting, value: safeText([value].flat().join(', ')), source };
+	});
 }
 
 export function renderChoices(choices: readonly Choice[], notes: readonly string[]): string {
@@ -69,12 +62,6 @@ function brief(setting: string, list: string): string {
 
 /** The changes to make in an attached system. */
 export function renderSteps(steps: readonly string[]): string {
-	const lines = steps.map(
-		(step, i) =>
-			`  ${i + 1}. ${step
-				.split('\n')
-				.map((line) => safeText(line))
-				.join('\n       ')}`,
-	);
+	const lines = steps.map((step, i) => `  ${i + 1}. ${step.split('\n').map(safeText).join('\n       ')}`);
 	return ['Once the node is running, and while no deadline is due:', ...lines].join('\n');
 }

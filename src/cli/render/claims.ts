@@ -12,7 +12,7 @@ import { type Cell, type Column, renderTable } from './table.ts';
 
 /** Text for each `WaitReason`. An unknown reason is shown as its code. */
 export const WHY: Readonly<Record<string, string>> = {
-	own: 'ours',
+	own: 'in progress',
 	'no-prover-role': 'not a prover',
 	'not-my-miner': 'miner not assigned to us',
 	'proof-type': 'no slot for this sector size',
@@ -23,15 +23,15 @@ export const WHY: Readonly<Record<string, string>> = {
 	'not-synced': 'still syncing',
 	stopping: 'this node is stopping',
 	'key-cloned': 'our key is in use elsewhere',
-	'one-announcer': 'only one announcer so far',
-	'announcement-differs': 'announcers disagree',
-	cancelled: 'withdrawn by the announcer',
+	'one-announcer': 'only one chain node reports it',
+	'announcement-differs': 'chain nodes disagree',
+	cancelled: 'withdrawn by its node',
 	'no-manifest': 'sector list not here yet',
 	'result-known': 'already proven',
 	'result-unverified': 'verifying a proof',
 	'already-posted': 'already on chain',
-	leased: 'leased',
-	'better-ranked': 'others rank higher',
+	leased: 'another prover has it',
+	'better-ranked': 'another prover goes first',
 	'no-free-slot': 'no free slot',
 	'mass-loss': 'waiting: many peers vanished at once',
 	incomplete: 'sectors are missing',
@@ -100,19 +100,22 @@ const columns: readonly Column<ClaimRow>[] = [
 	{ title: 'Deadline', align: 'right', cell: (row) => (hasDeadline(row) ? String(row.deadline) : '-') },
 	{ title: 'Partition', align: 'right', cell: (row) => (hasDeadline(row) ? String(row.partition) : '-') },
 	{ title: 'Sectors', align: 'right', cell: ({ sectors }) => String(sectors) },
-	{ title: 'Holder', align: 'left', cell: holder },
-	{ title: 'Term', align: 'right', cell: ({ holders }) => String(holders[0]?.term ?? '-') },
-	{ title: 'Phase', align: 'left', cell: ({ phase }) => withStyle(phase, PHASE_STYLE[phase]) },
+	{ title: 'Prover', align: 'left', cell: holder },
+	{ title: 'Phase', align: 'left', cell: ({ phase }) => ({ text: phase, style: PHASE_STYLE[phase] }) },
 	{ title: 'Progress', align: 'right', cell: progress },
 	{ title: 'Left', align: 'right', cell: left },
-	{ title: 'Why not us', align: 'left', cell: (row) => withStyle(reason(row), 'dim') },
+	{ title: 'On this node', align: 'left', cell: (row) => ({ text: reason(row), style: 'dim' }) },
 ];
 
 const attemptColumns: readonly Column<Attempt>[] = [
 	{ title: 'ID', align: 'left', cell: ({ work }) => work.slice(0, ID_CHARS) },
 	{ title: 'Attempt', align: 'right', cell: ({ term }) => String(term) },
 	{ title: 'Node', align: 'left', cell: ({ node }) => node },
-	{ title: 'State', align: 'left', cell: ({ state, error }) => withStyle(state, error === null ? undefined : 'red') },
+	{
+		title: 'State',
+		align: 'left',
+		cell: ({ state, error }) => (error === null ? state : { text: state, style: 'red' }),
+	},
 	{ title: 'Start (UTC)', align: 'left', cell: ({ startedWallMs }) => dateText(startedWallMs).slice(5) },
 	{ title: 'Elapsed', align: 'right', cell: ({ elapsedMs }) => duration(elapsedMs) },
 	{
@@ -187,7 +190,7 @@ function progress({ holders, result, gathered, sectors, phase, why }: ClaimRow):
 function left({ kind, leftMs, phase, result }: ClaimRow): Cell | string {
 	if (leftMs <= 0) return 'closed';
 	const isOpen = kind !== 'post' ? result === null : !SENT.includes(phase);
-	return withStyle(duration(leftMs), leftMs < HURRY_MS && isOpen ? 'red' : undefined);
+	return { text: duration(leftMs), style: leftMs < HURRY_MS && isOpen ? 'red' : undefined };
 }
 
 /** For a proven but unsent partition, shows why it is unsent rather than why it is unclaimed. */
@@ -198,8 +201,4 @@ function reason({ phase, result, submission, why }: ClaimRow): string {
 	}
 	if (result === null || submission === null || SENT.includes(phase)) return WHY[why] ?? why;
 	return `not sent: ${UNSENT[submission.reason] ?? submission.reason}`;
-}
-
-function withStyle(text: string, style: Cell['style']): Cell | string {
-	return style === undefined ? text : { text, style };
 }

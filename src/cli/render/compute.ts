@@ -9,11 +9,11 @@ const columns: readonly Column<ComputePartition>[] = [
 	{ title: 'Partition', align: 'right', cell: ({ partition }) => String(partition) },
 	{ title: 'Sectors', align: 'right', cell: ({ sectors }) => String(sectors) },
 	{ title: 'Skipped', align: 'right', cell: ({ skipped }) => String(skipped.length) },
-	{ title: 'Holder', align: 'left', cell: ({ holder }) => holder ?? '-' },
+	{ title: 'Prover', align: 'left', cell: ({ holder }) => holder ?? '-' },
 	{ title: 'Phase', align: 'left', cell: phase },
 	...COMPUTE_STEPS.map(
 		(step): Column<ComputePartition> => ({
-			title: `${step.charAt(0).toUpperCase()}${step.slice(1)}`,
+			title: step === 'open' ? 'Read' : `${step.charAt(0).toUpperCase()}${step.slice(1)}`,
 			align: 'right',
 			cell: ({ stepMs }) => (stepMs[step] === undefined ? '-' : duration(stepMs[step])),
 		}),

@@ -2,7 +2,8 @@
 import { minerAddress } from '../../codec/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
-import { minersText } from '../../text/lists.ts';
+import { compareNames } from '../../text/format.ts';
+import { listText, minersText } from '../../text/lists.ts';
 
 /** The flags `--miner` and `--all`. An empty list stands for `--miner all`. */
 export interface Scope {
@@ -39,6 +40,10 @@ export function requireMiners(known: readonly OfMiner[], { miner = [] }: Scope):
 
 export function namesOf(rows: readonly OfMiner[]): string {
 	return minersText([...new Set(rows.map(({ miner }) => miner))]);
+}
+
+export function nodesText(names: readonly string[]): string {
+	return listText([...new Set(names)].sort(compareNames), 'nodes');
 }
 
 export function total<Row>(rows: readonly Row[], of: (row: Row) => number): number {

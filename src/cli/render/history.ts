@@ -21,24 +21,23 @@ const columns: readonly Column<HistoryRow>[] = [
 	{ title: 'Outcome', align: 'left', cell: ({ outcome }) => ({ text: outcome, style: OUTCOME_STYLE[outcome] }) },
 	{ title: 'Prover', align: 'left', cell: ({ prover }) => prover ?? '-' },
 	{ title: 'Signer', align: 'left', cell: ({ signer }) => signer ?? '-' },
-	{ title: 'Gather', align: 'right', cell: (row) => time(gatherMs(row)) },
+	{ title: 'Read', align: 'right', cell: (row) => time(gatherMs(row)) },
 	{ title: 'Prove', align: 'right', cell: ({ proveMs }) => time(proveMs) },
 	{ title: 'Skips', align: 'right', cell: ({ skipped }) => String(skipped ?? '-') },
 	{ title: 'Gas', align: 'right', cell: ({ gasUsed }) => (gasUsed === null ? '-' : `${(gasUsed / 1e6).toFixed(1)}M`) },
 	{ title: 'Margin', align: 'right', cell: ({ marginMs }) => time(marginMs) },
 ];
-const lead: Column<HistoryRow> = { title: 'Lead', align: 'right', cell: ({ leadMs }) => time(leadMs) };
+const lead: Column<HistoryRow> = { title: 'Mesh was', align: 'right', cell: leadText };
 const message: Column<HistoryRow> = { title: 'Message', align: 'left', cell: (row) => row.message ?? '-' };
 
 const eventColumns: readonly Column<PastEvent>[] = [
 	{ title: 'Time (UTC)', align: 'left', cell: ({ wallMs }) => dateText(wallMs).slice(5, -3) },
-	{ title: 'Event', align: 'left', cell: ({ kind, code }) => code ?? kind },
 	{
 		title: 'Lasted',
 		align: 'right',
 		cell: (one) => (one.kind === 'incident' ? duration(one.endWallMs - one.wallMs) : '-'),
 	},
-	{ title: 'Details', align: 'left', cell: eventText },
+	{ title: 'Event', align: 'left', cell: eventText },
 ];
 
 const csvColumns: CsvColumns<HistoryRow> = {
@@ -73,13 +72,13 @@ export function renderHistory(report: HistoryReport): string {
 	return partitionsText(report) + (events.length === 0 ? '' : `\n\n${renderTable(eventColumns, events)}`);
 }
 
-function eventText({ kind, id, summary, sectors, cause }: PastEvent): string {
+function eventText({ kind, code, id, summary, sectors, cause }: PastEvent): string {
 	const notes = [
 		kind === 'incident' ? [] : id,
 		sectors === undefined ? [] : countOf(sectors, 'sector'),
 		cause === undefined ? [] : `caused by ${cause}`,
 	].flat();
-	return notes.length === 0 ? summary : `${summary} (${notes.join(', ')})`;
+	return `${summary}${notes.length === 0 ? '' : ` (${notes.join(', ')})`} [${code ?? kind}]`;
 }
 
 function partitionsText({ totals, rows }: HistoryReport): string {
@@ -103,6 +102,10 @@ function partitionsText({ totals, rows }: HistoryReport): string {
 
 export function historyCsv({ rows }: HistoryReport): string {
 	return renderCsv(csvColumns, rows);
+}
+
+function leadText({ leadMs }: HistoryRow): string {
+	return leadMs === null ? '-' : `${duration(Math.abs(leadMs))} ${leadMs < 0 ? 'later' : 'earlier'}`;
 }
 
 function time(ms: number | null): string {

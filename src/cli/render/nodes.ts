@@ -8,9 +8,8 @@ import type {
 	NodesReport,
 } from '../../node/monitoring/observations/members/report.ts';
 import { countOf, duration } from '../../text/format.ts';
-import { listText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
-import { alike, firstLines, type Scope, total } from './fleet.ts';
+import { alike, firstLines, nodesText, type Scope, total } from './fleet.ts';
 import { type Column, renderTable } from './table.ts';
 
 const GIB = 2 ** 30;
@@ -35,15 +34,7 @@ const groups: readonly Column<readonly [NodeRow, ...NodeRow[]]>[] = [
 	{ title: 'Version', align: 'left', cell: ([{ version }]) => version ?? 'unknown' },
 	{ title: 'Roles', align: 'left', cell: ([{ roles }]) => roles.join(',') || '-' },
 	{ title: 'Slots', align: 'right', cell: slotsText },
-	{
-		title: 'Names',
-		align: 'left',
-		cell: (rows) =>
-			listText(
-				rows.map(({ name }) => name),
-				'nodes',
-			),
-	},
+	{ title: 'Names', align: 'left', cell: (rows) => nodesText(rows.map(({ name }) => name)) },
 ];
 
 const hardware: readonly Column<NodeRow>[] = [
@@ -93,7 +84,7 @@ function summary(nodes: readonly NodeRow[]): readonly string[] {
 	const rows = alike(ordered, ({ state, site, version, roles }) => [state, site, version, roles].join());
 	const slow = engineLines(nodes).filter(({ fix }) => fix !== null);
 	const warnings = alike(slow, ({ reason }) => reason).map((lines) => {
-		const names = listText([...new Set(lines.map(({ node }) => node))], 'nodes');
+		const names = nodesText(lines.map(({ node }) => node));
 		return safeText(`${engineText(lines[0])} on ${names}: ${lines[0].reason}`);
 	});
 	return [renderTable(groups, rows), [...firstLines(warnings, SHOWN_WARNINGS), ALL_HINT].join('\n')];

@@ -46,7 +46,7 @@ export function renderPlan(report: PlanAnswer, scope: Scope = {}): string {
 	};
 	const onRequest = alike(inScope(attached, scope), brief ? outlookOf : (row) => row).map((rows) => {
 		const subject = `${rows.length > 1 ? 'Each of ' : ''}${namesOf(rows)}`;
-		return `${subject} is proven on request, so only your other system knows its deadlines. ${outlookOf(rows[0])}.`;
+		return `${subject} is proven on request, and the mesh does not see its deadlines. ${outlookOf(rows[0])}.`;
 	});
 	const deadlines = inScope(report.deadlines, scope);
 	const byMargin = tightestFirst(deadlines);
@@ -75,8 +75,9 @@ function summaryLines(
 	if (lose !== null) lines.push(`Planned without ${lose}.`);
 	if (add !== null) lines.push(`Planned with ${countOf(add.partitions, 'more partition')} for ${add.miner}.`);
 	if (down.length > 0) lines.push(`Not counted, because down or draining: ${down.join(', ')}.`);
-	const all = `${deadlines.length} deadlines${due.length < deadlines.length ? ` (${deadlines.length - due.length} empty)` : ''}`;
-	lines.push(failing.length === 0 ? `All ${all} fit.` : `${failing.length} of ${all} will not fit.`);
+	lines.push(
+		`Deadlines with sectors: ${due.length}. ${failing.length === 0 ? 'All' : `${failing.length} will not`} fit.`,
+	);
 	if (failing.some(({ miner }) => miner !== tightest.miner)) lines.push(`They belong to ${namesOf(failing)}.`);
 	const spare = `${duration(tightest.spareMs ?? 0)} to spare before the ${limits.marginEpochs}-epoch safety margin`;
 	lines.push(
@@ -113,11 +114,8 @@ export function renderMaintenance(report: MaintenanceAnswer): string {
 	}
 	if (down.length > 0) lines.push(`Already down or draining: ${down.join(', ')}.`);
 	if (problems.length > 0) lines.push(`Without it: ${problemList(problems)}.`);
-	if (attached.length > 0) {
-		lines.push(
-			`Your other system can request a proof for ${minersText(attached)} at any time. Choose a gap between its deadlines.`,
-		);
-	}
+	if (attached.length > 0)
+		lines.push(`A request for ${minersText(attached)} can come at any time. Choose a gap between the deadlines.`);
 	if (awaitingRecovery > 0)
 		lines.push(`This allows for the recovery of ${countOf(awaitingRecovery, 'faulty sector')}.`);
 	if (soleSectors > 0)

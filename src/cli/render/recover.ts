@@ -4,11 +4,11 @@ import { safeText } from '../../text/safe-text.ts';
 import { type Column, renderTable } from './table.ts';
 
 const COLUMNS: readonly Column<DeadlineRecovery>[] = [
-	{ title: 'DEADLINE', align: 'right', cell: ({ deadline }) => String(deadline) },
-	{ title: 'FAULTY', align: 'right', cell: ({ faulty }) => String(faulty) },
-	{ title: 'BAD', align: 'right', cell: ({ good, bad }) => (good + bad === 0 ? '-' : String(bad)) },
-	{ title: 'RECOVERING', align: 'right', cell: ({ recovering }) => String(recovering) },
-	{ title: 'RESULT', align: 'left', cell: resultOf },
+	{ title: 'Deadline', align: 'right', cell: ({ deadline }) => String(deadline) },
+	{ title: 'Faulty', align: 'right', cell: ({ faulty }) => String(faulty) },
+	{ title: 'Bad', align: 'right', cell: ({ good, bad }) => (good + bad === 0 ? '-' : String(bad)) },
+	{ title: 'Recovering', align: 'right', cell: ({ recovering }) => String(recovering) },
+	{ title: 'Result', align: 'left', cell: resultOf },
 ];
 
 function resultOf({ state, reason, close, faultCutoff, good }: DeadlineRecovery): string {

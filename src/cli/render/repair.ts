@@ -46,16 +46,8 @@ export function renderRepairRow({ sector, cache, written, kept, error }: RepairR
 }
 
 /** The end of the report. Each row was printed when its sector ended. */
-export function renderRepair({
-	miner,
-	node,
-	out,
-	repaired,
-	intact,
-	failed,
-	sectors,
-	unsearched,
-}: RepairReport): string {
+export function renderRepair(report: RepairReport): string {
+	const { miner, node, out, repaired, intact, failed, sectors, unsearched } = report;
 	const lines = unsearched.map(({ path, reason }) => `${path} was not searched: ${reason}`);
 	if (sectors.length === 0) {
 		lines.push(`No sector of ${miner} is known to be bad on ${node}. Name a sector to verify all of its files.`);
@@ -70,7 +62,7 @@ export function renderRepair({
 	} else if (repaired > 0) {
 		lines.push(
 			'In active mode, the mesh declares faulty sectors recovered before their cutoff, and `poster-node recover` does it now.',
-			'In the other modes, your other system declares them.',
+			'In the other modes, your miner software declares them.',
 		);
 	}
 	return lines.join('\n');

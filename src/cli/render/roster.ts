@@ -2,6 +2,7 @@
 import { minerAddress } from '../../codec/address.ts';
 import { hasSender, type Roster, type RosterMiner, type RosterPeer } from '../../domain/roster.ts';
 import type { OperatorKey } from '../../node/base/home/operator-keys.ts';
+import { compareNames } from '../../text/format.ts';
 import { type Column, renderTable } from './table.ts';
 
 const columns: readonly Column<RosterPeer>[] = [
@@ -10,21 +11,18 @@ const columns: readonly Column<RosterPeer>[] = [
 	{ title: 'Weight', align: 'right', cell: ({ weight }) => String(weight) },
 	{ title: 'Slots', align: 'right', cell: ({ slots }) => String(slots) },
 	{ title: 'Roles', align: 'left', cell: ({ roles }) => roles.join(',') },
-	{
-		title: 'Miners',
-		align: 'left',
-		cell: ({ miners }) => (miners.length === 0 ? 'all' : miners.map(minerAddress).join(',')),
-	},
+	{ title: 'Miners', align: 'left', cell: ({ miners }) => miners.map(minerAddress).join(',') || 'all' },
 	{ title: 'Peer id', align: 'left', cell: ({ id }) => id },
 ];
 
 export function renderRoster(roster: Roster): string {
 	const miners = roster.miners.map(({ miner, sender }) => `  ${minerAddress(miner)} ${senderText({ miner, sender })}`);
+	const peers = roster.peers.toSorted((a, b) => compareNames(a.name, b.name));
 	return [
 		`Roster version ${roster.version} of the mesh on ${roster.network}`,
 		...miners,
 		'',
-		renderTable(columns, roster.peers),
+		renderTable(columns, peers),
 	].join('\n');
 }
 

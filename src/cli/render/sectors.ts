@@ -75,11 +75,10 @@ export function renderFleetCoverage(miners: readonly MinerSummary[]): string {
 	];
 	const unchecked = miners.filter(({ live, precheck }) => live > 0 && precheck === undefined);
 	const behind = miners.filter(({ precheck }) => precheck?.behind);
+	const checked = total(miners, (miner) => miner.precheck?.checked ?? 0);
+	const sectors = total(miners, ({ live }) => live);
 	const precheck = [
-		`Pre-checked recently: ${total(miners, (miner) => miner.precheck?.checked ?? 0)} of ${countOf(
-			total(miners, ({ live }) => live),
-			'live sector',
-		)}.`,
+		`Pre-checked recently: ${checked} of ${countOf(sectors, 'live sector')}.`,
 		behind.length > 0 ? `The pre-check is behind for ${namesOf(behind)}.` : [],
 		unchecked.length > 0 ? `No recent pre-check is known for ${namesOf(unchecked)}.` : [],
 	];
@@ -116,7 +115,7 @@ function precheckText({ live, precheck }: MinerSummary, epochMs: number): string
 }
 
 export function renderLocations(sectors: readonly (SectorLocation & { readonly miner: string })[]): string {
-	const nowhere = { node: '-', path: null, problem: 'no holder' };
+	const nowhere = { node: '-', path: null, problem: 'on no storage node' };
 	const rows = sectors.flatMap((one) =>
 		(one.holders.length > 0 ? one.holders : [nowhere]).map((holder) => ({ ...one, ...holder })),
 	);
@@ -137,11 +136,8 @@ export function renderLocations(sectors: readonly (SectorLocation & { readonly m
 /** One row for each miner that has such sectors, the most power first. */
 export function renderFleetSelection(miners: readonly Selection[], filter: SectorFilter): string {
 	const rows = miners.filter(({ count }) => count > 0).sort((a, b) => b.powerBytes - a.powerBytes);
-	const sectors = countOf(
-		total(rows, ({ count }) => count),
-		'sector',
-	);
-	const head = `${countOf(miners.length, 'miner')}: ${sectors} (${powerText(total(rows, (row) => row.powerBytes))}) ${filterText(filter)}`;
+	const sectors = total(rows, ({ count }) => count);
+	const head = `${countOf(miners.length, 'miner')}: ${countOf(sectors, 'sector')} (${powerText(total(rows, (row) => row.powerBytes))}) ${filterText(filter)}`;
 	const columns: readonly Column<Selection>[] = [
 		textColumn('Miner', (row) => row.miner),
 		numberColumn('Sectors', (row) => row.count),

@@ -9,7 +9,7 @@ import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { incidentsIn, renderAlarms, renderIncidents } from './alarms.ts';
 import { fleetText, minerText } from './deadlines.ts';
-import { alike, DETAIL_HINT, firstLines, inScope, isBrief, namesOf, type Scope } from './fleet.ts';
+import { alike, DETAIL_HINT, firstLines, inScope, isBrief, namesOf, nodesText, type Scope } from './fleet.ts';
 import { membersText, notReadyReason } from './readiness.ts';
 import { shownVerdicts, verdictLine } from './verdict.ts';
 
@@ -21,8 +21,8 @@ const CHAIN: Readonly<Record<StatusReport['chain'], string>> = {
 
 const MODES: Readonly<Record<MinerMode['mode'], string>> = {
 	watch: ', so the mesh proves only on request',
-	shadow: ', so another system must submit its proofs',
-	standby: ', so another system must submit its proofs',
+	shadow: ', so the mesh proves but sends nothing',
+	standby: ', so the mesh sends only the proofs that are missing near the close',
 	active: '',
 };
 
@@ -35,8 +35,7 @@ export function renderStatus(report: StatusReport, wallMs: number, scope: Scope 
 		(brief ? firstLines(values, most) : values).map((value) => [name, value]);
 	const minerLines = inScope(miners, scope).map((miner) => `${minerText(miner)}, at epoch ${miner.epoch}`);
 	const facts: readonly Line[] = [
-		['Node', `${report.name} (${report.id})`],
-		['Program', `${report.version}, process ${report.pid}, up ${duration(wallMs - report.startedWallMs)}`],
+		['Node', `${report.name}, version ${report.version}, up ${duration(wallMs - report.startedWallMs)}`],
 		['Mesh', `${report.network}, roster version ${report.rosterVersion}, ${membersText(report)}`],
 		['Roles', rolesText(report)],
 		...(report.unnamedMiners.length === 0 ? [] : [['Miners', unnamedText(report.unnamedMiners)] as const]),
@@ -53,10 +52,7 @@ export function renderStatus(report: StatusReport, wallMs: number, scope: Scope 
 		...some('Adapter', adapterLines(report, wallMs, scope, brief), 4),
 		['Slots', slotsText(report)],
 		...(report.sectors === null ? [] : [['Sectors', sectorsText(report.sectors)] as const]),
-		...some('Proofs', report.proofTimes.map(timesText), 2),
-		['Loop', `p99 delay ${duration(report.loopDelayP99Ms)}`],
-		...(report.storeStalledMs === 0 ? [] : [['Store', storeText(report.storeStalledMs)] as const]),
-		['Addresses', report.addresses.join(brief ? ' ' : '\n           ')],
+		...(report.storeStalledMs === 0 ? [] : [['Database', storeText(report.storeStalledMs)] as const]),
 	];
 	const critical = groupsOf(meshAlarms ?? []).filter((group) => severityOf(group) === 'critical');
 	const most = !brief ? Infinity : critical.length > 1 ? 2 : 1;
@@ -79,11 +75,7 @@ function verdictLines({ verdicts = [] }: StatusReport, scope: Scope): Line[] {
 function modeLines({ modes = [], chainNodes }: StatusReport, scope: Scope, brief: boolean): readonly string[] {
 	if (modes.some(({ known }) => known === false)) return ['not known until this node has synced with a peer'];
 	const groups = alike(inScope(modes, scope), ({ mode }) => mode);
-	if (brief && groups.length > 1) {
-		const external = modes.filter(({ mode }) => mode !== 'active');
-		const counts = groups.map((rows) => `${rows.length} ${rows[0].mode}`).join(', ');
-		return [`${counts}; another system must submit for ${namesOf(external)}`];
-	}
+	if (brief && groups.length > 1) return [groups.map((rows) => `${rows.length} ${rows[0].mode}`).join(', ')];
 	return groups.map((rows) => {
 		const meaning = chainNodes === 0 ? ', which has no effect without a chain node' : MODES[rows[0].mode];
 		return `${brief ? namesOf(rows) : rows.map(({ miner }) => miner).join(', ')}: ${rows[0].mode}${meaning}`;
@@ -101,15 +93,12 @@ function connectionGroups<Row extends Connection>(
 	return alike(failingFirst, (row) => `${kindOf(row)} ${stateText(row)}`);
 }
 
-function nodesText(rows: readonly Connection[]): string {
-	const nodes = [...new Set(rows.map(({ node }) => node))];
-	return nodes.length > 3 ? countOf(nodes.length, 'node') : nodes.join(', ');
-}
+const hostsText = (rows: readonly Connection[]): string => nodesText(rows.map(({ node }) => node));
 
 function fullNodeLines({ fullNodes = [] }: StatusReport, brief: boolean): readonly string[] {
 	return connectionGroups(fullNodes, brief, () => '').map((rows) => {
 		const urls = new Set(rows.map(({ url }) => url)).size;
-		return safeText(`${urls === 1 ? rows[0].url : `${urls} URLs`} on ${nodesText(rows)}: ${stateText(rows[0])}`);
+		return safeText(`${urls === 1 ? rows[0].url : `${urls} URLs`} on ${hostsText(rows)}: ${stateText(rows[0])}`);
 	});
 }
 
@@ -119,14 +108,8 @@ function adapterLines(
 	scope: Scope,
 	brief: boolean,
 ): readonly string[] {
-	const chosen = adapters.filter(
-		({ miners }) =>
-			!miners?.length ||
-			inScope(
-				miners.map((miner) => ({ miner })),
-				scope,
-			).length > 0,
-	);
+	const isChosen = (miner: string): boolean => inScope([{ miner }], scope).length > 0;
+	const chosen = adapters.filter(({ miners }) => !miners?.length || miners.some(isChosen));
 	return connectionGroups(chosen, brief, ({ caller }) => caller).map((rows) => {
 		const [first] = rows;
 		if (rows.length === 1) return adapterText(first, wallMs);
@@ -135,7 +118,7 @@ function adapterLines(
 			? null
 			: [...new Set(rows.flatMap((row) => row.miners ?? []))];
 		const lastRequestWallMs = Math.max(...rows.map((row) => row.lastRequestWallMs ?? 0)) || null;
-		return adapterText({ ...first, name, node: nodesText(rows), miners, lastRequestWallMs }, wallMs);
+		return adapterText({ ...first, name, node: hostsText(rows), miners, lastRequestWallMs }, wallMs);
 	});
 }
 
@@ -178,12 +161,6 @@ function slotsText({ slots: all, slotsOut }: StatusReport): string {
 	if (slotsOut.length === 0) return busy;
 	const reasons = slotsOut.map(({ slot, reason, advice }) => [`${slot}: ${reason}`, advice ?? []].flat().join('. '));
 	return [`${busy}, ${slotsOut.length} OUT OF SERVICE`, ...reasons].join('\n           ');
-}
-
-function timesText({ slot, proof, engine, whole }: StatusReport['proofTimes'][number]): string {
-	const [half, most] = [duration(whole.p50Ms), duration(whole.p95Ms)];
-	const by = engine === 'own' ? ' (built-in prover)' : '';
-	return `${proof} in ${slot}${by}: ${half} (p95 ${most}, ${whole.proofs} samples)`;
 }
 
 function storeText(stalledMs: number): string {

@@ -6,7 +6,7 @@ type Style = Parameters<typeof styleText>[0];
 
 export interface Cell {
 	readonly text: string;
-	readonly style?: Style;
+	readonly style?: Style | undefined;
 }
 
 export interface Column<Row> {

@@ -1,7 +1,7 @@
 /** Formats the miners' verdicts, the same way for every command. */
 import { styleText } from 'node:util';
-import { rescueSteps, type Verdict } from '../../node/monitoring/verdict/api.ts';
-import { countOf, duration, powerText } from '../../text/format.ts';
+import { rescueSteps, shownState, type Verdict } from '../../node/monitoring/verdict/api.ts';
+import { compareNames, countOf, duration, powerText } from '../../text/format.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { alike, inScope, isBrief, namesOf, type Scope, total } from './fleet.ts';
 
@@ -9,6 +9,7 @@ import { alike, inScope, isBrief, namesOf, type Scope, total } from './fleet.ts'
 const STATES = {
 	'at-risk': { text: 'AT RISK', style: 'red' },
 	unknown: { text: 'unknown', style: 'yellow' },
+	ready: { text: 'ready', style: 'green' },
 	safe: { text: 'safe', style: 'green' },
 } as const;
 /** The causes that a summary names for each state. */
@@ -25,12 +26,12 @@ export function shownVerdicts(verdicts: readonly Verdict[], scope: Scope): reado
 	const soonestFirst = verdicts.toSorted((a, b) => (a.leftMs ?? Number.MAX_VALUE) - (b.leftMs ?? Number.MAX_VALUE));
 	return Object.keys(STATES).flatMap((wanted) => {
 		const groups = alike(
-			soonestFirst.filter(({ state }) => state === wanted),
-			({ state, cause, causes, requestsOnly }) => (state === 'safe' ? requestsOnly : (causes[0] ?? cause)),
+			soonestFirst.filter((verdict) => shownState(verdict) === wanted),
+			({ cause, causes }) => causes[0] ?? cause,
 		);
 		if (groups.length <= CAUSES_NAMED + 1) return groups.map(merged);
 		const rest = groups.slice(CAUSES_NAMED).flat();
-		const reason = `Other alarms or doubts: ${[...new Set(rest.map(({ cause }) => cause))].join(', ')}.`;
+		const reason = `Other causes: ${[...new Set(rest.map(({ cause }) => cause))].join(', ')}.`;
 		return [...groups.slice(0, CAUSES_NAMED).map(merged), { ...merged(rest), reason, advice: null }];
 	});
 }
@@ -38,18 +39,16 @@ export function shownVerdicts(verdicts: readonly Verdict[], scope: Scope): reado
 function merged(group: readonly Verdict[]): Verdict {
 	const first = group[0] as Verdict;
 	if (group.length === 1) return first;
-	const ages = group.flatMap(({ evidenceAgeMs }) => evidenceAgeMs ?? []);
 	const despite = group.find((one) => one.despite)?.despite;
 	const isAlike = group.every(({ reason }) => reason === first.reason);
-	const example = first.state === 'safe' ? 'Each has a tested path.' : `For example: ${first.reason}`;
+	const summary = first.state === 'safe' ? 'The mesh can prove them.' : `${first.reason} The others are similar.`;
 	return {
 		...first,
-		miner: namesOf(group.toSorted((a, b) => a.miner.localeCompare(b.miner, 'en', { numeric: true }))),
-		reason: isAlike ? first.reason : example,
+		miner: namesOf(group.toSorted((a, b) => compareNames(a.miner, b.miner))),
+		reason: isAlike ? first.reason : summary,
 		...(despite && { despite }),
 		...(first.rescue && { rescue: { ...first.rescue, advice: rescueSteps(group).join(' ') } }),
 		powerBytes: total(group, ({ powerBytes }) => powerBytes ?? 0) || null,
-		evidenceAgeMs: ages.length === 0 ? null : Math.max(...ages),
 		warnings: [...new Set(group.flatMap(({ warnings }) => warnings))],
 	};
 }
@@ -59,14 +58,13 @@ export function verdictLine(verdict: Verdict): string {
 }
 
 export function verdictText(verdict: Verdict): string {
-	const { miner, state, reason, powerBytes, leftMs, evidenceAgeMs, warnings, despite, rescue } = verdict;
+	const { miner, state, reason, powerBytes, leftMs, warnings, despite, rescue } = verdict;
 	const figures = [
 		powerBytes === null ? [] : `${powerText(powerBytes)} of power`,
 		leftMs === null ? [] : `${duration(leftMs)} left`,
-		evidenceAgeMs === null ? [] : `evidence ${duration(evidenceAgeMs)} old`,
 		state === 'safe' && warnings.length > 0 ? countOf(warnings.length, despite ? 'alarm' : 'warning') : [],
 	].flat();
-	const text = state === 'safe' && verdict.requestsOnly ? 'ready' : STATES[state].text;
+	const { text } = STATES[shownState(verdict)];
 	const beside = despite ? ` A critical alarm does not threaten the next deadline: ${despite}.` : '';
 	return safeText(
 		`${miner}: ${text}${figures.length === 0 ? '' : ` (${figures.join(', ')})`}. ${reason}${beside}${rescue ? ` ${rescue.advice}` : ''}`,

@@ -11,6 +11,8 @@ export interface UnitPlan {
 	readonly writable: readonly WritableFolder[];
 	/** The node may use a GPU. */
 	readonly gpu: boolean;
+	/** Before systemd 246, the message of `systemd-notify` can be lost, and the start would never end (systemd#2739). */
+	readonly type?: 'notify' | 'simple';
 }
 
 export interface WritableFolder {
@@ -35,7 +37,7 @@ export function ownFolders({ writable }: UnitPlan): readonly string[] {
 }
 
 export function unitText(plan: UnitPlan): string {
-	const { name, user, program, home, config, writable, gpu } = plan;
+	const { name, user, program, home, config, writable, gpu, type = 'notify' } = plan;
 	const create = `test -e "$0" || install -d -o ${user} "$0"`;
 	const volatile = ownFolders(plan).filter((path) => VOLATILE.test(path));
 	return `[Unit]
@@ -55,7 +57,8 @@ ${lines(volatile.map((path) => `ExecStartPre=-+${command(['/bin/sh', '-c', creat
 ${gpu ? nvidiaLines(home) : ''}\
 ExecStart=${command([...program, 'start', '--home', home, ...(config === undefined ? [] : ['--config', config])])}
 ExecReload=${command([...program, 'reload', '--home', home])}
-Type=notify
+# Before systemd 246, the type must be simple.
+Type=${type}
 NotifyAccess=all
 # The first start may download parameters for hours.
 TimeoutStartSec=infinity
@@ -71,6 +74,7 @@ OOMPolicy=continue
 LimitNOFILE=65536
 LimitMEMLOCK=infinity
 
+# This triggers automounts at the start. If one of them can be down, set ProtectSystem=full.
 ProtectSystem=strict
 ReadWritePaths=${word(home)}
 ${lines(writable.map(({ path }) => `ReadWritePaths=${word(`-${path}`)}`))}\

@@ -73,7 +73,7 @@ test('two chain nodes count each block once, and notify a stopped mining loop on
 	const last = world.chain.height;
 	await world.epochs(8);
 	assert.deepEqual(sent(world), []);
-	assert.match(await printed(world), /f01000 +0 +0 +0 +85 +[\d.]+ +plausible/);
+	assert.match(await printed(world), /f01000 +0 +0 +0 +85 +[\d.]+(?!.*so few blocks)/s);
 	assert.equal(
 		blockTrendOf(await report(world)).bars.reduce((sum, bar) => sum + bar.included, 0),
 		85,
@@ -82,7 +82,7 @@ test('two chain nodes count each block once, and notify a stopped mining loop on
 	assert.deepEqual(sent(world), ['firing blocks-missing']);
 	assert.match(world.notifications[0].text, new RegExp(`since epoch ${last}.*completed mineOne`, 's'));
 	assert.ok((await world.verdicts()).every(({ state }) => state === 'safe'));
-	assert.match(await printed(world), /85 +[\d.]+ +too few/);
+	assert.match(await printed(world), /85 +[\d.]+\n.*so few blocks of f01000/s);
 	await mine(world, 30, MINER);
 	assert.deepEqual(sent(world), ['firing blocks-missing', 'resolved blocks-missing']);
 });
@@ -235,7 +235,7 @@ test('every member tells blocks that landed from lost ones and from tests, and n
 	assert.match(await other.get('/metrics'), /poster_miner_blocks\{miner="f01000",outcome="lost"\} 4/);
 	const text = await printed(world);
 	assert.match(text, /included +1\d\dms +2\.0s +2\.1s +17s +node +node:\/disk/);
-	assert.match(text, /The caller asked late\. The mesh answered in 2\.1s, 1\.1s after the block was due\./);
+	assert.match(text, /The block producer asked late\. The mesh answered in 2\.1s, 1\.1s after the block was due\./);
 	assert.match(text, /f01000 +3 +4 +0 +3 /);
 	assert.match(await printed(world, '--csv'), /,lost,slow,,control,node,0,node,"\/disk",node,19\d+,2\d+,21\d+,-1\d+$/m);
 	const total = (field) => Math.round(blockTrendOf(all).bars.reduce((sum, bar) => sum + bar[field], 0));

@@ -48,7 +48,7 @@ test('the notifications follow a mesh', async (t) => {
 
 	await t.test("a storage node's alarm reaches the webhook and another node's status", async () => {
 		await world.until('the notification', () => sent().length > 0);
-		assert.match(await run(first, 'status'), /storage-unavailable.* on main\n.*\n +Fix: +\w/);
+		assert.match(await run(first, 'status'), / on main \[storage-unavailable\]\n.*\n +Fix: +\w/);
 	});
 
 	await t.test('an ack shows on another node, and a mute can be undone on a third', async () => {
@@ -71,7 +71,7 @@ test('the notifications follow a mesh', async (t) => {
 		main.disks[1].outage = undefined;
 		await world.until('the resolve', () => sent().includes('resolved'));
 		await world.until('the ack ends', async () => (await main.get('/alerts')).silences.length === 0);
-		assert.match(await run(second, 'history'), /storage-unavailable .* on main/);
+		assert.match(await run(second, 'history'), / on main.* \[storage-unavailable\]/);
 	});
 
 	await t.test('a hanging webhook holds up no proof, and each incident is notified once', async () => {

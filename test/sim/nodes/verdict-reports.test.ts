@@ -38,7 +38,8 @@ test('one verdict follows a mesh', async (t) => {
 	await t.test('a tested mesh is safe everywhere', async () => {
 		await reached('safe', null);
 		assert.deepEqual(await reports(), ['safe']);
-		assert.match(await run(node, 'status'), /^Verdict +f01100: safe \(evidence \S+ old\)/);
+		assert.match(await run(node, 'status'), /^Verdict +f01100: safe\. The mesh can prove every sector and send/);
+		assert.match(await run(node, 'nodes'), /^relay +up .* bootstrap /m);
 	});
 
 	await t.test('a config that is edited but not loaded does not change the verdict', async () => {

@@ -25,8 +25,13 @@ test('watch mode proves only requests, and reports what the other system fails t
 
 	await t.test('a deadline without a request raises an alarm, which a request ends', async () => {
 		assert.match((await node.cli('mode')).stdout, /^f01100: watch/);
+		await world.untilHealthy();
+		assert.match((await node.cli('status')).stdout, /^Verdict +f01100: ready\. .* Curio has sent no request/);
 		await world.skipTo(open + 20);
-		assert.match(await raised('requests-missing'), /Curio had requested no proof for deadline 1/);
+		assert.match(
+			await raised('requests-missing'),
+			/Curio does not request.*Curio had requested no proof for deadline 1/,
+		);
 		await prove(postChallenge(world.chain.seed, MINER, challenge));
 		await world.until('no alarm', async () => (await node.get('/status')).alarms.length === 0, 10);
 	});

@@ -8,7 +8,7 @@ import { renderDoctor } from '../../../src/cli/render/doctor.ts';
 test('doctor names the subject and the node of an alarm', () => {
 	const alarm = { code: 'storage-slow', summary: 'Slow', subject: '/mnt/a', scope: 'node', nodes: ['disks'] };
 	const [{ message }] = checkAlarms({ running: { status: { meshAlarms: [{ ...alarm, id: 'a', fix: 'Fix it.' }] } } });
-	assert.equal(message, 'storage-slow: Slow: /mnt/a on disks');
+	assert.equal(message, 'Slow: /mnt/a on disks [storage-slow]');
 });
 
 test('doctor fails for a miner at risk, warns of an unknown one, and skips a node without verdicts', () => {
@@ -24,10 +24,10 @@ const down = (node, more) => ({
 });
 
 test('members that are down together are one finding, with the severity of their notification', () => {
-	const meshAlarms = [down('a'), down('b', { causedBy: 'a', severity: 'critical' })];
+	const meshAlarms = [down('s10'), down('s2', { causedBy: 's10', severity: 'critical' })];
 	const [finding, ...others] = checkAlarms({ running: { status: { meshAlarms } } });
-	assert.partialDeepStrictEqual(finding, { status: 'fail', fix: 'Check the site.', incident: 'a' });
-	assert.match(finding.message, /at the site east: a, b$/);
+	assert.partialDeepStrictEqual(finding, { status: 'fail', fix: 'Check the site.', incident: 's10' });
+	assert.match(finding.message, /at the site east: s2, s10 \[member-down\]$/);
 	assert.deepEqual(others, []);
 });
 

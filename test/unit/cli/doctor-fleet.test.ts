@@ -65,7 +65,7 @@ test('a lost shared disk comes first, as one statement with one fix', () => {
 	);
 	const meshAlarms = [alarm('disk', 'storage-unavailable', '/mnt/7'), ...effects];
 	const text = lines(findings({ meshAlarms, lostPath: '/mnt/7' }));
-	assert.deepEqual(text.slice(0, 2), ['FAIL alarms storage-unavailable: Broken: /mnt/7 on one', 'cannot read /mnt/7']);
+	assert.deepEqual(text.slice(0, 2), ['FAIL alarms Broken: /mnt/7 on one [storage-unavailable]', 'cannot read /mnt/7']);
 	assert.ok(text.includes('f01000, f01001, f01002 and 37 more miners: AT RISK. Why.'));
 	assert.deepEqual(
 		text.filter((line) => /^Fix|^Failures/.test(line)),

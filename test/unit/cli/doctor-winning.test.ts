@@ -14,7 +14,7 @@ test("doctor shows a WinningPoSt's time, unless it has an alarm, and each slot's
 	const onCpu = { ...row, slot: 'cpu-1', kernels: null, arithmetic: 'avx2', fix: null };
 	const nodes = [{ engines: [{ ...row, slot: 'of a peer' }] }, { self: true, engines: [row, onCpu] }];
 	const [finding, ...rest] = await Array.fromAsync(checkSlots(status, nodes));
-	assert.match(finding.message, /^winning 32GiB takes 4.* own engine$/);
+	assert.match(finding.message, /^winning 32GiB takes 4.* built-in prover$/);
 	assert.deepEqual(rest, [
 		{ status: 'warn', message: 'gpu-0, window 32GiB: built-in prover (bellperson): why', fix: 'how' },
 		{ status: 'ok', message: 'cpu-1, window 32GiB: built-in prover (avx2): why', fix: null },

@@ -61,8 +61,12 @@ test('a lost shared disk is stated once, with one fix, in at most 40 lines', () 
 	}
 	const status = renderStatus(fleet.status(), 0);
 	atMost(40, status);
-	assert.match(status, new RegExp(`^Verdict +${ALL}: AT RISK .*/mnt/disk-7 on store-7\\.\nalarm storage-unavailable`));
-	for (const line of [/^Verdict/, /^alarm/, /^ +Fix: .*give-up --miner all/]) assert.equal(count(status, line), 1);
+	assert.match(
+		status,
+		new RegExp(`^Verdict +${ALL}: AT RISK .*/mnt/disk-7 on store-7\\.\nCRITICAL .*storage-unavailable`),
+	);
+	for (const line of [/^Verdict/, /^(CRITICAL|WARNING)/, /^ +Fix: .*give-up --miner all/])
+		assert.equal(count(status, line), 1);
 	const notification = notificationOf(fleet);
 	atMost(10, notification);
 	assert.match(notification, new RegExp(`^${ALL} are at risk: 4.44 PiB of power`, 'm'));
@@ -82,7 +86,7 @@ test("one miner's fault leads the report, and many separate faults do not length
 	fleet.raise('chain-0', 'fee-debt', 'f01028', { miner: 'f01028', reason: 'It owes 3 FIL.', advice: 'Repay it.' });
 	assert.match(
 		renderStatus(fleet.status(), 0),
-		/^Verdict +f01028: AT RISK.*\nVerdict +f01000, .* 36 more miners: safe.*\nalarm fee-debt/,
+		/^Verdict +f01028: AT RISK.*\nVerdict +f01000, .* 36 more miners: safe.*\nCRITICAL .*\[fee-debt\]/,
 	);
 	for (const [i, miner] of MINERS.entries()) {
 		fleet.raise(`prover-${i % 36}`, 'sender-blocked', miner, { miner, reason: 'A foreign message waits.' });
@@ -93,7 +97,7 @@ test("one miner's fault leads the report, and many separate faults do not length
 	atMost(40, status);
 	assert.match(status, /Fix: .*give-up/);
 	for (const code of ['fee-debt', 'sender-blocked', 'task-failed'])
-		assert.match(status, new RegExp(`^alarm ${code}`, 'm'));
+		assert.match(status, new RegExp(`^(CRITICAL|WARNING) .*\\[${code}\\]$`, 'm'));
 });
 
 test('the fix of equal alarms names every miner, or says where the others are', () => {

@@ -35,14 +35,14 @@ test('the claims table shows holder, progress, time left and wait reason', () =>
 	assert.deepEqual(lines(renderClaims(report)), [
 		'prover-1 on testing, epoch 120, 1 of 1 other members connected',
 		'',
-		'ID        Miner       Deadline  Partition  Sectors  Holder       Term  Phase      Progress    Left  Why not us',
-		'abababab  f01000             7          0     2349  -               -  open              -  20m00s  no free slot',
-		'abababab  f01000             7          1     2349  prover-1        1  gather    1200/2349  20m00s  ours',
-		'abababab  f01000             7          2     2349  prover-2 +1     2  prove           62%  20m00s  leased',
-		'abababab  f01000             7          3        1  prover-2        -  proven         100%   1m00s  already proven',
-		'abababab  f01000             7          4     2349  prover-2        -  included       100%  20m00s  already on chain',
-		'abababab  f01000             7          5     2349  -               -  missed            -  closed  deadline is closed',
-		'abababab  f01000 dry        31          0     2349  -               -  open              -   1h40m  no time left for a proof',
+		'ID        Miner       Deadline  Partition  Sectors  Prover       Phase      Progress    Left  On this node',
+		'abababab  f01000             7          0     2349  -            open              -  20m00s  no free slot',
+		'abababab  f01000             7          1     2349  prover-1     gather    1200/2349  20m00s  in progress',
+		'abababab  f01000             7          2     2349  prover-2 +1  prove           62%  20m00s  another prover has it',
+		'abababab  f01000             7          3        1  prover-2     proven         100%   1m00s  already proven',
+		'abababab  f01000             7          4     2349  prover-2     included       100%  20m00s  already on chain',
+		'abababab  f01000             7          5     2349  -            missed            -  closed  deadline is closed',
+		'abababab  f01000 dry        31          0     2349  -            open              -   1h40m  no time left for a proof',
 	]);
 });
 
@@ -63,11 +63,11 @@ test('an unsent proof shows its reason, and a late one shows as missed', () => {
 	assert.deepEqual(
 		table.map((line) => line.split(/ {2,}/).slice(6)),
 		[
-			['-', 'proven', '100%', '20m00s', 'not sent: another submitter goes first'],
-			['-', 'proven', '100%', 'closed', 'not sent: not a submitter'],
-			['-', 'missed', '100%', 'closed', 'not sent: the deadline is closed'],
-			['-', 'missed', '100%', 'closed', 'not sent: exit-16'],
-			['-', 'included', '100%', 'closed', 'already proven'],
+			['proven', '100%', '20m00s', 'not sent: another submitter goes first'],
+			['proven', '100%', 'closed', 'not sent: not a submitter'],
+			['missed', '100%', 'closed', 'not sent: the deadline is closed'],
+			['missed', '100%', 'closed', 'not sent: exit-16'],
+			['included', '100%', 'closed', 'already proven'],
 		],
 	);
 });
@@ -138,10 +138,7 @@ test('status says which slots are out of service, why, and what to do', () => {
 	const slotLines = (change: Partial<View>): string[] => {
 		const all = lines(renderStatus(statusReport(view([], change), facts, 1), 0));
 		const at = all.findIndex((line) => line.startsWith('Slots'));
-		return all.slice(
-			at,
-			all.findIndex((line) => line.startsWith('Loop')),
-		);
+		return all.slice(at);
 	};
 	assert.deepEqual(slotLines({}), ['Slots      0 of 1 busy']);
 	const slotsOut = [
@@ -164,9 +161,9 @@ test('alarms show a partition as miner, deadline and index', () => {
 		{ code: 'infeasible' as const, subject: 'capacity', facts: { items: 3 } },
 	];
 	const shown = [
-		'alarm many-skips: f01000 deadline 1 partition 0 skipped=12',
-		`alarm bad-result: ${other} f01000 deadline 1 partition 0`,
-		'alarm infeasible: capacity items=3',
+		'ALARM    A proof skips many sectors: miner=f01000 deadline=1 partition=0 skipped=12 [many-skips]',
+		`ALARM    A member produced an invalid proof: ${other} miner=f01000 deadline=1 partition=0 [bad-result]`,
+		'ALARM    The provers cannot finish before the close: capacity items=3 [infeasible]',
 		'See docs/alarms.md for the meaning and fix of each alarm.',
 	];
 	assert.deepEqual(lines(renderClaims(claimsReport(view([], { alarms }), 'n'))).slice(-4), shown);
@@ -195,7 +192,7 @@ test('a narrow terminal truncates or drops only the last column', () => {
 	for (const line of lines(renderClaims(table, 100)).slice(2)) assert.ok(line.length <= 100, line);
 	assert.match(renderClaims(table, 100), /waiting…|wait.*…/);
 	assert.match(renderClaims(table), /waiting: many peers vanished at once/);
-	assert.match(renderClaims(table, 90), / Left\n.*\dm\d\ds$/);
+	assert.match(renderClaims(table, 84), / Left\n.*\dm\d\ds$/);
 });
 
 test('columns are as wide as their widest cell, titles included', () => {
@@ -233,7 +230,7 @@ test('a run shows the time of each step per partition, and that nothing was sent
 	assert.deepEqual(lines(renderCompute(run)), [
 		'Deadline 7 of f01000: 1 of 2 partitions proven, 4.2s (done)',
 		'',
-		'Partition  Sectors  Skipped  Holder    Phase   Find  Open  Transfer  Check  Prove  Verify',
+		'Partition  Sectors  Skipped  Prover    Phase   Find  Read  Transfer  Check  Prove  Verify',
 		'        0        2        0  prover-2  proven   3ms  12ms       9ms   20ms   1.2s    17ms',
 		'        1        2        1  -         missed   3ms     -         -      -      -       -',
 		'',

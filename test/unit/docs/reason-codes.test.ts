@@ -8,7 +8,7 @@ const written = page('reason-codes');
 const core = sourceOf('src/core/**/*.ts');
 
 test('docs/reason-codes.md lists every reason not to claim, as the CLI prints it', () => {
-	const rows = rowsOf(written, 'Why not us').map(([why, words]) => [namesIn(why)[0], words]);
+	const rows = rowsOf(written, 'On this node').map(([why, words]) => [namesIn(why)[0], words]);
 	const reasons = unionOf('WaitReason');
 	assert.ok(reasons.length > 20);
 	assert.deepEqual(Object.fromEntries(rows), Object.fromEntries(reasons.map((why) => [why, WHY[why]])));

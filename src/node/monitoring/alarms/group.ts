@@ -2,9 +2,9 @@
 
 import { TEXTS } from '../../../domain/alarm-texts.ts';
 import type { Code, Severity } from '../../../domain/alarms.ts';
-import { countOf } from '../../../text/format.ts';
+import { compareNames, countOf } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
-import type { Incident } from './incident.ts';
+import { headline, type Incident } from './incident.ts';
 
 /** An incident is notified again when it affects this many times as many sectors, and at least this many more. */
 const ALERT_GROWTH_FACTOR = 2;
@@ -41,7 +41,8 @@ export function fixOf(group: Group): string {
 	const [{ code, fix, fleetFix = fix }, ...others] = alikeIn(group);
 	if (others.every((one) => one.fix === fix)) return fix;
 	if (others.every((one) => one.fleetFix === fleetFix)) return fleetFix;
-	if (code === 'member-down') return `${fix} Do the same for ${others.map(({ subject }) => subject).join(', ')}.`;
+	const names = others.map(({ subject }) => subject);
+	if (code === 'member-down') return `${fix} Do the same for ${names.sort(compareNames).join(', ')}.`;
 	return `${fix} Do the same for ${countOf(others.length, 'similar alarm')}: \`poster-node alerts show --all\` prints each fix.`;
 }
 
@@ -50,14 +51,19 @@ export function leadOf(group: Group): Incident {
 	const [{ cause }, alike] = [group, alikeIn(group)];
 	const many = alike.length > 1 && Object.hasOwn(TEXTS, cause.code) ? TEXTS[cause.code as Code].many : undefined;
 	if (many === undefined) return cause;
-	const miners = [...new Set(alike.flatMap((one) => one.miners ?? []))].sort();
-	const names = alike.flatMap(({ node }) => node ?? []).sort();
+	const miners = [...new Set(alike.flatMap((one) => one.miners ?? []))].sort(compareNames);
+	const names = alike.flatMap(({ node }) => node ?? []).sort(compareNames);
 	const sites = [...new Set(alike.flatMap(({ site }) => site ?? []))];
 	const event = alike.every(({ ownSite }) => ownSite !== undefined)
 		? `The site ${cause.ownSite} cannot reach ${sites.join(' and ')}, so the mesh is split or a site is down`
 		: many(alike.length) + (sites.length === 1 ? ` at the site ${sites[0]}` : '');
 	const title = `${event}: ${names.length > 0 ? names.join(', ') : minersText(miners)}`;
 	return { ...cause, title, detail: alike[0].detail, fix: fixOf(group), ...(miners.length > 0 && { miners }) };
+}
+
+/** The headline of the group that `cause` leads among `all`. */
+export function groupHeadline(cause: Incident, all: readonly Incident[]): string {
+	return headline(leadOf({ cause, consequences: all.filter(({ causedBy }) => causedBy === cause.id) }));
 }
 
 /** The sectors that are at risk or faulty. The sum stays the same while the first kind turns into the second. */

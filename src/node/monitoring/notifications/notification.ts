@@ -1,11 +1,11 @@
 /** What a receiver is told about one fault, and its text. */
 
-import { coarseDuration, countOf, powerText } from '../../../text/format.ts';
+import { coarseDuration, compareNames, countOf, powerText } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
 import { isLoss, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
-import { rescueSteps, type Verdict } from '../verdict/api.ts';
+import { rescueSteps, shownState, type Verdict } from '../verdict/api.ts';
 
 /** Consequences that an alarm lists one by one. More get one line for each code. */
 const ALERT_CONSEQUENCES = 8;
@@ -67,11 +67,13 @@ export function bodyLines({ incident, cause, consequences = [], grownTo, verdict
 		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
 		...omittedLines([incident, ...consequences]),
 		...verdictLines(verdicts),
-		...consequenceLines(
-			'Also',
-			consequences.filter(({ code }) => incident.title === undefined || code !== incident.code || isLoss(incident)),
-		),
+		...consequenceLines('Also', unnamedIn(incident, consequences)),
 	].filter((line) => line !== '');
+}
+
+/** Leaves out the members that the title of `lead` already names. */
+export function unnamedIn(lead: Incident, consequences: readonly Incident[]): readonly Incident[] {
+	return consequences.filter(({ code }) => lead.title === undefined || code !== lead.code || isLoss(lead));
 }
 
 function consequenceLines(label: string, consequences: readonly Incident[]): string[] {
@@ -87,7 +89,7 @@ export function consequenceGroups(consequences: readonly Incident[]): Incident[]
 /** Describes incidents of one code. A held proof has a time limit and a command of its own, so it is shown in full. */
 export function consequenceText(incidents: readonly Incident[]): string {
 	const [first, ...others] = incidents as [Incident, ...Incident[]];
-	const miners = [...new Set(incidents.flatMap((one) => minersOf(one) ?? []))].sort();
+	const miners = [...new Set(incidents.flatMap((one) => minersOf(one) ?? []))].sort(compareNames);
 	const isByMiner = miners.length > 1 && others.length > 0 && incidents.every((one) => one.miners?.length === 1);
 	const more = others.length > 0 ? `, and ${others.length} more` : '';
 	const head = isByMiner ? `${first.summary}: ${minersText(miners)}` : headline(first) + more;
@@ -108,10 +110,7 @@ export function omittedLines(incidents: readonly Incident[]): string[] {
 /** One line for each state. */
 function verdictLines(verdicts: readonly Verdict[]): string[] {
 	const worstFirst = verdicts.toSorted((a, b) => Number(b.state === 'at-risk') - Number(a.state === 'at-risk'));
-	const groups = Map.groupBy(worstFirst, ({ state, requestsOnly }) =>
-		state === 'safe' && requestsOnly ? 'ready' : state,
-	);
-	return [...groups].map(([state, group]) => {
+	return [...Map.groupBy(worstFirst, shownState)].map(([state, group]) => {
 		const miners = minersText(group.map(({ miner }) => miner));
 		const subject = `${miners} ${group.length === 1 ? 'is' : 'are'}`;
 		if (state === 'ready') return `The mesh can still serve the requests of ${miners}.`;

@@ -20,6 +20,8 @@ export interface Verdict {
 	readonly evidenceAgeMs: number | null;
 	/** Set if no chain node follows the miner. `safe` then means only that the mesh can serve a request. */
 	readonly requestsOnly?: true;
+	/** Set if the miner is safe, but Curio must request its proofs and has sent no request yet. */
+	readonly awaitsRequest?: true;
 	/** The headline of a critical incident that concerns a safe miner, but not its next deadline. */
 	readonly despite?: string;
 	/** Set if the other system will not land a deadline that the mesh could. `advice` has the commands. */
@@ -28,6 +30,11 @@ export interface Verdict {
 	readonly causes: readonly string[];
 	/** The ids of the miner's other incidents. */
 	readonly warnings: readonly string[];
+}
+
+/** Texts say `ready` instead of `safe` while nothing shows that the miner is being proven. */
+export function shownState({ state, requestsOnly, awaitsRequest }: Verdict): Verdict['state'] | 'ready' {
+	return state === 'safe' && (requestsOnly || awaitsRequest) ? 'ready' : state;
 }
 
 /** One step for all miners that have a sender, and one for those without. */

@@ -6,15 +6,16 @@ import { limits } from '../../../domain/limits.ts';
 import { rescueAdvice } from '../../../domain/mode.ts';
 import { COMPONENTS, type Dependencies } from '../../../domain/path.ts';
 import { brokenBy, hostsOf, isAftermath, stoppedRoles } from '../alarms/faults.ts';
-import { leadOf } from '../alarms/group.ts';
+import { groupHeadline } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
+import { CALLERS } from '../observations/callers/callers.ts';
 import type { Verdict } from './api.ts';
 import { allOf, type Check, doubtsIn } from './path/checks.ts';
 import { type Doubt, type Evidence, type Unknown, unknown } from './path/evidence.ts';
-import { MinerPath } from './path/miner-path.ts';
+import { type Caller, MinerPath } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed, type Situation } from './path/situation.ts';
 import { stakesOf } from './stakes.ts';
-import { canProveAlone, deadCallerFaults, mayBeProvenElsewhere, provesOnRequest, wholePath } from './whole-path.ts';
+import { canProveAlone, deadCallerFaults, mayBeProvenElsewhere, wholePath } from './whole-path.ts';
 
 export interface Standing {
 	readonly inRoster: boolean;
@@ -43,7 +44,7 @@ type ById = ReadonlyMap<string, Incident>;
 
 /** The operator has chosen these, or hears of them through another alarm. */
 const KNOWN_DOUBTS: readonly Doubt[] = ['rehearsal-off', 'earlier-release', 'no-adapter', 'no-sectors'];
-const UNCONFIRMED = unknown('unconfirmed', 'A part of the proving path fails.', 'Run `poster-node alerts`.');
+const UNCONFIRMED = unknown('unconfirmed', 'A check has failed.', 'Run `poster-node alerts`.');
 /** A deadline is near if its challenge, 80 epochs before the close, comes before a restart's grace ends. */
 const NEAR_EPOCHS = 80 + limits.restartEpochs;
 const NO_STAKES = { powerBytes: null, epochsLeft: null, leftMs: null };
@@ -135,15 +136,15 @@ function conclusion(
 	root: Incident | undefined,
 	evidence: Evidence,
 	{ fitsWithReserve }: Standing,
-): Pick<Verdict, 'state' | 'cause' | 'reason' | 'advice'> {
-	if (root !== undefined) {
-		const group = { cause: root, consequences: path.incidents.filter(({ causedBy }) => causedBy === root.id) };
-		return { state: 'at-risk', cause: root.code, reason: `${headline(leadOf(group))}.`, advice: root.fix };
-	}
+): Pick<Verdict, 'state' | 'cause' | 'reason' | 'advice' | 'awaitsRequest'> {
+	if (root !== undefined)
+		return { state: 'at-risk', cause: root.code, reason: `${groupHeadline(root, path.incidents)}.`, advice: root.fix };
 	if (evidence.state === 'unknown')
 		return { state: 'unknown', cause: evidence.doubt, reason: evidence.reason, advice: evidence.advice };
-	const reason = safeReason(path) + untestedCallers(path) + (fitsWithReserve ? ON_RESERVE : '');
-	return { state: 'safe', cause: null, reason, advice: null };
+	const callers = path.callers().filter(({ needsWindow }) => needsWindow);
+	const caller = callers.find(({ isUntested }) => isUntested) ?? callers[0];
+	const reason = `${abilityText(path)}${callerText(path, caller)}${fitsWithReserve ? ON_RESERVE : ''}`;
+	return { state: 'safe', cause: null, reason, advice: null, ...(caller?.isUntested && { awaitsRequest: true }) };
 }
 
 /** Nothing harms a miner without live sectors, and the mesh's sender matters only while the mesh sends. */
@@ -211,20 +212,18 @@ function stopsAll(incident: Incident, all: ById): boolean {
 }
 
 /** Says what the mesh cannot check about the other system before a deadline. */
-function untestedCallers(path: MinerPath): string {
-	const callers = path.callers().filter(({ needsWindow }) => needsWindow);
-	if (callers.some(({ isUntested }) => isUntested))
-		return " Curio has sent no request since its adapter started, so Curio's own setup is untested.";
-	if (callers.some(({ kind }) => kind === 'curio')) return ' Only its next request shows that Curio still runs.';
-	return callers.length > 0 ? ' Only a deadline shows that it requests and sends its proofs.' : '';
+function callerText({ situation, miner }: MinerPath, caller: Caller | undefined): string {
+	if (caller === undefined) return isSubmitting(situation, miner) ? '' : ' Your miner software must send the proofs.';
+	const { name } = CALLERS[caller.kind];
+	if (caller.isUntested) return ` ${name} has sent no request since the adapter started, so its setup is untested.`;
+	return ` ${name} must request and send the proofs, which only a deadline can test.`;
 }
 
-function safeReason(path: MinerPath): string {
+function abilityText(path: MinerPath): string {
 	const { situation, miner } = path;
-	if (isSubmitting(situation, miner)) return 'Every sector has a tested path from its storage to the chain.';
+	if (isSubmitting(situation, miner)) return 'The mesh can prove every sector and send the proofs.';
 	if (isUnfollowed(situation, miner))
 		return 'The mesh can prove on request. Without a chain node it cannot see the deadlines or the power.';
-	if (path.members('storage').length === 0)
-		return 'The mesh can prove on request. Your other system reads the sectors and submits.';
-	return `The mesh can prove every sector${provesOnRequest(path) ? ' on request' : ''}. Your other system submits.`;
+	if (path.members('storage').length === 0) return 'The mesh can prove on request, but reads no sectors itself.';
+	return 'The mesh can prove every sector.';
 }

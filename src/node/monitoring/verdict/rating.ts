@@ -1,7 +1,8 @@
 /** An incident is as severe as its effect on the miner that it harms most. */
 import type { Severity } from '../../../domain/alarms.ts';
 import { minersOf } from '../alarms/faults.ts';
-import { headline, type Incident } from '../alarms/incident.ts';
+import { groupHeadline } from '../alarms/group.ts';
+import type { Incident } from '../alarms/incident.ts';
 import type { Verdict } from './api.ts';
 import type { Decision } from './decide.ts';
 
@@ -46,7 +47,7 @@ export function withOpenAlarms(verdict: Verdict, incidents: readonly Incident[])
 	const own = incidents.filter(({ code, miners }) => code === 'verdict-unknown' && miners?.includes(verdict.miner));
 	return {
 		...verdict,
-		...(verdict.state === 'safe' && critical && { despite: headline(critical) }),
+		...(verdict.state === 'safe' && critical && { despite: groupHeadline(critical, incidents) }),
 		warnings: [...verdict.warnings, ...own.map(({ id }) => id)],
 	};
 }

@@ -173,7 +173,7 @@ function callers(path: MinerPath): readonly Check[] {
 	return [
 		...checks,
 		older === undefined
-			? unknown('no-adapter', reason, 'Connect your other system as docs/attach.md describes.')
+			? unknown('no-adapter', reason, 'Connect lotus-miner, Curio or Damocles as docs/attach.md describes.')
 			: unknown(
 					'earlier-release',
 					`${older.name} has not listed its adapters.`,

@@ -24,9 +24,9 @@ export function causeText(row: BlockRow): string {
 	if (cause === 'slow')
 		return `The mesh was too slow: it ${error === null ? 'answered' : 'had no proof'} after ${total}. ${slowStep(row)}`;
 	if (cause === 'error') return `The mesh failed with ${error?.code}: ${error?.message}.`;
-	if (cause === 'caller' && error !== null) return `The caller gave up after ${total}.`;
+	if (cause === 'caller' && error !== null) return `The block producer gave up after ${total}.`;
 	if (cause === 'caller')
-		return `The caller asked late. The mesh answered in ${total}, ${duration(-(marginMs ?? 0))} after the block was due.`;
+		return `The block producer asked late. The mesh answered in ${total}, ${duration(-(marginMs ?? 0))} after the block was due.`;
 	const margin = marginMs === null ? '' : `, ${duration(marginMs)} before the block was due`;
 	return `The mesh answered in ${total}${margin}. The block was lost after that.`;
 }

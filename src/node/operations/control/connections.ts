@@ -1,6 +1,7 @@
 /** The members' adapters and full nodes with their state, for `status` and the dashboard. */
 import { minerAddress } from '../../../codec/address.ts';
 import { actorId } from '../../../domain/ids.ts';
+import { compareNames } from '../../../text/format.ts';
 import type { Incident } from '../../monitoring/alarms/incident.ts';
 import type { Member } from '../../monitoring/observations/members/members.ts';
 import type { Profile } from '../../monitoring/observations/members/profile.ts';
@@ -34,7 +35,7 @@ export function connectionsOf(members: readonly Member[], incidents: readonly In
 			incidents.find((one) => one.subject === node && codes.includes(one.code));
 		return { node, state: incident === undefined ? 'ready' : 'failing', alarm: incident?.code ?? null };
 	};
-	const byName = members.toSorted((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true }));
+	const byName = members.toSorted((a, b) => compareNames(a.name, b.name));
 	return {
 		adapters: byName.flatMap((member) =>
 			(member.profile?.adapters ?? []).map(({ connecting, ...adapter }): AdapterRow => {

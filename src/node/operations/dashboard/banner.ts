@@ -21,7 +21,7 @@ const POWER = {
 	warning: 'Your power is safe for now',
 	ok: 'Your power is safe',
 };
-/** Without a chain node, the mesh knows only whether it could answer a request. */
+/** Without a chain node, or before Curio's first request, the mesh knows only whether it could answer a request. */
 const REQUESTS = {
 	critical: 'The mesh is not ready for requests',
 	unknown: 'The mesh is not confirmed ready for requests',
@@ -30,16 +30,13 @@ const REQUESTS = {
 };
 
 export function bannerOf(all: readonly Verdict[], incidents: readonly Incident[]): Banner {
-	const titles = all.some(({ requestsOnly }) => requestsOnly) ? REQUESTS : POWER;
-	const banner = (level: Banner['level'], reason: string): Banner => ({
-		level,
-		title: titles[level],
-		reason,
-	});
 	// A miner without sectors has no power that could be in doubt.
 	const verdicts = all.filter(({ cause }) => cause !== 'no-sectors');
 	const atRisk = verdicts.filter(({ state }) => state === 'at-risk');
 	const worst = atRisk.length > 0 ? atRisk : verdicts.filter(({ state }) => state === 'unknown');
+	const isReady = all.some((one) => one.requestsOnly || (one.awaitsRequest && worst.length === 0));
+	const titles = isReady ? REQUESTS : POWER;
+	const banner = (level: Banner['level'], reason: string): Banner => ({ level, title: titles[level], reason });
 	if (worst.length > 0)
 		return {
 			...banner(atRisk.length > 0 ? 'critical' : 'unknown', causeOf(worst, all.length > 1)),
@@ -60,7 +57,7 @@ export function bannerOf(all: readonly Verdict[], incidents: readonly Incident[]
 		return banner('warning', reason);
 	}
 	const isAlike = verdicts.every(({ reason }) => reason === first.reason);
-	return banner('ok', isAlike ? first.reason : 'Every miner has a tested path.');
+	return banner('ok', isAlike ? first.reason : 'The mesh can prove every miner.');
 }
 
 /** The reason of the miner that has the least time left. */

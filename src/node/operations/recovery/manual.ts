@@ -41,7 +41,7 @@ interface Run {
 
 export function declaresNothing(miner: string, mode: string): PosterError {
 	return new PosterError('recover-mode', `${miner} is in ${mode} mode, so the mesh declares no recoveries`, {
-		advice: `Declare them with your other proving software, or run \`poster-node mode ${miner} active\`.`,
+		advice: `Declare them with your miner software, or run \`poster-node mode ${miner} active\`.`,
 	});
 }
 

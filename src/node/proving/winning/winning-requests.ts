@@ -293,6 +293,6 @@ const ADVICE =
 
 function tooLate(): PosterError {
 	return new PosterError('winning-timeout', `no WinningPoSt within ${limits.winningMs} ms`, {
-		advice: 'That is too late for a block. `poster-node status` on each prover shows its proof times.',
+		advice: 'That is too late for a block. `poster-node doctor` on each prover shows its proof times.',
 	});
 }

@@ -145,6 +145,7 @@ export class CallerWatch {
 			deadline,
 			close,
 			...(mode?.mode === 'standby' && { severity: 'warning' }),
+			title: `${caller.name} does not request its proofs`,
 			reason: `With ${left} left, ${caller.name} had requested no proof for deadline ${deadline} of ${miner}.`,
 			advice: [caller.asking(miner), caller.again?.(challenge, partitions)].filter(Boolean).join(' '),
 		});

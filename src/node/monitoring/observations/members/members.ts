@@ -8,6 +8,7 @@ import { limits } from '../../../../domain/limits.ts';
 import { circuitName } from '../../../../domain/parameters.ts';
 import { isWindowProofType } from '../../../../domain/proof.ts';
 import { isAssigned, ROLES, type Role, type RosterPeer } from '../../../../domain/roster.ts';
+import { compareNames } from '../../../../text/format.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { PROFILE, type Profile } from './profile.ts';
 import type { NodeRow, NodesReport } from './report.ts';
@@ -64,7 +65,7 @@ export class MemberDirectory {
 
 	report(): NodesReport {
 		const nodes = this.list().map(nodeRow);
-		return { nodes: nodes.sort((a, b) => a.name.localeCompare(b.name, 'en', { numeric: true })) };
+		return { nodes: nodes.sort((a, b) => compareNames(a.name, b.name)) };
 	}
 
 	/** It dials nobody, because a handshake would distort the measurement. */
@@ -98,8 +99,9 @@ export function serves(member: Member, role: Role, miner: ActorId): boolean {
 	return effectiveRoles(member).includes(role);
 }
 
+/** The bootstrap role needs no config. */
 export function effectiveRoles({ roles, profile }: Member): readonly Role[] {
-	return roles.filter((role) => profile?.roles.includes(role) ?? true);
+	return roles.filter((role) => role === 'bootstrap' || (profile?.roles.includes(role) ?? true));
 }
 
 function nodeRow(member: Member): NodeRow {

@@ -63,6 +63,6 @@ function factsOf(miner: string): Facts<'role-missing'> {
 	return {
 		miner,
 		reason: `No proof of the mesh reaches the chain for ${miner}: it has no sender, and no member has an adapter for it.`,
-		advice: `Attach lotus-miner, Curio or Damocles (docs/attach.md), or add a sender (docs/miners.md). If Damocles uses the ext-prover, restart the manager. If another system proves by itself, run \`poster-node mode ${miner} watch\`.`,
+		advice: `Attach lotus-miner, Curio or Damocles (docs/attach.md), or add a sender (docs/miners.md). If Damocles uses the ext-prover, restart the manager. If your miner software proves by itself, run \`poster-node mode ${miner} watch\`.`,
 	};
 }

@@ -65,8 +65,8 @@ export function unindexedAlarm(situation: Situation, risk: Risk): Alarm<'sectors
 	const { step: _step, code: _error, ...figures } = facts;
 	const { node = '', path } = risk.place ?? {};
 	const store = `${path ?? 'a storage path'} on ${node}`;
-	const reason = `The other system no longer lists ${store}, so it will skip ${countOf(risk.count, 'sector')} of ${facts.miner} (${facts.sectors}) that are still there.`;
-	const advice = `If that system reads the path through another machine now, run \`poster-node reload\` on ${node}. Otherwise give it the path again.`;
+	const reason = `Your miner software no longer lists ${store}, so it will skip ${countOf(risk.count, 'sector')} of ${facts.miner} (${facts.sectors}) that are still there.`;
+	const advice = `If your miner software reads the path through another machine now, run \`poster-node reload\` on ${node}. Otherwise give it the path again.`;
 	const step = { step: 'attach', target: path ?? 'PATH', graceEpochs: limits.restartEpochs } as const;
 	return {
 		code,
@@ -104,7 +104,7 @@ export function faultAlarm(situation: Situation, state: MinerState): ReportedAla
 	const fix = unusable.length > 0 && !isDeclared ? fixFor(situation, unusable, lost) : undefined;
 	const declarer = ['active', 'unknown'].includes(situation.mode)
 		? 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.'
-		: `The mesh declares no recoveries in ${situation.mode} mode, so check that the other system declares the good ones.`;
+		: `The mesh declares no recoveries in ${situation.mode} mode, so check that your miner software declares the good ones.`;
 	return {
 		code: 'sectors-faulty',
 		subject: miner,

@@ -2,7 +2,8 @@
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Role } from '../../../../domain/roster.ts';
 import { endingOf, stoppedRoles } from '../../alarms/faults.ts';
-import { headline, type Incident } from '../../alarms/incident.ts';
+import { groupHeadline } from '../../alarms/group.ts';
+import type { Incident } from '../../alarms/incident.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { Profile } from '../../observations/members/profile.ts';
 import type { Check } from '../path/checks.ts';
@@ -82,5 +83,5 @@ export function seriousAlarms(incidents: readonly Incident[]): readonly string[]
 	return incidents
 		.filter((one) => one.severity === 'critical' || (one.code !== 'member-down' && stoppedRoles(one) !== undefined))
 		.filter((one) => one.code !== 'plan-does-not-fit' && one.causedBy === undefined && endingOf(one) !== 'event')
-		.map(headline);
+		.map((cause) => groupHeadline(cause, incidents));
 }

@@ -16,7 +16,7 @@ export function Adapters({ adapters, wallMs }: Snapshot): VNode | null {
 	const rows = table('Adapter table', shown, {
 		Node: ({ node }) => html`<b>${node}</b>`,
 		State: stateTag,
-		Caller: ({ caller }) => CALLERS[caller],
+		Software: ({ caller }) => CALLERS[caller],
 		Adapter: ({ name }) => name,
 		Miners: ({ miners }) =>
 			miners === null ? 'any' : miners.length > 3 ? count(miners.length, 'miner') : miners.join(', '),

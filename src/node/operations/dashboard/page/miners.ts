@@ -22,8 +22,8 @@ export function Miners(snapshot: Snapshot): VNode | null {
 	return only === undefined || others.length > 0 ? null : card('Miners', null, minerFacts(only, snapshot));
 }
 
-export function stateText({ state, requestsOnly }: ShownVerdict): string {
-	return state === 'safe' && requestsOnly ? 'ready' : state.replace('-', ' ');
+export function stateText({ state, requestsOnly, awaitsRequest }: ShownVerdict): string {
+	return state === 'safe' && (requestsOnly || awaitsRequest) ? 'ready' : state.replace('-', ' ');
 }
 
 export function verdictTag(verdict: ShownVerdict): ComponentChildren {
@@ -47,7 +47,7 @@ export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdic
 			${reason !== banner.reason && html`<p>${withCode(reason)}</p>`}
 			${verdict.despite && html`<p>${verdict.despite}. This does not threaten the next deadline.</p>`}
 			${state === 'unknown' && advice !== null && html`<p class="muted">${withCode(advice)}</p>`}
-			${evidenceAgeMs !== null && html`<p class="muted">The oldest evidence is ${duration(evidenceAgeMs)} old.</p>`}
+			${evidenceAgeMs !== null && html`<p class="muted">Tested within the last ${duration(evidenceAgeMs)}.</p>`}
 		</div>
 		<dl>
 			${requestsOnly ? figure('Mode', 'on request', 'no chain node') : figure('Mode', mode?.known ? mode.mode : null, mode?.known && MODES[mode.mode])}

@@ -31,7 +31,7 @@ test("a recovery's alarm names its miner and deadline, and not its job id", () =
 	const fixture = new AlertsFixture();
 	fixture.alarms.a = [alarm];
 	assert.equal(fixture.shown()[0].subject, 'f01000 deadline 3');
-	assert.match(renderAlarms([alarm])[0], /submission-refused: f01000 deadline 3 method=DeclareFaultsRecovered/);
+	assert.match(renderAlarms([alarm])[0], /pushed: miner=f01000 deadline=3 method=DeclareFaultsRecovered/);
 });
 
 test('a receiver that was down raises an alarm and then gets what it missed, once', async () => {

@@ -28,7 +28,7 @@ test('a lost disk sends one notification and one resolve up to the recovery, and
 		...['many-skips', 'unbacked-skip', 'deadline-at-risk'].map((code) => ofDeadline(code)),
 	];
 	assert.deepEqual(await fixture.told(), []);
-	assert.equal(renderIncidents(fixture.shown(), 0).filter((line) => line.includes('alarm ')).length, 1);
+	assert.equal(renderIncidents(fixture.shown(), 0).filter((line) => /CRITICAL|WARNING/.test(line)).length, 1);
 	fixture.alarms.b = [atRisk(18), faulty(2), ofDeadline('deadline-missed')];
 	assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
 	fixture.alarms.b = [faulty(20), misfit];

@@ -49,8 +49,11 @@ test('an incident that has ended and a recovery show in the history, also after 
 	await sources.save();
 	const { events } = await open(store);
 	const text = renderHistory({ totals, rows: [], events: events.list() });
-	assert.match(text, /sectors-faulty +2m00s +Sectors are faulty: f01000 \(19 sectors\)/);
-	assert.match(text, /recovery +- +Sectors of f01000 deadline 3 were declared recovered at epoch 70 \(bafy-recovery\)/);
+	assert.match(text, /2m00s +Sectors are faulty: f01000 \(19 sectors\) \[sectors-faulty\]/);
+	assert.match(
+		text,
+		/- +Sectors of f01000 deadline 3 were declared recovered at epoch 70 \(bafy-recovery\) \[recovery\]/,
+	);
 	assert.equal(events.list().length, 2);
 	assert.deepEqual(events.list({ miner: 'f01001' }), []);
 });
