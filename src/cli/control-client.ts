@@ -4,12 +4,9 @@ import { z } from 'zod';
 import { parseJson } from '../codec/json-read.ts';
 import { isPosterError, PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
-import { ControlErrorBody, ControlFile } from '../node/base/control/bodies.ts';
-import { readSecretFile } from '../node/base/home/files.ts';
-import { homePaths } from '../node/base/home/home.ts';
-import { lockHolder } from '../node/base/home/lock.ts';
+import { ControlErrorBody, ControlFile, homePaths, lockHolder, readSecretFile } from '../node/entry/home.ts';
+import type { ControlEvent } from '../node/entry/reports.ts';
 import type { Routes } from '../node/entry/routes.ts';
-import type { ControlEvent } from '../node/operations/control/api.ts';
 
 /** The longest time for a streamed response of the control API, such as the history for a backup. */
 const CONTROL_STREAM_MS = 600_000;

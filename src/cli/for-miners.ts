@@ -3,8 +3,8 @@
 import { actorIdOfAddress, minerAddress } from '../codec/address.ts';
 import { expected, PosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
-import { chooseMiner } from '../node/base/config/served-miners.ts';
-import type { ModeRow } from '../node/proving/modes/miner-modes.ts';
+import { chooseMiner } from '../node/entry/home.ts';
+import type { ModeRow } from '../node/entry/roster.ts';
 import { mapAtOnce } from '../ports/semaphore.ts';
 import { minersText } from '../text/lists.ts';
 import type { ControlClient } from './control-client.ts';

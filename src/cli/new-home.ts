@@ -2,9 +2,8 @@
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { Role, Roster } from '../domain/roster.ts';
-import type { Draft } from '../node/setup/discovery/draft.ts';
-import { saveConfig } from '../node/setup/discovery/save-config.ts';
-import type { Survey, SurveyFlags } from '../node/setup/discovery/survey.ts';
+import { saveConfig } from '../node/entry/config.ts';
+import type { Draft, Survey, SurveyFlags } from '../node/entry/setup.ts';
 import { type Choice, choicesOf } from './render/choices.ts';
 
 export interface NewHomeOptions extends SurveyFlags {

@@ -1,9 +1,7 @@
 /** Signs a mesh-wide command with an operator key and sends it through the running node. */
 import { isPosterError, PosterError } from '../domain/errors.ts';
-import { openHome } from '../node/base/home/home.ts';
-import { readSigningKey } from '../node/base/home/operator-key-file.ts';
-import { loadRoster } from '../node/base/membership/roster-file.ts';
-import { type Delivery, type OperatorCommand, signCommand } from '../node/base/messaging/operator-commands.ts';
+import { openHome } from '../node/entry/home.ts';
+import { type Delivery, loadRoster, type OperatorCommand, readSigningKey, signCommand } from '../node/entry/roster.ts';
 import type { Identity } from '../ports/identity.ts';
 import { connectControl } from './control-client.ts';
 import type { CommonOptions } from './output.ts';

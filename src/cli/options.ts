@@ -18,11 +18,14 @@ import {
 	parseSize,
 	unquote,
 } from '../input/values.ts';
-import { parseParameterSource } from '../node/base/config/fields.ts';
-import { parsePath } from '../node/base/config/paths.ts';
-import { parseListenAddress, parsePeerAddress } from '../node/base/config/peer-address.ts';
-import { defaultHome } from '../node/base/home/home.ts';
-import { parseMinerList } from '../node/setup/discovery/miner-list.ts';
+import {
+	defaultHome,
+	parseListenAddress,
+	parseMinerList,
+	parseParameterSource,
+	parsePath,
+	parsePeerAddress,
+} from '../node/entry/home.ts';
 
 /** Upper bound for deadline indexes, partition indexes and ports. */
 export const MAX_INDEX = 0xffff;

@@ -1,7 +1,7 @@
 /** Defines the CLI. `program/` declares the commands by topic, and each implementation is loaded on demand. */
 
 import { Command, Help } from 'commander';
-import { programVersion } from '../node/base/runtime/version.ts';
+import { programVersion } from '../node/entry/home.ts';
 import { safeLines } from '../text/safe-text.ts';
 import { jsonOption, relaxChoices } from './options.ts';
 import { printJson, printText } from './output.ts';

@@ -6,20 +6,21 @@
 import { setTimeout } from 'node:timers/promises';
 import { PosterError } from '../domain/errors.ts';
 import { type Roster, rosterFormat } from '../domain/roster.ts';
-import { type Home, openHome } from '../node/base/home/home.ts';
-import { readSigningKey } from '../node/base/home/operator-key-file.ts';
-import { requireCaughtUp } from '../node/base/home/restored.ts';
-import { openEditJournal } from '../node/base/membership/edit-journal.ts';
-import { editsOf, lostEdits } from '../node/base/membership/lost-edits.ts';
-import { requireSignerIsMember } from '../node/base/membership/roster-changes.ts';
+import { type Home, openHome } from '../node/entry/home.ts';
 import {
+	editsOf,
 	loadRoster,
+	lostEdits,
+	openEditJournal,
+	readSigningKey,
+	requireCaughtUp,
+	requireSignerIsMember,
 	type SignedRoster,
 	saveRoster,
 	signRoster,
 	supersedes,
 	verifyRoster,
-} from '../node/base/membership/roster-file.ts';
+} from '../node/entry/roster.ts';
 import type { Identity } from '../ports/identity.ts';
 import { type ControlClient, findControl } from './control-client.ts';
 import type { SigningOptions } from './operator.ts';

@@ -4,12 +4,8 @@
  */
 import { hash } from 'node:crypto';
 import { limits } from '../domain/limits.ts';
-import { readLayer } from '../node/base/config/layers.ts';
-import { isTable, type Table } from '../node/base/config/normalize.ts';
-import { optionsOf } from '../node/base/config/origins.ts';
-import { readSmallFile, writeFileAtomic } from '../node/base/home/files.ts';
-import type { HomePaths } from '../node/base/home/home.ts';
-import { compact } from '../node/setup/discovery/machine-flags.ts';
+import { compact, isTable, optionsOf, readLayer, type Table } from '../node/entry/config.ts';
+import { type HomePaths, readSmallFile, writeFileAtomic } from '../node/entry/home.ts';
 
 /** A value can contain a token, so only its digest is kept. */
 const lineOf = (key: string, value: unknown): string => `${key} ${hash('sha256', JSON.stringify(value))}`;

@@ -6,8 +6,7 @@ import { lstat, mkdtemp, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { limits } from '../domain/limits.ts';
-import { fileError, readSmallFile, unlessMissing } from '../node/base/home/files.ts';
-import { lockHolder, lockHome } from '../node/base/home/lock.ts';
+import { fileError, lockHolder, lockHome, readSmallFile, unlessMissing } from '../node/entry/home.ts';
 
 export interface Scratch {
 	readonly path: string;

@@ -1,5 +1,5 @@
 /** Shows a parameter transfer as a progress line with its recent rate. */
-import type { ParamsStep } from '../node/proving/params/params.ts';
+import type { ParamsStep } from '../node/entry/files.ts';
 import type { ProgressLine } from './progress-line.ts';
 import { renderTransfer, shareOf } from './render/transfer.ts';
 

@@ -1,8 +1,7 @@
 /** `alerts` and its subcommands. */
 
 import { limits } from '../../domain/limits.ts';
-import type { ReceiverRow } from '../../node/monitoring/notifications/alerts.ts';
-import type { SilenceReport } from '../../node/monitoring/notifications/routes.ts';
+import type { ReceiverRow, SilenceReport } from '../../node/entry/reports.ts';
 import { connectControl, type Posts } from '../control-client.ts';
 import { EXIT, usageError } from '../exit.ts';
 import { type CommonOptions, printJson, printRemark, printResult, printText } from '../output.ts';

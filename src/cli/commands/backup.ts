@@ -5,16 +5,18 @@ import { tmpdir } from 'node:os';
 import { join, resolve, sep } from 'node:path';
 import { openStore } from '../../adapters/level/store.ts';
 import { expected, isPosterError } from '../../domain/errors.ts';
-import { loadConfig } from '../../node/base/config/config.ts';
-import { unlessMissing } from '../../node/base/home/files.ts';
-import { type Home, homePaths, openHome } from '../../node/base/home/home.ts';
-import { readSigningKey } from '../../node/base/home/operator-key-file.ts';
-import { loadRoster } from '../../node/base/membership/roster-file.ts';
-import { programVersion } from '../../node/base/runtime/version.ts';
-import { type Item, linesOf, readItems } from '../../node/operations/backup/archive.ts';
-import { filesElsewhere, storeItems } from '../../node/operations/backup/contents.ts';
-import { writeBackup } from '../../node/operations/backup/create.ts';
-import { restoreHome } from '../../node/operations/backup/restore.ts';
+import {
+	filesElsewhere,
+	type Item,
+	linesOf,
+	readItems,
+	restoreHome,
+	storeItems,
+	writeBackup,
+} from '../../node/entry/backup.ts';
+import { loadConfig } from '../../node/entry/config.ts';
+import { type Home, homePaths, openHome, programVersion, unlessMissing } from '../../node/entry/home.ts';
+import { loadRoster, readSigningKey } from '../../node/entry/roster.ts';
 import { bytesText, countOf } from '../../text/format.ts';
 import { findControl } from '../control-client.ts';
 import { homeFlag } from '../home-flag.ts';

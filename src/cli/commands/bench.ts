@@ -7,23 +7,24 @@ import { createLog, type NodeLog } from '../../adapters/observe/log.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { circuitName, type SectorSizeName, WINDOW_TYPES, WINNING_TYPES } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import { type Config, loadConfig, parseConfig } from '../../node/base/config/config.ts';
-import { defaultHome, homePaths, isHome, openHome } from '../../node/base/home/home.ts';
-import { takeLock } from '../../node/base/home/lock.ts';
-import { readProofKeys, readWinningTypes } from '../../node/proving/params/proof-keys.ts';
-import { type BenchResult, benchProve, saveBench } from '../../node/proving/prover/bench-prove.ts';
-import { planSelfTests } from '../../node/proving/prover/self-tests.ts';
-import { decodedFolder } from '../../node/proving/workers/builtin-provers.ts';
-import { checkGpuLocks } from '../../node/proving/workers/gpu-locks.ts';
-import { gpuCommand } from '../../node/proving/workers/native-command.ts';
 import {
+	type BenchResult,
+	benchProve,
 	checkCores,
+	checkGpuLocks,
 	checkGpuMemory,
 	checkResources,
+	decodedFolder,
+	planSelfTests,
+	readProofKeys,
+	readWinningTypes,
+	saveBench,
 	slotsInMemory,
+	startWorkers,
 	thisMachine,
-} from '../../node/proving/workers/resources.ts';
-import { startWorkers } from '../../node/proving/workers/workers.ts';
+} from '../../node/entry/bench.ts';
+import { type Config, gpuCommand, loadConfig, parseConfig } from '../../node/entry/config.ts';
+import { defaultHome, homePaths, isHome, openHome, takeLock } from '../../node/entry/home.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { onEnd } from '../end-signals.ts';
 import { usageError } from '../exit.ts';

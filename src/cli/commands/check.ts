@@ -3,7 +3,7 @@
 import { minerAddress } from '../../codec/address.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
-import type { CheckProgress, CheckReport } from '../../node/monitoring/observations/sectors/reports.ts';
+import type { CheckProgress, CheckReport } from '../../node/entry/reports.ts';
 import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
 import { type ControlClient, connectControl, errorOf, type Posts } from '../control-client.ts';

@@ -2,8 +2,8 @@
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { parseList } from '../../input/values.ts';
-import { REMOVE_CLAIMS, RESET_CLAIMS } from '../../node/operations/claims/commands.ts';
-import type { ClaimRow } from '../../node/operations/control/api.ts';
+import type { ClaimRow } from '../../node/entry/reports.ts';
+import { REMOVE_CLAIMS, RESET_CLAIMS } from '../../node/entry/roster.ts';
 import { connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
 import { deliveryText, requireOperator, type SigningOptions, sendOperatorCommand } from '../operator.ts';

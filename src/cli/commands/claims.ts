@@ -3,7 +3,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expected, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { AlertsReport } from '../../node/monitoring/notifications/alerts.ts';
+import type { AlertsReport } from '../../node/entry/reports.ts';
 import { type ControlClient, connectControl, findControl } from '../control-client.ts';
 import { type CommonOptions, printJson, printRemark, printText, safeScreen } from '../output.ts';
 import { liveText } from '../progress-line.ts';

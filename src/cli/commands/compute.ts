@@ -3,8 +3,8 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../../domain/limits.ts';
-import { makeWritableFolder, writeFileAtomic } from '../../node/base/home/files.ts';
-import type { ComputeState } from '../../node/operations/control/api.ts';
+import { makeWritableFolder, writeFileAtomic } from '../../node/entry/home.ts';
+import type { ComputeState } from '../../node/entry/reports.ts';
 import { type ControlClient, connectControl, type Posts } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { type CommonOptions, printRemark, printResult, safeScreen } from '../output.ts';

@@ -1,12 +1,16 @@
 /** `config show` prints the effective settings with their sources. */
 import { resolve } from 'node:path';
 import { expected } from '../../domain/errors.ts';
-import { loadWithOrigins } from '../../node/base/config/config.ts';
-import type { Redaction } from '../../node/base/config/redaction.ts';
-import { listSettings, type Setting, type SettingsReport } from '../../node/base/config/settings.ts';
-import { optionLine } from '../../node/base/config/template.ts';
-import { homePaths } from '../../node/base/home/home.ts';
-import type { ReloadReport } from '../../node/operations/reload/reloader.ts';
+import {
+	listSettings,
+	loadWithOrigins,
+	optionLine,
+	type Redaction,
+	type Setting,
+	type SettingsReport,
+} from '../../node/entry/config.ts';
+import { homePaths } from '../../node/entry/home.ts';
+import type { ReloadReport } from '../../node/entry/reports.ts';
 import { findControl, silenceOf, unlessOlder } from '../control-client.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 

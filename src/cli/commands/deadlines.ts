@@ -2,8 +2,7 @@
 
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { MinerSummary } from '../../node/monitoring/observations/sectors/api.ts';
-import type { FaultRow, MinersReport, PartitionRow } from '../../node/monitoring/observations/sectors/reports.ts';
+import type { FaultRow, MinerSummary, MinersReport, PartitionRow } from '../../node/entry/reports.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';

@@ -7,7 +7,7 @@ import { createLog, type LogLevel } from '../../adapters/observe/log.ts';
 import type { Devnet } from '../../devnet/devnet.ts';
 import { provingPeriod, REAL_POLICY } from '../../devnet/policy.ts';
 import { runDevnet } from '../../devnet/run-devnet.ts';
-import { makeWritableFolder } from '../../node/base/home/files.ts';
+import { makeWritableFolder } from '../../node/entry/home.ts';
 import { duration } from '../../text/format.ts';
 import { shellCommand } from '../../text/shell.ts';
 import { type GenesisContent, parseGenesis, readGenesis } from '../demo/genesis-file.ts';

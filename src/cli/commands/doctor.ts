@@ -2,9 +2,9 @@
 
 import { resolve } from 'node:path';
 import { minerAddress } from '../../codec/address.ts';
-import { openHome } from '../../node/base/home/home.ts';
-import { loadRoster } from '../../node/base/membership/roster-file.ts';
-import { BUILD_MESSAGE } from '../../node/proving/workers/native-command.ts';
+import { BUILD_MESSAGE } from '../../node/entry/config.ts';
+import { openHome } from '../../node/entry/home.ts';
+import { loadRoster } from '../../node/entry/roster.ts';
 import type { Log } from '../../ports/log.ts';
 import { examine, type Target } from '../doctor/examine.ts';
 import { EXIT } from '../exit.ts';

@@ -12,15 +12,18 @@ import {
 	type RosterMiner,
 	withoutSender,
 } from '../../domain/roster.ts';
-import { type Config, checkNetwork, configuredRoles } from '../../node/base/config/config.ts';
-import { createHome, homePaths, requireNewHome } from '../../node/base/home/home.ts';
-import { saveRoster, signRoster } from '../../node/base/membership/roster-file.ts';
-import { startInWatchMode } from '../../node/proving/modes/first-modes.ts';
-import { missingParameters } from '../../node/proving/params/required.ts';
-import { attachmentFor } from '../../node/setup/discovery/attach.ts';
-import { draftConfig } from '../../node/setup/discovery/draft.ts';
-import { type Survey, surveyChain, surveyMachine, surveyMiner } from '../../node/setup/discovery/survey.ts';
-import { MAX_SLOTS } from '../../node/setup/join/messages.ts';
+import { type Config, checkNetwork, configuredRoles, missingParameters } from '../../node/entry/config.ts';
+import { createHome, homePaths, requireNewHome } from '../../node/entry/home.ts';
+import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roster.ts';
+import {
+	attachmentFor,
+	draftConfig,
+	MAX_SLOTS,
+	type Survey,
+	surveyChain,
+	surveyMachine,
+	surveyMiner,
+} from '../../node/entry/setup.ts';
 import { usageError } from '../exit.ts';
 import { homeFlag } from '../home-flag.ts';
 import { hasOwnConfig, hostName, isManualSetup, type NewHomeOptions, writeConfig } from '../new-home.ts';

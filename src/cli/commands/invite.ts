@@ -2,13 +2,17 @@
 import { basename } from 'node:path';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { writeFileAtomic } from '../../node/base/home/files.ts';
-import { openHome } from '../../node/base/home/home.ts';
-import { readSigningKey } from '../../node/base/home/operator-key-file.ts';
-import { requireInviteTarget, writeInvite } from '../../node/base/membership/invite.ts';
-import { requireSignerIsMember } from '../../node/base/membership/roster-changes.ts';
-import { createInvitation, type Invitation, revokeInvitation } from '../../node/setup/join/invitations.ts';
-import { encodeTicket } from '../../node/setup/join/ticket.ts';
+import { openHome, writeFileAtomic } from '../../node/entry/home.ts';
+import {
+	createInvitation,
+	encodeTicket,
+	type Invitation,
+	readSigningKey,
+	requireInviteTarget,
+	requireSignerIsMember,
+	revokeInvitation,
+	writeInvite,
+} from '../../node/entry/roster.ts';
 import { shellCommand } from '../../text/shell.ts';
 import { usageError } from '../exit.ts';
 import { printJson, printRemark, printResult, printText } from '../output.ts';

@@ -7,36 +7,46 @@ import { type MeshKey, meshKeyId, meshKeyOf } from '../../codec/mesh-key.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { hasSender, type Role, type Roster } from '../../domain/roster.ts';
-import { type Config, configuredRoles, loadConfig } from '../../node/base/config/config.ts';
-import { MESH_SOURCE } from '../../node/base/config/fields.ts';
-import { servedMiners } from '../../node/base/config/served-miners.ts';
-import { addressFile } from '../../node/base/home/address-file.ts';
-import { makeFolder, readSmallFile, writeFileAtomic } from '../../node/base/home/files.ts';
+import { addressFile, type Config, configuredRoles, loadConfig } from '../../node/entry/config.ts';
 import {
 	createHome,
 	type Home,
 	type HomePaths,
 	homePaths,
+	isCurrentKey,
+	lockHome,
+	MESH_SOURCE,
+	makeFolder,
 	openHome,
 	pendingIdentity,
+	readKeyring,
+	readSmallFile,
 	requireNewHome,
-} from '../../node/base/home/home.ts';
-import { lockHome } from '../../node/base/home/lock.ts';
-import { isCurrentKey, readKeyring, saveMeshKey } from '../../node/base/home/mesh-key.ts';
-import type { Invite } from '../../node/base/membership/invite.ts';
+	saveMeshKey,
+	servedMiners,
+	writeFileAtomic,
+} from '../../node/entry/home.ts';
 import {
+	type Invite,
 	loadRoster,
 	ownEntry,
 	type SignedRoster,
 	saveRoster,
 	supersedes,
-} from '../../node/base/membership/roster-file.ts';
-import { type Draft, draftConfig } from '../../node/setup/discovery/draft.ts';
-import { type Survey, surveyMachine, surveyMiner } from '../../node/setup/discovery/survey.ts';
-import { readInviteArgument } from '../../node/setup/join/invite-argument.ts';
-import { MAX_SLOTS } from '../../node/setup/join/messages.ts';
-import { redeem, type Welcome } from '../../node/setup/join/redeem.ts';
-import { type Ticket, ticketDigest } from '../../node/setup/join/ticket.ts';
+	type Ticket,
+	ticketDigest,
+} from '../../node/entry/roster.ts';
+import {
+	type Draft,
+	draftConfig,
+	MAX_SLOTS,
+	readInviteArgument,
+	redeem,
+	type Survey,
+	surveyMachine,
+	surveyMiner,
+	type Welcome,
+} from '../../node/entry/setup.ts';
 import { shellCommand } from '../../text/shell.ts';
 import { usageError } from '../exit.ts';
 import { homeFlag } from '../home-flag.ts';

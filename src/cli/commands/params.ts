@@ -14,15 +14,10 @@ import {
 	loadConfig,
 	MESH_SOURCE,
 	parseConfig,
-} from '../../node/base/config/config.ts';
-import { homePaths } from '../../node/base/home/home.ts';
-import {
-	fetchParameters,
-	type ParamsFinding,
-	type ParamsOptions,
-	verifyParameters,
-} from '../../node/proving/params/params.ts';
-import { wantedParameters } from '../../node/proving/params/required.ts';
+	wantedParameters,
+} from '../../node/entry/config.ts';
+import { fetchParameters, type ParamsFinding, type ParamsOptions, verifyParameters } from '../../node/entry/files.ts';
+import { homePaths } from '../../node/entry/home.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { bytesText } from '../../text/format.ts';
 import { connectControl } from '../control-client.ts';

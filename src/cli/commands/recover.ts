@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { RecoverReport } from '../../node/operations/recovery/report.ts';
+import type { RecoverReport } from '../../node/entry/reports.ts';
 import { connectControl } from '../control-client.ts';
 import { EXIT, usageError } from '../exit.ts';
 import { forMiners, type MinersOptions, requireOneMiner } from '../for-miners.ts';

@@ -1,9 +1,8 @@
 /** `reload` makes the running node apply its config file. */
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { overrideText } from '../../node/base/config/origins.ts';
-import { PATH_KEYS } from '../../node/base/config/reloadable.ts';
-import type { ReloadReport } from '../../node/operations/reload/reloader.ts';
+import { overrideText, PATH_KEYS } from '../../node/entry/config.ts';
+import type { ReloadReport } from '../../node/entry/reports.ts';
 import { connectControl } from '../control-client.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 

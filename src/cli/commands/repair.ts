@@ -1,8 +1,7 @@
 /** `sectors repair` asks the node what to rebuild, and then runs the worker itself, with the rights of its own user. */
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { type RepairRow, repairPlanned } from '../../node/operations/repair/outcome.ts';
-import type { RepairPlan } from '../../node/operations/repair/plan.ts';
+import { type RepairPlan, type RepairRow, repairPlanned } from '../../node/entry/files.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { type CommonOptions, printResult, printText } from '../output.ts';

@@ -1,7 +1,7 @@
 /** `replay` feeds recorded events to the core, prints its decisions and compares them with the recording. */
 
 import { isPosterError } from '../../domain/errors.ts';
-import { findRecordings, openReplay, type ReplayedStep } from '../../node/base/recorder/replay.ts';
+import { findRecordings, openReplay, type ReplayedStep } from '../../node/entry/replay.ts';
 import { EXIT } from '../exit.ts';
 import { printJson, printRemark, printResult, printText } from '../output.ts';
 import { renderHead, renderReplayed, renderSummary, type SegmentReport } from '../render/replay.ts';

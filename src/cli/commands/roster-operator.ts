@@ -5,10 +5,16 @@ import { dirname, resolve, sep } from 'node:path';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import { assert, expected, PosterError } from '../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../domain/ids.ts';
-import { type Home, homePaths, readKey } from '../../node/base/home/home.ts';
-import { createKeyFile, readSigningKey } from '../../node/base/home/operator-key-file.ts';
-import { operatorKeys, removedKeys, withOperatorKey, withoutOperatorKey } from '../../node/base/home/operator-keys.ts';
-import { signAgain } from '../../node/base/messaging/operator-commands.ts';
+import { type Home, homePaths, readKey } from '../../node/entry/home.ts';
+import {
+	createKeyFile,
+	operatorKeys,
+	readSigningKey,
+	removedKeys,
+	signAgain,
+	withOperatorKey,
+	withoutOperatorKey,
+} from '../../node/entry/roster.ts';
 import type { Identity } from '../../ports/identity.ts';
 import type { ControlClient } from '../control-client.ts';
 import { usageError } from '../exit.ts';

@@ -10,16 +10,28 @@ import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { hasSender, isAssigned, type RosterMiner, type RosterPeer, withoutSender } from '../../domain/roster.ts';
 import { type FullNodeProgram, type Tool, tokenCommand } from '../../domain/setup.ts';
-import { type Config, loadConfig } from '../../node/base/config/config.ts';
-import { inOneVersion, requireMiner, withSender, withSubmitter } from '../../node/base/membership/roster-changes.ts';
-import { ownEntry } from '../../node/base/membership/roster-file.ts';
-import { toolOf } from '../../node/monitoring/observations/members/setup.ts';
-import { fullNodesOf } from '../../node/proving/chain/chain-settings.ts';
-import type { ModeRow } from '../../node/proving/modes/miner-modes.ts';
-import { type Call, connectFullNode, readOnlyEndpoints } from '../../node/setup/discovery/probes.ts';
-import { addressIn, createKeyFile, keyFileOf } from '../../node/setup/senders/key-files.ts';
-import { ownerSteps } from '../../node/setup/senders/owner-steps.ts';
-import { addWallet, keyFolders } from '../../node/setup/senders/submitter-config.ts';
+import { type Config, loadConfig } from '../../node/entry/config.ts';
+import {
+	addressIn,
+	addWallet,
+	type Call,
+	connectFullNode,
+	createKeyFile,
+	fullNodesOf,
+	keyFileOf,
+	keyFolders,
+	ownerSteps,
+	readOnlyEndpoints,
+	toolOf,
+} from '../../node/entry/miners.ts';
+import {
+	inOneVersion,
+	type ModeRow,
+	ownEntry,
+	requireMiner,
+	withSender,
+	withSubmitter,
+} from '../../node/entry/roster.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import { minersText } from '../../text/lists.ts';
 import { shellCommand } from '../../text/shell.ts';

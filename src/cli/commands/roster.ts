@@ -3,13 +3,14 @@
 import { nodeId } from '../../domain/ids.ts';
 import type { RosterPeer } from '../../domain/roster.ts';
 import {
+	isOutdated,
+	openInvitations,
 	type PeerChange,
 	withChangedPeer,
 	withNetwork,
 	withoutPeer,
 	withPeer,
-} from '../../node/base/membership/roster-changes.ts';
-import { isOutdated, openInvitations } from '../../node/setup/join/invitations.ts';
+} from '../../node/entry/roster.ts';
 import { usageError } from '../exit.ts';
 import type { SigningOptions } from '../operator.ts';
 import { type CommonOptions, printResult, printText } from '../output.ts';

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { RosterMeshKey } from '../../domain/roster.ts';
-import { type MeshKeyReport, timeText, wayBack } from '../../node/setup/rotation/report.ts';
+import { type MeshKeyReport, timeText, wayBack } from '../../node/entry/roster.ts';
 import { connectControl } from '../control-client.ts';
 import { usageError } from '../exit.ts';
 import { type CommonOptions, printResult } from '../output.ts';

@@ -2,9 +2,7 @@
 
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { MinerSummary } from '../../node/monitoring/observations/sectors/api.ts';
-import type { SectorFilter, SectorLocation } from '../../node/monitoring/observations/sectors/reports.ts';
-import { rangesText } from '../../node/monitoring/observations/sectors/text.ts';
+import { type MinerSummary, rangesText, type SectorFilter, type SectorLocation } from '../../node/entry/reports.ts';
 import { mapAtOnce } from '../../ports/semaphore.ts';
 import type { ControlClient } from '../control-client.ts';
 import { printRemark, printResult } from '../output.ts';

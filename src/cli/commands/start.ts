@@ -1,6 +1,5 @@
 /** `start` runs the node until shutdown. */
-import { type CommonOptions, printResult } from '../output.ts';
-import '../../node/base/runtime/young-generation.ts';
+import '../young-generation.ts';
 import { resolve } from 'node:path';
 import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
@@ -8,29 +7,40 @@ import { limits } from '../../domain/limits.ts';
 import { ROLES, type Roster, type RosterPeer } from '../../domain/roster.ts';
 import {
 	type Config,
+	type ConfigSource,
 	checkNetwork,
 	configuredRoles,
+	flagLayer,
+	flagOf,
+	gpuSlots,
 	type LoadedConfig,
 	loadWithOrigins,
-} from '../../node/base/config/config.ts';
-import type { Table } from '../../node/base/config/normalize.ts';
-import { flagOf, optionsOf, overridesOf, overrideText } from '../../node/base/config/origins.ts';
-import { parsePeerAddress } from '../../node/base/config/peer-address.ts';
-import { servedMiners } from '../../node/base/config/served-miners.ts';
-import type { ConfigSource, StartOptions } from '../../node/base/config/start-options.ts';
-import { readAddresses } from '../../node/base/home/address-file.ts';
-import { type Home, homePaths, isHome, openHome } from '../../node/base/home/home.ts';
-import { loadRoster, ownEntry } from '../../node/base/membership/roster-file.ts';
-import { programVersion } from '../../node/base/runtime/version.ts';
-import { missingParameters } from '../../node/proving/params/required.ts';
-import { verifies } from '../../node/proving/workers/native-command.ts';
-import { gpuSlots } from '../../node/setup/discovery/gpus.ts';
-import { flagLayer, type MachineFlags, walletNotes } from '../../node/setup/discovery/machine-flags.ts';
+	type MachineFlags,
+	missingParameters,
+	optionsOf,
+	overridesOf,
+	overrideText,
+	readAddresses,
+	type StartOptions,
+	type Table,
+	verifies,
+	walletNotes,
+} from '../../node/entry/config.ts';
+import {
+	type Home,
+	homePaths,
+	isHome,
+	openHome,
+	parsePeerAddress,
+	programVersion,
+	servedMiners,
+} from '../../node/entry/home.ts';
+import { loadRoster, ownEntry } from '../../node/entry/roster.ts';
 import { secondSignal, untilShutdown } from '../end-signals.ts';
 import { onHangup, surviveHangups } from '../hangups.ts';
 import { homeFlag } from '../home-flag.ts';
 import { hasOwnConfig, hostName } from '../new-home.ts';
-import { ignoreClosedStdout, printRemark } from '../output.ts';
+import { type CommonOptions, ignoreClosedStdout, printRemark, printResult } from '../output.ts';
 import { openLine } from '../progress-line.ts';
 import { fileTitle } from '../render/transfer.ts';
 import { rememberFlags, withoutSavedFlags } from '../saved-flags.ts';
@@ -60,7 +70,7 @@ async function run(options: StartCommandOptions, signal: AbortSignal): Promise<v
 	await ensureHome(options, signal);
 	const prepared = await prepare(options, signal);
 	await fetchMissing(prepared);
-	const { startNode } = await import('../../node/compose/start-node.ts');
+	const { startNode } = await import('../../node/entry/start.ts');
 	const node = await startNode({ ...prepared, hurry: secondSignal(signal) });
 	const { id } = prepared.home.identity;
 	printResult(options.json, { event: 'started', id, addresses: node.addresses, control: node.controlUrl }, () =>
@@ -182,7 +192,7 @@ async function fetchMissing(options: StartOptions): Promise<void> {
 	const { config } = options;
 	const missing = config.proofs.fetchOnStart && verifies(config) ? missingParameters(config) : [];
 	if (missing.length === 0) return;
-	const { fetchOnStart } = await import('../../node/compose/fetch-on-start.ts');
+	const { fetchOnStart } = await import('../../node/entry/start.ts');
 	const line = openLine(process.stderr);
 	line.note(`Looking for ${missing.map(fileTitle).join(', ')}.`);
 	await notify('Fetching parameters. The log shows the progress.');

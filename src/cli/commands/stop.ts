@@ -3,9 +3,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { homePaths } from '../../node/base/home/home.ts';
-import { lockHolder } from '../../node/base/home/lock.ts';
-import type { ControlEvent } from '../../node/operations/control/api.ts';
+import { homePaths, lockHolder } from '../../node/entry/home.ts';
+import type { ControlEvent } from '../../node/entry/reports.ts';
 import { countOf } from '../../text/format.ts';
 import { type ControlClient, connectControl, silenceOf, unlessOlder } from '../control-client.ts';
 import { type CommonOptions, printRemark, printResult } from '../output.ts';

@@ -1,7 +1,7 @@
 /** One node of a cluster: its process, control API and event stream. */
 import { PosterError } from '../../domain/errors.ts';
-import type { Home } from '../../node/base/home/home.ts';
-import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/operations/control/api.ts';
+import type { Home } from '../../node/entry/home.ts';
+import type { ClaimsReport, ControlEvent, StatusReport } from '../../node/entry/reports.ts';
 import { type ControlClient, connectControl, type Gets } from '../control-client.ts';
 import type { OwnedProcess } from './processes.ts';
 

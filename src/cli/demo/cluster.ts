@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Home } from '../../node/base/home/home.ts';
+import type { Home } from '../../node/entry/home.ts';
 import { ClusterNode } from './cluster-node.ts';
 import { type ChainStarted, DevnetClient } from './devnet-client.ts';
 import type { GenesisFile } from './genesis-file.ts';

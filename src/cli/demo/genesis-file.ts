@@ -5,7 +5,7 @@ import type { Policy } from '../../devnet/policy.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { hex32 } from '../../domain/ids.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import { readSmallFile } from '../../node/base/home/files.ts';
+import { readSmallFile } from '../../node/entry/home.ts';
 
 /** Size of a genesis file: half a million entries of about 120 bytes. */
 const DEVNET_GENESIS_BYTES = 64 * 1024 * 1024;

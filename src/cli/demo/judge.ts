@@ -1,7 +1,7 @@
 /** Decides from the chain state whether the demo passed, and collects the nodes' timings. */
 import { minerAddress } from '../../codec/address.ts';
 import type { StatisticsReport } from '../../devnet/statistics.ts';
-import { type ClaimsReport, COMPUTE_STEPS, type StepMs } from '../../node/operations/control/api.ts';
+import { type ClaimsReport, COMPUTE_STEPS, type StepMs } from '../../node/entry/reports.ts';
 import type { Cluster } from './cluster.ts';
 import type { Disputes, Receipt } from './devnet-client.ts';
 import type { Observer } from './observer.ts';

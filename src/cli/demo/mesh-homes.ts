@@ -4,10 +4,8 @@ import { join } from 'node:path';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { ROLES, type Role, type RosterMiner, type RosterPeer } from '../../domain/roster.ts';
-import { makeFolder, writeFileAtomic } from '../../node/base/home/files.ts';
-import { createHome, type Home } from '../../node/base/home/home.ts';
-import { withPeer } from '../../node/base/membership/roster-changes.ts';
-import { type SignedRoster, saveRoster, signRoster } from '../../node/base/membership/roster-file.ts';
+import { createHome, type Home, makeFolder, writeFileAtomic } from '../../node/entry/home.ts';
+import { type SignedRoster, saveRoster, signRoster, withPeer } from '../../node/entry/roster.ts';
 import { type ConfigChanges, type ExampleName, exampleConfig } from './example-config.ts';
 
 export interface MemberPlan {

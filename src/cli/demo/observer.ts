@@ -1,5 +1,5 @@
 /** Builds a timeline of claims, results and messages from the nodes' events. */
-import type { ClaimsReport, ControlEvent } from '../../node/operations/control/api.ts';
+import type { ClaimsReport, ControlEvent } from '../../node/entry/reports.ts';
 import type { ClusterNode } from './cluster-node.ts';
 
 const CLAIMS: readonly string[] = ['claim', 'takeover', 'hedge'];

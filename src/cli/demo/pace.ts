@@ -2,7 +2,7 @@
  * Decides when the demo hurries its chain. The chain's own epochs are long, and the nodes plan with that duration. The
  * demo mines extra epochs unless work is outstanding, so a busy machine costs time, up to the whole deadline.
  */
-import type { ClaimsReport } from '../../node/operations/control/api.ts';
+import type { ClaimsReport } from '../../node/entry/reports.ts';
 import { CHALLENGE, CLOSE, OPEN, PARTITIONS } from './plan.ts';
 
 /** Epochs before the close that are left for messages that have not landed. */

@@ -9,7 +9,7 @@ import { defaultCacheDir, ensureNative } from '../../adapters/native/build.ts';
 import { runNative } from '../../adapters/native/one-shot.ts';
 import type { GenesisSector } from '../../devnet/genesis.ts';
 import { hex32, sectorNumber } from '../../domain/ids.ts';
-import { makeFolder, unlessMissing } from '../../node/base/home/files.ts';
+import { makeFolder, unlessMissing } from '../../node/entry/home.ts';
 import type { ProvenSector } from '../../ports/verifier.ts';
 
 const NATIVE_SOURCES = resolve(import.meta.dirname, '../../../native');

@@ -10,7 +10,7 @@ import { createLog } from '../../adapters/observe/log.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { ClaimsReport } from '../../node/operations/control/api.ts';
+import type { ClaimsReport } from '../../node/entry/reports.ts';
 import { openScratch } from '../scratch.ts';
 import { Cluster } from './cluster.ts';
 import { submitTampered } from './control-experiment.ts';

@@ -1,5 +1,5 @@
 /** The demo's output: permanent notes above a live table. Without a terminal, only changes are printed. */
-import type { ClaimsReport } from '../../node/operations/control/api.ts';
+import type { ClaimsReport } from '../../node/entry/reports.ts';
 import { liveText } from '../progress-line.ts';
 import { renderClaims } from '../render/claims.ts';
 import type { PreparationProgress } from './preparation.ts';

@@ -1,6 +1,6 @@
 /** The demo's result: counts from the chain and timings from the nodes. Unknown values are null. */
 
-import { COMPUTE_STEPS, type ComputeStep } from '../../node/operations/control/api.ts';
+import { COMPUTE_STEPS, type ComputeStep } from '../../node/entry/reports.ts';
 import { duration } from '../../text/format.ts';
 import { type RunningMesh, runningText } from './keep-running.ts';
 

@@ -1,5 +1,5 @@
 /** The kinds of node that the demo can kill, each with its key and the most disruptive moment. */
-import type { ControlEvent } from '../../node/operations/control/api.ts';
+import type { ControlEvent } from '../../node/entry/reports.ts';
 
 export const VICTIM_KINDS = ['prover', 'submitter', 'storage', 'full-node'] as const;
 export type VictimKind = (typeof VICTIM_KINDS)[number];

@@ -3,7 +3,7 @@
  * another kind. After it, each key kills one more node if the mesh has a spare.
  */
 
-import type { ControlEvent } from '../../node/operations/control/api.ts';
+import type { ControlEvent } from '../../node/entry/reports.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { duration } from '../../text/format.ts';
 import type { Cluster } from './cluster.ts';

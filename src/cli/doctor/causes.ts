@@ -1,8 +1,6 @@
 /** Gives a finding the severity and the cause of its alarm, so that `doctor` and the alarms agree. */
 import type { Code } from '../../domain/alarms.ts';
-import type { Incident } from '../../node/monitoring/alarms/incident.ts';
-import type { StatusReport } from '../../node/operations/control/api.ts';
-import { bySeverity, type CheckResult } from '../../node/operations/doctor/finding.ts';
+import { bySeverity, type CheckResult, type Incident, type StatusReport } from '../../node/entry/reports.ts';
 
 /** Release 0.6 does not name the alarm of a finding. Its subject is the finding's path or miner, or else the node. */
 const ALARM_OF_CHECK: Readonly<Record<string, Code>> = {

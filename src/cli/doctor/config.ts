@@ -1,9 +1,8 @@
 /** Compares a running node's settings with its config file. Only the node knows the flags and variables of its start. */
 import { stat } from 'node:fs/promises';
 import { expected, type PosterError } from '../../domain/errors.ts';
-import { type Origin, overrideText } from '../../node/base/config/origins.ts';
-import { type Finding, failure, ok, warn } from '../../node/operations/doctor/finding.ts';
-import type { ReloadReport } from '../../node/operations/reload/reloader.ts';
+import { type Origin, overrideText } from '../../node/entry/config.ts';
+import { type Finding, failure, ok, type ReloadReport, warn } from '../../node/entry/reports.ts';
 import type { Running } from './member.ts';
 
 const RELOAD = 'Run `poster-node reload`.';

@@ -2,18 +2,18 @@
 import { minerAddress } from '../../codec/address.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { Roster } from '../../domain/roster.ts';
-import { servedMinerIds } from '../../node/base/config/served-miners.ts';
-import type { StatusReport } from '../../node/operations/control/api.ts';
-import type { ChainChecks } from '../../node/operations/doctor/chain.ts';
+import type { ChainChecks } from '../../node/entry/doctor.ts';
+import { servedMinerIds } from '../../node/entry/home.ts';
 import {
 	type ExaminedNode,
 	type Finding,
 	type Findings,
 	fail,
 	ok,
+	type StatusReport,
 	skip,
 	warn,
-} from '../../node/operations/doctor/finding.ts';
+} from '../../node/entry/reports.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
 
 const storageNodes = ({ peers }: Roster): number => peers.filter(({ roles }) => roles.includes('storage')).length;

@@ -2,8 +2,7 @@
 import { resolve } from 'node:path';
 import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { attempt, type CheckResult, run, stepResults } from '../../node/operations/doctor/finding.ts';
-import type { DoctorReport } from '../../node/operations/doctor/start.ts';
+import { attempt, type CheckResult, type DoctorReport, run, stepResults } from '../../node/entry/reports.ts';
 import type { Log } from '../../ports/log.ts';
 import { silenceOf, unlessOlder } from '../control-client.ts';
 import { withIncident } from './causes.ts';

@@ -5,20 +5,31 @@ import { createClock } from '../../adapters/observe/clock.ts';
 import { createMetrics } from '../../adapters/observe/metrics.ts';
 import { systemRandom } from '../../adapters/observe/random.ts';
 import { expected } from '../../domain/errors.ts';
-import { type Config, checkNetwork, type LoadedConfig, loadWithOrigins } from '../../node/base/config/config.ts';
-import { overridesOf } from '../../node/base/config/origins.ts';
-import { ownRoles } from '../../node/base/config/roles.ts';
-import { homePaths } from '../../node/base/home/home.ts';
-import { ownEntry } from '../../node/base/membership/roster-file.ts';
-import { type OpenedWorkers, openWorkers } from '../../node/compose/open-workers.ts';
-import { listChecks } from '../../node/monitoring/observations/rehearsal/checks.ts';
-import type { LocalParts } from '../../node/monitoring/observations/rehearsal/parts.ts';
-import { type CheckReport, runChecks } from '../../node/monitoring/observations/rehearsal/run-checks.ts';
-import { ChainChecks } from '../../node/operations/doctor/chain.ts';
-import { checkSettings } from '../../node/operations/doctor/checks.ts';
+import {
+	type Config,
+	checkNetwork,
+	gpuCommand,
+	type LoadedConfig,
+	loadWithOrigins,
+	nativeCommand,
+	overridesOf,
+	ownRoles,
+} from '../../node/entry/config.ts';
+import {
+	ChainChecks,
+	type CheckReport,
+	checkSettings,
+	type LocalParts,
+	listChecks,
+	type OpenedWorkers,
+	openWorkers,
+	runChecks,
+} from '../../node/entry/doctor.ts';
+import { homePaths } from '../../node/entry/home.ts';
 import {
 	attempt,
 	type CheckResult,
+	type DoctorReport,
 	type ExaminedNode,
 	type Findings,
 	fail,
@@ -27,9 +38,8 @@ import {
 	run,
 	skip,
 	stepResults,
-} from '../../node/operations/doctor/finding.ts';
-import type { DoctorReport } from '../../node/operations/doctor/start.ts';
-import { gpuCommand, nativeCommand } from '../../node/proving/workers/native-command.ts';
+} from '../../node/entry/reports.ts';
+import { ownEntry } from '../../node/entry/roster.ts';
 import type { Log } from '../../ports/log.ts';
 import { silenceOf } from '../control-client.ts';
 import { openScratch } from '../scratch.ts';

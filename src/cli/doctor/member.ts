@@ -1,10 +1,9 @@
 /** The node that `doctor` examines, apart from its config. */
 import { expected, type PosterError } from '../../domain/errors.ts';
 import type { Roster } from '../../domain/roster.ts';
-import { type Home, openHome } from '../../node/base/home/home.ts';
-import { loadRoster } from '../../node/base/membership/roster-file.ts';
-import { withPlace } from '../../node/monitoring/alarms/earlier-releases.ts';
-import type { StatusReport } from '../../node/operations/control/api.ts';
+import { type Home, openHome } from '../../node/entry/home.ts';
+import { type StatusReport, withPlace } from '../../node/entry/reports.ts';
+import { loadRoster } from '../../node/entry/roster.ts';
 import { type ControlClient, connectControl, silenceOf } from '../control-client.ts';
 
 export interface Running {

@@ -2,21 +2,24 @@
 import type { TipSet } from '../../domain/chain.ts';
 import { limits } from '../../domain/limits.ts';
 import { isPublicNetwork } from '../../domain/network.ts';
-import { operatorKeys } from '../../node/base/home/operator-keys.ts';
-import { programVersion } from '../../node/base/runtime/version.ts';
-import { minersOf } from '../../node/monitoring/alarms/faults.ts';
-import { fixOf, groupsOf, leadOf, severityOf } from '../../node/monitoring/alarms/group.ts';
-import { headline } from '../../node/monitoring/alarms/incident.ts';
-import type { NodeRow } from '../../node/monitoring/observations/members/report.ts';
+import { programVersion } from '../../node/entry/home.ts';
 import {
 	bySeverity,
 	type Finding,
 	type Findings,
 	failure,
+	fixOf,
+	groupsOf,
+	headline,
+	leadOf,
+	minersOf,
+	type NodeRow,
 	ok,
+	severityOf,
 	skip,
 	warn,
-} from '../../node/operations/doctor/finding.ts';
+} from '../../node/entry/reports.ts';
+import { operatorKeys } from '../../node/entry/roster.ts';
 import { duration } from '../../text/format.ts';
 import { silenceOf } from '../control-client.ts';
 import type { Member } from './member.ts';

@@ -1,8 +1,6 @@
 /** Reports the slots and engines of a running node. */
 
-import type { NodeRow } from '../../node/monitoring/observations/members/report.ts';
-import type { StatusReport } from '../../node/operations/control/api.ts';
-import { type Findings, fail, ok, warn } from '../../node/operations/doctor/finding.ts';
+import { type Findings, fail, type NodeRow, ok, type StatusReport, warn } from '../../node/entry/reports.ts';
 import { duration } from '../../text/format.ts';
 import { engineText } from '../render/nodes.ts';
 

@@ -9,16 +9,18 @@ import { openStore } from '../../adapters/level/store.ts';
 import { parseJson } from '../../codec/json-read.ts';
 import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { loadWithOrigins } from '../../node/base/config/config.ts';
-import { Redaction } from '../../node/base/config/redaction.ts';
-import { listSettings } from '../../node/base/config/settings.ts';
-import { readSmallFile, unlessMissing, writeFileAtomic } from '../../node/base/home/files.ts';
-import { type HomePaths, homePaths, openHome } from '../../node/base/home/home.ts';
-import { findRecordings, openReplay } from '../../node/base/recorder/replay.ts';
-import { programVersion } from '../../node/base/runtime/version.ts';
-import { ENGINE_PREFIX } from '../../node/proving/prover/engines.ts';
-import { ProofTimes } from '../../node/proving/prover/proof-times.ts';
-import { thisMachine } from '../../node/proving/workers/resources.ts';
+import { ENGINE_PREFIX, ProofTimes, thisMachine } from '../../node/entry/bench.ts';
+import { listSettings, loadWithOrigins, Redaction } from '../../node/entry/config.ts';
+import {
+	type HomePaths,
+	homePaths,
+	openHome,
+	programVersion,
+	readSmallFile,
+	unlessMissing,
+	writeFileAtomic,
+} from '../../node/entry/home.ts';
+import { findRecordings, openReplay } from '../../node/entry/replay.ts';
 import type { Log } from '../../ports/log.ts';
 import { readSettings } from '../commands/config.ts';
 import { type ControlClient, findControl, silenceOf } from '../control-client.ts';

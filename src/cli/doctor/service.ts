@@ -2,10 +2,9 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { expected } from '../../domain/errors.ts';
-import { loadConfig } from '../../node/base/config/config.ts';
-import type { Home } from '../../node/base/home/home.ts';
-import { type ExaminedNode, type Finding, fail, ok, warn } from '../../node/operations/doctor/finding.ts';
-import { missingParameters } from '../../node/proving/params/required.ts';
+import { loadConfig, missingParameters } from '../../node/entry/config.ts';
+import type { Home } from '../../node/entry/home.ts';
+import { type ExaminedNode, type Finding, fail, ok, warn } from '../../node/entry/reports.ts';
 import { findUnit, installCommand, isWithin, PROGRAM, reinstallAdvice } from '../service/installed.ts';
 import { needsOf, ownerOf, requiredVariables } from '../service/plan.ts';
 import { LOAD_GPU_MODULE } from '../service/unit.ts';

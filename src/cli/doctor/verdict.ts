@@ -1,7 +1,5 @@
 /** Shows the running node's verdicts. */
-import type { Verdict } from '../../node/monitoring/verdict/api.ts';
-import type { StatusReport } from '../../node/operations/control/api.ts';
-import { type Finding, skip } from '../../node/operations/doctor/finding.ts';
+import { type Finding, type StatusReport, skip, type Verdict } from '../../node/entry/reports.ts';
 import { verdictText } from '../render/verdict.ts';
 
 const STATUSES = { safe: 'ok', 'at-risk': 'fail', unknown: 'warn' } as const;

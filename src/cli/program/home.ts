@@ -2,7 +2,7 @@
 import { type Command, Option } from 'commander';
 import { parseApiInfo, splitApiInfos } from '../../adapters/chain/endpoint-url.ts';
 import { badValue, parseList, unquote } from '../../input/values.ts';
-import { parseWallet } from '../../node/base/config/fields.ts';
+import { parseWallet } from '../../node/entry/home.ts';
 import {
 	command,
 	count,

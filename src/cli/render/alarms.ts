@@ -3,18 +3,23 @@
 import { styleText } from 'node:util';
 import { TEXTS } from '../../domain/alarm-texts.ts';
 import { limits } from '../../domain/limits.ts';
-import { deadlineText } from '../../node/monitoring/alarms/describe.ts';
-import { fixOf, type Group, groupsOf, leadOf, severityOf } from '../../node/monitoring/alarms/group.ts';
-import { headline, type Incident } from '../../node/monitoring/alarms/incident.ts';
 import {
 	consequenceGroups,
 	consequenceText,
+	deadlineText,
+	fixOf,
+	type Group,
+	groupsOf,
+	headline,
+	type Incident,
+	leadOf,
 	omittedLines,
+	type Silence,
+	type StatusReport,
+	severityOf,
 	unnamedIn,
-} from '../../node/monitoring/notifications/notification.ts';
-import type { Silence } from '../../node/monitoring/notifications/silences.ts';
-import type { Verdict } from '../../node/monitoring/verdict/api.ts';
-import type { StatusReport } from '../../node/operations/control/api.ts';
+	type Verdict,
+} from '../../node/entry/reports.ts';
 import { duration } from '../../text/format.ts';
 import { dateText } from './date.ts';
 import { alike, firstLines, inScope, nodesText, type Scope } from './fleet.ts';

@@ -1,6 +1,6 @@
 /** The text of `poster-node bans`. */
 
-import type { BanRow } from '../../node/base/membership/routes.ts';
+import type { BanRow } from '../../node/entry/reports.ts';
 import { duration } from '../../text/format.ts';
 import { type Column, renderTable } from './table.ts';
 

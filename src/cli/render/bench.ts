@@ -2,9 +2,7 @@
 
 import type { SelfTestResult } from '../../adapters/native/self-test.ts';
 import { circuitName } from '../../domain/parameters.ts';
-import type { EngineResult } from '../../node/proving/prover/bench-engines.ts';
-import type { BenchResult, BenchStep, InFlight, StockResult } from '../../node/proving/prover/bench-prove.ts';
-import type { Spread } from '../../node/proving/prover/proof-times.ts';
+import type { BenchResult, BenchStep, EngineResult, InFlight, Spread, StockResult } from '../../node/entry/bench.ts';
 import { duration } from '../../text/format.ts';
 import { type Column, renderTable } from './table.ts';
 

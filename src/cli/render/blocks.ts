@@ -1,8 +1,12 @@
 /** The tables and the CSV of `poster-node blocks`. */
 
-import { causeText } from '../../node/operations/blocks/cause.ts';
-import type { BlocksReport, MinerBlocks } from '../../node/operations/blocks/report.ts';
-import { type BlockRow, perChallenge } from '../../node/operations/blocks/row.ts';
+import {
+	type BlockRow,
+	type BlocksReport,
+	causeText,
+	type MinerBlocks,
+	perChallenge,
+} from '../../node/entry/reports.ts';
 import { countOf, duration } from '../../text/format.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';

@@ -2,9 +2,9 @@
 import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
 import { minerAddress } from '../../codec/address.ts';
 import { hasSender, type Roster } from '../../domain/roster.ts';
-import { type Config, configuredRoles } from '../../node/base/config/config.ts';
-import { walletsOf } from '../../node/base/config/served-miners.ts';
-import type { Facts, Findings } from '../../node/setup/discovery/findings.ts';
+import { type Config, configuredRoles } from '../../node/entry/config.ts';
+import { walletsOf } from '../../node/entry/home.ts';
+import type { Facts, Findings } from '../../node/entry/setup.ts';
 import { safeText } from '../../text/safe-text.ts';
 
 const ITEMS_NAMED = 4;

@@ -1,8 +1,6 @@
 /** The table of `poster-node claims`. */
 
-import type { Incident } from '../../node/monitoring/alarms/incident.ts';
-import type { Attempt } from '../../node/operations/claims/attempts.ts';
-import type { ClaimRow, ClaimsReport } from '../../node/operations/control/api.ts';
+import type { Attempt, ClaimRow, ClaimsReport, Incident } from '../../node/entry/reports.ts';
 import { countOf, duration, epochText } from '../../text/format.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { renderAlarms, renderIncidents } from './alarms.ts';

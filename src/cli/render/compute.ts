@@ -1,6 +1,6 @@
 /** The table of `poster-node compute`: one line per partition with the time of each step. */
 
-import { COMPUTE_STEPS, type ComputePartition, type ComputeState } from '../../node/operations/control/api.ts';
+import { COMPUTE_STEPS, type ComputePartition, type ComputeState } from '../../node/entry/reports.ts';
 import { countOf, duration } from '../../text/format.ts';
 import { renderCheckedSectors } from './sectors.ts';
 import { type Column, renderTable } from './table.ts';

@@ -1,8 +1,12 @@
 /** The tables of `deadlines` and `faults`. */
 
-import type { DeadlineSummary, MinerSummary } from '../../node/monitoring/observations/sectors/api.ts';
-import type { FaultRow, PartitionRow } from '../../node/monitoring/observations/sectors/reports.ts';
-import { rangesText } from '../../node/monitoring/observations/sectors/text.ts';
+import {
+	type DeadlineSummary,
+	type FaultRow,
+	type MinerSummary,
+	type PartitionRow,
+	rangesText,
+} from '../../node/entry/reports.ts';
 import { countOf, duration, powerText } from '../../text/format.ts';
 import { DETAIL_HINT, namesOf, total } from './fleet.ts';
 import { type Column, renderTable } from './table.ts';

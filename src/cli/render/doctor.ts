@@ -1,6 +1,6 @@
 /** The text of `doctor`: failures first, each fault once, and the healthy miners and paths of a check in one line. */
 import { minerAddress } from '../../codec/address.ts';
-import type { CheckResult } from '../../node/operations/doctor/finding.ts';
+import type { CheckResult } from '../../node/entry/reports.ts';
 import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { DETAIL_HINT, firstLines, type Scope } from './fleet.ts';

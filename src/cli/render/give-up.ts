@@ -1,7 +1,7 @@
 /** The texts of `sectors give-up`. */
 
 import { limits } from '../../domain/limits.ts';
-import type { GiveUpList, GiveUpResult, HeldRow, SectorSet } from '../../node/operations/give-up/api.ts';
+import type { GiveUpList, GiveUpResult, HeldRow, SectorSet } from '../../node/entry/reports.ts';
 import { coarseDuration, countOf, powerText } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
 

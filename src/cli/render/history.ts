@@ -1,7 +1,6 @@
 /** The table and the CSV of `poster-node history`. */
 
-import type { PastEvent } from '../../node/monitoring/observations/history/past-event.ts';
-import { gatherMs, type HistoryReport, type HistoryRow } from '../../node/monitoring/observations/history/row.ts';
+import { gatherMs, type HistoryReport, type HistoryRow, type PastEvent } from '../../node/entry/reports.ts';
 import { countOf, duration } from '../../text/format.ts';
 import { type CsvColumns, renderCsv } from './csv.ts';
 import { dateText } from './date.ts';

@@ -1,12 +1,7 @@
 /** The tables of `poster-node nodes`. */
 
 import { isLargeMesh } from '../../domain/neighbours.ts';
-import type {
-	NodeEngine,
-	NodeProofTime,
-	NodeRow,
-	NodesReport,
-} from '../../node/monitoring/observations/members/report.ts';
+import type { NodeEngine, NodeProofTime, NodeRow, NodesReport } from '../../node/entry/reports.ts';
 import { countOf, duration } from '../../text/format.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { alike, firstLines, nodesText, type Scope, total } from './fleet.ts';

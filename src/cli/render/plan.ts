@@ -1,11 +1,19 @@
 /** The output of `plan` and `maintenance`. */
 
 import { limits } from '../../domain/limits.ts';
-import type { Verdict } from '../../node/monitoring/verdict/api.ts';
-import type { Interval, MaintenanceReport } from '../../node/monitoring/verdict/planning/maintenance.ts';
-import type { PlannedDeadline, PlanReport } from '../../node/monitoring/verdict/planning/plan.ts';
-import { fixesOf, PROBLEMS, tightestFirst, whyNot } from '../../node/monitoring/verdict/planning/problems.ts';
-import type { MaintenanceAnswer, PlanAnswer } from '../../node/monitoring/verdict/planning/start.ts';
+import {
+	fixesOf,
+	type Interval,
+	type MaintenanceAnswer,
+	type MaintenanceReport,
+	type PlanAnswer,
+	type PlannedDeadline,
+	type PlanReport,
+	PROBLEMS,
+	tightestFirst,
+	type Verdict,
+	whyNot,
+} from '../../node/entry/reports.ts';
 import { countOf, duration } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';

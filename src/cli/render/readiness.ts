@@ -1,5 +1,5 @@
 /** A node that is not ready shows no due partitions, and the output must say why. */
-import type { StatusReport } from '../../node/operations/control/api.ts';
+import type { StatusReport } from '../../node/entry/reports.ts';
 
 /** Returns null if the node is ready. */
 export function notReadyReason({

@@ -1,4 +1,4 @@
-import type { DeadlineRecovery, RecoverReport } from '../../node/operations/recovery/report.ts';
+import type { DeadlineRecovery, RecoverReport } from '../../node/entry/reports.ts';
 import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { type Column, renderTable } from './table.ts';

@@ -1,7 +1,6 @@
 /** The progress and the report of `sectors repair`. */
 
-import type { RepairRow } from '../../node/operations/repair/outcome.ts';
-import type { Suspects } from '../../node/operations/repair/plan.ts';
+import type { RepairRow, Suspects } from '../../node/entry/files.ts';
 import { bytesText, duration, powerText } from '../../text/format.ts';
 
 export interface RepairReport {

@@ -1,8 +1,6 @@
 /** The output of `poster-node replay`. */
 
-import type { DescribedDecision } from '../../node/base/recorder/describe.ts';
-import type { SegmentHeader } from '../../node/base/recorder/format.ts';
-import type { Difference } from '../../node/base/recorder/replay.ts';
+import type { DescribedDecision, Difference, SegmentHeader } from '../../node/entry/replay.ts';
 
 const SHORT = 12;
 

@@ -1,7 +1,7 @@
 /** The output of `poster-node roster show`. */
 import { minerAddress } from '../../codec/address.ts';
 import { hasSender, type Roster, type RosterMiner, type RosterPeer } from '../../domain/roster.ts';
-import type { OperatorKey } from '../../node/base/home/operator-keys.ts';
+import type { OperatorKey } from '../../node/entry/roster.ts';
 import { compareNames } from '../../text/format.ts';
 import { type Column, renderTable } from './table.ts';
 

@@ -1,16 +1,18 @@
 /** The tables of `sectors` and `check`. */
 
-import type { MinerSummary, PathSummary } from '../../node/monitoring/observations/sectors/api.ts';
-import { type FleetPath, fleetPaths } from '../../node/monitoring/observations/sectors/fleet-paths.ts';
-import { soleSectors } from '../../node/monitoring/observations/sectors/holders.ts';
-import type {
-	CheckedSector,
-	CheckReport,
-	SectorFilter,
-	SectorLocation,
-	SelectedSectors,
-} from '../../node/monitoring/observations/sectors/reports.ts';
-import { rangesText } from '../../node/monitoring/observations/sectors/text.ts';
+import {
+	type CheckedSector,
+	type CheckReport,
+	type FleetPath,
+	fleetPaths,
+	type MinerSummary,
+	type PathSummary,
+	rangesText,
+	type SectorFilter,
+	type SectorLocation,
+	type SelectedSectors,
+	soleSectors,
+} from '../../node/entry/reports.ts';
 import { coarseDuration, countOf, powerText } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
 import { firstRows, fleetText, minerText, numberColumn, textColumn } from './deadlines.ts';

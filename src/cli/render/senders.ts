@@ -1,6 +1,6 @@
 /** The output of `roster miner senders`. */
 
-import { FIRST_FUNDS_FIL, type OwnerSteps } from '../../node/setup/senders/owner-steps.ts';
+import { FIRST_FUNDS_FIL, type OwnerSteps } from '../../node/entry/miners.ts';
 import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
 

@@ -1,9 +1,7 @@
 /** The text of `poster-node status`. */
 
 import type { MinerMode } from '../../domain/mode.ts';
-import { groupsOf, severityOf } from '../../node/monitoring/alarms/group.ts';
-import type { StatusReport } from '../../node/operations/control/api.ts';
-import type { AdapterRow, Connection } from '../../node/operations/control/connections.ts';
+import { type AdapterRow, type Connection, groupsOf, type StatusReport, severityOf } from '../../node/entry/reports.ts';
 import { countOf, duration, epochText } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';

@@ -1,7 +1,7 @@
 /** The progress line of a parameter transfer. */
 
 import { circuitName } from '../../domain/parameters.ts';
-import type { ParamsStep } from '../../node/proving/params/params.ts';
+import type { ParamsStep } from '../../node/entry/files.ts';
 import { bytesText, duration } from '../../text/format.ts';
 
 const BAR_CELLS = 24;

@@ -1,6 +1,6 @@
 /** Formats the miners' verdicts, the same way for every command. */
 import { styleText } from 'node:util';
-import { rescueSteps, shownState, type Verdict } from '../../node/monitoring/verdict/api.ts';
+import { rescueSteps, shownState, type Verdict } from '../../node/entry/reports.ts';
 import { compareNames, countOf, duration, powerText } from '../../text/format.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { alike, inScope, isBrief, namesOf, type Scope, total } from './fleet.ts';

@@ -2,7 +2,7 @@
  * A full node process of the flood benchmark. The victim pulls partitions of vanilla proofs from the honest member.
  * Arguments: `victim` or `honest`, the home directory, bootstrap addresses.
  */
-import '../../../src/node/base/runtime/young-generation.ts';
+import '../../../src/cli/young-generation.ts';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { type NodeId, nodeId } from '../../../src/domain/ids.ts';
 import { openHome } from '../../../src/node/base/home/home.ts';

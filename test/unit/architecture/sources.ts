@@ -12,6 +12,19 @@ export const sources: ReadonlyMap<string, string> = new Map(
 
 /** The packages and files that a file imports or re-exports, including types. Files are relative to src. */
 export function importsOf(file: string): string[] {
-	const matches = (sources.get(file) ?? '').matchAll(/(?:from\s+|import\s*\(\s*|^import\s+)'([^']+)'/gm);
+	return matchesIn(file, /(?:from\s+|import\s*\(\s*|^import\s+)'([^']+)'/gm);
+}
+
+/** What Node loads before it runs these files. Type imports and dynamic imports are left out. */
+export function loadedBy(files: readonly string[]): string[] {
+	const loaded = new Set(files);
+	for (const file of loaded) {
+		for (const name of matchesIn(file, /^(?:import|export) (?!type )[^;(=]*? from '([^']+)'/gm)) loaded.add(name);
+	}
+	return [...loaded];
+}
+
+function matchesIn(file: string, pattern: RegExp): string[] {
+	const matches = (sources.get(file) ?? '').matchAll(pattern);
 	return [...matches].map(([, name = '']) => (name.startsWith('.') ? join(dirname(file), name) : name));
 }

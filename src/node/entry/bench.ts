@@ -1,0 +1,25 @@
+/** Measures this machine with workers of the command's own process. */
+
+export { readProofKeys, readWinningTypes } from '../proving/params/proof-keys.ts';
+export type { EngineResult } from '../proving/prover/bench-engines.ts';
+export {
+	type BenchResult,
+	type BenchStep,
+	benchProve,
+	type InFlight,
+	type StockResult,
+	saveBench,
+} from '../proving/prover/bench-prove.ts';
+export { ENGINE_PREFIX } from '../proving/prover/engines.ts';
+export { ProofTimes, type Spread } from '../proving/prover/proof-times.ts';
+export { planSelfTests } from '../proving/prover/self-tests.ts';
+export { decodedFolder } from '../proving/workers/builtin-provers.ts';
+export { checkGpuLocks } from '../proving/workers/gpu-locks.ts';
+export {
+	checkCores,
+	checkGpuMemory,
+	checkResources,
+	slotsInMemory,
+	thisMachine,
+} from '../proving/workers/resources.ts';
+export { startWorkers } from '../proving/workers/workers.ts';

@@ -1,0 +1,32 @@
+/** The files of a home, and the parsers of flags. Every command loads this, so it must stay small. */
+
+export { MESH_SOURCE, parseParameterSource, parseWallet } from '../base/config/fields.ts';
+export { parsePath } from '../base/config/paths.ts';
+export { parseListenAddress, parsePeerAddress } from '../base/config/peer-address.ts';
+export { chooseMiner, servedMinerIds, servedMiners, walletsOf } from '../base/config/served-miners.ts';
+export { ControlErrorBody, ControlFile } from '../base/control/bodies.ts';
+export {
+	fileError,
+	makeFolder,
+	makeWritableFolder,
+	readSecretFile,
+	readSmallFile,
+	unlessMissing,
+	writeFileAtomic,
+} from '../base/home/files.ts';
+export {
+	createHome,
+	defaultHome,
+	type Home,
+	type HomePaths,
+	homePaths,
+	isHome,
+	openHome,
+	pendingIdentity,
+	readKey,
+	requireNewHome,
+} from '../base/home/home.ts';
+export { lockHolder, lockHome, takeLock } from '../base/home/lock.ts';
+export { isCurrentKey, readKeyring, saveMeshKey } from '../base/home/mesh-key.ts';
+export { programVersion } from '../base/runtime/version.ts';
+export { parseMinerList } from '../setup/discovery/miner-list.ts';

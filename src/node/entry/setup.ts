@@ -1,0 +1,9 @@
+/** Discovers a machine's setup, and joins a mesh. */
+
+export { attachmentFor } from '../setup/discovery/attach.ts';
+export { type Draft, draftConfig } from '../setup/discovery/draft.ts';
+export type { Facts, Findings } from '../setup/discovery/findings.ts';
+export { type Survey, type SurveyFlags, surveyChain, surveyMachine, surveyMiner } from '../setup/discovery/survey.ts';
+export { readInviteArgument } from '../setup/join/invite-argument.ts';
+export { MAX_SLOTS } from '../setup/join/messages.ts';
+export { redeem, type Welcome } from '../setup/join/redeem.ts';
