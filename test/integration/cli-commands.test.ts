@@ -115,7 +115,7 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 	[
 		() => ['devnet', '--dir', join(root, 'chain'), '--genesis', '/dev/zero'],
 		1,
-		/not a regular file\n.*docs\/devnet\.md/,
+		/not a regular file\n.*embedded-chain\.md/,
 	],
 	[() => ['start', '--home', newHome()], 3, /is not initialized.*\n.*poster-node init/],
 	[(home) => ['start', '--home', home, '--config', '/none'], 3, /does not exist/],
