@@ -10,3 +10,6 @@ import { setFlagsFromString } from 'node:v8';
 setFlagsFromString('--semi-space-growth-factor=1');
 // Waking helper threads costs more than collecting so small a space.
 setFlagsFromString('--no-parallel-scavenge');
+setFlagsFromString('--no-concurrent-array-buffer-sweeping');
+// Collect it only when it is full.
+setFlagsFromString('--no-minor-gc-task');

@@ -4,8 +4,8 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 
-/** Sampling interval for event loop delay, fine enough to resolve a p99 of 20 ms. */
-const LOOP_RESOLUTION_MS = 10;
+/** Each sample wakes an idle node. A block is understated by at most this interval. */
+export const LOOP_RESOLUTION_MS = 25;
 /** Interval between reports of event loop delay. */
 const LOOP_REPORT_MS = 10_000;
 /** Blocking the event loop for longer than this delays pings and lease renewals. */

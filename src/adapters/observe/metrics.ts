@@ -10,6 +10,7 @@ import {
 	type MetricName,
 } from '../../ports/metric-catalogue.ts';
 import type { Metrics } from '../../ports/metrics.ts';
+import { LOOP_RESOLUTION_MS } from './loop-delay.ts';
 
 /** 1 ms to 30 min: from a signature check to the proof of a full partition. */
 const BUCKETS_SECONDS = [0.001, 0.005, 0.02, 0.1, 0.5, 1, 2, 5, 10, 30, 60, 120, 300, 600, 1800];
@@ -27,7 +28,7 @@ export interface NodeMetrics extends Metrics {
 
 export function createMetrics(): NodeMetrics {
 	const registry = new Registry();
-	collectDefaultMetrics({ register: registry });
+	collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: LOOP_RESOLUTION_MS });
 	return new PrometheusMetrics(registry);
 }
 

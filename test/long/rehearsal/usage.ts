@@ -1,13 +1,12 @@
 /** Reads the memory, CPU time and event loop delay of running nodes. */
 import { readFile } from 'node:fs/promises';
+import { LOOP_RESOLUTION_MS } from '../../../src/adapters/observe/loop-delay.ts';
 import type { ClusterNode } from '../../../src/cli/demo/cluster-node.ts';
 import type { OwnedProcess } from '../../../src/cli/demo/processes.ts';
 import { descendants } from '../../support/descendants.ts';
 
 /** Linux reports CPU time in units of 1/100 s. */
 const TICK_MS = 10;
-/** prom-client samples the event loop at this interval and includes it in every reading. */
-const LOOP_RESOLUTION_MS = 10;
 
 export const sum = (values: readonly number[]) => values.reduce((total, value) => total + value, 0);
 
@@ -48,6 +47,7 @@ export class Peaks {
 		const response = await fetch(node.control.access('/metrics').url);
 		const text = await response.text();
 		const metric = (name: string) => Number(new RegExp(`^${name} (\\S+)`, 'm').exec(text)?.[1]);
+		// prom-client includes its sampling interval in every reading.
 		raise(
 			this.loopP99Ms,
 			node.name,

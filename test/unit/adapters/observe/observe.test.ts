@@ -108,7 +108,7 @@ test('the loop monitor resets after each report and warns of a block', async () 
 		observe: () => undefined,
 	};
 	const monitor = monitorLoop(clock, metrics, log);
-	await clock.sleep(20);
+	await clock.sleep(50);
 	const blocked = clock.now() + LOOP_BLOCK_MS + 50;
 	while (clock.now() < blocked);
 	await clock.sleep(20);
