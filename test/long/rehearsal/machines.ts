@@ -1,6 +1,7 @@
 /** `--machines`: what an idle mesh of many processes costs, and whether it proves after it has lost a rack. */
 import { randomBytes } from 'node:crypto';
-import { availableParallelism, cpus } from 'node:os';
+import { writeFile } from 'node:fs/promises';
+import { availableParallelism, cpus, setPriority } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../../../src/domain/limits.ts';
 import { disputeProofs, submitProofs } from './deadline.ts';
@@ -17,6 +18,9 @@ import { sum, usageOf } from './usage.ts';
 const SETTLE_MS = 65_000;
 /** An idle connection stays open for longer, so every connection is seen. */
 const SAMPLE_MS = 1_500;
+/** Each poll takes CPU time from the mesh. */
+const SLOW_POLL = { pollMs: 2_000 };
+const STORAGE_NICE = 7;
 
 /** A stage that was not reached leaves its figures null. */
 export function emptyReport({ machines }: Options) {
@@ -28,7 +32,10 @@ export async function rehearseMachines(folder: string, options: Options, report:
 	await using mesh = new Mesh(await createMachines(folder, await prepare(folder, options, signal), options), options);
 	await startAll(mesh);
 	const traffic = new Traffic([...mesh.cluster.nodes.values()]);
-	if (options.machines > limits.fullMeshPeers) await sleep(SETTLE_MS);
+	if (options.machines > limits.fullMeshPeers) {
+		note(`Letting the mesh settle for ${SETTLE_MS / 1000} s.`);
+		await sleep(SETTLE_MS);
+	}
 	Object.assign(report, await measureIdle(mesh, traffic));
 	Object.assign(report, { block: await proveBlock(mesh) });
 
@@ -38,10 +45,11 @@ export async function rehearseMachines(folder: string, options: Options, report:
 	Object.assign(report, { killed: rack.length + 1, blockAfterLoss: await proveBlock(mesh, 0) });
 	await mesh.skipTo(FIRST_PERIOD.challenge);
 	note(`Epoch ${FIRST_PERIOD.challenge}: the challenge is known.`);
-	await mesh.until('the proofs', async () => {
+	const isProven = async () => {
 		const { claims } = await mesh.cluster.node(CHAIN_NODE).claims();
 		return claims.filter(({ result }) => result !== null).length === options.partitions;
-	});
+	};
+	await mesh.until('the proofs', isProven, SLOW_POLL);
 	note('All proofs are verified.');
 	await submitProofs(mesh, FIRST_PERIOD);
 	const isWithinLimit = async () => (await traffic.sample()) <= limits.fullMeshPeers;
@@ -53,14 +61,16 @@ export async function rehearseMachines(folder: string, options: Options, report:
 }
 
 /**
- * Every node knows only the address of the bootstrap node. A start takes seconds of CPU time, and many starts on one
- * machine would starve the running mesh. So each node is suspended after its start, and they join one by one.
+ * Every node has the whole roster, and only the address of the bootstrap node. A start takes seconds of CPU time, and
+ * many starts on one machine would starve the running mesh. So each node is suspended after its start.
+ * They then join one by one.
  */
 async function startAll(mesh: Mesh) {
 	const { cluster, options } = mesh;
+	const { storage } = racksOf(options);
 	await cluster.chain.call('Devnet.Resume');
 	// These come first, because each needs a handshake with every storage node.
-	const names = [...CHAIN_NODES, ...PROVERS, ...racksOf(options).storage];
+	const names = [...CHAIN_NODES, ...PROVERS, ...storage];
 	const startSuspended = async (name: string) => {
 		await mesh.start([name], BOOTSTRAP);
 		// A prover times its first proofs, which must not include the suspension.
@@ -69,29 +79,41 @@ async function startAll(mesh: Mesh) {
 		cluster.node(name).process.kill('SIGSTOP');
 	};
 	await startSuspended(BOOTSTRAP);
-	for (const waiting = [...names]; waiting.length > 0; )
+	for (const waiting = [...names]; waiting.length > 0; ) {
 		await Promise.all(waiting.splice(0, 7 * availableParallelism()).map(startSuspended));
-	note(`${names.length} nodes are ready to join.`);
-	cluster.node(BOOTSTRAP).process.kill('SIGCONT');
-	for (const node of names.map((name) => cluster.node(name))) {
-		await untilSpareCpu();
-		node.process.kill('SIGCONT');
-		await mesh.until(`${node.name} to join`, async () => (await node.get('/debug/mesh')).peers.length > 0);
+		note(`${options.machines - waiting.length} of ${options.machines} nodes are ready to join.`);
 	}
-	note(`Started ${options.machines} nodes.`);
-	await mesh.until('a holder for every sector', async () => {
+	cluster.node(BOOTSTRAP).process.kill('SIGCONT');
+	for (const [index, name] of names.entries()) {
+		const node = cluster.node(name);
+		node.process.kill('SIGCONT');
+		await mesh.until(`${name} to join`, async () => (await node.get('/debug/mesh')).peers.length > 0);
+		const spare = await untilSpareCpu(index * 300);
+		if (storage.includes(name)) await lowerPriority(node.process.pid);
+		note(`${index + 2} of ${options.machines} nodes have joined. ${spare} % of a core is idle.`);
+	}
+	const isHeld = async () => {
 		const { miners } = await cluster.node(CHAIN_NODE).status();
 		return miners.filter(({ noHolder }) => noHolder === 0).length === options.miners;
-	});
+	};
+	await mesh.until('a holder for every sector', isHeld, SLOW_POLL);
 }
 
-/** Waits up to 5 s until a tenth of a core is idle. Without that, handshakes time out and each one starts a roll call. */
-async function untilSpareCpu() {
+/** Chain nodes and provers serve every storage node. On one shared machine, an equal share of the CPU would starve them. */
+async function lowerPriority(pid: number) {
+	setPriority(pid, STORAGE_NICE);
+	// Each node has its own session. A kernel with autogroups weighs the sessions instead of the processes.
+	await writeFile(`/proc/${pid}/autogroup`, String(STORAGE_NICE)).catch(() => undefined);
+}
+
+/** Waits until a tenth of a core is idle, so that the work of the joins does not pile up. Returns the idle percentage. */
+async function untilSpareCpu(timeoutMs: number) {
 	const idleMs = () => sum(cpus().map(({ times }) => times.idle));
-	for (let i = 0; i < 10; i++) {
+	for (const endMs = performance.now() + timeoutMs; ; ) {
 		const before = idleMs();
-		await sleep(500);
-		if (idleMs() - before >= 50) return;
+		await sleep(1_000);
+		const percent = Math.round((idleMs() - before) / 10);
+		if (percent >= 10 || performance.now() >= endMs) return percent;
 	}
 }
 

@@ -91,6 +91,7 @@ export class Mesh {
 		await this.cluster.startNodes(names, this.cluster.node(bootstrap).addresses);
 		for (const name of names) {
 			this.#started.add(name);
+			if (this.options.machines > 0) continue;
 			// Reset the event loop histogram. Loading modules blocks the loop, but the node has no peers or leases then.
 			await (await fetch(this.cluster.node(name).control.access('/metrics').url)).text();
 		}
@@ -98,7 +99,7 @@ export class Mesh {
 
 	async end(names: readonly string[], how: 'stop' | 'kill') {
 		const live = names.filter((name) => this.#started.delete(name));
-		await this.sample(live);
+		if (this.options.machines === 0) await this.sample(live);
 		await Promise.all(live.map((name) => this.cluster.node(name)[how]()));
 	}
 
