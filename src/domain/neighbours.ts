@@ -8,6 +8,8 @@ import type { RosterPeer } from './roster.ts';
 
 /** The shared value with a member's multiaddrs. A member that publishes it knows the rules of a large mesh. */
 export const ADDRESSES_VALUE = 'addresses';
+/** A member that has lost neighbours gossips with other members, until it has this many peers. */
+export const MIN_GOSSIP_PEERS = 4;
 /** Up to this many members, no interval is stretched. */
 const SMALL_MESH = 12;
 
@@ -19,7 +21,7 @@ export function isLargeMesh(peers: readonly unknown[]): boolean {
 }
 
 /**
- * A member of a large mesh has up to eight neighbours. Two form a ring within its site, which keeps the site connected
+ * A member of a large mesh has up to six neighbours. Two form a ring within its site, which keeps the site connected
  * during a split. The others lie at growing distances on the ring of all members. Peer IDs are random, so these are
  * spread over the racks and sites. `peers` is sorted by ID, as in the roster.
  */
@@ -30,8 +32,8 @@ export function neighboursOf(self: NodeId, peers: readonly Placed[]): ReadonlySe
 		[distance, -distance].flatMap((offset) => ring.at((ring.indexOf(own) + offset) % ring.length) ?? []);
 	const step = Math.round(Math.cbrt(peers.length));
 	const site = peers.filter((peer) => peer.site === own.site);
-	// With one odd distance, the members at even and odd positions are connected.
-	const distant = [2, 2 * step - 1, step * step + 2].flatMap((distance) => around(peers, distance));
+	// The two distances are coprime, so they connect all members.
+	const distant = [step, step * step + 1].flatMap((distance) => around(peers, distance));
 	return othersIn([...around(site, 1), ...distant], self);
 }
 

@@ -21,7 +21,7 @@ export interface MeshMember {
 	/**
 	 * - `neighbour`, the default: the node stays connected to it.
 	 * - `on-demand`: a request dials it. The idle connection is closed when the node has more than `limits.fullMeshPeers`.
-	 * - `kept`: a request dials it, and the connection stays. Releases before 0.7 ask only connected peers for a block.
+	 * - `kept`: a request dials it, and the connection stays. It may be the only way to reach the member.
 	 */
 	readonly link?: 'neighbour' | 'on-demand' | 'kept';
 }
@@ -62,11 +62,13 @@ export interface Mesh {
 	peers(): readonly NodeId[];
 	/**
 	 * Replaces the member list. Other peers are disconnected and refused. Neighbours are dialled, and so are other members
-	 * while the node has fewer connections than neighbours.
+	 * while the node lacks several neighbours.
 	 */
 	setMembers(members: readonly MeshMember[]): void;
 	/** True if the peer answers a ping within `timeoutMs`. A member that is no neighbour is dialled if necessary. */
 	probe(peer: NodeId, timeoutMs: number): Promise<boolean>;
+	/** True if this node has dialled the connected member, or can dial it at these addresses. */
+	canDial(member: MeshMember): Promise<boolean>;
 	hangUp(peer: NodeId): Promise<void>;
 	/** The current bans. A restart clears them. */
 	bans(): readonly Ban[];

@@ -61,7 +61,7 @@ function callRules(rule: Rule): void {
 	rule(
 		'a call uses its fallback only if the peer lacks the preferred protocol',
 		async ({ client, server, serverId }) => {
-			const fallback = { protocol: '/poster/compliance/0', request: bytes(0) };
+			const fallback = { protocol: '/poster/compliance/0', request: () => bytes(0) };
 			const call = async () => [...(await client.call(serverId, PROTOCOL, bytes(1), { ...options, fallback }))];
 			server.onCall(fallback.protocol, MAX_REQUEST, async (_, request) => bytes(0, ...request));
 			assert.deepEqual(await call(), [0, 0]);

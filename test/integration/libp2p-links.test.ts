@@ -193,3 +193,21 @@ test('a node finds a neighbour in the DHT if no peer is connected to it any more
 		hurriedClock,
 	);
 });
+
+test('a dial back tells a reachable address from a wrong one, and leaves the connection and its gossip alone', async () => {
+	await withNodes(3, async (node, witness, other) => {
+		await startOnDemand(node, witness, other);
+		node.mesh.setMembers([member(witness, 'neighbour')]);
+		witness.mesh.setMembers([member(node, 'kept')]);
+		await call(node, witness);
+		// Behind NAT, a private address can lead to another machine.
+		const addresses = other.mesh.addresses().map((address) => address.replace(other.id, node.id));
+		assert.equal(await witness.mesh.canDial({ id: node.id, addresses }), false);
+		assert.equal(await witness.mesh.canDial(member(node)), true);
+		await until('gossip arrives at both ends', async () => {
+			for (const { mesh } of [node, witness]) await mesh.publish(crypto.getRandomValues(new Uint8Array(8)));
+			return node.received.length > 0 && witness.received.length > 0;
+		});
+		assert.deepEqual(causes(node, witness), []);
+	});
+});

@@ -32,6 +32,11 @@ export function hasQuietRoles({ roster }: Uses<'roster'>, id: NodeId): boolean {
 	return mayBeQuiet(roster.byId.get(id), roster.roster.peers);
 }
 
+/** This node has stored a result or a message. Its author needs only a few confirmations, so most quiet members wait. */
+export function acknowledge(state: Uses<'roster'>, author: NodeId): void {
+	if (!hasQuietRoles(state, state.config.self) || isNeighbour(state, author)) markRecordChanged(state);
+}
+
 /** Returns to the usual heartbeat interval for a while. A member that has just arrived also needs these heartbeats. */
 export function answerRollCall(state: Uses<'roster' | 'liveness'>): void {
 	if (!isLarge(state)) return;

@@ -9,7 +9,7 @@ import { type Epoch, type Hex32, type NodeId, epoch as toEpoch } from '../../dom
 import { limits } from '../../domain/limits.ts';
 import type { EventOf } from '../api.ts';
 import { isClosed, isRejected, manifestOf, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
-import { creditPeer, distrustPeer, hasRole, isDistrusted } from '../membership/index.ts';
+import { acknowledge, creditPeer, distrustPeer, hasRole, isDistrusted } from '../membership/index.ts';
 import {
 	clearAlarm,
 	currentEpoch,
@@ -18,7 +18,6 @@ import {
 	isReached,
 	keys,
 	logDecision,
-	markRecordChanged,
 	put,
 	type Runtime,
 	raiseAlarm,
@@ -183,8 +182,8 @@ export function acceptResult(
 	results.acknowledged = false;
 	state.digestRevision++;
 	if (!stored) put(state, keys.result(item.id), writeStatement(statement));
-	markRecordChanged(state);
 	const { from } = statement.envelope;
+	acknowledge(state, from);
 	logDecision(state, 'result-stored', stored ? 'recovered' : before === null ? 'first' : 'better', {
 		work: item.id,
 		peer: from,

@@ -14,19 +14,9 @@ import { PROOF_BYTES } from '../../domain/proof.ts';
 import type { EventOf } from '../api.ts';
 import { manifestOf, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
 import { extensionsOf, publishExtension } from '../extensions/index.ts';
-import { hasRole, publish, selfHasRole, senderOf } from '../membership/index.ts';
+import { acknowledge, hasRole, publish, selfHasRole, senderOf } from '../membership/index.ts';
 import { bestResult } from '../proofs/index.ts';
-import {
-	emit,
-	ignore,
-	isReached,
-	keys,
-	logDecision,
-	markRecordChanged,
-	put,
-	type Runtime,
-	writeStatement,
-} from '../runtime/index.ts';
+import { emit, ignore, isReached, keys, logDecision, put, type Runtime, writeStatement } from '../runtime/index.ts';
 import {
 	addMessage,
 	awaitsValidation,
@@ -262,8 +252,8 @@ export function acceptIfValid(state: SubmissionContext, cid: CidText, message: M
 	}
 	put(state, keys.submission(message.sender, message.nonce, cid), writeStatement(message.statement));
 	noteStored(state, message);
-	markRecordChanged(state);
 	const { from } = message.statement.envelope;
+	acknowledge(state, from);
 	if (from !== state.config.self) {
 		const partition = state.partitions.get(submission.work);
 		if (partition !== undefined && ranksBeforeSelf(state, partition, from)) {

@@ -30,6 +30,9 @@ const HAVE_FRAME_BYTES = 24;
 /** The limit on lease renewals across the whole mesh. */
 const RENEWALS_PER_SECOND = 100;
 const JITTER_PERCENT = 10;
+const ADDRESSES_KEY = `${ADDRESSES_VALUE}/`;
+/** The least time between two records of a quiet member, so that it does not report a lost rack one by one. */
+const QUIET_PAUSE_MS = 1_000;
 
 /** Repeats the record shortly after a claim, so that one lost message does not cause duplicate work. */
 export function repeatRecord(state: Uses<'heartbeat'>): void {
@@ -49,7 +52,8 @@ export function publishRecord(state: SyncContext): void {
 		state.recordChanged = true;
 	const repeat = heartbeat.repeatsAt[0] !== undefined && isReached(state, heartbeat.repeatsAt[0]);
 	if (!state.recordChanged && !repeat && !isRenewalDue(state)) return;
-	if (!isReached(state, heartbeat.sentAt + limits.recordPauseMs)) return;
+	const pauseMs = hasQuietRoles(state, state.config.self) ? QUIET_PAUSE_MS : limits.recordPauseMs;
+	if (!isReached(state, heartbeat.sentAt + pauseMs)) return;
 	heartbeat.repeatsAt = heartbeat.repeatsAt.filter((at) => at > state.now);
 	state.recordChanged = false;
 	heartbeat.sentAt = state.now;
@@ -86,7 +90,7 @@ export function isQuiet(state: Uses<'roster' | 'peers' | 'liveness' | 'extension
 	if (!hasQuietRoles(state, state.config.self)) return false;
 	const { answersFrom, answersUntil } = state.liveness;
 	if (isReached(state, answersFrom) && !isReached(state, answersUntil)) return false;
-	const knowsQuiet = (id: NodeId): boolean => currentExtension(state, id, `${ADDRESSES_VALUE}/`) !== undefined;
+	const knowsQuiet = (id: NodeId): boolean => currentExtension(state, id, ADDRESSES_KEY) !== undefined;
 	return state.peers.entries().every(([id, peer]) => knowsQuiet(id) || !isPeerPresent(state, peer));
 }
 

@@ -4,8 +4,8 @@ import { KIB } from './units.ts';
 export const networkLimits = {
 	/** Connections per node: hundreds of peers, with two each after simultaneous dials. */
 	connections: 1024,
-	/** Handshake timeout. A handshake takes three round trips. */
-	handshakeMs: 5_000,
+	/** Handshake timeout. It is libp2p's default. A busy node that gives up early must repeat the work. */
+	handshakeMs: 10_000,
 	/** Timeout for a graceful close, so that a stalled peer cannot delay shutdown. */
 	closeMs: 1_000,
 	/** How long to wait for the peer to close the socket after GoAway. */

@@ -6,6 +6,7 @@ import { isolateMounts } from '../../mounts/index.ts';
 import type { RunningNode, StartOptions } from '../base/config/start-options.ts';
 import { eventRoute } from '../base/control/events.ts';
 import { watchRosterEdits } from '../base/membership/edit-journal.ts';
+import { publishAddresses } from '../base/membership/links.ts';
 import { membershipRoutes } from '../base/membership/routes.ts';
 import { Shutdown } from '../base/runtime/shutdown.ts';
 import { lotusSetupOf } from '../monitoring/observations/callers/lotus-setup.ts';
@@ -115,6 +116,7 @@ export async function runNode(
 		},
 	});
 	shutdown.check();
+	publishAddresses(node);
 	watchClones(node);
 	const holdings =
 		storage &&

@@ -1,6 +1,7 @@
 /** A mesh that is too large to be fully connected. `npm run bench -- machines` runs a much larger one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SharedValues } from '../../../src/node/base/messaging/shared-values.ts';
 import { allOf } from '../whole/faults/fault.ts';
 import { connectionsOf, largeLayout, named, proveBlock, proveDeadline, rackOf } from '../whole/large-mesh.ts';
 import type { Machine } from '../whole/machine.ts';
@@ -69,5 +70,37 @@ test('a partly connected mesh', async (t) => {
 		await seconds(15);
 		await assertDown(lost);
 		assert.deepEqual(await proveDeadline(world), []);
+	});
+
+	await t.test('proves a block from a holder that is back before its heartbeat is', async () => {
+		const asker = world.machine('storage-2');
+		const holder = named(world, 'storage').find(
+			(one) => one !== asker && one.layout.site === 'west' && !connectionsOf(world, asker).has(one.id),
+		);
+		const repair = await inject(world, `sites-split ${holder.name}`);
+		await seconds(15);
+		await repair();
+		await assertDown([world.machines[0], ...rackOf(world), holder], [asker]);
+		assert.ok((await proveBlock(world)) < 5 * SECOND_MS);
+	});
+
+	await t.test('connects every member to one that can only dial out, and to one of release 0.6', async ({ mock }) => {
+		const [hidden, older] = [world.machine('storage-4'), world.machine('storage-6')];
+		for (const machine of [hidden, older]) await machine.stop();
+		world.network.behindNat.add(hidden.id);
+		await hidden.start();
+		await seconds(1);
+		const { publish } = SharedValues.prototype;
+		const startMs = world.network.get(hidden.id).clock.wallMs();
+		mock.method(SharedValues.prototype, 'publish', function (type, subject, value) {
+			const { pathLists: _, ...profile06 } = value;
+			publish.call(this, type, subject, value.startedWallMs >= startMs ? profile06 : value);
+		});
+		await older.start();
+		await seconds(15);
+		for (const machine of [hidden, older]) {
+			const others = world.running.filter(({ id }) => !connectionsOf(world, machine).has(id));
+			assert.deepEqual(namesOf(others), [machine.name]);
+		}
 	});
 });

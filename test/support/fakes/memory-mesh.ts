@@ -9,6 +9,7 @@ import { type MeshKey, meshKeyId } from '../../../src/codec/mesh-key.ts';
 import { assert, PosterError } from '../../../src/domain/errors.ts';
 import type { ActorId, NodeId } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
+import { MIN_GOSSIP_PEERS } from '../../../src/domain/neighbours.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import type { Directory } from '../../../src/ports/directory.ts';
 import type { Ban, DisconnectCause, Mesh, MeshHandlers, MeshMember } from '../../../src/ports/mesh.ts';
@@ -35,6 +36,8 @@ export class MemoryNetwork {
 	readonly #nodes = new Map<NodeId, MemoryNode>();
 	/** The number of rules that drop a pair's packets, by `a b` with a < b. */
 	readonly #silent = new Map<string, number>();
+	/** The nodes that accept no connections. */
+	readonly behindNat = new Set<NodeId>();
 	#reconciling: Promise<void> | undefined;
 	readonly clock: Clock;
 
@@ -117,13 +120,16 @@ export class MemoryNetwork {
 		const nodes = [...this.#nodes.values()];
 		for (const a of nodes) for (const id of a.neighbours) this.dial(a, id);
 		for (const [index, a] of nodes.entries()) {
-			for (let i = 1; i < nodes.length && a.peers.size < a.neighbours.size; i++)
-				this.dial(a, nodes[(index + i) % nodes.length].id);
+			for (let i = 1; i < nodes.length && a.lacksGossip(); i++) {
+				const { id } = nodes[(index + i) % nodes.length];
+				this.dial(a, id);
+				a.greet(id);
+			}
 		}
 	}
 
 	dial(a: MemoryNode, id: NodeId): void {
-		const b = this.#nodes.get(id);
+		const b = this.behindNat.has(id) ? undefined : this.#nodes.get(id);
 		if (a.peers.has(id) || !a.accepts(id) || !b?.accepts(a.id) || this.isSilent(a.id, id) || !a.sharesKey(b)) return;
 		a.found(b.id);
 		b.found(a.id);
@@ -145,6 +151,8 @@ export class MemoryNode {
 	readonly streams: MemoryStreams;
 	readonly directory: Directory;
 	readonly peers = new Set<NodeId>();
+	/** An on-demand connection carries no gossip, unless it is a substitute. */
+	readonly #gossipPeers = new Set<NodeId>();
 	readonly #network: MemoryNetwork;
 	neighbours: ReadonlySet<NodeId> = new Set();
 	/** What it has sent and received, by kind: statements, connections, and requests by protocol. */
@@ -214,7 +222,26 @@ export class MemoryNode {
 			members.flatMap(({ id, link = 'neighbour' }) => (link === 'neighbour' && id !== this.id ? id : [])),
 		);
 		for (const peer of this.peers) if (!this.#members.has(peer)) this.#network.unlink(this.id, peer, 'closed');
+		for (const peer of this.peers) if (!this.#isOnDemand(peer)) this.greet(peer);
 		this.#network.reconcileSoon();
+	}
+
+	#isOnDemand(peer: NodeId): boolean {
+		return this.#members.get(peer)?.link === 'on-demand';
+	}
+
+	greet(peer: NodeId): void {
+		if (!this.peers.has(peer)) return;
+		this.#gossipPeers.add(peer);
+		this.#network.get(peer).#gossipPeers.add(this.id);
+	}
+
+	lacksGossip(): boolean {
+		return this.#gossipPeers.size < Math.min(this.neighbours.size, MIN_GOSSIP_PEERS);
+	}
+
+	canDial(peer: NodeId): boolean {
+		return !this.#network.behindNat.has(peer);
 	}
 
 	hangUp(peer: NodeId): void {
@@ -233,7 +260,7 @@ export class MemoryNode {
 	}
 
 	#flood(id: string, bytes: Uint8Array): void {
-		const lacking = [...this.peers]
+		const lacking = [...this.#gossipPeers]
 			.map((peer) => this.#network.get(peer) as MemoryNode)
 			.filter((to) => !to.#seen.has(id));
 		if (lacking.length === 0) return;
@@ -272,6 +299,7 @@ export class MemoryNode {
 	found(peer: NodeId): void {
 		this.#trim(limits.fullMeshPeers - 1);
 		this.peers.add(peer);
+		if (!this.#isOnDemand(peer)) this.greet(peer);
 		this.#count('connection');
 		this.#handlers?.connected(peer);
 		if (this.peers.size > limits.fullMeshPeers) this.clock.after(TRIM_MS, () => this.#trim(limits.fullMeshPeers));
@@ -281,17 +309,17 @@ export class MemoryNode {
 	#trim(limit: number): void {
 		if (this.peers.size <= limit) return;
 		const busy = new Set(this.streams.open.values().map(({ peer }) => peer));
-		const idle = [...this.peers].filter((peer) => this.#members.get(peer)?.link === 'on-demand' && !busy.has(peer));
+		const idle = [...this.peers].filter((peer) => this.#isOnDemand(peer) && !busy.has(peer));
 		for (const peer of idle.slice(limit - this.peers.size)) this.#network.unlink(this.id, peer, 'closed');
 	}
 
 	lost(peer: NodeId, cause: DisconnectCause): void {
 		if (!this.peers.delete(peer)) return;
+		this.#gossipPeers.delete(peer);
 		this.streams.cut(peer);
 		this.#handlers?.disconnected(peer, cause);
 		const hasOthers = this.neighbours.size < this.#members.size - 1;
-		if (hasOthers && this.peers.size < this.neighbours.size)
-			this.clock.after(MESH_REPAIR_MS, () => this.#network.reconcileSoon());
+		if (hasOthers && this.lacksGossip()) this.clock.after(MESH_REPAIR_MS, () => this.#network.reconcileSoon());
 	}
 
 	#leave(cause: DisconnectCause): void {
@@ -340,6 +368,10 @@ class MemoryMesh implements Mesh {
 
 	probe(peer: NodeId, timeoutMs: number): Promise<boolean> {
 		return this.#node.probe(peer, timeoutMs);
+	}
+
+	async canDial({ id }: MeshMember): Promise<boolean> {
+		return this.#node.canDial(id);
 	}
 
 	async hangUp(peer: NodeId): Promise<void> {

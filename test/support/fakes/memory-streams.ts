@@ -64,7 +64,7 @@ export class MemoryStreams implements Streams {
 		this.opening(peer, protocol);
 		const { fallback, ...rest } = options;
 		if (fallback !== undefined && this.#reach(peer)?.served.has(protocol) === false) {
-			return this.call(peer, fallback.protocol, fallback.request, rest);
+			return this.call(peer, fallback.protocol, fallback.request(), rest);
 		}
 		const end = this.#begin(peer, options.signal);
 		const cancel = this.#clock.after(options.timeoutMs, () => end.abort(timeout()));

@@ -8,7 +8,7 @@ test('neighbours are mutual and few, and they connect the mesh and each site by 
 			const peers = Array.from({ length: size }, (_, i) => ({ id: `${1000 + i}`, site: `${i % sites}` }));
 			const graph = new Map(peers.map(({ id }) => [id, neighboursOf(id, peers)]));
 			for (const [id, others] of graph) {
-				assert.ok(others.size >= 4 && others.size <= 8);
+				assert.ok(others.size >= 4 && others.size <= 6);
 				for (const other of others) assert.ok(graph.get(other).has(id));
 			}
 			for (const part of [peers, ...Map.groupBy(peers, ({ site }) => site).values()]) {

@@ -119,6 +119,12 @@ export class Dialer {
 		return this.#connectionTo(id) ?? (await raceSignal(this.#share(target, true), signal));
 	}
 
+	/** Makes a new connection, at these addresses only. */
+	async dialAt({ id, addresses }: MeshMember): Promise<Connection> {
+		const destinations = this.#valid(id, addresses).map((address) => parseAddress(`${address}/p2p/${id}`));
+		return await dialFirst(this.#components.node, destinations, this.#stop.signal);
+	}
+
 	/** Dials random members in place of missing neighbours. Those that have failed least come first. */
 	dialSubstitutes(count: number): void {
 		const candidates = [...this.#targets.values()].filter((target) => {

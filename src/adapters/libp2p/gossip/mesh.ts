@@ -11,6 +11,7 @@ import { assert, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { MIN_GOSSIP_PEERS } from '../../../domain/neighbours.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Ban, DisconnectCause, Mesh, MeshHandlers, MeshMember, Topic } from '../../../ports/mesh.ts';
@@ -35,7 +36,7 @@ export const CONNECTIONS_PER_PEER = 8;
 export const MESH_REPAIR_MS = 5_000;
 /** Substitutes that one repair adds. */
 const SUBSTITUTES_AT_ONCE = 2;
-/** While all neighbours are connected, one in this many repairs runs a peer exchange, which then only finds clones. */
+/** While no neighbour's address is needed, one in this many repairs runs a peer exchange, which also finds clones. */
 const EXCHANGE_EVERY = 6;
 
 export interface MeshComponents {
@@ -66,7 +67,7 @@ export class Libp2pMesh implements Mesh {
 	readonly #links = new Map<NodeId, Set<Link>>();
 	/** This node's IP addresses that connections have used. */
 	readonly #usedHosts = new Set<string | undefined>();
-	#neighbours: readonly NodeId[] = [];
+	#neighbours: readonly MeshMember[] = [];
 	#repairs = 0;
 	#ticks: NodeJS.Timeout | undefined;
 	#handlers: MeshHandlers | undefined;
@@ -156,7 +157,7 @@ export class Libp2pMesh implements Mesh {
 		for (const peer of this.#links.keys()) if (!membership.has(peer)) void this.hangUp(peer);
 		dialer.setMembers(members);
 		addressBook.changed();
-		this.#neighbours = members.flatMap(({ id }) => (id !== this.self && dialer.linkOf(id) === 'neighbour' ? id : []));
+		this.#neighbours = members.filter(({ id }) => id !== this.self && dialer.linkOf(id) === 'neighbour');
 	}
 
 	async probe(peer: NodeId, timeoutMs: number): Promise<boolean> {
@@ -167,6 +168,13 @@ export class Libp2pMesh implements Mesh {
 		if (dialer.linkOf(peer) === 'neighbour') return false;
 		const dialled = await dialer.connect(peer, signal).catch(() => undefined);
 		return dialled !== undefined && (await ping(dialled, signal));
+	}
+
+	async canDial(member: MeshMember): Promise<boolean> {
+		if (this.#linksTo(member.id).some(({ connection }) => connection.direction === 'outbound')) return true;
+		const connection = await this.#components.dialer.dialAt(member).catch(() => undefined);
+		if (connection !== undefined) void closeConnection(connection, limits.goodbyeMs);
+		return connection !== undefined;
 	}
 
 	async hangUp(peer: NodeId): Promise<void> {
@@ -199,6 +207,14 @@ export class Libp2pMesh implements Mesh {
 
 	#usable(): Link[] {
 		return [...this.#links.values()].flatMap((open) => [...open]).filter(({ connection }) => isUsable(connection));
+	}
+
+	#missing(): MeshMember[] {
+		return this.#neighbours.filter(({ id }) => !this.#links.has(id));
+	}
+
+	#minGossipPeers(): number {
+		return Math.min(this.#neighbours.length, MIN_GOSSIP_PEERS);
 	}
 
 	#isOnDemand({ peer }: Link): boolean {
@@ -240,7 +256,7 @@ export class Libp2pMesh implements Mesh {
 		connection.addEventListener('close', () => this.#closed(link));
 		this.#links.set(peer, new Set([...this.#linksTo(peer), link]));
 		this.#usedHosts.add(localHostOf(connection));
-		if (!this.#isOnDemand(link) || (this.#maySubstitute(link) && this.#links.size <= this.#neighbours.length))
+		if (!this.#isOnDemand(link) || (this.#maySubstitute(link) && this.#links.size <= this.#minGossipPeers()))
 			this.#greet(link);
 		this.#closeAboveLimit();
 		if (!isFirst) return;
@@ -255,7 +271,7 @@ export class Libp2pMesh implements Mesh {
 		open?.delete(link);
 		if (open === undefined || open.size > 0) return;
 		this.#links.delete(peer);
-		const isNeighbour = this.#neighbours.includes(peer);
+		const isNeighbour = this.#neighbours.some(({ id }) => id === peer);
 		// A killed process also closes its sockets, but it sends no GoAway.
 		const orderly = link.isClosing || receivedGoAway(connection) || (!link.wasHeard && !isNeighbour);
 		const cause: DisconnectCause = orderly ? 'closed' : 'reset';
@@ -296,7 +312,7 @@ export class Libp2pMesh implements Mesh {
 		this.#components.dialer.repair();
 		for (const open of this.#links.values()) this.#repairPeer([...open].filter((link) => isUsable(link.connection)));
 		this.#repairSubstitutes();
-		if (++this.#repairs % EXCHANGE_EVERY === 0 || this.#neighbours.some((id) => !this.#links.has(id))) {
+		if (++this.#repairs % EXCHANGE_EVERY === 0 || this.#missing().some(({ addresses }) => addresses.length === 0)) {
 			const links = this.#usable();
 			const asked = links[Math.floor(Math.random() * links.length)];
 			if (asked !== undefined) this.#components.exchange.ask(asked.connection);
@@ -323,14 +339,14 @@ export class Libp2pMesh implements Mesh {
 	}
 
 	#repairSubstitutes(): void {
-		const surplus = this.#usable().filter(({ isGossiping }) => isGossiping).length - this.#neighbours.length;
+		const surplus = this.#usable().filter(({ isGossiping }) => isGossiping).length - this.#minGossipPeers();
 		const missing = Math.min(-surplus, SUBSTITUTES_AT_ONCE);
 		const own = this.#usable().filter((link) => this.#maySubstitute(link));
 		if (missing > 0) {
 			const connected = own.filter(({ isGossiping }) => !isGossiping).slice(0, missing);
 			for (const link of connected) this.#greet(link);
 			this.#components.dialer.dialSubstitutes(missing - connected.length);
-		} else if (surplus > this.#neighbours.filter((id) => !this.#links.has(id)).length) {
+		} else if (surplus > this.#missing().length) {
 			// Without this margin, nodes that lack neighbours would keep closing and replacing each other's substitutes.
 			for (const link of own.filter((each) => each.isGossiping && each.isIdle).slice(0, surplus)) void link.close();
 		}

@@ -168,7 +168,7 @@ class Exchange {
 		});
 		this.#stream = stream;
 		const reader = new FrameReader(stream);
-		await writeFrame(stream, stream.protocol === fallback?.protocol ? fallback.request : request, this.signal);
+		await writeFrame(stream, stream.protocol === fallback?.protocol ? fallback.request() : request, this.signal);
 		await stream.close({ signal: this.signal });
 		return reader;
 	}

@@ -1,45 +1,94 @@
 /** Tells the network who the members are, which of them are neighbours, and where the others can be dialled. */
 import { z } from 'zod';
+import { expected } from '../../../domain/errors.ts';
+import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { ADDRESSES_VALUE, isLargeMesh, neighboursOf } from '../../../domain/neighbours.ts';
 import type { MeshMember } from '../../../ports/mesh.ts';
+import { list, text } from '../messaging/bounds.ts';
+import type { Query } from '../messaging/queries.ts';
 import type { ValueType } from '../messaging/shared-values.ts';
 import type { Needs } from '../node-base.ts';
 import type { RosterKeeper } from './roster-keeper.ts';
 
-/** Peer exchange shows only a peer's connections, so the members of a large mesh publish their multiaddrs. */
+/**
+ * Peer exchange shows only a peer's connections, so the members of a large mesh publish their multiaddrs. A member that
+ * cannot be dialled publishes an empty list, and stays connected to all others.
+ */
 const ADDRESSES: ValueType<readonly string[]> = {
 	name: ADDRESSES_VALUE,
 	schema: z.array(z.string()).readonly(),
 	epochs: limits.operationsEpochs,
 	renew: true,
 };
+/** Asks whether the peer can dial the caller at these multiaddrs, like libp2p's AutoNAT. */
+const DIAL_BACK: Query<readonly string[], boolean> = {
+	name: 'dial-back',
+	callers: 'members',
+	request: list(text, limits.peerAddresses),
+	response: z.boolean(),
+};
+/** Long enough for silent addresses to fail. A slow handshake fails later, so overload is not taken for a firewall. */
+const DIAL_BACK_MS = limits.dialAddressMs + 2_000;
+/** The pause before a member is asked again that could not dial back, or did not answer. */
+const ASK_AGAIN_MS = 120_000;
+
+type Parts = Needs<'core' | 'mesh' | 'roster' | 'tasks' | 'values'>;
 
 export function followMembers(
-	{ core, mesh, roster, tasks, values }: Needs<'core' | 'mesh' | 'roster' | 'tasks' | 'values'>,
+	{ core, mesh, roster, tasks, values }: Parts,
 	keeper: Pick<RosterKeeper, 'onChange'>,
+	isBefore07: (id: NodeId) => boolean,
 ): void {
 	let applied: readonly unknown[] = [];
 	const apply = (): void => {
 		const { peers } = roster();
 		const published = new Map(values.list(ADDRESSES).map(({ author, value }) => [author, value]));
-		const inputs = [peers, published.size, ...peers.map(({ id }) => values.ofRunning(ADDRESSES, id))];
+		const neighbours = neighboursOf(core.self, peers);
+		const linkOf = (id: NodeId): NonNullable<MeshMember['link']> => {
+			// A release before 0.7 asks only connected members for a block.
+			if (neighbours.has(id) || isBefore07(id) || published.get(core.self)?.length === 0) return 'neighbour';
+			return values.ofRunning(ADDRESSES, id)?.length ? 'on-demand' : 'kept';
+		};
+		const others = peers.flatMap(({ id }) => (id === core.self ? [] : { id, link: linkOf(id) }));
+		const inputs = [peers, ...published.values(), ...others.map(({ link }) => link)];
 		if (inputs.length === applied.length && inputs.every((input, index) => input === applied[index])) return;
 		applied = inputs;
-		const neighbours = neighboursOf(core.self, peers);
-		const others = peers.filter(({ id }) => id !== core.self);
-		mesh.setMembers(
-			others.map(({ id }): MeshMember => {
-				const link = values.ofRunning(ADDRESSES, id) ? 'on-demand' : 'kept';
-				return { id, addresses: published.get(id) ?? [], link: neighbours.has(id) ? 'neighbour' : link };
-			}),
-		);
+		mesh.setMembers(others.map((member) => ({ ...member, addresses: published.get(member.id) ?? [] })));
 	};
 	keeper.onChange(apply);
-	tasks.onChange('addresses', limits.operationsPollMs, () => {
-		// Before its first sync, the node may not listen yet.
-		if (isLargeMesh(roster().peers) && core.hasSynced(false))
-			values.publish(ADDRESSES, '', mesh.addresses().slice(0, limits.peerAddresses));
-		apply();
+	tasks.onChange('links', limits.operationsPollMs, apply);
+}
+
+/** Asks one neighbour at a time to dial back. If none of them can answer, another member is asked. */
+export function publishAddresses({
+	clock,
+	core,
+	mesh,
+	queries,
+	roster,
+	tasks,
+	values,
+}: Parts & Needs<'clock' | 'queries'>): void {
+	const askAtMs = new Map<NodeId, number>();
+	const failed = new Set<NodeId>();
+	queries.handle(DIAL_BACK, (addresses, id) => mesh.canDial({ id, addresses }));
+	tasks.onChange('addresses', limits.operationsPollMs, async (signal) => {
+		// Before its first sync, no peer would hear this node.
+		if (!isLargeMesh(roster().peers) || !core.hasSynced(false)) return;
+		const addresses = mesh.addresses().slice(0, limits.peerAddresses);
+		values.publish(ADDRESSES, '', failed.size > 0 ? [] : addresses);
+		const able = core.members().filter(({ id, self, isUp }) => !self && isUp && values.ofRunning(ADDRESSES, id));
+		const neighbours = neighboursOf(core.self, roster().peers);
+		const near = able.filter(({ id }) => neighbours.has(id) || failed.has(id));
+		const peer = (near.length > 0 ? near : able.slice(0, 1)).find(
+			({ id }) => (askAtMs.get(id) ?? 0) <= clock.now(),
+		)?.id;
+		if (peer === undefined) return;
+		const answer = await queries.ask(peer, DIAL_BACK, addresses, { signal, timeoutMs: DIAL_BACK_MS }).catch(expected);
+		askAtMs.set(peer, answer === true ? Number.POSITIVE_INFINITY : clock.now() + ASK_AGAIN_MS);
+		if (answer === true) failed.delete(peer);
+		if (answer === false) failed.add(peer);
+		tasks.changed();
 	});
 }

@@ -98,7 +98,7 @@ export class SyncExchange {
 		const bytes = await this.#call(peer, SYNC_PROTOCOL, () => ({
 			request: encodeDigest(digest),
 			maxResponseBytes: limits.digestBytes,
-			fallback: { protocol: SYNC_PROTOCOL_V1, request: encodeDigest(toV1(digest)) },
+			fallback: { protocol: SYNC_PROTOCOL_V1, request: () => encodeDigest(toV1(digest)) },
 		}));
 		const answer = bytes === undefined ? null : this.#decoded(peer, () => decodeDigest(bytes));
 		this.#options.enqueue({ type: 'sync-answered', peer, digest: answer });
@@ -109,7 +109,7 @@ export class SyncExchange {
 		const bytes = await this.#call(peer, PULL_PROTOCOL, () => ({
 			request: encodePull(pull),
 			maxResponseBytes: limits.pullAnswerBytes,
-			fallback: { protocol: PULL_PROTOCOL_V1, request: encodePull(toV1(pull)) },
+			fallback: { protocol: PULL_PROTOCOL_V1, request: () => encodePull(toV1(pull)) },
 		}));
 		const answer = bytes === undefined ? null : this.#decoded(peer, () => decodePullAnswer(bytes));
 		if (answer !== null) {

@@ -7,6 +7,7 @@ import { textHash } from '../../../codec/work-id.ts';
 import type { CoreReader } from '../../../core/reader.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { isLargeMesh } from '../../../domain/neighbours.ts';
 import type { Tasks } from '../runtime/tasks.ts';
 import type { SharedValues, ValueType } from './shared-values.ts';
 
@@ -19,21 +20,30 @@ const NOTICES: ValueType<Readonly<Record<string, string>>> = {
 	renew: true,
 };
 const VERSION_CHARS = 12;
+/** Every member relays each notice. So a large mesh sends one change at once, and collects those that follow it. */
+const LARGE_MESH_PAUSE_MS = 5_000;
 
 export class Notices {
 	readonly #core: CoreReader;
 	readonly #tasks: Tasks;
 	readonly #values: SharedValues;
 	readonly #own: Record<string, string> = {};
+	#hasNews = false;
 
 	constructor(core: CoreReader, tasks: Tasks, values: SharedValues) {
 		this.#core = core;
 		this.#tasks = tasks;
 		this.#values = values;
-		tasks.onChange('notices', limits.operationsPollMs, () => {
-			// The first run precedes the start of the core's loop.
-			if (Object.keys(this.#own).length > 0) values.publish(NOTICES, '', this.#own);
-		});
+		let pauseMs = 0;
+		tasks.onChange(
+			'notices',
+			() => pauseMs,
+			() => {
+				pauseMs = this.#hasNews && isLargeMesh(core.members()) ? LARGE_MESH_PAUSE_MS : limits.operationsPollMs;
+				if (this.#hasNews) values.publish(NOTICES, '', this.#own);
+				this.#hasNews = false;
+			},
+		);
 	}
 
 	/** The topic has changed if the JSON of `state` has. */
@@ -41,6 +51,7 @@ export class Notices {
 		const version = textHash(JSON.stringify(state)).slice(0, VERSION_CHARS);
 		if (version === this.#own[topic]) return;
 		this.#own[topic] = version;
+		this.#hasNews = true;
 		this.#tasks.changed();
 	}
 

@@ -9,6 +9,7 @@ import type { Roster } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import type { Log } from '../../../ports/log.ts';
+import { mapAtOnce } from '../../../ports/semaphore.ts';
 import type { Store } from '../../../ports/store.ts';
 import { isOperatorKey, operatorKeys, removedKeys } from '../home/operator-keys.ts';
 import type { Tasks } from '../runtime/tasks.ts';
@@ -38,7 +39,7 @@ interface Parts {
 	readonly operatorId: NodeId;
 	readonly store: Store;
 	readonly file: SettingsFile;
-	readonly core: Pick<CoreReader, 'hasSynced' | 'extensions'>;
+	readonly core: Pick<CoreReader, 'hasSynced' | 'members' | 'extensions'>;
 	readonly clock: Clock;
 	readonly log: Log;
 	readonly tasks: Tasks;
@@ -188,18 +189,19 @@ export class OperatorCommands {
 
 	/** Applies the command here and then on the other members. Rejects `operator-…` and `store-…`. */
 	async submit(bytes: Uint8Array): Promise<Delivery> {
-		const { identity, values, queries, roster } = this.#parts;
+		const { clock, core, values, queries } = this.#parts;
 		const { durable, key } = await this.#accept(bytes);
 		if (durable) values.publish(SETTING, key, bytes);
-		const { peers } = roster();
-		const answers = await Promise.allSettled(
-			peers.map(async ({ id }) => {
-				if (id !== identity.id) await queries.ask(id, COMMAND, bytes, { timeoutMs: limits.operatorAnswerMs });
-			}),
-		);
-		const names = (status: string): string[] =>
-			peers.flatMap(({ name }, i) => (answers[i]?.status === status ? [name] : [])).sort();
-		return { applied: names('fulfilled'), unreached: names('rejected') };
+		// Each member may need a handshake. Those that are down come last, so that they do not use up the time.
+		const members = core.members().toSorted((a, b) => Number(b.isUp) - Number(a.isUp));
+		const endMs = clock.now() + limits.operatorAnswerMs;
+		const answers = await mapAtOnce(members, limits.fullMeshPeers, async ({ id, self }) => {
+			const timeoutMs = endMs - clock.now();
+			return self || (timeoutMs > 0 && (await queries.ask(id, COMMAND, bytes, { timeoutMs }).catch(expected)) === null);
+		});
+		const names = (isApplied: boolean): string[] =>
+			members.flatMap(({ name }, i) => (answers[i] === isApplied ? [name] : [])).sort();
+		return { applied: names(true), unreached: names(false) };
 	}
 
 	async #accept(bytes: Uint8Array): Promise<Verified> {

@@ -4,6 +4,7 @@ import type { MemberView } from '../../../core/reader.ts';
 import { ALARMS } from '../../../domain/alarms.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
+import { mapAtOnce } from '../../../ports/semaphore.ts';
 import { type Added, serve, withBody } from '../../base/control/routes.ts';
 import { query } from '../../base/messaging/fields.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -46,7 +47,7 @@ export function alertRoutes(parts: Needs<'control' | 'core' | 'roster' | 'querie
 			}
 			return [];
 		};
-		return { silences, unreached: (await Promise.all(core.members().map(tell))).flat().sort() };
+		return { silences, unreached: (await mapAtOnce(core.members(), limits.fullMeshPeers, tell)).flat().sort() };
 	};
 	const by = (): string => core.nameOf(core.self);
 	const end = (kind: Silence['kind'], target: string | undefined): Promise<SilenceReport> => {

@@ -272,7 +272,9 @@ export class WinningRequests {
 		signal: AbortSignal,
 		timeoutMs: number = limits.winningMs,
 	): Promise<Uint8Array> {
-		const fallback = older && { fallback: { protocol: WINNING_PROTOCOL_1, request: encodeWinningRequest(older) } };
+		const fallback = older && {
+			fallback: { protocol: WINNING_PROTOCOL_1, request: () => encodeWinningRequest(older) },
+		};
 		const options = { signal, timeoutMs, maxResponseBytes: limits.winningBytes, ...fallback };
 		return this.#parts.streams.call(peer, WINNING_PROTOCOL, encodeWinningRequest(ask), options);
 	}

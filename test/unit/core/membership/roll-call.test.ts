@@ -22,7 +22,7 @@ function largeMesh(older: readonly string[] = []) {
 		for (const { type, peer } of seconds(count))
 			if (type === 'probe') bench.give({ type: 'probed', peer, alive: false });
 	};
-	return { beat, seconds, down, unanswered };
+	return { bench, beat, seconds, down, unanswered };
 }
 
 test('a storage node sends fewer heartbeats, unless a member of an earlier release would take it for dead', () => {
@@ -44,6 +44,14 @@ test('a suspect answers at once, and is then not probed', () => {
 	beat('s2');
 	unanswered(20);
 	assert.deepEqual(down(), []);
+});
+
+test('a node that finds a lost member repeats its heartbeat, because gossip starts after the connection', () => {
+	const { bench, seconds } = largeMesh();
+	seconds(300);
+	bench.give({ type: 'connected', peer: bench.id('s0') });
+	seconds(1);
+	assert.ok(published(seconds(2), 'rec').length > 0);
 });
 
 test('a roll call finds a member that nobody has named, and one whose last heartbeat arrived late', () => {

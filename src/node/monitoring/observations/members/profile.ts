@@ -87,3 +87,7 @@ export const PROFILE: ValueType<Profile> = {
 	epochs: limits.operationsEpochs,
 	renew: true,
 };
+
+export function isBefore07(profile: Profile | undefined): boolean {
+	return profile !== undefined && profile.pathLists === undefined;
+}

@@ -53,6 +53,12 @@ interface Progress {
 	running: AbortController | undefined;
 }
 
+interface Published {
+	readonly summary: string;
+	readonly results: ReadonlyMap<string, boolean | null>;
+	readonly atMs: number;
+}
+
 export class RehearsalRunner {
 	readonly #ports: RunnerPorts;
 	readonly #config: () => Config['rehearsal'];
@@ -61,7 +67,7 @@ export class RehearsalRunner {
 	#raised = new Map<string, Problem>();
 	/** Every step has passed, and none waits for its start. */
 	#isCalm = false;
-	readonly #published = new Map<ActorId, { readonly summary: string; readonly atMs: number }>();
+	readonly #published = new Map<ActorId, Published>();
 
 	constructor(ports: RunnerPorts, config: () => Config['rehearsal'], sources: readonly StepSource[]) {
 		this.#ports = ports;
@@ -182,7 +188,7 @@ export class RehearsalRunner {
 		this.#raised = current;
 	}
 
-	/** Publishes a changed result at once, and newer times with each renewal. */
+	/** Publishes changed results, and newer times with each renewal. */
 	#publish(): void {
 		const { clock, core, values } = this.#ports;
 		const { enabled } = this.#config();
@@ -192,15 +198,17 @@ export class RehearsalRunner {
 		}
 		for (const miner of miners) {
 			const owed = [...this.#steps].filter(([, { step }]) => step.miners.includes(miner));
-			const summary = [
-				enabled,
-				this.#renewalEpochs(),
-				...owed.map(([key, one]) => `${key}=${passedFor(one, miner)}`),
-			].join();
+			const results = new Map(owed.map(([key, one]) => [key, passedFor(one, miner)]));
+			const summary = [enabled, this.#renewalEpochs(), ...results].join();
 			const before = this.#published.get(miner);
-			if (before?.summary === summary && clock.now() - before.atMs < this.#renewalEpochs() * core.shortEpochMs())
-				continue;
-			this.#published.set(miner, { summary, atMs: clock.now() });
+			const isWorse = results
+				.entries()
+				.some(([key, passed]) => !passed && passed !== (before?.results.get(key) ?? null));
+			// Each member that starts adds a step, and then passes it. A large mesh collects such changes for an epoch.
+			const collectEpochs = isWorse || (this.#ports.renewalRounds?.() ?? 1) === 1 ? 0 : 1;
+			const waitEpochs = before?.summary === summary ? this.#renewalEpochs() : collectEpochs;
+			if (before && clock.now() - before.atMs < waitEpochs * core.shortEpochMs()) continue;
+			this.#published.set(miner, { summary, results, atMs: clock.now() });
 			const outcomes = owed.slice(0, REHEARSAL_OUTCOMES).map(([, progress]) => this.#outcomeOf(progress, miner));
 			values.publish(EVIDENCE, minerAddress(miner), { enabled, outcomes });
 		}

@@ -133,7 +133,8 @@ function minerMembers({
 			// A summary changes in every epoch. Only the many quiet members of a large mesh do without those details.
 			if (!core.hasQuietRoles()) return undefined;
 			const versions = chainNodes(miner).map(({ id }) => notices.versionOf(id, 'miners', REFRESH_EPOCHS, core.self));
-			return versions.includes(undefined) ? undefined : versions.join();
+			// Chain nodes that agree have the same version, so the loss of one changes nothing.
+			return versions.includes(undefined) ? undefined : [...new Set(versions)].join();
 		},
 		hasChain: (miner) => core.members('chain', miner).length > 0,
 		lotusPaths: (miner) => lotusPathsOf(values, miner),

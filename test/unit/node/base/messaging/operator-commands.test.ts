@@ -43,6 +43,7 @@ function mesh() {
 			store,
 			file: { read: async () => disk.saved, write: async (saved) => void Object.assign(disk, { saved }) },
 			core: {
+				members: () => peers.map((peer) => ({ ...peer, self: peer.name === name, isUp: true })),
 				extensions: () => disk.statements ?? [],
 				hasSynced: (orTimedOut) => sync.completed || (orTimedOut && sync.timedOut),
 			},

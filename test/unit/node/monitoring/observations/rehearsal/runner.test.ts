@@ -10,7 +10,7 @@ import { strictTasks } from '../../../../../support/tasks.ts';
 const EPOCH_MS = 30_000;
 const BROKEN = [{ code: 'spool-unusable', subject: '/spool', facts: { reason: 'full', advice: 'Free space.' } }];
 
-function world(options = {}) {
+function world(options = {}, ports = {}) {
 	const clock = new ManualClock();
 	const { alarms, changes } = recordedAlarms();
 	const published = [];
@@ -31,6 +31,7 @@ function world(options = {}) {
 				retract: (_type, subject) => published.push({ subject }),
 			},
 			miners: () => state.miners,
+			...ports,
 		},
 		() => ({ enabled: true, intervalEpochs: 6, ...options }),
 		[
@@ -58,6 +59,18 @@ test('a healthy step runs once per round, and its published evidence never goes 
 	assert.equal(published[0].outcomes[0].passed, null);
 	assert.ok(published.length <= 12);
 	assert.deepEqual(changes, []);
+});
+
+test('a large mesh hears of starting members once per epoch, and of a doubt at once', async () => {
+	const { state, epochs, published, outcome } = world({}, { renewalRounds: () => 5 });
+	for (let member = 0; member < 11; member++) {
+		state.others.push({ step: 'storage', target: `s${member}`, miners: [1000], run: async () => [] });
+		await epochs(0.2);
+	}
+	assert.deepEqual([published.length, outcome().passed], [3, true]);
+	state.fields = { isOverdue: true };
+	await epochs(0.2);
+	assert.equal(outcome().passed, null);
 });
 
 test('a failure of two epochs raises nothing and leaves the evidence alone', async () => {
