@@ -175,10 +175,23 @@ function isUnseen(path: MinerPath, incident: Incident): boolean {
 	const root = path.situation.incidents.find(({ id }) => id === incident.causedBy) ?? incident;
 	if (incident !== root && !['sectors', 'plan', 'read', 'path'].includes(incident.component ?? '')) return false;
 	const { component, node } = root;
-	if (component === 'connection') return true;
+	if (component === 'connection' || mayHaveHiddenCopy(path, root)) return true;
 	if (!path.isReadByCaller() || node === undefined) return false;
 	const hasRole = path.members('storage').some(({ name }) => hostsOf(root).includes(name));
 	return component === 'reader' || (!hasRole && (component === 'sectors' || component === 'path'));
+}
+
+/** True for a fault of one storage node while a chain node cannot see the copies on another. */
+function mayHaveHiddenCopy(path: MinerPath, fault: Incident): boolean {
+	const holders = path.members('storage');
+	const onlyStores = holders.some(({ name, roles }) => name === fault.node && roles.length === 1);
+	const parts = ['sectors', 'path', 'reader', ...(onlyStores ? ['member'] : [])];
+	const isOther = ({ node }: Incident): boolean =>
+		holders.some(({ name }) => name === node && !hostsOf(fault).includes(name));
+	return (
+		parts.includes(fault.component ?? '') &&
+		path.incidents.some((one) => one.component === 'connection' && isOther(one))
+	);
 }
 
 function unseenSectors(incidents: readonly Incident[]): Unknown | undefined {
