@@ -20,7 +20,7 @@ const SETTLE_MS = 65_000;
 const SAMPLE_MS = 1_500;
 /** Each poll takes CPU time from the mesh. */
 const SLOW_POLL = { pollMs: 2_000 };
-const STORAGE_NICE = 7;
+const STORAGE_NICE = 4;
 
 /** A stage that was not reached leaves its figures null. */
 export function emptyReport({ machines }: Options) {
@@ -69,8 +69,8 @@ async function startAll(mesh: Mesh) {
 	const { cluster, options } = mesh;
 	const { storage } = racksOf(options);
 	await cluster.chain.call('Devnet.Resume');
-	// These come first, because each needs a handshake with every storage node.
-	const names = [...CHAIN_NODES, ...PROVERS, ...storage];
+	// One chain node gives the others the epoch. The remaining ones and the provers would report each join to all members.
+	const names = [CHAIN_NODE, ...storage, ...CHAIN_NODES.slice(1), ...PROVERS];
 	const startSuspended = async (name: string) => {
 		await mesh.start([name], BOOTSTRAP);
 		// A prover times its first proofs, which must not include the suspension.
@@ -88,7 +88,7 @@ async function startAll(mesh: Mesh) {
 		const node = cluster.node(name);
 		node.process.kill('SIGCONT');
 		await mesh.until(`${name} to join`, async () => (await node.get('/debug/mesh')).peers.length > 0);
-		const spare = await untilSpareCpu(index * 300);
+		const spare = await untilSpareCpu(index * (storage.includes(name) ? 700 : 2_000));
 		if (storage.includes(name)) await lowerPriority(node.process.pid);
 		note(`${index + 2} of ${options.machines} nodes have joined. ${spare} % of a core is idle.`);
 	}
