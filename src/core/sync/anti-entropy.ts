@@ -160,6 +160,8 @@ export function onPulled(state: Uses<'catchUp' | 'sync'>, { peer, ok, more }: Ev
 /** After a long pause, this node must catch up with the mesh before it acts again. */
 export function resync(state: Uses<'catchUp' | 'sync'>): void {
 	const { sync, now } = state;
+	// An overloaded node handles many events before its next tick. An exchange for each would add to the load.
+	if (now - state.catchUp.startedAt <= limits.leaseMs) return;
 	beginCatchUp(state);
 	// The exchange in progress is stale too.
 	sync.active = null;

@@ -48,8 +48,10 @@ export function publishRecord(state: SyncContext): void {
 	const { heartbeat } = state;
 	// Publish these flags at once: peers rank a node only if it is synced, and use its epoch only if it has a head.
 	const reported = heartbeat.own?.envelope.body;
-	if (reported !== undefined && (reported.synced !== isSynced(state) || reported.chain !== hasHead(state)))
-		state.recordChanged = true;
+	const isOutdated =
+		reported !== undefined && (reported.synced !== isSynced(state) || reported.chain !== hasHead(state));
+	// Nobody ranks a quiet member, so it does not report that it has fallen behind.
+	if (isOutdated && (isSynced(state) || !hasQuietRoles(state, state.config.self))) state.recordChanged = true;
 	const repeat = heartbeat.repeatsAt[0] !== undefined && isReached(state, heartbeat.repeatsAt[0]);
 	if (!state.recordChanged && !repeat && !isRenewalDue(state)) return;
 	const pauseMs = hasQuietRoles(state, state.config.self) ? QUIET_PAUSE_MS : limits.recordPauseMs;

@@ -95,10 +95,10 @@ export class Inventory {
 
 	/** Returns the outage. */
 	async #fetch(queries: Queries, wanted: Wanted, signal: AbortSignal): Promise<string | null> {
-		const { version } = this.member;
+		const { version, mayNeedDial } = this.member;
 		const wantsSpeeds = wanted.speeds || version !== undefined;
 		for (let asked = 0; asked < INVENTORY_RESPONSES; asked++) {
-			const options = { signal, timeoutMs: limits.healthAskMs };
+			const options = { signal, timeoutMs: limits.healthAskMs + (mayNeedDial ? limits.handshakeMs : 0) };
 			const report = await queries
 				.ask(this.member.id, INVENTORY, { miner: wanted.miner, speeds: wantsSpeeds, ...this.#cursor }, options)
 				.catch(expected);

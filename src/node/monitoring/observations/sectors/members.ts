@@ -13,6 +13,8 @@ export interface StorageMember {
 	readonly id: NodeId;
 	readonly name: string;
 	readonly reachable: boolean;
+	/** A request may first have to wait for a handshake. */
+	readonly mayNeedDial: boolean;
 	/** The version of its inventory. See `Notices`. */
 	readonly version: string | undefined;
 	/** The holdings that the member has published. The object keeps its identity until they change. */

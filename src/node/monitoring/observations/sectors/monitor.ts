@@ -14,7 +14,12 @@ import type { LocalMiners } from './local-miners.ts';
 import { type MinerAnswer, restoreKnown } from './summary-lists.ts';
 import { COMMITMENTS, MINER } from './wire.ts';
 
-export interface MonitorPorts extends CheckerPorts, Needs<'alarms' | 'metrics' | 'random'> {}
+export interface MonitorPorts extends CheckerPorts, Needs<'alarms' | 'clock' | 'metrics' | 'random'> {}
+
+/** A quiet member's longest wait for a report, and its longest pause. */
+const BUSY_CHAIN_MS = 30_000;
+/** The pause after a round of requests, as a multiple of the round's duration. */
+const BACKOFF = 8;
 
 const REPORTED = CODES.filter((code) => ALARMS[code].source === 'report');
 
@@ -112,17 +117,25 @@ export class HealthMonitor implements Health {
 		);
 	}
 
+	/**
+	 * One notice makes all quiet members of a large mesh ask. So each waits for a late answer instead of asking again, and
+	 * then pauses in proportion to that wait.
+	 */
+	async pollPatiently(signal: AbortSignal): Promise<void> {
+		const { clock, members } = this.ports;
+		const startedMs = clock.now();
+		await Promise.all(members.miners().map((miner) => this.poll(miner, signal, BUSY_CHAIN_MS).catch(expected)));
+		await clock.sleep(Math.min(BACKOFF * (clock.now() - startedMs), BUSY_CHAIN_MS), signal);
+	}
+
 	/** If no chain node answers, the last report stays. */
-	async poll(miner: ActorId, signal: AbortSignal): Promise<void> {
+	async poll(miner: ActorId, signal: AbortSignal, timeoutMs: number = limits.healthAskMs): Promise<void> {
 		const version = this.ports.members.reportVersion(miner);
 		if (version !== undefined && version === this.#reports.get(miner)?.version) return;
 		const failure = await this.local?.poll(miner).catch(expected);
 		const own = this.local?.report(miner);
 		const isAlone = this.local?.follows(miner) === true && this.ports.members.chain(miner).length === 0;
-		const report =
-			isAlone || this.#healthyLocal(miner)
-				? own
-				: await this.read(miner, false, { signal, timeoutMs: limits.healthAskMs });
+		const report = isAlone || this.#healthyLocal(miner) ? own : await this.read(miner, false, { signal, timeoutMs });
 		if (report !== undefined) {
 			const before = this.#reports.get(miner);
 			// No notice announces the end of a risk that has not raised an alarm.

@@ -95,7 +95,8 @@ export function startHealth(
 		poll('unlisted', () => local?.checkUnlisted(health));
 		poll('recheck', () => sectors?.recheck());
 		poll('damage', () => sectors?.save());
-		for (const miner of members.miners()) poll(minerAddress(miner), () => health.poll(miner, signal));
+		if (core.hasQuietRoles()) poll('miners', () => health.pollPatiently(signal));
+		else for (const miner of members.miners()) poll(minerAddress(miner), () => health.poll(miner, signal));
 	});
 	if (local !== undefined) {
 		const announce = (): void =>
@@ -122,6 +123,7 @@ function minerMembers({
 				id,
 				name,
 				reachable: isReachable,
+				mayNeedDial: isLargeMesh(roster().peers),
 				version: notices.versionOf(id, 'inventory', REFRESH_EPOCHS),
 				listed: core.holdingsOf(id, miner),
 			})),
