@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SharedValues } from '../../../src/node/base/messaging/shared-values.ts';
 import { allOf } from '../whole/faults/fault.ts';
-import { connectionsOf, largeLayout, named, proveBlock, proveDeadline, rackOf } from '../whole/large-mesh.ts';
+import { connectionsOf, DUE, largeLayout, named, proveBlock, proveDeadline, rackOf } from '../whole/large-mesh.ts';
 import type { Machine } from '../whole/machine.ts';
 import { World } from '../whole/world.ts';
+import { claimsOf, decisions, epochsOf } from './deadline-steps.ts';
 import { inject, statesOf } from './monitored.ts';
 
 const SECOND_MS = 1000;
@@ -64,11 +65,30 @@ test('a partly connected mesh', async (t) => {
 		await assertDown([]);
 	});
 
-	await t.test('knows everywhere within 15 seconds that a rack has lost power, and proves without it', async () => {
+	await t.test('knows everywhere within 15 seconds that a rack has lost power', async () => {
 		const lost = [world.machines[0], ...rackOf(world)];
 		for (const machine of lost) machine.freeze();
 		await seconds(15);
 		await assertDown(lost);
+	});
+
+	await t.test('takes over from a killed and from a silent prover, and proves without the rack', async () => {
+		const takeovers = () => decisions(world, 'takeover').map(({ source }) => source);
+		await world.skipTo(epochsOf(DUE).challenge - 2);
+		await world.runTo(epochsOf(DUE).challenge);
+		const holderOf = async () => (await claimsOf(world.machine('chain-1')))[0]?.holders[0]?.name;
+		for (let waited = 0; waited < 90 && !(await holderOf()); waited++) await seconds(1);
+		const first = world.machine(await holderOf());
+		const second = named(world, 'prover').find((one) => one !== first);
+		first.kill();
+		await seconds(1);
+		assert.deepEqual(takeovers(), [second.name]);
+		await first.start();
+		await seconds(8);
+		const thaw = second.freeze();
+		await seconds(10);
+		assert.deepEqual(takeovers(), [second.name, first.name]);
+		thaw();
 		assert.deepEqual(await proveDeadline(world), []);
 	});
 

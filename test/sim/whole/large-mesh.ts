@@ -8,7 +8,7 @@ import type { World } from './world.ts';
 
 const FIRST_MINER = 1000;
 /** Every miner has one partition in this deadline. */
-const DUE = 5;
+export const DUE = 5;
 const MACHINES_PER_PROVER = 25;
 
 /**

@@ -63,3 +63,12 @@ test('a roll call finds a member that nobody has named, and one whose last heart
 	unanswered(35);
 	assert.deepEqual(down(), ['s0', 's1']);
 });
+
+test('an overloaded node starts one exchange for all the statements that precede its late tick', () => {
+	const { bench, beat, seconds } = largeMesh();
+	bench.give({ type: 'connected', peer: bench.id('s1') });
+	seconds(1);
+	bench.now += 20_000;
+	const effects = OTHERS.flatMap((name) => beat(name));
+	assert.equal(effects.filter(({ type }) => type === 'sync').length, 1);
+});

@@ -104,3 +104,15 @@ test('a task ends with its own signal', async () => {
 	await pass(5);
 	assert.equal(runs, 2);
 });
+
+test('changes that may wait are collected, the last is not lost, and an urgent one overtakes them', async () => {
+	const { tasks, clock, pass } = setUp();
+	const [startMs, runsAt] = [clock.now(), []];
+	tasks.onChange('follows', 1000, () => void runsAt.push(clock.now() - startMs));
+	for (let second = 1; second <= 8; second++) {
+		await pass(1);
+		tasks.changed(second === 7 ? 0 : 5000);
+	}
+	await pass(6);
+	assert.deepEqual(runsAt, [0, 5000, 7000, 12_000]);
+});
