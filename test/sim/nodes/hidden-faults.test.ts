@@ -139,3 +139,13 @@ test('a hung WinningPoSt prover is notified before a block needs it, and its oth
 	await inject(world, `prover-out-of-memory ${ADAPTER.name}`);
 	await expectNone(world, 15);
 });
+
+test('a lost disk is critical, but no certain risk while the chain node cannot see its mirror', async () => {
+	using world = await startHealthy([CHAIN, PROVER, storage('s1'), storage('s2')]);
+	await inject(world, 'chain-storage-firewall chain s2');
+	await expectNext(world, 'warning member-unreachable');
+	await inject(world, 'disk-unmounted /s1/1000');
+	await expectNext(world, 'critical storage-unavailable');
+	await world.epochs(6);
+	assert.deepEqual(await statesOf(world), ['unknown']);
+});

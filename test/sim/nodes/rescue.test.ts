@@ -247,3 +247,15 @@ test('a sealing message of the borrowed key is never replaced, and the operator 
 	assert.deepEqual((await chain.call('Filecoin.StateSearchMsg', [], sealing, 100, false)).Message, sealing);
 	await assertPaidOnce(world, 2);
 });
+
+test('a miner that has faulty sectors from a missed deadline is offered the rescue of its next one', async () => {
+	using world = await attached();
+	world.callers[0].kill();
+	await world.skipTo(close + 1);
+	await world.epochs(6);
+	assert.deepEqual(world.chain.faults(MINER), [0, 1, 2]);
+	const [{ rescue }] = await world.verdicts();
+	await world.machine('first').installToken('sign');
+	await run(world, ...commandsIn(rescue?.advice ?? assert.fail('no rescue is offered')));
+	await lands(world, 2);
+});

@@ -122,7 +122,11 @@ function rescueOf(
 	{ fitsWithReserve }: Standing,
 ): Pick<Verdict, 'rescue'> {
 	const { situation, miner, address } = path;
-	const isCallers = (one: Incident): boolean => !sparesPower(one) && !isAftermath(one);
+	const hasAdapter = ({ component, node }: Incident): boolean =>
+		component === 'member' &&
+		path.callers().some(({ adapters }) => adapters.some(({ member }) => member.name === node));
+	const isCallers = (one: Incident): boolean =>
+		!sparesPower(one) && !isAftermath(one) && (hasAdapter(one) || !isStorageFault(path, one));
 	if (isSubmitting(situation, miner) || !causes.some(isCallers) || !canProveAlone(path, fitsWithReserve)) return {};
 	const hasSender = situation.hasSender(miner);
 	// Without a sender of its own, the mesh would meet the same shortfall. Only a shortfall has an error code.
@@ -183,15 +187,15 @@ function isUnseen(path: MinerPath, incident: Incident): boolean {
 
 /** True for a fault of one storage node while a chain node cannot see the copies on another. */
 function mayHaveHiddenCopy(path: MinerPath, fault: Incident): boolean {
-	const holders = path.members('storage');
-	const onlyStores = holders.some(({ name, roles }) => name === fault.node && roles.length === 1);
-	const parts = ['sectors', 'path', 'reader', ...(onlyStores ? ['member'] : [])];
-	const isOther = ({ node }: Incident): boolean =>
-		holders.some(({ name }) => name === node && !hostsOf(fault).includes(name));
-	return (
-		parts.includes(fault.component ?? '') &&
-		path.incidents.some((one) => one.component === 'connection' && isOther(one))
-	);
+	const hidesOther = ({ component, node }: Incident): boolean =>
+		component === 'connection' &&
+		path.members('storage').some(({ name }) => name === node && !hostsOf(fault).includes(name));
+	return (fault.component === 'sectors' || isStorageFault(path, fault)) && path.incidents.some(hidesOther);
+}
+
+function isStorageFault(path: MinerPath, { component, node }: Incident): boolean {
+	if (component !== 'member') return component === 'path' || component === 'reader';
+	return path.members('storage').some(({ name, roles }) => name === node && roles.length === 1);
 }
 
 function unseenSectors(incidents: readonly Incident[]): Unknown | undefined {

@@ -34,11 +34,12 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 	return isSubmitting(situation, miner) ? [...own, role('submitter'), stored] : own;
 }
 
-/** True if the mesh could prove every sector without the other system. */
+/** True if the mesh could prove every sector that is not faulty already, without the other system. */
 export function canProveAlone(path: MinerPath, countsReserves: boolean): boolean {
 	const provers = anyProver(path, countsReserves, false);
 	const chain = anyOf(path.members('chain').map((member) => allOf(...path.parts(member, 'chain'))));
-	return path.members('storage').length > 0 && [sectors(path), provers, chain].every((one) => one?.state === 'passed');
+	const active = fromSummary(path.address, path.summary && { ...path.summary, faulty: 0 }, path.situation.epoch);
+	return path.members('storage').length > 0 && [active, provers, chain].every((one) => one?.state === 'passed');
 }
 
 /** A dead caller costs blocks, also after the mesh has taken over the deadlines. */
