@@ -92,7 +92,7 @@ export async function postJson(
 	} catch (error) {
 		signal.throwIfAborted();
 		throw new PosterError('adapter-unreachable', `cannot reach ${new URL(options.url).origin}: ${errorText(error)}`, {
-			advice: 'Check that the program is running and listens on this address.',
+			advice: 'Check that your miner software is running and listens on this address.',
 		});
 	}
 }

@@ -128,7 +128,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'fee-debt': { title: 'Fee debt stops blocks and the recovery of sectors' },
 	'sectors-at-risk': { title: 'Sectors cannot be proven', fix: (a) => (a.step === 'attach' ? a.advice : after(a, `Then run ${run('check', '--miner', a.miners, '--deadline', a.deadline)}.`)) },
 	'requests-missing': { title: 'Your miner software does not request its proofs', fix: (a) => after(a, '`poster-node status` shows the last request of each adapter.') },
-	'plan-does-not-fit': { title: 'A coming deadline cannot be proven by the running members' },
+	'plan-does-not-fit': { title: 'A coming deadline will fail unless something changes' },
 	infeasible: { title: 'The provers cannot finish before the close', cause: capacityText, fix: () => 'Restore or add provers or slots. `poster-node plan` shows what is missing.' },
 	'nothing-left-to-prove': { title: 'No sector of a partition is readable', cause: () => 'No storage node returned a vanilla proof for any of the sectors.', fix: (a) => `Restore the storage nodes and their mounts now. ${badSectors(a)} names the causes.` },
 	'proof-held': { title: 'A proof that skips sectors is held', fix: (a) => after(a, `If the sectors are lost, send the proof now with ${run('sectors', 'give-up', '--miner', a.miners, '--deadline', a.deadline)}.`) },

@@ -31,10 +31,10 @@ const ATTACH_STEPS: Record<Tool, (path: string) => string> = {
 /** The options of [storage] that lead to sectors, and where each has its list. */
 export const PATH_LISTS = {
 	paths: 'storage.paths',
-	lotus_storage: 'the storage.json of storage.lotus_storage',
-	lotus_miner: 'the lotus-miner of storage.lotus_miner',
-	damocles_config: 'the sector-manager.cfg of storage.damocles_config',
-	proxy: 'the miner of storage.proxy',
+	lotus_storage: 'the storage.json that the setting storage.lotus_storage names',
+	lotus_miner: 'the lotus-miner that the setting storage.lotus_miner names',
+	damocles_config: 'the sector-manager.cfg that the setting storage.damocles_config names',
+	proxy: 'the miner that the setting storage.proxy names',
 } as const;
 export type PathList = keyof typeof PATH_LISTS;
 

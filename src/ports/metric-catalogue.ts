@@ -135,7 +135,7 @@ export const METRICS = {
 		kind: 'gauge',
 		unit: 'seconds',
 		labels: { miner: 'the miner address' },
-		help: "Age of the oldest rehearsal on the miner's tested path. +Inf while no whole path has passed.",
+		help: "Age of the oldest rehearsal among the miner's proving steps. +Inf until all steps have passed.",
 	},
 	poster_miner_margin_seconds: {
 		kind: 'gauge',

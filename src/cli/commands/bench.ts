@@ -220,7 +220,7 @@ function nodeRuns(pid: number): PosterError {
 function nothingToMeasure(): PosterError {
 	return usageError(
 		'none of the slots can be measured with a synthetic sector',
-		'A Damocles prover needs real sectors. `poster-node status` shows its timings from real partitions.',
+		'A Damocles prover needs real sectors. `poster-node nodes` shows its timings from real partitions.',
 	);
 }
 

@@ -23,7 +23,7 @@ export async function stop({ home, drain, json }: StopOptions): Promise<void> {
 		printResult(
 			json,
 			{ stopping: true, pid },
-			() => `The node (process ${pid}) is releasing its leases and shutting down.`,
+			() => `The node (process ${pid}) is handing over its work and shutting down.`,
 		);
 		return;
 	}

@@ -50,7 +50,7 @@ export const UNSENT: Readonly<Record<string, string>> = {
 	watch: 'watch mode',
 	shadow: 'shadow mode',
 	standby: 'standby mode',
-	'pending-elsewhere': "another system's proof is pending",
+	'pending-elsewhere': "your miner software's proof is pending",
 	'too-early': 'the deadline has just opened',
 	'not-open': 'the deadline is not open',
 	'old-view': 'our full node is behind',

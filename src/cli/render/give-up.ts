@@ -37,9 +37,10 @@ function giveUpLines(first: GiveUpResult, results: readonly GiveUpResult[]): rea
 	const miners = results.map(({ miner }) => miner).join();
 	return [
 		`${dryRun ? 'Would give up' : 'Gave up'} ${setText(results)}.`,
-		`Proofs that skip them are sent without a wait, for deadlines that close by ${timeText(first.lastClose, first)}.`,
+		`The mesh sends proofs that skip them without a wait, for deadlines that close by ${timeText(first.lastClose, first)}.`,
 		'A skipped sector loses its power and pays a fault fee each proving period, until it recovers or is terminated.',
 		'If the storage returns, its sectors are proven again, and recovery restores those that became faulty.',
+		'In watch and shadow mode this changes no proof: your miner software skips and recovers the sectors.',
 		...(readable > 0
 			? [`${readable} of them had a usable copy at the last scan. A readable sector is not skipped.`]
 			: []),

@@ -22,7 +22,12 @@ const columns: readonly Column<HistoryRow>[] = [
 	{ title: 'Signer', align: 'left', cell: ({ signer }) => signer ?? '-' },
 	{ title: 'Read', align: 'right', cell: (row) => time(gatherMs(row)) },
 	{ title: 'Prove', align: 'right', cell: ({ proveMs }) => time(proveMs) },
-	{ title: 'Skips', align: 'right', cell: ({ skipped }) => String(skipped ?? '-') },
+	// The miner software leaves the sectors that it skips out of its request.
+	{
+		title: 'Skips',
+		align: 'right',
+		cell: ({ kind, skipped }) => String((kind === 'request' ? skipped || null : skipped) ?? '-'),
+	},
 	{ title: 'Gas', align: 'right', cell: ({ gasUsed }) => (gasUsed === null ? '-' : `${(gasUsed / 1e6).toFixed(1)}M`) },
 	{ title: 'Margin', align: 'right', cell: ({ marginMs }) => time(marginMs) },
 ];

@@ -84,7 +84,9 @@ function summaryLines(
 	if (add !== null) lines.push(`Planned with ${countOf(add.partitions, 'more partition')} for ${add.miner}.`);
 	if (down.length > 0) lines.push(`Not counted, because down or draining: ${down.join(', ')}.`);
 	lines.push(
-		`Deadlines with sectors: ${due.length}. ${failing.length === 0 ? 'All' : `${failing.length} will not`} fit.`,
+		failing.length === 0
+			? `Deadlines with sectors: ${due.length}. All fit.`
+			: `${failing.length} of ${countOf(due.length, 'deadline')} with sectors will not fit.`,
 	);
 	if (failing.some(({ miner }) => miner !== tightest.miner)) lines.push(`They belong to ${namesOf(failing)}.`);
 	const spare = `${duration(tightest.spareMs ?? 0)} to spare before the ${limits.marginEpochs}-epoch safety margin`;

@@ -25,5 +25,5 @@ export const rehearsal = z
 		}),
 	})
 	.register(sectionDocs, {
-		what: 'The continuous rehearsal, which tests the proving path before a deadline needs it.',
+		what: 'The continuous rehearsal, which tests each proving step before a deadline needs it.',
 	});

@@ -51,7 +51,7 @@ function adviceFor(
 	const giveUp = shellCommand(['poster-node', 'sectors', 'give-up', '--miner', 'all', '--node', node, '--path', path]);
 	// A later `proof-held` is grouped under this alarm and sends no notification of its own.
 	const before = hasSectors
-		? `If its sectors are gone for good, \`${giveUp}\` sends the other sectors' proofs without a wait. Once its sectors are faulty,`
+		? `If its sectors are gone for good, \`${giveUp}\` ends the wait for them in active and standby mode. Once its sectors are faulty,`
 		: `If the path is new, create ${path}/sealed. If its sectors are gone for good,`;
 	const advice = `On ${node}, restore the mount or disk of ${path}. ${before} remove the path and run \`poster-node reload\`.`;
 	return { advice, step: 'paths' };
