@@ -149,3 +149,16 @@ test('a lost disk is critical, but no certain risk while the chain node cannot s
 	await world.epochs(6);
 	assert.deepEqual(await statesOf(world), ['unknown']);
 });
+
+test('a chain node that gets heads but no state leaves the reports to the other one', async () => {
+	const chains = ['a', 'b'].map((name, index) => ({ ...CHAIN, name, fullNodes: [index] }));
+	using world = await startHealthy([...chains, { ...storage('s1'), roles: ['storage', 'prover'] }]);
+	for (const { name } of chains) {
+		const repair = await inject(world, `token-revoked ${name}`);
+		await expectNext(world, 'warning chain-permission');
+		await expectNone(world, 20);
+		assert.deepEqual(await statesOf(world), ['safe']);
+		await repair();
+		await expectNext(world, 'resolved chain-permission');
+	}
+});

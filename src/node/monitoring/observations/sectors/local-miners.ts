@@ -17,13 +17,19 @@ export class LocalMiners {
 	readonly follows: (miner: ActorId) => boolean;
 	readonly #ports: WatchPorts;
 	readonly #watches = new Map<ActorId, MinerWatch>();
+	/** The miners whose last poll failed. A full node can deliver heads and still refuse reads. */
+	readonly #unread = new Set<ActorId>();
 
 	constructor(ports: WatchPorts, fullNode: FullNodeWatch, follows: (miner: ActorId) => boolean) {
 		this.#ports = ports;
 		this.fullNode = fullNode;
 		this.follows = follows;
 		const { queries } = ports;
-		queries.handle(MINER, async ({ miner, fresh, digests }) => omitKnown(await this.answer(miner, fresh), digests));
+		queries.handle(MINER, async ({ miner, fresh, digests }) => {
+			// If the read fails again, the caller turns to the other chain node.
+			const isOutdated = this.#unread.has(miner) && ports.members.chain(miner).length > 0;
+			return omitKnown(await this.answer(miner, fresh || isOutdated), digests);
+		});
 		queries.handle(PARTITIONS, (request) => this.#partitions(request));
 		queries.handle(FAULTS, async ({ miner }) =>
 			(await this.#latest(miner)).state.deadlines.flatMap(({ index: deadline, partitions }) =>
@@ -44,6 +50,10 @@ export class LocalMiners {
 
 	report(miner: ActorId): MinerReport | undefined {
 		return this.follows(miner) ? this.#watches.get(miner)?.report : undefined;
+	}
+
+	isCurrent(miner: ActorId): boolean {
+		return this.follows(miner) && this.fullNode.isHealthy && !this.#unread.has(miner);
 	}
 
 	doubtEpoch(miner: ActorId): number {
@@ -74,7 +84,14 @@ export class LocalMiners {
 	/** While the full node is unreachable, storage is compared with the last known state. */
 	async poll(miner: ActorId): Promise<void> {
 		const head = this.fullNode.head() ?? this.report(miner)?.state.head;
-		if (head !== undefined && this.follows(miner)) await this.#watch(miner).refresh(head, false);
+		if (head === undefined || !this.follows(miner)) return;
+		try {
+			await this.#watch(miner).refresh(head, false);
+			this.#unread.delete(miner);
+		} catch (error) {
+			this.#unread.add(miner);
+			throw error;
+		}
 	}
 
 	async checkUnlisted(health: Pick<Health, 'check'>): Promise<void> {

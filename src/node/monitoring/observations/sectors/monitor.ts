@@ -165,7 +165,7 @@ export class HealthMonitor implements Health {
 	}
 
 	#healthyLocal(miner: ActorId): LocalMiners | undefined {
-		return this.local?.follows(miner) && this.local.fullNode.isHealthy ? this.local : undefined;
+		return this.local?.isCurrent(miner) ? this.local : undefined;
 	}
 
 	/** The gauges of a removed miner drop to 0. */
