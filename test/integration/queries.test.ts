@@ -128,6 +128,7 @@ const TABLE = {
 	attempts: [MEMBERS, () => 1000],
 	batch: [MEMBERS, () => []],
 	clock: [MEMBERS, () => null],
+	'dial-back': [MEMBERS, () => ['/ip4/127.0.0.1/tcp/0']],
 	echo: [MEMBERS, () => new Uint8Array(8)],
 	resetting: [MEMBERS, () => null],
 	history: [MEMBERS, () => 0],

@@ -161,7 +161,7 @@ export function onPulled(state: Uses<'catchUp' | 'sync'>, { peer, ok, more }: Ev
 export function resync(state: Uses<'catchUp' | 'sync'>): void {
 	const { sync, now } = state;
 	// An overloaded node handles many events before its next tick. An exchange for each would add to the load.
-	if (now - state.catchUp.startedAt <= limits.leaseMs) return;
+	if (!isReached(state, state.catchUp.startedAt + limits.leaseMs)) return;
 	beginCatchUp(state);
 	// The exchange in progress is stale too.
 	sync.active = null;
