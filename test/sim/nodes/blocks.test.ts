@@ -26,7 +26,7 @@ async function start(sizes: number[], changes: Partial<Layout> & { listed?: numb
 	}));
 	const disks = { '/disk': Object.fromEntries(miners.map(({ id, deadlines }) => [id, deadlines[40]])) };
 	const node: MachineLayout = { name: 'node', roles: ['storage', 'prover'], disks, hasAdapter: true };
-	const defaults = { startEpoch: 2880, epochMs: 6_000, caller: 'curio', miners } as const;
+	const defaults = { startEpoch: 2880, epochMs: 2_000, caller: 'curio', miners } as const;
 	const world = await World.create({ ...defaults, ...changes, machines: [CHAIN, node, ...machines] });
 	world.chain.parts.node.chain.networkPowerFactor = 1n;
 	for (const machine of world.machines) await machine.start();
@@ -153,7 +153,7 @@ test('no block is expected in null rounds, in an outage of the full node, before
 });
 
 test('forty miners cost three calls per epoch and a win two more, and empty rows are left out', async (t) => {
-	using world = await start([500, ...range(39).map(() => 1)], { hasWinning: true, proveMs: 1_000 });
+	using world = await start([500, ...range(39).map(() => 1)], { hasWinning: true, epochMs: 6_000, proveMs: 1_000 });
 	await world.runTo(world.chain.height + 10);
 	const answer = t.mock.method(world.chain.fullNodes[0].server, 'answer');
 	const end = world.chain.height + 20;
