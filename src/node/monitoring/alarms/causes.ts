@@ -106,7 +106,9 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		// Every later message waits behind the first that is stuck.
 		if (brokenBy(cause) === 'message' && overlap(minersOf(effect), minersOf(cause))) return true;
 		const isFoundLate = component !== null && COMPONENTS[component].isFoundLate === true;
-		const isAtOnce = isFoundLate || gapMs < delays.fireMs || endingOf(cause) === 'quiet';
+		// A scan and a sample of sectors find the same bad path at different times.
+		const isSamePath = isTogether && cause.path !== undefined && cause.path === effect.path;
+		const isAtOnce = isFoundLate || isSamePath || gapMs < delays.fireMs || endingOf(cause) === 'quiet';
 		return isAtOnce && overlap(hostsOf(effect), hostsOf(cause));
 	},
 
