@@ -9,6 +9,7 @@ import {
 	expectNext,
 	expectNone,
 	inject,
+	NOTICE_EPOCHS,
 	PROVER,
 	SECTORS,
 	startHealthy,
@@ -30,6 +31,23 @@ test('one overwritten sector of a small next deadline is notified', async () => 
 	await world.epochs(4);
 	await inject(world, 'sector-overwritten /disk f01000');
 	await expectNext(world, 'critical sectors-at-risk');
+});
+
+test('a large deadline is read again before its challenge, so late damage is notified in time', async () => {
+	const node = { ...complete('node'), disks: { '/disk': { 1000: range(300) } } };
+	using world = await startHealthy([node], { miners: [{ id: 1000, deadlines: { 1: range(300) } }], epochMs: 4000 });
+	const { challenge } = world.chain.deadline(1000, 1);
+	await world.runTo(challenge - NOTICE_EPOCHS - 1);
+	await inject(world, 'sector-overwritten /disk f01000');
+	await expectNext(world, 'critical sectors-at-risk');
+});
+
+test('without a chain node, a path that both the scan and a sample find unreadable is one event', async () => {
+	const layout = { ...attached('damocles', 'shadow'), epochMs: 6000 };
+	using world = await startHealthy([ADAPTER, storage('s1')], layout);
+	await inject(world, 'disk-unreadable /s1/1000');
+	await expectNext(world, 'critical storage-unavailable');
+	await expectNone(world, NOTICE_EPOCHS);
 });
 
 test('without a chain node, a storage fault is critical, and a risk only if no copy can exist', async () => {

@@ -28,6 +28,8 @@ const CHALLENGE = 2880 + DUE * 60 - 20;
 const LATER = 24;
 const EPOCH_MS = 6_000;
 const OFTEN_PROVING = { rehearsal: { proof_interval_epochs: 6 } };
+/** The default pre-check reads this much in five minutes, which have as many epochs as one minute has here. */
+const MAINNET_PRECHECK = { precheck: { sectors_per_minute: 6_000 } };
 const FULL_PARTITION = 2_349;
 
 export function drawPlan(seed: number): Plan {
@@ -49,8 +51,8 @@ export function drawPlan(seed: number): Plan {
 		const free = FAULTS[other].places(layout).filter((place) => !place.split(' ').some((word) => taken.includes(word)));
 		if (free.length > 0) faults.push({ kind: other, place: random.pick(free), epoch: last });
 	}
-	if (!faults.some((fault) => FAULTS[fault.kind].needsProof)) return { seed, layout, faults };
-	const machines = layout.machines.map((machine) => ({ ...machine, config: OFTEN_PROVING }));
+	const config = { ...MAINNET_PRECHECK, ...(faults.some((fault) => FAULTS[fault.kind].needsProof) && OFTEN_PROVING) };
+	const machines = layout.machines.map((machine) => ({ ...machine, config }));
 	return { seed, layout: { ...layout, machines }, faults };
 }
 

@@ -23,6 +23,8 @@ const BATCHES_PER_MINUTE = 10;
 const DOUBTED_DEADLINES = 2;
 /** A miner's next deadline is checked again this often, if it fits in an equal share of these sectors: 5% of the default rate. */
 const [REPEAT_EPOCHS, REPEAT_SECTORS] = [8, 256];
+/** A larger deadline is repeated only this close to its challenge, when the proof before it has read its sectors. */
+const NEAR_EPOCHS = 40;
 
 interface Due {
 	readonly state: MinerState;
@@ -75,12 +77,24 @@ export class Precheck {
 			0,
 		);
 		const share = REPEAT_SECTORS / states.length;
+		const nearEpochs = this.#nearEpochs(states);
 		const firsts = states.flatMap(
-			(state) => this.#due(state, minAge, share).toSorted((a, b) => a.rank - b.rank)[0] ?? [],
+			(state) => this.#due(state, minAge, share, nearEpochs).toSorted((a, b) => a.rank - b.rank)[0] ?? [],
 		);
 		const urgent = firsts.filter(({ rank }) => rank <= limits.precheckLeadEpochs);
 		const turnOf = ({ state }: Due): number => this.#lastBatch.get(state.miner) ?? 0;
 		return (urgent.length > 0 ? urgent : firsts).toSorted((a, b) => turnOf(a) - turnOf(b))[0];
+	}
+
+	/** How long one pass over the near deadlines of all miners takes. Infinite if that is too long to repeat. */
+	#nearEpochs(states: readonly MinerState[]): number {
+		const sectors = states
+			.flatMap(({ deadlines, head }) =>
+				deadlines.filter(({ challenge }) => challenge > head.height && challenge - head.height <= NEAR_EPOCHS),
+			)
+			.reduce((sum, deadline) => sum + liveSectors(deadline), 0);
+		const epochs = (sectors * MINUTE_MS) / this.#options.sectorsPerMinute() / this.#ports.members.epochMs();
+		return epochs <= REPEAT_EPOCHS ? Math.ceil(epochs) : Number.POSITIVE_INFINITY;
 	}
 
 	#state(miner: ActorId): MinerState | undefined {
@@ -93,9 +107,9 @@ export class Precheck {
 
 	/**
 	 * First the deadlines that lack a whole pass within the lead time, nearest first. Then the next deadline, if it has
-	 * at most `share` sectors. Then unfinished passes, and then the least recently checked deadlines.
+	 * at most `share` sectors. Then near deadlines and unfinished passes, and then the least recently checked deadlines.
 	 */
-	#due(state: MinerState, minAge: number, share: number): readonly Due[] {
+	#due(state: MinerState, minAge: number, share: number, nearEpochs: number): readonly Due[] {
 		const cursors = this.#ports.cursors.of(state.miner);
 		const [epoch, lead] = [state.head.height, limits.precheckLeadEpochs];
 		const coming = state.deadlines
@@ -108,6 +122,8 @@ export class Precheck {
 			const isDoubted = position < DOUBTED_DEADLINES && (pass?.at ?? 0) < this.#options.doubtEpoch(state.miner);
 			if (isDoubted || (left <= lead && age + left > lead)) return [{ state, deadline, rank: left }];
 			if (position === 0 && sectors <= share && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: lead }];
+			if (left <= NEAR_EPOCHS && left > nearEpochs && age >= REPEAT_EPOCHS)
+				return [{ state, deadline, rank: lead + 1 }];
 			if (age < Math.max(minAge, sectors * PRECHECK_EPOCHS_PER_SECTOR)) return [];
 			return [{ state, deadline, rank: lead + 1 + (pass?.whole === false ? 0 : 1 + 1 / age) }];
 		});

@@ -35,7 +35,13 @@ function setup(ids = [MINER]) {
 	/** Runs a new process until the given epoch, and returns the alarms. */
 	const run = async (name: string, sectorsPerMinute: number, end: number) => {
 		await sleep(0);
-		const members = { self: name, miners: () => ids, chain: () => [], storage: () => holders };
+		const members = {
+			self: name,
+			miners: () => ids,
+			chain: () => [],
+			storage: () => holders,
+			epochMs: () => EPOCH_MS / 5,
+		};
 		const precheck = new Precheck(
 			{ queries: { handle() {} }, members, clock: { sleep }, cursors: cursorsOf(name), signal },
 			{
@@ -116,7 +122,7 @@ test('pre-checks take the nearest deadline first, keep to the rate, and run on o
 	const clock = { sleep: async (ms) => (sleptMs += ms) };
 	const health = { state: () => miners.report().state, check: async (_miner, sectors) => read.push(...sectors) };
 	const on = (self: string, other: string, rate: number) => {
-		const members = { self, miners: () => [MINER], chain: () => [other], storage: () => [] };
+		const members = { self, miners: () => [MINER], chain: () => [other], storage: () => [], epochMs: () => EPOCH_MS };
 		const queries = {
 			handle: (_query, answer) => answers.set(self, answer),
 			ask: async (peer, _query, miner) => answers.get(peer)(miner),
