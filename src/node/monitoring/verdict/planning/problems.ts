@@ -28,7 +28,7 @@ export const PROBLEMS: Readonly<Record<Problem, { readonly role: Role | null; re
 	'no-prover': { role: 'prover', text: 'no prover', fix: 'Restore or add a prover. A new one counts once it has timed a proof.' },
 	'no-chain': { role: 'chain', text: 'no chain node', fix: 'Restore a chain node, or give another member that role.' },
 	'no-submitter': { role: 'submitter', text: 'no submitter', fix: 'Restore a submitter, or give another member that role.' },
-	'no-adapter': { role: null, text: 'no adapter', fix: 'Restore your miner software, or the member that takes its requests.' },
+	'no-adapter': { role: null, text: 'miner software not connected', fix: 'Restore your miner software, or the member that takes its requests.' },
 	'sectors-lost': { role: 'storage', text: 'sectors unavailable', fix: 'Restore the sectors, or let another storage node serve them too.' },
 };
 
