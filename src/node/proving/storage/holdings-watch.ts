@@ -32,6 +32,8 @@ export interface HoldingsOptions {
 	readonly enqueue: (event: EventOf<'holdings' | 'holdings-changed'>) => void;
 	/** Short epochs shorten the pause between scans. */
 	readonly epochMs?: () => number;
+	/** The time that a read for WinningPoSt may take. */
+	readonly blockMs?: () => number;
 	readonly scanned?: (miner: ActorId, holdings: Holdings) => void;
 }
 
@@ -110,7 +112,7 @@ export class HoldingsWatch {
 			}
 		}
 		this.#scans = scans;
-		const { unavailable, slow } = pathAlarms(node, scans);
+		const { unavailable, slow } = pathAlarms(node, scans, this.#options.blockMs?.());
 		if (failure !== undefined) unavailable.set('worker', failure);
 		// The rehearsal raises this code too, so only the scan's own alarms are cleared.
 		for (const subject of this.#unavailable)

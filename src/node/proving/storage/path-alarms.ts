@@ -7,10 +7,19 @@ import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import { sectorsByPath } from './pages.ts';
 
-/** The facts by path. `count` is the number of sectors that were last seen there. */
+/** A WinningPoSt needs at least this many reads in a row, and has the challenges of this many WindowPoSt sectors. */
+const [BLOCK_READS, BLOCK_SECTORS] = [7, 6.6];
+const COSTS_BLOCKS = {
+	title: 'A storage path is too slow for a block',
+	severity: 'critical',
+	component: 'block',
+} as const;
+
+/** The facts by path. `count` is the number of sectors that were last seen there. A block's read may take `blockMs`. */
 export function pathAlarms(
 	node: string,
 	scans: ReadonlyMap<ActorId, Holdings>,
+	blockMs = Infinity,
 ): Record<'unavailable' | 'slow', Map<string, Facts<'storage-unavailable' | 'storage-slow'>>> {
 	const alarms = {
 		unavailable: new Map<string, Facts<'storage-unavailable' | 'storage-slow'>>(),
@@ -18,7 +27,8 @@ export function pathAlarms(
 	};
 	// The miners usually share one list of problems.
 	const lists = new Set(scans.values().map(({ problems }) => problems));
-	const problems = new Map([...lists].flat().map((problem) => [problem.path, problem]));
+	const tooSlow = tooSlowForBlocks(scans, blockMs);
+	const problems = new Map([...tooSlow.values(), ...lists].flat().map((problem) => [problem.path, problem]));
 	if (problems.size === 0) return alarms;
 	const held = [...scans].flatMap(([miner, holdings]) =>
 		[...sectorsByPath(holdings)].map(([at, sectors]) => ({ miner, sectors, path: holdings.paths?.[at]?.path })),
@@ -31,9 +41,22 @@ export function pathAlarms(
 		// A path that was never indexed may belong to any miner of the node.
 		const size = count > 0 && { miner: stored.map(({ miner }) => minerAddress(miner)).join(), count };
 		const advice = adviceFor(node, problem, count > 0);
-		alarms[kind === 'slow' ? 'slow' : 'unavailable'].set(path, { reason, ...advice, node, path, ...size });
+		const harm = kind === 'slow' && tooSlow.has(path) && COSTS_BLOCKS;
+		alarms[kind === 'slow' ? 'slow' : 'unavailable'].set(path, { reason, ...advice, node, path, ...size, ...harm });
 	}
 	return alarms;
+}
+
+/** A long queue raises the latency, and light use lowers the rate. So both must be too poor. */
+function tooSlowForBlocks(scans: ReadonlyMap<ActorId, Holdings>, blockMs: number): Map<string, StorageProblem> {
+	const problems = new Map<string, StorageProblem>();
+	for (const { path, speed } of [...new Set(scans.values().map(({ paths }) => paths ?? []))].flat()) {
+		const ms = speed ? Math.min(BLOCK_READS * speed.readMs, (1000 * BLOCK_SECTORS) / speed.sectorsPerSecond) : 0;
+		if (ms <= blockMs) continue;
+		const reason = `At its recent speed, ${path} needs over ${Math.floor(ms / 1000)} s to read a sector for WinningPoSt.`;
+		problems.set(path, { path, kind: 'slow', reason });
+	}
+	return problems;
 }
 
 function adviceFor(

@@ -42,7 +42,7 @@ export function startStorage(
 
 /** The caller starts the watch once the network runs. */
 export function watchHoldings(
-	node: Needs<'settings' | 'clock' | 'log' | 'roster' | 'core' | 'enqueue' | 'alarms'> & {
+	node: Needs<'config' | 'settings' | 'clock' | 'log' | 'roster' | 'core' | 'enqueue' | 'alarms'> & {
 		readonly workers: { readonly local?: LocalSource | undefined };
 	},
 	source: VanillaSource,
@@ -51,9 +51,10 @@ export function watchHoldings(
 ): HoldingsWatch {
 	const { clock, log, roster, core, enqueue, alarms } = node;
 	const miners = () => servedMinerIds(roster(), core.self);
+	const blockMs = (): number => (node.config.winning === undefined ? Infinity : core.longEpochMs() / 2);
 	const watch = new HoldingsWatch(
 		{ source, directory, alarms, clock, log },
-		{ miners, name: () => core.nameOf(core.self), enqueue, scanned, epochMs: () => core.shortEpochMs() },
+		{ miners, name: () => core.nameOf(core.self), enqueue, scanned, epochMs: () => core.shortEpochMs(), blockMs },
 	);
 	const { local } = node.workers;
 	if (local !== undefined) followPaths(node.settings, local);
