@@ -91,7 +91,7 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	debt: { isOnChain: true },
 	sectors: { uses: ['member', 'reader', 'path', 'connection'], follows: ['roles'] },
 	/** The system that requests the proofs. */
-	caller: { follows: [...PROVING, 'adapter', 'capacity'] },
+	caller: { follows: [...PROVING, 'connection', 'adapter', 'capacity'] },
 	/** The addresses from which that system sends. */
 	'caller-sender': { isOnChain: true },
 	/** The forecast of the coming deadlines. */

@@ -180,3 +180,21 @@ test('a chain node that gets heads but no state leaves the reports to the other 
 		await expectNext(world, 'resolved chain-permission');
 	}
 });
+
+test('a disk that is too slow for a block is notified before one is lost', async () => {
+	const layout = { ...attached('curio', 'watch'), hasWinning: true, epochMs: 6000 };
+	using world = await startHealthy([WATCHER, { ...ADAPTER, ...storage('s1'), roles: ['storage', 'prover'] }], layout);
+	const repair = await inject(world, 'disk-slow /s1/1000');
+	await expectNext(world, 'critical storage-slow');
+	await repair();
+	await expectNext(world, 'resolved storage-slow');
+});
+
+test('a spare prover does not make a miner safe whose Damocles cannot see the sectors', async () => {
+	const spare = { ...WATCHER, roles: ['chain', 'prover'] } as const;
+	using world = await startHealthy([spare, ADAPTER, storage('s1')], attached('ext-prover', 'watch'));
+	await inject(world, 'prover-storage-firewall prover s1');
+	assert.equal(world.callers[0].canRead(1000, SECTORS[0]), false);
+	await expectNext(world, 'critical storage-unreachable');
+	assert.deepEqual(await statesOf(world), ['unknown']);
+});

@@ -74,8 +74,10 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	// A fault that stops all proofs also stops some rehearsals, and their old evidence must not make other faults critical.
 	const isTested = isStopped || doubts.length === 0;
 	const uncovered = [...threats, ...deadCallerFaults(path), ...doubts.flatMap((doubt) => doubt.incidents ?? [])];
+	const blamed = doubtsIn(checks).flatMap((doubt) => doubt.incidents ?? []);
 	const severityOf = (incident: Incident): Severity | null => {
 		if (!canHarm(path, incident)) return 'warning';
+		if (incident.component === 'connection' && blamed.includes(incident)) return 'critical';
 		if (!isMemberFault(incident)) return incident.severity;
 		return uncovered.includes(incident) ? 'critical' : isTested ? 'warning' : null;
 	};

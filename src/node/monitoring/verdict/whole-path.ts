@@ -17,6 +17,7 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 		anyProver(path, countsReserves, true) ?? missing(path, 'prover'),
 		winning(path),
 		...callers(path),
+		damoclesReads(path),
 	];
 	const storage = path.members('storage');
 	if (isUnfollowed(situation, miner)) {
@@ -143,6 +144,21 @@ function reads(path: MinerPath, prover: Member, countsCaller: boolean): Check | 
 function winning(path: MinerPath): Check | undefined {
 	const members = path.situation.members.filter((member) => path.rehearsedSlots(member).includes(WINNING));
 	return anyOf(members.map((member) => (member.state === 'up' ? path.slot(member, WINNING) : path.presence(member))));
+}
+
+/**
+ * Damocles skips the sectors that its own machine cannot see (`checkSectors` in modules/poster/runner.go). The adapter
+ * usually runs there, so its broken links may be those of the manager's mounts.
+ */
+function damoclesReads(path: MinerPath): Check | undefined {
+	const [adapter, ...others] = path.adaptersOf('damocles');
+	if (adapter === undefined || others.length > 0) return undefined;
+	const cut = path.members('storage').filter((holder) => path.faultsBetween(adapter, holder).length > 0);
+	const incidents = cut.flatMap((holder) => path.faultsBetween(adapter, holder));
+	const [first] = incidents;
+	if (first === undefined || path.sectorsLostWith(cut) === 0) return undefined;
+	const reason = `${headline(first)}. If this also breaks the mounts of Damocles, it skips their sectors.`;
+	return { ...unknown('state-unread', reason, first.fix), incidents };
 }
 
 function callers(path: MinerPath): readonly Check[] {

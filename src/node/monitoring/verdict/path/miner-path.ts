@@ -46,6 +46,7 @@ export class MinerPath {
 	readonly #faults: ReadonlyMap<Component | null, readonly Incident[]>;
 	/** The faults that stop a role of their member. */
 	readonly #stopping: readonly Incident[];
+	readonly #links: readonly Incident[];
 	/** When the latest link began to stall, or -Infinity. */
 	readonly #stalledWallMs: number;
 	readonly #parts = new Map<Role, Map<Member, readonly [Check, ...Check[]]>>();
@@ -61,8 +62,10 @@ export class MinerPath {
 		const isOurs = new Map(situation.members.map((member) => [member.name, isAssigned(member, miner)]));
 		this.incidents = situation.incidents.filter((incident) => this.#concerns(incident, isOurs));
 		this.#faults = Map.groupBy(this.incidents, brokenBy);
-		const links = this.incidents.filter(({ component }) => component === 'link' || component === 'connection');
-		this.#stalledWallMs = Math.max(...links.flatMap((one) => (one.error === 'stream-timeout' ? one.sinceWallMs : [])));
+		this.#links = this.incidents.filter(({ component }) => component === 'link' || component === 'connection');
+		this.#stalledWallMs = Math.max(
+			...this.#links.flatMap((one) => (one.error === 'stream-timeout' ? one.sinceWallMs : [])),
+		);
 		this.#stopping = this.incidents.filter((incident) => stoppedRoles(incident)?.length);
 	}
 
@@ -179,7 +182,20 @@ export class MinerPath {
 
 	/** True if the caller supplies the vanilla proofs that the storage nodes cannot. */
 	isReadByCaller(): boolean {
-		return this.#suppliers('curio').length + this.#suppliers('lotus').length > 0;
+		return this.adaptersOf('curio').length + this.adaptersOf('lotus').length > 0;
+	}
+
+	/** The running members that take this caller's WindowPoSt requests. */
+	adaptersOf(kind: CallerKind): readonly Member[] {
+		const callers = this.callers().filter((caller) => caller.kind === kind && caller.needsWindow);
+		return callers.flatMap(({ adapters }) => adapters.flatMap(({ member }) => (member.state === 'up' ? member : [])));
+	}
+
+	/** The faults of a link that either of its ends reports. */
+	faultsBetween(a: Member, b: Member): readonly Incident[] {
+		const reports = (one: Incident, from: Member, to: Member): boolean =>
+			one.nodes.includes(from.name) && one.node === to.name;
+		return a === b ? [] : this.#links.filter((one) => reports(one, a, b) || reports(one, b, a));
 	}
 
 	#findHolders(): readonly Member[] {
@@ -238,19 +254,14 @@ export class MinerPath {
 
 	/** Curio sends the vanilla proofs to its adapter, so no copy of the sectors replaces the link to that member. */
 	#cutFromCurio(prover: Member): readonly Incident[] {
-		return this.faults('link').length === 0 ? [] : this.#suppliers('curio').flatMap((one) => this.#cut(prover, one));
+		return this.faults('link').length === 0 ? [] : this.adaptersOf('curio').flatMap((one) => this.#cut(prover, one));
 	}
 
 	/** Passes if the prover gets the vanilla proofs through an adapter: Curio sends them, and lotus-miner reads them on demand. */
 	#supply(prover: Member): Check | undefined {
-		const suppliers = [...this.#suppliers('curio'), ...this.#suppliers('lotus')];
+		const suppliers = [...this.adaptersOf('curio'), ...this.adaptersOf('lotus')];
 		const isReached = suppliers.length > 0 && suppliers.every((one) => this.#cut(prover, one).length === 0);
 		return isReached ? anyOf(suppliers.map((one) => this.presence(one))) : undefined;
-	}
-
-	#suppliers(kind: CallerKind): readonly Member[] {
-		const callers = this.callers().filter((caller) => caller.kind === kind && caller.needsWindow);
-		return callers.flatMap(({ adapters }) => adapters.flatMap(({ member }) => (member.state === 'up' ? member : [])));
 	}
 
 	/** A prover's steps include those of later releases. */
