@@ -9,6 +9,9 @@ import type { Played } from './play.ts';
 
 type Options = Pick<Arguments, 'seeds' | 'firstSeed' | 'jobs' | 'trace'>;
 
+/** Node keeps each `AbortSignal.any` that has a listener, and with it the finished world. A new process frees them. */
+const SEEDS_PER_PROCESS = 15;
+
 /** Resolves with whether every seed is clean. The last line is the summary as JSON. */
 export async function runCampaign(options: Options, say: (line: string) => void): Promise<boolean> {
 	const plans = range(options.seeds, options.firstSeed).map(drawPlan);
@@ -40,17 +43,19 @@ export async function playAll(
 	{ jobs, trace }: Pick<Options, 'jobs' | 'trace'>,
 	take: (seed: number, played: Played) => void,
 ): Promise<void> {
-	const queue = seeds.values();
+	const queue = [...seeds];
 	const work = async (): Promise<void> => {
 		const child = forkSimulator(import.meta.filename);
 		const exited = once(child, 'exit');
-		for (const seed of queue) {
+		for (let count = 0; count < SEEDS_PER_PROCESS && queue.length > 0; count++) {
+			const seed = queue.shift();
 			child.send({ seed, trace });
 			const [played] = await Promise.race([once(child, 'message'), exited]);
 			if (played?.digest === undefined) throw new Error(`seed ${seed} crashed the simulator`);
 			take(seed, played);
 		}
 		child.kill();
+		if (queue.length > 0) await work();
 	};
 	await Promise.all(range(Math.min(jobs, seeds.length)).map(work));
 }
