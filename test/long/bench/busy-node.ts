@@ -89,6 +89,8 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		mesh: { addresses: () => [] },
 		queries,
 		values: { list: ({ name }) => (name === 'node' ? profiles : []), publish: ignore },
+		workers: {},
+		notices: { announce: ignore, versionOf: ignore },
 		hub: { subscribe: () => ignore, emit: ignore },
 		alarms: { list: () => [], replace: ignore },
 		tasks: stack.use(strictTasks(clock)),
