@@ -98,7 +98,7 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'signers', 'sender', 'path', 'read', 'connection', 'sectors'] },
 	/** The slots in service. Without any, the adapters withdraw. */
 	capacity: { follows: [...PROVING, 'plan'] },
-	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'] },
+	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'], isForSender: true },
 	message: { uses: CHAIN, follows: ['submitter', 'sender'], isOnChain: true },
 	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'caller-sender', 'signers', 'sender', 'plan', 'capacity', 'proof', 'message'], isOnChain: true },
 	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'], isOnChain: true },

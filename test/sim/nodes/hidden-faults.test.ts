@@ -198,3 +198,14 @@ test('a spare prover does not make a miner safe whose Damocles cannot see the se
 	await expectNext(world, 'critical storage-unreachable');
 	assert.deepEqual(await statesOf(world), ['unknown']);
 });
+
+test('the skips of a shadow proof page nobody while Curio supplies the sectors', async () => {
+	const machines = [WATCHER, ADAPTER, holding('s1', [1, 2]), holding('s2', [3, 4])];
+	using world = await startHealthy(machines, { ...attached('curio', 'shadow', 1), epochMs: 4000 });
+	await inject(world, 'prover-storage-firewall prover s1');
+	await expectNext(world, 'warning storage-unreachable');
+	await world.until('the proof lands', () => world.chain.hasLanded(1000, 1));
+	assert.ok(world.logs.some(({ facts }) => facts.alarm === 'unbacked-skip'));
+	assert.deepEqual(world.chain.faults(1000), []);
+	await expectNone(world, 0);
+});

@@ -166,3 +166,12 @@ test('the late rehearsal of a slot that is out of service is no new event', asyn
 	await expectNone(world, 25);
 	await repair();
 });
+
+test('one wrong clock is one message, also if the others cannot compare theirs', async () => {
+	using world = await startHealthy([CHAIN, storage('disks'), PROVER], { epochMs: 4000 });
+	await inject(world, 'chain-prover-firewall chain prover');
+	await expectNext(world, 'warning member-unreachable');
+	await inject(world, 'clock-behind disks');
+	assert.match((await expectNext(world, 'warning clock-skew')).fix, /disks/);
+	await expectNone(world, 6);
+});

@@ -76,6 +76,8 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		// In standby mode the other system's faults endanger nothing.
 		if (effect.severity === 'warning' && ['caller', 'deadline'].includes(effect.component ?? ''))
 			return brokenBy(cause) !== null;
+		// Nor does a shadow proof that skips sectors.
+		if (effect.severity === 'warning' && effect.component === 'proof' && brokenBy(cause) !== null) return true;
 		const isEnough = cause.severity === 'critical' || effect.component === 'evidence';
 		return isEnough && cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
 	},
@@ -96,6 +98,8 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		if (cause.outage !== undefined) return effect.outage === cause.outage;
 		if (isFeeLimit(effect) && isFeeLimit(cause) && isTogether) return true;
 		const { component } = cause;
+		// A member that can ask only one other reports the pair, so one wrong clock can have several subjects.
+		if (component === 'clock' && isTogether) return true;
 		// Members that go down together are one event, and so are late deadlines. The silence of one must not hide another.
 		if (cause.code === 'member-down' || cause.code === 'deadline-at-risk')
 			return gapMs <= delays.causeMs && effect.silenced?.kind === cause.silenced?.kind;

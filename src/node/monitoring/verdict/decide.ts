@@ -153,7 +153,7 @@ function conclusion(
 	return { state: 'safe', cause: null, reason, advice: null, ...(caller?.isUntested && { awaitsRequest: true }) };
 }
 
-/** Nothing harms a miner without live sectors, and the mesh's sender matters only while the mesh sends. */
+/** Nothing harms a miner without live sectors, and the mesh's sender and its own proofs matter only while it sends. */
 function canHarm({ situation, miner, summary }: MinerPath, incident: Incident): boolean {
 	return summary?.live !== 0 && (!traitsOf(incident).isForSender || isSubmitting(situation, miner));
 }
