@@ -52,7 +52,7 @@ export interface Dependencies {
 const CHAIN = ['token', 'full-node', 'head', 'submitter'] as const;
 const PROVER = ['params', 'verifier', 'slot', 'spool', 'link'] as const;
 /** What a proof needs, apart from its sectors. */
-const PROVING = ['member', 'roles', 'reader', ...PROVER] as const;
+const PROVING = ['member', 'roles', 'reader', 'connection', ...PROVER] as const;
 
 // biome-ignore format: one row per component
 export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
@@ -91,11 +91,11 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	debt: { isOnChain: true },
 	sectors: { uses: ['member', 'reader', 'path', 'connection'], follows: ['roles'] },
 	/** The system that requests the proofs. */
-	caller: { follows: [...PROVING, 'connection', 'adapter', 'capacity'] },
+	caller: { follows: [...PROVING, 'adapter', 'capacity'] },
 	/** The addresses from which that system sends. */
 	'caller-sender': { isOnChain: true },
 	/** The forecast of the coming deadlines. */
-	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'signers', 'sender', 'path', 'read', 'connection', 'sectors'] },
+	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'signers', 'sender', 'path', 'read', 'sectors'] },
 	/** The slots in service. Without any, the adapters withdraw. */
 	capacity: { follows: [...PROVING, 'plan'] },
 	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'], isForSender: true },
@@ -103,7 +103,7 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'caller-sender', 'signers', 'sender', 'plan', 'capacity', 'proof', 'message'], isOnChain: true },
 	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'], isOnChain: true },
 	/** WinningPoSt. */
-	block: { follows: ['member', 'roles', 'params', 'verifier', 'slot', 'link'] },
+	block: { follows: ['member', 'roles', 'params', 'verifier', 'slot', 'link', 'connection'] },
 	/** What the mesh knows about the miner. */
-	evidence: { follows: [...PROVING, ...CHAIN, 'clock', 'connection', 'adapter', 'signers', 'sender'] },
+	evidence: { follows: [...PROVING, ...CHAIN, 'clock', 'adapter', 'signers', 'sender'] },
 };

@@ -3,7 +3,18 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCbor } from '../../../src/codec/cbor.ts';
 import { breakTunnel } from '../whole/faults/network.ts';
-import { CHAIN, expectNext, expectNone, startHealthy, storage } from './monitored.ts';
+import {
+	CHAIN,
+	DUE,
+	expectNext,
+	expectNone,
+	inject,
+	PROVER,
+	SECTORS,
+	startHealthy,
+	statesOf,
+	storage,
+} from './monitored.ts';
 
 const MACHINES = [
 	{ ...CHAIN, roles: [...CHAIN.roles, 'prover'] },
@@ -52,3 +63,23 @@ test('the link test passes with older members, and still finds their MTU', async
 	breakTunnel(world, 'mtu');
 	assert.match((await found())[0].facts.reason, /MTU/);
 });
+
+test('a firewall between the adapter and the only WinningPoSt prover is critical', async () => {
+	const machines = [{ ...CHAIN, hasAdapter: true }, storage('disks'), PROVER];
+	using world = await startHealthy(machines, { caller: 'curio', hasWinning: true, epochMs: 4000 });
+	await inject(world, 'chain-prover-firewall chain prover');
+	await expectNext(world, 'critical member-unreachable');
+	assert.equal(await world.time.during(world.callers[0].mine(1000, 1)), false);
+});
+
+for (const caller of ['curio', 'damocles'] as const) {
+	test(`a firewall between the only prover and a chain node that serves ${caller} is one critical fault`, async () => {
+		const machines = [{ ...CHAIN, roles: ['chain'], hasAdapter: true }, storage('disks'), PROVER];
+		const miners = [{ id: 1000, mode: 'watch', deadlines: { [DUE]: SECTORS } }];
+		using world = await startHealthy(machines, { caller, miners, epochMs: 6000 });
+		await inject(world, 'chain-prover-firewall chain prover');
+		await expectNext(world, 'critical member-unreachable');
+		assert.ok(!(await statesOf(world)).includes('safe'));
+		await expectNone(world, 6);
+	});
+}

@@ -74,7 +74,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	// A fault that stops all proofs also stops some rehearsals, and their old evidence must not make other faults critical.
 	const isTested = isStopped || doubts.length === 0;
 	const uncovered = [...threats, ...deadCallerFaults(path), ...doubts.flatMap((doubt) => doubt.incidents ?? [])];
-	const blamed = doubtsIn(checks).flatMap((doubt) => doubt.incidents ?? []);
+	const blamed = checks.flatMap((check) => (check?.state === 'passed' ? [] : (check?.incidents ?? [])));
 	const severityOf = (incident: Incident): Severity | null => {
 		if (!canHarm(path, incident)) return 'warning';
 		if (incident.component === 'connection' && blamed.includes(incident)) return 'critical';

@@ -140,10 +140,13 @@ function reads(path: MinerPath, prover: Member, countsCaller: boolean): Check | 
 	return { ...allOf(all, ...others, failedBy(path.faults('path'))), sectors: lost } as Check;
 }
 
-/** If the mesh makes WinningPoSt for the miner, one member must be able to. */
+/** If the mesh makes WinningPoSt for the miner, one member must be able to. An adapter asks it directly. */
 function winning(path: MinerPath): Check | undefined {
 	const members = path.situation.members.filter((member) => path.rehearsedSlots(member).includes(WINNING));
-	return anyOf(members.map((member) => (member.state === 'up' ? path.slot(member, WINNING) : path.presence(member))));
+	const askers = path.callers().filter(({ needsWindow, provesItself }) => !needsWindow && !provesItself);
+	const check = (member: Member): Check =>
+		failedBy(askers.flatMap((caller) => path.cutFrom(caller, member))) ?? path.slot(member, WINNING);
+	return anyOf(members.map((member) => (member.state === 'up' ? check(member) : path.presence(member))));
 }
 
 /**
@@ -151,13 +154,13 @@ function winning(path: MinerPath): Check | undefined {
  * usually runs there, so its broken links may be those of the manager's mounts.
  */
 function damoclesReads(path: MinerPath): Check | undefined {
-	const [adapter, ...others] = path.adaptersOf('damocles');
-	if (adapter === undefined || others.length > 0) return undefined;
-	const cut = path.members('storage').filter((holder) => path.faultsBetween(adapter, holder).length > 0);
-	const incidents = cut.flatMap((holder) => path.faultsBetween(adapter, holder));
+	const managers = path.callers().filter(({ kind }) => kind === 'damocles');
+	const faultsOf = (holder: Member): Incident[] => managers.flatMap((manager) => path.cutFrom(manager, holder));
+	const cut = path.members('storage').filter((holder) => faultsOf(holder).length > 0);
+	const incidents = cut.flatMap(faultsOf);
 	const [first] = incidents;
 	if (first === undefined || path.sectorsLostWith(cut) === 0) return undefined;
-	const reason = `${headline(first)}. If this also breaks the mounts of Damocles, it skips their sectors.`;
+	const reason = `${headline(first)}. If this also breaks the mounts of Damocles, it cannot prove their sectors.`;
 	return { ...unknown('state-unread', reason, first.fix), incidents };
 }
 

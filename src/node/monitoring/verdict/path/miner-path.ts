@@ -182,20 +182,13 @@ export class MinerPath {
 
 	/** True if the caller supplies the vanilla proofs that the storage nodes cannot. */
 	isReadByCaller(): boolean {
-		return this.adaptersOf('curio').length + this.adaptersOf('lotus').length > 0;
+		return this.#suppliers('curio').length + this.#suppliers('lotus').length > 0;
 	}
 
-	/** The running members that take this caller's WindowPoSt requests. */
-	adaptersOf(kind: CallerKind): readonly Member[] {
-		const callers = this.callers().filter((caller) => caller.kind === kind && caller.needsWindow);
-		return callers.flatMap(({ adapters }) => adapters.flatMap(({ member }) => (member.state === 'up' ? member : [])));
-	}
-
-	/** The faults of a link that either of its ends reports. */
-	faultsBetween(a: Member, b: Member): readonly Incident[] {
-		const reports = (one: Incident, from: Member, to: Member): boolean =>
-			one.nodes.includes(from.name) && one.node === to.name;
-		return a === b ? [] : this.#links.filter((one) => reports(one, a, b) || reports(one, b, a));
+	/** The faults that separate every adapter of the caller from the member. */
+	cutFrom({ adapters }: Caller, member: Member): readonly Incident[] {
+		const faults = adapters.map((adapter) => this.#between(adapter.member, member));
+		return faults.every((some) => some.length > 0) ? faults.flat() : [];
 	}
 
 	#findHolders(): readonly Member[] {
@@ -252,16 +245,28 @@ export class MinerPath {
 		return this.faults('link').filter((one) => one.nodes.includes(prover.name) && hostsOf(one).includes(holder.name));
 	}
 
+	/** The faults of the link between two members. Either end may report one. */
+	#between(a: Member, b: Member): readonly Incident[] {
+		const isOf = ({ nodes, node }: Incident, from: Member, to: Member): boolean =>
+			node === to.name && nodes.includes(from.name);
+		return a === b ? [] : this.#links.filter((one) => isOf(one, a, b) || isOf(one, b, a));
+	}
+
 	/** Curio sends the vanilla proofs to its adapter, so no copy of the sectors replaces the link to that member. */
 	#cutFromCurio(prover: Member): readonly Incident[] {
-		return this.faults('link').length === 0 ? [] : this.adaptersOf('curio').flatMap((one) => this.#cut(prover, one));
+		return this.#links.length === 0 ? [] : this.#suppliers('curio').flatMap((one) => this.#between(prover, one));
 	}
 
 	/** Passes if the prover gets the vanilla proofs through an adapter: Curio sends them, and lotus-miner reads them on demand. */
 	#supply(prover: Member): Check | undefined {
-		const suppliers = [...this.adaptersOf('curio'), ...this.adaptersOf('lotus')];
-		const isReached = suppliers.length > 0 && suppliers.every((one) => this.#cut(prover, one).length === 0);
+		const suppliers = [...this.#suppliers('curio'), ...this.#suppliers('lotus')];
+		const isReached = suppliers.length > 0 && suppliers.every((one) => this.#between(prover, one).length === 0);
 		return isReached ? anyOf(suppliers.map((one) => this.presence(one))) : undefined;
+	}
+
+	#suppliers(kind: CallerKind): readonly Member[] {
+		const callers = this.callers().filter((caller) => caller.kind === kind && caller.needsWindow);
+		return callers.flatMap(({ adapters }) => adapters.flatMap(({ member }) => (member.state === 'up' ? member : [])));
 	}
 
 	/** A prover's steps include those of later releases. */
