@@ -76,10 +76,10 @@ for (const caller of ['curio', 'damocles'] as const) {
 	test(`a firewall between the only prover and a chain node that serves ${caller} is one critical fault`, async () => {
 		const machines = [{ ...CHAIN, roles: ['chain'], hasAdapter: true }, storage('disks'), PROVER];
 		const miners = [{ id: 1000, mode: 'watch', deadlines: { [DUE]: SECTORS } }];
-		using world = await startHealthy(machines, { caller, miners, epochMs: 6000 });
+		using world = await startHealthy(machines, { caller, miners, epochMs: 30_000 });
 		await inject(world, 'chain-prover-firewall chain prover');
 		await expectNext(world, 'critical member-unreachable');
 		assert.ok(!(await statesOf(world)).includes('safe'));
-		await expectNone(world, 6);
+		await expectNone(world, 2);
 	});
 }

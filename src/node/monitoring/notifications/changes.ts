@@ -131,6 +131,8 @@ export class Changes {
 			return linkMs;
 		if (isWarning && component === 'connection' && this.#mesh.holders.has(node)) return pathMs + holderMs;
 		if (component === 'path') return isWarning ? pathMs : fireMs;
+		// An adapter withdraws as soon as it loses its link to the provers. The rehearsal needs three epochs to confirm that.
+		if (incident.error === 'request-no-prover') return holderMs;
 		if (mayBeEffect(incident)) return causeMs;
 		return isWarning ? warningMs : fireMs;
 	}
