@@ -209,3 +209,17 @@ test('the skips of a shadow proof page nobody while Curio supplies the sectors',
 	assert.deepEqual(world.chain.faults(1000), []);
 	await expectNone(world, 0);
 });
+
+for (const fault of ['spool-full', 'checker-out-of-memory']) {
+	test(`a block lands despite ${fault} on the adapter's node`, async () => {
+		const other = { ...storage('s1'), roles: ['chain', 'storage', 'prover'] } as const;
+		using world = await startHealthy([ADAPTER, other], {
+			...attached('curio', 'watch'),
+			hasWinning: true,
+			epochMs: 6000,
+		});
+		await inject(world, `${fault} prover`);
+		await world.runTo(world.chain.height + 1);
+		assert.ok(await world.time.during(world.callers[0].mine(1000, SECTORS[0])));
+	});
+}

@@ -4,6 +4,7 @@
  */
 
 import { join } from 'node:path';
+import { raceSignal } from 'race-signal';
 import {
 	decodeOfferAnswer,
 	decodeProofAnswer,
@@ -22,6 +23,7 @@ import type { PoStProofType } from '../../../domain/proof.ts';
 import type { VanillaChecker } from '../../../ports/vanilla.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { withTimeout } from '../../base/runtime/with-timeout.ts';
 import { withChecked } from './checked-spool.ts';
 import type { EpochBudget } from './epoch-budget.ts';
 import { firstGood } from './first-good.ts';
@@ -116,7 +118,7 @@ export class WinningRequests {
 		try {
 			const check: Check = (fetched) => {
 				steps.fetchMs ??= clock.now() - startedMs;
-				return this.#check(challenge, fetched).catch((error: unknown) => {
+				return this.#check(challenge, fetched, signal).catch((error: unknown) => {
 					if (isPosterError(error, 'winning-vanilla')) steps.fetchMs = undefined;
 					throw error;
 				});
@@ -182,10 +184,19 @@ export class WinningRequests {
 		return orFail(first, signal, 'winning-no-holder', 'no storage node supplied the vanilla proof');
 	}
 
-	#check(challenge: WinningChallenge, read: Vanilla): Promise<Vanilla> {
-		const { checker, folder } = this.#parts;
+	/** A full disk or a dead check worker on this node must not cost the block. The prover checks the proof again. */
+	async #check(challenge: WinningChallenge, read: Vanilla, signal: AbortSignal): Promise<Vanilla> {
+		const { checker, folder, clock, log } = this.#parts;
 		const path = join(folder, `winning-asked-${this.#files++}.vanilla`);
-		return withChecked(checker, path, challenge, read.vanilla, async () => read);
+		const checked = withChecked(checker, path, challenge, read.vanilla, async () => read);
+		const patience = { signal, timeoutMs: limits.winningPatienceMs };
+		try {
+			return await withTimeout(clock, patience, (until) => raceSignal(checked, until), 'winning-timeout');
+		} catch (error) {
+			if (signal.aborted || isPosterError(error, 'winning-vanilla')) throw error;
+			log.warn({ error }, 'cannot check the vanilla proof of a WinningPoSt, so only the prover checks it');
+			return read;
+		}
 	}
 
 	async #fetchVanilla(peer: NodeId, challenge: WinningChallenge, signal: AbortSignal): Promise<SectorRead> {
