@@ -72,7 +72,7 @@ test('a firewall between the adapter and the only WinningPoSt prover is critical
 	assert.equal(await world.time.during(world.callers[0].mine(1000, 1)), false);
 });
 
-for (const caller of ['curio', 'damocles'] as const) {
+for (const caller of ['curio', 'damocles', 'lotus'] as const) {
 	test(`a firewall between the only prover and a chain node that serves ${caller} is one critical fault`, async () => {
 		const machines = [{ ...CHAIN, roles: ['chain'], hasAdapter: true }, storage('disks'), PROVER];
 		const miners = [{ id: 1000, mode: 'watch', deadlines: { [DUE]: SECTORS } }];

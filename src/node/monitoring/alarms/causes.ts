@@ -75,7 +75,7 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 		if (endingOf(cause) === 'close') return effect.deadline === cause.deadline;
 		// In standby mode the other system's faults endanger nothing.
 		if (effect.severity === 'warning' && ['caller', 'deadline'].includes(effect.component ?? ''))
-			return brokenBy(cause) !== null;
+			return brokenBy(cause) !== null || cause.component === 'connection';
 		// Nor does a shadow proof that skips sectors.
 		if (effect.severity === 'warning' && effect.component === 'proof' && brokenBy(cause) !== null) return true;
 		const isEnough = cause.severity === 'critical' || effect.component === 'evidence';

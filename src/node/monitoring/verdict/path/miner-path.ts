@@ -103,7 +103,7 @@ export class MinerPath {
 		const stopping = this.#stopping.filter(
 			(one) => stoppedRoles(one)?.includes(role) && hostsOf(one).includes(member.name),
 		);
-		const broken = failedBy([...stopping, ...(role === 'prover' ? this.#cutFromCurio(member) : [])]);
+		const broken = failedBy([...stopping, ...(role === 'prover' ? this.#cutFromCallers(member) : [])]);
 		if (broken !== undefined || (role !== 'prover' && role !== 'submitter')) return [broken ?? presence];
 		return [
 			unrehearsed(member, role) ?? presence,
@@ -252,9 +252,17 @@ export class MinerPath {
 		return a === b ? [] : this.#links.filter((one) => isOf(one, a, b) || isOf(one, b, a));
 	}
 
-	/** Curio sends the vanilla proofs to its adapter, so no copy of the sectors replaces the link to that member. */
-	#cutFromCurio(prover: Member): readonly Incident[] {
-		return this.#links.length === 0 ? [] : this.#suppliers('curio').flatMap((one) => this.#between(prover, one));
+	/**
+	 * Curio sends the vanilla proofs to its adapter, and lotus-miner is offered only the provers that its adapter reaches.
+	 * No copy of the sectors replaces that link.
+	 */
+	#cutFromCallers(prover: Member): readonly Incident[] {
+		if (this.#links.length === 0) return [];
+		const lotus = this.callers().filter(({ kind, needsWindow }) => kind === 'lotus' && needsWindow);
+		return [
+			...this.#suppliers('curio').flatMap((one) => this.#between(prover, one)),
+			...lotus.flatMap((caller) => this.cutFrom(caller, prover)),
+		];
 	}
 
 	/** Passes if the prover gets the vanilla proofs through an adapter: Curio sends them, and lotus-miner reads them on demand. */
