@@ -83,3 +83,14 @@ for (const caller of ['curio', 'damocles', 'lotus'] as const) {
 		await expectNone(world, 2);
 	});
 }
+
+test('a covered fault is a warning also on a chain node that cannot see the sectors', async () => {
+	const spare = { ...CHAIN, name: 'spare', receivers: [] };
+	using world = await startHealthy([CHAIN, spare, { ...storage('disks'), roles: ['storage', 'prover'] }], {
+		epochMs: 4000,
+	});
+	await inject(world, 'chain-storage-firewall chain disks');
+	await expectNext(world, 'critical member-unreachable');
+	await inject(world, 'key-deleted spare');
+	await expectNext(world, 'warning params-unusable');
+});

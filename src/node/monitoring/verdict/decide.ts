@@ -72,7 +72,8 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const causes = isSplit && !threats.some((one) => traitsOf(one).isOnChain) ? [] : threats;
 	const isStopped = threats.some((threat) => stopsAll(threat, byId));
 	// A fault that stops all proofs also stops some rehearsals, and their old evidence must not make other faults critical.
-	const isTested = isStopped || doubts.length === 0;
+	// Nor must sectors that this member cannot see, because another member may see them.
+	const isTested = isStopped || unseen.length > 0 || doubts.length === 0;
 	const uncovered = [...threats, ...deadCallerFaults(path), ...doubts.flatMap((doubt) => doubt.incidents ?? [])];
 	const blamed = checks.flatMap((check) => (check?.state === 'passed' ? [] : (check?.incidents ?? [])));
 	const severityOf = (incident: Incident): Severity | null => {
