@@ -91,16 +91,18 @@ test('the maintenance of one member does not hide the death of another', async (
 	await expectNone(world);
 });
 
-test('a member that was cut off does not page after its return', async () => {
-	using world = await startHealthy([complete('node'), PROVER, { ...storage('copy'), receivers: ['ops'] }]);
-	const repair = await inject(world, 'cable-pulled copy');
-	await world.until('the member is notified', () => world.notifications.length > 0);
-	await expectNext(world, 'warning member-down');
-	await expectNone(world);
-	await repair();
-	await expectNext(world, 'resolved member-down');
-	await expectNone(world, NOTICE_EPOCHS);
-});
+for (const others of [[PROVER], []]) {
+	test(`one of ${others.length + 2} members that was cut off does not page after its return`, async () => {
+		using world = await startHealthy([complete('node'), ...others, { ...storage('copy'), receivers: ['ops'] }]);
+		const repair = await inject(world, 'cable-pulled copy');
+		await world.until('the member is notified', () => world.notifications.length > 0);
+		await expectNext(world, 'warning member-down');
+		await expectNone(world);
+		await repair();
+		await expectNext(world, 'resolved member-down');
+		await expectNone(world, NOTICE_EPOCHS);
+	});
+}
 
 test('the empty sender of a miner without sectors pages nobody', async () => {
 	const miners = [...minersOf(1000), { id: 1001, deadlines: { [DUE]: [] } }];

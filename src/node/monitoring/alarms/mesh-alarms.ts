@@ -52,6 +52,8 @@ export interface MeshStatus {
 	readonly synced: boolean;
 	/** The members that send no notifications, because they are down or cannot write their store. */
 	readonly idle: ReadonlySet<NodeId>;
+	/** This node has lost every other member. In a mesh of two, that shows only as `member-down`. */
+	readonly isAlone: boolean;
 	/** The names of the storage nodes. */
 	readonly holders: ReadonlySet<string>;
 	/** The names of the members that started recently. */
@@ -156,6 +158,7 @@ export class MeshAlarms {
 			delays,
 			synced: observation.synced,
 			idle: down.union(new Set(stalled.map(({ id }) => id))),
+			isAlone: cutOff.length > 0 || (down.size > 0 && up.length === 1),
 			holders: new Set(roster.peers.filter(({ roles }) => roles.includes('storage')).map(({ name }) => name)),
 			starting: new Set(namesWith('starting')),
 			unseen: new Set(

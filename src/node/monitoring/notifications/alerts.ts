@@ -159,8 +159,8 @@ export class Alerts {
 	/** A node that was cut off reaches its receivers before it has reconnected. It must not page with its old view. */
 	async #mayBeRejoining(channel: Channel): Promise<boolean> {
 		const { clock, latest } = this.#options;
-		const { incidents, delays } = latest();
-		const isCutOff = channel.failures > 0 && incidents.some(({ code }) => code === 'node-isolated');
+		const { isAlone, delays } = latest();
+		const isCutOff = channel.failures > 0 && isAlone;
 		if (!isCutOff) channel.answeredMs = undefined;
 		else if (channel.answeredMs === undefined && (await channel.receiver.answers())) channel.answeredMs = clock.now();
 		return isCutOff && clock.now() < (channel.answeredMs ?? Infinity) + delays.downMs;

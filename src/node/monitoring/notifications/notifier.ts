@@ -186,9 +186,10 @@ function rankOf({ kind, receipt: { incident } }: Change, { incidents }: MeshStat
 	return incident.severity === 'critical' ? 0 : 1;
 }
 
-/** True if the other members notified the absence of a member that could not notify its own fault. */
+/** True if the other members notified the absence of a member that could not notify its own fault, or theirs. */
 function isTold({ incident }: ReceiptBody, newest: ReadonlyMap<string, Receipt>): boolean {
-	const isSame = (other: Incident): boolean => other.component === 'member' && other.subject === incident.subject;
+	const names = [incident.subject, ...(incident.nodes.length === 1 ? incident.nodes : [])];
+	const isSame = (other: Incident): boolean => other.component === 'member' && names.includes(other.subject);
 	return isSame(incident) && newest.values().some((one) => isSame(one.incident) && one.wallMs >= incident.sinceWallMs);
 }
 
