@@ -89,7 +89,7 @@ test('an invited node waits, is added and is removed, and both nodes shut down g
 
 	await succeeds('roster', 'remove', 'prover-1', '--home', first);
 	await until('the expelled node is hung up', async () => (await status(first)).connected === 0);
-	assert.notDeepEqual(hungUp(), before);
+	await until('the log shows it', () => hungUp().join() !== before.join());
 
 	for (const [home, child] of [
 		[first, operator],
