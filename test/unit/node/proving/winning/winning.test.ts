@@ -489,7 +489,8 @@ test('requests do not interrupt a warm-up, and wait for at most one of its proof
 });
 
 test('repeated crashes switch to the stock engine, and a trial between blocks switches back', async (t) => {
-	const clock = hurried(20);
+	// Only the pauses are short. A short timeout would take a busy machine for a hung prover.
+	const clock = { ...systemClock, sleep: hurried(20).sleep };
 	const failures = [];
 	const manage = async (slot) => {
 		const engines = await Engines.load({
