@@ -7,7 +7,7 @@ import type { Severity } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { isAftermath } from '../alarms/faults.ts';
+import { isAftermath, isLoss } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { type Change, Changes } from './changes.ts';
@@ -186,11 +186,11 @@ function rankOf({ kind, receipt: { incident } }: Change, { incidents }: MeshStat
 	return incident.severity === 'critical' ? 0 : 1;
 }
 
-/** True if the other members notified the absence of a member that could not notify its own fault, or theirs. */
+/** True if the other members notified the absence of a member that could not notify what it saw meanwhile. */
 function isTold({ incident }: ReceiptBody, newest: ReadonlyMap<string, Receipt>): boolean {
 	const names = [incident.subject, ...(incident.nodes.length === 1 ? incident.nodes : [])];
 	const isSame = (other: Incident): boolean => other.component === 'member' && names.includes(other.subject);
-	return isSame(incident) && newest.values().some((one) => isSame(one.incident) && one.wallMs >= incident.sinceWallMs);
+	return !isLoss(incident) && newest.values().some((one) => isSame(one.incident) && one.wallMs >= incident.sinceWallMs);
 }
 
 function bodyOf({ author: _author, wallMs: _wallMs, ...body }: Receipt): ReceiptBody {
