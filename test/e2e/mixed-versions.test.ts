@@ -45,20 +45,17 @@ test('a mesh of current nodes and nodes of every release', {
 	const names: string[] = [];
 	const start = async (...added: readonly string[]) => {
 		const peers = names.flatMap((name) => cluster.node(name).addresses).flatMap((address) => ['--bootstrap', address]);
-		// Idle nodes of earlier releases poll, and would slow each later start.
-		const starts = added.map(async (name) => {
+		for (const name of added) {
 			const node = cluster.node(name);
 			const main = mains.get(name) ?? CLI_MAIN;
 			const command = [process.execPath, main, 'start', '--json', '--home', node.home.paths.root, ...peers] as const;
 			await node.runs(await cluster.processes.start(name, command, { ...process.env, POSTER_NATIVE: bench.native }));
-		});
-		await Promise.all(starts);
-		names.push(...added);
+			peers.push('--bootstrap', String(node.addresses[0]));
+			names.push(name);
+		}
 		await cluster.untilConnected(names, PATIENCE_MS);
 	};
-	const [oldest, ...provers] = RELEASES.map(({ prover }) => prover);
-	await start(oldest);
-	await start(...provers, 'new-storage');
+	await start(...RELEASES.map(({ prover }) => prover), 'new-storage');
 	await bench.metricAtLeast('new-storage', 'poster_directory_provided_total', 1);
 	// Pages wait for the first epoch, so they are gossiped while the old provers are connected.
 	await start(...RELEASES.map(({ server }) => server));
