@@ -75,6 +75,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	// Nor must sectors that this member cannot see, because another member may see them.
 	const isTested = isStopped || unseen.length > 0 || doubts.length === 0;
 	const uncovered = [...threats, ...deadCallerFaults(path), ...doubts.flatMap((doubt) => doubt.incidents ?? [])];
+	// A chain node's connection is on the path only if an adapter uses it. A check then names its fault.
 	const blamed = checks.flatMap((check) => (check?.state === 'passed' ? [] : (check?.incidents ?? [])));
 	const severityOf = (incident: Incident): Severity | null => {
 		if (!canHarm(path, incident)) return 'warning';
@@ -156,7 +157,9 @@ function conclusion(
 
 /** Nothing harms a miner without live sectors, and the mesh's sender and its own proofs matter only while it sends. */
 function canHarm({ situation, miner, summary }: MinerPath, incident: Incident): boolean {
-	return summary?.live !== 0 && (!traitsOf(incident).isForSender || isSubmitting(situation, miner));
+	// A late deadline costs power, whoever sends its proof.
+	const isForSender = traitsOf(incident).isForSender && incident.code !== 'deadline-at-risk';
+	return summary?.live !== 0 && (!isForSender || isSubmitting(situation, miner));
 }
 
 /** The incidents that break the path, and the critical ones of the miner's stages. Their causes come first. */

@@ -77,9 +77,9 @@ export class Precheck {
 			0,
 		);
 		const share = REPEAT_SECTORS / states.length;
-		const nearEpochs = this.#nearEpochs(states);
+		const passEpochs = this.#passEpochs(states);
 		const firsts = states.flatMap(
-			(state) => this.#due(state, minAge, share, nearEpochs).toSorted((a, b) => a.rank - b.rank)[0] ?? [],
+			(state) => this.#due(state, minAge, share, passEpochs).toSorted((a, b) => a.rank - b.rank)[0] ?? [],
 		);
 		const urgent = firsts.filter(({ rank }) => rank <= limits.precheckLeadEpochs);
 		const turnOf = ({ state }: Due): number => this.#lastBatch.get(state.miner) ?? 0;
@@ -87,7 +87,7 @@ export class Precheck {
 	}
 
 	/** How long one pass over the near deadlines of all miners takes. Infinite if that is too long to repeat. */
-	#nearEpochs(states: readonly MinerState[]): number {
+	#passEpochs(states: readonly MinerState[]): number {
 		const sectors = states
 			.flatMap(({ deadlines, head }) =>
 				deadlines.filter(({ challenge }) => challenge > head.height && challenge - head.height <= NEAR_EPOCHS),
@@ -109,7 +109,7 @@ export class Precheck {
 	 * First the deadlines that lack a whole pass within the lead time, nearest first. Then the next deadline, if it has
 	 * at most `share` sectors. Then near deadlines and unfinished passes, and then the least recently checked deadlines.
 	 */
-	#due(state: MinerState, minAge: number, share: number, nearEpochs: number): readonly Due[] {
+	#due(state: MinerState, minAge: number, share: number, passEpochs: number): readonly Due[] {
 		const cursors = this.#ports.cursors.of(state.miner);
 		const [epoch, lead] = [state.head.height, limits.precheckLeadEpochs];
 		const coming = state.deadlines
@@ -122,7 +122,7 @@ export class Precheck {
 			const isDoubted = position < DOUBTED_DEADLINES && (pass?.at ?? 0) < this.#options.doubtEpoch(state.miner);
 			if (isDoubted || (left <= lead && age + left > lead)) return [{ state, deadline, rank: left }];
 			if (position === 0 && sectors <= share && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: lead }];
-			if (left <= NEAR_EPOCHS && left > nearEpochs && age >= REPEAT_EPOCHS)
+			if (left <= NEAR_EPOCHS && left > passEpochs && age >= REPEAT_EPOCHS)
 				return [{ state, deadline, rank: lead + 1 }];
 			if (age < Math.max(minAge, sectors * PRECHECK_EPOCHS_PER_SECTOR)) return [];
 			return [{ state, deadline, rank: lead + 1 + (pass?.whole === false ? 0 : 1 + 1 / age) }];
