@@ -10,6 +10,7 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import { FileWatch } from '../../src/node/operations/repair/file-watch.ts';
 import { OwnSectors, serveStoredSectors } from '../../src/node/operations/repair/own-sectors.ts';
 import { VanishedSectors } from '../../src/node/operations/repair/vanished-sectors.ts';
+import { MemoryStore } from '../support/fakes/memory-store.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { ensureNative, ensureSectors, nativeChild } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
@@ -32,8 +33,7 @@ async function world(t) {
 		await source.close();
 		await rm(root, { recursive: true });
 	});
-	const [clock, values] = [new ManualClock(), new Map()];
-	const store = { get: async (key) => values.get(key), write: async ([{ key, value }]) => void values.set(key, value) };
+	const [clock, store] = [new ManualClock(), new MemoryStore()];
 	const mesh = { chain: [], storage: [{ id: 'peer' }], atPeer: Bitfield.empty };
 	const core = {
 		self: 'self',
@@ -97,6 +97,13 @@ test('one deleted cache raises an alarm until it is back', async (t) => {
 	assert.deepEqual(await w.problems(), []);
 });
 
+test('a cache that is deleted while the node is stopped raises an alarm with its path', async (t) => {
+	const w = await world(t);
+	await w.remove(2, ['cache']);
+	await w.restart();
+	assert.partialDeepStrictEqual(await w.problems(), [{ facts: { path: w.path, count: 1 } }]);
+});
+
 test('one deleted replica raises an alarm until its cache is removed too', async (t) => {
 	const w = await world(t);
 	await w.remove(2, ['sealed']);
@@ -133,6 +140,9 @@ test('a miner with a chain node is left to it', async (t) => {
 	w.mesh.chain = [{ id: 'chain' }];
 	for (const sector of [0, 1, 2]) await w.remove(sector);
 	assert.deepEqual(await w.problems(), []);
+	w.mesh.chain = [];
+	await w.restart();
+	assert.deepEqual(await w.problems(), [], 'the sectors may have ended under the chain node');
 });
 
 test('a sector whose p_aux differs from the saved copy is not offered to a prover', async (t) => {

@@ -26,8 +26,8 @@ const TRIAL_MS = 5_000;
 
 type Entry = readonly [key: string, value: Uint8Array];
 
-/** Key prefixes of manifests, proof timings, set-aside entries, operator settings and the history. */
-const NON_CORE_PREFIXES = ['m/', 't/', 'x/', 'operator/', 'history/'];
+/** Key prefixes of manifests, proof timings, set-aside entries, operator settings, the history and scans. */
+const NON_CORE_PREFIXES = ['m/', 't/', 'x/', 'operator/', 'history/', 'scan/'];
 const ASIDE = 'x/';
 /** Key prefixes of results and messages. */
 const OWN_WORK = ['r/', 's/'];

@@ -58,10 +58,9 @@ export class FileWatch {
 
 	scanned(miner: ActorId, holdings: Holdings): void {
 		const { vanished, clock } = this.#ports;
-		const before = this.#scans.get(miner);
 		this.#scans.set(miner, holdings);
-		if (before && this.#isUnfollowed(miner) && vanished.compare(miner, before, holdings, clock.wallMs()))
-			this.#changes++;
+		if (!this.#isUnfollowed(miner)) void vanished.suspend(miner);
+		else if (vanished.compare(miner, holdings, clock.wallMs())) this.#changes++;
 	}
 
 	steps(): readonly Step[] {

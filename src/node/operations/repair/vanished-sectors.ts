@@ -6,12 +6,19 @@ import { Bitfield, type Run } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Store } from '../../../ports/store.ts';
+import type { Store, Write } from '../../../ports/store.ts';
 import type { Holdings } from '../../../ports/vanilla.ts';
 import { forEachRun } from '../../proving/storage/pages.ts';
 
 const KEY = 'vanished';
 const Stored = z.array(z.tuple([z.int(), z.string().nullable(), z.array(z.int()), z.number()]));
+/** Followed by the miner. The value has the paths, and each page with its sectors and copies. */
+const SCAN_PREFIX = 'scan/';
+const StoredScan = z.tuple([z.array(z.string()), z.array(z.tuple([z.int(), z.array(z.int()), z.array(z.int())]))]);
+
+interface Scan extends Pick<Holdings, 'pages' | 'copies'> {
+	readonly paths?: readonly { readonly path: string }[];
+}
 
 export interface Vanished {
 	readonly miner: ActorId;
@@ -23,11 +30,14 @@ export interface Vanished {
 }
 
 export class VanishedSectors {
-	readonly #store: Pick<Store, 'get' | 'write'>;
+	readonly #store: Store;
 	readonly #entries = new Map<string, Vanished>();
+	/** The latest scans. They are stored, because files can also vanish while the node is stopped. */
+	readonly #scans = new Map<ActorId, Scan>();
+	readonly #unsavedScans = new Set<ActorId>();
 	#isSaved = true;
 
-	constructor(store: Pick<Store, 'get' | 'write'>) {
+	constructor(store: Store) {
 		this.#store = store;
 	}
 
@@ -37,15 +47,24 @@ export class VanishedSectors {
 		for (const [miner, path, bounds, sinceWallMs] of Stored.safeParse(await read.catch(expected)).data ?? []) {
 			this.set({ miner: actorId(miner), path, sectors: Bitfield.ofBounds(bounds), sinceWallMs });
 		}
+		for await (const [key, value] of this.#store.entries(SCAN_PREFIX)) {
+			const scan = await Promise.try(decodeScan, value).catch(() => undefined);
+			if (scan) this.#scans.set(actorId(Number(key.slice(SCAN_PREFIX.length))), scan);
+		}
 	}
 
 	/** `store-stalled` reports a failed write, and the next call repeats it. */
 	async save(): Promise<void> {
-		if (this.#isSaved) return;
+		if (this.#isSaved && this.#unsavedScans.size === 0) return;
+		const miners = [...this.#unsavedScans];
+		this.#unsavedScans.clear();
 		this.#isSaved = true;
 		const rows = this.list().map(({ miner, path, sectors, sinceWallMs }) => [miner, path, sectors.bounds, sinceWallMs]);
-		if (await this.#store.write([{ type: 'put', key: KEY, value: encodeCbor(rows) }]).catch(expected))
+		const scans = miners.map((miner) => writeScan(miner, this.#scans.get(miner)));
+		if (await this.#store.write([{ type: 'put', key: KEY, value: encodeCbor(rows) }, ...scans]).catch(expected)) {
 			this.#isSaved = false;
+			for (const miner of miners) this.#unsavedScans.add(miner);
+		}
 	}
 
 	list(): readonly Vanished[] {
@@ -60,8 +79,18 @@ export class VanishedSectors {
 		else this.#entries.delete(key);
 	}
 
-	/** Adds the sectors that one scan listed and the next one lacks. Returns false if there are none. */
-	compare(miner: ActorId, before: Holdings, after: Holdings, wallMs: number): boolean {
+	/** Drops the miner's scan, which would be outdated when the comparisons resume. */
+	async suspend(miner: ActorId): Promise<void> {
+		if (!this.#scans.delete(miner)) return;
+		this.#unsavedScans.add(miner);
+		await this.save();
+	}
+
+	/** Adds the sectors that the previous scan listed and this one lacks. Returns false if there are none. */
+	compare(miner: ActorId, after: Scan, wallMs: number): boolean {
+		const before: Scan = this.#scans.get(miner) ?? { pages: new Map() };
+		this.#scans.set(miner, after);
+		if (!hasSamePages(before, after)) this.#unsavedScans.add(miner);
 		const add = (path: string | null, sectors: Bitfield): void => {
 			const known = this.#entries.get(`${miner}/${path}`) ?? { miner, path, sectors, sinceWallMs: Math.round(wallMs) };
 			this.set({ ...known, sectors: known.sectors.union(sectors) });
@@ -87,4 +116,27 @@ export class VanishedSectors {
 		}
 		return hasLost;
 	}
+}
+
+/** The source replaces a page when its sectors or their paths change. */
+function hasSamePages(a: Scan, b: Scan): boolean {
+	return a.pages.size === b.pages.size && a.pages.entries().every(([page, sectors]) => b.pages.get(page) === sectors);
+}
+
+function writeScan(miner: ActorId, scan: Scan | undefined): Write {
+	const key = `${SCAN_PREFIX}${miner}`;
+	if (scan === undefined) return { type: 'del', key };
+	const pages = [...scan.pages].map(([page, { bounds }]) => [page, bounds, [...(scan.copies?.get(page) ?? [])]]);
+	const value = encodeCbor([scan.paths?.map(({ path }) => path) ?? [], pages]);
+	// A value holds about a million runs of sectors.
+	return value.length > limits.storeValueBytes ? { type: 'del', key } : { type: 'put', key, value };
+}
+
+function decodeScan(value: Uint8Array): Scan {
+	const [paths, pages] = StoredScan.parse(decodeCbor(value, limits.storeValueBytes, 'scan'));
+	return {
+		paths: paths.map((path) => ({ path })),
+		pages: new Map(pages.map(([page, bounds]) => [page, Bitfield.ofBounds(bounds)])),
+		copies: new Map(pages.map(([page, , copies]) => [page, Uint16Array.from(copies)])),
+	};
 }
