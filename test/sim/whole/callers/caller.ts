@@ -106,8 +106,10 @@ export abstract class Caller implements Process {
 				(host === this.host || !web.isBlocked(this.host, host)) &&
 				disks.some((disk) => !this.unlisted.has(disk.path) && !disk.failureOf(miner, sector)),
 		);
+		// Behind a split, no member reaches both the holder and the adapter.
 		const isInMesh = (holder: Machine): boolean =>
-			running.includes(holder) && running.filter(({ id }) => network.isSilent(id, holder.id)).length < 2;
+			running.includes(holder) &&
+			running.some(({ id }) => !network.isSilent(id, holder.id) && !network.isSilent(id, this.adapter.id));
 		if (holders.length > 0 && !holders.some(isInMesh)) this.provedAlone.add(miner);
 		return holders.length > 0;
 	}
