@@ -63,7 +63,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const whole = allOf(...checks);
 	const byId = new Map(incidents.map((incident) => [incident.id, incident]));
 	const { seen = [], unseen = [] } = Object.groupBy(faultsOf(path, whole, byId), (one) =>
-		isUnseen(path, one) ? 'unseen' : 'seen',
+		isUnseen(path, one, whole) ? 'unseen' : 'seen',
 	);
 	const doubts = doubtsIn([ownDoubt(standing), unseenSectors(unseen), ...checks]);
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
@@ -180,15 +180,22 @@ function faultsOf(path: MinerPath, whole: Check, all: ById): readonly Incident[]
  * True if the fault may only hide sectors from the mesh. The provers may reach a member to which a chain node cannot
  * connect. A caller that reads the disks itself needs neither their node's worker nor its storage role.
  */
-function isUnseen(path: MinerPath, incident: Incident): boolean {
+function isUnseen(path: MinerPath, incident: Incident, whole: Check): boolean {
 	// The cause may be listed under another miner of the same node.
 	const root = path.situation.incidents.find(({ id }) => id === incident.causedBy) ?? incident;
 	if (incident !== root && !['sectors', 'plan', 'read', 'path'].includes(incident.component ?? '')) return false;
 	const { component, node } = root;
-	if (component === 'connection' || mayHaveHiddenCopy(path, root)) return true;
+	if (cutsOnlyChainNode(path, root, whole) || mayHaveHiddenCopy(path, root)) return true;
 	if (!path.isReadByCaller() || node === undefined) return false;
 	const hasRole = path.members('storage').some(({ name }) => hostsOf(root).includes(name));
 	return component === 'reader' || (!hasRole && (component === 'sectors' || component === 'path'));
+}
+
+/** A chain node that also proves reports its broken connection as a prover's link, which the miner may not need. */
+function cutsOnlyChainNode({ incidents }: MinerPath, fault: Incident, whole: Check): boolean {
+	if (fault.component !== 'link') return fault.component === 'connection';
+	const isNeeded = whole.state === 'failed' && whole.incidents.includes(fault);
+	return !isNeeded && incidents.some(({ component, causedBy }) => component === 'connection' && causedBy === fault.id);
 }
 
 /** True for a fault of one storage node while a chain node cannot see the copies on another. */

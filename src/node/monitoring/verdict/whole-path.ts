@@ -62,7 +62,7 @@ export function mayBeProvenElsewhere(path: MinerPath): boolean {
 	// Each side holds only a part of the sectors.
 	if (noHolder > 0 && noHolder < live) return false;
 	const isAway = ({ state }: Member): boolean => state === 'down';
-	const roles: Role[] = provesOnRequest(path) ? ['prover'] : ['prover', 'chain', 'storage'];
+	const roles: Role[] = provesOnRequest(path) || !path.needsChain() ? ['prover'] : ['prover', 'chain', 'storage'];
 	if (isSubmitting(path.situation, path.miner)) roles.push('submitter');
 	const isCalled = path.callers().every(({ adapters }) => adapters.some(({ member }) => isAway(member)));
 	return isCalled && roles.every((role) => path.members(role).some(isAway));
