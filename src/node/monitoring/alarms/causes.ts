@@ -88,8 +88,9 @@ const RELATIONS: readonly ((pair: Pair) => boolean)[] = [
 	 */
 	(pair) => {
 		const { effect, cause, isTogether } = pair;
-		const isRated = effect.severity === 'warning' || effect.endangers?.length !== 0;
-		return precedes(pair) && isTogether && isRated && cause.severity === 'warning' && endingOf(cause) !== 'close';
+		// The cause of a warning can be critical for another miner.
+		const isCovered = effect.severity === 'warning' || (cause.severity === 'warning' && effect.endangers?.length !== 0);
+		return precedes(pair) && isTogether && isCovered && endingOf(cause) !== 'close';
 	},
 
 	/** Of incidents with one code, the oldest explains the others if they share a component or one member raised them at once. */

@@ -127,14 +127,20 @@ export class Changes {
 		const [{ component, node = '' }, isWarning] = [incident, incident.severity === 'warning'];
 		if (isKnown || component === 'deadline') return fireMs;
 		if (isWarning && component === 'member' && this.#mesh.holders.has(node)) return holderMs;
-		if (isWarning && (component === 'link' || component === 'connection') && incident.error !== undefined)
-			return linkMs;
-		if (isWarning && component === 'connection' && this.#mesh.holders.has(node)) return pathMs + holderMs;
+		const isLink = component === 'link' || component === 'connection';
+		if (isWarning && isLink && incident.error !== undefined) return linkMs;
+		if (isWarning && isLink && this.#isHiddenHolder(node)) return pathMs + holderMs;
 		if (component === 'path') return isWarning ? pathMs : fireMs;
-		// An adapter withdraws as soon as it loses its link to the provers. The rehearsal needs three epochs to confirm that.
-		if (incident.error === 'request-no-prover') return holderMs;
+		// An adapter withdraws as soon as it loses its link to the provers. The rehearsal needs up to four epochs to confirm that.
+		if (incident.error === 'request-no-prover') return holderMs + warningMs;
 		if (mayBeEffect(incident)) return causeMs;
 		return isWarning ? warningMs : fireMs;
+	}
+
+	/** True for a storage node to which a chain node cannot connect. */
+	#isHiddenHolder(name: string): boolean {
+		const { holders, incidents } = this.#mesh;
+		return holders.has(name) && incidents.some(({ component, node }) => component === 'connection' && node === name);
 	}
 
 	#await({ consequences }: Case, receipt: ReceiptBody): void {

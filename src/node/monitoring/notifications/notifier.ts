@@ -22,6 +22,8 @@ const ALERT_TURN_MS = 12_000;
 const ALERT_RETRY_MS = [1_000, 2_000, 4_000] as const;
 /** Interval at which firing alerts are sent again to Alertmanager, which forgets them when it restarts. */
 const ALERT_REFRESH_MS = 60_000;
+/** While a change waits, a longer gap between two ticks means that the process was frozen. */
+const FROZEN_MS = 30_000;
 
 interface Pending extends Change {
 	readonly sinceMs: number;
@@ -45,6 +47,8 @@ export class Notifier {
 	#refreshMs = 0;
 	/** When another sender last delivered something. A sender that works through a backlog keeps its turn. */
 	#progressMs = 0;
+	#tickedMs = 0;
+	#resumedMs = -Infinity;
 
 	constructor(
 		receiver: Pick<Receiver, 'kind' | 'send' | 'isReady'>,
@@ -73,6 +77,10 @@ export class Notifier {
 	/** Sends at most one notification, the most urgent. */
 	async tick(mesh: MeshStatus): Promise<void> {
 		const now = this.#clock.now();
+		if (this.#pending.size > 0 && now - this.#tickedMs > FROZEN_MS) this.#resumedMs = now;
+		this.#tickedMs = now;
+		// Another member may have notified meanwhile. Its receipts arrive once this node has reconnected.
+		if (now < this.#resumedMs + ALERT_TURN_MS) return;
 		const { senders, newest } = this.#receipts.read(this.#clock.wallMs());
 		const running = senders.filter((id) => id === this.#self || !mesh.idle.has(id));
 		const rank = running.indexOf(this.#self);
