@@ -24,12 +24,12 @@ const POCL: Need = {
 export const STAGES: Stages = {
 	worker: WORKER,
 	bench: { command: 'npm run bench -- --short' },
+	native: { command: 'node scripts/test-native.ts --ignored' },
 	whole: { command: 'npm run sim -- --whole --seeds 48' },
 	install: tests('test/long/install.check.ts'),
 	drill: { command: 'npm run drill --' },
 	mutants: { command: 'node test/long/mutants/run.ts' },
 	rehearsal: tests('test/long/rehearsal.check.ts'),
-	native: { command: 'node scripts/test-native.ts --ignored' },
 	interop: { command: 'npm run interop -- --faults kill empty-mount --epochs-left 8' },
 	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD },
 	sim: { command: 'npm run sim -- --seeds 50 --jobs 2 --against 0.5' },
