@@ -223,3 +223,13 @@ for (const fault of ['spool-full', 'checker-out-of-memory']) {
 		assert.ok(await world.time.during(world.callers[0].mine(1000, SECTORS[0])));
 	});
 }
+
+test('a wrong clock stays notified when another member gets the same wrong time', async () => {
+	const relays = ['r1', 'r2', 'r3', 'r4'].map((name) => ({ name, roles: ['bootstrap'] }));
+	using world = await startHealthy([complete('node'), ...relays]);
+	await inject(world, 'clock-ahead r1');
+	await expectNext(world, 'warning clock-skew');
+	await inject(world, 'clock-ahead r2');
+	await world.epochs(NOTICE_EPOCHS);
+	assert.ok(world.notifications.every(({ status }) => status === 'firing'));
+});

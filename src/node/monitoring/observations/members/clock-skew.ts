@@ -21,14 +21,21 @@ export function watchClocks(
 	members: Pick<MemberDirectory, 'clockOffsetMs'>,
 ): void {
 	const pauseMs = (): number => CLOCK_CHECK_EPOCHS * core.shortEpochMs();
+	// The members behind an open alarm are asked again. Another one with the same wrong time would end the alarm.
+	let witnesses: readonly string[] = [];
 	tasks.every('clocks', pauseMs, async () => {
 		const connected = core.members().filter(({ self, isConnected }) => !self && isConnected);
-		const peers = shuffled(random, connected).slice(0, CLOCK_PEERS);
+		const peers = shuffled(random, connected)
+			.toSorted((a, b) => witnesses.indexOf(b.name) - witnesses.indexOf(a.name))
+			.slice(0, CLOCK_PEERS);
 		const answers = await Promise.all(
 			peers.map(async ({ id, name }) => ({ name, ms: await members.clockOffsetMs(id) })),
 		);
 		const offsets = answers.filter((answer): answer is ClockOffset => answer.ms !== null);
-		if (offsets.length > 0) alarms.replace('clock-skew', clockSkew(core.nameOf(core.self), offsets));
+		if (offsets.length === 0) return;
+		const skew = clockSkew(core.nameOf(core.self), offsets);
+		witnesses = skew.size > 0 ? offsets.map(({ name }) => name) : [];
+		alarms.replace('clock-skew', skew);
 	});
 }
 
