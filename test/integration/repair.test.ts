@@ -1,6 +1,6 @@
 /** The worker's repair commands on real sectors, mounts and disks. */
 import assert from 'node:assert/strict';
-import { execFileSync, spawn, spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -153,8 +153,11 @@ test('a repair runs at the lowest priority, and a kill leaves the cache alone', 
 	t.after(() => child.kill('SIGKILL'));
 	await until('the read hangs', () => mount.hung() > 0, PATIENCE_MS);
 	for (const thread of fs.readdirSync(`/proc/${child.pid}/task`)) {
-		assert.equal(fs.readFileSync(`/proc/${thread}/stat`, 'utf8').split(') ')[1].split(' ')[16], '19');
-		assert.equal(execFileSync('ionice', ['-p', thread], { encoding: 'utf8' }).trim(), 'idle');
+		const stat = spawnSync('cat', [`/proc/${thread}/stat`], { encoding: 'utf8' }).stdout;
+		const io = spawnSync('ionice', ['-p', thread], { encoding: 'utf8' }).stdout;
+		// A thread that has done its work may end at any time.
+		if (thread !== `${child.pid}` && !fs.existsSync(`/proc/${thread}`)) continue;
+		assert.deepEqual([stat.split(') ')[1].split(' ')[16], io.trim()], ['19', 'idle']);
 	}
 	assert.equal((await repair([root])).error.code, 'repair-busy');
 	child.kill('SIGKILL');
