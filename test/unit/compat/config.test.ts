@@ -35,6 +35,11 @@ test("storage paths come from Lotus's and Damocles' own files, which errors neve
 	// Go ignores the case of keys, and reads integers that JavaScript cannot hold.
 	await write('sector-manager.cfg', 'Big = 9223372036854775807\n[[common.persistStores]]\npath = "/b"');
 	assert.deepEqual((await load()).storage.paths, ['/a', '/MINER_REPO', '/b']);
+	await write('storage.json', '{"StoragePaths":null}');
+	await write('config.toml', `[storage]\nlotus_storage = ["storage.json", "${RECORDINGS}"]`);
+	assert.deepEqual((await load()).storage.paths, ['/MINER_REPO']);
+	await write('config.toml', '[storage]\nlotus_storage = ["storage.json"]');
+	await assert.rejects(load(), { code: 'config-path', message: /lists no storage paths/ });
 });
 
 test('listeners default to loopback, and a section that cannot work is refused', () => {

@@ -3,7 +3,7 @@
 import { dirname, resolve } from 'node:path';
 import type { z } from 'zod';
 import { damoclesPaths, lotusPaths } from '../../../compat/storage/store-paths.ts';
-import { PosterError } from '../../../domain/errors.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isPublicNetwork } from '../../../domain/network.ts';
 import { mounts } from '../../../mounts/index.ts';
@@ -78,9 +78,14 @@ export async function storagePaths({
 	lotusStorage = [],
 	damoclesConfig,
 }: NonNullable<Config['storage']>): Promise<string[]> {
-	const lotus = await Promise.all(lotusStorage.map(lotusPaths));
-	const damocles = damoclesConfig === undefined ? [] : await damoclesPaths(damoclesConfig);
-	const all = [...new Set([...paths, ...lotus.flat(), ...damocles])];
+	const lists = [
+		...lotusStorage.map(lotusPaths),
+		...(damoclesConfig === undefined ? [] : [damoclesPaths(damoclesConfig)]),
+	];
+	const listed = await Promise.all(lists.map((list) => list.catch(noneIfEmpty)));
+	const all = [...new Set([...paths, ...listed.flat()])];
+	// An empty list is an error only if no path is left. One miner's list must not stop the node of all miners.
+	if (all.length === 0) await Promise.all(lists);
 	if (all.length <= limits.storagePaths) return all;
 	throw new PosterError(
 		'config-path',
@@ -90,6 +95,11 @@ export async function storagePaths({
 			meta: { option: 'storage.paths' },
 		},
 	);
+}
+
+function noneIfEmpty(error: unknown): string[] {
+	if (isPosterError(error, 'config-path') && error.meta['isEmpty'] === true) return [];
+	throw error;
 }
 
 /** `file` appears in errors, and relative paths resolve against its directory. It ignores `extends`. */
