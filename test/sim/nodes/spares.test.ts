@@ -70,3 +70,11 @@ test('a member that resumes after a freeze does not repeat what the other one ha
 	await resume();
 	await expectNext(world, 'resolved member-down');
 });
+
+test('an adapter that cannot reach the prover does not endanger a miner for which the mesh sends', async () => {
+	const machines = [{ ...CHAIN, hasAdapter: true }, PROVER, storage('s1')];
+	using world = await startHealthy(machines, { caller: 'damocles', miners: minersIn('standby'), epochMs: 6000 });
+	await inject(world, 'chain-prover-firewall chain prover');
+	await expectNext(world, 'warning member-unreachable');
+	assert.deepEqual(await statesOf(world), ['safe']);
+});

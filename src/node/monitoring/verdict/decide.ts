@@ -159,7 +159,9 @@ function conclusion(
 function canHarm({ situation, miner, summary }: MinerPath, incident: Incident): boolean {
 	// A late deadline costs power, whoever sends its proof.
 	const isForSender = traitsOf(incident).isForSender && incident.code !== 'deadline-at-risk';
-	return summary?.live !== 0 && (!isForSender || isSubmitting(situation, miner));
+	// A mesh that sends needs no adapter to take WindowPoSt requests.
+	const isForCaller = incident.component === 'capacity' && incident.code === 'adapter-disconnected';
+	return summary?.live !== 0 && !(isSubmitting(situation, miner) ? isForCaller : isForSender);
 }
 
 /** The incidents that break the path, and the critical ones of the miner's stages. Their causes come first. */
