@@ -36,6 +36,9 @@ export const REPOSITORY = resolve(import.meta.dirname, '..');
 /** Without the CLI's compile cache, each test file and each fake process spends seconds on stripping types. */
 const ENV = { NODE_COMPILE_CACHE: join(REPOSITORY, 'node_modules/.cache/poster-node'), ...process.env };
 
+/** Node's runner ends with the place, the name and the error of each failed test. Cargo marks the name. */
+const FAILED_TEST = /^test at .*(\n.*){1,4}|^test .* FAILED$/gm;
+
 /** Most stages leave a core idle for part of their time, so two run at once. */
 export const LANES = 2;
 export const WORKER: Stage = { command: 'npm run --silent build:native --', isFirst: true };
@@ -46,9 +49,9 @@ export function tests(files: string, concurrency = 1): Stage {
 }
 
 /**
- * Runs all stages in their order, `lanes` at a time, and prints their durations. If the first argument names a stage, only
- * that one runs, with the further arguments. Sets the exit code to 1 unless every stage passes, and exits with 2 on an
- * unknown name.
+ * Runs all stages in their order, `lanes` at a time, and prints the failed tests and each stage's duration. If the first
+ * argument names a stage, only that one runs, with the further arguments. Sets the exit code to 1 unless every stage
+ * passes, and exits with 2 on an unknown name.
  */
 export async function runStages(stages: Stages, [name, ...args]: readonly string[], lanes = 1): Promise<Outcomes> {
 	const selected = Object.entries(stages).filter(([known]) => known === (name ?? known));
@@ -59,8 +62,18 @@ export async function runStages(stages: Stages, [name, ...args]: readonly string
 	}
 	const startedMs = performance.now();
 	const outcomes: Record<string, Outcome> = {};
+	const failedTests: string[] = [];
 	const runAll = async (queue: Iterable<[string, Stage]>, isLabelled: boolean): Promise<void> => {
-		for (const [known, stage] of queue) outcomes[known] = await run(known, stage, args, isLabelled);
+		for (const [known, stage] of queue) {
+			const output: string[] = [];
+			const label = (text: string): void => {
+				output.push(text);
+				console.log(`[${known}] ${text}`);
+			};
+			const outcome = await run(known, stage, args, isLabelled ? label : undefined);
+			if (!outcome.ok) failedTests.push(...(output.join('\n').match(FAILED_TEST) ?? []));
+			outcomes[known] = outcome;
+		}
 	};
 	const [first, rest] = [true, false].map((flag) => selected.filter(([, { isFirst = false }]) => isFirst === flag));
 	await runAll(first ?? [], false);
@@ -68,18 +81,19 @@ export async function runStages(stages: Stages, [name, ...args]: readonly string
 	const queue = (rest ?? []).values();
 	await Promise.all(Array.from({ length: lanes }, () => runAll(queue, lanes > 1 && name === undefined)));
 	const total: Outcome = { ok: Object.values(outcomes).every(({ ok }) => ok), seconds: secondsSince(startedMs) };
-	if (name === undefined)
-		console.log(
-			`\n${Object.entries({ ...outcomes, total })
-				.map(line)
-				.join('\n')}`,
-		);
+	const table = Object.entries({ ...outcomes, total }).map(line);
+	if (name === undefined) console.log(`\n${[...failedTests, table.join('\n')].join('\n\n')}`);
 	process.exitCode = total.ok ? 0 : 1;
 	return outcomes;
 }
 
-/** With `isLabelled`, each line of output starts with the stage's name. */
-async function run(name: string, stage: Stage, args: readonly string[], isLabelled: boolean): Promise<Outcome> {
+/** `onLine` receives the stage's output. Without it, the stage writes to the terminal itself. */
+async function run(
+	name: string,
+	stage: Stage,
+	args: readonly string[],
+	onLine?: (text: string) => void,
+): Promise<Outcome> {
 	const { command, files, needs } = stage;
 	console.error(`\n> ${name}: ${[command, ...args, files ?? ''].join(' ').trim()}`);
 	if (needs !== undefined && spawnSync('sh', ['-c', needs.probe], { cwd: REPOSITORY, stdio: 'ignore' }).status !== 0) {
@@ -89,10 +103,10 @@ async function run(name: string, stage: Stage, args: readonly string[], isLabell
 	}
 	const startedMs = performance.now();
 	const words = ['-c', `${command} "$@"`, name, ...args, ...(files === undefined ? [] : [files])];
-	const stdio: StdioOptions = isLabelled ? ['ignore', 'pipe', 'pipe'] : 'inherit';
+	const stdio: StdioOptions = onLine === undefined ? 'inherit' : ['ignore', 'pipe', 'pipe'];
 	const child = spawn('sh', words, { cwd: REPOSITORY, env: ENV, stdio });
 	for (const input of [child.stdout, child.stderr]) {
-		if (input !== null) createInterface({ input }).on('line', (text) => console.log(`[${name}] ${text}`));
+		if (input !== null) createInterface({ input }).on('line', (text) => onLine?.(text));
 	}
 	const [status] = await once(child, 'close');
 	return { ok: status === 0, seconds: secondsSince(startedMs) };

@@ -1,7 +1,7 @@
 /** The runner of `npm test` and `npm run gate`. */
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, matchesGlob } from 'node:path';
 import { test } from 'node:test';
@@ -53,6 +53,19 @@ test('two lanes run two stages at once after the first one, and label their outp
 	const first = { command: `sleep 0.2 && touch ${folder}/first`, isFirst: true };
 	const { status, stdout } = runTable({ a: meet('a', 'b'), b: meet('b', 'a'), first }, [], 2);
 	assert.deepEqual([status, stdout.match(/^\[.*/gm).toSorted()], [0, ['[a] met', '[b] met']]);
+});
+
+test('the end of the output repeats each failed test with its place and its error', (t) => {
+	const folder = mkdtempSync(join(tmpdir(), 'poster-stages-'));
+	t.after(() => rmSync(folder, { recursive: true }));
+	const files = join(folder, 'a.test.mjs');
+	writeFileSync(files, "import { test } from 'node:test';\ntest('a rule', () => JSON.parse(''));\ntest('another');");
+	// A runner that inherits this variable reports to its parent, and prints nothing.
+	const command = `env -u NODE_TEST_CONTEXT ${process.execPath} --test`;
+	const { stdout } = runTable({ a: { command, files } }, [], 2);
+	const end = stdout.slice(stdout.lastIndexOf('[a] '));
+	assert.match(end, /a\.test\.mjs:2:1\n✖ a rule .*\n {2}SyntaxError: /);
+	assert.doesNotMatch(end, /another/);
 });
 
 test('a named stage runs alone, and gets its arguments unchanged before its files', () => {
