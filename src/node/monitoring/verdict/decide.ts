@@ -187,14 +187,14 @@ function isUnseen(path: MinerPath, incident: Incident, whole: Check): boolean {
 	const root = path.situation.incidents.find(({ id }) => id === incident.causedBy) ?? incident;
 	if (incident !== root && !['sectors', 'plan', 'read', 'path'].includes(incident.component ?? '')) return false;
 	const { component, node } = root;
-	if (cutsOnlyChainNode(path, root, whole) || mayHaveHiddenCopy(path, root)) return true;
+	if (isChainNodeLinkFault(path, root, whole) || mayHaveHiddenCopy(path, root)) return true;
 	if (!path.isReadByCaller() || node === undefined) return false;
 	const hasRole = path.members('storage').some(({ name }) => hostsOf(root).includes(name));
 	return component === 'reader' || (!hasRole && (component === 'sectors' || component === 'path'));
 }
 
 /** A chain node that also proves reports its broken connection as a prover's link, which the miner may not need. */
-function cutsOnlyChainNode({ incidents }: MinerPath, fault: Incident, whole: Check): boolean {
+function isChainNodeLinkFault({ incidents }: MinerPath, fault: Incident, whole: Check): boolean {
 	if (fault.component !== 'link') return fault.component === 'connection';
 	const isNeeded = whole.state === 'failed' && whole.incidents.includes(fault);
 	return !isNeeded && incidents.some(({ component, causedBy }) => component === 'connection' && causedBy === fault.id);

@@ -32,11 +32,11 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 	const own: Checks = [sectors(path), chain, ...proving];
 	// Without a storage node no sector counts as at risk, because another system may read them.
 	const stored = storage.length > 0 ? undefined : missing(path, 'storage');
-	return isSubmitting(situation, miner) ? [...own, withKeyless(path, role('submitter')), stored] : own;
+	return isSubmitting(situation, miner) ? [...own, withMissingKeys(path, role('submitter')), stored] : own;
 }
 
 /** A submitter without the key gives up its role. That fault counts once the other submitters have failed. */
-function withKeyless(path: MinerPath, submitters: Check): Check {
+function withMissingKeys(path: MinerPath, submitters: Check): Check {
 	return submitters.state === 'failed' ? allOf(submitters, failedBy(path.faults('submitter'))) : submitters;
 }
 

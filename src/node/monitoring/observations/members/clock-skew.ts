@@ -22,20 +22,20 @@ export function watchClocks(
 ): void {
 	const pauseMs = (): number => CLOCK_CHECK_EPOCHS * core.shortEpochMs();
 	// The members behind an open alarm are asked again. Another one with the same wrong time would end the alarm.
-	let witnesses: readonly string[] = [];
+	let peersInAlarm: readonly string[] = [];
 	tasks.every('clocks', pauseMs, async () => {
 		const connected = core.members().filter(({ self, isConnected }) => !self && isConnected);
 		// A node with a wrong clock needs every member's offset to date that member's alarms.
 		const peers = shuffled(random, connected)
-			.toSorted((a, b) => witnesses.indexOf(b.name) - witnesses.indexOf(a.name))
-			.slice(0, witnesses.length > 0 ? undefined : CLOCK_PEERS);
+			.toSorted((a, b) => peersInAlarm.indexOf(b.name) - peersInAlarm.indexOf(a.name))
+			.slice(0, peersInAlarm.length > 0 ? undefined : CLOCK_PEERS);
 		const answers = await Promise.all(
 			peers.map(async ({ id, name }) => ({ name, ms: await members.clockOffsetMs(id) })),
 		);
 		const offsets = answers.filter((answer): answer is ClockOffset => answer.ms !== null).slice(0, CLOCK_PEERS);
 		if (offsets.length === 0) return;
 		const skew = clockSkew(core.nameOf(core.self), offsets);
-		witnesses = skew.size > 0 ? offsets.map(({ name }) => name) : [];
+		peersInAlarm = skew.size > 0 ? offsets.map(({ name }) => name) : [];
 		alarms.replace('clock-skew', skew);
 	});
 }
