@@ -104,20 +104,12 @@ test('a process with the same identity is noticed when one dials the other', asy
 test('a node whose own address is among its bootstrap peers is not its own clone', async () => {
 	const [own, hidden] = [`/ip4/127.0.0.1/tcp/${await freePort()}`, `/ip4/127.0.0.1/tcp/${await freePort()}`];
 	const node = await createNode(1, { listen: [own], bootstrap: [own] });
-	const renamed = await createNode(
-		2,
-		{
-			listen: [hidden],
-			announce: ['/ip4/192.0.2.1/tcp/1'],
-			bootstrap: [hidden],
-		},
-		hurriedClock,
-	);
+	const renamed = await createNode(2, { listen: [hidden], announce: ['/ip4/192.0.2.1/tcp/1'], bootstrap: [hidden] });
 	try {
 		await Promise.all([node.start(), renamed.start()]);
-		// The second node cannot recognize the address as its own, so it dials itself. Wait two rounds, because the first
-		// is judged 300 ms later on the accelerated clock.
-		await until('met itself', () => refused(renamed, 'own-identity') >= 6);
+		// The second node cannot recognize the address as its own, so it dials itself. Each dial is refused at both ends.
+		// The first is judged after 2 s, and the fifth comes later than that.
+		await until('met itself', () => refused(renamed, 'own-identity') >= 10);
 		assert.deepEqual([...node.cloned, ...renamed.cloned], []);
 		assert.equal(refused(node, 'own-identity'), 0);
 	} finally {

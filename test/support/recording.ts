@@ -11,7 +11,7 @@ import type { Clock } from '../../src/ports/clock.ts';
 import { BusyMesh, type TimedEvent } from './busy-mesh.ts';
 import { memoryLog } from './memory-log.ts';
 import { memoryMetrics } from './memory-metrics.ts';
-import { hurriedClock, systemClock } from './system-clock.ts';
+import { hurried, systemClock } from './system-clock.ts';
 
 export const subject: RecorderSubject = {
 	core: coreVersion(),
@@ -42,7 +42,7 @@ export class RecordedCore {
 		this.mesh = mesh;
 		this.state = createState(mesh.config, []);
 		// Closing keeps its real timeout, which a busy machine may need.
-		const clock: Clock = { ...hurriedClock, sleep: systemClock.sleep, now: () => this.now as MonoMs };
+		const clock: Clock = { ...hurried(300), sleep: systemClock.sleep, now: () => this.now as MonoMs };
 		const { log, metrics, state } = this;
 		const files = typeof folder === 'string' ? new SegmentFiles(folder) : folder;
 		this.recorder = new Recorder({ folder: files, clock, log, metrics }, state, who);

@@ -1,5 +1,6 @@
 /** The system clock, for tests with real processes and sockets. */
 import { createClock } from '../../src/adapters/observe/clock.ts';
+import { limits } from '../../src/domain/limits.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 
 export const systemClock: Clock = createClock();
@@ -13,4 +14,8 @@ export function hurried(mostMs: number): Clock {
 	};
 }
 
-export const hurriedClock: Clock = hurried(300);
+/** For a libp2p node. It redials and repairs its mesh quickly. Its timeouts stay, because a busy machine needs them. */
+export const hurriedClock: Clock = {
+	...systemClock,
+	after: (ms, run) => (ms < limits.requestReadMs ? hurried(300) : systemClock).after(ms, run),
+};
