@@ -126,6 +126,23 @@ test('a prover that hangs in a real proof is notified before the close', async (
 	await expectNone(world, close - world.chain.height - 1);
 });
 
+test('Damocles is not blamed for the jobs that a hung prover leaves in its queue', async () => {
+	const ids = [1000, 1001, 1002];
+	const miners = minersOf(...ids).map((miner) => ({ ...miner, mode: 'watch' }));
+	const prover = { ...PROVER, slots: 2, hasAdapter: true };
+	using world = await startHealthy([CHAIN, storage('disks', ids), prover], {
+		caller: 'damocles',
+		miners,
+		epochMs: 6000,
+	});
+	await inject(world, 'prover-hangs prover');
+	const { challenge, close } = world.chain.deadline(1000, DUE);
+	await world.skipTo(challenge - 2);
+	await world.runTo(close - 25);
+	assert.match((await world.troubles()).join(), /requests-missing/);
+	await expectNext(world, 'critical slot-fails');
+});
+
 test('a lone survivor notifies once its router is back', async () => {
 	using world = await startHealthy([complete('node'), PROVER, RELAY]);
 	const unblock = world.web.block(world.machine('node').host, RECEIVER_HOST);

@@ -122,15 +122,18 @@ export class MinerPath {
 			({ code, subject }) => subject === name && !(code === 'slot-fails' && isSpared()),
 		);
 		const untested = unknown('rehearsal-pending', `${member.name} has no slot that has proved for ${this.address}.`);
-		const checks = outcomes.map((outcome) => this.#judge(member, this.#sinceHang(member, outcome)));
+		const checks = outcomes.map((outcome) => this.#judgeSinceHang(member, outcome));
 		return failedBy(faults) ?? anyOf(checks) ?? untested;
 	}
 
 	/** A hang often lies in the driver or the machine, so the member's other slots must prove again before they count. */
-	#sinceHang(member: Member, outcome: Outcome): OwedStep {
+	#judgeSinceHang(member: Member, outcome: Outcome): Check {
 		const ranWallMs = outcome.wallMs - (member.clockOffsetMs ?? 0);
 		const isLater = ({ error, sinceWallMs }: Incident): boolean => error === 'prover-hung' && sinceWallMs > ranWallMs;
-		return this.faults('slot', member).some(isLater) ? { step: outcome.step, target: outcome.target } : outcome;
+		const incidents = this.faults('slot', member).filter(isLater);
+		if (incidents.length === 0) return this.#judge(member, outcome);
+		const owed = this.#judge(member, { step: outcome.step, target: outcome.target });
+		return owed.state === 'unknown' ? { ...owed, incidents } : owed;
 	}
 
 	/** The slots that the member rehearses for the miner. */
