@@ -78,3 +78,19 @@ test('an adapter that cannot reach the prover does not endanger a miner for whic
 	await expectNext(world, 'warning member-unreachable');
 	assert.deepEqual(await statesOf(world), ['safe']);
 });
+
+test('every member turns to the other chain node while a full node delivers heads but answers no call', async () => {
+	const chains = ['a', 'b'].map((name, index) => ({ ...CHAIN, name, fullNodes: [index] }));
+	using world = await startHealthy([...chains, PROVING_STORAGE], { epochMs: 6000 });
+	for (const fullNode of ['lotus-1', 'lotus-2']) {
+		const repair = await inject(world, `full-node-hangs ${fullNode}`);
+		await expectNext(world, 'warning chain-lost');
+		await world.epochs(12);
+		for (let epoch = 0; epoch < 6; epoch++) {
+			await expectNone(world, 1);
+			assert.deepEqual(await statesOf(world), ['safe']);
+		}
+		await repair();
+		await expectNext(world, 'resolved chain-lost');
+	}
+});

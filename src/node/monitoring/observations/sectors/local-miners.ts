@@ -19,17 +19,15 @@ export class LocalMiners {
 	readonly #watches = new Map<ActorId, MinerWatch>();
 	/** The miners whose last poll failed. A full node can deliver heads and still refuse reads. */
 	readonly #unread = new Set<ActorId>();
+	/** The epoch of the report that this node uses, which can come from another chain node. */
+	readonly #usedEpochs = new Map<ActorId, number>();
 
 	constructor(ports: WatchPorts, fullNode: FullNodeWatch, follows: (miner: ActorId) => boolean) {
 		this.#ports = ports;
 		this.fullNode = fullNode;
 		this.follows = follows;
 		const { queries } = ports;
-		queries.handle(MINER, async ({ miner, fresh, digests }) => {
-			// If the read fails again, the caller turns to the other chain node.
-			const isOutdated = this.#unread.has(miner) && ports.members.chain(miner).length > 0;
-			return omitKnown(await this.answer(miner, fresh || isOutdated), digests);
-		});
+		queries.handle(MINER, async ({ miner, fresh, digests }) => omitKnown(await this.answer(miner, fresh), digests));
 		queries.handle(PARTITIONS, (request) => this.#partitions(request));
 		queries.handle(FAULTS, async ({ miner }) =>
 			(await this.#latest(miner)).state.deadlines.flatMap(({ index: deadline, partitions }) =>
@@ -54,6 +52,10 @@ export class LocalMiners {
 
 	isCurrent(miner: ActorId): boolean {
 		return this.follows(miner) && this.fullNode.isHealthy && !this.#unread.has(miner);
+	}
+
+	noteUsed(miner: ActorId, epoch: number): void {
+		this.#usedEpochs.set(miner, epoch);
 	}
 
 	doubtEpoch(miner: ActorId): number {
@@ -121,11 +123,22 @@ export class LocalMiners {
 	}
 
 	async #latest(miner: ActorId): Promise<MinerReport> {
+		this.#refuseIfBehind(miner);
 		return this.report(miner) ?? this.#readNow(miner);
 	}
 
 	async #readNow(miner: ActorId): Promise<MinerReport> {
+		this.#refuseIfBehind(miner);
 		return this.#watch(miner).refresh(await this.#ports.chain.head(), true);
+	}
+
+	/** The refusal sends the caller to the chain node that has the newer state. */
+	#refuseIfBehind(miner: ActorId): void {
+		const isBehind = (this.#usedEpochs.get(miner) ?? -1) > (this.report(miner)?.summary.epoch ?? -1);
+		if (!isBehind || this.isCurrent(miner) || this.#ports.members.chain(miner).length === 0) return;
+		throw new PosterError('chain-unreachable', `the chain node has no current state of ${minerAddress(miner)}`, {
+			advice: 'Run `poster-node alerts` for the fault of its full node.',
+		});
 	}
 
 	#watch(miner: ActorId): MinerWatch {

@@ -142,6 +142,7 @@ export class HealthMonitor implements Health {
 			const isPending =
 				report.summary.atRisk > 0 && report.alarms.length === 0 && this.ports.members.storage(miner).length > 0;
 			this.#reports.set(miner, { ...report, version: isPending ? undefined : version });
+			this.local?.noteUsed(miner, report.summary.epoch);
 			this.#setGauges(report.summary.miner, report.summary);
 			if (report.alarms.length > 0 || before?.alarms.length !== 0) this.raiseAlarms();
 		}
