@@ -8,6 +8,7 @@ import { epochNow, inspect } from '../../src/core/runtime/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { WorkId } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
+import { sendsNothing } from '../../src/domain/mode.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
 import { isBudgetTight } from './fee-oracle.ts';
 import type { SimNode } from './node.ts';
@@ -72,6 +73,8 @@ export class HeldProofs {
 		if (plan.faults.some(({ kind }) => CLASS_OF[kind] !== 'storage')) return;
 		for (const slot of chain.slots) {
 			if (chain.epoch <= slot.challenge || chain.epoch >= slot.close) continue;
+			// Shadow proofs wait for requests, which R2 covers.
+			if (sendsNothing(this.#world.modes.get(slot.miner)?.mode)) continue;
 			for (const item of this.#world.itemsOf(slot)) for (const node of provers) this.#checkIdle(node, item);
 		}
 	}

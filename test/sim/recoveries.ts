@@ -88,7 +88,10 @@ export function prepareRecovery(node: SimNode, { work, sectors }: EffectOf<'prep
 	});
 }
 
-/** No sector is declared twice, and all are declared unless the faults left no submitter enough time or money. */
+/**
+ * No sector is declared twice or outside active mode. The others are declared unless the faults left no submitter enough
+ * time or money.
+ */
 export function judgeRecoveries(world: World) {
 	const { plan, chain } = world;
 	const counts = { declared: 0, excused: 0 };
@@ -100,7 +103,9 @@ export function judgeRecoveries(world: World) {
 		const all = unionOf(messages);
 		const name = `recovery of miner ${work.miner} deadline ${work.deadline}`;
 		if (messages.reduce((sum, { size }) => sum + size, 0) > all.size) violations.push(`${name} is paid for twice`);
-		if (all.equals(faulty)) counts.declared++;
+		if ((world.modes.get(slot.miner)?.mode ?? 'active') !== 'active') {
+			if (all.size > 0) violations.push(`${name} is declared outside active mode`);
+		} else if (all.equals(faulty)) counts.declared++;
 		else if (couldDeclare(plan, repairedAt, work.close) && isRecoveryCheap(world, slot.challenge, work.close))
 			violations.push(`${name} is not declared`);
 		else counts.excused++;
