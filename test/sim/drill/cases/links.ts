@@ -50,7 +50,8 @@ const real = (fault: LinkFault, cause: RegExp, advice: RegExp): Fault => ({
 export const LINK_FAULTS: Record<string, Fault> = {
 	'real-mtu': real('mtu', MTU, /lower the MTU/),
 	'real-mtu-one-way': real('mtu-one-way', MTU, /lower the MTU/),
-	'real-resets': real('resets', RESETS, /firewall or NAT/),
+	// A reset shows only at the next packet, up to 40 s later. The node counts resets that are at most 5 epochs apart.
+	'real-resets': { ...real('resets', RESETS, /firewall or NAT/), layout: { ...REMOTE_STORAGE, epochMs: 10_000 } },
 	mtu: tunnel('mtu', MTU, /lower the MTU/),
 	'mtu-one-way': tunnel('mtu-one-way', MTU, /lower the MTU/),
 	resets: tunnel('resets', RESETS, /firewall or NAT/),
