@@ -92,7 +92,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const verdict: Verdict = {
 		miner: path.address,
 		...conclusion(path, causes[0], evidence, standing),
-		...(costly.length === 0 ? NO_STAKES : stakesOf({ ...situation, epoch }, summary, costly, lost)),
+		...(costly.length === 0 ? NO_STAKES : stakesOf(path, epoch, costly, lost)),
 		...rescueOf(path, causes, standing),
 		evidenceAgeMs: whole.state === 'passed' && doubts.length === 0 ? Math.round(whole.ageMs) : null,
 		...(isUnfollowed(situation, miner) && { requestsOnly: true }),

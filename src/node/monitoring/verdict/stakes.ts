@@ -1,14 +1,13 @@
 /** The power that a miner stands to lose, and the time left to act. */
 import { minersOf } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
-import type { MinerSummary } from '../observations/sectors/api.ts';
 import type { Verdict } from './api.ts';
-import type { Situation } from './path/situation.ts';
+import type { MinerPath } from './path/miner-path.ts';
 
 /** The most power and the least time that any cause reports. A broken path loses the next deadline that is due. */
 export function stakesOf(
-	{ epoch, epochMs }: Situation,
-	summary: MinerSummary | undefined,
+	{ situation: { epochMs }, summary }: MinerPath,
+	epoch: number,
 	causes: readonly Incident[],
 	lostSectors: number,
 ): Pick<Verdict, 'powerBytes' | 'epochsLeft' | 'leftMs'> {
