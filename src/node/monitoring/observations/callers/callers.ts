@@ -9,6 +9,8 @@ import type { Profile } from '../members/profile.ts';
 
 export interface Caller {
 	readonly name: string;
+	/** It reads the sectors this many epochs after the challenge, and skips those that fail. */
+	readonly startEpochs: number;
 	/** It has requested its first proof this many epochs after the opening. That leaves it 20 or more to read its sectors. */
 	readonly askEpochs: number;
 	/** The setting that limits the fee of a proof. */
@@ -27,6 +29,7 @@ export const CALLERS: Readonly<Record<Kind, Caller>> = {
 	// It starts 19 epochs before the opening (storage/wdpost/wdpost_changehandler.go).
 	lotus: {
 		name: 'lotus-miner',
+		startEpochs: 1,
 		askEpochs: 10,
 		feeSetting: 'Fees.MaxWindowPoStGasFee',
 		maximizeSetting: 'Fees.MaximizeWindowPoStFeeCap',
@@ -38,6 +41,7 @@ export const CALLERS: Readonly<Record<Kind, Caller>> = {
 	// It starts at the opening. After five failures it deletes the task but keeps the row (tasks/window/compute_task.go).
 	curio: {
 		name: 'Curio',
+		startEpochs: 20,
 		askEpochs: 20,
 		feeSetting: 'Fees.MaxWindowPoStGasFee',
 		maximizeSetting: 'Fees.MaximizeFeeCap',
@@ -50,6 +54,7 @@ export const CALLERS: Readonly<Record<Kind, Caller>> = {
 	// It starts 10 epochs before the opening (modules/poster/scheduler.go).
 	damocles: {
 		name: 'Damocles',
+		startEpochs: 10,
 		askEpochs: 10,
 		feeSetting: 'MaxFeeCap under [Miners.PoSt]',
 		asking: (miner) =>
@@ -75,5 +80,12 @@ export function callerOf([offer]: readonly Offer[], miner: ActorId): Caller {
 	if (offer !== undefined) return CALLERS[offer.caller];
 	const advice = 'Check that it runs, that its full node is in sync, and that its message is not stuck in the mpool.';
 	const name = `The system that proves ${minerAddress(miner)}`;
-	return { name, askEpochs: Infinity, feeSetting: 'its fee limit', asking: () => advice, sending: advice };
+	return {
+		name,
+		startEpochs: 1,
+		askEpochs: Infinity,
+		feeSetting: 'its fee limit',
+		asking: () => advice,
+		sending: advice,
+	};
 }
