@@ -325,3 +325,54 @@ test('a link from a prover to the storage is no risk while lotus-miner can read 
 	await world.skipTo(dueOf(world).challenge);
 	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 40);
 });
+
+test('a dead Curio stays reported across a close and a restart, with the statement for the open deadline', async () => {
+	using world = await watching('curio', { miners: [{ ...MINER, deadlines: { [DUE]: [1, 2], [DUE + 1]: [3, 4] } }] });
+	const [{ open, close }, node] = [dueOf(world), world.machine('one')];
+	const repair = await inject(world, 'caller-killed f01000');
+	await world.skipTo(open + 20);
+	await expectNext(world, 'critical requests-missing');
+	await world.skipTo(close + 1);
+	for (const step of [() => undefined, () => node.restart()]) {
+		await step();
+		await world.epochs(5);
+		const [incident] = await incidentsOf(node, 'requests-missing');
+		assert.match(incident?.fix ?? '', new RegExp(`deadline_index = ${DUE + 1} `));
+	}
+	assert.ok(!world.notifications.some(({ status }) => status === 'resolved'));
+	await repair();
+	await world.until('the alarm ends', async () => (await incidentsOf(node, 'requests-missing')).length === 0, 5);
+});
+
+test('a dead Curio is one message for all its miners, and one request clears those that were not due', async () => {
+	const ids = [1000, 1001, 1002];
+	const miners = ids.map((id, i) => ({ ...MINER, id, periodOffset: [0, 17, 500][i] }));
+	using world = await watching('curio', { miners }, [{ ...ONE, disks: storage('one', ids).disks }]);
+	const count = async () => (await incidentsOf(world.machine('one'), 'requests-missing')).length;
+	const repair = await inject(world, 'caller-killed f01000');
+	await world.skipTo(dueOf(world).open + 20);
+	await expectNext(world, 'critical requests-missing');
+	assert.equal(await count(), 3);
+	await repair();
+	await world.until('the alarms end', async () => (await count()) === 0, 5);
+});
+
+test("the mesh's own proof in standby mode does not show that the caller works", async () => {
+	const machine = { ...complete('one'), hasAdapter: true };
+	using world = await watching('curio', { miners: [{ ...MINER, mode: 'standby' }] }, [machine]);
+	await inject(world, 'caller-killed f01000');
+	await world.skipTo(dueOf(world).open + 20);
+	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 30);
+	await world.epochs(3);
+	assert.equal((await incidentsOf(world.machine('one'), 'requests-missing')).length, 1);
+});
+
+test('an unreadable partition does not hide that the caller sends no proof for another', async () => {
+	using world = await watching('curio', {}, [{ ...ONE, disks: { '/a': { 1000: [1, 2] }, '/b': { 1000: [3, 4] } } }]);
+	await inject(world, 'disk-unmounted /a');
+	await inject(world, 'caller-sends-nothing f01000');
+	await world.skipTo(dueOf(world).open);
+	const isNamed = async () =>
+		(await incidentsOf(world.machine('one'), 'deadline-at-risk')).some(({ detail }) => /has not sent/.test(detail));
+	await world.until('the caller is named', isNamed, 25);
+});

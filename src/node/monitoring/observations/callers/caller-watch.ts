@@ -1,13 +1,11 @@
 /** Follows the open deadline of each miner whose proofs another system sends first, from its requests to its messages. */
 import { minerAddress } from '../../../../codec/address.ts';
 import type { ChainView, ChallengeView } from '../../../../core/api.ts';
-import type { Facts } from '../../../../domain/alarms.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import type { TipSet } from '../../../../domain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, WorkId } from '../../../../domain/ids.ts';
 import type { Chain } from '../../../../ports/chain.ts';
-import { coarseDuration } from '../../../../text/format.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { proofsInMpool } from '../../../proving/modes/pending-posts.ts';
 import { ANSWERED } from '../../../proving/requests/answered.ts';
@@ -16,8 +14,9 @@ import type { MemberDirectory } from '../members/members.ts';
 import type { Health } from '../sectors/api.ts';
 import { CALLERS, type Caller, callerOf, type Offer, offersFor } from './callers.ts';
 import { lotusSetupOf } from './lotus-setup.ts';
-import { diagnose, type Finding, type Unproven } from './progress.ts';
+import { diagnose, type Finding, STALL_EPOCHS, type Unproven } from './progress.ts';
 import { RequestLog } from './request-log.ts';
+import { SilentCallers, silenceFacts } from './silent-callers.ts';
 
 export interface CallerSources extends Needs<'core' | 'values' | 'alarms'> {
 	readonly chain: Chain;
@@ -37,18 +36,25 @@ interface Seen {
 	finding?: Finding | undefined;
 }
 
+interface Watched {
+	readonly view: ChainView;
+	readonly offers: readonly Offer[];
+}
+
+type ByMiner<T> = ReadonlyMap<ActorId, T>;
+
 export class CallerWatch {
 	readonly #sources: CallerSources;
 	readonly #requests: RequestLog;
 	readonly #seen = new Map<ActorId, Seen>();
 	/** The last epoch in which the miner's caller could have turned to another prover than the mesh. */
 	readonly #bypassEpochs = new Map<ActorId, number>();
-	/** An alarm outlasts its deadline, because a miss repairs nothing. It ends at the next request or landed proof. */
-	readonly #missing = new Map<ActorId, Facts<'requests-missing'>>();
+	readonly #silent: SilentCallers;
 
 	constructor(sources: CallerSources) {
 		this.#sources = sources;
 		this.#requests = new RequestLog(sources.core, sources.history);
+		this.#silent = new SilentCallers(sources);
 	}
 
 	/** Why a partition lacks a proof on chain. Undefined in active mode. */
@@ -76,27 +82,68 @@ export class CallerWatch {
 		await read().catch(expected);
 	}
 
-	/** `views` are those of the miners for which another system sends first. */
-	update(views: readonly ChainView[]): void {
+	/** `views` are those of the miners for which another system sends first. `attached` adds those without a view. */
+	update(views: readonly ChainView[], attached: readonly ActorId[]): void {
 		const { alarms, members, values } = this.#sources;
-		for (const known of [this.#seen, this.#missing, this.#bypassEpochs]) {
-			for (const miner of known.keys()) if (!views.some((view) => view.miner === miner)) known.delete(miner);
+		const all = views.length > 0 ? members.list() : [];
+		const watched = new Map(views.map((view) => [view.miner, { view, offers: offersFor(all, view.miner) }]));
+		for (const known of [this.#seen, this.#bypassEpochs]) {
+			for (const miner of known.keys()) if (!watched.has(miner)) known.delete(miner);
 		}
 		if (views.length > 0) this.#requests.update(values.list(ANSWERED));
-		const all = views.length > 0 ? members.list() : [];
-		for (const view of views) this.#check(view, offersFor(all, view.miner));
-		alarms.replace('requests-missing', new Map([...this.#missing].map(([id, facts]) => [minerAddress(id), facts])));
+		const silent = [...watched.values()].filter((one) => this.#check(one));
+		if (silent.length + this.#silent.list().size > 0) {
+			const signs = new Map(views.map((view) => [view.miner, this.#lastSign(view)]));
+			this.#endSilences(watched, signs, attached);
+			for (const one of silent) this.#noteSilence(one, watched, signs);
+		}
+		const missing = [...this.#silent.list()].map(([miner, silence]) => {
+			const view = watched.get(miner)?.view;
+			return [minerAddress(miner), silenceFacts(miner, silence, view && unprovenIn(view))] as const;
+		});
+		alarms.replace('requests-missing', new Map(missing));
 	}
 
-	#check(view: ChainView, offers: readonly Offer[]): void {
-		const { miner, epoch, baseFee, challenges } = view;
+	/** The close of the last deadline that the caller has requested or landed. In standby mode a late proof may be ours. */
+	#lastSign({ challenges, mode, epoch }: ChainView): number {
+		const ownEpochs = mode?.mode === 'standby' ? mode.beforeCloseEpochs : 0;
+		const hasSign = ({ challenge, posted }: ChallengeView): boolean =>
+			((posted?.size ?? 0) > 0 && epoch < challenge.close - ownEpochs) || this.#requests.of(challenge).length > 0;
+		return challenges.findLast(hasSign)?.challenge.close ?? -Infinity;
+	}
+
+	/** A miner whose own deadline went unrequested needs a sign of its own, because the caller may have dropped only it. */
+	#endSilences(watched: ByMiner<Watched>, signs: ByMiner<number>, attached: readonly ActorId[]): void {
+		for (const [miner, silence] of this.#silent.list()) {
+			const own = watched.get(miner);
+			if (own === undefined && attached.includes(miner)) continue;
+			const witnesses = own && (silence.miner === minerAddress(miner) ? [own] : withSameCaller(own, watched));
+			const hasEnded = witnesses === undefined || hasSignFrom(silence.close, witnesses, signs);
+			this.#silent.set(miner, hasEnded ? null : { ...silence, isStandby: own?.view.mode?.mode === 'standby' });
+		}
+	}
+
+	/** A caller that requests nothing for any miner has stopped for all, also for those whose deadline comes later. */
+	#noteSilence(own: Watched, watched: ByMiner<Watched>, signs: ByMiner<number>): void {
+		const { miner: id, deadline, close } = (unprovenIn(own.view) as ChallengeView).challenge;
+		const [miner, caller] = [minerAddress(id), own.offers[0]?.caller];
+		if (caller === undefined) return;
+		const all = withSameCaller(own, watched);
+		const isIdle = own.view.epoch - this.#busyEpoch(id, CALLERS[caller]) >= STALL_EPOCHS;
+		const known = this.#silent.list();
+		for (const { view } of isIdle && !hasSignFrom(close, all, signs) ? all : [own]) {
+			if (view === own.view ? known.get(id)?.miner !== miner : !known.has(view.miner))
+				this.#silent.set(view.miner, { caller, miner, deadline, close, isStandby: view.mode?.mode === 'standby' });
+		}
+	}
+
+	/** Returns true if the caller has made no step for the open deadline, and is overdue. */
+	#check({ view, offers }: Watched): boolean {
+		const { miner, epoch, baseFee } = view;
 		const caller = callerOf(offers, miner);
 		if (!this.#bypassEpochs.has(miner) || this.#mayBypass(miner, offers)) this.#bypassEpochs.set(miner, epoch);
-		const hasSign = ({ challenge, posted }: ChallengeView): boolean =>
-			(posted?.size ?? 0) > 0 || this.#requests.of(challenge).length > 0;
-		if (offers.length === 0 || challenges.some(hasSign)) this.#missing.delete(miner);
 		const open = unprovenIn(view);
-		if (open === undefined) return;
+		if (open === undefined) return false;
 		const { challenge, due, posted } = open;
 		const seen = this.#seenOf(challenge);
 		if ((posted?.size ?? 0) > seen.posted) Object.assign(seen, { posted: posted?.size, sentEpoch: epoch });
@@ -130,33 +177,22 @@ export class CallerWatch {
 			mayBypass,
 		});
 		// A caller that has made no step at all will not make one for its next deadline either.
-		const isSilent = finding.isStopped && stepEpoch === undefined;
+		const isSilent = finding.isStopped && stepEpoch === undefined && this.#lastSign(view) < challenge.close;
 		seen.finding = { ...finding, isStopped: finding.isStopped && !isSilent };
-		if (!isSilent) this.#missing.delete(miner);
-		else if (this.#missing.get(miner)?.close !== challenge.close) this.#raiseMissing(view, open, caller);
+		return isSilent;
 	}
 
-	#raiseMissing({ miner: id, epoch, mode }: ChainView, { challenge, due }: ChallengeView, caller: Caller): void {
-		const [miner, { deadline, close }] = [minerAddress(id), challenge];
-		const left = coarseDuration((close - epoch) * this.#sources.core.longEpochMs());
-		const partitions = due.map(({ partition }) => partition);
-		this.#missing.set(id, {
-			miner,
-			deadline,
-			close,
-			...(mode?.mode === 'standby' && { severity: 'warning' }),
-			title: `${caller.name} does not request its proofs`,
-			reason: `With ${left} left, ${caller.name} had requested no proof for deadline ${deadline} of ${miner}.`,
-			advice: [caller.asking(miner), caller.again?.(challenge, partitions)].filter(Boolean).join(' '),
-		});
-	}
-
+	/** Counts only due sectors. A sector may lack both a copy and an index entry. */
 	#unreadable({ miner, deadline }: ChallengeView['challenge']): number {
 		const { health, values } = this.#sources;
 		const { atRisk = 0 } = health.summaries().find(({ minerId }) => minerId === miner)?.deadlines[deadline] ?? {};
 		const unindexed = lotusSetupOf(values, miner)?.unindexed ?? Bitfield.empty;
 		const partitions = health.state(miner)?.deadlines[deadline]?.partitions ?? [];
-		return partitions.reduce((sum, { live }) => sum + live.intersect(unindexed).size, atRisk);
+		const due = partitions.map(({ live, faulty, recovering }) => live.subtract(faulty.subtract(recovering)));
+		return Math.max(
+			atRisk,
+			due.reduce((sum, sectors) => sum + sectors.intersect(unindexed).size, 0),
+		);
 	}
 
 	/** Lotus picks one of its enabled workers at random, and uses its own prover if there is none. */
@@ -177,6 +213,18 @@ export class CallerWatch {
 		this.#seen.set(miner, seen);
 		return seen;
 	}
+}
+
+/** The miner and those that share its adapter. A lotus-miner serves only one. */
+function withSameCaller(own: Watched, watched: ByMiner<Watched>): readonly Watched[] {
+	const [first] = own.offers;
+	const isShared = ({ offers: [offer] }: Watched): boolean =>
+		offer !== undefined && offer.caller !== 'lotus' && offer.member === first?.member && offer.name === first.name;
+	return [...watched.values()].filter((one) => one === own || isShared(one));
+}
+
+function hasSignFrom(close: number, miners: readonly Watched[], signs: ByMiner<number>): boolean {
+	return miners.some(({ view }) => (signs.get(view.miner) ?? -Infinity) >= close);
 }
 
 /** The open deadline, if one of its partitions lacks a proof. */

@@ -8,7 +8,7 @@ import { CALLERS, type Caller } from './callers.ts';
 import type { Request } from './request-log.ts';
 
 /** A caller that makes no step for this long has stopped. Lotus checks a partition's sectors and sends within that time. */
-const STALL_EPOCHS = 10;
+export const STALL_EPOCHS = 10;
 /** A message whose cap is below the base fee gets this long, because the base fee may fall again. */
 const UNDERPRICED_EPOCHS = 3;
 /** With this many epochs left, it no longer helps that the caller is busy with other deadlines. */
@@ -54,7 +54,9 @@ export function diagnose(progress: Progress): Finding {
 	if (lacking.length > 0 && lacking.reduce((sum, { sectorCount }) => sum + sectorCount, 0) <= unreadable) {
 		const reason = `${caller.name} probably cannot read any sector of ${partitionsText(lacking)}.`;
 		const advice = withRetry(progress, lacking, 'Restore the sectors that `poster-node alerts` names.');
-		return { reason, advice, component: 'proof', isStopped: false };
+		const rest = unproven.filter((one) => !lacking.includes(one));
+		const other = rest.length === 0 ? undefined : diagnose({ ...progress, unproven: rest });
+		return other?.isStopped ? other : { reason, advice, component: 'proof', isStopped: false };
 	}
 	const all = [
 		...unproven.flatMap(({ pending }) => (pending ? inMpool(progress, pending) : [])),

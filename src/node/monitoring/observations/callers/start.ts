@@ -2,8 +2,8 @@
 import type { ChainView } from '../../../../core/api.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { sendsNothing } from '../../../../domain/mode.ts';
-import { minerIds } from '../../../../domain/roster.ts';
 import type { Chain } from '../../../../ports/chain.ts';
+import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { ChainFollower } from '../../../proving/chain/follower.ts';
 import { CallerFunds } from './caller-funds.ts';
@@ -24,12 +24,18 @@ export function watchCallers(
 	let seen: unknown;
 	// The pause is short, because the core forgets a failed request at once.
 	tasks.onChange('callers', limits.requestCheckMs, () => {
-		const views = minerIds(roster())
+		const miners = servedMinerIds(roster(), core.self);
+		const views = miners
 			.flatMap((miner): ChainView | never[] => core.chainView(miner) ?? [])
 			.filter(
 				({ miner, mode }) => (sendsNothing(mode?.mode) || mode?.mode === 'standby') && core.hasRole('chain', miner),
 			);
-		watch.update(views);
+		const isActive = (view: ChainView | undefined): boolean =>
+			view !== undefined && (view.mode?.mode ?? 'active') === 'active';
+		watch.update(
+			views,
+			miners.filter((miner) => !isActive(core.chainView(miner))),
+		);
 		const { head } = chain.follower;
 		if (head === undefined || head === seen) return;
 		seen = head;
