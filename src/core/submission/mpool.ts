@@ -61,7 +61,9 @@ export function noteRejection(
 		? {
 				...actor,
 				reason: `The miner actor refuses the message with exit code ${actor.exit}: ${actor.reason}`,
-				advice: "Fix the cause that the actor names. Check the miner's addresses and balance, and upgrade poster-node.",
+				advice: actor.reason.includes('consensus fault')
+					? 'The chain accepts no recovery for 900 epochs after a consensus fault. Make sure that only one system mines blocks for this miner.'
+					: "Fix the cause that the actor names. Check the miner's addresses and balance, and upgrade poster-node.",
 			}
 		: { reason: `The message could not be sent: ${detail}` };
 	// The actor's reason replaces an earlier cause, such as a timeout.
