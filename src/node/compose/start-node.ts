@@ -20,7 +20,7 @@ import { listChecks } from '../monitoring/observations/rehearsal/checks.ts';
 import { Links } from '../monitoring/observations/rehearsal/links.ts';
 import { startRehearsal } from '../monitoring/observations/rehearsal/start.ts';
 import { startHealth } from '../monitoring/observations/sectors/start.ts';
-import { type Monitors, startMonitoring } from '../monitoring/start.ts';
+import { startMonitoring } from '../monitoring/start.ts';
 import { startBackup } from '../operations/backup/start.ts';
 import { startBlocks } from '../operations/blocks/start.ts';
 import { startCompute } from '../operations/compute/start.ts';
@@ -100,8 +100,7 @@ export async function runNode(
 	const { health, scanned } = startHealth(node, { directory: members, chain, storage });
 	startCompute(node, health, chain);
 	const repair = await startRepair(node, health, storage);
-	let notifiable: Monitors['notifiable'] | undefined;
-	const blocks = startBlocks(node, members, requests.winningLog, chain, () => notifiable?.()?.incidents ?? []);
+	const blocks = startBlocks(node, members, requests.winningLog, chain);
 	await watchRosterEdits(node);
 	const links = new Links(node);
 
@@ -150,7 +149,6 @@ export async function runNode(
 		storeStalledMs: loop.stalledMs(),
 	});
 	const monitors = startMonitoring(node, { members, health, history, modes }, ownStatus);
-	notifiable = monitors.notifiable;
 
 	// Operations.
 	startRecovery(node, health, chain);

@@ -111,7 +111,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 	const monitors = startMonitoring(node, sources, () => ({ isChainLost: false, storeStalledMs: 0 }));
 	await startInventory(node, members, [], () => [], { list: () => [] });
 	await startStatus(node, { ...node, ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
-	const blocks = startBlocks(node, members, {}, undefined, () => []);
+	const blocks = startBlocks(node, members, {}, undefined);
 	const claims = startClaims(node, monitors, {});
 	const server = await node.control.listen('127.0.0.1:0', homePaths(home).control);
 	stack.defer(() => server.close());

@@ -117,20 +117,11 @@ test('a miner that stops later has its own notification', async () => {
 	assert.deepEqual(sent(world), ['firing blocks-missing', 'firing blocks-missing']);
 });
 
-test('a dead lotus-miner is not notified again for its blocks', async () => {
+test('no open incident keeps missing blocks from being reported', async () => {
 	using world = await start([1], { caller: 'lotus' });
-	world.callers[0].kill();
+	world.machine('node').kill();
 	await world.epochs(NOTICE_EPOCHS);
-	await world.callers[0].start();
-	await world.epochs(40);
-	assert.deepEqual(sent(world), ['firing adapter-disconnected', 'resolved adapter-disconnected']);
-});
-
-test('a lost block is not notified again as missing', async () => {
-	using world = await start([1], { hasWinning: true });
-	await ask(world, { afterMs: 1, sectors: [9] });
-	await world.epochs(NOTICE_EPOCHS);
-	assert.deepEqual(sent(world), ['firing block-lost']);
+	assert.equal((await incidents(world, 'blocks-missing')).length, 1);
 });
 
 test('no block is expected in null rounds, in an outage of the full node, before an import or in fee debt', async () => {

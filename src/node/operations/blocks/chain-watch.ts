@@ -7,7 +7,6 @@ import { limits } from '../../../domain/limits.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import type { Needs } from '../../base/node-base.ts';
-import type { Incident } from '../../monitoring/alarms/incident.ts';
 import type { Table } from '../../monitoring/observations/history/table.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
 import { CHANCES, expectedBlocks, readChance } from './chances.ts';
@@ -28,7 +27,6 @@ export function watchChain(
 	node: Needs<'clock' | 'log' | 'roster' | 'core' | 'values'>,
 	{ client, follower }: FollowedChain,
 	{ table, gaps }: { readonly table: Table<BlockRow>; readonly gaps: Table<Gap> },
-	incidents: () => readonly Incident[],
 ): (signal: AbortSignal) => Promise<void> {
 	const { clock, log, roster, core, values } = node;
 	const inclusion = new InclusionCheck(client);
@@ -50,7 +48,7 @@ export function watchChain(
 			// A null round says nothing about a miner, because the whole chain may have halted.
 			if (winners.length === 0) continue;
 			const wallMs = nowMs - (head.height - height) * epochMs;
-			const round = { epoch: height, wallMs, winners, chances, incidents: incidents() };
+			const round = { epoch: height, wallMs, winners, chances };
 			for (const gap of extendGaps(openGaps(gaps.byTime(), miners), round)) gaps.add(gap);
 		}
 	};

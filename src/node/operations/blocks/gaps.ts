@@ -5,7 +5,6 @@
 import { z } from 'zod';
 import type { Facts } from '../../../domain/alarms.ts';
 import { u53 } from '../../base/messaging/bounds.ts';
-import type { Incident } from '../../monitoring/alarms/incident.ts';
 import type { TableKind } from '../../monitoring/observations/history/table.ts';
 import { BlockRow } from './row.ts';
 
@@ -86,11 +85,10 @@ export interface Round {
 	readonly winners: readonly string[];
 	/** Each miner's chance of a block in one epoch. It is 0 for an ineligible miner. */
 	readonly chances: ReadonlyMap<string, number>;
-	readonly incidents: readonly Incident[];
 }
 
 /** Adds an epoch to the open gaps, and returns those that have changed. */
-export function extendGaps(open: readonly Gap[], { epoch, wallMs, winners, chances, incidents }: Round): Gap[] {
+export function extendGaps(open: readonly Gap[], { epoch, wallMs, winners, chances }: Round): Gap[] {
 	const stopped = open.filter(({ alarmEpoch }) => alarmEpoch !== null);
 	return open.flatMap((gap) => {
 		const chance = chances.get(gap.miner);
@@ -101,20 +99,11 @@ export function extendGaps(open: readonly Gap[], { epoch, wallMs, winners, chanc
 		if (gap.alarmEpoch !== null) return next;
 		// One stopped producer explains every miner that has had no block since the first alarm.
 		const together = stopped.filter(({ alarmEpoch }) => gap.after < (alarmEpoch ?? 0));
-		// The wait begins again after a known fault, or else its repair could be followed by an alarm.
-		if (together.some(({ miner }) => winners.includes(miner)) || incidents.some((one) => stopsBlocks(one, gap.miner)))
-			return { ...next, overdue: 0 };
+		// The wait begins again when that producer mines again, or else its repair could be followed by an alarm.
+		if (together.some(({ miner }) => winners.includes(miner))) return { ...next, overdue: 0 };
 		const overdue = gap.overdue + Math.round(BILLION / alarmEpochs(chance));
 		return { ...next, overdue, alarmEpoch: overdue < BILLION ? null : (together[0]?.alarmEpoch ?? epoch) };
 	});
-}
-
-/** True if the operator is already notified of a fault that can stop the miner's blocks. */
-function stopsBlocks({ code, component, severity, error, miners }: Incident, miner: string): boolean {
-	const isOnPath = ['member', 'adapter', 'winning-adapter', 'caller', 'block'].includes(component ?? '');
-	// A dead lotus-miner is only a warning once the mesh has taken over its deadlines.
-	const isSerious = severity === 'critical' || error === 'adapter-unreachable';
-	return isOnPath && isSerious && code !== 'blocks-missing' && (miners?.includes(miner) ?? true);
 }
 
 /** The `blocks-missing` alarms, by miner. */

@@ -12,7 +12,7 @@ const BAD_LUCK = 0.001;
 /** The counts are by challenge, so a repeated request counts once. */
 export interface MinerBlocks extends Readonly<Record<BlockRow['outcome'], number>> {
 	readonly miner: string;
-	/** Its blocks in the epochs that a chain node watched, whoever proved them. Null if none has counted them. */
+	/** Its blocks in the epochs that a chain node watched, whoever proved them, and those included before. Null if none has counted them. */
 	readonly onChain: number | null;
 	readonly tooFew: boolean | null;
 	/** The blocks that its power led one to expect in those epochs. Null without a chain node. */
@@ -63,6 +63,7 @@ export function blocksReport(records: BlockRecords, filter: BlocksFilter): Block
 	const gaps = records.gaps.filter(({ miner, wallMs }) => wallMs >= sinceWallMs && (wanted ?? miner) === miner);
 	const isBlock = ({ hasBlock, wallMs }: Gap): boolean => hasBlock && wallMs <= untilWallMs;
 	const gapsOf = Map.groupBy(gaps, ({ miner }) => miner);
+	const byMiner = Map.groupBy(perChallenge(rows), ({ miner }) => miner);
 	const countOf = (miner: string, chance?: Chance): Pick<MinerBlocks, 'onChain' | 'expected' | 'tooFew'> => {
 		const own = gapsOf.get(miner) ?? [];
 		// A chain node of release 0.6 shares only the chance.
@@ -74,9 +75,17 @@ export function blocksReport(records: BlockRecords, filter: BlocksFilter): Block
 			};
 		const onChain = own.filter(isBlock).length;
 		const expected = own.reduce((sum, gap) => sum + expectedBy(gap, untilWallMs) - expectedBy(gap, sinceWallMs), 0);
-		return { onChain, tooFew: isTooFew(onChain, expected * LANDING_SHARE), expected };
+		// Requests from before the count began, as after an upgrade, need an expectation for their time too.
+		const countedWallMs = own.reduce((first, gap) => Math.min(first, gap.sinceWallMs), untilWallMs);
+		const earlier =
+			byMiner.get(miner)?.filter(({ outcome, wallMs }) => outcome === 'included' && wallMs < countedWallMs) ?? [];
+		const earlierMs = countedWallMs - (earlier[0]?.wallMs ?? countedWallMs);
+		return {
+			onChain: onChain + earlier.length,
+			tooFew: isTooFew(onChain, expected * LANDING_SHARE),
+			expected: expected + (chance ? expectedBlocks(chance, earlierMs) : 0),
+		};
 	};
-	const byMiner = Map.groupBy(perChallenge(rows), ({ miner }) => miner);
 	const miners = [...new Set([...records.miners, ...byMiner.keys()])].filter((miner) => (wanted ?? miner) === miner);
 	const summaryOf = (miner: string): MinerBlocks => {
 		const totals = { included: 0, lost: 0, unknown: 0, test: 0 };

@@ -10,7 +10,6 @@ import { list, u53 } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { Task } from '../../base/runtime/tasks.ts';
-import type { Incident } from '../../monitoring/alarms/incident.ts';
 import { fetchChanges, historySources, Replicator } from '../../monitoring/observations/history/replication.ts';
 import { jsonBody, unknownMiner } from '../../monitoring/observations/history/start.ts';
 import { type Changes, Table } from '../../monitoring/observations/history/table.ts';
@@ -58,7 +57,6 @@ export function startBlocks(
 	members: Pick<MemberDirectory, 'list'>,
 	requests: WinningLog,
 	chain: FollowedChain | undefined,
-	incidents: () => readonly Incident[],
 ): Blocks {
 	const { clock, log, metrics, roster, core, tasks, queries } = node;
 	const table = new Table(BLOCKS, node.store, clock);
@@ -98,7 +96,7 @@ export function startBlocks(
 	});
 	const every = (name: string, pauseMs: number, task: Task): void =>
 		tasks.every(`blocks/${name}`, pauseMs, (signal) => loaded.then(() => task(signal)));
-	const check = chain && watchChain(node, chain, { table, gaps }, incidents);
+	const check = chain && watchChain(node, chain, { table, gaps });
 	if (check) tasks.onChange('blocks/chain', limits.operationsPollMs, (signal) => loaded.then(() => check(signal)));
 	const replicator = new Replicator(node, {
 		topic: 'blocks',

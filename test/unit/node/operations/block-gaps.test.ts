@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { extendGaps, GAPS, missingBlocks, openGap } from '../../../../src/node/operations/blocks/gaps.ts';
+import { blocksReport } from '../../../../src/node/operations/blocks/report.ts';
 import { Random } from '../../../sim/random.ts';
 
 const DAY = 2880;
@@ -10,7 +11,7 @@ function epochsToAlarm(blocksPerDay: number): number {
 	const chances = new Map([['f01', blocksPerDay / DAY]]);
 	let open = [openGap('f01', 0, 0, 0)];
 	while (missingBlocks(open).size === 0)
-		open = extendGaps(open, { epoch: open[0].epoch + 1, wallMs: 0, winners: ['f099'], chances, incidents: [] });
+		open = extendGaps(open, { epoch: open[0].epoch + 1, wallMs: 0, winners: ['f099'], chances });
 	return open[0].epoch;
 }
 
@@ -29,6 +30,21 @@ test('40 healthy miners with 5% orphans get about one false alarm a year, whatev
 		// Far fewer would mean that a real stop is found later than it could be.
 		assert.ok(alarms > 0.5 * years && alarms < 1.4 * years, `${alarms} alarms at ${blocksPerDay} blocks a day`);
 	}
+});
+
+test('blocks from before the count began have their expectation', () => {
+	const [miner, dayMs] = ['f01', 86_400_000];
+	const rows = Array.from({ length: 300 }, (_, i) => ({
+		miner,
+		randomness: `${i}`,
+		wallMs: (i * dayMs) / 10,
+		outcome: 'included',
+	}));
+	const wallMs = 30 * dayMs + 3_600_000;
+	const gaps = [{ ...openGap(miner, 0, 0, 30 * dayMs), wallMs, expected: 0.4e9 }];
+	const chances = new Map([[miner, { microBlocksPerDay: 10e6, ineligible: null }]]);
+	const { miners } = blocksReport({ rows, gaps, miners: [miner], chances, startedWallMs: 30 * dayMs, wallMs }, {});
+	assert.partialDeepStrictEqual(miners, [{ included: 300, onChain: 300, expected: 300.4, tooFew: false }]);
 });
 
 test('the times to the alarm are those of the manual', () => {
