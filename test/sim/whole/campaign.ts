@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import type { Arguments } from '../arguments.ts';
 import { forkSimulator } from './fork.ts';
 import { range } from './layout.ts';
-import { RULES } from './oracle.ts';
+import { eventsOf, isFailure, RULES } from './oracle.ts';
 import { describeFaults, describeLayout, drawPlan } from './plan.ts';
 import type { Played } from './play.ts';
 
@@ -12,30 +12,46 @@ type Options = Pick<Arguments, 'seeds' | 'firstSeed' | 'jobs' | 'trace'>;
 /** Node keeps each `AbortSignal.any` that has a listener, and with it the finished world. A new process frees them. */
 const SEEDS_PER_PROCESS = 15;
 
-/** Resolves with whether every seed is clean. The last line is the summary as JSON. */
+const MESSAGES_PER_FAULT = 1.3;
+/** The mean of fewer faults says too little. */
+const BUDGET_FAULTS = 30;
+
+export const isOverBudget = (messages: number, faults: number): boolean =>
+	faults >= BUDGET_FAULTS && messages / faults > MESSAGES_PER_FAULT;
+
+/** Resolves with whether every seed passes and the messages keep to their budget. The last line is the summary as JSON. */
 export async function runCampaign(options: Options, say: (line: string) => void): Promise<boolean> {
 	const plans = range(options.seeds, options.firstSeed).map(drawPlan);
 	const counts = Object.fromEntries(RULES.map((rule) => [rule, 0]));
 	const failed: number[] = [];
+	const total = { messages: 0, faults: 0 };
 	await playAll(
 		plans.map(({ seed }) => seed),
 		options,
-		(seed, { findings, trace }) => {
+		(seed, { findings, messages, trace }) => {
 			const plan = plans[seed - options.firstSeed];
 			for (const line of trace) say(line);
+			total.messages += messages ?? 0;
+			total.faults += messages === undefined ? 0 : eventsOf(plan).length;
 			if (findings.length === 0) return;
 			say(`seed ${seed}: ${describeFaults(plan)}\n  in: ${describeLayout(plan.layout)}`);
 			for (const { rule, detail } of findings) say(`  ${rule}: ${detail}`);
 			say(`  repeat: npm run sim -- --whole --seeds 1 --first-seed ${seed} --trace`);
 			for (const rule of new Set(findings.map((finding) => finding.rule))) counts[rule]++;
-			failed.push(seed);
+			if (findings.some(isFailure)) failed.push(seed);
 		},
 	);
 	const layouts = new Set(plans.map(({ layout }) => describeLayout(layout))).size;
 	const faultKinds = new Set(plans.flatMap(({ faults }) => faults.map(({ kind }) => kind))).size;
-	say(failed.length === 0 ? 'No findings.' : `FAILED seeds: ${failed.join(', ')}`);
-	console.log(JSON.stringify({ seeds: plans.length, layouts, faultKinds, ...counts }));
-	return failed.length === 0;
+	const withOldTrouble = plans.filter(({ old }) => old !== undefined).length;
+	const messagesPerFault = Number((total.messages / Math.max(1, total.faults)).toFixed(3));
+	const isNoisy = isOverBudget(total.messages, total.faults);
+	say(failed.length === 0 ? 'No seed failed.' : `FAILED seeds: ${failed.join(', ')}`);
+	if (isNoisy) say(`FAILED: ${messagesPerFault} messages per fault exceed the budget of ${MESSAGES_PER_FAULT}.`);
+	console.log(
+		JSON.stringify({ seeds: plans.length, layouts, faultKinds, withOldTrouble, ...counts, messagesPerFault }),
+	);
+	return failed.length === 0 && !isNoisy;
 }
 
 export async function playAll(

@@ -90,7 +90,12 @@ export class Machine {
 	isFrozen = false;
 
 	/** Resolves once the node runs, and rejects like `poster-node start`. */
-	async start(): Promise<void> {
+	start(): Promise<void> {
+		return this.#world.time.during(this.boot());
+	}
+
+	/** Like `start`, but it does not run the clock. So a timer can call it. */
+	async boot(): Promise<void> {
 		if (this.#run !== undefined) throw new Error(`${this.name} is running`);
 		const run: Run = { host: this.host, clock: new ProcessClock(this.#world.time), end: new AbortController() };
 		run.clock.offsetMs = this.#clockOffsetMs;
@@ -102,7 +107,7 @@ export class Machine {
 			this.kill();
 		};
 		try {
-			run.node = await this.#world.time.during(this.#open(run));
+			run.node = await this.#open(run);
 		} catch (error) {
 			ended(error);
 			throw error;

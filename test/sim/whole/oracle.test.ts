@@ -1,11 +1,11 @@
 /** Every rule of the oracle must be able to fail. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { judgeAftermath, judgeHarm } from './oracle.ts';
+import { countMessages, isFailure, judgeAftermath, judgeHarm, RULES } from './oracle.ts';
 
 const planOf = (...kinds) => ({
 	layout: { miners: [{ id: 1000 }, { id: 1001 }] },
-	faults: kinds.map((kind) => ({ kind })),
+	faults: kinds.map((kind) => ({ kind, place: '/mnt/a', epoch: 0 })),
 });
 const said = (member, miner, state) => ({ member, miner, state, cause: null, reason: '' });
 const page = (changes) => ({
@@ -14,14 +14,19 @@ const page = (changes) => ({
 	status: 'firing',
 	id: 'a',
 	severity: 'critical',
-	text: '',
+	text: '/mnt/a',
 	...changes,
 });
+
+const resolve = (epoch, id = 'a') => page({ status: 'resolved', epoch, id });
+const WITH_OLD = { ...planOf('disk-unmounted'), old: { kind: 'dead-server', place: 'old-server', epoch: -34 } };
+const OLD_PAGE = page({ id: 'old', epoch: -25, text: 'old-server' });
 
 /** A lost disk that costs f01000 its deadline, and that the mesh reports as it should. */
 const REPORTED = {
 	verdicts: [said('a', 'f01000', 'at-risk'), said('a', 'f01001', 'safe'), said('b', 'f01000', 'unknown')],
-	...{ verdictEpoch: 20, close: 100, lostPower: ['f01000'], lostBlocks: [], savedByCaller: [] },
+	...{ laterVerdicts: [said('b', 'f01000', 'unknown')], informed: ['a'], repairEpoch: 112 },
+	...{ challenge: 21, close: 100, lostPower: ['f01000'], lostBlocks: [], savedByCaller: [] },
 	...{ sides: { ops: 1 }, notifications: [page()] },
 };
 const rulesOf = (changes, plan = planOf('disk-unmounted')) =>
@@ -39,17 +44,66 @@ test('a miner that came to no harm was not at risk, unless the harm comes later 
 	assert.deepEqual(rulesOf({ verdicts, savedByCaller: ['f01001'] }), []);
 });
 
-test('a loss needs a critical notification that is open at every receiver while there is time', () => {
-	for (const notifications of [
-		[],
-		[page({ severity: 'warning' })],
-		[page({ epoch: 71 })],
-		[page(), page({ status: 'resolved' })],
-	])
-		assert.deepEqual(rulesOf({ notifications }), ['unnotified']);
+test('a member that can know must not keep saying unknown', () => {
+	assert.deepEqual(rulesOf({ informed: ['b'] }), ['falseSafe']);
+	assert.deepEqual(rulesOf({ informed: ['b'], laterVerdicts: [said('b', 'f01000', 'at-risk')] }), []);
+	const { layout, faults } = planOf('full-node-killed');
+	assert.deepEqual(rulesOf({ informed: ['b'] }, { layout: { ...layout, caller: 'curio' }, faults }), []);
+});
+
+test('a loss needs a critical notification that follows the fault, names it, and leaves time to act', () => {
+	for (const changes of [{ severity: 'warning' }, { epoch: -1 }, { epoch: 21 }, { text: '/mnt/b' }])
+		assert.deepEqual(rulesOf({ notifications: [page(changes)] }), ['unnotified']);
+	assert.deepEqual(rulesOf({ notifications: [page({ text: '', consequences: [{ code: 'sectors-at-risk' }] })] }), []);
 	assert.deepEqual(rulesOf({ sides: { ops: 1, team: 1 } }), ['unnotified']);
-	assert.deepEqual(rulesOf({ notifications: [page({ epoch: 70 })] }), []);
-	assert.deepEqual(rulesOf({ notifications: [page({ epoch: 21 })], lostBlocks: ['f01000'] }), ['unnotified']);
+	const at = (epoch, lostBlocks = []) =>
+		rulesOf({ notifications: [page({ epoch })], lostBlocks }, planOf('spool-full'));
+	assert.deepEqual([at(70), at(71), at(21, ['f01000'])], [[], ['unnotified'], ['unnotified']]);
+});
+
+test('old trouble and a new fault each need their own message', () => {
+	assert.deepEqual(rulesOf({ notifications: [OLD_PAGE, page()] }, WITH_OLD), []);
+	for (const notifications of [[page()], [OLD_PAGE], [OLD_PAGE, { ...OLD_PAGE, epoch: 5 }]])
+		assert.deepEqual(rulesOf({ notifications }, WITH_OLD), ['unnotified']);
+});
+
+test('a covered fault needs a warning', () => {
+	const covered = { verdicts: [], lostPower: [] };
+	assert.deepEqual(rulesOf({ ...covered, notifications: [page({ severity: 'warning' })] }), []);
+	assert.deepEqual(rulesOf({ ...covered, notifications: [] }), ['unnotified']);
+});
+
+test('a fault that lasts is not resolved, unless another message takes over', () => {
+	const after = (...more) => rulesOf({ notifications: [page(), ...more] });
+	assert.deepEqual(after(resolve(100)), ['falseResolved']);
+	assert.deepEqual(after(resolve(100), page({ epoch: 101 })), ['falseResolved']);
+	assert.deepEqual(after(resolve(100), page({ epoch: 101, id: 'b' })), []);
+	assert.deepEqual(after(resolve(112)), []);
+	assert.deepEqual(rulesOf({ notifications: [OLD_PAGE, page(), resolve(50, 'old')] }, WITH_OLD), ['falseResolved']);
+});
+
+test('a fault that flaps may be resolved once', () => {
+	const once = [page(), resolve(10), page({ epoch: 25 })];
+	assert.deepEqual(rulesOf({ notifications: once }, planOf('mount-flaps')), []);
+	assert.deepEqual(rulesOf({ notifications: [...once, resolve(30)] }, planOf('mount-flaps')), ['falseResolved']);
+});
+
+test('no power is lost before the printed time runs out, or after a repair within it', () => {
+	const timed = { notifications: [page({ epochsLeft: 50 })], isRepairedInTime: true, repairEpoch: 54 };
+	assert.deepEqual(rulesOf(timed), ['falseTimeLeft']);
+	assert.deepEqual(rulesOf({ ...timed, lostPower: [] }), []);
+	assert.deepEqual(rulesOf({ notifications: [page({ epochsLeft: 50 })] }), []);
+	assert.deepEqual(rulesOf({ notifications: [page({ epochsLeft: 2_000 })] }), ['falseTimeLeft']);
+});
+
+test('needless alarms fail no seed, and the first messages count for each receiver and side', () => {
+	assert.deepEqual(
+		RULES.filter((rule) => !isFailure({ rule })),
+		['falseAtRisk', 'extraNotifications'],
+	);
+	const notifications = [OLD_PAGE, page(), page(), resolve(9), page({ epoch: 20 }), page({ receiver: 'team' })];
+	assert.equal(countMessages(WITH_OLD, { notifications, sides: { ops: 1, team: 1 } }), 1.5);
+	assert.equal(countMessages(WITH_OLD, { notifications, sides: { ops: 2, team: 1 } }), 1);
 });
 
 test('each event and each side of a split may notify once, and a planned restart never', () => {
@@ -62,7 +116,11 @@ test('each event and each side of a split may notify once, and a planned restart
 
 test('after the repair every verdict is safe and every notification is resolved', () => {
 	const count = (state, notifications) =>
-		judgeAftermath(planOf('disk-unmounted'), { verdicts: [said('a', 'f01000', state)], notifications }, '').length;
+		judgeAftermath(
+			planOf('disk-unmounted'),
+			{ verdicts: [said('a', 'f01000', state)], notifications, lostPower: [] },
+			'',
+		).length;
 	const resolved = [page(), page({ status: 'resolved' })];
 	assert.deepEqual([count('safe', resolved), count('unknown', resolved), count('safe', [page()])], [0, 1, 1]);
 });

@@ -3,28 +3,60 @@
  * of the product's rules.
  */
 import type { Verdict } from '../../../src/node/monitoring/verdict/api.ts';
+import type { FaultKind } from './faults/fault.ts';
 import { FAULTS } from './faults/index.ts';
-import type { Plan } from './plan.ts';
+import { OLD_TROUBLES } from './old-trouble.ts';
+import { OLD_EPOCHS, type Plan, type PlannedFault, VERDICT_EPOCHS } from './plan.ts';
 import type { Notification } from './receivers.ts';
 
-export const RULES = ['falseSafe', 'falseAtRisk', 'unnotified', 'extraNotifications', 'unresolved'] as const;
+export const RULES = [
+	'falseSafe',
+	'falseAtRisk',
+	'unnotified',
+	'extraNotifications',
+	'unresolved',
+	'falseResolved',
+	'falseTimeLeft',
+] as const;
 
 export interface Finding {
 	readonly rule: (typeof RULES)[number];
 	readonly detail: string;
 }
 
+/** A needless alarm is a nuisance, which is reported and fails no seed. */
+export const isFailure = ({ rule }: Finding): boolean => rule !== 'falseAtRisk' && rule !== 'extraNotifications';
+
+/** A notification may be resolved if another one names its fault this soon. */
+export const HANDOVER_EPOCHS = 6;
+/** These alarms are about a deadline that has gone wrong. They may last until its sectors recover, which takes a day. */
+const LOSS_CODES = [
+	'sectors-faulty',
+	'deadline-missed',
+	'deadline-at-risk',
+	'requests-missing',
+	'many-skips',
+	'unbacked-skip',
+	'nothing-left-to-prove',
+];
 /** A lost deadline must have been notified with this many epochs left. */
 export const ACTING_EPOCHS = 30;
 
 export type Said = Pick<Verdict, 'miner' | 'state' | 'cause' | 'reason'> & { readonly member: string };
 
-/** What the faults did while nobody repaired them. */
+/** What the faults did. */
 export interface Harm {
 	/** Every running member's verdicts, from before the challenge. */
 	readonly verdicts: readonly Said[];
-	readonly verdictEpoch: number;
+	/** The same from the opening. If a fault shows only in the deadline, they are from the last epoch to act. */
+	readonly laterVerdicts: readonly Said[];
+	/** The members that see enough of the mesh to know the outcome. */
+	readonly informed: readonly string[];
+	readonly challenge: number;
 	readonly close: number;
+	readonly repairEpoch: number;
+	/** The repair came just before the printed time ran out. Otherwise it came after the outcome. */
+	readonly isRepairedInTime: boolean;
 	/** The miners whose deadline did not land whole, and those that lost a block. */
 	readonly lostPower: readonly string[];
 	readonly lostBlocks: readonly string[];
@@ -32,12 +64,12 @@ export interface Harm {
 	readonly savedByCaller: readonly string[];
 	/** By receiver, the groups of its notifiers that can reach it but not each other. */
 	readonly sides: Readonly<Record<string, number>>;
-	/** Until the close. */
 	readonly notifications: readonly Notification[];
 }
 
 /** The state at the end of the wait after the repair. */
 export interface Aftermath {
+	readonly lostPower: readonly string[];
 	readonly verdicts: readonly Said[];
 	readonly notifications: readonly Notification[];
 }
@@ -64,53 +96,188 @@ function about(rule: Finding['rule'], verdicts: readonly Said[], outcome: string
 	});
 }
 
+const kindsOf = ({ faults }: Plan): FaultKind[] => faults.map(({ kind }) => FAULTS[kind]);
+
+/** The faults that are no ordinary operation. */
+export const eventsOf = ({ faults }: Plan): PlannedFault[] => faults.filter(({ kind }) => !FAULTS[kind].isRoutine);
+
+/** Whether the message fired after the fault, and has its machine, path or host, or a code that describes it. */
+function names(message: Notification, { kind, place, epoch }: PlannedFault): boolean {
+	if (message.status !== 'firing' || message.epoch < epoch) return false;
+	const { codes = [] } = FAULTS[kind] ?? OLD_TROUBLES[kind];
+	const words = place.split(' ').filter((word) => !/^(f0\d+|caller|chain|roster)$/.test(word));
+	return (
+		words.some((word) => message.text.includes(word)) ||
+		[message, ...(message.consequences ?? [])].some(({ code }) => codes.includes(code))
+	);
+}
+
+const naming = (notifications: readonly Notification[], faults: readonly PlannedFault[]): Notification[] =>
+	notifications.filter((one) => faults.some((fault) => names(one, fault)));
+
+const isCritical = ({ severity }: Notification): boolean => severity === 'critical';
+
+/** The earliest epoch at which a printed time runs out. A message that leaves no time promises nothing. */
+export function printedEnd(plan: Plan, notifications: readonly Notification[], leastEpochs = 2): number {
+	const timed = naming(notifications, eventsOf(plan)).filter((one) => isCritical(one) && one.epochsLeft >= leastEpochs);
+	return Math.min(...timed.map(({ epoch, epochsLeft }) => epoch + epochsLeft));
+}
+
 export function judgeHarm(plan: Plan, harm: Harm): Finding[] {
-	const { verdicts, lostPower, lostBlocks, savedByCaller, notifications } = harm;
-	const miners = plan.layout.miners.map(({ id }) => `f0${id}`);
-	const isLatent = plan.faults.some(({ kind }) => FAULTS[kind].isLatent);
-	const unharmed = isLatent
+	return [judgeVerdicts, judgeNotice, judgeResolves, judgeTimeLeft, judgeCount].flatMap((judge) => judge(plan, harm));
+}
+
+function judgeVerdicts(plan: Plan, harm: Harm): Finding[] {
+	// Nothing shows what the fault would have cost.
+	if (harm.isRepairedInTime) return [];
+	const { verdicts, laterVerdicts, lostPower, lostBlocks, savedByCaller, informed } = harm;
+	const [{ layout, old }, kinds] = [plan, kindsOf(plan)];
+	const saying = (state: Said['state'], all: readonly Said[]) => all.filter((said) => said.state === state);
+	const judged = kinds.some((kind) => kind.showsInDeadline?.(layout)) ? laterVerdicts : verdicts;
+	const lost = kinds.some((kind) => kind.showsAsLoss) ? [] : judged.filter(({ miner }) => lostPower.includes(miner));
+	const canKnow = ({ member, miner }: Said): boolean =>
+		informed.includes(member) &&
+		!kinds.some((kind) => kind.blinds?.(layout)) &&
+		saying('unknown', laterVerdicts).some((later) => later.member === member && later.miner === miner);
+	const harmed = [...lostPower, ...lostBlocks, ...savedByCaller];
+	const { costs } = OLD_TROUBLES[old?.kind] ?? {};
+	if (costs === 'later' || (costs === 'already' && old.answer !== 'ack')) harmed.push('f01000');
+	const unharmed = kinds.some((kind) => kind.isLatent)
 		? []
-		: miners.filter((miner) => ![lostPower, lostBlocks, savedByCaller].flat().includes(miner));
-	const saying = (state: Said['state'], of: readonly string[]) =>
-		verdicts.filter((said) => said.state === state && of.includes(said.miner));
-	// A block can come at any time.
-	const dueEpoch = lostBlocks.length > 0 ? harm.verdictEpoch : harm.close - ACTING_EPOCHS;
-	const warned = openAt(notifications, dueEpoch).filter(({ severity }) => severity === 'critical');
-	const unwarned = Object.keys(harm.sides).filter((name) => !warned.some(({ receiver }) => receiver === name));
-	const loss = `${[...new Set([...lostPower, ...lostBlocks])].join(', ')} lost ${lostPower.length > 0 ? 'power' : 'a block'}`;
-	const heard = (name: string) => notifications.filter(({ receiver }) => receiver === name).map(headline);
+		: layout.miners.map(({ id }) => `f0${id}`).filter((miner) => !harmed.includes(miner));
 	return [
-		...about('falseSafe', saying('safe', lostPower), 'lost power'),
-		...about('falseAtRisk', saying('at-risk', unharmed), 'was not harmed'),
-		...(lostPower.length + lostBlocks.length === 0 ? [] : unwarned).map((name) => ({
-			rule: 'unnotified' as const,
-			detail: `${loss}, and ${name} had no critical notification by epoch ${dueEpoch}: ${heard(name).join(' | ') || 'none'}`,
-		})),
-		...judgeCount(plan, notifications, harm.sides, lostBlocks.length),
+		...about('falseSafe', saying('safe', lost), 'lost power'),
+		...about('falseSafe', saying('unknown', lost).filter(canKnow), 'lost power in plain sight'),
+		...about(
+			'falseAtRisk',
+			saying('at-risk', verdicts).filter(({ miner }) => unharmed.includes(miner)),
+			'was not harmed',
+		),
 	];
 }
 
-/** Notifiers that cannot reach each other may each send an event. A lost block is an event of its own. */
-export function judgeCount(
-	{ faults }: Plan,
-	notifications: readonly Notification[],
-	sides: Harm['sides'],
-	lostBlocks = 0,
-): Finding[] {
-	const events = faults.filter(({ kind }) => !FAULTS[kind].isRoutine).length + lostBlocks;
-	const firing = notifications.filter(({ status }) => status === 'firing');
-	return [...Map.groupBy(firing, ({ receiver }) => receiver)]
-		.filter(([receiver, all]) => all.length > events * (sides[receiver] ?? 1))
-		.map(([receiver, all]) => ({
-			rule: 'extraNotifications',
-			detail: `${receiver} got ${all.length} notifications for ${events} events: ${all.map(headline).join(' | ')}`,
-		}));
+/** The last epoch at which a critical notification leaves time to act. */
+function dueEpochOf(plan: Plan, { lostBlocks, challenge, close, repairEpoch }: Harm): number {
+	const kinds = eventsOf(plan).map(({ kind }) => FAULTS[kind]);
+	if (kinds.some((kind) => kind.showsAsLoss)) return repairEpoch;
+	if (kinds.some((kind) => kind.showsInDeadline?.(plan.layout))) return close - ACTING_EPOCHS;
+	// A block can come at any time.
+	return lostBlocks.length > 0 || kinds.every((kind) => kind.strikesAtChallenge)
+		? challenge - 1
+		: close - ACTING_EPOCHS;
 }
 
-export function judgeAftermath({ faults }: Plan, { verdicts, notifications }: Aftermath, when: string): Finding[] {
-	const lingers = faults.some(({ kind }) => FAULTS[kind].lingers);
-	const open = openAt(notifications).filter(({ severity }) => severity === 'critical' || !lingers);
-	const unsafe = verdicts.filter(({ state }) => state !== 'safe');
+/** Of two faults that begin together, one can hide the other. So a message may name either. */
+function judgeNotice(plan: Plan, harm: Harm): Finding[] {
+	const { lostPower, lostBlocks, notifications, sides } = harm;
+	const expect = (what: string, fitting: readonly Notification[], dueEpoch: number): Finding[] =>
+		Object.keys(sides)
+			.filter((name) => !fitting.some(({ receiver, epoch }) => receiver === name && epoch <= dueEpoch))
+			.map((name) => {
+				const heard = notifications.filter(({ receiver }) => receiver === name).map(headline);
+				return {
+					rule: 'unnotified',
+					detail: `${name} lacked ${what} by epoch ${dueEpoch}: ${heard.join(' | ') || 'none'}`,
+				};
+			});
+	const [{ old }, events] = [plan, eventsOf(plan)];
+	const findings = old
+		? expect(`a message about ${old.kind}`, naming(notifications, [old]), old.epoch + OLD_EPOCHS / 2)
+		: [];
+	const [named, lost] = [naming(notifications, events), [...new Set([...lostPower, ...lostBlocks])]];
+	if (lost.length > 0) {
+		const loss = `${lost.join(', ')} ${lostPower.length > 0 ? 'power' : 'a block'}`;
+		findings.push(
+			...expect(
+				`a critical message about the fault that cost ${loss}`,
+				named.filter(isCritical),
+				dueEpochOf(plan, harm),
+			),
+		);
+	} else if (!harm.isRepairedInTime && events.some(({ kind }) => !FAULTS[kind].isSilentIfCovered)) {
+		findings.push(...expect('a warning about the covered fault', named, harm.repairEpoch));
+	}
+	return findings;
+}
+
+/** Finds the resolves after which no open message names a fault that lasts. */
+function judgeResolves(plan: Plan, { notifications, repairEpoch }: Harm): Finding[] {
+	const lasting = [...(plan.old ? [plan.old] : []), ...eventsOf(plan)];
+	return [...Map.groupBy(notifications, ({ receiver }) => receiver)].flatMap(([receiver, all]) =>
+		lasting.flatMap((fault): Finding[] => {
+			const idsBy = (epoch: number): string[] =>
+				naming(all, [fault]).flatMap((one) => (one.epoch <= epoch ? one.id : []));
+			const isReplaced = (id: string, epoch: number): boolean =>
+				openAt(all, epoch).some((other) => other.id !== id && idsBy(epoch).includes(other.id));
+			const wrong = all.filter(
+				({ status, id, epoch }) =>
+					status === 'resolved' &&
+					epoch + HANDOVER_EPOCHS < repairEpoch &&
+					idsBy(epoch).includes(id) &&
+					!isReplaced(id, epoch + HANDOVER_EPOCHS),
+			);
+			// The first time, nobody can know that a fault will return.
+			if (wrong.length <= (FAULTS[fault.kind]?.flaps ? 1 : 0)) return [];
+			return [
+				{
+					rule: 'falseResolved',
+					detail: `${fault.kind} lasted, but ${receiver} got: ${wrong.map(headline).join(' | ')}`,
+				},
+			];
+		}),
+	);
+}
+
+function judgeTimeLeft(plan: Plan, harm: Harm): Finding[] {
+	const { lostPower, notifications, isRepairedInTime, repairEpoch, close } = harm;
+	if (lostPower.length === 0 || kindsOf(plan).some((kind) => kind.showsAsLoss)) return [];
+	const before = notifications.filter(({ epoch }) => epoch <= Math.min(repairEpoch, close - 1));
+	const end = isRepairedInTime ? printedEnd(plan, before) : printedEnd(plan, before, 0);
+	// The power was lost before the time ran out. A sender may be an epoch behind.
+	const isOvertaken = plan.faults.length === 1 && end < Infinity && end > Math.min(repairEpoch, close) + 1;
+	if (!isRepairedInTime && !isOvertaken) return [];
+	const when = isRepairedInTime ? `despite a repair at ${repairEpoch}` : `by ${Math.min(repairEpoch, close)}`;
+	const told = naming(before, plan.faults).map((one) => `${headline(one)} (${one.epochsLeft} left)`);
+	const detail = `${lostPower.join(', ')} lost power ${when}, but had until ${end}: ${told.join(' | ')}`;
+	return [{ rule: 'falseTimeLeft', detail }];
+}
+
+/** The firing messages in each fault's first epochs, and those about a new sector. */
+function firstMessages({ faults, sealEpoch }: Plan, { notifications }: Harm, name: string): Notification[] {
+	const [from, to] = [sealEpoch ?? faults[0].epoch, faults.at(-1).epoch + VERDICT_EPOCHS];
+	return notifications.filter(
+		({ receiver, status, epoch }) => receiver === name && status === 'firing' && epoch >= from && epoch < to,
+	);
+}
+
+/** The mean over the receivers. Notifiers that cannot reach each other may each send an event. */
+export function countMessages(plan: Plan, harm: Harm): number | undefined {
+	const counts = Object.entries(harm.sides).map(([name, sides]) => firstMessages(plan, harm, name).length / sides);
+	return counts.length === 0 ? undefined : counts.reduce((sum, count) => sum + count) / counts.length;
+}
+
+function judgeCount(plan: Plan, harm: Harm): Finding[] {
+	const events = eventsOf(plan).length;
+	return Object.entries(harm.sides).flatMap(([name, sides]): Finding[] => {
+		const all = firstMessages(plan, harm, name);
+		const detail = `${name} got ${all.length} notifications for ${events} events: ${all.map(headline).join(' | ')}`;
+		return all.length > events * sides ? [{ rule: 'extraNotifications', detail }] : [];
+	});
+}
+
+/** Old trouble and losses outlast the repair. */
+export function judgeAftermath(plan: Plan, { verdicts, notifications, lostPower }: Aftermath, when: string): Finding[] {
+	const { old, faults } = plan;
+	const lingers = kindsOf(plan).some((kind) => kind.lingers);
+	const mayStay = (one: Notification): boolean =>
+		(lingers && !isCritical(one)) ||
+		one.code === 'block-lost' ||
+		(lostPower.length > 0 && LOSS_CODES.includes(one.code)) ||
+		(old !== undefined &&
+			(names({ ...one, text: headline(one), consequences: [] }, old) || one.epoch < faults[0].epoch));
+	const open = openAt(notifications).filter((one) => !mayStay(one));
+	const excused = [...lostPower, ...(OLD_TROUBLES[old?.kind]?.costs ? ['f01000'] : [])];
+	const unsafe = verdicts.filter(({ miner, state }) => state !== 'safe' && !excused.includes(miner));
 	return [
 		...about('unresolved', unsafe, `has no fault ${when}`),
 		...open.map((one) => ({ rule: 'unresolved' as const, detail: `still open at ${one.receiver}: ${headline(one)}` })),

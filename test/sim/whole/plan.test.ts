@@ -1,13 +1,30 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { STAGES } from '../../../scripts/gate.ts';
+import { FAULTS } from './faults/index.ts';
 import { CALLER_KINDS, range, sectorsOf, serves } from './layout.ts';
-import { drawPlan } from './plan.ts';
+import { OLD_TROUBLES } from './old-trouble.ts';
+import { DUE, drawPlan } from './plan.ts';
 
 const plans = range(200, 1).map(drawPlan);
 const layouts = plans.map(({ layout }) => layout);
 
-test('200 seeds have at least 40 kinds of faults, every mode, every caller, and 1 to 40 miners', () => {
-	assert.ok(new Set(plans.flatMap(({ faults }) => faults.map(({ kind }) => kind))).size >= 40);
+test('the gate draws every kind of fault', () => {
+	const drawn = plans.slice(0, Number(/--seeds (\d+)/.exec(STAGES.whole.command)[1]));
+	assert.deepEqual(new Set(drawn.map(({ faults }) => faults[0].kind)), new Set(Object.keys(FAULTS)));
+});
+
+test('most seeds have old trouble, and some have new sectors, consecutive deadlines or a late repair', () => {
+	const old = plans.flatMap((plan) => plan.old ?? []);
+	assert.ok(old.length > plans.length / 2);
+	assert.deepEqual(new Set(old.map(({ kind }) => kind)), new Set(Object.keys(OLD_TROUBLES)));
+	assert.deepEqual(new Set(old.map(({ answer }) => answer)), new Set([undefined, 'ack', 'mute']));
+	assert.equal(new Set(plans.map(({ repair }) => repair)).size, 3);
+	assert.ok(plans.some(({ sealEpoch }) => sealEpoch !== undefined));
+	assert.ok(layouts.some(({ miners }) => DUE + 1 in miners[0].deadlines));
+});
+
+test('200 seeds have every mode, every caller, and 1 to 40 miners', () => {
 	assert.equal(new Set(layouts.flatMap(({ miners }) => miners.map(({ mode }) => mode))).size, 4);
 	assert.deepEqual(new Set(layouts.map(({ caller }) => caller)), new Set([undefined, ...CALLER_KINDS]));
 	const counts = layouts.map(({ miners }) => miners.length);

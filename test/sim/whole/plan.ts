@@ -2,8 +2,8 @@
 import type { Role } from '../../../src/domain/roster.ts';
 import { Random } from '../random.ts';
 import { FAULTS } from './faults/index.ts';
-import { NETWORK_FAULTS } from './faults/network.ts';
 import { CALLER_KINDS, type Layout, type MachineLayout, type MinerLayout, range, serves, submits } from './layout.ts';
+import { LATER, OLD_TROUBLES } from './old-trouble.ts';
 
 export interface PlannedFault {
 	readonly kind: string;
@@ -14,18 +14,28 @@ export interface PlannedFault {
 export interface Plan {
 	readonly seed: number;
 	readonly layout: Layout;
+	/** It is notified long before the faults, and never repaired. */
+	readonly old?: PlannedFault & { readonly answer?: 'ack' | 'mute' };
+	/** A new sector is on the chain from this epoch. Its files arrive just before the first fault. */
+	readonly sealEpoch?: number;
 	/** One or two, in order. */
 	readonly faults: readonly PlannedFault[];
+	/** When the faults are repaired. Without a printed time, the repair follows the proofs, and without proofs the close. */
+	readonly repair: 'before the printed time' | 'after the proofs' | 'after the close';
 }
 
 /** The index of every miner's next deadline. Its challenge follows the verdicts. */
 export const DUE = 1;
 /** From the last fault to the verdicts. */
 export const VERDICT_EPOCHS = 20;
-/** From the start to the first fault. */
+/** From the start to the first event. */
 export const START_EPOCHS = 8;
-const CHALLENGE = 2880 + DUE * 60 - 20;
-const LATER = 24;
+/** From old trouble to the first fault. Its notification takes at most half of them. */
+export const OLD_EPOCHS = 34;
+export const CHALLENGE = 2880 + DUE * 60 - 20;
+/** A fault that flaps begins this much earlier. */
+const FLAP_EPOCHS = 12;
+const SEAL_EPOCHS = 10;
 const EPOCH_MS = 6_000;
 const OFTEN_PROVING = { rehearsal: { proof_interval_epochs: 6 } };
 /** The default pre-check reads this much in five minutes, which have as many epochs as one minute has here. */
@@ -34,44 +44,60 @@ const FULL_PARTITION = 2_349;
 
 export function drawPlan(seed: number): Plan {
 	const random = Random.of(seed, 'whole');
-	// A broken link gives the members different views, so these kinds come twice.
-	const kinds = [...Object.keys(FAULTS), ...Object.keys(NETWORK_FAULTS)];
-	const last = CHALLENGE - 1 - VERDICT_EPOCHS;
-	const gap = random.chance(400) ? random.pick([0, 3, 10]) : undefined;
-	const first = last - (gap ?? 0);
+	const kinds = Object.keys(FAULTS);
 	// Consecutive seeds take the kinds in turn, so that one turn of seeds has them all.
 	const kind = kinds[seed % kinds.length];
+	const hasOld = seed % 5 < 3;
+	const last = CHALLENGE - 1 - VERDICT_EPOCHS;
+	const gap = !hasOld && random.chance(500) ? random.pick([0, 3, 10]) : undefined;
+	const first = last - (FAULTS[kind].flaps ? FLAP_EPOCHS : (gap ?? 0));
 	let layout: Layout;
-	do layout = drawLayout(random, first - START_EPOCHS);
-	while (FAULTS[kind].places(layout).length === 0);
+	do layout = drawLayout(random);
+	while (FAULTS[kind].places(layout).length === 0 || (hasOld && !hasChainNode(layout)));
 	const faults = [{ kind, place: random.pick(FAULTS[kind].places(layout)), epoch: first }];
 	const taken = faults[0].place.split(' ');
 	while (gap !== undefined && faults.length < 2) {
-		const other = random.pick(kinds);
+		const other = random.pick(kinds.filter((one) => !FAULTS[one].flaps));
 		const free = FAULTS[other].places(layout).filter((place) => !place.split(' ').some((word) => taken.includes(word)));
 		if (free.length > 0) faults.push({ kind: other, place: random.pick(free), epoch: last });
 	}
 	const config = { ...MAINNET_PRECHECK, ...(faults.some((fault) => FAULTS[fault.kind].needsProof) && OFTEN_PROVING) };
+	const old = hasOld ? drawOld(random, layout, first - OLD_EPOCHS) : undefined;
+	layout = OLD_TROUBLES[old?.kind]?.extend?.(layout) ?? layout;
 	const machines = layout.machines.map((machine) => ({ ...machine, config }));
-	return { seed, layout: { ...layout, machines }, faults };
+	const sealEpoch = random.chance(250) ? first - SEAL_EPOCHS : undefined;
+	const startEpoch = (old?.epoch ?? sealEpoch ?? first) - START_EPOCHS;
+	// One fault can hide another, for which the printed time then cannot hold.
+	const isTimed = faults.length === 1 && random.chance(400);
+	const repair = isTimed ? 'before the printed time' : random.chance(200) ? 'after the close' : 'after the proofs';
+	return { seed, layout: { ...layout, machines, startEpoch }, old, sealEpoch, faults, repair };
 }
 
-function drawLayout(random: Random, startEpoch: number): Layout {
-	const caller = random.chance(400) ? random.pick(CALLER_KINDS) : undefined;
+const hasChainNode = ({ machines }: Layout): boolean => machines.some(({ roles }) => roles.includes('chain'));
+
+function drawOld(random: Random, layout: Layout, epoch: number): Plan['old'] {
+	const [kind, { member }] = random.pick(Object.entries(OLD_TROUBLES).filter(([, one]) => one.fits?.(layout) ?? true));
+	return { kind, place: member ?? 'f01000', epoch, answer: random.pick([undefined, 'ack', member && 'mute']) };
+}
+
+function drawLayout(random: Random): Layout {
+	const caller = random.chance(600) ? random.pick([...CALLER_KINDS, 'lotus', 'curio'] as const) : undefined;
 	const hasChain = caller === undefined || random.chance(850);
-	const count = random.chance(30) ? random.pick([12, 40]) : random.pick([1, 1, 2, 2, 2, 3, 5]);
+	const count = random.chance(15) ? random.pick([12, 40]) : random.pick([1, 1, 1, 1, 2, 2, 3]);
+	const isConsecutive = random.chance(500);
 	const modes = caller === undefined ? ['active'] : ATTACHED_MODES;
 	const miners = range(count, 1000).map((id, index) => {
-		const size = index === 0 && random.chance(40) ? FULL_PARTITION : 6;
+		const size = index === 0 && random.chance(20) ? FULL_PARTITION : 6;
 		const halves = size === 6 && count <= 3 && random.chance(300) ? { partitionSectors: 3 } : {};
-		const deadlines = { [DUE]: range(size), [LATER]: range(6, size) };
+		const next = isConsecutive && { [DUE + 1]: range(6, size + 2) };
+		const deadlines = { [DUE]: range(size), ...next, [LATER]: range(2, size) };
 		return { id, mode: hasChain ? random.pick(modes) : 'shadow', deadlines, ...halves };
 	});
 	const machines = withDuties(random, drawMachines(random, miners, hasChain), caller !== undefined);
 	const hasWinning = caller !== undefined && caller !== 'damocles' && random.chance(600);
 	const hasRepo = caller === 'lotus' && machines.some(({ hasAdapter, disks }) => hasAdapter && disks);
 	const hasNoBuiltin = hasRepo && random.chance(500);
-	return { machines, miners, caller, hasWinning, hasNoBuiltin, startEpoch, epochMs: EPOCH_MS };
+	return { machines, miners, caller, hasWinning, hasNoBuiltin, startEpoch: 0, epochMs: EPOCH_MS };
 }
 
 const ATTACHED_MODES = ['watch', 'watch', 'watch', 'watch', 'shadow', 'standby', 'active'] as const;
@@ -97,7 +123,7 @@ function drawMachines(random: Random, miners: readonly MinerLayout[], hasChain: 
 	const slots = Math.max(random.pick([1, 1, 2]), Math.ceil(miners.length / 5));
 	const provers = group('prover', random.pick([1, 1, 2])).map((machine) => ({ ...machine, slots }));
 	const storage = withDisks(random, group('storage', random.pick([1, 2, 2, 2, 3])), miners);
-	const relays = random.chance(600) ? [{ name: 'relay-1', roles: ['bootstrap'] }] : [];
+	const relays = random.chance(300) ? [{ name: 'relay-1', roles: ['bootstrap'] }] : [];
 	const machines = [...chain, ...storage, ...provers, ...relays] as MachineLayout[];
 	for (let merges = random.pick([0, 0, 1, 1, 2]); merges > 0; merges--) {
 		const [a, b] = random.some(machines, 2);
@@ -173,6 +199,7 @@ export function describeLayout({ machines, miners, caller, hasWinning, hasNoBuil
 	});
 	const traits = [
 		holders.length > 1 ? 'mirrored' : 'single copies',
+		...(miners[0].deadlines[DUE + 1] ? ['consecutive deadlines'] : []),
 		caller ?? 'no caller',
 		...(hasNoBuiltin ? ['no built-in prover'] : []),
 		...(hasWinning ? ['blocks'] : []),
@@ -180,5 +207,8 @@ export function describeLayout({ machines, miners, caller, hasWinning, hasNoBuil
 	return [modes.join(' + '), ...traits, ...parts].join('; ');
 }
 
-export const describeFaults = ({ faults }: Plan): string =>
-	faults.map(({ kind, place, epoch }) => `${kind} (${place}) at ${epoch}`).join(', then ');
+export function describeFaults({ old, sealEpoch, faults, repair }: Plan): string {
+	const describe = ({ kind, place, epoch }: PlannedFault): string => `${kind} (${place}) at ${epoch}`;
+	const before = [old && describe(old), old?.answer, sealEpoch && `a new sector at ${sealEpoch}`].filter(Boolean);
+	return [...before, ...faults.map(describe), `the repair ${repair}`].join(', then ');
+}

@@ -4,55 +4,74 @@ import { Random } from '../random.ts';
 import { allOf, type Repair } from './faults/fault.ts';
 import { FAULTS } from './faults/index.ts';
 import type { Machine } from './machine.ts';
-import { ACTING_EPOCHS, type Finding, type Harm, judgeAftermath, judgeCount, judgeHarm } from './oracle.ts';
-import { DUE, type Plan, START_EPOCHS, VERDICT_EPOCHS } from './plan.ts';
+import { LATER, OLD_TROUBLES } from './old-trouble.ts';
+import {
+	ACTING_EPOCHS,
+	countMessages,
+	type Finding,
+	HANDOVER_EPOCHS,
+	type Harm,
+	judgeAftermath,
+	judgeHarm,
+	printedEnd,
+} from './oracle.ts';
+import { DUE, OLD_EPOCHS, type Plan, START_EPOCHS } from './plan.ts';
 import { RECEIVER_HOST } from './receivers.ts';
+import { commit, disksWith, store } from './sectors.ts';
 import { World } from './world.ts';
 
 export interface Played {
 	readonly findings: readonly Finding[];
+	/** The firing messages in the faults' first epochs, for each receiver and side. Undefined if nobody could send. */
+	readonly messages?: number;
 	/** Equal for two runs in which every timer, log line and notification is the same. */
 	readonly digest: string;
 	readonly trace: readonly string[];
 }
 
 const REPAIR_EPOCHS = 40;
+/** A mesh may collect a slow loss for this long, or wait this long for a fault to return. */
+const PATIENT_EPOCHS = 60;
+const NEW_SECTOR = 4_000;
+const SILENCE = { forMs: 8 * 3_600_000, reason: 'known' };
 /** This many miners win a block after the verdicts. */
 const WINNERS = 5;
 
 export async function play(plan: Plan): Promise<Played> {
-	const trace: string[] = [];
-	const findings = await judge(plan, trace);
-	return { findings, trace, digest: hash('sha256', trace.join('\n')) };
+	using world = await World.start(structuredClone(plan.layout), plan.seed);
+	const judged = await judge(world, plan);
+	const trace = traceOf(world);
+	return { ...judged, trace, digest: hash('sha256', trace.join('\n')) };
 }
 
-async function judge(plan: Plan, trace: string[]): Promise<Finding[]> {
-	using stack = new DisposableStack();
-	const start = async (): Promise<World> => {
-		const world = stack.use(await World.start(plan.layout, plan.seed));
-		const at = trace.length;
-		stack.defer(() => trace.splice(at, 0, ...traceOf(world)));
-		return world;
-	};
-	const world = await start();
-	const unready = await settle(world, plan, START_EPOCHS - 1, 'at the start');
-	if (unready.length > 0) return unready;
-	const repair = await inject(world, plan);
-	const harm = await watch(world, plan);
-	const findings = judgeHarm(plan, harm);
-	const judgeRepair = async (broken: World, undo: Repair): Promise<Finding[]> => {
-		await undo();
-		const left = await settle(broken, plan, REPAIR_EPOCHS, 'after the repair');
-		const isCounted = findings.some(({ rule }) => rule === 'extraNotifications');
-		return [...findings, ...left, ...(isCounted ? [] : judgeCount(plan, broken.notifications, harm.sides))];
-	};
-	if (harm.lostPower.length + harm.lostBlocks.length === 0) return await judgeRepair(world, repair);
-	// Lost power takes a day to return. So the same faults strike again, and this time the repair comes before the challenge.
-	const again = await start();
-	return await judgeRepair(again, await inject(again, plan));
+async function judge(world: World, plan: Plan): Promise<Pick<Played, 'findings' | 'messages'>> {
+	const unready = await settle(world, { ...plan, old: undefined }, START_EPOCHS - 1, 'at the start');
+	if (unready.length > 0) return { findings: unready };
+	await age(world, plan);
+	const harm = await watch(world, plan, await inject(world, plan));
+	const epochs = REPAIR_EPOCHS + (plan.faults.some(({ kind }) => FAULTS[kind].flaps) ? 2 * PATIENT_EPOCHS : 0);
+	const left = await settle(world, plan, epochs, 'after the repair', harm.lostPower);
+	return { findings: [...judgeHarm(plan, harm), ...left], messages: countMessages(plan, harm) };
 }
 
-/** Returns when the verdicts are due. */
+/** Plays what precedes the faults. */
+async function age(world: World, { old, sealEpoch, faults, layout }: Plan): Promise<void> {
+	if (old !== undefined) {
+		await world.runTo(old.epoch);
+		world.logOf('fault').warn({ place: old.place }, old.kind);
+		await OLD_TROUBLES[old.kind].inject(world);
+		await world.runTo(old.epoch + OLD_EPOCHS / 2);
+		const terms = old.answer === 'mute' ? { ...SILENCE, node: old.place } : SILENCE;
+		if (old.answer !== undefined) await world.running[0].post(`/alerts/${old.answer}`, terms);
+	}
+	if (sealEpoch === undefined) return;
+	const [{ id }] = layout.miners;
+	await world.runTo(sealEpoch);
+	commit(world, id, NEW_SECTOR, LATER);
+	await world.runTo(faults[0].epoch - 1);
+	for (const disk of disksWith(world, id, 1)) store(world, id, NEW_SECTOR, disk);
+}
+
 async function inject(world: World, { faults }: Plan): Promise<Repair> {
 	const repairs: Repair[] = [];
 	for (const { kind, place, epoch } of faults) {
@@ -60,36 +79,68 @@ async function inject(world: World, { faults }: Plan): Promise<Repair> {
 		world.logOf('fault').warn({ place }, kind);
 		repairs.unshift(await FAULTS[kind].inject(world, ...place.split(' ')));
 	}
-	await world.runTo(faults.at(-1).epoch + VERDICT_EPOCHS);
 	return allOf([() => world.logOf('fault').warn({}, 'repair'), ...repairs]);
 }
 
-async function watch(world: World, plan: Plan): Promise<Harm> {
-	const { chain, callers } = world;
-	const sides = sidesOf(world);
-	let [verdicts, verdictEpoch] = [await world.verdicts(), chain.height];
+/** Lets the deadline run, and repairs the faults when the plan says so. */
+async function watch(world: World, plan: Plan, repair: Repair): Promise<Harm> {
+	const { chain, callers, notifications } = world;
 	const { miners } = plan.layout;
-	const { close } = chain.deadline(miners[0].id, DUE);
-	const lostBlocks = await mineBlocks(world, plan);
-	const isHidden = plan.faults.some(({ kind }) => FAULTS[kind].showsInDeadline?.(plan.layout));
+	const { challenge, open, close } = chain.deadline(miners[0].id, DUE);
+	const kinds = plan.faults.map(({ kind }) => FAULTS[kind]);
+	const isHidden = kinds.some((kind) => kind.showsInDeadline?.(plan.layout));
+	const isTimed = plan.repair === 'before the printed time';
+	const [sides, informed] = [sidesOf(world), informedOf(world)];
 	const landed = new Set<number>();
-	while (chain.height < close - 1 && landed.size < miners.length) {
-		await world.runTo(chain.height + 1);
-		if (isHidden && chain.height === close - ACTING_EPOCHS) {
-			const later = (await world.verdicts()).filter(({ state }) => state === 'safe');
-			[verdicts, verdictEpoch] = [[...verdicts.filter(({ state }) => state !== 'safe'), ...later], chain.height];
+	let repairEpoch: number | undefined;
+	const runTo = async (height: number): Promise<void> => {
+		while (chain.height < height && landed.size < miners.length) {
+			await world.runTo(chain.height + 1);
+			for (const { id } of miners) if (!landed.has(id) && chain.hasLanded(id, DUE)) landed.add(id);
+			if (!isTimed || repairEpoch !== undefined || chain.height < printedEnd(plan, notifications) - 1) continue;
+			repairEpoch = chain.height;
+			await repair();
+			askAgain(world, open);
 		}
-		for (const { id } of miners) if (!landed.has(id) && chain.hasLanded(id, DUE)) landed.add(id);
-	}
+	};
+	await runTo(challenge - 1);
+	const verdicts = await world.verdicts();
+	const lostBlocks = isTimed ? [] : await mineBlocks(world, plan);
+	await runTo(isHidden ? close - ACTING_EPOCHS : open);
+	const laterVerdicts = await world.verdicts();
+	await runTo(close - 1);
 	const addresses = (ids: readonly { id: number }[]): string[] => ids.map(({ id }) => `f0${id}`);
+	const lostPower = addresses(miners.filter(({ id }) => !landed.has(id) || hasNewFaults(world, id)));
+	const isRepairedInTime = repairEpoch !== undefined;
+	if (!isRepairedInTime) {
+		if (landed.size < miners.length || plan.repair === 'after the close')
+			await world.runTo(close + 2 * HANDOVER_EPOCHS);
+		if (kinds.some(({ showsAsLoss }) => showsAsLoss)) {
+			await world.find(() => notifications.some(({ epoch }) => epoch >= open), close - chain.height + PATIENT_EPOCHS);
+			await world.epochs(HANDOVER_EPOCHS);
+		}
+		repairEpoch = chain.height;
+		await repair();
+	}
 	// The mesh of a standby miner cannot rely on the caller, which nevertheless sends first.
 	const isSaved = ({ id, mode }): boolean =>
 		callers.some(({ provedAlone }) => provedAlone.has(id) || mode === 'standby');
 	return {
-		...{ verdicts, verdictEpoch, close, sides, lostBlocks, notifications: [...world.notifications] },
-		lostPower: addresses(miners.filter(({ id }) => !landed.has(id) || chain.faults(id).length > 0)),
-		savedByCaller: addresses(miners.filter(isSaved)),
+		...{ verdicts, laterVerdicts, informed, challenge, close, repairEpoch, isRepairedInTime, sides },
+		...{ lostPower, lostBlocks, savedByCaller: addresses(miners.filter(isSaved)), notifications: [...notifications] },
 	};
+}
+
+/** Old faults lie in a later deadline. */
+function hasNewFaults({ chain }: World, miner: number): boolean {
+	const due = chain.miner(miner).deadlines.slice(0, LATER);
+	return due.some(({ partitions }) => partitions.some(({ faults }) => [...faults].length > 0));
+}
+
+/** Curio does not repeat a partition that has failed. The operator makes it, if a message says how. */
+function askAgain({ callers, layout, notifications }: World, open: number): void {
+	if (!notifications.some(({ text }) => text.includes('wdpost_partition_tasks'))) return;
+	for (const { id } of layout.miners) for (const partition of [0, 1]) callers[0].askAgain(id, open, partition);
 }
 
 /** Returns the miners that lost their block. */
@@ -105,13 +156,25 @@ async function mineBlocks(world: World, { seed, layout }: Plan): Promise<string[
 }
 
 /** Waits until nothing is left to find, and otherwise returns what is. */
-async function settle(world: World, plan: Plan, epochs: number, when: string): Promise<Finding[]> {
+async function settle(
+	world: World,
+	plan: Plan,
+	epochs: number,
+	when: string,
+	lost: readonly string[] = [],
+): Promise<Finding[]> {
 	let findings: Finding[] = [];
 	await world.find(async () => {
-		findings = judgeAftermath(plan, { verdicts: await world.verdicts(), notifications: world.notifications }, when);
+		const faulty = plan.layout.miners.flatMap(({ id }) => (hasNewFaults(world, id) ? `f0${id}` : []));
+		const { notifications } = world;
+		findings = judgeAftermath(
+			plan,
+			{ verdicts: await world.verdicts(), notifications, lostPower: [...lost, ...faulty] },
+			when,
+		);
 		return findings.length === 0;
 	}, epochs);
-	const exits = world.machines.filter(({ isRunning }) => !isRunning);
+	const exits = world.machines.filter(({ name, isRunning }) => !isRunning && name !== plan.old?.place);
 	return [
 		...findings,
 		...exits.map(({ name, failure }) => ({
@@ -119,6 +182,14 @@ async function settle(world: World, plan: Plan, epochs: number, when: string): P
 			detail: `${name} exited: ${String(failure)}`,
 		})),
 	];
+}
+
+/** The members that reach every running member, most of the mesh, and the chain nodes that watch a caller. */
+function informedOf({ machines, running, network, layout }: World): string[] {
+	const chainNodes = machines.filter((machine) => machine.layout.roles.includes('chain'));
+	const seesChain = chainNodes.length > 0 && chainNodes.every((machine) => running.includes(machine));
+	if (2 * running.length <= machines.length || (layout.caller !== undefined && !seesChain)) return [];
+	return running.filter((one) => running.every(({ id }) => !network.isSilent(id, one.id))).map(({ name }) => name);
 }
 
 function sidesOf({ running, network, web }: World): Record<string, number> {

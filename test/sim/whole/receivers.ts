@@ -15,6 +15,8 @@ export interface Notification {
 	readonly id: string;
 	readonly code: string;
 	readonly severity: Severity;
+	readonly epochsLeft?: number;
+	readonly consequences?: readonly { readonly code: string }[];
 	readonly fix: string;
 	readonly text: string;
 }

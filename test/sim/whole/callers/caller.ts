@@ -38,6 +38,8 @@ export abstract class Caller implements Process {
 	isMute = false;
 	/** It never begins the partition with this index. */
 	lostPartition: number | undefined;
+	/** Its own check fails for these sectors, although their files are whole. */
+	skipped: readonly number[] = [];
 	/** Its limit for the fee of a message, in attoFIL. */
 	maxFee = 5n * 10n ** 18n;
 	/** The storage paths that it does not know. */
@@ -100,6 +102,7 @@ export abstract class Caller implements Process {
 	}
 
 	canRead(miner: number, sector: number): boolean {
+		if (this.skipped.includes(sector)) return false;
 		const { machines, running, web, network } = this.world;
 		const holders = machines.filter(
 			({ host, disks }) =>

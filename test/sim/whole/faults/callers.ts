@@ -4,7 +4,7 @@ import type { LotusMiner } from '../callers/lotus.ts';
 import { type Layout, type MinerLayout, submits } from '../layout.ts';
 import type { World } from '../world.ts';
 import { empty } from './chain.ts';
-import { allOf, type FaultKind, type FaultKinds, minerOf, type Repair, set, withRole } from './fault.ts';
+import { allOf, type FaultKind, type FaultKinds, minerOf, type Repair, set, sharing, withRole } from './fault.ts';
 
 const addressOf = ({ id }: MinerLayout): string => `f0${id}`;
 
@@ -42,7 +42,9 @@ const inDeadline = (
 	showsInDeadline: () => true,
 });
 
-export const CALLER_FAULTS: FaultKinds = {
+const TRAITS: Partial<FaultKind> = { codes: ['adapter-disconnected', 'requests-missing', 'deadline-at-risk'] };
+
+export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 	'caller-killed': onCaller((caller) => {
 		caller.kill();
 		return () => caller.start();
@@ -53,14 +55,23 @@ export const CALLER_FAULTS: FaultKinds = {
 		(caller) => set(caller, 'lostPartition', 1),
 		({ partitionSectors }) => partitionSectors !== undefined,
 	),
+	'caller-skips-sectors': {
+		...inDeadline((caller) => set(caller, 'skipped', [0])),
+		showsAsLoss: true,
+		codes: ['sectors-faulty'],
+	},
 	// Its limit pays half the base fee.
-	'caller-underpays': inDeadline(async (caller) => {
-		const setBaseFee = (fee: number) => caller.world.chain.call('Devnet.SetBaseFee', `${fee}`);
-		await setBaseFee(1e9);
-		return allOf([set(caller, 'maxFee', 10n ** 16n), () => setBaseFee(100)]);
-	}),
+	'caller-underpays': {
+		...inDeadline(async (caller) => {
+			const setBaseFee = (fee: number) => caller.world.chain.call('Devnet.SetBaseFee', `${fee}`);
+			await setBaseFee(1e9);
+			return allOf([set(caller, 'maxFee', 10n ** 16n), () => setBaseFee(100)]);
+		}),
+		codes: ['deadline-at-risk', 'sender-refused', 'low-fee-limit'],
+	},
 	'caller-firewall': onCaller((caller) => caller.world.firewall(caller, caller.adapter), 'lotus', 'curio', 'damocles'),
 	'caller-wallet-empty': {
+		codes: ['sender-refused'],
 		places: (layout) => followed(layout).map(addressOf),
 		async inject(world, address) {
 			const { chain } = world;
@@ -70,6 +81,9 @@ export const CALLER_FAULTS: FaultKinds = {
 	},
 	// After a restore, lotus-miner starts without one of its paths.
 	'lotus-store-unlisted': {
+		codes: ['sectors-at-risk', 'sectors-faulty'],
+		strikesAtChallenge: true,
+		isSilentIfCovered: true,
 		places: (layout) =>
 			(layout.caller === 'lotus' ? followed(layout) : []).flatMap(({ id }) =>
 				layout.machines
@@ -92,4 +106,4 @@ export const CALLER_FAULTS: FaultKinds = {
 		server.restart();
 		return set(server, 'token', `${server.token}new`);
 	}, 'lotus'),
-};
+});

@@ -5,7 +5,7 @@ import { keyFileOf } from '../config.ts';
 import { type Layout, serves, submits } from '../layout.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
-import { type FaultKind, type FaultKinds, minerOf, type Repair, withRole } from './fault.ts';
+import { type FaultKind, type FaultKinds, isAttached, minerOf, type Repair, sharing, withRole } from './fault.ts';
 
 const FIL = 10n ** 18n;
 
@@ -17,6 +17,8 @@ const onFullNode = (inject: (fullNode: FullNodeHost) => Repair | Promise<Repair>
 				.flatMap(({ fullNodes = [0] }) => fullNodes.map((index) => `lotus-${index + 1}`)),
 		),
 	],
+	codes: ['chain-lost', 'chain-stalled', 'full-node-unusable'],
+	blinds: isAttached,
 	inject: (world, name) => inject(world.chain.fullNodes.find(({ host }) => host.startsWith(`${name}.`))),
 });
 
@@ -25,6 +27,8 @@ const needsSigning = ({ roles, hasKeyFiles }: Machine['layout']): boolean =>
 
 const badToken = (spoil: (machine: Machine, world: World) => unknown): FaultKind => ({
 	places: withRole('chain'),
+	codes: ['chain-permission'],
+	blinds: isAttached,
 	async inject(world, name) {
 		const machine = world.machine(name);
 		await spoil(machine, world);
@@ -40,7 +44,9 @@ export async function empty({ chain }: World, address: string): Promise<Repair> 
 	return () => chain.call('Devnet.SetBalance', address, `${1000n * FIL}`);
 }
 
-export const CHAIN_FAULTS: FaultKinds = {
+const TRAITS: Partial<FaultKind> = { codes: ['sender-refused', 'submitter-fails', 'low-balance', 'low-fee-limit'] };
+
+export const CHAIN_FAULTS: FaultKinds = sharing(TRAITS, {
 	'full-node-killed': onFullNode((fullNode) => {
 		fullNode.kill();
 		return () => fullNode.start();
@@ -99,6 +105,7 @@ export const CHAIN_FAULTS: FaultKinds = {
 	},
 	// It stops blocks and recoveries.
 	'fee-debt': {
+		codes: ['fee-debt'],
 		places: (layout) => (withRole('chain')(layout).length > 0 ? layout.miners.map(({ id }) => `f0${id}`) : []),
 		isLatent: true,
 		async inject({ chain }, miner) {
@@ -119,4 +126,4 @@ export const CHAIN_FAULTS: FaultKinds = {
 			return () => undefined;
 		},
 	},
-};
+});

@@ -2,7 +2,7 @@
 import type { Damage, Disk, Outage } from '../fakes/disk.ts';
 import type { Layout } from '../layout.ts';
 import type { World } from '../world.ts';
-import { allOf, type FaultKind, type FaultKinds, minerOf, set } from './fault.ts';
+import { allOf, type FaultKind, type FaultKinds, flap, minerOf, set, sharing } from './fault.ts';
 
 const disksOf = ({ machines }: Layout) => machines.flatMap(({ disks = {} }) => Object.entries(disks));
 const paths = (layout: Layout): string[] => disksOf(layout).map(([path]) => path);
@@ -20,6 +20,8 @@ const outage = (kind: Outage): FaultKind => ({
 const damage = (kind: Damage): FaultKind => ({
 	places: (layout) =>
 		disksOf(layout).flatMap(([path, sectors]) => Object.keys(sectors).map((miner) => `${path} f0${miner}`)),
+	// The mesh reports a sector only when it has no usable copy.
+	isSilentIfCovered: true,
 	inject(world, path, address) {
 		const [disk, miner] = [diskAt(world, path), minerOf(address)];
 		const sectors = disk.sectors(miner).slice(0, 1);
@@ -28,11 +30,22 @@ const damage = (kind: Damage): FaultKind => ({
 	},
 });
 
-export const DISK_FAULTS: FaultKinds = {
+const TRAITS: Partial<FaultKind> = { codes: ['sectors-at-risk', 'sectors-faulty'], strikesAtChallenge: true };
+
+export const DISK_FAULTS: FaultKinds = sharing(TRAITS, {
 	'disk-unmounted': outage('unmounted'),
 	'disk-unreadable': outage('denied'),
 	'mount-stale': outage('stale'),
 	'mount-hangs': outage('hung'),
+	'mount-flaps': {
+		places: paths,
+		flaps: true,
+		isLatent: true,
+		inject(world, path) {
+			const turn = (to?: Outage) => () => set(diskAt(world, path), 'outage', to);
+			return allOf([flap(world, 10, 6, turn('stale'), turn()), turn()]);
+		},
+	},
 	'disk-slow': { places: paths, inject: (world, path) => set(diskAt(world, path), 'readMs', 500) },
 	'disk-emptied': {
 		places: paths,
@@ -48,4 +61,4 @@ export const DISK_FAULTS: FaultKinds = {
 	'sector-overwritten': damage('corrupt'),
 	'sector-truncated': damage('truncated'),
 	'sector-unreadable': damage('denied'),
-};
+});

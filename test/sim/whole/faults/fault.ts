@@ -1,5 +1,6 @@
 /** What the kinds of faults have in common. */
 import type { Role } from '../../../../src/domain/roster.ts';
+import { ProcessClock } from '../fakes/time.ts';
 import type { Layout } from '../layout.ts';
 import type { World } from '../world.ts';
 
@@ -17,11 +18,42 @@ export interface FaultKind {
 	readonly needsProof?: boolean;
 	/** Nothing shows it before the deadline opens. Until then a member may say "safe", and name what it cannot check. */
 	showsInDeadline?(layout: Layout): boolean;
+	/** Nothing shows it before the power is lost. */
+	readonly showsAsLoss?: boolean;
+	/** It costs sectors as soon as they are read, so its notification must precede the challenge. */
+	readonly strikesAtChallenge?: boolean;
+	/** It comes and goes, so it takes longer to recognize and to resolve. */
+	readonly flaps?: boolean;
+	/** The alarms that describe it. A message with another code must name the place. */
+	readonly codes?: readonly string[];
+	/** It needs no warning while it does no harm. */
+	readonly isSilentIfCovered?: boolean;
+	/** It keeps the mesh from knowing the outcome, as docs/readiness.md describes. */
+	blinds?(layout: Layout): boolean;
 	/** It leaves a record, which a warning may show for long after the repair. */
 	readonly lingers?: boolean;
 }
 
 export type FaultKinds = Readonly<Record<string, FaultKind>>;
+
+/** Gives each kind the traits that it does not set itself. */
+export const sharing = (traits: Partial<FaultKind>, kinds: FaultKinds): FaultKinds =>
+	Object.fromEntries(Object.entries(kinds).map(([name, kind]) => [name, { ...traits, ...kind }]));
+
+export const isAttached = ({ caller }: Layout): boolean => caller !== undefined;
+
+/** Calls `fail` once in each period, and `recover` after `downEpochs`. The returned function stops both. */
+export function flap(world: World, epochs: number, downEpochs: number, fail: Repair, recover: Repair): () => void {
+	const [clock, { epochMs }] = [new ProcessClock(world.time), world.layout];
+	const round = (): void => {
+		fail();
+		clock.after(downEpochs * epochMs, recover);
+		clock.after(epochs * epochMs, round);
+	};
+	// The operator asks at whole and half epochs, and a crash must not cut off the answer.
+	clock.after(epochMs / 10, round);
+	return () => clock.kill();
+}
 
 /** The machines with one of these roles. */
 export const withRole =

@@ -2,7 +2,17 @@
 import type { Role } from '../../../../src/domain/roster.ts';
 import { MemoryStore } from '../../../support/fakes/memory-store.ts';
 import type { World } from '../world.ts';
-import { allOf, anyMachine, type FaultKind, type FaultKinds, type Repair, withRole } from './fault.ts';
+import {
+	allOf,
+	anyMachine,
+	type FaultKind,
+	type FaultKinds,
+	flap,
+	type Repair,
+	set,
+	sharing,
+	withRole,
+} from './fault.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -27,7 +37,9 @@ const clockOff = (offsetMs: number): FaultKind => ({
 	},
 });
 
-export const MACHINE_FAULTS: FaultKinds = {
+const TRAITS: Partial<FaultKind> = { codes: ['node-isolated'] };
+
+export const MACHINE_FAULTS: FaultKinds = sharing(TRAITS, {
 	'prover-killed': killed('prover'),
 	'storage-killed': killed('storage'),
 	'chain-killed': killed('chain'),
@@ -43,6 +55,19 @@ export const MACHINE_FAULTS: FaultKinds = {
 	'prover-frozen': frozen('prover'),
 	'storage-frozen': frozen('storage'),
 	'chain-frozen': frozen('chain'),
+	// No run is long enough for a proof, or for a notification of its own.
+	'prover-crash-loop': {
+		places: (layout) =>
+			withRole('prover')({ ...layout, machines: layout.machines.filter((one) => !one.receivers?.length) }),
+		flaps: true,
+		isLatent: true,
+		inject(world, name) {
+			const machine = world.machine(name);
+			const [crash, boot] = [() => machine.kill(), () => machine.boot()];
+			const restoreSpeed = set(machine.hardware, 'proveMs', 5 * world.layout.epochMs);
+			return allOf([flap(world, 4, 0.2, crash, boot), restoreSpeed, crash, () => machine.start()]);
+		},
+	},
 	'planned-restart': {
 		places: anyMachine,
 		isRoutine: true,
@@ -64,4 +89,4 @@ export const MACHINE_FAULTS: FaultKinds = {
 	},
 	'clock-ahead': clockOff(10 * MINUTE_MS),
 	'clock-behind': clockOff(-60 * MINUTE_MS),
-};
+});

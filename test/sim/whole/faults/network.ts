@@ -3,7 +3,16 @@ import type { Role } from '../../../../src/domain/roster.ts';
 import type { LinkFault } from '../../../support/fakes/memory-mesh.ts';
 import type { Layout } from '../layout.ts';
 import type { World } from '../world.ts';
-import { allOf, anyMachine, type FaultKind, type FaultKinds, type Repair, withRole } from './fault.ts';
+import {
+	allOf,
+	anyMachine,
+	type FaultKind,
+	type FaultKinds,
+	isAttached,
+	type Repair,
+	sharing,
+	withRole,
+} from './fault.ts';
 
 function cut(world: World, from: readonly string[], to: readonly string[]): Repair {
 	return allOf(from.flatMap((a) => to.map((b) => world.firewall(world.machine(a), world.machine(b)))));
@@ -29,7 +38,9 @@ export function breakTunnel({ machines, network }: World, fault: LinkFault): Rep
 	return allOf(near.flatMap((a) => far.map((b) => network.impair(a.id, b.id, fault))));
 }
 
-export const NETWORK_FAULTS: FaultKinds = {
+const TRAITS: Partial<FaultKind> = { codes: ['node-isolated', 'member-down'] };
+
+export const NETWORK_FAULTS: FaultKinds = sharing(TRAITS, {
 	'prover-storage-firewall': firewall('prover', 'storage'),
 	'chain-storage-firewall': firewall('chain', 'storage'),
 	'chain-prover-firewall': firewall('chain', 'prover'),
@@ -52,9 +63,11 @@ export const NETWORK_FAULTS: FaultKinds = {
 	},
 	'full-node-firewall': {
 		places: withRole('chain'),
+		codes: ['chain-lost', 'full-node-unusable'],
+		blinds: isAttached,
 		inject(world, name) {
 			const machine = world.machine(name);
 			return world.firewall(machine, world.chain.fullNodes[machine.layout.fullNodes?.[0] ?? 0]);
 		},
 	},
-};
+});

@@ -3,7 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { Role } from '../../../../src/domain/roster.ts';
 import { WINDOW_TYPE } from '../fakes/disk.ts';
 import type { Hardware, WorkerMode } from '../fakes/worker.ts';
-import { type FaultKind, type FaultKinds, type Repair, set, withRole } from './fault.ts';
+import { allOf, type FaultKind, type FaultKinds, isAttached, type Repair, set, withRole } from './fault.ts';
 
 const onHardware = (roles: readonly Role[], inject: (hardware: Hardware) => Repair): FaultKind => ({
 	places: withRole(...roles),
@@ -29,8 +29,19 @@ export const WORKER_FAULTS: FaultKinds = {
 	'prover-out-of-memory': outOfMemory('prove', 'prover'),
 	'checker-out-of-memory': outOfMemory('check', 'prover'),
 	'verifier-out-of-memory': outOfMemory('verify', 'prover', 'submitter'),
-	'reader-out-of-memory': outOfMemory('vanilla', 'storage'),
+	'reader-out-of-memory': { ...outOfMemory('vanilla', 'storage'), blinds: isAttached },
 	'prover-hangs': { ...onProver((hardware) => set(hardware, 'proofs', 'endless')), needsProof: true },
+	'prover-too-slow': {
+		// Only a chain node knows how much time a proof has.
+		places: (layout) => (withRole('chain')(layout).length > 0 ? withRole('prover')(layout) : []),
+		needsProof: true,
+		codes: ['plan-does-not-fit', 'infeasible', 'deadline-at-risk'],
+		inject(world, name) {
+			const machine = world.machine(name);
+			const restoreSpeed = set(machine.hardware, 'proveMs', 90 * world.layout.epochMs);
+			return allOf([restoreSpeed, () => machine.kill(), () => machine.start()]);
+		},
+	},
 	'proofs-invalid': { ...onProver((hardware) => set(hardware, 'proofs', 'invalid')), needsProof: true, lingers: true },
 	'memory-short': { ...onProver((hardware) => set(hardware, 'freeBytes', 1e9)), isLatent: true },
 	'spool-full': onProver((hardware) => set(hardware, 'isSpoolFull', true)),
