@@ -12,7 +12,7 @@ import type {
 	TipSet,
 	TipSetKey,
 } from '../domain/chain.ts';
-import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32 } from '../domain/ids.ts';
+import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32, SectorNumber } from '../domain/ids.ts';
 import type { Gas, Message, SignedMessage } from '../domain/message.ts';
 
 /**
@@ -34,6 +34,8 @@ export interface Chain {
 	deadlines(miner: ActorId, at: TipSetKey): Promise<readonly DeadlineState[]>;
 	partitions(miner: ActorId, deadline: DeadlineIndex, at: TipSetKey): Promise<readonly PartitionState[]>;
 	sectors(miner: ActorId, numbers: Bitfield, at: TipSetKey): Promise<readonly SectorOnChain[]>;
+	/** When a live sector ends: at its expiration, or earlier if it is faulty and does not recover. */
+	terminationEpoch(miner: ActorId, sector: SectorNumber, at: TipSetKey): Promise<number>;
 	minerInfo(miner: ActorId, at: TipSetKey): Promise<MinerInfo>;
 	/** In attoFIL. Negative by the fee debt that the miner's unlocked funds do not cover. */
 	availableBalance(miner: ActorId, at: TipSetKey): Promise<bigint>;

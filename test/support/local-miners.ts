@@ -2,6 +2,7 @@
 import { withCause } from '../../src/adapters/native/storage-texts.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { PartitionState } from '../../src/domain/chain.ts';
+import { PosterError } from '../../src/domain/errors.ts';
 import { actorId, nodeId } from '../../src/domain/ids.ts';
 import { Queries } from '../../src/node/base/messaging/queries.ts';
 import { LocalMiners } from '../../src/node/monitoring/observations/sectors/local-miners.ts';
@@ -43,7 +44,7 @@ export function partition(sectors: readonly number[], faults: readonly number[] 
 	return { all: live, live, active: live.subtract(faulty), faulty, recovering: Bitfield.empty };
 }
 
-function holdingsOf(disks: readonly Disk[]): Holdings {
+export function holdingsOf(disks: readonly Disk[]): Holdings {
 	const byPage = disks.map(({ sectors }) => Map.groupBy(sectors, pageOf));
 	const pages = [...new Set(byPage.flatMap((disk) => [...disk.keys()]))];
 	const runs = (page: number) => byPage.flatMap((disk, path) => [...runsOf(Bitfield.of(disk.get(page) ?? []), path)]);
@@ -72,7 +73,7 @@ export function holder(name: string, ...disks: readonly Disk[]) {
 	const ports = { ...host, reader, source: { folderOf: () => 0 }, clock, damage: new DamageStore(new MemoryStore()) };
 	const sectors = new SectorHealth({ ...ports, notices: { announce() {} } }, { handle });
 	const member = {
-		...{ id: nodeId(name), name, reachable: true, listed: Bitfield.empty, ask, clock, sectors },
+		...{ id: nodeId(name), name, reachable: true, listed: Bitfield.empty, ask, clock, sectors, damage: ports.damage },
 		read: async (_sector: number, _randomness: string): Promise<ReadOutcome> => ({ proof: new Uint8Array() }),
 		scan(...now: readonly Disk[]) {
 			member.listed = Bitfield.of(now.flatMap((disk) => disk.sectors));
@@ -100,8 +101,8 @@ export function checkOn(holders, numbers: readonly number[]) {
 
 /** One `LocalMiners`. `deadlines` has the miner's partitions, and `holders` its storage members. */
 export function localMiners(deadlines: Record<number, readonly PartitionState[]>, holders = [], cursors?) {
-	const inputs = { height: 0, mode: 'active', lotusPaths: [], partitionCalls: 0 };
-	const head = () => ({ key: [`${inputs.height}`], height: inputs.height });
+	const inputs = { height: 0, mode: 'active', lotusPaths: [], partitionCalls: 0, replicaEpochs: {}, terminations: {} };
+	const head = () => ({ key: [`${inputs.height}`], height: inputs.height, timestamp: inputs.height * 30 });
 	const chain = {
 		provingDeadline: async () => ({
 			...PERIOD,
@@ -109,11 +110,17 @@ export function localMiners(deadlines: Record<number, readonly PartitionState[]>
 			open: inputs.height - (inputs.height % 60),
 		}),
 		minerInfo: async () => ({ sectorSize: 2 ** 35, windowPoStProofType: 13, partitionSectors: 2349 }),
+		version: async () => ({ blockDelaySeconds: 30 }),
+		sectors: async (_miner: number, numbers: Bitfield) =>
+			[...numbers].map((number) => ({ number, replicaEpoch: inputs.replicaEpochs[number] ?? 0 })),
+		terminationEpoch: async (_miner: number, sector: number) =>
+			inputs.terminations[sector] ?? Promise.reject(new PosterError('chain-rpc', 'method not found')),
 		deadlines: async () => [],
 		qualityAdjustedPower: async () => 0n,
 		partitions: async (_miner: number, index: number) => ++inputs.partitionCalls && (deadlines[index] ?? []),
 	};
 	const members = {
+		self: 'chain',
 		// `Inventory` compares each member with that of the last poll.
 		storage: () => holders.map((one) => ({ ...one })),
 		lotusPaths: () => inputs.lotusPaths,
@@ -121,14 +128,30 @@ export function localMiners(deadlines: Record<number, readonly PartitionState[]>
 		mode: () => inputs.mode,
 		epochMs: () => EPOCH_MS,
 	};
-	const [clock, { handle, ask }] = [new ManualClock(), ownQueries()];
-	const queries = { handle, ask: askOneOf(holders) };
-	const ports = { chain, members, clock, signal, queries, cursors: cursors ?? { coverage: () => undefined } };
-	const local = new LocalMiners(ports, { head, alarms: () => [] }, () => true);
+	const clock = new ManualClock();
+	const shared = new Map();
+	const values = {
+		list: (type) => [...shared.values()].filter((one) => one.type === type),
+		publish: (type, subject, value) =>
+			shared.set(`${members.self}/${type.name}`, { type, author: members.self, subject, value }),
+	};
+	const start = () => {
+		const { handle, ask } = ownQueries();
+		const queries = { handle, ask: askOneOf(holders) };
+		const ports = { chain, members, clock, signal, queries, values, cursors: cursors ?? { coverage: () => undefined } };
+		return { ask, local: new LocalMiners(ports, { head, alarms: () => [] }, () => true) };
+	};
+	let { ask, local } = start();
 	return {
 		inputs,
 		members,
-		ask,
+		ask: (query, request) => ask(query, request),
+		/** Only the shared values remain. */
+		restart(self = members.self) {
+			members.self = self;
+			({ ask, local } = start());
+		},
+		essentials: () => local.essentials(),
 		report: () => local.report(MINER),
 		/** Lets epochs pass with one poll in each, and returns the alarms. */
 		async pass(epochs: number) {

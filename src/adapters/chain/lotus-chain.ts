@@ -32,7 +32,7 @@ import type {
 	TipSetKey,
 } from '../../domain/chain.ts';
 import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
-import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32 } from '../../domain/ids.ts';
+import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32, SectorNumber } from '../../domain/ids.ts';
 import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Gas, Message, SignedMessage } from '../../domain/message.ts';
@@ -63,8 +63,8 @@ import { permissionsOf } from './permissions.ts';
 import { type ChainHttp, type EndpointOptions, RpcEndpoint, type RpcRequest } from './rpc-endpoint.ts';
 import type { StateSource } from './state-cache.ts';
 
-/** Timeout of a read of the market premium, for which every view waits. */
-const MARKET_CALL_MS = 3_000;
+/** Timeout of an optional read, such as the market premium, for which every view waits. */
+const OPTIONAL_CALL_MS = 3_000;
 /** Keys that a periodic check looks up again in the wallet of each full node, if there are several. */
 export const KEYS_PER_CHECK = 2;
 /** Domain separation tags of randomness (go-state-types `crypto/randomness.go`). */
@@ -308,6 +308,14 @@ export class LotusChain implements StateSource {
 		return found;
 	}
 
+	/** The epoch that does not apply is 0 (Lotus `GetSectorExpiration`). */
+	terminationEpoch(miner: ActorId, sector: SectorNumber, at: TipSetKey): Promise<number> {
+		return this.#readOptional('StateSectorExpiration', [minerAddress(miner), sector, key(at)], (result) => {
+			const { Early, OnTime } = readObject(result, 'expiration');
+			return readInteger(Early, 'expiration.Early') || readInteger(OnTime, 'expiration.OnTime');
+		});
+	}
+
 	minerInfo(miner: ActorId, at: TipSetKey): Promise<MinerInfo> {
 		return this.#call('StateMinerInfo', [minerAddress(miner), key(at)], state.minerInfoFromJson);
 	}
@@ -397,11 +405,11 @@ export class LotusChain implements StateSource {
 	marketPremium(sender: string, at: TipSetKey): Promise<AttoFil> {
 		// The first parameter asks for inclusion in the next block, for which Lotus looks at the fewest tipsets.
 		const params = [1, sender, limits.postGas, key(at)];
-		return this.#readMarket('GasEstimateGasPremium', params, (result) => lotus.tokensFromJson(result, 'premium'));
+		return this.#readOptional('GasEstimateGasPremium', params, (result) => lotus.tokensFromJson(result, 'premium'));
 	}
 
 	includedGas(at: TipSetKey): Promise<readonly Gas[]> {
-		return this.#readMarket('ChainGetMessagesInTipset', [key(at)], lotus.includedGasFromJson);
+		return this.#readOptional('ChainGetMessagesInTipset', [key(at)], lotus.includedGasFromJson);
 	}
 
 	async pending(senders: readonly string[]): Promise<readonly SignedMessage[]> {
@@ -448,9 +456,9 @@ export class LotusChain implements StateSource {
 		return this.#request({ method, params, read });
 	}
 
-	/** A submitter can do without the market, so the read is brief, and its failure causes no failover. */
-	#readMarket<T>(method: string, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {
-		return this.#failover.current.call({ method, params, read, timeoutMs: MARKET_CALL_MS }, this.#closing.signal);
+	/** The caller can do without the answer, so the read is brief, and its failure causes no failover. */
+	#readOptional<T>(method: string, params: readonly unknown[], read: (result: unknown) => T): Promise<T> {
+		return this.#failover.current.call({ method, params, read, timeoutMs: OPTIONAL_CALL_MS }, this.#closing.signal);
 	}
 
 	#request<T>(request: RpcRequest<T>): Promise<T> {

@@ -103,6 +103,12 @@ function sectorMethods(node: FullNode): MethodTable {
 			const sector = findSector(loadMiner(loadTipSet(node, key), text).sectors, number);
 			return sector === undefined ? null : sectorToJson(sector);
 		}),
+		// On this chain, a lasting fault does not terminate a sector early.
+		StateSectorExpiration: method('read', [address, uint64, tipSetKey], ([text, number, key]) => {
+			const sector = findSector(loadMiner(loadTipSet(node, key), text).sectors, number);
+			if (sector === undefined) throw new RpcError(`failed to find sector ${number}`);
+			return { OnTime: sector.expiration, Early: 0 };
+		}),
 		StateSectorPartition: method('read', [address, uint64, tipSetKey], ([text, number, key]) => {
 			const { deadlines } = loadMiner(loadTipSet(node, key), text);
 			for (const [deadline, { partitions }] of deadlines.entries()) {

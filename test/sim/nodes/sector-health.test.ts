@@ -69,7 +69,7 @@ test('a storage node that stays down raises one alarm, and a restart raises none
 	await s1.start();
 	assert.equal(await world.find(isRaised, 2 * RISK_DELAY_EPOCHS), undefined);
 	s1.kill();
-	assert.match((await raised(world)).fix, /^Run `poster-node start` on s1/);
+	assert.match((await raised(world)).fix, /^Start the node or its service on s1/);
 	assert.partialDeepStrictEqual(await incidentsOn(world, 'sectors-at-risk'), [{ count: 4, node: 's1', path: '/a,/b' }]);
 	await s1.start();
 	await cleared(world);

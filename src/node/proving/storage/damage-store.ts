@@ -35,8 +35,12 @@ export class DamageStore {
 	/** Writes only after a change. `unavailable` says nothing about a sector, so it is left out. Rejects `store-…`. */
 	async save(miner: ActorId, failed: Iterable<FailedCheck>): Promise<void> {
 		const damaged = [...failed].filter(({ failure }) => failure.cause !== 'unavailable');
-		const lowest = damaged.sort((a, b) => a.sector.number - b.sector.number).slice(0, limits.storedFailures);
-		const value = encodeCbor(lowest);
+		damaged.sort((a, b) => a.sector.number - b.sector.number);
+		// The paths with the least damage come first, so that a ruined disk does not take the room of the others.
+		const byPath = [...Map.groupBy(damaged, ({ failure }) => failure.path).values()].sort(
+			(a, b) => a.length - b.length,
+		);
+		const value = encodeCbor(byPath.flat().slice(0, limits.storedFailures));
 		if (equalBytes(value, this.#saved.get(miner) ?? NONE)) return;
 		await this.#store.write([{ type: 'put', key: keyOf(miner), value }]);
 		this.#saved.set(miner, value);

@@ -10,7 +10,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Random } from '../../../ports/random.ts';
-import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
+import type { Holdings, ReadFailure, VanillaSource } from '../../../ports/vanilla.ts';
 import { safeText } from '../../../text/safe-text.ts';
 import type { RequestOf, ResponseOf } from '../../base/messaging/fields.ts';
 import type { Notices } from '../../base/messaging/notices.ts';
@@ -155,7 +155,9 @@ export class SectorHealth {
 			more: bytes >= limits.inventoryBytes,
 			...this.#paths(holdings, digest, speeds),
 			pages,
-			failed: [...Map.groupBy(ascending, ({ failure }) => failure.path).values()].map((group) => ({
+			failed: [
+				...Map.groupBy(ascending, ({ failure: { path, cause, arriving } }) => `${cause} ${arriving} ${path}`).values(),
+			].map((group) => ({
 				...(group[0]?.failure as Failure),
 				sectors: Bitfield.of(group.map(({ sector }) => sector.number)),
 			})),
@@ -203,26 +205,41 @@ export class SectorHealth {
 
 	async #read(challenge: SectorChallenge, sector: CommittedSector): Promise<Failure | null> {
 		const outcome = await this.#ports.reader.check(challenge, sector);
-		const { holdings, failed } = this.#miners.get(challenge.miner) ?? {};
+		const failed = this.#miners.get(challenge.miner)?.failed;
 		const known = failed?.get(sector.number);
 		if ('proof' in outcome) {
 			// Only the challenge that failed, or a new replica, shows that the damage is gone.
-			if (known?.challenge !== challenge && known?.sector.commR === sector.commR)
+			if (known?.challenge.randomness !== challenge.randomness && known?.sector.commR === sector.commR)
 				return this.#read(known.challenge, sector);
 			if (failed?.delete(sector.number)) this.#announce();
 			return null;
 		}
+		return this.noteFailure(challenge, sector, outcome);
+	}
+
+	/** Remembers a failed read, of a check or of a proof, until its challenge passes. */
+	noteFailure(
+		{ miner, proofType, randomness }: SectorChallenge,
+		sector: CommittedSector,
+		outcome: ReadFailure,
+	): Failure {
+		const { holdings, failed } = this.#miners.get(miner) ?? {};
+		const known = failed?.get(sector.number);
 		const paths = holdings?.paths ?? [];
 		const named = paths.find(({ path }) => outcome.detail.startsWith(`${path}/`));
-		const path = (named ?? paths[this.#ports.source.folderOf(challenge.miner, sector.number) ?? -1])?.path ?? null;
+		const path = (named ?? paths[this.#ports.source.folderOf(miner, sector.number) ?? -1])?.path ?? null;
 		const failure = {
 			path,
 			cause: outcome.failure,
 			detail: safeText(outcome.detail.replace(INVALID_PATH, 'the replica or its tree is corrupt')),
+			...(outcome.arriving !== undefined && { arriving: true }),
 		};
+		// An outage says nothing about the files, so it does not replace known damage.
+		const isKept = failure.cause === 'unavailable' && known !== undefined && known.failure.cause !== 'unavailable';
+		const check = isKept ? known : { challenge: { miner, proofType, randomness }, sector, failure };
 		failed?.delete(sector.number);
 		if (failed !== undefined && holdings?.pages.get(pageOf(sector.number))?.has(sector.number)) {
-			setBounded(failed, sector.number, { challenge, sector, failure }, limits.failedSectors);
+			setBounded(failed, sector.number, check, limits.failedSectors);
 		}
 		if (!isDeepStrictEqual(known?.failure, failed?.get(sector.number)?.failure)) this.#announce();
 		return failure;

@@ -1,11 +1,12 @@
 /** Describes the storage paths that are unavailable or slow. */
 
 import { minerAddress } from '../../../codec/address.ts';
+import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
 import type { Diagnosis, Facts } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';
 import { shellCommand } from '../../../text/shell.ts';
-import { sectorsByPath } from './pages.ts';
+import { forEachRun, sectorsByPath } from './pages.ts';
 
 /** A WinningPoSt needs at least this many reads in a row, and has the challenges of this many WindowPoSt sectors. */
 const [BLOCK_READS, BLOCK_SECTORS] = [7, 6.6];
@@ -34,17 +35,36 @@ export function pathAlarms(
 		[...sectorsByPath(holdings)].map(([at, sectors]) => ({ miner, sectors, path: holdings.paths?.[at]?.path })),
 	);
 	const byPath = Map.groupBy(held, ({ path }) => path);
+	const broken = new Set(problems.values().flatMap(({ path, kind }) => (kind === 'slow' ? [] : [path])));
+	const needed = new Set(broken.size === 0 ? [] : scans.values().flatMap((scan) => neededPaths(scan, broken)));
 	for (const problem of problems.values()) {
 		const { path, kind, reason } = problem;
 		const stored = byPath.get(path) ?? [];
 		const count = stored.reduce((sum, { sectors }) => sum + sectors, 0);
 		// A path that was never indexed may belong to any miner of the node.
 		const size = count > 0 && { miner: stored.map(({ miner }) => minerAddress(miner)).join(), count };
-		const advice = adviceFor(node, problem, count > 0);
+		const advice = adviceFor(node, problem, count > 0, needed.has(path));
 		const harm = kind === 'slow' && tooSlow.has(path) && COSTS_BLOCKS;
 		alarms[kind === 'slow' ? 'slow' : 'unavailable'].set(path, { reason, ...advice, node, path, ...size, ...harm });
 	}
 	return alarms;
+}
+
+/** The broken paths with a sector that no working path has. */
+function neededPaths({ paths = [], copies }: Holdings, broken: ReadonlySet<string>): readonly string[] {
+	const isBroken = paths.map(({ path }) => broken.has(path));
+	const hasCopy = new Uint8Array(PAGE_SECTORS);
+	const needed = new Set<number>();
+	for (const runs of copies?.values() ?? []) {
+		hasCopy.fill(0);
+		forEachRun(runs, (first, last, at) => {
+			if (!isBroken[at]) hasCopy.fill(1, first, last + 1);
+		});
+		forEachRun(runs, (first, last, at) => {
+			if (isBroken[at] && !needed.has(at) && hasCopy.subarray(first, last + 1).includes(0)) needed.add(at);
+		});
+	}
+	return paths.filter((_, at) => needed.has(at)).map(({ path }) => path);
 }
 
 /** A long queue raises the latency, and light use lowers the rate. So both must be too poor. */
@@ -63,6 +83,7 @@ function adviceFor(
 	node: string,
 	{ path, kind, cause }: StorageProblem,
 	hasSectors: boolean,
+	isNeeded: boolean,
 ): Omit<Diagnosis, 'reason'> {
 	if (kind === 'slow') {
 		const advice = `Check the load on the disk, file server and network behind ${path} on ${node}. \`poster-node sectors\` shows the latency, and \`poster-node plan\` shows whether the deadlines still fit.`;
@@ -71,10 +92,13 @@ function adviceFor(
 	// Proxy storage names the URL of a Lotus or Curio machine.
 	if (!path.startsWith('/')) return { advice: `Make ${path} reachable from ${node}.` };
 	if (cause === 'denied') return { advice: permissionAdvice(node, path) };
+	if (hasSectors && !isNeeded) {
+		const advice = `Every sector of ${path} is also on another path of ${node}. If the store has moved, remove the old path and run \`poster-node reload\` there. If it is a mirror, repair its mount or disk.`;
+		return { advice, step: 'paths' };
+	}
 	const giveUp = shellCommand(['poster-node', 'sectors', 'give-up', '--miner', 'all', '--node', node, '--path', path]);
-	// A later `proof-held` is grouped under this alarm and sends no notification of its own.
 	const before = hasSectors
-		? `If its sectors are gone for good, \`${giveUp}\` ends the wait for them in active and standby mode. Once its sectors are faulty,`
+		? `If its sectors are gone for good, \`${giveUp}\` ends the wait for them in active and standby mode. Once its sectors are faulty or on another node,`
 		: `If the path is new, create ${path}/sealed. If its sectors are gone for good,`;
 	const advice = `On ${node}, restore the mount or disk of ${path}. ${before} remove the path and run \`poster-node reload\`.`;
 	return { advice, step: 'paths' };

@@ -6,7 +6,13 @@ import { bytes, count, list, sectorId, text, u53 } from '../../base/messaging/bo
 import { bitfield, hash, miner, optional, proofType, query, sector } from '../../base/messaging/fields.ts';
 import { MINER_NODES } from '../../base/messaging/queries.ts';
 
-const failure = z.object({ path: optional, cause: z.enum(SECTOR_FAILURES), detail: text });
+/** `arriving`: a file of the sector is still being copied. */
+const failure = z.object({
+	path: optional,
+	cause: z.enum(SECTOR_FAILURES),
+	detail: text,
+	arriving: z.boolean().exactOptional(),
+});
 export const speed = z.object({ readMs: z.number().min(0), sectorsPerSecond: z.number().min(0) }).exactOptional();
 
 /** A storage node's index, as the changes after revision `since` of the process `run`. */
@@ -30,7 +36,7 @@ export const INVENTORY = query(
 		listing: z.boolean().exactOptional(),
 		/** A page number and its runs: little-endian u16 first offset, last offset and position in `paths`. */
 		pages: list(z.tuple([u53, bytes.refine(({ length }) => length % 6 === 0)]), Math.ceil(limits.inventoryBytes / 6)),
-		/** By path. The cause and detail are those of one of the sectors. */
+		/** By path and cause, or up to release 0.7 by path. The detail is that of the first sector. */
 		failed: list(failure.extend({ sectors: bitfield(limits.failedSectors) }), limits.queryItems),
 	}),
 	{ isBatched: true },

@@ -39,6 +39,8 @@ export interface VanillaServerOptions {
 	readonly emit: (event: EventOf<'opened'>) => void;
 }
 
+type FailureListener = (challenge: SectorChallenge, sector: CommittedSector, failure: ReadFailure) => void;
+
 export class VanillaServer {
 	readonly #source: VanillaSource;
 	readonly #clock: Clock;
@@ -56,6 +58,7 @@ export class VanillaServer {
 	#prefetchBytes = 0;
 	/** Responses that are reading from disk. */
 	#responses = 0;
+	#onFailure: FailureListener | undefined;
 
 	constructor(ports: VanillaServerPorts, options: VanillaServerOptions) {
 		this.#source = ports.source;
@@ -75,6 +78,11 @@ export class VanillaServer {
 	/** Sets the one listener that sees every proof from the disks. It must not throw. */
 	onProof(listener: ProofListener): void {
 		this.#queue.onProof = listener;
+	}
+
+	/** Sets the one listener for damaged sectors of due partitions. Other requests may name an outdated replica. */
+	onFailure(listener: FailureListener): void {
+		this.#onFailure = listener;
 	}
 
 	/** Yields each requested sector once, in batches, cached proofs first. Reads at the consumer's pace. */
@@ -237,6 +245,7 @@ export class VanillaServer {
 			else if (outcome.failure !== 'unavailable') {
 				this.#batch(work.id).add(read.sector.number, outcome.arriving === undefined ? outcome.failure : ARRIVING);
 				this.#logFailure(work, read.sector.number, outcome);
+				this.#onFailure?.(read.challenge, read.sector, outcome);
 			}
 		}
 		return outcome;

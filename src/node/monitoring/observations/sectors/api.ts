@@ -62,8 +62,10 @@ const Coverage = z.object({
 	noHolder: count,
 	/** Exactly one usable copy. Paths with the same sectorstore.json id count as one. */
 	oneHolder: count,
-	/** No usable copy, and due to be proven: not faulty, or recovering. */
+	/** No usable copy, and due to be proven: not faulty, or recovering. Excludes `arriving`. */
 	atRisk: count,
+	/** No usable copy yet: new or updated, and not due for hours. Absent if there are none. */
+	arriving: count.exactOptional(),
 	/** By node name: the sectors that only this node can serve. */
 	lostWith: z.record(text, count).refine(isSmall),
 });

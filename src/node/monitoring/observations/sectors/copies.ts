@@ -4,7 +4,7 @@ import type { NodeId } from '../../../../domain/ids.ts';
 import type { Queries } from '../../../base/messaging/queries.ts';
 import { forEachRun, pageOf, pageRange } from '../../../proving/storage/pages.ts';
 import type { PathSummary, SectorProblem } from './api.ts';
-import { Inventory, type Wanted } from './inventory.ts';
+import { type Failure, Inventory, type Wanted } from './inventory.ts';
 import type { StorageMember } from './members.ts';
 
 export interface Place {
@@ -22,17 +22,31 @@ export interface PageCopies {
 	/** The position in `inventories`, plus one. */
 	readonly node: Uint16Array;
 	readonly storage: Uint16Array;
+	/** The state of the copy at `lastSeen`, as its node last reported it. */
+	readonly last: Uint8Array;
+}
+
+/** `lost`: the files are gone or damaged. `unavailable`: the path is. */
+export const LAST_COPY = { lost: 0, unavailable: 1, sound: 2 } as const;
+
+/** By offset in the page. */
+interface LastSeen {
+	readonly places: Uint16Array;
+	/** 0 if no copy is known to have been usable. The place is then that of a listed copy. */
+	readonly wasUsable: Uint8Array;
 }
 
 export class Copies {
 	inventories: readonly Inventory[] = [];
 	/** Why a check could not read a sector that no node lists, by sector. */
 	unlisted: ReadonlyMap<number, SectorProblem> = new Map();
+	/** By node name. */
+	#failures: ReadonlyMap<string, readonly Failure[]> = new Map();
 	readonly #places: Place[] = [];
 	/** Positions in `#places`, plus one. */
 	readonly #placeNumbers = new Map<string, number>();
 	/** By page and offset: the place number of the last usable copy. It outlives the copy, so that an alarm can name the loss. */
-	readonly #lastSeen = new Map<number, Uint16Array>();
+	readonly #lastSeen = new Map<number, LastSeen>();
 
 	/** Returns true if anything changed. */
 	async poll(
@@ -45,16 +59,14 @@ export class Copies {
 		const polled = members.map((member) => [known.get(member.id) ?? new Inventory(member), member] as const);
 		const changes = await Promise.all(polled.map(([one, member]) => one.poll(queries, wanted, member, signal)));
 		this.inventories = polled.map(([one]) => one);
+		this.#failures = new Map(this.inventories.map(({ member, failed }) => [member.name, failed]));
 		return changes.includes(true) || known.size !== members.length || members.some(({ id }) => !known.has(id));
 	}
 
 	page(page: number): PageCopies {
 		const [node, storage] = [new Uint16Array(PAGE_SECTORS), new Uint16Array(PAGE_SECTORS)];
-		const lastSeen = this.#lastSeen.get(page) ?? new Uint16Array(PAGE_SECTORS);
-		this.#lastSeen.set(page, lastSeen);
-		/** Whether `lastSeen` names a copy that is still listed. */
-		const isListed = new Uint8Array(PAGE_SECTORS);
-		const before = lastSeen.slice();
+		const { places, wasUsable } = this.#lastSeenIn(page);
+		const [isListed, states] = [new Uint8Array(PAGE_SECTORS), new Uint8Array(PAGE_SECTORS)];
 		const storages = new Map<string, number>();
 		this.inventories.forEach((inventory, position) => {
 			const hasFailed = failedIn(inventory, page);
@@ -68,32 +80,51 @@ export class Copies {
 					paths.set(index, { place: this.#numberOf(copy), storage });
 				}
 				const path = paths.get(index);
+				const state = inventory.paths[index]?.problem === null ? LAST_COPY.sound : LAST_COPY.unavailable;
 				for (let offset = first; path !== undefined && offset <= last; offset++) {
 					const isUsable = path.storage !== NONE && !hasFailed.has(offset);
-					const wasLast = before[offset] === path.place && node[offset] === NONE;
-					if (isUsable || wasLast || isListed[offset] === 0) lastSeen[offset] = path.place;
+					// Without a history, a node that is up is taken to have lost its copy later than one that is down.
+					const isGuess =
+						wasUsable[offset] === 0 && node[offset] === NONE && (isListed[offset] === 0 || inventory.outage === null);
+					if (isUsable || isGuess) places[offset] = path.place;
+					if (places[offset] === path.place)
+						states[offset] = state === LAST_COPY.sound && hasFailed.has(offset) ? LAST_COPY.lost : state;
 					isListed[offset] = 1;
 					if (!isUsable) continue;
+					wasUsable[offset] = Number(inventory.hasAnswered);
 					add(node, offset, position + 1);
 					add(storage, offset, path.storage);
 				}
 			});
 		});
-		return { node, storage };
+		return { node, storage, last: states };
+	}
+
+	/** Sets the place of a sector's last usable copy, as an earlier run saw it. */
+	restore(sector: number, place: Place): void {
+		const { places, wasUsable } = this.#lastSeenIn(pageOf(sector));
+		places[sector % PAGE_SECTORS] = this.#numberOf(place);
+		wasUsable[sector % PAGE_SECTORS] = 1;
+	}
+
+	/** Why the sector failed its check on the node of its last usable copy. */
+	lastFailure(sector: number): Failure | undefined {
+		const place = this.lastSeen(sector);
+		return place === null ? undefined : this.#failures.get(place.node)?.find(({ sectors }) => sectors.has(sector));
 	}
 
 	lastSeen(sector: number): Place | null {
-		return this.#places[(this.#lastSeen.get(pageOf(sector))?.[sector % PAGE_SECTORS] ?? 0) - 1] ?? null;
+		return this.#places[(this.#lastSeen.get(pageOf(sector))?.places[sector % PAGE_SECTORS] ?? 0) - 1] ?? null;
 	}
 
-	/** Every copy of the sector, ending with the last usable one. If there is none, its last place. */
+	/** Every copy of the sector, ending with the last usable one, even if that is gone. */
 	of(sector: number): readonly Copy[] {
 		const [found, place] = [this.listed(sector), this.lastSeen(sector)];
 		const isLast = ({ node, path }: Place): number => Number(node === place?.node && path === place.path);
-		if (found.length > 0) return found.sort((a, b) => isLast(a) - isLast(b));
+		if (found.some((copy) => copy.problem === null || isLast(copy))) return found.sort((a, b) => isLast(a) - isLast(b));
 		const { node, path = null, detail = null } = this.unlisted.get(sector) ?? {};
-		if (node) return [{ node, path, id: null, problem: detail }];
-		return place === null ? [] : [{ ...place, id: null, problem: FILES_GONE }];
+		if (node) return [...found, { node, path, id: null, problem: detail }];
+		return place === null ? found : [...found, { ...place, id: null, problem: FILES_GONE }];
 	}
 
 	listed(sector: number): Copy[] {
@@ -114,6 +145,15 @@ export class Copies {
 			const speed = byNode.get(one.node)?.get(one.path);
 			return speed === undefined ? one : { ...one, speed };
 		});
+	}
+
+	#lastSeenIn(page: number): LastSeen {
+		const seen = this.#lastSeen.get(page) ?? {
+			places: new Uint16Array(PAGE_SECTORS),
+			wasUsable: new Uint8Array(PAGE_SECTORS),
+		};
+		this.#lastSeen.set(page, seen);
+		return seen;
 	}
 
 	#numberOf({ node, path }: Place): number {

@@ -1,12 +1,15 @@
 /** Compares a miner's live sectors with their copies. Yields to the event loop after each page of sector numbers. */
 import { PAGE_SECTORS } from '../../../../codec/holdings-page.ts';
+import { Bitfield } from '../../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../../domain/chain.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
 import { forEachRun, pageOf, pageRange } from '../../../proving/storage/pages.ts';
 import type { Coverage, MinerState, MinerSummary, PathSummary } from './api.ts';
-import { type Copies, type Copy, copyAt, NONE, type Place, SEVERAL, storageKey } from './copies.ts';
+import { type Arrivals, AWAITED_SECTORS, type DueSector } from './arrivals.ts';
+import { type Copies, type Copy, copyAt, LAST_COPY, NONE, type Place, SEVERAL, storageKey } from './copies.ts';
+import { LOSS_SECTORS, type Loss } from './loss-records.ts';
 import type { LOCATE, SELECT } from './wire.ts';
 
 /** Sectors that are due to be proven, have no usable copy, and were last seen in one place. */
@@ -21,10 +24,19 @@ export interface CoverageReport {
 	readonly deadlines: readonly Coverage[];
 	readonly paths: readonly PathSummary[];
 	readonly risks: readonly Risk[];
+	/** The sectors at risk whose last usable copy is gone or damaged. */
+	readonly losses: readonly Loss[];
 }
 
-/** `node` and `storage` are as in `PageCopies`. */
-type Visit = (sector: number, deadline: number, node: number, storage: number, partition: PartitionState) => void;
+/** `node`, `storage` and `last` are as in `PageCopies`. */
+type Visit = (
+	sector: number,
+	deadline: number,
+	node: number,
+	storage: number,
+	partition: PartitionState,
+	last: number,
+) => void;
 
 const lastTurns = new WeakMap<Clock, Promise<void>>();
 
@@ -35,44 +47,89 @@ function ownTurn(clock: Clock): Promise<void> {
 	return turn;
 }
 
-export async function measureCoverage(clock: Clock, state: MinerState, copies: Copies): Promise<CoverageReport> {
-	const { inventories } = copies;
-	const tallies = state.deadlines.map(() => ({ noHolder: 0, oneHolder: 0, atRisk: 0, sole: inventories.map(() => 0) }));
-	const risks = new Map<Place | null, Risk>();
-	// A node that is down is one risk, however many paths it has.
-	const down = new Map(
-		inventories
-			.filter(({ outage }) => outage !== null)
-			.map(({ member }) => [member.name, { node: member.name, path: null }]),
-	);
-	const noteRisk = (sector: number, deadline: number): void => {
-		const seen = copies.lastSeen(sector);
-		const place = seen && (down.get(seen.node) ?? seen);
-		const risk: Risk = risks.get(place) ?? { place, count: 0, first: [], deadlines: new Set() };
+/** Groups the sectors at risk by the place of their last usable copy. */
+class RiskGroups {
+	readonly risks = new Map<Place | null, Risk>();
+	readonly #lost = new Map<Place, number[]>();
+	readonly #copies: Copies;
+	readonly #down: ReadonlyMap<string, Place>;
+
+	constructor(copies: Copies) {
+		this.#copies = copies;
+		const down = copies.inventories.filter(({ outage }) => outage !== null);
+		this.#down = new Map(down.map(({ member }) => [member.name, { node: member.name, path: null }]));
+	}
+
+	add({ sector, deadline }: DueSector, last: number): void {
+		const seen = this.#copies.lastSeen(sector);
+		// A node that is down is one risk, however many paths it has. What a path had lost before stays a risk of its own.
+		const place = seen && (last === LAST_COPY.sound || seen.path === null) ? (this.#down.get(seen.node) ?? seen) : seen;
+		const risk: Risk = this.risks.get(place) ?? { place, count: 0, first: [], deadlines: new Set() };
 		if (risk.count++ < limits.sectorsNamed) risk.first.push(sector);
 		risk.deadlines.add(deadline);
-		risks.set(place, risk);
-	};
-	const pages = await forEachLive(clock, state, copies, (sector, deadline, node, storage, { faulty, recovering }) => {
-		const tally = tallies[deadline] as (typeof tallies)[number];
-		if (node !== NONE) {
-			if (storage !== SEVERAL) tally.oneHolder++;
-			if (node !== SEVERAL) tally.sole[node - 1] = (tally.sole[node - 1] as number) + 1;
-			return;
-		}
-		tally.noHolder++;
-		// Without storage nodes, another system reads the sectors, or `role-missing` is raised.
-		if (inventories.length === 0 || (faulty.has(sector) && !recovering.has(sector))) return;
-		tally.atRisk++;
-		noteRisk(sector, deadline);
-	});
-	const deadlines = tallies.map(({ sole, ...counts }) => ({
+		this.risks.set(place, risk);
+		if (seen === null || last !== LAST_COPY.lost) return;
+		const lost = this.#lost.get(seen) ?? [];
+		if (lost.length < LOSS_SECTORS) lost.push(sector);
+		this.#lost.set(seen, lost);
+	}
+
+	losses(): readonly Loss[] {
+		return [...this.#lost].map(([place, sectors]) => ({ ...place, sectors: Bitfield.of(sectors) }));
+	}
+}
+
+export async function measureCoverage(
+	clock: Clock,
+	state: MinerState,
+	copies: Copies,
+	arrivals: Arrivals,
+): Promise<CoverageReport> {
+	const { inventories } = copies;
+	const tallies = state.deadlines.map(() => ({ noHolder: 0, oneHolder: 0, due: 0, sole: inventories.map(() => 0) }));
+	const groups = new RiskGroups(copies);
+	/** The sectors whose files may be on their way. New sectors have high numbers, so the last ones are kept. */
+	const candidates: DueSector[] = [];
+	const pages = await forEachLive(
+		clock,
+		state,
+		copies,
+		(sector, deadline, node, storage, { faulty, recovering }, last) => {
+			const tally = tallies[deadline] as (typeof tallies)[number];
+			if (node !== NONE) {
+				if (storage !== SEVERAL) tally.oneHolder++;
+				if (node !== SEVERAL) tally.sole[node - 1] = (tally.sole[node - 1] as number) + 1;
+				return;
+			}
+			tally.noHolder++;
+			// Without storage nodes, another system reads the sectors, or `role-missing` is raised.
+			if (inventories.length === 0 || (faulty.has(sector) && !recovering.has(sector))) return;
+			tally.due++;
+			if (last !== LAST_COPY.lost || !arrivals.isCandidate(sector)) groups.add({ sector, deadline }, last);
+			else if (candidates.push({ sector, deadline }) > AWAITED_SECTORS)
+				groups.add(candidates.shift() as DueSector, LAST_COPY.lost);
+		},
+	);
+	const awaited = await arrivals.awaited(state, candidates);
+	const arriving: number[] = [];
+	for (const one of candidates) {
+		if (awaited.has(one.sector)) arriving[one.deadline] = (arriving[one.deadline] ?? 0) + 1;
+		else groups.add(one, LAST_COPY.lost);
+	}
+	const deadlines = tallies.map(({ sole, due, ...counts }, index) => ({
 		...counts,
+		atRisk: due - (arriving[index] ?? 0),
+		...(arriving[index] !== undefined && { arriving: arriving[index] }),
 		lostWith: Object.fromEntries(
 			inventories.flatMap(({ member }, i) => (sole[i] ? [[member.name, sole[i]] as const] : [])),
 		),
 	}));
-	return { deadlines, paths: await countPaths(clock, copies, pages), risks: [...risks.values()] };
+	return {
+		deadlines,
+		paths: await countPaths(clock, copies, pages),
+		risks: [...groups.risks.values()],
+		losses: groups.losses(),
+	};
 }
 
 /** The paths that have sectors of the miner, and the broken ones that have nobody's and so may have its own. */
@@ -160,14 +217,14 @@ async function forEachLive(
 	for (const [page, partitions] of [...byPage].sort(([a], [b]) => a - b)) {
 		if (isDone?.()) break;
 		await ownTurn(clock);
-		const { node, storage } = copies.page(page);
+		const { node, storage, last } = copies.page(page);
 		const range = pageRange(page);
 		for (const [deadline, partition] of partitions) {
 			const { bounds } = partition.live.intersect(range);
 			for (let i = 0; i < bounds.length; i += 2) {
 				for (let sector = bounds[i] as number; sector < (bounds[i + 1] as number); sector++) {
 					const offset = sector - page * PAGE_SECTORS;
-					visit(sector, deadline, node[offset] as number, storage[offset] as number, partition);
+					visit(sector, deadline, node[offset] as number, storage[offset] as number, partition, last[offset] as number);
 				}
 			}
 		}

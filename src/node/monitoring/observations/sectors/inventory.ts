@@ -18,7 +18,7 @@ export const INVENTORY_RESPONSES = 64;
 
 type Report = ResponseOf<typeof INVENTORY>;
 
-type Failure = Report['failed'][number];
+export type Failure = Report['failed'][number];
 
 interface CopyFailure {
 	readonly cause: Failure['cause'] | 'denied' | undefined;
@@ -57,8 +57,12 @@ export class Inventory {
 		this.member = member;
 	}
 
+	get hasAnswered(): boolean {
+		return this.#cursor.run !== '';
+	}
+
 	runs(page: number): Uint16Array | undefined {
-		if (this.#cursor.run === '' && !this.#pages.has(page)) {
+		if (!this.hasAnswered && !this.#pages.has(page)) {
 			this.#pages.set(page, runsOf(this.member.listed?.intersect(pageRange(page)) ?? Bitfield.empty, 0));
 		}
 		return this.#pages.get(page);
@@ -85,7 +89,7 @@ export class Inventory {
 		this.#version = undefined;
 		const facts = (): unknown => [this.member.name, this.paths, this.failed, this.outage, this.#cursor];
 		const before = facts();
-		const isRelisted = this.#cursor.run === '' && member.listed !== this.member.listed;
+		const isRelisted = !this.hasAnswered && member.listed !== this.member.listed;
 		if (isRelisted) this.#pages.clear();
 		this.member = member;
 		this.isListing &&= member.reachable;
@@ -105,7 +109,9 @@ export class Inventory {
 			this.isListing = report instanceof Error ? report.code === 'storage-scanning' : report.listing === true;
 			if (report instanceof Error) {
 				if (report.code === 'query-unknown') return 'the node has no [storage] section';
-				return report.code === 'stream-timeout' ? 'the node does not respond' : null;
+				if (report.code === 'stream-timeout') return 'the node does not respond';
+				// Published holdings include damaged sectors. Release 0.1, which resets the query, has nothing better.
+				return this.hasAnswered || report.code === 'stream-reset' ? null : 'the node has not reported its sectors yet';
 			}
 			if (report.run !== this.#cursor.run) this.#pages.clear();
 			for (const [page, bytes] of report.pages) {

@@ -70,7 +70,13 @@ export class LocalMiners {
 	/** What can change a verdict or a notification. Sealing changes the other counts all the time. */
 	essentials(): unknown {
 		const brief = (alarms: readonly ReportedAlarm[]): unknown =>
-			alarms.map(({ code, subject, facts }) => [code, subject, facts['severity']]);
+			alarms.map(({ code, subject, facts }) => [
+				code,
+				subject,
+				facts.severity,
+				facts.powerBytes,
+				'recovering' in facts && facts.recovering,
+			]);
 		const reports = [...this.#watches.keys()].flatMap((miner) => this.report(miner) ?? []);
 		return [
 			brief(this.fullNodeAlarms()),

@@ -3,19 +3,31 @@
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import type { TipSet } from '../../../../domain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
-import type { ActorId } from '../../../../domain/ids.ts';
+import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { sendsNothing } from '../../../../domain/mode.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { Semaphore } from '../../../../ports/semaphore.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { Health, MinerState, MinerSummary } from './api.ts';
+import { Arrivals } from './arrivals.ts';
 import { Copies } from './copies.ts';
-import { type CoverageReport, measureCoverage } from './coverage.ts';
+import { type CoverageReport, measureCoverage, type Risk } from './coverage.ts';
+import { type Faults, FaultWatch } from './fault-watch.ts';
+import { LossRecords } from './loss-records.ts';
 import type { MinerMembers } from './members.ts';
 import { MinerReader } from './miner-reader.ts';
 import type { PrecheckCursors } from './precheck-cursors.ts';
-import { faultAlarm, precheckAlarms, type ReportedAlarm, riskAlarm, unindexedAlarm } from './sector-alarms.ts';
+import {
+	faultAlarm,
+	overflowAlarm,
+	precheckAlarms,
+	type ReportedAlarm,
+	riskAlarm,
+	riskSubject,
+	type Situation,
+	unindexedAlarm,
+} from './sector-alarms.ts';
 import { summarize } from './summary.ts';
 import { unindexedRisks } from './unindexed.ts';
 
@@ -29,7 +41,7 @@ const SPEED_MS_PER_PATH = 1_000;
 export const RISK_DELAY_EPOCHS = 3;
 const RISK_DELAY_MS = 3_000;
 
-export interface WatchPorts extends Needs<'queries' | 'clock'> {
+export interface WatchPorts extends Needs<'queries' | 'clock' | 'values'> {
 	readonly chain: Chain;
 	readonly members: MinerMembers;
 	readonly cursors: PrecheckCursors;
@@ -55,11 +67,15 @@ export class MinerWatch {
 	doubtEpoch = -1;
 	readonly #ports: WatchPorts;
 	readonly #reader: MinerReader;
+	readonly #records: LossRecords;
+	readonly #faults: FaultWatch;
+	readonly #arrivals: Arrivals;
 	readonly #lock = new Semaphore(1);
 	#coverage: CoverageReport | undefined;
-	/** When each risk was first seen, by alarm subject. */
-	#riskSince = new Map<string, number>();
-	#listingSince: number | undefined;
+	/** When each risk was first seen, by alarm subject. The oldest comes first. */
+	readonly #riskSince = new Map<string, number>();
+	/** Since when each storage node has been listing a path. */
+	#listingSince = new Map<NodeId, number>();
 	#speedsAt = Number.NEGATIVE_INFINITY;
 	/** The first sector of each risk, if no node lists it. */
 	#unlisted = Bitfield.empty;
@@ -68,6 +84,9 @@ export class MinerWatch {
 	constructor(ports: WatchPorts, miner: ActorId) {
 		this.#ports = ports;
 		this.#reader = new MinerReader(ports.chain, miner);
+		this.#records = new LossRecords(ports.values, ports.members.self, miner);
+		this.#faults = new FaultWatch(ports.chain, this.#records);
+		this.#arrivals = new Arrivals(ports.chain, this.copies);
 	}
 
 	async refresh(head: TipSet, fresh: boolean): Promise<MinerReport> {
@@ -85,16 +104,17 @@ export class MinerWatch {
 			const changed = state.deadlines.some(
 				({ partitions }, i) => partitions !== this.report?.state.deadlines[i]?.partitions,
 			);
-			if (this.#coverage === undefined || moved || changed)
-				this.#coverage = await measureCoverage(this.#ports.clock, state, this.copies);
+			if (this.#coverage === undefined || moved || changed || head.height >= this.#arrivals.staleEpoch)
+				this.#coverage = await this.#measure(state);
+			const faults = await this.#faults.read(state, changed);
 			const kept = speeds || moved || changed ? undefined : this.report?.summary.paths;
 			const paths = kept ?? this.copies.withSpeeds(this.#coverage.paths);
 			const precheck = cursors.coverage(state);
 			const extras = { ...(precheck && { precheck }), ...(await this.#power(state, changed)) };
 			const summary = summarize(state, { ...this.#coverage, paths }, extras);
-			const hasStalled = this.#listingSince === undefined && this.copies.inventories.some(({ isListing }) => isListing);
+			const hasStalled = this.#noteListings();
 			if (hasStalled || sparesIn(summary) < sparesIn(this.report?.summary ?? summary)) this.doubtEpoch = head.height;
-			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage) };
+			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage, faults) };
 			return this.report;
 		} finally {
 			release();
@@ -110,6 +130,24 @@ export class MinerWatch {
 		const { problems } = await health.check(miner, this.#unlisted, { signal });
 		const unreadable = problems.filter(({ cause }) => cause === 'unreadable');
 		this.copies.unlisted = new Map(unreadable.map((problem) => [problem.sector, problem]));
+	}
+
+	async #measure(state: MinerState): Promise<CoverageReport> {
+		for (const { sectors, ...place } of this.#coverage === undefined ? this.#records.lostFiles() : []) {
+			for (const { live } of state.deadlines.flatMap(({ partitions }) => partitions))
+				for (const sector of live.intersect(sectors)) this.copies.restore(sector, place);
+		}
+		const coverage = await measureCoverage(this.#ports.clock, state, this.copies, this.#arrivals);
+		this.#records.setLostFiles(coverage.losses);
+		return coverage;
+	}
+
+	/** Returns true if a node has begun a listing. */
+	#noteListings(): boolean {
+		const [before, now] = [this.#listingSince, this.#ports.clock.now()];
+		const ids = this.copies.inventories.filter(({ isListing }) => isListing).map(({ member }) => member.id);
+		this.#listingSince = new Map(ids.map((id) => [id, before.get(id) ?? now]));
+		return ids.some((id) => !before.has(id));
 	}
 
 	/** Speeds change with every read, and each change sends the whole list of paths to every member. */
@@ -131,7 +169,12 @@ export class MinerWatch {
 		return bytes === undefined ? {} : { qualityAdjustedBytes: bytes };
 	}
 
-	#alarms(state: MinerState, summary: MinerSummary, { risks }: CoverageReport): readonly ReportedAlarm[] {
+	#alarms(
+		state: MinerState,
+		summary: MinerSummary,
+		{ risks }: CoverageReport,
+		faults: Faults,
+	): readonly ReportedAlarm[] {
 		const { members } = this.#ports;
 		const situation = {
 			summary,
@@ -140,37 +183,42 @@ export class MinerWatch {
 			mode: members.mode(state.miner),
 			epochMs: members.epochMs(),
 		};
-		const now = this.#ports.clock.now();
-		const delayMs = Math.max(RISK_DELAY_MS, RISK_DELAY_EPOCHS * situation.epochMs);
-		// Curio sends its own vanilla proofs, so a mesh that watches its miner may have no storage node.
-		const isBlind = situation.mode === 'watch' && members.storage(state.miner).length === 0;
-		// A first listing takes minutes on large paths, and its sectors are unseen meanwhile.
-		this.#listingSince = this.copies.inventories.some(({ isListing }) => isListing)
-			? (this.#listingSince ?? now)
-			: undefined;
-		const isAwaited = now - (this.#listingSince ?? Number.NEGATIVE_INFINITY) < limits.pathListingMs;
-		const shown = risks.filter(({ place }) => !isBlind && !(isAwaited && place === null));
-		const largest = shown.toSorted((a, b) => b.count - a.count).slice(0, limits.riskAlarms);
-		const firsts = largest.map(({ first }) => Math.min(...first));
-		this.#unlisted = Bitfield.of(firsts.filter((sector) => this.copies.listed(sector).length === 0));
-		const all = largest.map((risk) => riskAlarm(situation, risk));
-		this.#riskSince = new Map(
-			all.map(({ subject, isCertain }) => [
-				subject,
-				isCertain ? Number.NEGATIVE_INFINITY : (this.#riskSince.get(subject) ?? now),
-			]),
-		);
-		const raised = all.filter(({ subject }) => now - (this.#riskSince.get(subject) as number) >= delayMs);
-		const omitted = shown.length - largest.length;
-		if (raised[0] && omitted > 0) raised[0] = { ...raised[0], facts: { ...raised[0].facts, omitted } };
 		const skipped = sendsNothing(situation.mode)
 			? unindexedRisks(state, this.copies, members.unindexed(state.miner))
 			: [];
 		return [
-			...raised,
+			...this.#riskAlarms(situation, risks),
 			...skipped.slice(0, limits.riskAlarms).map((risk) => unindexedAlarm(situation, risk)),
-			...(summary.faulty > 0 ? [faultAlarm(situation, state)] : []),
+			...(summary.faulty > 0 ? [faultAlarm(situation, state, faults)] : []),
 			...precheckAlarms(situation),
 		];
+	}
+
+	#riskAlarms(situation: Situation, risks: readonly Risk[]): readonly ReportedAlarm[] {
+		const now = this.#ports.clock.now();
+		const delayMs = Math.max(RISK_DELAY_MS, RISK_DELAY_EPOCHS * situation.epochMs);
+		const wasRaised = new Set(
+			this.report?.alarms.flatMap(({ code, subject }) => (code === 'sectors-at-risk' ? subject : [])),
+		);
+		// A first listing takes minutes on large paths, and its sectors are unseen meanwhile.
+		const isListing = this.#listingSince.values().some((since) => now - since < limits.pathListingMs);
+		const shown = new Map(
+			risks.toSorted((a, b) => b.count - a.count).map((risk) => [riskSubject(situation, risk.place), risk]),
+		);
+		const unseen = riskSubject(situation, null);
+		if (isListing && !wasRaised.has(unseen)) shown.delete(unseen);
+		for (const subject of this.#riskSince.keys()) if (!shown.has(subject)) this.#riskSince.delete(subject);
+		for (const subject of shown.keys()) if (!this.#riskSince.has(subject)) this.#riskSince.set(subject, now);
+		const hasLasted = (subject: string): boolean => now - (this.#riskSince.get(subject) as number) >= delayMs;
+		const subjects = [...this.#riskSince.keys()];
+		const riskOf = (subject: string): Risk => shown.get(subject) as Risk;
+		const oldest = subjects.slice(0, limits.riskAlarms).map(riskOf);
+		const others = subjects.slice(limits.riskAlarms).filter(hasLasted).map(riskOf);
+		const firsts = oldest.map(({ first }) => Math.min(...first));
+		this.#unlisted = Bitfield.of(firsts.filter((sector) => this.copies.listed(sector).length === 0));
+		const raised = oldest
+			.map((risk) => riskAlarm(situation, risk))
+			.filter(({ subject, isCertain }) => isCertain || wasRaised.has(subject) || hasLasted(subject));
+		return others.length === 0 ? raised : [...raised, overflowAlarm(situation, others)];
 	}
 }

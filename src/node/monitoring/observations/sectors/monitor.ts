@@ -139,8 +139,10 @@ export class HealthMonitor implements Health {
 		if (report !== undefined) {
 			const before = this.#reports.get(miner);
 			// No notice announces the end of a risk that has not raised an alarm.
-			const isPending =
-				report.summary.atRisk > 0 && report.alarms.length === 0 && this.ports.members.storage(miner).length > 0;
+			const named = report.alarms
+				.filter(({ code, facts }) => code === 'sectors-at-risk' && facts['step'] !== 'attach')
+				.reduce((sum, { facts }) => sum + Number(facts['count']), 0);
+			const isPending = report.summary.atRisk > named && this.ports.members.storage(miner).length > 0;
 			this.#reports.set(miner, { ...report, version: isPending ? undefined : version });
 			this.local?.noteUsed(miner, report.summary.epoch);
 			this.#setGauges(report.summary.miner, report.summary);

@@ -7,6 +7,7 @@ import { permissionAdvice } from '../../../proving/storage/path-alarms.ts';
 import type { DeadlineSummary, MinerState, MinerSummary, SectorProblem } from './api.ts';
 import { type Copies, type Copy, copyAt, type Place } from './copies.ts';
 import type { Risk } from './coverage.ts';
+import type { Faults } from './fault-watch.ts';
 import { placeText, rangesText } from './text.ts';
 
 const MINUTE_MS = 60_000;
@@ -23,12 +24,21 @@ export interface Situation {
 	readonly epochMs: number;
 }
 
+const UNSEEN_FAULT: Fix = {
+	advice:
+		"No storage node has the files. If they still exist, add their directory to a storage node's paths. Otherwise terminate the sectors in your miner software, or wait until the chain does.",
+};
+
+export function riskSubject({ summary: { miner } }: Situation, place: Place | null): string {
+	return place === null ? miner : `${miner} ${placeText(place)}`;
+}
+
 /** `isCertain` is false if a restart or a move of files would look the same. */
 export function riskAlarm(
 	situation: Situation,
 	{ place, count, first, deadlines }: Risk,
 ): Alarm<'sectors-at-risk'> & { isCertain: boolean } {
-	const { summary, epochMs } = situation;
+	const { summary, copies } = situation;
 	const { miner, provingPeriod, sectorSize } = summary;
 	const { deadline, epochsLeft } = soonest(
 		summary,
@@ -39,12 +49,15 @@ export function riskAlarm(
 	const sectors = rangesText(first, count);
 	const isDown = place !== null && place.path === null;
 	const paths = summary.paths.filter(({ node }) => node === place?.node).flatMap(({ path }) => path ?? []);
+	const isListed = copies
+		.listed(Math.min(...first))
+		.some(({ node, path }) => node === place?.node && path === place.path);
 	return {
 		code: 'sectors-at-risk',
-		subject: place === null ? miner : `${miner} ${placeText(place)}`,
-		isCertain: place !== null && !isDown && situation.copies.listed(Math.min(...first)).length > 0,
+		subject: riskSubject(situation, place),
+		isCertain: isListed && !isDown && !copies.lastFailure(Math.min(...first))?.arriving,
 		facts: {
-			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}${/[.?!]$/.test(cause) ? '' : '.'} ${powerText(count * sectorSize)} of power is at risk. Deadline ${deadline} closes in ${coarseDuration(epochsLeft * epochMs)}.`,
+			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}${/[.?!]$/.test(cause) ? '' : '.'} ${powerText(count * sectorSize)} of power is at risk, first in deadline ${deadline}.`,
 			...(droppedPathFix(situation, Math.min(...first)) ?? fixFor(situation, first, count)),
 			miner,
 			sectors,
@@ -57,6 +70,16 @@ export function riskAlarm(
 			epochsLeft,
 		},
 	};
+}
+
+/** One alarm for the risks beyond the limit, oldest first. It counts them all, and describes the newest. */
+export function overflowAlarm(situation: Situation, risks: readonly Risk[]): Alarm<'sectors-at-risk'> {
+	const { code, facts } = riskAlarm(situation, {
+		...(risks.at(-1) as Risk),
+		count: risks.reduce((sum, { count }) => sum + count, 0),
+		deadlines: new Set(risks.flatMap(({ deadlines }) => [...deadlines])),
+	});
+	return { code, subject: `${facts.miner} (other places)`, facts: { ...facts, omitted: risks.length } };
 }
 
 /** The mesh can read these sectors. The other system checks them in its own index first, and skips them. */
@@ -75,8 +98,13 @@ export function unindexedAlarm(situation: Situation, risk: Risk): Alarm<'sectors
 	};
 }
 
-export function faultAlarm(situation: Situation, state: MinerState): ReportedAlarm {
-	const { summary, epochMs } = situation;
+/** A critical alarm describes the latest loss. The counts are those of all faults. */
+export function faultAlarm(situation: Situation, state: MinerState, faults: Faults): ReportedAlarm {
+	const { summary, copies, epochMs } = situation;
+	const isNew = faults.latest.size > 0;
+	const named = isNew ? faults.latest : faults.faulty;
+	const hasNamed = (index: number): boolean =>
+		state.deadlines[index]?.partitions.some((one) => one.faulty.intersect(named).size > 0) === true;
 	const { miner, epoch, faulty, recovering, provingPeriod, sectorSize } = summary;
 	const isDeclared = faulty === recovering;
 	const { deadline, epochsLeft } = isDeclared
@@ -87,21 +115,19 @@ export function faultAlarm(situation: Situation, state: MinerState): ReportedAla
 			)
 		: soonest(
 				summary,
-				(one) => one.faulty > one.recovering,
+				(one) => one.faulty > one.recovering && hasNamed(one.index),
 				({ faultCutoff }) => faultCutoff + (epoch < faultCutoff ? 0 : provingPeriod),
 			);
-	const first = state.deadlines
-		.values()
-		.flatMap(({ partitions }) => partitions)
-		.flatMap((one) => one.faulty)
-		.take(limits.sectorsNamed)
-		.toArray();
+	const first = Iterator.from(named).take(limits.sectorsNamed).toArray();
 	const sectors = rangesText(first, faulty);
-	const { node, path } = explain(situation, Math.min(...first));
 	const next = isDeclared ? `Deadline ${deadline} closes` : `The cutoff for recoveries in deadline ${deadline} is`;
-	const lost = summary.noHolder - summary.atRisk;
-	const unusable = first.filter((sector) => situation.copies.of(sector).every(({ problem }) => problem !== null));
-	const fix = unusable.length > 0 && !isDeclared ? fixFor(situation, unusable, lost) : undefined;
+	const lost = summary.noHolder - summary.atRisk - (summary.arriving ?? 0);
+	const unusable = first.filter((sector) => copies.of(sector).every(({ problem }) => problem !== null));
+	// Files that no node has seen may be gone for weeks, so the present state of the paths says nothing about them.
+	const copy = copies.of(unusable[0] ?? Math.min(...first)).at(-1);
+	const toFix = named.size > first.length ? lost : unusable.length;
+	const isFixable = unusable.length > 0 && !isDeclared && copies.inventories.length > 0;
+	const fix = isFixable ? (copy === undefined ? UNSEEN_FAULT : fixFor(situation, unusable, toFix)) : undefined;
 	const declarer = ['active', 'unknown'].includes(situation.mode)
 		? 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.'
 		: `The mesh declares no recoveries in ${situation.mode} mode, so check that your miner software declares the good ones.`;
@@ -109,7 +135,8 @@ export function faultAlarm(situation: Situation, state: MinerState): ReportedAla
 		code: 'sectors-faulty',
 		subject: miner,
 		facts: {
-			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${countOf(faulty, 'sector')} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${next} in ${coarseDuration(epochsLeft * epochMs)}.`,
+			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${countOf(faulty, 'sector')} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${terminationText(faults)} ${next} in ${coarseDuration(epochsLeft * epochMs)}.`,
+			...(!isNew && { severity: 'warning' }),
 			...fix,
 			advice: isDeclared
 				? 'Keep the sectors readable. Their next proof restores the power, if the fee limit pays for it.'
@@ -118,13 +145,20 @@ export function faultAlarm(situation: Situation, state: MinerState): ReportedAla
 			sectors,
 			count: faulty,
 			recovering,
-			node,
-			path,
+			node: copy?.node ?? 'unknown',
+			path: copy?.path ?? 'unknown',
 			powerBytes: faulty * sectorSize,
 			deadline,
 			epochsLeft,
 		},
 	};
+}
+
+function terminationText({ faulty, termination }: Faults): string {
+	// `toJSON` returns null for a time that is out of range.
+	const date = termination && new Date(termination.wallMs).toJSON()?.split('T')[0];
+	if (!date) return 'The termination date is unknown.';
+	return `Without a recovery, the chain terminates ${faulty.size === 1 ? 'it' : 'the first'} on ${date}${termination.isExact ? '' : ' or earlier'}.`;
 }
 
 export function precheckAlarms({
@@ -153,7 +187,7 @@ function fixFor(situation: Situation, sectors: readonly number[], count: number)
 	const inventory = copies.inventories.find(({ member }) => member.name === node);
 	if (inventory === undefined) return { advice: `Add the disks of ${node} to a storage node's paths.`, step: 'paths' };
 	if (inventory.outage !== null)
-		return { advice: `Run \`poster-node start\` on ${node}, or \`poster-node doctor\` if it is running.` };
+		return { advice: `Start the node or its service on ${node}. If it is running, run \`poster-node doctor\` there.` };
 	const where = `${path ?? 'the storage'} on ${node}`;
 	const { cause, blocker } = inventory.failureOf(sector, path, copies.unlisted.get(sector));
 	const repair = repairAdvice(situation, sectors, count, copy);

@@ -62,12 +62,20 @@ export function startHealth(
 ): { readonly health: HealthMonitor; readonly scanned: (miner: ActorId, holdings: Holdings) => void } {
 	const { settings, clock, log, core, tasks, queries } = node;
 	const members = minerMembers(node);
-	const ports = { queries, members, clock, cursors: new PrecheckCursors(node.values), signal: tasks.signal };
+	const ports = {
+		queries,
+		members,
+		clock,
+		values: node.values,
+		cursors: new PrecheckCursors(node.values),
+		signal: tasks.signal,
+	};
 	const local = chain && watchMiners(node, { ...ports, chain: chain.client }, chain.follower);
 	const health = new HealthMonitor({ ...node, members }, local);
 	const damage = new DamageStore(node.store);
 	const sectors =
 		storage && new SectorHealth({ ...node, reader: storage.vanilla, source: storage.source, damage }, queries);
+	storage?.vanilla.onFailure((challenge, sector, failure) => sectors?.noteFailure(challenge, sector, failure));
 	settings.follow(['precheck']);
 	const precheck =
 		local &&

@@ -21,6 +21,7 @@ export function summarize(
 		}),
 	);
 	const nodes = new Set(deadlines.flatMap(({ lostWith }) => Object.keys(lostWith)));
+	const arriving = deadlines.reduce((sum, deadline) => sum + (deadline.arriving ?? 0), 0);
 	return {
 		miner: minerAddress(miner),
 		minerId: miner,
@@ -32,6 +33,7 @@ export function summarize(
 		provingPeriod: current.provingPeriod,
 		currentDeadline: current.index,
 		...totals([...SECTOR_SETS, 'noHolder', 'oneHolder', 'atRisk'], deadlines, (deadline, key) => deadline[key]),
+		...(arriving > 0 && { arriving }),
 		lostWith: totals([...nodes], deadlines, ({ lostWith }, node) => lostWith[node] ?? 0),
 		deadlines,
 		paths: coverage.paths,

@@ -10,7 +10,11 @@ test('miners that are measured together take one page per turn of the event loop
 	const partition = { live: Bitfield.of([1]), faulty: Bitfield.empty, recovering: Bitfield.empty };
 	const state = { deadlines: [{ index: 0, partitions: [partition] }] };
 	const page = t.mock.method(Copies.prototype, 'page');
-	const reports = Promise.all(Array.from({ length: 40 }, () => measureCoverage(systemClock, state, new Copies())));
+	const reports = Promise.all(
+		Array.from({ length: 40 }, () =>
+			measureCoverage(systemClock, state, new Copies(), { awaited: async () => new Set() }),
+		),
+	);
 	for (let done = 0; done < 40; done = page.mock.callCount()) {
 		await nextTurn();
 		assert.ok(page.mock.callCount() <= done + 1, `${page.mock.callCount() - done} pages in one turn`);

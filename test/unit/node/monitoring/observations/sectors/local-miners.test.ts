@@ -143,7 +143,7 @@ test('the report of a deadline counts and locates its faulty sectors and those w
 	});
 });
 
-test('risks beyond the limit are counted in the first alarm', async () => {
+test('risks beyond the limit are counted in one further alarm', async () => {
 	const sectors = Array.from({ length: limits.riskAlarms + 3 }, (_, sector) => sector);
 	const disks = sectors.map((sector) => ({ path: `/${sector}`, sectors: [sector] }));
 	const store = holder('disks', ...disks);

@@ -1,0 +1,71 @@
+/** The chain accepts a new or updated replica before its files reach long-term storage. That is no loss at first. */
+import { Bitfield } from '../../../../domain/bitfield.ts';
+import { setBounded } from '../../../../domain/bounded-map.ts';
+import { expected } from '../../../../domain/errors.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { Chain } from '../../../../ports/chain.ts';
+import type { MinerState } from './api.ts';
+import type { Copies } from './copies.ts';
+
+/** The wait for a sector's files ends this long before its deadline opens: three hours. */
+const ARRIVAL_LEAD_EPOCHS = 360;
+/** This many sectors of a miner can be awaited. Each costs about 900 bytes from the full node. */
+export const AWAITED_SECTORS = 1024;
+
+export interface DueSector {
+	readonly sector: number;
+	readonly deadline: number;
+}
+
+export class Arrivals {
+	/** From this epoch on, `awaited` may answer differently although no sector or copy has changed. */
+	staleEpoch = Number.POSITIVE_INFINITY;
+	readonly #chain: Chain;
+	readonly #copies: Copies;
+	/** Of the last candidates. */
+	readonly #replicaEpochs = new Map<number, number>();
+	/** The replica epochs of the sectors whose files have arrived. */
+	readonly #arrived = new Map<number, number>();
+
+	constructor(chain: Chain, copies: Copies) {
+		this.#chain = chain;
+		this.#copies = copies;
+	}
+
+	/** Whether a sector without a usable copy looks like one whose files are on their way. */
+	isCandidate(sector: number): boolean {
+		const failure = this.#copies.lastFailure(sector);
+		// Until the files of an update arrive, a check finds those of the old replica.
+		return this.#copies.lastSeen(sector) === null || failure?.cause === 'mismatch' || failure?.arriving === true;
+	}
+
+	/** The candidates whose replica is new, has never been usable and is not due soon. */
+	async awaited({ miner, head, deadlines }: MinerState, candidates: readonly DueSector[]): Promise<Bitfield> {
+		const numbers = Bitfield.of(candidates.map(({ sector }) => sector));
+		for (const [sector, replicaEpoch] of this.#replicaEpochs) {
+			if (numbers.has(sector)) continue;
+			this.#replicaEpochs.delete(sector);
+			if (
+				head.height - replicaEpoch < limits.newSectorEpochs &&
+				this.#copies.listed(sector).some(({ problem }) => problem === null)
+			)
+				setBounded(this.#arrived, sector, replicaEpoch, AWAITED_SECTORS);
+		}
+		const unread = numbers.subtract(Bitfield.of(this.#replicaEpochs.keys()));
+		const read = unread.size === 0 ? [] : await this.#chain.sectors(miner, unread, head.key).catch(expected);
+		this.staleEpoch = read instanceof Error ? head.height + 1 : Number.POSITIVE_INFINITY;
+		for (const { number, replicaEpoch } of read instanceof Error ? [] : read)
+			this.#replicaEpochs.set(number, replicaEpoch);
+		const awaited: number[] = [];
+		for (const { sector, deadline } of candidates) {
+			const [open, replicaEpoch] = [deadlines[deadline]?.open ?? 0, this.#replicaEpochs.get(sector) ?? 0];
+			const isNew = replicaEpoch > Math.max(0, open - limits.newSectorEpochs);
+			// A file is listed, and so counts as usable, before its copy has finished.
+			const hasArrived = this.#arrived.get(sector) === replicaEpoch && !this.#copies.lastFailure(sector)?.arriving;
+			if (!isNew || hasArrived || head.height >= open - ARRIVAL_LEAD_EPOCHS) continue;
+			awaited.push(sector);
+			this.staleEpoch = Math.min(this.staleEpoch, open - ARRIVAL_LEAD_EPOCHS);
+		}
+		return Bitfield.of(awaited);
+	}
+}

@@ -1,0 +1,82 @@
+/** Tells a miner's new faults from its old ones, and reads when the chain terminates them. */
+import { Bitfield } from '../../../../domain/bitfield.ts';
+import { expected } from '../../../../domain/errors.ts';
+import { sectorNumber } from '../../../../domain/ids.ts';
+import type { Chain } from '../../../../ports/chain.ts';
+import type { MinerState } from './api.ts';
+import type { LossRecords } from './loss-records.ts';
+
+/** The size of the sample. For each sector, Lotus's `GetSectorExpiration` searches the miner's partitions. */
+const DATED_SECTORS = 10;
+
+interface Termination {
+	readonly sector: number;
+	readonly wallMs: number;
+	/** False if a sector outside the sample may end earlier. */
+	readonly isExact: boolean;
+}
+
+export interface Faults {
+	readonly faulty: Bitfield;
+	/** The latest loss. It is empty if every faulty sector is recovering, or was faulty before the miner's import. */
+	readonly latest: Bitfield;
+	/** The first one. Undefined if the full node does not report it. */
+	readonly termination: Termination | undefined;
+}
+
+export class FaultWatch {
+	readonly #chain: Chain;
+	readonly #records: LossRecords;
+	#faulty = Bitfield.empty;
+	#undeclared = Bitfield.empty;
+	/** The sectors that last joined `#undeclared`. */
+	#added = Bitfield.empty;
+	#termination: Termination | undefined;
+	#open: number | undefined;
+
+	constructor(chain: Chain, records: LossRecords) {
+		this.#chain = chain;
+		this.#records = records;
+	}
+
+	/** `changed` says whether any partition has changed since the last call. */
+	async read(state: MinerState, changed: boolean): Promise<Faults> {
+		const before = this.#faulty;
+		if (changed) {
+			this.#faulty = unionOf(state, 'faulty');
+			const undeclared = this.#faulty.subtract(unionOf(state, 'recovering'));
+			if (!undeclared.isSubsetOf(this.#undeclared)) this.#added = undeclared.subtract(this.#undeclared);
+			this.#undeclared = undeclared;
+		}
+		const lost = this.#undeclared.subtract(this.#records.oldFaults(this.#faulty));
+		const isRetry = this.#termination === undefined && this.#open !== state.current.open;
+		this.#open = state.current.open;
+		if (isRetry || !before.equals(this.#faulty)) {
+			const read = await this.#readTermination(state).catch(expected);
+			this.#termination = read instanceof Error ? undefined : read;
+		}
+		const latest = lost.intersect(this.#added);
+		return { faulty: this.#faulty, latest: latest.size > 0 ? latest : lost, termination: this.#termination };
+	}
+
+	async #readTermination({ miner, head }: MinerState): Promise<Termination | undefined> {
+		if (this.#faulty.size === 0) return undefined;
+		const step = Math.ceil(this.#faulty.size / DATED_SECTORS);
+		const sample = Iterator.from(this.#faulty)
+			.filter((sector, position) => position % step === 0 || sector === this.#termination?.sector)
+			.toArray();
+		const [{ blockDelaySeconds }, ...epochs] = await Promise.all([
+			this.#chain.version(),
+			...sample.map((sector) => this.#chain.terminationEpoch(miner, sectorNumber(sector), head.key)),
+		]);
+		const first = Math.min(...epochs);
+		const wallMs = 1000 * (head.timestamp + (first - head.height) * blockDelaySeconds);
+		return { sector: sample[epochs.indexOf(first)] as number, wallMs, isExact: step === 1 };
+	}
+}
+
+function unionOf({ deadlines }: MinerState, set: 'faulty' | 'recovering'): Bitfield {
+	return deadlines
+		.map(({ partitions }) => partitions.reduce((all, partition) => all.union(partition[set]), Bitfield.empty))
+		.reduce((all, some) => all.union(some), Bitfield.empty);
+}

@@ -1,0 +1,152 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
+import { PosterError } from '../../../../../../src/domain/errors.ts';
+import { limits } from '../../../../../../src/domain/limits.ts';
+import { checkOn, holder, localMiners, partition } from '../../../../../support/local-miners.ts';
+
+const a = { path: '/a', sectors: [1, 2] };
+const b = { path: '/b', sectors: [3, 4] };
+const ALL = [1, 2, 3, 4];
+const range = (length: number) => Array.from({ length }, (_, index) => index);
+const counts = (alarms) => Object.fromEntries(alarms.map(({ subject, facts }) => [subject, facts.count]));
+
+/** Has the node's reads of these sectors end in this way, and checks them. */
+async function read(store, sectors: number[], failure?: string, more = {}) {
+	store.read = async () => (failure ? { failure, detail: 'test', ...more } : { proof: new Uint8Array() });
+	await checkOn([store], sectors);
+}
+
+test('faults from before the import and recovering ones are a warning, and any other loss is critical', async () => {
+	const deadlines = { 30: [partition(ALL, [1])] };
+	const miners = localMiners(deadlines, [holder('s1', a, b)]);
+	const after = async (faults: number[], recovering: number[] = []) => {
+		deadlines[30] = [{ ...partition(ALL, faults), recovering: Bitfield.of(recovering) }];
+		const [{ facts }] = await miners.pass(8);
+		return `${facts.severity ?? 'critical'} ${facts.sectors} ${facts.path}`;
+	};
+	assert.equal(await after([1]), 'warning 1 /a');
+	miners.restart();
+	assert.equal(await after([1]), 'warning 1 /a');
+	miners.restart();
+	assert.equal(await after([1, 2]), 'critical 2 and 1 more /a');
+	assert.equal(await after([1, 2, 3]), 'critical 3 and 2 more /b');
+	assert.equal(await after([1, 2, 3], [2, 3]), 'warning 1-3 /a');
+	assert.equal(await after([3], [3]), 'warning 3 /b');
+	miners.restart('another chain node');
+	assert.equal(await after([1]), 'critical 1 /a');
+});
+
+test('the date of the first termination is exact, an upper bound or unknown, and no empty path is blamed', async () => {
+	for (const [faults, terminations, text] of [
+		[[5, 6], { 5: 9 * 2880, 6: 3 * 2880 }, /terminates the first on 1970-01-04\./],
+		[range(99), range(99).fill(2880), /terminates the first on 1970-01-02 or earlier\./],
+		[[5], {}, /termination date is unknown/],
+	] as const) {
+		const miners = localMiners({ 30: [partition(faults, faults)] }, [holder('s1', { path: '/new', sectors: [] })]);
+		miners.inputs.terminations = terminations;
+		const [{ facts }] = await miners.pass(1);
+		assert.match(facts.reason, text);
+		assert.doesNotMatch(JSON.stringify(facts), /s1|\/new/);
+	}
+});
+
+test('only a new sector waits for its files, and only until its deadline is three hours off', async () => {
+	const miners = localMiners({ 8: [partition(ALL)] }, [holder('s1', a)]);
+	miners.inputs.replicaEpochs = { 4: 1 };
+	assert.deepEqual(counts(await miners.pass(119)), { f01000: 1 });
+	assert.partialDeepStrictEqual(miners.report().summary, { atRisk: 1, noHolder: 2, arriving: 1 });
+	assert.deepEqual(counts(await miners.pass(1)), { f01000: 2 });
+});
+
+test('an updated sector waits for its files beside a damaged one, but not a second time', async () => {
+	const store = holder('s1', a);
+	const miners = localMiners({ 30: [partition([1, 2])] }, [store]);
+	miners.inputs.replicaEpochs = { 1: 1, 2: 1 };
+	await miners.pass(1);
+	await read(store, [1], 'short');
+	for (const [count, ...outcome] of [[1, 'mismatch'], [1, 'short', { arriving: '/a/update' }], [1], [2, 'mismatch']]) {
+		await read(store, [2], ...outcome);
+		assert.deepEqual(counts(await miners.pass(4)), { 'f01000 s1:/a': count }, `${outcome}`);
+	}
+});
+
+test('the loss of the last mirror names that mirror, also after a restart of the chain node', async () => {
+	for (const loss of [{ sectors: [] }, { problem: 'not mounted' }]) {
+		const [off, last] = [holder('off', a), holder('last', { ...a, path: '/b' })];
+		const miners = localMiners({ 30: [partition([1, 2])] }, [off, last]);
+		await miners.pass(1);
+		off.reachable = false;
+		await miners.pass(1);
+		last.scan({ ...a, path: '/b', ...loss });
+		for (const _run of range(2)) {
+			const [{ subject, facts }] = await miners.pass(4);
+			assert.deepEqual([subject, facts.node, facts.path], ['f01000 last:/b', 'last', '/b']);
+			assert.match(facts.reason, /at risk, first in deadline 30\.$/);
+			miners.restart();
+		}
+	}
+});
+
+test('a damaged sector keeps its alarm while its node is down, and is not healthy before the node has answered', async () => {
+	const store = holder('s1', a, b);
+	const miners = localMiners({ 30: [partition(ALL)] }, [store]);
+	await read(store, [1], 'short');
+	await miners.pass(1);
+	store.reachable = false;
+	assert.deepEqual(counts(await miners.pass(4)), { 'f01000 s1:/a': 1, 'f01000 s1': 3 });
+	store.reachable = true;
+	store.ask = () => Promise.reject(new PosterError('storage-scanning', 'test'));
+	miners.restart();
+	await miners.pass(1);
+	assert.ok(miners.report().summary.atRisk > 0);
+});
+
+test('damage is stored although the mount went away, and although another path has more', async () => {
+	const old = { path: '/old', sectors: range(limits.storedFailures) };
+	const store = holder('s1', old, { path: '/b', sectors: [5000] });
+	await read(store, old.sectors, 'short');
+	await read(store, [5000], 'short', { detail: '/b/sealed' });
+	await read(store, [5000], 'unavailable');
+	await store.sectors.save();
+	assert.ok((await store.damage.load(1000)).some(({ sector }) => sector.number === 5000));
+});
+
+test('a listing does not end the alarm about sectors that were never seen', async () => {
+	const store = holder('s1', a);
+	const miners = localMiners({ 30: [partition(ALL)] }, [store]);
+	await miners.pass(4);
+	store.ask = () => Promise.reject(new PosterError('storage-scanning', 'test'));
+	assert.deepEqual(counts(await miners.pass(1)), { f01000: 2 });
+});
+
+test('a small loss beyond the limit of alarms is named and counted, and its growth changes the notice', async () => {
+	const disks = range(limits.riskAlarms + 2).map((at) => ({ path: `/${at}`, sectors: [2 * at, 2 * at + 1] }));
+	const dead = disks.map((disk) => ({ ...disk, problem: 'not mounted' }));
+	const store = holder('new', { path: '/z', sectors: [100, 101] });
+	const live = [...range(2 * disks.length), 100, 101];
+	const miners = localMiners({ 30: [partition([...live, 102])] }, [holder('old', ...dead), store]);
+	store.scan({ path: '/z', sectors: [100, 101, 102] });
+	await miners.pass(4);
+	for (const sectors of [[101, 102], [102]]) {
+		const notice = miners.essentials();
+		store.scan({ path: '/z', sectors });
+		const alarms = await miners.pass(4);
+		assert.partialDeepStrictEqual(alarms, [{ facts: { node: 'new', path: '/z' } }]);
+		assert.equal(
+			alarms.reduce((sum, { facts }) => sum + facts.count, 0),
+			miners.report().summary.atRisk,
+		);
+		assert.notDeepEqual(miners.essentials(), notice);
+	}
+});
+
+test('an updated sector that loses its files does not wait because another node has the old replica', async () => {
+	const [sealed, updated] = [holder('sealed', a), holder('updated', a)];
+	const miners = localMiners({ 30: [partition([1])] }, [sealed, updated]);
+	miners.inputs.replicaEpochs = { 1: 1 };
+	await read(sealed, [1], 'mismatch');
+	await miners.pass(1);
+	updated.scan({ ...a, sectors: [] });
+	assert.deepEqual(counts(await miners.pass(4)), { 'f01000 updated:/a': 1 });
+});
