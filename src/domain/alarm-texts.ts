@@ -62,7 +62,7 @@ function capacityText({ close, items, slots, neededMs, leftMs }: Facts<'infeasib
 function downFix({ subject, site, ownSite }: Facts<'member-down'> & Names): string {
 	if (ownSite !== undefined)
 		return `Check the network between the sites ${ownSite} and ${site}. If ${site} has lost power, restore it. \`poster-node nodes\` shows who is back.`;
-	return `Run \`poster-node start\` on ${subject}, or repair its network. If it is gone for good, run ${run('roster', 'remove', subject)}.`;
+	return `Run \`poster-node start\` on ${subject}, or start its service if it has one. If it is running, repair its network. If it is gone for good, run ${run('roster', 'remove', subject)}.`;
 }
 
 /** From lotus `miner/miner.go`, curio `tasks/winning` and `apt/curio.service`, and sophon-miner `cmd/address.go`. */

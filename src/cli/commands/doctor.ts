@@ -14,10 +14,11 @@ import { requireMiners, type Scope } from '../render/fleet.ts';
 
 interface DoctorOptions extends Target, Scope {
 	readonly report?: string;
+	readonly strict?: boolean;
 	readonly json?: boolean;
 }
 
-export async function doctor({ json, report, ...target }: DoctorOptions): Promise<void> {
+export async function doctor({ json, report, strict, ...target }: DoctorOptions): Promise<void> {
 	if (target.miner?.length) {
 		const { roster } = await loadRoster(await openHome(target.home));
 		requireMiners(
@@ -30,7 +31,7 @@ export async function doctor({ json, report, ...target }: DoctorOptions): Promis
 	if (report !== undefined) await reporter?.requireReportFile(report);
 	const results = await Array.fromAsync(examine(target, log));
 	const findings = {
-		ok: results.every(({ status }) => status !== 'fail'),
+		ok: results.every(({ status }) => status !== 'fail' && !(strict && status === 'warn')),
 		checks: results.map(({ verdict: _verdict, ...result }) => result),
 		verdicts: results.flatMap(({ verdict }) => verdict ?? []),
 	};

@@ -20,10 +20,14 @@ const storageNodes = ({ peers }: Roster): number => peers.filter(({ roles }) => 
 
 /** A running node knows the whole mesh. */
 export function checkMeshCoverage(roster: Roster, { miners = [], meshAlarms }: StatusReport): readonly Finding[] {
-	const lost = meshAlarms?.filter(({ component }) => component === 'sectors' || component === 'power');
-	return (storageNodes(roster) === 0 ? [] : miners).map(({ miner, live, noHolder }) => {
-		const incident = noHolder > 0 && lost?.find((one) => one.miners?.includes(miner));
-		return { ...coverage(miner, live, noHolder), ...(incident && { incident: incident.causedBy ?? incident.id }) };
+	return (storageNodes(roster) === 0 ? [] : miners).map(({ miner, live, noHolder, atRisk = noHolder }) => {
+		const component = atRisk > 0 ? 'sectors' : 'power';
+		const incident =
+			noHolder > 0 && meshAlarms?.find((one) => one.component === component && one.miners?.includes(miner));
+		return {
+			...coverage(miner, live, noHolder, atRisk),
+			...(incident && { incident: incident.causedBy ?? incident.id }),
+		};
 	});
 }
 
@@ -37,7 +41,7 @@ export async function* checkOwnCoverage(
 	const reported = new Set<string>();
 	for (const miner of servedMinerIds(roster, home.identity.id)) {
 		const address = minerAddress(miner);
-		const [{ pages, problems }, live] = await Promise.all([
+		const [{ pages, problems }, sectors] = await Promise.all([
 			source.holdings(miner),
 			storageNodes(roster) === 1 ? chain.liveSectors(miner) : undefined,
 		]);
@@ -48,15 +52,17 @@ export async function* checkOwnCoverage(
 			yield warn(reason, 'Repair that storage.');
 		}
 		const own = `this node stores ${held.size} sectors of ${address}; start it to compare the mesh with the chain`;
-		yield live === undefined
+		yield sectors === undefined
 			? { ...skip(own), miner: address }
-			: coverage(address, live.size, live.subtract(held).size);
+			: coverage(address, sectors.live.size, sectors.live.subtract(held).size, sectors.due.subtract(held).size);
 	}
 }
 
-function coverage(miner: string, live: number, missing: number): Finding {
+/** `atRisk` are the missing sectors that are due to be proven. */
+function coverage(miner: string, live: number, missing: number, atRisk: number): Finding {
 	if (missing === 0) return { ...ok(`all ${live} live sectors of ${miner} are stored`), miner };
 	const fix =
 		'Add the missing paths to [storage], or start their node. On a running node, `poster-node sectors` lists them.';
-	return { ...fail(`${missing} of ${live} live sectors of ${miner} are on no storage node`, fix), miner };
+	const message = `${missing} of ${live} live sectors of ${miner} are on no storage node`;
+	return { ...(atRisk > 0 ? fail(message, fix) : warn(`${message}, but no proof needs them now`, fix)), miner };
 }

@@ -6,6 +6,7 @@ export function addTroubleshootingCommands(root: Command): void {
 	withScope(command(root, 'doctor', 'check everything that a deadline needs, and print the fix for each problem'))
 		.option('--config <file>', "config file (default: the running node's, or config.toml in the home)", pathText)
 		.option('--report <file>', 'also write a file without secrets for a bug report', pathText)
+		.option('--strict', 'also exit with 1 on a warning')
 		.addHelpText(
 			'after',
 			"\nRun it as the node's user. It exits with 1 if a check fails.\n\nExample:\n  sudo -u poster-node poster-node doctor --home /var/lib/poster-node",

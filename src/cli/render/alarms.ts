@@ -56,7 +56,12 @@ export function renderIncidents(
 ): readonly string[] {
 	const groups = groupsOf(incidents);
 	if (groups.length > most) {
-		groups.sort((a, b) => severityOf(a).localeCompare(severityOf(b)) || b.consequences.length - a.consequences.length);
+		groups.sort(
+			(a, b) =>
+				severityOf(a).localeCompare(severityOf(b)) ||
+				Number('silenced' in a.cause) - Number('silenced' in b.cause) ||
+				b.consequences.length - a.consequences.length,
+		);
 	}
 	const rest = alike(groups.slice(most), ({ cause }) => cause.code).map((same) =>
 		titleOf(same[0], consequenceText(same.map(({ cause }) => cause))),

@@ -22,13 +22,11 @@ export function renderVerdicts(verdicts: readonly Verdict[] = [], scope: Scope =
 
 /** One for each chosen miner. In a summary, the miners with one cause share a verdict, whose `miner` names them all. */
 export function shownVerdicts(verdicts: readonly Verdict[], scope: Scope): readonly Verdict[] {
-	if (!isBrief(scope, verdicts.length)) return inScope(verdicts, scope);
 	const soonestFirst = verdicts.toSorted((a, b) => (a.leftMs ?? Number.MAX_VALUE) - (b.leftMs ?? Number.MAX_VALUE));
 	return Object.keys(STATES).flatMap((wanted) => {
-		const groups = alike(
-			soonestFirst.filter((verdict) => shownState(verdict) === wanted),
-			({ cause, causes }) => causes[0] ?? cause,
-		);
+		const inState = soonestFirst.filter((verdict) => shownState(verdict) === wanted);
+		if (!isBrief(scope, verdicts.length)) return inScope(inState, scope);
+		const groups = alike(inState, ({ cause, causes }) => causes[0] ?? cause);
 		if (groups.length <= CAUSES_NAMED + 1) return groups.map(merged);
 		const rest = groups.slice(CAUSES_NAMED).flat();
 		const reason = `Other causes: ${[...new Set(rest.map(({ cause }) => cause))].join(', ')}.`;
@@ -41,7 +39,7 @@ function merged(group: readonly Verdict[]): Verdict {
 	if (group.length === 1) return first;
 	const despite = group.find((one) => one.despite)?.despite;
 	const isAlike = group.every(({ reason }) => reason === first.reason);
-	const summary = first.state === 'safe' ? 'The mesh can prove them.' : `${first.reason} The others are similar.`;
+	const summary = first.state === 'safe' ? safeSummary(group) : `${first.reason} The others are similar.`;
 	return {
 		...first,
 		miner: namesOf(group.toSorted((a, b) => compareNames(a.miner, b.miner))),
@@ -53,6 +51,13 @@ function merged(group: readonly Verdict[]): Verdict {
 	};
 }
 
+/** A reason that names its miner, as that of faulty sectors does, holds for no other. */
+function safeSummary(group: readonly Verdict[]): string {
+	const [first, ...others] = group.filter(({ miner, reason }) => reason.includes(miner));
+	const more = others.length === 0 ? '' : ` Add --all for the reason of ${namesOf(others)}.`;
+	return `The mesh can prove them.${first === undefined ? '' : ` ${first.miner}: ${first.reason}`}${more}`;
+}
+
 export function verdictLine(verdict: Verdict): string {
 	return styleText(STATES[verdict.state].style, verdictText(verdict));
 }
@@ -61,7 +66,7 @@ export function verdictText(verdict: Verdict): string {
 	const { miner, state, reason, powerBytes, leftMs, warnings, despite, rescue } = verdict;
 	const figures = [
 		powerBytes === null ? [] : `${powerText(powerBytes)} of power`,
-		leftMs === null ? [] : `${duration(leftMs)} left`,
+		leftMs === null ? [] : leftMs === 0 ? 'repair overdue' : `${duration(leftMs)} left`,
 		state === 'safe' && warnings.length > 0 ? countOf(warnings.length, despite ? 'alarm' : 'warning') : [],
 	].flat();
 	const { text } = STATES[shownState(verdict)];

@@ -109,3 +109,12 @@ test('alert rules refer only to existing alarms and decisions', () => {
 		for (const value of named) assert.ok(known.includes(value), `unknown ${label}: ${value}`);
 	}
 });
+
+test('no figure of the dashboard keeps its last value when the mesh is gone', () => {
+	const { panels } = JSON.parse(read('bootstrap/dashboard.json'));
+	const stale = panels.filter(({ type, targets }) => type === 'stat' && !targets.every(({ instant }) => instant));
+	assert.deepEqual(
+		stale.map(({ title }) => title),
+		[],
+	);
+});

@@ -54,7 +54,10 @@ export function bannerOf(all: readonly Verdict[], incidents: readonly Incident[]
 	const warnings = groups.length;
 	if (warnings > 0) {
 		const reason = `${countOf(warnings, 'warning')} ${warnings === 1 ? 'needs' : 'need'} your attention.`;
-		return banner('warning', reason);
+		const [lost, ...others] = incidents.filter(({ component }) => component === 'power');
+		const more =
+			others.length > 0 && `Sectors of ${minersText(others.flatMap(({ miners = [] }) => miners))} are faulty too.`;
+		return banner('warning', [reason, lost?.detail, more].filter(Boolean).join(' '));
 	}
 	const isAlike = verdicts.every(({ reason }) => reason === first.reason);
 	return banner('ok', isAlike ? first.reason : 'The mesh can prove every miner.');

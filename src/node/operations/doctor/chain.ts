@@ -169,13 +169,16 @@ export class ChainChecks implements AsyncDisposable {
 	}
 
 	/** Undefined if the miner could not be read. */
-	async liveSectors(miner: ActorId): Promise<Bitfield | undefined> {
+	async liveSectors(miner: ActorId): Promise<{ readonly live: Bitfield; readonly due: Bitfield } | undefined> {
 		const [first] = this.#reachable;
 		if (first === undefined || !this.#proofTypes.has(miner)) return undefined;
 		const { chain, head } = first;
 		const indexes = [...(await chain.deadlines(miner, head.key)).keys()];
 		const deadlines = await this.#each(indexes, (index) => chain.partitions(miner, deadlineIndex(index), head.key));
-		return deadlines.flat().reduce((live, partition) => live.union(partition.live), Bitfield.empty);
+		const all = (set: 'live' | 'faulty' | 'recovering'): Bitfield =>
+			deadlines.flat().reduce((sum, partition) => sum.union(partition[set]), Bitfield.empty);
+		const live = all('live');
+		return { live, due: live.subtract(all('faulty').subtract(all('recovering'))) };
 	}
 
 	[Symbol.asyncDispose](): Promise<void> {

@@ -9,7 +9,7 @@ import { card, empty } from './parts.ts';
 
 const LEGEND = {
 	ok: 'proven',
-	busy: 'proving',
+	busy: 'proof due',
 	upcoming: 'upcoming',
 	warning: 'recovering',
 	critical: 'faulty or at risk',

@@ -45,7 +45,10 @@ const COLUMNS = {
 			2 * STATES.indexOf(cause === 'no-sectors' ? 'safe' : state) + Number(alarms === 0),
 		cell: ({ verdict }) => verdictTag(verdict),
 	},
-	'Time left': figure(({ verdict }) => verdict.leftMs ?? undefined, duration),
+	'Time left': figure(
+		({ verdict }) => verdict.leftMs ?? undefined,
+		(ms) => (ms === 0 ? 'none' : duration(ms)),
+	),
 	Alarms: trouble('warning', ({ verdict }) => verdict.alarms),
 	Mode: { value: ({ mode }) => mode, cell: ({ mode }) => mode },
 	'Raw power': { ...figure(({ summary }) => summary && summary.active * summary.sectorSize, size), isDescending: true },

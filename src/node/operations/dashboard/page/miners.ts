@@ -37,7 +37,7 @@ export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdic
 	const mode = modes.find((one) => one.miner === miner);
 	const stakes = [
 		powerBytes === null ? [] : `${size(powerBytes)} at stake`,
-		leftMs === null ? [] : `${duration(leftMs)} left`,
+		leftMs === null ? [] : leftMs === 0 ? 'repair overdue' : `${duration(leftMs)} left`,
 	].flat();
 	const adjusted = summary?.qualityAdjustedBytes;
 	return html`<div class="miner">

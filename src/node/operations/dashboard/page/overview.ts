@@ -45,10 +45,16 @@ function figures({ verdict, miners, nodes, adapters, verdicts, epoch, epochMs, w
 	];
 	const usual = miners.length === 0 && verdicts.some(({ requestsOnly }) => requestsOnly) ? ofRequests : ofChain;
 	const { level, powerBytes, leftMs } = verdict;
+	// The stakes can include sectors that have no power now: faulty, recovering or new ones.
+	const whole = size(sum(miners, ({ live, sectorSize }) => live * sectorSize));
+	const left =
+		leftMs === 0
+			? figure('Time left', 'none', 'repair it now to limit the loss')
+			: figure('Time left', duration(leftMs ?? 0), 'to repair it');
 	const stake = level === 'critical' ? 'Power at risk' : 'Power in doubt';
 	return html`<dl>
-		${powerBytes === undefined ? usual[0] : figure(stake, size(powerBytes), miners.length === 0 ? '' : `of ${power} raw`)}
-		${leftMs === undefined ? usual[1] : figure('Time left', duration(leftMs), 'to repair it')}
+		${powerBytes === undefined ? usual[0] : figure(stake, size(powerBytes), miners.length === 0 ? '' : `of ${whole} raw`)}
+		${leftMs === undefined ? usual[1] : left}
 		${figure('Nodes up', `${up.length} of ${nodes.length}`, slots)}
 	</dl>`;
 }
