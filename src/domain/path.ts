@@ -39,10 +39,8 @@ export interface Dependencies {
 	readonly follows?: readonly Component[];
 	/** The roles that the member cannot do without it. Only a member's component has this, and can have a spare. */
 	readonly stops?: readonly Role[];
-	/** Several members can depend on the same one, such as a full node or a file server. */
-	readonly isShared?: true;
-	/** Only a whole proof finds its faults, so the faults of one member show one after another. */
-	readonly isFoundLate?: true;
+	/** It needs no repair of its own. It shows what an earlier fault costs, and may do so much later. */
+	readonly isOutcome?: true;
 	/** A miner depends on it only while the mesh sends its messages. */
 	readonly isForSender?: true;
 	/** The chain shows its faults, so they hold on both sides of a split. */
@@ -62,26 +60,26 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	clock: {},
 	/** The node keeps the token that it has read, until it restarts. */
 	'token-file': {},
-	token: { stops: ['chain', 'submitter'], isShared: true },
-	'full-node': { uses: ['token'], stops: ['chain', 'submitter'], isShared: true },
+	token: { stops: ['chain', 'submitter'] },
+	'full-node': { uses: ['member', 'token'], stops: ['chain', 'submitter'] },
 	/** The chain state that the full node delivers. */
-	head: { uses: ['token', 'full-node', 'clock'], stops: ['chain', 'submitter'], isShared: true },
-	submitter: { uses: ['token', 'full-node', 'head'], stops: ['submitter'], isShared: true, isForSender: true },
-	params: { stops: ['prover'], isShared: true, isFoundLate: true },
+	head: { uses: ['token', 'full-node', 'clock'], stops: ['chain', 'submitter'] },
+	submitter: { uses: ['token', 'full-node', 'head'], stops: ['submitter'], isForSender: true },
+	params: { stops: ['prover'] },
 	verifier: { uses: ['params'], stops: ['prover', 'submitter'] },
-	slot: { uses: ['params', 'verifier'], stops: [], isFoundLate: true },
+	slot: { uses: ['params', 'verifier'], stops: [] },
 	spool: { stops: ['prover'] },
 	/** The worker through which a storage node reads all its paths. */
 	reader: { stops: ['storage'] },
-	path: { uses: ['reader'], stops: [], isShared: true },
+	path: { uses: ['reader'], stops: [] },
 	/** The stream from a storage node to a prover. */
-	link: { uses: ['member'], stops: [], isShared: true },
+	link: { uses: ['member'], stops: [] },
 	/** The sectors that a prover samples over that link. */
-	read: { uses: ['member', 'reader', 'path', 'sectors'], stops: [], isShared: true },
+	read: { uses: ['member', 'reader', 'path', 'sectors'], stops: [] },
 	/** A chain node's connection to another member. */
-	connection: { uses: ['member', 'link'], isShared: true },
-	adapter: { stops: [], isShared: true },
-	'winning-adapter': { uses: ['adapter'], stops: [], isShared: true },
+	connection: { uses: ['member', 'link'] },
+	adapter: { stops: [] },
+	'winning-adapter': { uses: ['adapter'], stops: [] },
 
 	// The stages of a miner
 	roles: {},
@@ -95,12 +93,12 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	/** The addresses from which that system sends. */
 	'caller-sender': { isOnChain: true },
 	/** The forecast of the coming deadlines. */
-	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'signers', 'sender', 'path', 'read', 'sectors'] },
+	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'signers', 'sender', 'path', 'read', 'sectors'], isOutcome: true },
 	/** The slots in service. Without any, the adapters withdraw. */
 	capacity: { follows: [...PROVING, 'plan'] },
-	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'], isForSender: true },
+	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'], isForSender: true, isOutcome: true },
 	message: { uses: CHAIN, follows: ['submitter', 'sender'], isOnChain: true },
-	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'caller-sender', 'signers', 'sender', 'plan', 'capacity', 'proof', 'message'], isOnChain: true },
+	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'caller-sender', 'signers', 'sender', 'path', 'sectors', 'plan', 'capacity', 'proof', 'message'], isOnChain: true, isOutcome: true },
 	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'], isOnChain: true },
 	/** WinningPoSt. */
 	block: { follows: ['member', 'roles', 'params', 'verifier', 'slot', 'link', 'connection'] },

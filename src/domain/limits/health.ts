@@ -9,7 +9,7 @@ export const healthLimits = {
 	healthAskMs: 5_000,
 	/** Requests that a report has open at once, one for each miner or deadline. */
 	reportRequests: 8,
-	/** `sectors-at-risk` alarms per miner. The largest losses come first. */
+	/** Places per miner with a `sectors-at-risk` alarm of their own. One more alarm counts the rest. */
 	riskAlarms: 32,
 	/** Index pages in one inventory response. A node with 1.3 million scattered sectors has 7.8 MB. */
 	inventoryBytes: 1024 * KIB,

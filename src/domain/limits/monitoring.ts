@@ -10,16 +10,23 @@ export const monitoringLimits = {
 	pastEventEpochs: 60,
 	/** A node that cannot write its store tells the members at this interval. They forget it after three intervals. */
 	storeRelayMs: 2_000,
-	/** The default of `[alerts] member_down_ms`. Short epochs lower it to `memberDownEpochs`. */
+	/** An absent member is down after this time, unless `[alerts] member_down_ms` is set. At most `restartEpochs`. */
 	memberDownMs: 45_000,
-	memberDownEpochs: 10,
-	/** The time that a restart of the other system may take before it is notified. */
+	/** The time that a restart of a member, a full node or a caller may take before it is notified. */
 	restartEpochs: 10,
+	/** A notification waits only while the operator would still have this long to act. */
+	actingEpochs: 40,
 	/** Epochs count as at least this long in the delays of alerts, because restarts and gossip do not get faster. */
 	alertEpochMinMs: 1_000,
 	/** An incident must last this long to be notified, so that a brief alarm pages nobody. The shorter one applies. */
-	alertFireMs: 10_000,
-	alertFireEpochs: 2,
+	alertSettleMs: 30_000,
+	alertSettleEpochs: 3,
+	/** Slow growth of an incident is collected for this long, and an incident that returns must stay away as long. */
+	alertCollectEpochs: 60,
+	/** A critical incident that nobody has acknowledged is sent again after this time. */
+	alertRepeatEpochs: 480,
+	/** A fault or a crash that happens this often, each within `alertCollectEpochs` of the last, counts as lasting. */
+	flappingTimes: 3,
 	/** Past incidents, recoveries and removals that the history keeps, and how many one request replicates. */
 	historyEvents: 2_000,
 	historyEventPage: 100,

@@ -77,7 +77,11 @@ export async function runNode(
 	signal.throwIfAborted();
 	const shutdown = new Shutdown(log, () => stack.disposeAsync());
 	const fatal = (error: unknown): void => shutdown.fail(error);
-	const stop = (): void => shutdown.stop(signal.reason ?? new PosterError('node-stopped', 'shutdown was requested'));
+	const graceful = new AbortController();
+	const stop = (): void => {
+		graceful.abort();
+		shutdown.stop(signal.reason ?? new PosterError('node-stopped', 'shutdown was requested'));
+	};
 	let onSignal = stop;
 	stack.use(addAbortListener(signal, () => onSignal()));
 	if (hurry !== undefined) stack.use(addAbortListener(hurry, stop));
@@ -133,7 +137,7 @@ export async function runNode(
 	await openAdapters(node, adapters, requests, storage);
 
 	// Monitoring.
-	await startInventory(node, members, node.workers.slots, proving.engines, adapters);
+	await startInventory(node, members, node.workers.slots, proving.engines, adapters, graceful.signal);
 	const parts = { ...node, ...proving.startIdleWork(health), health, submission: chain, fileSteps: repair.fileSteps };
 	const checks = listChecks(parts, { ...parts, links });
 	startRehearsal(node, checks);
@@ -145,6 +149,7 @@ export async function runNode(
 	const ownStatus = () => ({
 		explainLate,
 		isChainLost: follower?.isUnreachable === true,
+		chainQuietMs: follower?.quietMs ?? 0,
 		chainError: follower?.error,
 		storeStalledMs: loop.stalledMs(),
 	});

@@ -12,7 +12,9 @@ import type { Alerts, Status } from './notifications/alerts.ts';
 import { type NotificationNeeds, startNotifications } from './notifications/start.ts';
 import { Judge } from './verdict/judge.ts';
 import { PacedJudge } from './verdict/paced-judge.ts';
+import type { Situation } from './verdict/path/situation.ts';
 import { startPlanning } from './verdict/planning/start.ts';
+import { isRetested } from './verdict/retested.ts';
 import { type Observers, situations } from './verdict/situations.ts';
 
 /** A pass costs time for every member. Most members of a large mesh have nothing to report and notify nobody. */
@@ -28,7 +30,7 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 	const { clock, core, tasks, values, roster } = node;
 	const { self } = core;
 	const isInRoster = (): boolean => roster().peers.some(({ id }) => id === self);
-	const observe = observations(node, observers.health, state);
+	const observe = observations(node, observers, state);
 	const meshAlarms = new MeshAlarms({ self, clock, values });
 	const relay = new StallRelay(node, () => alerts.notified());
 	const situation = situations(node, observers);
@@ -54,15 +56,20 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 		// A pass that throws must not leave an old "safe" behind. It also stops the heartbeat, which the operator notices.
 		status = undefined;
 		alerts.silences.sync();
+		let snapshot: Situation | undefined;
 		const mesh = meshAlarms.update({
 			...observe(),
 			relayed: relay.list(),
 			notifies: notifies(),
 			clockOffsetsMs: observers.members.clockOffsetsMs,
+			isRetested: (incident, open) => {
+				snapshot ??= situation(open);
+				return isRetested(incident, snapshot);
+			},
 		});
 		status = {
 			...mesh,
-			...verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh.incidents) }, isBystander()),
+			...verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh) }, isBystander()),
 		};
 		notify();
 	};

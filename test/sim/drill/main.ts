@@ -17,7 +17,7 @@ const names = Object.keys(CASES).filter((name) => program.args.length === 0 || p
 
 function describe(row: Row): string {
 	const times = row.isFault ? `named after ${row.namedEpochs} epochs, cleared after ${row.clearedEpochs}` : 'silent';
-	if (row.ok) return `ok   ${row.case}: ${times}`;
+	if (row.ok) return `ok   ${row.case}: ${times}${row.falseAlarms > 0 ? `, ${row.falseAlarms} extra` : ''}`;
 	const details = [...row.problems, ...row.notifications, `Logs: ${row.logs}`];
 	return [`FAIL ${row.case}`, ...details].join('\n').replaceAll('\n', '\n     ');
 }
@@ -33,6 +33,6 @@ const { faults, attached, namedInTime, cleared, notifications, falseAlarms } = t
 print(
 	totals,
 	`\nFaults: ${faults}, attached: ${attached}, named in time: ${namedInTime}, cleared: ${cleared}\n` +
-		`Notifications: ${notifications}, false alarms: ${falseAlarms}`,
+		`Notifications: ${notifications}, extra: ${falseAlarms}`,
 );
 process.exitCode = totals.ok ? 0 : 1;

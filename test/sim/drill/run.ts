@@ -6,6 +6,7 @@ import { CASES } from './cases/index.ts';
 import type { Outcome } from './trial.ts';
 
 const CHILD = join(import.meta.dirname, 'child.ts');
+const EXTRA_PER_FAULT = 0.3;
 
 export interface Row extends Outcome {
 	readonly case: string;
@@ -39,17 +40,19 @@ function ask(child: ChildProcess, name: string): Promise<Row> {
 	return promise.finally(() => child.off('exit', crashed));
 }
 
-/** A run is not ok without a case, or if this machine could not stage one. */
+/** A run is not ok without a case, if this machine could not stage one, or with over 1.3 messages per fault. */
 export function summarize(rows: readonly Row[], skipped: readonly string[] = []) {
 	const faults = rows.filter(({ isFault }) => isFault);
+	const falseAlarms = rows.reduce((sum, row) => sum + row.falseAlarms, 0);
+	const isQuiet = falseAlarms <= Math.ceil(EXTRA_PER_FAULT * faults.length);
 	return {
-		ok: rows.length > 0 && skipped.length === 0 && rows.every(({ ok }) => ok),
+		ok: rows.length > 0 && skipped.length === 0 && isQuiet && rows.every(({ ok }) => ok),
 		faults: faults.length,
 		attached: rows.filter(({ isAttached }) => isAttached).length,
 		namedInTime: faults.filter(({ namedInTime }) => namedInTime).length,
 		cleared: faults.filter(({ cleared }) => cleared).length,
 		notifications: rows.reduce((sum, { notifications }) => sum + notifications.length, 0),
-		falseAlarms: rows.reduce((sum, { falseAlarms }) => sum + falseAlarms, 0),
+		falseAlarms,
 		skipped,
 	};
 }

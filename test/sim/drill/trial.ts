@@ -57,7 +57,8 @@ export class Trial {
 		const firing = this.#world.notifications.filter(({ status }) => status === 'firing');
 		outcome.notifications = firing.map(({ code, text }) => `${code}: ${text}`);
 		outcome.falseAlarms = firing.filter((sent) => !this.#expected.includes(sent)).length;
-		if (outcome.falseAlarms > 0) outcome.problems.push(`notifications that name no new cause: ${outcome.falseAlarms}`);
+		// The extra messages of a fault count against the budget of the whole run.
+		if (outcome.falseAlarms > 0 && !('inject' in each)) outcome.problems.push('ordinary operation was notified');
 		return outcome;
 	}
 

@@ -8,6 +8,8 @@ import { World } from '../whole/world.ts';
 
 /** A fault must be notified this soon. */
 export const NOTICE_EPOCHS = 20;
+/** A fault that comes back within this time is the same incident. */
+export const RETURN_EPOCHS = 60;
 export const SECTOR_BYTES = 2 ** 35;
 export const SECTORS = [1, 2, 3, 4];
 /** The deadline of every miner. It opens long after the start. */

@@ -16,6 +16,7 @@ import {
 	minersOf,
 	NOTICE_EPOCHS,
 	PROVER,
+	RETURN_EPOCHS,
 	startHealthy,
 	storage,
 } from './monitored.ts';
@@ -57,8 +58,8 @@ test("a storage node's alarm shows on every member with its fix, and fires and r
 		}
 		await repair();
 		await expectNext(world, 'resolved storage-unavailable');
+		await expectNone(world, round === 0 ? RETURN_EPOCHS : undefined);
 	}
-	await expectNone(world);
 });
 
 test('when the sender dies, the next member reports the death and resolves its incidents', async () => {

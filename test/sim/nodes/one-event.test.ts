@@ -123,24 +123,6 @@ test('a prover that hangs in a real proof is notified before the close', async (
 	assert.ok(world.chain.height < close - 30, `${close - world.chain.height} epochs left`);
 	await expectNext(world, 'critical slot-fails');
 	assert.notDeepEqual(await statesOf(world), ['safe']);
-	await expectNone(world, close - world.chain.height - 1);
-});
-
-test('Damocles is not blamed for the jobs that a hung prover leaves in its queue', async () => {
-	const ids = [1000, 1001, 1002];
-	const miners = minersOf(...ids).map((miner) => ({ ...miner, mode: 'watch' }));
-	const prover = { ...PROVER, slots: 2, hasAdapter: true };
-	using world = await startHealthy([CHAIN, storage('disks', ids), prover], {
-		caller: 'damocles',
-		miners,
-		epochMs: 6000,
-	});
-	await inject(world, 'prover-hangs prover');
-	const { challenge, close } = world.chain.deadline(1000, DUE);
-	await world.skipTo(challenge - 2);
-	await world.runTo(close - 25);
-	assert.match((await world.troubles()).join(), /requests-missing/);
-	await expectNext(world, 'critical slot-fails');
 });
 
 test('a lone survivor notifies once its router is back', async () => {
@@ -175,15 +157,6 @@ test('a hung mount that no prover reads is notified once', async () => {
 	await expectNext(world, 'critical storage-unreachable');
 	await inject(world, 'mount-hangs /disks/1000');
 	await expectNext(world, 'critical storage-unavailable');
-});
-
-test('the late rehearsal of a slot that is out of service is no new event', async () => {
-	const config = { rehearsal: { proof_interval_epochs: 6 } };
-	using world = await startHealthy([CHAIN, storage('disks'), { ...PROVER, slots: 2, config }], { epochMs: 6000 });
-	const repair = await inject(world, 'prover-out-of-memory prover');
-	await expectNext(world, 'critical slot-out-of-service');
-	await expectNone(world, 25);
-	await repair();
 });
 
 test('one wrong clock is one message, also if the others cannot compare theirs', async () => {

@@ -124,16 +124,18 @@ test("one miner's empty sender puts only that miner at risk, with its power and 
 	const [{ epochsLeft, ...verdict }] = await world.verdicts();
 	const powerBytes = SECTORS.length * SECTOR_BYTES;
 	assert.partialDeepStrictEqual(verdict, { state: 'at-risk', cause: 'sender-refused', powerBytes });
-	assert.ok(Math.abs(world.chain.deadline(1000, DUE).close - world.chain.height - epochsLeft) <= 1, `${epochsLeft}`);
+	const { open, close } = world.chain.deadline(1000, DUE);
+	const last = world.chain.height + epochsLeft;
+	assert.ok(last > open && last < close, `${epochsLeft}`);
 });
 
 test('a fault without a spare is critical, and the miner is at risk from its notification to its repair', async () => {
 	using world = await startHealthy([{ ...ALONE, config: OFTEN_PROVING }]);
 	for (const [fault, code] of [
+		['sector-overwritten /node/1000 f01000', 'sectors-at-risk'],
 		['disk-unmounted /node/1000', 'storage-unavailable'],
 		['spool-full node', 'spool-unusable'],
 		['wallet-key-deleted f01000', 'sender-refused'],
-		['sector-overwritten /node/1000 f01000', 'sectors-at-risk'],
 	]) {
 		const repair = await inject(world, fault);
 		await expectNext(world, `critical ${code}`);
@@ -166,9 +168,10 @@ test('the time left runs down while the full node is gone', async () => {
 	using world = await startHealthy([ALONE]);
 	await inject(world, 'full-node-killed lotus-1');
 	await expectNext(world, 'critical chain-lost');
-	await expectNone(world);
+	const [before] = await world.verdicts();
+	await expectNone(world, 12);
 	const [{ epochsLeft }] = await world.verdicts();
-	assert.ok(Math.abs(world.chain.deadline(1000, DUE).close - world.chain.height - epochsLeft) <= 2, `${epochsLeft}`);
+	assert.ok(Math.abs(before.epochsLeft - epochsLeft - 12) <= 1, `${before.epochsLeft} ${epochsLeft}`);
 });
 
 test('a member whose clock is an hour behind leaves the miner safe', async () => {

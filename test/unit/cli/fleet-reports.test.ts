@@ -21,7 +21,7 @@ function notificationOf(fleet) {
 	const [incident, ...others] = fleet.situation.incidents.filter(({ causedBy }) => causedBy === undefined);
 	assert.deepEqual(others, []);
 	const consequences = fleet.situation.incidents.filter((one) => one !== incident);
-	return notificationText(withVerdicts({ status: 'firing', incident, consequences }, verdicts));
+	return notificationText(withVerdicts({ status: 'firing', incident, consequences }, { verdicts, stakesOf() {} }));
 }
 
 test('a healthy fleet takes at most 30 lines in each report, and the flags give the rest', () => {

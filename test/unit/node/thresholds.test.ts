@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { hasGrown } from '../../../src/node/monitoring/alarms/group.ts';
 import { CHECK_SEARCHES } from '../../../src/node/monitoring/observations/sectors/checker.ts';
 import { planPadding } from '../../../src/node/proving/prover/padding.ts';
 import { DamageStore } from '../../../src/node/proving/storage/damage-store.ts';
@@ -69,9 +68,4 @@ test('a restart remembers the lowest 1,024 damaged sectors', async () => {
 			range(limits.storedFailures),
 		);
 	}
-});
-
-test('an incident is notified again at twice its sectors, and at least five more', () => {
-	assert.deepEqual([hasGrown(2, 6), hasGrown(2, 7)], [false, true]);
-	assert.deepEqual([hasGrown(2349, 4697), hasGrown(2349, 4698)], [false, true]);
 });

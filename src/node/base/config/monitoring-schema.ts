@@ -44,8 +44,8 @@ export const alerts = z
 			unit: 'duration',
 			trade: 'Let the service wait for several intervals before it alerts.',
 		}),
-		member_down_ms: duration(2_000, DAY_MS).prefault('45s').register(optionDocs, {
-			what: 'Time without a connection or a heartbeat after which a member counts as down.',
+		member_down_ms: duration(2_000, DAY_MS).optional().register(optionDocs, {
+			what: 'Time without a connection or a heartbeat after which a member counts as down and is notified. Without it, a member is down after 45s, and is notified after 5 minutes if time allows.',
 			unit: 'duration',
 			trade:
 				'A longer time lets a machine reboot unreported. Below 40s, a member without a direct connection looks down between its heartbeats. Takeovers do not wait for it.',

@@ -6,6 +6,7 @@ import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isGranted, type Roster, type RosterPeer } from '../../../domain/roster.ts';
 import { countOf } from '../../../text/format.ts';
+import type { Member } from '../observations/members/members.ts';
 
 export type Liveness = Pick<MemberView, 'id' | 'isUp' | 'silentMs'>;
 
@@ -48,8 +49,11 @@ export class Absence {
 
 /** If all other members vanish at once, the fault is more likely this node's network than each of them. */
 export function isolated(self: NodeId, absences: Absences, { peers }: Roster, downMs: number): Alarm[] {
-	const [first, last] = [Math.max(...absences.values()), Math.min(...absences.values())];
-	if (absences.size < Math.max(2, peers.length - 1) || first < downMs || first - last >= downMs) return [];
+	const last = Math.min(...absences.values());
+	// A server that has long been dead says nothing about this node's network.
+	const recent = [...absences.values()].filter((ms) => ms - last < downMs);
+	const first = Math.max(...recent);
+	if (absences.size < peers.length - 1 || recent.length < 2 || first < downMs) return [];
 	const reason = `it has lost all ${absences.size} other members, so it is cut off or they are all down`;
 	return [{ code: 'node-isolated', subject: self, facts: { reason, ageMs: first } }];
 }
@@ -76,6 +80,19 @@ export function memberDown(member: RosterPeer, self: NodeId, roster: Roster, { a
 		}),
 	};
 	return { code: 'member-down', subject: member.id, facts: { ...facts, ...siteFacts(member, self, roster, absences) } };
+}
+
+/** A member that systemd keeps restarting is never absent for long, and still finishes no proof. */
+export function crashLoop({ id, name, profile }: Member): Alarm[] {
+	const crashes = profile?.crashes ?? 0;
+	if (crashes < limits.flappingTimes) return [];
+	const facts = {
+		node: name,
+		title: 'A member keeps crashing',
+		reason: `${name} has restarted ${crashes} times in a row without a graceful shutdown.`,
+		advice: `Look for the error in the log of ${name}, and for out-of-memory kills in \`dmesg\`. After the repair, run \`poster-node stop\` there and start it again, or wait half an hour.`,
+	};
+	return [{ code: 'member-down', subject: id, facts }];
 }
 
 /** The mesh is split if this node reaches none of the several members of another site. */

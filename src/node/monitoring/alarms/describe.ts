@@ -40,6 +40,7 @@ export function incidentsOf(
 			...(fleetFix !== fix && { fleetFix }),
 			sinceWallMs: Math.max(0, Math.round(nowWallMs - (facts.ageMs ?? 0))),
 			...(blames && { node: subject }),
+			...(first.code === 'sectors-faulty' && first.facts.recovering > 0 && { recovering: first.facts.recovering }),
 			...figuresOf(group, nameOf),
 		});
 	});

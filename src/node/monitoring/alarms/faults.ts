@@ -18,6 +18,11 @@ export function isLoss(incident: Pick<Incident, 'code' | 'severity'>): boolean {
 	return endingOf(incident) === 'event' && incident.severity === 'critical';
 }
 
+/** True for a miner's faulty sectors. The subject is the miner. */
+export function isFaulty(incident: Pick<Incident, 'code'>): boolean {
+	return endingOf(incident) === 'recovery';
+}
+
 /** The component that does not work at all, if there is one. */
 export function brokenBy(incident: Incident): Component | null {
 	return rowOf(incident)?.breaks ? incident.component : null;

@@ -4,24 +4,20 @@ import { TEXTS } from '../../../domain/alarm-texts.ts';
 import type { Code, Severity } from '../../../domain/alarms.ts';
 import { compareNames, countOf } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
-import { headline, type Incident } from './incident.ts';
-
-/** An incident is notified again when it affects this many times as many sectors, and at least this many more. */
-const ALERT_GROWTH_FACTOR = 2;
-const ALERT_GROWTH_SECTORS = 5;
+import { byNeed, headline, type Incident } from './incident.ts';
 
 export interface Group {
 	readonly cause: Incident;
 	readonly consequences: readonly Incident[];
 }
 
-/** Critical groups come first. An incident whose cause is not listed forms its own group. */
+/** What needs action comes first. An incident whose cause is not listed forms its own group. */
 export function groupsOf(incidents: readonly Incident[]): Group[] {
 	const ids = new Set(incidents.map(({ id }) => id));
 	const byCause = Map.groupBy(incidents, ({ causedBy }) => (ids.has(causedBy ?? '') ? causedBy : undefined));
 	return (byCause.get(undefined) ?? [])
 		.map((cause) => ({ cause, consequences: byCause.get(cause.id) ?? [] }))
-		.sort((a, b) => severityOf(a).localeCompare(severityOf(b)));
+		.sort((a, b) => byNeed({ ...a.cause, severity: severityOf(a) }, { ...b.cause, severity: severityOf(b) }));
 }
 
 export function severityOf({ cause, consequences }: Group): Severity {
@@ -71,9 +67,4 @@ export function sectorsOf(incidents: readonly Incident[]): number {
 	return incidents
 		.filter(({ code }) => code === 'sectors-at-risk' || code === 'sectors-faulty')
 		.reduce((sum, { count = 0 }) => sum + count, 0);
-}
-
-/** A first count is no growth, because sectors are often counted only after their cause has shown. */
-export function hasGrown(before: number, now: number): boolean {
-	return before > 0 && now >= Math.max(before * ALERT_GROWTH_FACTOR, before + ALERT_GROWTH_SECTORS);
 }

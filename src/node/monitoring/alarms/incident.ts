@@ -43,6 +43,10 @@ export const incidentFields = z.object({
 	deadline: z.number().optional(),
 	/** The size of the problem, such as a number of sectors. */
 	count: z.number().optional(),
+	/** The part of a count of faulty sectors that is declared recovered. */
+	recovering: z.number().optional(),
+	/** How often it has ended and soon begun again. Each node counts for itself. */
+	returns: z.number().optional(),
 	/** Incidents of one code that share this number are one event. */
 	outage: z.number().optional(),
 	/** Raw power. */
@@ -52,10 +56,13 @@ export const incidentFields = z.object({
 	omitted: z.number().optional(),
 	/** The miners whose verdict it may put at risk. Absent until a verdict has considered it. */
 	endangers: z.array(text).max(limits.rosterMiners).optional(),
+	/** The miners for which it costs whole proofs, and not only the sectors that cannot be read. The verdict sets it. */
+	stops: z.array(text).max(limits.rosterMiners).optional(),
 	/** Set if it concerns only miners without live sectors. It is listed, but not notified. */
 	hasNoStake: z.boolean().optional(),
-	/** A restart of the other system looks the same for this long. `isInGrace` is set meanwhile, and it is not notified. */
+	/** Set if a restart of the other system looks the same. */
 	graceEpochs: z.number().optional(),
+	/** Set while it may be a restart, and time allows its notification to wait. */
 	isInGrace: z.boolean().optional(),
 	/** The id of the incident that explains this one. Each node works it out for itself. */
 	causedBy: z.hex().length(16).optional(),
@@ -70,12 +77,18 @@ export const incidentSchema: z.ZodType<Incident> = z.codec(incidentFields, z.cus
 	encode: (incident) => incident,
 });
 
-/** Merges the reports of several nodes. Critical incidents come first, then those that can be repaired, then the oldest. */
+/** What the operator has silenced comes last. Otherwise critical comes first, and then what a repair can still save. */
+export function byNeed(a: Incident, b: Incident): number {
+	const rankOf = (one: Incident): number =>
+		(one.silenced ? 4 : 0) +
+		(one.severity === 'warning' ? 2 : 0) +
+		Number(['event', 'recovery'].includes(rowOf(one)?.ends ?? ''));
+	return rankOf(a) - rankOf(b);
+}
+
+/** Merges the reports of several nodes, and sorts them by need and then by age. */
 export function mergeIncidents(reports: readonly Incident[]): Incident[] {
-	const isEvent = (incident: Incident): number => Number(rowOf(incident)?.ends === 'event');
-	const sorted = reports.toSorted(
-		(a, b) => a.severity.localeCompare(b.severity) || isEvent(a) - isEvent(b) || a.sinceWallMs - b.sinceWallMs,
-	);
+	const sorted = reports.toSorted((a, b) => byNeed(a, b) || a.sinceWallMs - b.sinceWallMs);
 	const merged = [...Map.groupBy(sorted, ({ id }) => id).values()].map((group) => ({
 		...(group[0] as Incident),
 		nodes: [...new Set(group.flatMap(({ nodes }) => nodes))].sort().slice(0, limits.rosterPeers),
@@ -100,8 +113,8 @@ export function fairShare(incidents: readonly Incident[], cut: (all: Incident[])
 	});
 }
 
-export function isNotifiable({ hasNoStake, isInGrace }: Incident): boolean {
-	return !hasNoStake && !isInGrace;
+export function isNotifiable({ hasNoStake }: Incident): boolean {
+	return !hasNoStake;
 }
 
 /** One line that says what is wrong and where. */

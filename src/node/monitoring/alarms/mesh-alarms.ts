@@ -12,8 +12,9 @@ import type { SetupOf } from '../observations/members/setup.ts';
 import { Absence, isolated, type Liveness, memberDown } from './absence.ts';
 import type { Delays } from './delays.ts';
 import { incidentsOf, keepStarts } from './describe.ts';
-import { brokenBy, endingOf } from './faults.ts';
+import { brokenBy, endingOf, membersAtFault } from './faults.ts';
 import { fairShare, type Incident, incidentSchema, mergeIncidents } from './incident.ts';
+import { Recurrence } from './recurrence.ts';
 
 /** Minimum interval between two statements that differ only in an alarm's figures. */
 const INCIDENT_UPDATE_MS = 30_000;
@@ -54,12 +55,10 @@ export interface MeshStatus {
 	readonly idle: ReadonlySet<NodeId>;
 	/** This node has lost every other member. In a mesh of two, that shows only as `member-down`. */
 	readonly isAlone: boolean;
-	/** The names of the storage nodes. */
-	readonly holders: ReadonlySet<string>;
 	/** The names of the members that started recently. */
 	readonly starting: ReadonlySet<string>;
-	/** The names of the members that have shown no sign of life since this node started. */
-	readonly unseen: ReadonlySet<string>;
+	/** True if there is evidence that an incident which is no longer reported has ended. */
+	readonly hasEnded: (incident: Incident) => boolean;
 	/** The names of the running members that have a receiver. */
 	readonly notifiers: readonly string[];
 }
@@ -78,28 +77,35 @@ export interface Observation {
 	readonly relayed?: readonly Incident[];
 	/** True for another member's incident that this node knows to be a past event. */
 	readonly isPast?: (incident: Incident) => boolean;
+	/** False while a check that could raise the incident again has no result. */
+	readonly isRetested?: (incident: Incident, open: readonly Incident[]) => boolean;
 	readonly setupOf?: SetupOf;
 	/** How far each member's clock is ahead, if it was measured. */
 	readonly clockOffsetsMs?: ReadonlyMap<NodeId, number>;
 }
 
-/**
- * False while the incident's absence may only mean that its members have not found it again since their start, or no
- * longer see the chain.
- */
-export function hasEnded(incident: Pick<Incident, 'code' | 'subject' | 'nodes'>, mesh: MeshStatus): boolean {
-	const { code, subject, nodes } = incident;
-	if (code === 'member-down') return !mesh.unseen.has(subject);
-	const needsChain = rowOf(incident)?.component === 'head' || endingOf(incident) === 'loss';
+/** False if the incident's members are absent, have only just started, or no longer see the chain. */
+function isObserved(
+	incident: Incident,
+	open: readonly Incident[],
+	absent: ReadonlySet<string>,
+	starting: ReadonlySet<string>,
+): boolean {
+	const { code, subject, component, nodes } = incident;
+	if (code === 'member-down') return !absent.has(subject);
 	const isBlind = (name: string): boolean =>
-		mesh.incidents.some((one) => brokenBy(one) === 'full-node' && one.nodes.includes(name));
-	return !nodes.some((name) => mesh.starting.has(name)) && !(needsChain && nodes.every(isBlind));
+		open.some((one) => brokenBy(one) === 'full-node' && one.nodes.includes(name));
+	if ((component === 'head' || endingOf(incident) === 'loss') && nodes.every(isBlind)) return false;
+	// Sectors can be restored elsewhere while their old holder stays dead.
+	const needed = rowOf(incident)?.isUnshared ? [] : membersAtFault(incident);
+	return !needed.some((name) => absent.has(name)) && !nodes.some((name) => starting.has(name));
 }
 
 export class MeshAlarms {
 	readonly #options: MeshAlarmsOptions;
 	readonly #startedMs: number;
 	readonly #absence = new Absence();
+	readonly #recurrence = new Recurrence();
 	#own: readonly Incident[] = [];
 	#impending: readonly Incident[] = [];
 	#described: { readonly inputs: readonly unknown[]; readonly untilMs: number } = { inputs: [], untilMs: 0 };
@@ -111,7 +117,7 @@ export class MeshAlarms {
 	}
 
 	update(observation: Observation): MeshStatus {
-		const { peers, roster, delays, notifies, isStoreStalled, relayed = [], isPast } = observation;
+		const { peers, roster, delays, notifies, isStoreStalled, relayed = [], isPast, isRetested } = observation;
 		const { self, clock, values } = this.#options;
 		const members = new Map<string, RosterPeer>(roster.peers.map((peer) => [peer.id, peer]));
 		const nameOf = (id: string): string => members.get(id)?.name ?? id;
@@ -152,18 +158,21 @@ export class MeshAlarms {
 		const namesWith = (flag: 'starting' | 'notifies'): string[] =>
 			reports.filter(({ author, value }) => value[flag] && !down.has(author)).map(({ author }) => nameOf(author));
 		const stalled = roster.peers.filter(({ name }) => relayed.some(({ subject }) => subject === name));
+		const open = mergeIncidents(escalateChainLoss([...this.#own, ...reported, ...relayed], up));
+		const starting = new Set(namesWith('starting'));
+		const silent = new Set(peers.flatMap(({ id, isUp }) => (isUp ? [] : nameOf(id))));
+		const hasEnded = (incident: Incident): boolean =>
+			isObserved(incident, open, silent, starting) && (isRetested?.(incident, open) ?? true);
+		const incidents = this.#recurrence.update(open, clock.now(), delays, hasEnded);
 		return {
-			incidents: mergeIncidents(escalateChainLoss([...this.#own, ...reported, ...relayed], up)),
-			impending: this.#impending,
+			incidents,
+			impending: this.#impending.filter(({ id }) => !incidents.some((one) => one.id === id)),
 			delays,
 			synced: observation.synced,
 			idle: down.union(new Set(stalled.map(({ id }) => id))),
 			isAlone: cutOff.length > 0 || (down.size > 0 && up.length === 1),
-			holders: new Set(roster.peers.filter(({ roles }) => roles.includes('storage')).map(({ name }) => name)),
-			starting: new Set(namesWith('starting')),
-			unseen: new Set(
-				peers.filter(({ isUp, silentMs }) => !isUp && (silentMs ?? uptimeMs) >= uptimeMs).map(({ id }) => nameOf(id)),
-			),
+			starting,
+			hasEnded: (incident) => !this.#recurrence.hasReturned(incident.id) && hasEnded(incident),
 			notifiers: namesWith('notifies').sort(),
 		};
 	}

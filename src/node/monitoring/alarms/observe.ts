@@ -3,10 +3,13 @@
 import type { ItemFilter } from '../../../core/api.ts';
 import { type Alarm, alarmOf } from '../../../domain/alarms.ts';
 import type { WorkId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
+import type { MemberDirectory } from '../observations/members/members.ts';
 import { setups } from '../observations/members/setup.ts';
 import type { Health } from '../observations/sectors/api.ts';
+import { crashLoop } from './absence.ts';
 import { delaysFor } from './delays.ts';
 import { closingSoon, type OwnStatus, withDerivedAlarms } from './derived.ts';
 import { endingOf } from './faults.ts';
@@ -18,11 +21,12 @@ const SENDING_EPOCHS = 5;
 
 export type OwnState = Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLate'> & {
 	readonly storeStalledMs: number;
+	readonly chainQuietMs: number;
 };
 
 export function observations(
 	{ settings, core, alarms, roster, values }: Needs<'settings' | 'core' | 'alarms' | 'roster' | 'values'>,
-	health: Pick<Health, 'summaries'>,
+	{ health, members }: { readonly health: Pick<Health, 'summaries'>; readonly members: Pick<MemberDirectory, 'list'> },
 	state: () => OwnState,
 ): () => Omit<Observation, 'notifies' | 'relayed'> {
 	const past = new Past(core, () => health.summaries());
@@ -31,22 +35,28 @@ export function observations(
 		const mode = item && core.chainView(item.miner)?.mode;
 		return mode?.mode === 'standby' && core.epoch() < (item?.close ?? 0) - mode.beforeCloseEpochs + SENDING_EPOCHS;
 	};
-	/** An event begins at the close of its deadline, however late this node learns of it. */
+	/** An event begins at the close of its deadline, and an outage of a full node at its last sign of life. */
+	const ageMsOf = (alarm: Alarm): number => {
+		const epochMs = core.longEpochMs();
+		if (alarm.code === 'chain-lost') return state().chainQuietMs;
+		// A node that syncs can be days behind.
+		if (alarm.code === 'chain-stalled') return Math.min(alarm.facts.epochsBehind, limits.restartEpochs) * epochMs;
+		return endingOf(alarm) === 'event' ? (core.epoch() - (alarm.facts.close ?? Infinity)) * epochMs : 0;
+	};
 	const dated = (alarm: Alarm): Alarm => {
-		const { code, subject, facts } = alarm;
-		const ageMs = (core.epoch() - (facts.close ?? Infinity)) * core.longEpochMs();
-		return endingOf(alarm) === 'event' && ageMs > 0 ? alarmOf(code, subject, { ...facts, ageMs }) : alarm;
+		const ageMs = ageMsOf(alarm);
+		return ageMs > 0 ? alarmOf(alarm.code, alarm.subject, { ...alarm.facts, ageMs }) : alarm;
 	};
 	return () => {
 		const delays = delaysFor(core.shortEpochMs(), settings.current.alerts.memberDownMs);
-		const isStoreStalled = state().storeStalledMs >= delays.storeMs;
+		const isStoreStalled = state().storeStalledMs >= delays.settleMs;
 		const { explainLate } = state();
 		const isLate: ItemFilter = (item, left) =>
 			closingSoon(item, left) || (item.kind === 'post' && left > 0 && explainLate?.(item.id)?.isStopped === true);
 		const view = nodeView(core, alarms, (item, left) => isLate(item, left) && core.isWatched(item.id));
 		const all = withDerivedAlarms({ ...view, ...state(), isStoreStalled, standsBy });
 		return {
-			alarms: all.filter((alarm) => !past.hasAlarm(alarm)).map(dated),
+			alarms: [...all.filter((alarm) => !past.hasAlarm(alarm)).map(dated), ...members.list().flatMap(crashLoop)],
 			peers: core.members(),
 			roster: roster(),
 			synced: view.synced,

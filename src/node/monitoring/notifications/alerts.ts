@@ -39,7 +39,7 @@ export interface ReceiverRow {
 	readonly deliveredWallMs: number | null;
 }
 
-export interface AlertsReport extends Judgment, Pick<MeshStatus, 'notifiers'> {
+export interface AlertsReport extends Pick<Status, 'verdicts' | 'incidents' | 'notifiers'> {
 	/** The acks and mutes that are in force. */
 	readonly silences: readonly Silence[];
 	/** This node's receivers. */
@@ -106,14 +106,15 @@ export class Alerts {
 
 	/** It changes nothing. An ack or a mute shows at once. */
 	report(): AlertsReport {
-		const { incidents, notifiers, verdicts } = this.#options.latest();
+		const status = this.#options.latest();
+		const { notifiers, verdicts } = status;
 		const receivers = this.#channels.map(({ row }) => row);
 		return {
-			incidents: this.silences.apply(incidents),
+			incidents: this.silences.apply(status),
 			notifiers,
 			receivers,
 			verdicts,
-			silences: this.silences.list(),
+			silences: this.silences.inForce(status),
 		};
 	}
 
@@ -177,7 +178,8 @@ export class Alerts {
 		const { clock, latest, maySend } = this.#options;
 		const mesh = { ...latest(), incidents: this.report().incidents };
 		this.#journal.update(mesh.incidents);
-		if (mesh.synced) this.silences.endAcks(mesh);
+		// Every member publishes each change, so only those that notify make one.
+		if (mesh.synced && (this.notified().length > 0 || mesh.notifiers.length === 0)) this.silences.update(mesh);
 		const isHeartbeatDue = clock.now() >= this.#heartbeatMs;
 		if (isHeartbeatDue) this.#heartbeatMs = clock.now() + this.#config.heartbeatMs;
 		this.#reportFailures();
@@ -205,7 +207,7 @@ export class Alerts {
 	async #send(channel: Channel, notifications: readonly Notification[]): Promise<string | null> {
 		const { clock, log, metrics, latest } = this.#options;
 		const { kind, label } = channel.receiver;
-		const error = await channel.receiver.send(notifications.map((one) => withVerdicts(one, latest().verdicts)));
+		const error = await channel.receiver.send(notifications.map((one) => withVerdicts(one, latest())));
 		metrics.count('poster_alert_requests_total', { kind, outcome: error === null ? 'ok' : 'failed' });
 		if (error !== null && error !== channel.row.error) log.warn({ receiver: label, reason: error }, 'cannot notify');
 		channel.failures = error === null ? 0 : channel.failures + 1;

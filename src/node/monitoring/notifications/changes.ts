@@ -1,14 +1,18 @@
-/** Runs the action of each transition, and lists what would bring one receiver up to date. */
+/** Compares the incidents with what one receiver was told, and lists what would bring it up to date. */
+import { isDeepStrictEqual } from 'node:util';
 import type { Severity } from '../../../domain/alarms.ts';
-import { mayBeEffect } from '../alarms/causes.ts';
-import { isAftermath, isLoss, stoppedRoles } from '../alarms/faults.ts';
-import { hasGrown, leadOf, sectorsOf, severityOf } from '../alarms/group.ts';
-import type { Incident } from '../alarms/incident.ts';
-import { hasEnded, type MeshStatus } from '../alarms/mesh-alarms.ts';
-import { type Case, Findings } from './findings.ts';
+import { explain } from '../alarms/causes.ts';
+import { brokenBy, endingOf, isAftermath, isFaulty, isLoss, minersOf, overlap } from '../alarms/faults.ts';
+import { leadOf, sectorsOf, severityOf } from '../alarms/group.ts';
+import { headline, type Incident } from '../alarms/incident.ts';
+import type { MeshStatus } from '../alarms/mesh-alarms.ts';
+import { isYoung, spareMs } from '../alarms/urgency.ts';
+import { type Announcement, Harms, hasTurnedCritical, unrecoveredIn } from './harm.ts';
 import type { Notification } from './notification.ts';
-import type { ReceiptBody } from './receipts.ts';
-import { type Action, stateOf, TRANSITIONS, wasSent } from './transitions.ts';
+import { type ReceiptBody, wasSent } from './receipts.ts';
+
+/** Harm that grows by a smaller factor grows slowly. */
+const FAST_GROWTH = 2;
 
 export interface Change {
 	/** `note` only records the receipt. `silence` ends the alert in Alertmanager, and is a note for a webhook. */
@@ -16,180 +20,210 @@ export interface Change {
 	readonly receipt: ReceiptBody;
 	readonly consequences?: readonly Incident[];
 	readonly cause?: Incident | undefined;
+	readonly why?: Notification['why'];
 	/** The change must have been needed for this long. */
 	readonly delayMs: number;
-	/** It also waits for an absent member, or for the notification of its cause. */
+	/** It also waits for a restart to end. */
 	readonly isHeld?: boolean;
-	/** Only the author of the last receipt does this while it runs. Otherwise nodes that disagree would alternate forever. */
-	readonly isForAuthor?: boolean;
 }
+
+/** The incidents of one notification. The first one gives it its headline. */
+type Listed = readonly [Incident, ...Incident[]];
+
+interface News {
+	readonly listed: Listed;
+	readonly old?: ReceiptBody;
+	readonly why?: Notification['why'];
+}
+
+function announcementOf({ incident: { id, severity }, joined = [], harm, sentWallMs = 0 }: ReceiptBody): Announcement {
+	return { id, joined, severity, harm, wallMs: sentWallMs };
+}
+
+const isCritical = (incidents: readonly Incident[]): boolean => incidents.some((one) => one.severity === 'critical');
+const ledBy = (lead: Incident, all: readonly Incident[]): Listed => [lead, ...all.filter((one) => one !== lead)];
 
 export class Changes {
 	readonly list: Change[] = [];
 	/** What the receiver holds as firing and should keep. */
 	readonly firing: Notification[] = [];
 	readonly #mesh: MeshStatus;
-	readonly #open: ReadonlyMap<string, ReceiptBody>;
-	readonly #held: ReadonlySet<string>;
+	readonly #wallMs: number;
+	readonly #minSeverity: Severity;
+	readonly #harms: Harms;
+	readonly #news: News[] = [];
+	#awaiting: ReadonlySet<string> | undefined;
 
-	/** The table has no action that needs a receipt in the state `none`. */
-	readonly #actions: Readonly<Record<Action, (found: Case, receipt: ReceiptBody) => void>> = {
-		fire: (found, receipt) => this.#fire(found, receipt),
-		update: (found, receipt) => this.#update(found, receipt, false),
-		repeat: (found, receipt) => this.#update(found, receipt, this.#isAnotherTime(found.incident, receipt)),
-		remind: ({ consequences }, { quiet: _quiet, ...receipt }) =>
-			this.list.push({ kind: 'fire', receipt, consequences, delayMs: this.#mesh.delays.fireMs }),
-		resolve: (found, receipt) => this.#end('resolve', found, receipt),
-		close: (found, receipt) => this.#end('note', found, receipt),
-		await: (found, receipt) => this.#await(found, receipt),
-		silence: (found, receipt) => this.#silence(found, receipt),
-		cover: (found, receipt) => this.#cover(found, receipt),
-		mute: (found) => this.#note({ ...this.#receiptFor(found), quiet: 'unsent' }),
-		stay: () => undefined,
-	};
-
-	constructor(mesh: MeshStatus, receipts: Iterable<ReceiptBody>, minSeverity: Severity) {
-		const open = [...receipts].filter((receipt) => stateOf(receipt) !== 'none');
+	constructor(mesh: MeshStatus, receipts: readonly ReceiptBody[], minSeverity: Severity, wallMs: number) {
 		this.#mesh = mesh;
-		this.#open = new Map(open.map((receipt) => [receipt.incident.id, receipt]));
-		const { cases, held } = new Findings(mesh, this.#open, minSeverity);
-		this.#held = held;
-		for (const found of cases) {
-			const receipt = this.#open.get(found.incident.id);
-			this.#actions[TRANSITIONS[stateOf(receipt)][found.finding]](found, receipt as ReceiptBody);
+		this.#wallMs = wallMs;
+		this.#minSeverity = minSeverity;
+		this.#harms = new Harms(mesh.incidents);
+		const sent = new Map(receipts.filter(wasSent).map((receipt) => [receipt.incident.id, receipt]));
+		const groups = this.#harms.assign([...sent.values()].map(announcementOf));
+		for (const [id, group] of groups) if (!sent.has(id)) this.#begin(id, group);
+		for (const [id, receipt] of sent) this.#follow(receipt, groups.get(id) ?? []);
+		// Releases before 0.8 also keep receipts of what they did not send.
+		for (const receipt of receipts.filter(({ status, incident }) => status === 'firing' && !sent.has(incident.id)))
+			if (!this.#isListed(receipt)) this.#note({ ...receipt, status: 'resolved' }, mesh.delays.settleMs);
+		// Losses that are found together share one notification.
+		const keyOf = ({ listed: [lead] }: News): string =>
+			isLoss(lead) || isFaulty(lead) ? lead.code + lead.severity : lead.id;
+		for (const all of Map.groupBy(this.#news, keyOf).values()) {
+			const [first, ...others] = all as [News, ...News[]];
+			this.#fire({ ...first, listed: [...first.listed, ...others.flatMap(({ listed }) => listed)] });
 		}
 	}
 
-	/** An incident that was sent as critical stays so. So does a warning whose spare a later fault has taken. */
-	#receiptFor({ incident, consequences }: Case, old?: ReceiptBody): ReceiptBody {
-		const group = { cause: incident, consequences };
-		const isSettled = wasSent(old) && (old.incident.severity === 'critical' || this.#hasLostSpare(incident));
-		const joined = consequences.filter(isLoss).map(({ id }) => id);
-		return {
+	/** A receiver that got a resolve learns of the return, even though the incident keeps its ack. */
+	#begin(id: string, group: readonly Incident[]): void {
+		const heard = group.filter(({ silenced, returns }) => !silenced || (silenced.kind === 'ack' && returns));
+		const lead = heard.find((one) => one.id === id) ?? heard[0];
+		if (lead !== undefined && this.#isWanted(heard)) this.#news.push({ listed: ledBy(lead, heard) });
+	}
+
+	/** A notification lasts while an incident with its code remains in it, such as the last member of a lost rack. */
+	#follow(old: ReceiptBody, group: readonly Incident[]): void {
+		const { id, code, severity } = old.incident;
+		const heard = group.filter(({ silenced }) => !silenced);
+		const lead = heard.find((one) => one.id === id) ?? heard.find((one) => one.code === code);
+		const isOpen = this.#isListed(old) || group.some((one) => one.code === code);
+		const isLost = !isOpen && this.#hasCostPower(old, group);
+		const why = this.#isWanted(heard) ? this.#whyAgain(old, heard) : undefined;
+		const silenced = heard.length === 0 ? group[0]?.silenced : undefined;
+		if (old.quiet === undefined) {
+			const incident = lead === undefined ? old.incident : { ...incidentOf(ledBy(lead, heard), old), severity };
+			this.firing.push({ ...old, incident, consequences: heard.filter((one) => one !== lead) });
+		}
+		if (why !== undefined && lead !== undefined) this.#news.push({ listed: ledBy(lead, heard), old, why });
+		else if (!isOpen && !isLost && (why === undefined || old.quiet) && this.#mesh.hasEnded(old.incident))
+			this.#resolve(old, group);
+		// What remains is then sent under its own name.
+		else if (why !== undefined) this.#note({ ...old, joined: [], harm: {} });
+		else if (silenced !== undefined && old.quiet === undefined) {
+			const receipt = { ...old, incident: { ...old.incident, silenced }, quiet: 'silenced' } as const;
+			this.list.push({ kind: 'silence', receipt, delayMs: 0 });
+		} else if (isLost && !old.leftFaults) this.#note({ ...old, leftFaults: true }, this.#mesh.delays.settleMs);
+		else if (isOpen || isLost) this.#track(old, group);
+	}
+
+	#whyAgain(old: ReceiptBody, heard: readonly Incident[]): Notification['why'] {
+		const [told, { delays }] = [announcementOf(old), this.#mesh];
+		const alike = heard.filter(({ code }) => code === old.incident.code);
+		const isBack = old.leftFaults && alike.some(({ sinceWallMs }) => sinceWallMs > told.wallMs);
+		if (isBack || hasTurnedCritical(told, heard)) return 'changed';
+		const growth = alike.some((one) => isUnnamed(one, old)) ? Infinity : this.#harms.growth(told, heard);
+		const ageMs = this.#wallMs - told.wallMs;
+		const collectMs = Math.min(growth < FAST_GROWTH ? delays.collectMs : delays.restartMs, spareMs(heard, delays));
+		if (growth > 1 && (ageMs >= collectMs || old.quiet || told.severity === 'warning')) return 'grown';
+		return old.quiet || (isCritical(heard) && ageMs >= delays.repeatMs) ? 'reminder' : undefined;
+	}
+
+	#fire({ listed: own, old, why }: News): void {
+		// The notification will cover its miners' faulty sectors, so it names those that are news. A miss names them all.
+		const harm = this.#harms.of(own);
+		const news = isLoss(own[0]) ? this.#mesh.incidents : this.#news.flatMap((one) => one.listed);
+		const faults = news.filter((one) => isFaulty(one) && one.subject in harm);
+		const listed: Listed = [...own, ...faults.filter((one) => !own.includes(one))];
+		const [lead, ...consequences] = listed;
+		const { delays, incidents } = this.#mesh;
+		const sectors = sectorsOf(listed);
+		const { grownTo, updates } = why === 'grown' ? { grownTo: sectors, updates: (old?.updates ?? 0) + 1 } : (old ?? {});
+		const receipt: ReceiptBody = {
 			status: 'firing',
-			incident: { ...leadOf(group), severity: isSettled ? old.incident.severity : severityOf(group) },
-			sectors: sectorsOf([incident, ...consequences]),
-			...(joined.length > 0 && { joined }),
+			incident: incidentOf(listed, old),
+			joined: listed.map(({ id }) => id).filter((id) => id !== (old?.incident ?? lead).id),
+			harm,
+			sentWallMs: this.#wallMs,
+			sectors,
+			...(grownTo && { grownTo }),
+			...(updates && { updates }),
 		};
+		// A forecast of the loss is no cause.
+		const isFault = (one: Incident): boolean =>
+			one.component !== 'capacity' && (brokenBy(one) !== null || one.component === 'message');
+		const cause = isLoss(lead) ? incidents.find((one) => one.id === lead.causedBy && isFault(one)) : undefined;
+		const isHeld = !isLoss(lead) && this.#mayWait(listed);
+		this.list.push({ kind: 'fire', receipt, consequences, cause, why, delayMs: delays.settleMs, isHeld });
 	}
 
-	#fire(found: Case, old: ReceiptBody | undefined): void {
-		const { incident, consequences, cause } = found;
-		const next = this.#receiptFor(found, old);
-		const isGrown = hasGrown(old?.sectors ?? 0, next.sectors ?? 0);
-		// Faulty sectors that outlast their cause first get the time to recover.
-		const isLeftOver = stateOf(old) === 'covered' && isAftermath(incident) && !isLoss(incident) && !isGrown;
-		// An absent member may be about to explain why a warning has turned critical.
-		const mayBeExplained = wasSent(old) && old.incident.severity === 'warning' && this.#mesh.impending.length > 0;
-		this.list.push({
-			kind: 'fire',
-			receipt: { ...next, ...(wasSent(old) && isGrown && { grownTo: next.sectors }) },
-			consequences,
-			cause,
-			delayMs: isLeftOver ? this.#mesh.delays.recoveryMs : this.#delayMs(next.incident, wasSent(old)),
-			isHeld: !isLoss(incident) && (this.#held.has(incident.id) || mayBeExplained),
+	/** A restart disturbs much, so everything waits for its end if time allows. A warning may still turn critical. */
+	#mayWait(listed: Listed): boolean {
+		const { incidents, impending, starting, delays } = this.#mesh;
+		const [lead] = listed;
+		this.#awaiting ??= awaitingMembers(this.#mesh);
+		if (listed.some(({ id }) => this.#awaiting?.has(id))) return true;
+		if (!isCritical(listed)) return isYoung(lead, this.#wallMs + delays.settleMs, delays);
+		const isRestarting =
+			starting.size > 0 ||
+			incidents.some(({ isInGrace }) => isInGrace) ||
+			impending.some(({ sinceWallMs }) => this.#wallMs - sinceWallMs < delays.restartMs);
+		return isRestarting && spareMs(listed, delays) > delays.settleMs;
+	}
+
+	/** The receipt takes in new consequences at once. It forgets what is repaired, so that a relapse is news. */
+	#track(old: ReceiptBody, group: readonly Incident[]): void {
+		const { incident, joined = [] } = old;
+		const ids = group.filter((one) => one.id !== incident.id && !isUnnamed(one, old)).map(({ id }) => id);
+		const harm = this.#harms.leftOf(old.harm, group);
+		const kept = isLoss(incident) ? [...new Set([...joined, ...ids])] : ids;
+		if (old.harm === undefined || ids.some((id) => !joined.includes(id)))
+			this.#note({ ...old, harm: old.harm ?? harm, joined: kept });
+		else if (kept.length < joined.length || !isDeepStrictEqual(harm, old.harm))
+			this.#note({ ...old, harm, joined: kept }, this.#mesh.delays.togetherMs);
+	}
+
+	/** Consequences get the time to end with their cause. */
+	#resolve(old: ReceiptBody, consequences: readonly Incident[]): void {
+		const { settleMs, togetherMs } = this.#mesh.delays;
+		const { silenced: _silenced, ...incident } = old.incident;
+		const delayMs = consequences.every(isAftermath) ? settleMs : togetherMs;
+		this.list.push({ kind: 'resolve', receipt: { ...old, status: 'resolved', incident }, consequences, delayMs });
+	}
+
+	/** True if the incident has ended in a loss, which is no repair. */
+	#hasCostPower({ incident, harm }: ReceiptBody, group: readonly Incident[]): boolean {
+		if (incident.component !== 'deadline' && !['loss', 'close'].includes(endingOf(incident))) return false;
+		return this.#mesh.incidents.some((one) => {
+			if (!overlap(minersOf(incident), one.miners) && !group.includes(one)) return false;
+			if (!isFaulty(one)) return one.component === 'deadline' && (incident.deadline ?? one.deadline) === one.deadline;
+			const isUnsettled = one.severity === 'critical' || Boolean(one.recovering);
+			if (group.includes(one)) return isUnsettled || one.raisedSeverity === 'critical';
+			return isUnsettled && (isLoss(incident) || unrecoveredIn(one) > (harm?.[one.subject]?.faulty ?? 0));
 		});
 	}
 
-	#update(found: Case, old: ReceiptBody, isNews: boolean): void {
-		const { incident, sectors = 0 } = this.#receiptFor(found, old);
-		const [before, { severity }] = [old.sectors ?? 0, old.incident];
-		this.firing.push({ ...old, incident: { ...incident, severity }, consequences: found.consequences });
-		// A member that cannot do its role has lost all its sectors at once. Only their count grows, as the checks find them.
-		const isWorse = !stoppedRoles(incident)?.length && hasGrown(before, sectors);
-		if (isNews || incident.severity !== severity || isWorse) this.#fire(found, old);
-		else if (sectors > 0 && (before === 0 || hasGrown(sectors, before)) && this.#mesh.starting.size === 0) {
-			// After a partial repair, growth counts from what is left.
-			this.#note({ ...old, sectors }, before > 0);
-		}
+	#isWanted(incidents: readonly Incident[]): boolean {
+		return this.#minSeverity === 'warning' ? incidents.length > 0 : isCritical(incidents);
 	}
 
-	/** False for a miss that a restarted node has raised again. */
-	#isAnotherTime(incident: Incident, old: ReceiptBody): boolean {
-		return !isLoss(incident) || incident.sinceWallMs - old.incident.sinceWallMs >= this.#mesh.delays.togetherMs;
+	#isListed({ incident }: ReceiptBody): boolean {
+		return this.#mesh.incidents.some(({ id }) => id === incident.id);
 	}
 
-	/** True if a later fault has taken the incident's spare. The notification of that fault is the critical one. */
-	#hasLostSpare({ id, sinceWallMs, endangers = [] }: Incident): boolean {
-		const later = this.#mesh.incidents.filter(
-			(one) =>
-				(one.causedBy ?? one.id) !== id &&
-				one.sinceWallMs >= sinceWallMs &&
-				one.severity === 'critical' &&
-				!one.silenced,
-		);
-		return endangers.length > 0 && endangers.every((miner) => later.some((one) => one.endangers?.includes(miner)));
+	#note(receipt: ReceiptBody, delayMs = 0): void {
+		this.list.push({ kind: 'note', receipt, delayMs });
 	}
+}
 
-	/** A warning waits for the consequence that turns it critical, and an effect for its cause, unless a close is near. */
-	#delayMs(incident: Incident, isKnown: boolean): number {
-		const { fireMs, causeMs, warningMs, holderMs, pathMs, linkMs } = this.#mesh.delays;
-		const [{ component, node = '' }, isWarning] = [incident, incident.severity === 'warning'];
-		if (isKnown || component === 'deadline') return fireMs;
-		if (isWarning && component === 'member' && this.#mesh.holders.has(node)) return holderMs;
-		const isLink = component === 'link' || component === 'connection';
-		if (isWarning && isLink && incident.error !== undefined) return linkMs;
-		if (isWarning && isLink && this.#isHiddenHolder(node)) return pathMs + holderMs;
-		if (component === 'path') return isWarning ? pathMs : fireMs;
-		// An adapter withdraws as soon as it loses its link to the provers. The rehearsal needs up to four epochs to confirm that.
-		if (incident.error === 'request-no-prover') return holderMs + warningMs;
-		if (mayBeEffect(incident)) return causeMs;
-		return isWarning ? warningMs : fireMs;
-	}
+/** True for a further fault of the notification's kind, which needs a repair of its own. */
+function isUnnamed({ id, code, subject }: Incident, { incident, joined = [], harm }: ReceiptBody): boolean {
+	return harm !== undefined && code === incident.code && subject !== incident.subject && !joined.includes(id);
+}
 
-	/** True for a storage node to which a chain node cannot connect. */
-	#isHiddenHolder(name: string): boolean {
-		const { holders, incidents } = this.#mesh;
-		return holders.has(name) && incidents.some(({ component, node }) => component === 'connection' && node === name);
-	}
+/** A repeat keeps what identifies the notification at its receiver, and stays critical. */
+function incidentOf([cause, ...consequences]: Listed, old: ReceiptBody | undefined): Incident {
+	const { stops: _stops, ...lead } = leadOf({ cause, consequences });
+	const severity = old?.incident.severity === 'critical' ? 'critical' : severityOf({ cause, consequences });
+	if (old === undefined || old.incident.id === lead.id) return { ...lead, severity };
+	const { id, subject, nodes } = old.incident;
+	return { ...lead, severity, title: headline(lead), id, subject, nodes };
+}
 
-	#await({ consequences }: Case, receipt: ReceiptBody): void {
-		this.firing.push({ ...receipt, consequences });
-		if (stateOf(receipt) === 'firing' && hasEnded(receipt.incident, this.#mesh))
-			this.#note({ ...receipt, leftFaults: true }, true, this.#mesh.delays.resolveMs);
-	}
-
-	#cover({ incident, cause }: Case, old: ReceiptBody | undefined): void {
-		const [sectors, ofCause] = [sectorsOf([incident]), stateOf(this.#open.get(cause?.id ?? ''))];
-		if (ofCause === 'none') {
-			// Its delay runs meanwhile, so that a cause that comes and goes cannot keep it from being notified.
-			this.list.push({
-				kind: 'fire',
-				receipt: { status: 'firing', incident, sectors },
-				delayMs: Infinity,
-				isHeld: true,
-			});
-			return;
-		}
-		const quiet = ofCause === 'muted' ? 'unsent' : 'covered';
-		const isResized = sectors !== (old?.sectors ?? 0) && this.#mesh.incidents.some(({ id }) => id === cause?.id);
-		if (old?.quiet === quiet && old.incident.causedBy === incident.causedBy && !isResized) return;
-		this.#note({ status: 'firing', incident, sectors, quiet }, old !== undefined);
-	}
-
-	#silence({ incident, consequences }: Case, receipt: ReceiptBody): void {
-		const silenced = [incident, ...consequences].find((one) => one.silenced)?.silenced;
-		const next = { ...receipt, incident: { ...receipt.incident, silenced }, quiet: 'silenced' } as const;
-		this.list.push({ kind: 'silence', receipt: next, delayMs: 0, isForAuthor: true });
-	}
-
-	/** A cause stays open for a while if consequences remain that should end with it. */
-	#end(kind: 'resolve' | 'note', { consequences }: Case, receipt: ReceiptBody): void {
-		if (!hasEnded(receipt.incident, this.#mesh)) return;
-		const { resolveMs, togetherMs } = this.#mesh.delays;
-		const { silenced: _silenced, ...incident } = receipt.incident;
-		const isLingering = stateOf(receipt) !== 'covered' && !consequences.every(isAftermath);
-		const delayMs = isLingering ? togetherMs : resolveMs;
-		this.list.push({
-			kind,
-			receipt: { ...receipt, status: 'resolved', incident },
-			consequences,
-			delayMs,
-			isForAuthor: true,
-		});
-	}
-
-	#note(receipt: ReceiptBody, isForAuthor = false, delayMs = 0): void {
-		this.list.push({ kind: 'note', receipt, delayMs, isForAuthor });
-	}
+/** The incidents that would share a notification with a member that is absent, but not down yet. */
+function awaitingMembers({ incidents, impending, delays }: MeshStatus): ReadonlySet<string> {
+	if (impending.length === 0) return new Set();
+	const feared = explain([...impending.map((one) => ({ ...one, stops: one.miners })), ...incidents], delays);
+	const roots = new Set(feared.slice(0, impending.length).map(({ id, causedBy = id }) => causedBy));
+	return new Set(feared.flatMap(({ id, causedBy = id }) => (roots.has(causedBy) ? id : [])));
 }

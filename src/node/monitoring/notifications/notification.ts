@@ -1,11 +1,13 @@
 /** What a receiver is told about one fault, and its text. */
 
+import { limits } from '../../../domain/limits.ts';
 import { coarseDuration, compareNames, countOf, powerText } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
 import { isLoss, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import { rescueSteps, shownState, type Verdict } from '../verdict/api.ts';
+import type { Judgment } from '../verdict/judge.ts';
 
 /** Consequences that an alarm lists one by one. More get one line for each code. */
 const ALERT_CONSEQUENCES = 8;
@@ -16,8 +18,11 @@ export interface Notification {
 	readonly incident: Incident;
 	/** In a resolve, the consequences that are still open. */
 	readonly consequences?: readonly Incident[];
-	/** The number of affected sectors, if the fault is notified again because it has grown. */
+	/** Why it is sent again. */
+	readonly why?: 'changed' | 'grown' | 'reminder' | undefined;
+	/** The number of affected sectors when it last grew, and how often it has grown. */
 	readonly grownTo?: number | undefined;
+	readonly updates?: number | undefined;
 	/** The receiver already holds it as firing, at this severity. */
 	readonly isRepeat?: boolean;
 	/** The incident that explains a loss. */
@@ -25,13 +30,15 @@ export interface Notification {
 	readonly verdicts?: readonly Verdict[];
 }
 
-/** Adds the verdicts of the affected miners. Their power and time left replace the incident's own, and the fix covers them all. */
-export function withVerdicts(notification: Notification, all: readonly Verdict[]): Notification {
+/** Adds the verdicts of the affected miners, with the power and the time left of this fault. The fix covers them all. */
+export function withVerdicts(notification: Notification, { verdicts: all, stakesOf }: Judgment): Notification {
 	const { status, incident, consequences = [] } = notification;
 	if (status === 'resolved') return notification;
 	const group = [incident, ...consequences];
 	const isListed = (ids: readonly string[]): boolean => group.some(({ id }) => ids.includes(id));
-	const verdicts = all.filter(({ causes, warnings }) => isListed([...causes, ...warnings]));
+	const verdicts = all
+		.filter(({ causes, warnings }) => isListed([...causes, ...warnings]))
+		.map((one) => ({ ...one, ...stakesOf(one.miner, group) }));
 	const endangered = verdicts.filter(({ causes }) => isListed(causes));
 	const known = (key: 'powerBytes' | 'epochsLeft', from: readonly (Verdict | Incident)[]): number[] =>
 		from.flatMap((one) => one[key] ?? []);
@@ -56,17 +63,20 @@ export function notificationText(notification: Notification): string {
 }
 
 /** The lines between the headline and the fix. */
-export function bodyLines({ incident, cause, consequences = [], grownTo, verdicts = [] }: Notification): string[] {
+export function bodyLines({ incident, cause, consequences = [], why, grownTo, verdicts = [] }: Notification): string[] {
 	const { detail, silenced } = incident;
 	return [
 		silenced ? `Not repaired, but ${silenced.kind === 'ack' ? 'acknowledged' : 'muted'}.` : '',
-		grownTo === undefined ? '' : `This has grown to ${countOf(grownTo, 'sector')}.`,
+		why === 'grown' ? `This has grown${grownTo === undefined ? '' : ` to ${countOf(grownTo, 'sector')}`}.` : '',
+		why === 'reminder'
+			? `This is still open. \`poster-node alerts ack ${incident.id.slice(0, limits.incidentIdChars)}\` stops the reminders.`
+			: '',
 		detail,
 		// Such a fault names no member, and others may not have it.
 		stoppedRoles(incident) && membersAtFault(incident).length === 0 ? `Reported by ${incident.nodes.join(', ')}.` : '',
 		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
 		...omittedLines([incident, ...consequences]),
-		...verdictLines(verdicts),
+		...verdictLines(verdicts, [incident, ...consequences]),
 		...consequenceLines('Also', unnamedIn(incident, consequences)),
 	].filter((line) => line !== '');
 }
@@ -108,7 +118,7 @@ export function omittedLines(incidents: readonly Incident[]): string[] {
 }
 
 /** One line for each state. */
-function verdictLines(verdicts: readonly Verdict[]): string[] {
+function verdictLines(verdicts: readonly Verdict[], incidents: readonly Incident[]): string[] {
 	const worstFirst = verdicts.toSorted((a, b) => Number(b.state === 'at-risk') - Number(a.state === 'at-risk'));
 	return [...Map.groupBy(worstFirst, shownState)].map(([state, group]) => {
 		const miners = minersText(group.map(({ miner }) => miner));
@@ -119,9 +129,13 @@ function verdictLines(verdicts: readonly Verdict[]): string[] {
 		const leftMs = Math.min(...group.flatMap((one) => one.leftMs ?? []));
 		const figures = [
 			...(powerBytes === 0 ? [] : [`${powerText(powerBytes)} of power`]),
-			...(leftMs === Infinity ? [] : [`${coarseDuration(Math.max(0, leftMs))} left`]),
+			...(leftMs === Infinity ? [] : [leftMs > 0 ? `${coarseDuration(leftMs)} left` : 'repair it now']),
 		];
-		const claim = state === 'at-risk' ? `${subject} at risk` : `It is unknown whether ${subject} safe`;
+		const isOurs = group.some(({ causes }) => incidents.some(({ id }) => causes.includes(id)));
+		const claim =
+			state === 'at-risk'
+				? `${subject} at risk${isOurs ? '' : ' from another fault'}`
+				: `It is unknown whether ${subject} safe`;
 		return `${claim}${figures.length === 0 ? '' : `: ${figures.join(', ')}`}.`;
 	});
 }

@@ -1,5 +1,5 @@
 /**
- * Notifies one receiver once per fault. The nodes that have the receiver take turns: a node sends only
+ * Keeps one receiver up to date. The nodes that have the receiver take turns: a node sends only
  * if no receipt has arrived by its turn. This covers a sender that is dead or has no route to the receiver.
  */
 
@@ -14,7 +14,6 @@ import { type Change, Changes } from './changes.ts';
 import type { Notification } from './notification.ts';
 import type { Receipt, ReceiptBody, Receipts } from './receipts.ts';
 import type { Receiver } from './receivers.ts';
-import { stateOf, wasSent } from './transitions.ts';
 
 /** The delay between the turns of successive senders. It exceeds the request timeout. */
 const ALERT_TURN_MS = 12_000;
@@ -84,17 +83,18 @@ export class Notifier {
 		const { senders, newest } = this.#receipts.read(this.#clock.wallMs());
 		const running = senders.filter((id) => id === this.#self || !mesh.idle.has(id));
 		const rank = running.indexOf(this.#self);
-		const changes = new Changes(mesh, [...newest.values()].map(bodyOf), this.#minSeverity());
+		const changes = new Changes(mesh, [...newest.values()].map(bodyOf), this.#minSeverity(), this.#clock.wallMs());
 		const authorOf = ({ receipt }: Change): NodeId | undefined => newest.get(receipt.incident.id)?.author;
+		// While the author of a receipt runs, the others may only fire. Otherwise nodes that disagree would alternate forever.
 		const isOurs = (change: Change): boolean =>
-			!change.isForAuthor || !running.some((id) => id !== this.#self && id === authorOf(change));
+			change.kind === 'fire' || !running.some((id) => id !== this.#self && id === authorOf(change));
 		this.#enqueue(changes.list.filter(isOurs), newest, rank, mesh);
 		// Alertmanager expects firing alerts to be repeated, and merges those with equal labels.
 		const firing = this.#receiver.kind === 'alertmanager' ? changes.firing : [];
 		this.#hasFiring = firing.length > 0;
 
 		const due = [...this.#pending.values()].filter((change) => {
-			if (change.isForAuthor && authorOf(change) === this.#self) return now >= change.dueMs;
+			if (change.kind !== 'fire' && authorOf(change) === this.#self) return now >= change.dueMs;
 			return rank < limits.alertSenders && now >= Math.max(change.dueMs, this.#progressMs) + rank * ALERT_TURN_MS;
 		});
 		const requestOf = (change: Change): Notification[] => this.#request(change, newest);
@@ -116,13 +116,13 @@ export class Notifier {
 
 	#enqueue(list: readonly Change[], newest: ReadonlyMap<string, Receipt>, rank: number, mesh: MeshStatus): void {
 		const now = this.#clock.now();
-		const { causeMs, downMs } = mesh.delays;
+		const { settleMs, restartMs, downMs } = mesh.delays;
 		const changes = new Map(list.map((change) => [change.receipt.incident.id, change]));
 		for (const [id, { kind, receipt, dueMs, follows }] of this.#pending) {
 			const isDone = newest.has(id) && newest.get(id)?.wallMs !== follows;
 			if (isDone && dueMs <= now && kind !== 'note') this.#progressMs = now;
 			// An incident that ends while the receiver is down is still reported.
-			const isLate = kind === 'fire' && rank < limits.alertSenders && now > dueMs + limits.alertFireMs;
+			const isLate = kind === 'fire' && rank < limits.alertSenders && now > dueMs + ALERT_TURN_MS;
 			const isOwed = isLate && !mesh.incidents.some((incident) => incident.id === id) && !isTold(receipt, newest);
 			if (isDone || !(changes.has(id) || isOwed)) this.#pending.delete(id);
 		}
@@ -133,7 +133,7 @@ export class Notifier {
 			const sinceMs = known?.sinceMs ?? now;
 			// Consequences need a moment to end after the member returns. A member that keeps restarting must not hide them.
 			const heldUntilMs = change.isHeld
-				? Math.min(now + causeMs, sinceMs + downMs + 3 * causeMs)
+				? Math.min(now + settleMs, sinceMs + Math.max(downMs, restartMs) + settleMs)
 				: (known?.heldUntilMs ?? 0);
 			// A shortened delay must not end in the past, or every sender's turn would come at once.
 			const dueMs = Math.max(sinceMs + change.delayMs, heldUntilMs, Math.min(known?.dueMs ?? now, now));
@@ -142,25 +142,30 @@ export class Notifier {
 	}
 
 	/** Returns nothing for a change that the receiver need not hear of. */
-	#request({ kind, receipt, cause, consequences = [] }: Change, newest: ReadonlyMap<string, Receipt>): Notification[] {
+	#request(
+		{ kind, receipt, cause, why, consequences = [] }: Change,
+		newest: ReadonlyMap<string, Receipt>,
+	): Notification[] {
 		if (kind === 'note') return [];
-		const { incident, grownTo } = receipt;
+		const { incident, grownTo, updates } = receipt;
 		const old = newest.get(incident.id);
-		const isFiring = wasSent(old) && stateOf(old) !== 'silenced';
+		const isFiring = old?.status === 'firing' && old.quiet === undefined;
 		const notification: Notification = {
 			status: kind === 'fire' ? 'firing' : 'resolved',
 			incident,
 			cause,
 			consequences,
+			why,
 			grownTo,
+			updates,
 			isRepeat: isFiring && old.incident.severity === incident.severity,
 		};
 		if (this.#receiver.kind !== 'alertmanager') return kind === 'silence' ? [] : [notification];
 		if (kind !== 'fire') return isFiring ? [notification] : [];
 		// Alertmanager would keep the alert with the old labels firing beside the new one.
-		const isReplaced = isFiring && (old.incident.severity !== incident.severity || old.grownTo !== grownTo);
+		const isReplaced = isFiring && (old.incident.severity !== incident.severity || old.updates !== updates);
 		return isReplaced
-			? [{ status: 'resolved', incident: old.incident, grownTo: old.grownTo }, notification]
+			? [{ status: 'resolved', incident: old.incident, grownTo: old.grownTo, updates: old.updates }, notification]
 			: [notification];
 	}
 
@@ -201,6 +206,6 @@ function isTold({ incident }: ReceiptBody, newest: ReadonlyMap<string, Receipt>)
 	return !isLoss(incident) && newest.values().some((one) => isSame(one.incident) && one.wallMs >= incident.sinceWallMs);
 }
 
-function bodyOf({ author: _author, wallMs: _wallMs, ...body }: Receipt): ReceiptBody {
-	return body;
+function bodyOf({ author: _author, wallMs, ...body }: Receipt): ReceiptBody {
+	return { sentWallMs: wallMs, ...body };
 }

@@ -10,6 +10,7 @@ import { fitStatement, wallMs } from '../../base/messaging/bounds.ts';
 import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import { incidentSchema } from '../alarms/incident.ts';
 import type { InTurn } from '../observations/members/members.ts';
+import { harmSchema } from './harm.ts';
 
 /** The receipt of a resolved incident is kept at least this long, so that every sender sees it. */
 export const ALERT_RECEIPT_MS = 600_000;
@@ -18,19 +19,32 @@ const receiptSchema = z.object({
 	status: z.enum(['firing', 'resolved']),
 	incident: incidentSchema,
 	wallMs,
-	/** This and `leftFaults` encode the state (transitions.ts). Releases that lack them see a delivery, and send nothing. */
+	/** `silenced`: an ack or a mute came after the delivery. Releases before 0.8 write the others for what they did not send. */
 	quiet: z.enum(['covered', 'unsent', 'silenced']).optional(),
-	/** The number of affected sectors, against which growth is measured. */
+	/** The time of the last delivery, and the harm that it announced. */
+	sentWallMs: wallMs.optional(),
+	harm: harmSchema.optional(),
+	/** The number of affected sectors, against which releases before 0.8 measure growth. */
 	sectors: z.number().optional(),
-	/** The same number, if the last delivery reported growth. */
+	/** The same number at the last delivery that reported growth, and the number of those deliveries. */
 	grownTo: z.number().optional(),
+	updates: z.number().optional(),
+	/** The incident has ended in a loss of power. */
 	leftFaults: z.boolean().optional(),
-	/** The ids of the other losses that the notification has reported. */
-	joined: z.array(z.hex().length(16)).max(limits.incidents).optional(),
+	/** The ids of the other incidents that the notification covers. */
+	joined: z
+		.array(z.hex().length(16))
+		.overwrite((ids) => ids.slice(0, limits.incidents))
+		.optional(),
 });
 type OwnReceipt = z.infer<typeof receiptSchema>;
 export type ReceiptBody = Omit<OwnReceipt, 'wallMs'>;
 export type Receipt = OwnReceipt & { readonly author: NodeId };
+
+/** True if the receiver got a notification of the incident, and no resolve. */
+export function wasSent({ status, quiet }: ReceiptBody): boolean {
+	return status === 'firing' && (quiet === undefined || quiet === 'silenced');
+}
 
 /** The subject is `RECEIVER/SHARD`. The shard is the first digit of the incident's id, which keeps statements small. */
 export const RECEIPTS: ValueType<OwnReceipt[]> = {

@@ -176,7 +176,7 @@ async function shortBody({ body }: Response): Promise<string> {
 
 /** https://prometheus.io/docs/alerting/latest/alerts_api. The labels identify the alert, so none names the sender. */
 function alertmanagerAlert(notification: Notification, { network, clock }: ReceiverOptions): object {
-	const { status, incident, grownTo } = notification;
+	const { status, incident, grownTo, updates } = notification;
 	const { code, subject, severity, scope, nodes, fix, sinceWallMs } = incident;
 	const now = clock.wallMs();
 	return {
@@ -189,6 +189,7 @@ function alertmanagerAlert(notification: Notification, { network, clock }: Recei
 			...(scope === 'node' && { instance: nodes[0] }),
 			// Alertmanager notifies again only if a label changes.
 			...(grownTo !== undefined && { sectors: String(grownTo) }),
+			...(updates !== undefined && { update: String(updates) }),
 		},
 		annotations: { summary: headline(incident), description: bodyLines(notification).join('\n'), action: fix },
 		// The reporter's clock may be ahead, and Alertmanager refuses an alert that ends before it starts.

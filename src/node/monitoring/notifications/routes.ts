@@ -61,8 +61,9 @@ export function alertRoutes(parts: Needs<'control' | 'core' | 'roster' | 'querie
 		'GET /alerts': (): Added<AlertsReport, 'verdicts' | 'silences'> => alerts.report(),
 		'POST /alerts/test': async () => ({ receivers: await alerts.test(by()) }),
 		'POST /alerts/ack': withBody(AckBody, ({ target, ...rest }) => {
-			const groups = chooseGroups(groupsOf(alerts.report().incidents), target);
-			return handOver(groups.map((group) => alerts.silences.ack(group, { ...rest, by: by() })));
+			const { incidents } = alerts.report();
+			const groups = chooseGroups(groupsOf(incidents), target);
+			return handOver(groups.map((group) => alerts.silences.ack(group, incidents, { ...rest, by: by() })));
 		}),
 		'POST /alerts/mute': withBody(MuteBody, ({ node, code, ...rest }) => {
 			const names = roster().peers.map((peer) => peer.name);

@@ -3,16 +3,18 @@
  * on which they were typed, even if it leaves the roster.
  */
 import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { fitStatement, shownText as text, wallMs } from '../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
-import { isLoss, membersAtFault } from '../alarms/faults.ts';
-import { type Group, groupsOf, hasGrown, sectorsOf, severityOf } from '../alarms/group.ts';
+import { isAftermath, isLoss, membersAtFault } from '../alarms/faults.ts';
+import { type Group, sectorsOf, severityOf } from '../alarms/group.ts';
 import { type Incident, incidentFields } from '../alarms/incident.ts';
-import { hasEnded, type MeshStatus } from '../alarms/mesh-alarms.ts';
+import type { MeshStatus } from '../alarms/mesh-alarms.ts';
+import { type Announcement, Harms, harmSchema } from './harm.ts';
 
 export const silenceSchema = z.object({
 	/** An ack has the id of its incident. */
@@ -24,6 +26,10 @@ export const silenceSchema = z.object({
 	/** The incident of an ack, with the severity and the sectors of its group at that time. */
 	incident: incidentFields
 		.pick({ code: true, subject: true, severity: true, scope: true, nodes: true, summary: true, count: true })
+		.optional(),
+	/** What it covers. A mute learns that while its incidents begin. Absent before release 0.8. */
+	covered: z
+		.object({ severity: incidentFields.shape.severity, harm: harmSchema, joined: z.array(incidentFields.shape.id) })
 		.optional(),
 	reason: text,
 	/** The member on which it was typed. */
@@ -44,12 +50,23 @@ const SILENCES: ValueType<Silence[]> = {
 	renew: true,
 };
 
+type Mesh = Pick<MeshStatus, 'incidents' | 'delays'>;
+
+/** A silence with the open incidents that it concerns. */
+interface Scope {
+	readonly silence: Silence;
+	readonly told: Announcement;
+	readonly group: readonly Incident[];
+	/** It silences nothing while they do more harm than it covers. */
+	readonly isExceeded: boolean;
+}
+
 export class Silences {
 	readonly #values: Pick<SharedValues, 'publish' | 'list'>;
 	readonly #clock: Clock;
 	#known = new Map<string, Silence>();
-	/** Since when the incident of each ack has been gone. */
-	#goneMs = new Map<string, number>();
+	/** Since when each silence has had no incident, or has covered more than is left. */
+	#sinceMs = new Map<string, number>();
 
 	constructor(values: Pick<SharedValues, 'publish' | 'list'>, clock: Clock) {
 		this.#values = values;
@@ -61,7 +78,7 @@ export class Silences {
 		this.#merge(this.#values.list(SILENCES).flatMap(({ value }) => value));
 	}
 
-	/** Those in force, the first to expire first. */
+	/** Those that have not ended, the first to expire first. */
 	list(): Silence[] {
 		const now = this.#clock.wallMs();
 		return [...this.#known.values()]
@@ -69,23 +86,36 @@ export class Silences {
 			.sort((a, b) => a.untilWallMs - b.untilWallMs);
 	}
 
-	/** Marks the silenced incidents. A consequence is silenced with its cause, unless it reports a loss. */
-	apply(incidents: readonly Incident[]): readonly Incident[] {
-		const silences = this.list();
-		if (silences.length === 0) return incidents;
-		const byId = new Map(incidents.map((incident) => [incident.id, incident]));
-		return incidents.map((incident) => {
-			const cause = (isLoss(incident) ? undefined : byId.get(incident.causedBy ?? '')) ?? incident;
-			const found = silences.findLast((silence) => covers(silence, incident) || covers(silence, cause));
-			return found ? { ...incident, silenced: { kind: found.kind, untilWallMs: found.untilWallMs } } : incident;
+	inForce(mesh: Mesh): Silence[] {
+		return this.#scopes(mesh).flatMap(({ silence, isExceeded }) => (isExceeded ? [] : silence));
+	}
+
+	/** Marks the silenced incidents. An ack prevails over a mute, because the verdict depends on it. */
+	apply(mesh: Mesh): readonly Incident[] {
+		const marks = new Map<string, NonNullable<Incident['silenced']>>();
+		for (const {
+			silence: { kind, untilWallMs },
+			group,
+			isExceeded,
+		} of this.#scopes(mesh)) {
+			for (const { id } of isExceeded ? [] : group)
+				if (marks.get(id)?.kind !== 'ack') marks.set(id, { kind, untilWallMs });
+		}
+		return mesh.incidents.map(({ silenced: _silenced, ...incident }) => {
+			const silenced = marks.get(incident.id);
+			return silenced ? { ...incident, silenced } : incident;
 		});
 	}
 
-	ack(group: Group, terms: Terms): Silence {
+	/** `open` has all incidents. */
+	ack(group: Group, open: readonly Incident[], terms: Terms): Silence {
 		const { id, code, subject, scope, nodes, summary } = group.cause;
-		const count = sectorsOf([group.cause, ...group.consequences]);
-		const incident = { code, subject, scope, nodes: nodes.slice(0, limits.alertSenders), summary, count };
-		return this.#add({ id, kind: 'ack', incident: { ...incident, severity: severityOf(group) } }, terms);
+		const [all, severity] = [[group.cause, ...group.consequences], severityOf(group)];
+		const incident = { code, subject, scope, nodes: nodes.slice(0, limits.alertSenders), summary, severity };
+		// The other consequences follow their cause, and all silences must fit one statement.
+		const joined = group.consequences.filter((one) => one.code === code || isAftermath(one)).map((one) => one.id);
+		const covered = { severity, harm: new Harms(open).of(all), joined };
+		return this.#add({ id, kind: 'ack', incident: { ...incident, count: sectorsOf(all) }, covered }, terms);
 	}
 
 	/** Replaces an earlier mute of the same node and code. */
@@ -103,27 +133,49 @@ export class Silences {
 		this.#merge([silence]);
 	}
 
-	/** Ends each ack whose incident has grown or is resolved. */
-	endAcks(mesh: MeshStatus): void {
-		const now = this.#clock.now();
-		const groups = groupsOf(mesh.incidents);
-		const goneMs = new Map<string, number>();
-		for (const ack of this.list()) {
-			if (ack.incident === undefined) continue;
-			const { severity, count = 0 } = ack.incident;
-			const group = groups.find(({ cause }) => cause.id === ack.id);
-			const sectors = group === undefined ? 0 : sectorsOf([group.cause, ...group.consequences]);
-			const isWorse = group !== undefined && severity === 'warning' && severityOf(group) === 'critical';
-			const isGone = !mesh.incidents.some(({ id }) => id === ack.id) && hasEnded(ack.incident, mesh);
-			if (isGone) goneMs.set(ack.id, this.#goneMs.get(ack.id) ?? now);
-			if (isWorse || hasGrown(count, sectors) || now - (goneMs.get(ack.id) ?? now) >= mesh.delays.resolveMs)
-				this.end(ack);
-			else if (count === 0 && sectors > 0) this.#write({ ...ack, incident: { ...ack.incident, count: sectors } });
+	/** A silence stops covering what is repaired. An ack ends once its incidents have stayed away for `collectMs`. */
+	update(mesh: Mesh): void {
+		const [now, harms, before] = [this.#clock.now(), new Harms(mesh.incidents), this.#sinceMs];
+		this.#sinceMs = new Map();
+		const hasLasted = (key: string, forMs: number): boolean => {
+			this.#sinceMs.set(key, before.get(key) ?? now);
+			return now - (before.get(key) ?? now) >= forMs;
+		};
+		for (const { silence, told, group } of this.#scopes(mesh)) {
+			const { id, kind } = silence;
+			if (kind === 'ack' && group.length === 0 && !mesh.incidents.some((one) => one.id === id)) {
+				if (hasLasted(`gone/${id}`, mesh.delays.collectMs)) this.end(silence);
+				continue;
+			}
+			const joined = told.joined.filter((one) => mesh.incidents.some((incident) => incident.id === one));
+			const covered = { severity: told.severity, harm: harms.leftOf(told.harm, group), joined };
+			if (isDeepStrictEqual(covered, silence.covered)) continue;
+			const hasLearned = silence.covered === undefined || told.harm !== silence.covered.harm;
+			if (hasLearned || hasLasted(id, mesh.delays.togetherMs)) this.#write({ ...silence, covered });
 		}
-		this.#goneMs = goneMs;
 	}
 
-	#add(target: Pick<Silence, 'id' | 'kind' | 'node' | 'code' | 'incident'>, { forMs, ...terms }: Terms): Silence {
+	#scopes({ incidents, delays }: Mesh): Scope[] {
+		const [silences, harms] = [this.list(), new Harms(incidents)];
+		if (silences.length === 0) return [];
+		const acked = harms.assign(silences.filter(({ kind }) => kind === 'ack').map(announcementOf));
+		const isBeginning = ({ causedBy, sinceWallMs }: Incident): boolean =>
+			causedBy === undefined && this.#clock.wallMs() - sinceWallMs < delays.downMs + delays.togetherMs;
+		return silences.map((silence) => {
+			const told = announcementOf(silence);
+			const group = silence.kind === 'ack' ? (acked.get(silence.id) ?? []) : mutedBy(silence, incidents);
+			const isExceeded = !harms.covers(told, group);
+			const isLearning = silence.covered === undefined || (isExceeded && group.some(isBeginning));
+			if (silence.kind === 'ack' || !isLearning) return { silence, told, group, isExceeded };
+			const severity = group.some((one) => one.severity === 'critical') ? 'critical' : 'warning';
+			return { silence, told: { ...told, severity, harm: harms.of(group) }, group, isExceeded: false };
+		});
+	}
+
+	#add(
+		target: Pick<Silence, 'id' | 'kind' | 'node' | 'code' | 'incident' | 'covered'>,
+		{ forMs, ...terms }: Terms,
+	): Silence {
 		const others = this.list().filter(({ id }) => id !== target.id);
 		const untilWallMs = this.#clock.wallMs() + forMs;
 		const silence = silenceSchema.parse({ ...target, ...terms, untilWallMs, changedWallMs: 0, keptWallMs: 0 });
@@ -149,9 +201,11 @@ export class Silences {
 
 	#merge(incoming: readonly Silence[]): void {
 		const now = this.#clock.wallMs();
+		// An earlier release passes a silence on without the fields that it does not know.
+		const isWhole = ({ covered }: Silence): number => Number(covered !== undefined);
 		const all = [...incoming, ...this.#known.values()]
 			.filter(({ keptWallMs }) => keptWallMs > now)
-			.sort((a, b) => a.changedWallMs - b.changedWallMs || b.untilWallMs - a.untilWallMs);
+			.sort((a, b) => a.changedWallMs - b.changedWallMs || b.untilWallMs - a.untilWallMs || isWhole(a) - isWhole(b));
 		const newest = [...new Map(all.map((silence) => [silence.id, silence])).values()];
 		// If space runs out, ended ones go first.
 		const kept = fit(newest.sort((a, b) => b.untilWallMs - a.untilWallMs || b.changedWallMs - a.changedWallMs));
@@ -163,8 +217,25 @@ export class Silences {
 
 const fit = (silences: readonly Silence[]): Silence[] => fitStatement(silences.slice(0, limits.silences));
 
-function covers({ id, kind, node, code }: Silence, incident: Incident): boolean {
-	if (kind === 'ack') return id === incident.id;
-	const members = [...membersAtFault(incident), ...(incident.scope === 'node' ? incident.nodes : [])];
-	return (code ?? incident.code) === incident.code && (node === undefined || members.includes(node));
+function announcementOf({ id, incident, covered, changedWallMs }: Silence): Announcement {
+	return {
+		id,
+		joined: [],
+		severity: incident?.severity ?? 'warning',
+		harm: undefined,
+		wallMs: changedWallMs,
+		...covered,
+	};
+}
+
+/** A consequence is muted with its cause, unless it reports a loss or needs the same repair elsewhere. */
+function mutedBy({ node, code }: Silence, incidents: readonly Incident[]): Incident[] {
+	const matches = (incident: Incident): boolean => {
+		const members = [...membersAtFault(incident), ...(incident.scope === 'node' ? incident.nodes : [])];
+		return (code ?? incident.code) === incident.code && (node === undefined || members.includes(node));
+	};
+	const codes = new Map(incidents.filter(matches).map((incident) => [incident.id, incident.code]));
+	const isConsequence = (one: Incident): boolean =>
+		(codes.get(one.causedBy ?? '') ?? one.code) !== one.code && !isLoss(one);
+	return incidents.filter((one) => codes.has(one.id) || isConsequence(one));
 }

@@ -1,6 +1,6 @@
 /** The request bodies of webhooks. The path of a URL shows which service it belongs to, also behind a proxy. */
 import { createHmac } from 'node:crypto';
-import { headline } from '../alarms/incident.ts';
+import { headline, type Incident } from '../alarms/incident.ts';
 import { bodyLines, type Notification, notificationText } from './notification.ts';
 
 export interface FormatContext {
@@ -48,16 +48,26 @@ export function formatOf({ pathname }: URL): Omit<Format, 'path'> {
 
 export const timestamp = (wallMs: number): string => new Date(wallMs).toISOString();
 
+/** Receivers rely on every field that a release has sent, so a new field of `Incident` is sent only if it is listed here. */
+// biome-ignore format: a list
+const PUBLIC_FIELDS: readonly (keyof Incident)[] = [
+	'id', 'code', 'subject', 'component', 'severity', 'raisedSeverity', 'nodes', 'summary', 'title', 'detail', 'fix', 'fleetFix',
+	'miners', 'node', 'site', 'ownSite', 'path', 'error', 'deadline', 'count', 'outage', 'powerBytes', 'epochsLeft', 'omitted',
+	'endangers', 'graceEpochs', 'causedBy', 'silenced',
+];
+
+const publicFields = (incident: Incident): object =>
+	Object.fromEntries(PUBLIC_FIELDS.filter((key) => key in incident).map((key) => [key, incident[key]]));
+
 function plain(notification: Notification, { network, wallMs }: FormatContext): readonly WebhookRequest[] {
 	const { status, incident, consequences = [], verdicts = [] } = notification;
-	const { sinceWallMs, scope: _scope, ...fields } = incident;
 	const body = {
 		status,
-		...fields,
-		consequences: consequences.map(({ sinceWallMs: _since, scope: _scope, ...rest }) => rest),
+		...publicFields(incident),
+		consequences: consequences.map(publicFields),
 		verdicts,
 		network,
-		startsAt: timestamp(sinceWallMs),
+		startsAt: timestamp(incident.sinceWallMs),
 		endsAt: status === 'firing' ? null : timestamp(wallMs),
 		text: notificationText(notification),
 	};

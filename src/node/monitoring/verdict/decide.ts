@@ -2,17 +2,16 @@
 
 import type { Severity } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import { rescueAdvice } from '../../../domain/mode.ts';
 import { COMPONENTS, type Dependencies } from '../../../domain/path.ts';
-import { brokenBy, hostsOf, isAftermath, stoppedRoles } from '../alarms/faults.ts';
+import { brokenBy, hostsOf, isAftermath, isFaulty, stoppedRoles } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import { CALLERS } from '../observations/callers/callers.ts';
 import type { Verdict } from './api.ts';
 import { allOf, type Check, doubtsIn } from './path/checks.ts';
 import { type Doubt, type Evidence, type Unknown, unknown } from './path/evidence.ts';
-import { type Caller, MinerPath } from './path/miner-path.ts';
+import { type Caller, MinerPath, WINNING } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed, type Situation } from './path/situation.ts';
 import { stakesOf } from './stakes.ts';
 import { canProveAlone, deadCallerFaults, mayBeProvenElsewhere, wholePath } from './whole-path.ts';
@@ -32,27 +31,33 @@ export interface Decision {
 	readonly verdict: Verdict;
 	/** What each incident means for this miner, by id. Null while the path cannot tell whether a spare covers it. */
 	readonly severities: ReadonlyMap<string, Severity | null>;
-	/** The ids of the incidents that may still be a restart, which this miner can wait for. */
-	readonly excused: ReadonlySet<string>;
+	/** The ids of the incidents that cost the miner whole proofs. */
+	readonly stopping: ReadonlySet<string>;
+	/** The power and the time left if only these incidents were open. */
+	stakesOf(ids: readonly string[]): Stakes;
 	/** False for a miner without live sectors. */
 	readonly hasStake: boolean;
-	/** The verdict is unknown, and the operator has not chosen that. */
-	readonly isBlind: boolean;
+	/** The evidence that the mesh lacks, unless the operator has chosen that or another alarm reports it. */
+	readonly blindness: Unknown | undefined;
 }
+
+export type Stakes = Pick<Verdict, 'powerBytes' | 'epochsLeft' | 'leftMs'>;
 
 type ById = ReadonlyMap<string, Incident>;
 
 /** The operator has chosen these, or hears of them through another alarm. */
 const KNOWN_DOUBTS: readonly Doubt[] = ['rehearsal-off', 'earlier-release', 'no-adapter', 'no-sectors'];
 const UNCONFIRMED = unknown('unconfirmed', 'A check has failed.', 'Run `poster-node alerts`.');
-/** A deadline is near if its challenge, 80 epochs before the close, comes before a restart's grace ends. */
-const NEAR_EPOCHS = 80 + limits.restartEpochs;
 const NO_STAKES = { powerBytes: null, epochsLeft: null, leftMs: null };
 const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
 
 const isMemberFault = (incident: Incident): boolean => stoppedRoles(incident) !== undefined;
 /** Proving goes on, so it has no power or time of its own. */
 const sparesPower = (incident: Incident): boolean => incident.component === 'debt';
+
+/** Power that is already lost is not at risk once the operator knows of it. */
+const isAcceptedLoss = (incident: Incident): boolean =>
+	isAftermath(incident) && (incident.severity === 'warning' || incident.silenced?.kind === 'ack');
 
 const traitsOf = ({ component }: Incident): Dependencies => (component === null ? {} : COMPONENTS[component]);
 
@@ -70,7 +75,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const threats = standing.inRoster ? seen : [];
 	const isSplit = threats.length > 0 && mayBeProvenElsewhere(path);
 	const causes = isSplit && !threats.some((one) => traitsOf(one).isOnChain) ? [] : threats;
-	const isStopped = threats.some((threat) => stopsAll(threat, byId));
+	const isStopped = threats.some(stopsAll);
 	// A fault that stops all proofs also stops some rehearsals, and their old evidence must not make other faults critical.
 	// Nor must sectors that this member cannot see, because another member may see them.
 	const isTested = isStopped || unseen.length > 0 || doubts.length === 0;
@@ -78,22 +83,30 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	// A chain node's connection is on the path only if an adapter uses it. A check then names its fault.
 	const blamed = checks.flatMap((check) => (check?.state === 'passed' ? [] : (check?.incidents ?? [])));
 	const severityOf = (incident: Incident): Severity | null => {
-		if (!canHarm(path, incident)) return 'warning';
+		if (!canHarm(path, incident) || (isFaulty(incident) && isAcceptedLoss(incident))) return 'warning';
 		if (incident.component === 'connection' && blamed.includes(incident)) return 'critical';
 		if (!isMemberFault(incident)) return incident.severity;
 		return uncovered.includes(incident) ? 'critical' : isTested ? 'warning' : null;
 	};
-	const lost = isStopped ? Infinity : whole.state === 'failed' ? whole.sectors : 0;
-	const costly = threats.filter((threat) => !sparesPower(threat));
-	const lacksChain = threats.some((threat) => ['full-node', 'head'].includes(brokenBy(threat) ?? ''));
+	const stopping = incidents.filter(
+		(one) => (threats.includes(one) || one.component === 'deadline') && costsProofs(path, one, whole),
+	);
+	const lacksChain = uncovered.some((threat) => ['full-node', 'head'].includes(brokenBy(threat) ?? ''));
 	const epoch = situation.epoch + (lacksChain && situation.epoch >= 0 ? standing.stalledEpochs : 0);
+	const stakesWith = (faults: readonly Incident[]): Stakes => {
+		const costly = faults.filter((fault) => !sparesPower(fault));
+		const isBroken = whole.state === 'failed' && costly.some((one) => whole.incidents.includes(one));
+		const lost = costly.some(stopsAll) ? Infinity : isBroken ? whole.sectors : 0;
+		return costly.length === 0 ? NO_STAKES : stakesOf(path, epoch, costly, lost);
+	};
+	const dangers = [...new Set([...threats, ...doubts.flatMap((one) => one.incidents ?? [])])];
 	const doubt = isSplit ? splitDoubt(path, threats) : (doubts[0] ?? standing.planDoubt);
 	const evidence = doubt ?? (whole.state === 'failed' ? UNCONFIRMED : whole);
 	const verdict: Verdict = {
 		miner: path.address,
 		...conclusion(path, causes[0], evidence, standing),
-		...(costly.length === 0 ? NO_STAKES : stakesOf(path, epoch, costly, lost)),
-		...rescueOf(path, causes, standing),
+		...stakesWith(threats),
+		...rescueOf(path, causes, stopping, standing),
 		evidenceAgeMs: whole.state === 'passed' && doubts.length === 0 ? Math.round(whole.ageMs) : null,
 		...(isUnfollowed(situation, miner) && { requestsOnly: true }),
 		causes: causes.map(({ id }) => id),
@@ -102,27 +115,39 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	return {
 		verdict,
 		severities: new Map(incidents.map((incident) => [incident.id, severityOf(incident)])),
-		excused: new Set(canWait(verdict) ? incidents.filter((one) => isYoung(one, situation)).map(({ id }) => id) : []),
+		stopping: new Set(stopping.map(({ id }) => id)),
+		stakesOf: (ids) => stakesWith(dangers.filter(({ id }) => ids.includes(id))),
 		hasStake: summary?.live !== 0,
-		isBlind:
-			verdict.state === 'unknown' &&
+		blindness:
+			// Some lost sectors must not hide that the mesh knows nothing about the others.
+			(verdict.state === 'unknown' || (doubts.length > 0 && !isStopped && whole.state !== 'failed')) &&
 			!isSplit &&
-			!doubts.some((one) => one.incidents || KNOWN_DOUBTS.includes(one.doubt)),
+			!doubts.some((one) => one.incidents || KNOWN_DOUBTS.includes(one.doubt)) &&
+			evidence.state === 'unknown'
+				? evidence
+				: undefined,
 	};
 }
 
-function isYoung({ graceEpochs = 0, sinceWallMs }: Incident, { wallMs, epochMs }: Situation): boolean {
-	return graceEpochs > 0 && wallMs - sinceWallMs < graceEpochs * epochMs;
-}
-
-function canWait({ epochsLeft }: Verdict): boolean {
-	return (epochsLeft ?? Infinity) > NEAR_EPOCHS;
+/** False if the incident costs only the sectors that cannot be read, or only blocks. */
+function costsProofs(path: MinerPath, incident: Incident, whole: Check): boolean {
+	const { component, subject, deadline = -1 } = incident;
+	if (isMemberFault(incident)) {
+		if (whole.state !== 'failed' || component === 'winning-adapter' || subject === WINNING) return false;
+		const isWhole = component === 'link' || (whole.sectors === Infinity && !isStorageFault(path, incident));
+		return isWhole && whole.incidents.includes(incident);
+	}
+	// The plan of a broken path only repeats that.
+	if (component === 'plan') return whole.state !== 'failed';
+	const { live = 1, noHolder = 0 } = path.summary?.deadlines[deadline] ?? {};
+	return stopsAll(incident) || component === 'message' || (component === 'deadline' && live > noHolder);
 }
 
 /** The mesh can send what the other system will not, if nothing else is wrong. Only the operator changes a mode. */
 function rescueOf(
 	path: MinerPath,
 	causes: readonly Incident[],
+	stopping: readonly Incident[],
 	{ fitsWithReserve }: Standing,
 ): Pick<Verdict, 'rescue'> {
 	const { situation, miner, address } = path;
@@ -130,7 +155,9 @@ function rescueOf(
 		component === 'member' &&
 		path.callers().some(({ adapters }) => adapters.some(({ member }) => member.name === node));
 	const isCallers = (one: Incident): boolean =>
-		!sparesPower(one) && !isAftermath(one) && (hasAdapter(one) || !isStorageFault(path, one));
+		!sparesPower(one) &&
+		!isAftermath(one) &&
+		(hasAdapter(one) || stopping.includes(one) || one.graceEpochs !== undefined);
 	if (isSubmitting(situation, miner) || !causes.some(isCallers) || !canProveAlone(path, fitsWithReserve)) return {};
 	const hasSender = situation.hasSender(miner);
 	// Without a sender of its own, the mesh would meet the same shortfall. Only a shortfall has an error code.
@@ -151,7 +178,8 @@ function conclusion(
 		return { state: 'unknown', cause: evidence.doubt, reason: evidence.reason, advice: evidence.advice };
 	const callers = path.callers().filter(({ needsWindow }) => needsWindow);
 	const caller = callers.find(({ isUntested }) => isUntested) ?? callers[0];
-	const reason = `${abilityText(path)}${callerText(path, caller)}${fitsWithReserve ? ON_RESERVE : ''}`;
+	const lost = path.incidents.filter(isFaulty).map(({ detail }) => ` ${detail}`);
+	const reason = `${abilityText(path)}${callerText(path, caller)}${fitsWithReserve ? ON_RESERVE : ''}${lost.join('')}`;
 	return { state: 'safe', cause: null, reason, advice: null, ...(caller?.isUntested && { awaitsRequest: true }) };
 }
 
@@ -167,13 +195,12 @@ function canHarm({ situation, miner, summary }: MinerPath, incident: Incident): 
 /** The incidents that break the path, and the critical ones of the miner's stages. Their causes come first. */
 function faultsOf(path: MinerPath, whole: Check, all: ById): readonly Incident[] {
 	const critical = path.incidents
-		.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident))
+		.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident) && !isAcceptedLoss(incident))
 		// A block that was lost says nothing about the next deadline.
-		.filter((incident) => incident.component !== 'block')
-		.sort((a, b) => urgencyOf(b, all) - urgencyOf(a, all));
-	const threats = [...(whole.state === 'failed' ? whole.incidents : []), ...critical].filter((one) =>
-		canHarm(path, one),
-	);
+		.filter((incident) => incident.component !== 'block');
+	const threats = [...(whole.state === 'failed' ? whole.incidents : []), ...critical]
+		.filter((one) => canHarm(path, one))
+		.sort((a, b) => urgencyOf(b) - urgencyOf(a));
 	const roots = threats.map((incident) => all.get(incident.causedBy ?? '') ?? incident);
 	return [...new Set([...roots, ...threats])];
 }
@@ -232,15 +259,15 @@ function ownDoubt({ inRoster, synced }: Standing): Unknown | undefined {
 	return synced ? undefined : unknown('not-synced', 'This node is still syncing with the other members.', advice);
 }
 
-/** Faulty sectors and fee debt can last for days, and must not hide a new fault. */
-function urgencyOf(incident: Incident, all: ById): number {
-	if (stopsAll(incident, all)) return 1;
-	return sparesPower(incident) || isAftermath(incident) ? -1 : 0;
+/** Lost sectors and fee debt can last for days, and must not hide a new fault. */
+function urgencyOf(incident: Incident): number {
+	if (sparesPower(incident) || isAftermath(incident)) return 0;
+	if (incident.silenced) return 1;
+	return brokenBy(incident) !== null ? 4 : incident.component === 'sectors' ? 2 : 3;
 }
 
-/** A consequence has the stakes of its cause, if that is among the miner's incidents. */
-function stopsAll(incident: Incident, all: ById): boolean {
-	return brokenBy(incident) !== null && !isMemberFault(incident) && !all.has(incident.causedBy ?? '');
+function stopsAll(incident: Incident): boolean {
+	return brokenBy(incident) !== null && !isMemberFault(incident);
 }
 
 /** Says what the mesh cannot check about the other system before a deadline. */
@@ -252,10 +279,11 @@ function callerText({ situation, miner }: MinerPath, caller: Caller | undefined)
 }
 
 function abilityText(path: MinerPath): string {
-	const { situation, miner } = path;
-	if (isSubmitting(situation, miner)) return 'The mesh can prove every sector and send the proofs.';
+	const { situation, miner, summary } = path;
+	const sectors = summary?.faulty ? 'every sector that is not faulty' : 'every sector';
+	if (isSubmitting(situation, miner)) return `The mesh can prove ${sectors} and send the proofs.`;
 	if (isUnfollowed(situation, miner))
 		return 'The mesh can prove on request. Without a chain node it cannot see the deadlines or the power.';
 	if (path.members('storage').length === 0) return 'The mesh can prove on request, but reads no sectors itself.';
-	return 'The mesh can prove every sector.';
+	return `The mesh can prove ${sectors}.`;
 }

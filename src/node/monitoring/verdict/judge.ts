@@ -7,8 +7,9 @@ import { explain } from '../alarms/causes.ts';
 import type { Delays } from '../alarms/delays.ts';
 import { incidentsOf, keepStarts } from '../alarms/describe.ts';
 import { type Incident, mergeIncidents } from '../alarms/incident.ts';
+import { withGrace } from '../alarms/urgency.ts';
 import { VERDICT_STATES, type Verdict } from './api.ts';
-import { type Decision, decide, type Standing } from './decide.ts';
+import { type Decision, decide, type Stakes, type Standing } from './decide.ts';
 import type { Situation } from './path/situation.ts';
 import { PlanWatch } from './plan-watch.ts';
 import { rate, withOpenAlarms } from './rating.ts';
@@ -21,12 +22,14 @@ export interface Judgment {
 	readonly verdicts: readonly Verdict[];
 	/** Each has the severity that the verdicts give it, and names its cause. */
 	readonly incidents: readonly Incident[];
+	/** What these incidents alone put at stake for the miner. */
+	readonly stakesOf: (miner: string, incidents: readonly Incident[]) => Stakes | undefined;
 }
 
 export class Judge {
 	readonly #ports: Needs<'clock' | 'alarms' | 'metrics'>;
 	readonly #plan = new PlanWatch();
-	#last: Judgment = { verdicts: [], incidents: [] };
+	#last: Judgment = { verdicts: [], incidents: [], stakesOf: () => undefined };
 	#head = { epoch: Number.NaN, atMs: 0 };
 	/** By miner: since when its verdict is unknown, and since when for another cause than a pending proof. */
 	#blind = new Map<string, { readonly sinceMs: number; readonly stuckMs: number | undefined }>();
@@ -41,9 +44,13 @@ export class Judge {
 		if (epoch !== this.#head.epoch) this.#head = { epoch, atMs: now };
 		const misfits = this.#plan.update(situation, now, inRoster && synced, delays.startMs);
 		const reported = [...situation.incidents, ...this.#raise('plan-does-not-fit', misfits, situation)];
-		// Only a verdict can tell that a fault reaches beyond its own place, so none does so yet.
-		const unrated = reported.map((incident): Incident => ({ ...incident, endangers: [] }));
-		const placed = { ...situation, incidents: explain(unrated, last.incidents, delays) };
+		// Only a verdict can tell that a fault reaches beyond its own place, so the last one stands in.
+		const before = new Map(last.incidents.map((incident) => [incident.id, incident]));
+		const unrated = reported.map((incident): Incident => {
+			const { endangers = [], stops } = before.get(incident.id) ?? {};
+			return { ...incident, endangers, stops };
+		});
+		const placed = { ...situation, incidents: explain(unrated, delays) };
 		const decisions = situation.miners.map((miner) =>
 			decide(placed, miner, {
 				inRoster,
@@ -55,9 +62,14 @@ export class Judge {
 		);
 		const blind = this.#raise('verdict-unknown', this.#overdue(decisions, now, epochMs), situation);
 		const rated = mergeIncidents([...rate(reported, decisions, last.incidents), ...blind]);
-		const incidents = explain(rated, last.incidents, delays);
+		const incidents = explain(
+			rated.map((one) => withGrace(one, situation.wallMs, delays)),
+			delays,
+		);
 		const verdicts = decisions.map(({ verdict }) => withOpenAlarms(verdict, incidents));
-		this.#last = { verdicts, incidents };
+		const stakesOf: Judgment['stakesOf'] = (miner, some) =>
+			decisions.find(({ verdict }) => verdict.miner === miner)?.stakesOf(some.map(({ id }) => id));
+		this.#last = { verdicts, incidents, stakesOf };
 		for (const miner of new Set([...last.verdicts, ...verdicts].map((verdict) => verdict.miner)))
 			this.#setGauges(miner);
 		return this.#last;
@@ -80,11 +92,11 @@ export class Judge {
 		now: number,
 		epochMs: number,
 	): ReadonlyMap<string, Facts<'verdict-unknown'>> {
-		const blind = decisions.flatMap(({ verdict, isBlind }) => (isBlind ? verdict : []));
+		const blind = decisions.flatMap(({ verdict: { miner }, blindness }) => (blindness ? { ...blindness, miner } : []));
 		this.#blind = new Map(
-			blind.map(({ miner, cause }) => {
+			blind.map(({ miner, doubt }) => {
 				const { sinceMs = now, stuckMs = now } = this.#blind.get(miner) ?? {};
-				return [miner, { sinceMs, stuckMs: cause === 'proof-pending' ? undefined : stuckMs }];
+				return [miner, { sinceMs, stuckMs: doubt === 'proof-pending' ? undefined : stuckMs }];
 			}),
 		);
 		const hasLasted = (fromMs: number | undefined, epochs: number): boolean =>

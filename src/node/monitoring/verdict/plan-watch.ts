@@ -37,7 +37,7 @@ export class PlanWatch {
 		const sinceMs = new Map<string, number>();
 		const raised = new Map<string, Facts<'plan-does-not-fit'>>();
 		for (const [miner, deadlines] of misfits) {
-			const certain = deadlines.filter((deadline) => !isUntimed(deadline));
+			const certain = deadlines.filter((deadline) => !isUntimed(deadline) && !lacksOnlySectors(deadline));
 			if (certain.length === 0) continue;
 			const since = isSettled ? (this.#sinceMs.get(miner) ?? now) : now;
 			sinceMs.set(miner, since);
@@ -60,7 +60,7 @@ export class PlanWatch {
 	/** True if all the miner's deadlines fit, and some of them only with a reserve slot. */
 	fitsWithReserve(miner: ActorId): boolean {
 		const { onReserve, misfits } = this.#planned;
-		return onReserve.has(minerAddress(miner)) && !misfits.has(minerAddress(miner));
+		return onReserve.has(minerAddress(miner)) && (misfits.get(minerAddress(miner)) ?? []).every(lacksOnlySectors);
 	}
 
 	/** A plan is reused for a while, unless a member, an incident or a rehearsal changes. */
@@ -97,8 +97,8 @@ export class PlanWatch {
 /** False while a member drains, restarts or has only just started. */
 function areMembersSettled({ members, incidents, wallMs }: Situation, startMs: number): boolean {
 	return members.every((member) => {
-		if (member.state !== 'up')
-			return incidents.some(({ code, node }) => code === 'member-down' && node === member.name);
+		if (incidents.some(({ code, node }) => code === 'member-down' && node === member.name)) return true;
+		if (member.state !== 'up') return false;
 		const uptimeMs = wallMs + (member.clockOffsetMs ?? 0) - (member.profile?.startedWallMs ?? -Infinity);
 		return Math.abs(uptimeMs) >= startMs;
 	});
@@ -109,6 +109,11 @@ function isUntimed({ untimedSlots, problems }: PlannedDeadline): boolean {
 	return untimedSlots > 0 && problems.every((problem) => problem === 'no-prover' || problem === 'too-slow');
 }
 
+/** `sectors-at-risk` reports that. If the plan did too, one lost sector would hide a prover that gets too slow. */
+function lacksOnlySectors({ problems }: PlannedDeadline): boolean {
+	return problems.every((problem) => problem === 'sectors-lost');
+}
+
 function factsOf(
 	{ epoch, summaries }: Situation,
 	miner: string,
@@ -116,9 +121,7 @@ function factsOf(
 ): Facts<'plan-does-not-fit'> {
 	const first = misfits[0] as PlannedDeadline;
 	const { deadlines = [], sectorSize = 0 } = summaries.find((summary) => summary.miner === miner) ?? {};
-	const sectors = misfits.map(({ deadline, problems, lostSectors }) =>
-		problems.every((problem) => problem === 'sectors-lost') ? lostSectors : (deadlines[deadline]?.live ?? 0),
-	);
+	const sectors = misfits.map(({ deadline }) => deadlines[deadline]?.active ?? 0);
 	return {
 		reason: `${countOf(misfits.length, 'deadline')} of ${miner} will not fit. Deadline ${first.deadline}: ${whyNot(first)}`,
 		advice: ['Run `poster-node plan` for the figures.', ...fixesOf(misfits)].join(' '),

@@ -13,17 +13,13 @@ export function rate(
 	before: readonly Incident[],
 ): Incident[] {
 	const kept = new Map(before.flatMap(({ id, severity, raisedSeverity }) => (raisedSeverity ? [[id, severity]] : [])));
-	const ended = new Set(before.flatMap(({ id, graceEpochs, isInGrace }) => (graceEpochs && !isInGrace ? id : [])));
 	const causes = new Map(decisions.map(({ verdict }) => [verdict, new Set(verdict.causes)]));
 	return incidents.map((incident) => {
 		const { id, severity: raisedSeverity } = incident;
 		const concerned = decisions.filter(({ severities }) => severities.has(id));
 		if (concerned.length === 0) return incident;
 		const has = (wanted: Severity | null): boolean => concerned.some(({ severities }) => severities.get(id) === wanted);
-		// A grace that has ended does not begin again.
-		const isInGrace = !ended.has(id) && concerned.every(({ excused }) => excused.has(id));
-		const rated = has('critical') ? 'critical' : has(null) ? (kept.get(id) ?? raisedSeverity) : 'warning';
-		const severity = isInGrace ? 'warning' : rated;
+		const severity = has('critical') ? 'critical' : has(null) ? (kept.get(id) ?? raisedSeverity) : 'warning';
 		const staked = concerned.filter(({ hasStake }) => hasStake);
 		const endangered = staked.filter(
 			({ verdict, severities }) =>
@@ -31,10 +27,13 @@ export function rate(
 				causes.get(verdict)?.has(id) ||
 				(verdict.state === 'at-risk' && severities.get(id) !== 'warning'),
 		);
+		const stops = staked.filter(({ stopping }) => stopping.has(id)).map(({ verdict }) => verdict.miner);
+		const epochsLeft = Math.min(...endangered.flatMap((decision) => decision.stakesOf([id]).epochsLeft ?? []));
 		return {
 			...incident,
 			...(severity !== raisedSeverity && { severity, raisedSeverity }),
-			...(isInGrace && { isInGrace }),
+			...(stops.length > 0 && { stops }),
+			...(epochsLeft < Infinity && { epochsLeft }),
 			endangers: endangered.map(({ verdict }) => verdict.miner),
 			...(staked.length === 0 && minersOf(incident) !== undefined && { hasNoStake: true }),
 		};

@@ -35,16 +35,17 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 	return isSubmitting(situation, miner) ? [...own, withMissingKeys(path, role('submitter')), stored] : own;
 }
 
-/** A submitter without the key gives up its role. That fault counts once the other submitters have failed. */
+/** A submitter without the key gives up its role. That fault counts once no other submitter is left. */
 function withMissingKeys(path: MinerPath, submitters: Check): Check {
-	return submitters.state === 'failed' ? allOf(submitters, failedBy(path.faults('submitter'))) : submitters;
+	const isLost = submitters.state === 'failed' || path.members('submitter').length === 0;
+	return isLost ? allOf(submitters, failedBy(path.faults('submitter'))) : submitters;
 }
 
-/** True if the mesh could prove every sector that is not faulty already, without the other system. */
+/** True if the mesh could prove every sector that is still readable, without the other system. */
 export function canProveAlone(path: MinerPath, countsReserves: boolean): boolean {
 	const provers = anyProver(path, countsReserves, false);
 	const chain = anyOf(path.members('chain').map((member) => allOf(...path.parts(member, 'chain'))));
-	const active = fromSummary(path.address, path.summary && { ...path.summary, faulty: 0 }, path.situation.epoch);
+	const active = fromSummary(path, path.situation.epoch);
 	return path.members('storage').length > 0 && [active, provers, chain].every((one) => one?.state === 'passed');
 }
 
@@ -92,7 +93,7 @@ function missing({ address }: MinerPath, role: Role): Check {
 
 /** A storage node that has just stopped explains the missing sectors better. */
 function sectors(path: MinerPath): Check {
-	const evidence = fromSummary(path.address, path.summary, path.situation.epoch);
+	const evidence = fromSummary(path, path.situation.epoch);
 	if (evidence.state === 'passed' || evidence.doubt !== 'unconfirmed') return evidence;
 	const presences = path.members('storage').map((member) => path.presence(member));
 	return presences.find(({ state }) => state === 'unknown') ?? evidence;

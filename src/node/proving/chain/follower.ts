@@ -77,6 +77,11 @@ export class ChainFollower {
 		this.#lastContactAt = ports.clock.now();
 	}
 
+	/** The time since the full node last answered. */
+	get quietMs(): number {
+		return this.#ports.clock.now() - this.#lastContactAt;
+	}
+
 	get status(): 'following' | 'lost' {
 		return this.#lost ? 'lost' : 'following';
 	}
@@ -143,9 +148,8 @@ export class ChainFollower {
 		const { clock, chain } = this.#ports;
 		const { signal } = this.#abort;
 		while (!signal.aborted) {
-			const quietMs = clock.now() - this.#lastContactAt;
-			await clock.sleep(Math.max(CHAIN_RETRY_MS, CHAIN_SILENCE_MS - quietMs), signal);
-			if (clock.now() - this.#lastContactAt < this.#silenceMs()) continue;
+			await clock.sleep(Math.max(CHAIN_RETRY_MS, CHAIN_SILENCE_MS - this.quietMs), signal);
+			if (this.quietMs < this.#silenceMs()) continue;
 			await this.#attempt('ChainHead', async () => {
 				const before = this.#latest;
 				const head = await chain.head();

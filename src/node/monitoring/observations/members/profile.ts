@@ -54,6 +54,8 @@ const Adapter = z.object({
 const Profile = z.object({
 	version: text,
 	startedWallMs: z.int(),
+	/** Its short runs in a row that ended in a crash. Absent after a graceful shutdown, and before release 0.8. */
+	crashes: z.int().optional(),
 	/** The configured roles. */
 	roles: z.array(text),
 	/** The miners that the submitter can sign for. Before release 0.5, those that its config lists. */

@@ -34,11 +34,14 @@ export async function startInventory(
 	slots: readonly ProverSlot[],
 	engines: () => readonly NodeEngine[],
 	adapters: Pick<AdapterList, 'list'>,
+	stopping: AbortSignal,
 ) {
 	const profile = await ownProfile(node, slots);
+	const crashes = crashCounter(node);
 	const publish = (): void =>
 		node.values.publish(PROFILE, '', {
 			...profile(),
+			...(!stopping.aborted && { crashes: crashes() }),
 			engines: engines().slice(0, limits.engineRows),
 			adapters: adapters.list(),
 			...(node.chain?.program && { fullNodeProgram: node.chain.program }),
@@ -47,10 +50,18 @@ export async function startInventory(
 		});
 	// The state of an adapter changes outside the core.
 	node.tasks.onChange('profile', limits.operationsPollMs, publish, () => adapters.list().length > 0);
+	stopping.addEventListener('abort', publish);
 	node.queries.handle(WALL_CLOCK, () => node.clock.wallMs());
 	return serve(node.control, {
 		'GET /nodes': withQuery(NodesQuery, ({ clocks }) => (clocks ? members.reportWithClocks() : members.report())),
 	});
+}
+
+/** The profile of the previous run is still in the store. A long run starts the count again. */
+function crashCounter({ clock, core, values }: Needs<'clock' | 'core' | 'values'>): () => number {
+	const startedMs = clock.now();
+	const { crashes = -1 } = values.list(PROFILE).find(({ author }) => author === core.self)?.value ?? {};
+	return () => (clock.now() - startedMs < limits.alertCollectEpochs * core.shortEpochMs() ? crashes + 1 : 0);
 }
 
 /** Reads the hardware once, and returns a function that builds the current profile. */

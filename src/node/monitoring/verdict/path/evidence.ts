@@ -1,6 +1,7 @@
 /** Turns observations into evidence. Only this file can make a pass, and it needs a fresh observation for each. */
 import type { Role } from '../../../../domain/roster.ts';
 import { coarseDuration, countOf } from '../../../../text/format.ts';
+import { sectorsOf } from '../../alarms/group.ts';
 import type { Incident } from '../../alarms/incident.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
@@ -57,16 +58,23 @@ export function fromHeartbeat({ name, state }: Member): Evidence {
 	return unknown('member-absent', `${name} is ${what}. An alarm follows unless it returns shortly.`);
 }
 
-/** Passes if every live sector has a usable copy, and none is faulty. */
-export function fromSummary(address: string, summary: MinerSummary | undefined, epoch: number): Evidence {
+/** Passes if every sector that is due has a usable copy, or else has its alarm. The verdict weighs those alarms. */
+export function fromSummary(
+	{
+		address,
+		summary,
+		incidents,
+	}: { readonly address: string; readonly summary: MinerSummary | undefined; readonly incidents: readonly Incident[] },
+	epoch: number,
+): Evidence {
 	if (summary === undefined || epoch < 0 || epoch - summary.epoch > VERDICT_STALE_EPOCHS) {
 		const reason = `No chain node has reported the current state of ${address}.`;
 		return unknown('state-unread', reason, `Run \`poster-node deadlines --miner ${address}\` for the cause.`);
 	}
 	if (summary.live === 0) return unknown('no-sectors', `${address} has no live sectors.`);
-	if (summary.atRisk + summary.faulty === 0) return passed(0);
-	// `sectors-at-risk` and `sectors-faulty` make this a risk. They tell a loss from a restart, and name the sectors.
-	const reason = `${countOf(summary.atRisk + summary.faulty, 'sector')} cannot be proven now. An alarm follows unless that ends shortly.`;
+	const unreported = summary.atRisk + summary.faulty - sectorsOf(incidents);
+	if (unreported <= 0) return passed(0);
+	const reason = `${countOf(unreported, 'sector')} cannot be proven now. An alarm follows unless that ends shortly.`;
 	return unknown('unconfirmed', reason, `Run \`poster-node sectors --miner ${address} --no-holder\`.`);
 }
 

@@ -47,7 +47,7 @@ test('a receiver that was down raises an alarm and then gets what it missed, onc
 	assert.deepEqual(fixture.shown(), []);
 });
 
-test('a storm of alarms that overflows a statement sends no incident twice', async () => {
+test('a storm of alarms that overflows a statement sends each incident once', async () => {
 	const fixture = new AlertsFixture();
 	const facts = { reason: 'x '.repeat(500), advice: 'y '.repeat(500) };
 	const storm = (name) =>
@@ -57,7 +57,8 @@ test('a storm of alarms that overflows a statement sends no incident twice', asy
 			facts: { ...facts, node: `${name}-${path}` },
 		}));
 	fixture.alarms.a = storm('a');
-	const sent = await fixture.run(120);
+	await fixture.run(600);
+	const sent = fixture.last.flatMap(({ incident, consequences }) => [incident, ...consequences].map(({ id }) => id));
 	assert.ok(fixture.statements.get('alarms/all').value.incidents.length < 70);
 	assert.equal(sent.length, 70);
 	assert.equal(new Set(sent).size, sent.length);
@@ -136,7 +137,7 @@ test('a restarted sender with a long member_down_ms resolves what is fixed, but 
 	fixture.alarms.a = [];
 	fixture.config.memberDownMs = 3_600_000;
 	fixture.restart();
-	assert.deepEqual(await fixture.run(70), ['resolved /mnt/1']);
+	assert.deepEqual(await fixture.run(90), ['resolved /mnt/1']);
 });
 
 test('a critical alarm that lasts a few seconds is not sent', async () => {

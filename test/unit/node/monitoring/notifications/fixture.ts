@@ -15,6 +15,7 @@ import { silentLog } from '../../../../support/silent-log.ts';
 
 const ROLES = { a: ['chain', 'submitter'], b: ['chain', 'submitter'], c: ['prover'], disks: ['storage'] };
 const PEERS = Object.entries(ROLES).map(([name, roles]) => ({ id: `id-${name}`, name, roles, miners: [] }));
+const STOPPING = ['params-unusable', 'infeasible', 'submission-stuck', 'nothing-left-to-prove'];
 const nameOf = (id: string): string => id.replace(/^id-/, '');
 
 export class AlertsFixture {
@@ -33,7 +34,10 @@ export class AlertsFixture {
 	answer = (_notifications, _receiver): string | null => null;
 	/** They stand in for the verdict stage. */
 	verdicts = [];
-	rate = (incident) => incident;
+	rate = (incident) =>
+		incident.component === 'deadline' || STOPPING.includes(incident.code)
+			? { ...incident, stops: ['f01000'] }
+			: incident;
 	#pass: () => void;
 	#reportedWallMs = new Map<string, number>();
 
@@ -83,8 +87,8 @@ export class AlertsFixture {
 		this.#pass = () => {
 			this.alerts.silences.sync();
 			const mesh = meshAlarms.update(observe());
-			const rated = this.alerts.silences.apply(mesh.incidents).map(this.rate);
-			status = { ...mesh, verdicts: this.verdicts, incidents: explain(rated, status.incidents, mesh.delays) };
+			const rated = this.alerts.silences.apply(mesh).map(this.rate);
+			status = { ...mesh, verdicts: this.verdicts, stakesOf() {}, incidents: explain(rated, mesh.delays) };
 		};
 	}
 

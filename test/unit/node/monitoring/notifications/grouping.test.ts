@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { renderIncidents } from '../../../../../src/cli/render/alarms.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
-import { ALERT_RECOVERY_EPOCHS } from '../../../../../src/node/monitoring/alarms/delays.ts';
 import { Past } from '../../../../../src/node/monitoring/alarms/past.ts';
 import { notificationText } from '../../../../../src/node/monitoring/notifications/notification.ts';
 import { AlertsFixture, alarm, atRisk, faulty, lostDisk, ofDeadline } from './fixture.ts';
@@ -12,7 +11,7 @@ const misfit = alarm('plan-does-not-fit', 'f01000', { miner: 'f01000' });
 const unreachable = alarm('storage-unreachable', 'disks', { node: 'disks' });
 const warning = (one) => ({ ...one, facts: { ...one.facts, severity: 'warning' } });
 
-test('a lost disk sends one notification and one resolve up to the recovery, and so does a deadline that it costs', async () => {
+test('a lost disk is one notification while its sectors are skipped and become faulty', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.alarms.b = [atRisk(20)];
 	await fixture.run(2);
@@ -22,26 +21,19 @@ test('a lost disk sends one notification and one resolve up to the recovery, and
 		notificationText(fixture.last[0]),
 		/\nAlso: Sectors cannot be proven: f01000 \/mnt\/1 \(20 sectors\)\nFix: /,
 	);
-	fixture.alarms.b = [
-		atRisk(20),
-		misfit,
-		...['many-skips', 'unbacked-skip', 'deadline-at-risk'].map((code) => ofDeadline(code)),
-	];
+	fixture.alarms.b = [atRisk(20), ofDeadline('many-skips'), ofDeadline('unbacked-skip')];
 	assert.deepEqual(await fixture.told(), []);
 	assert.equal(renderIncidents(fixture.shown(), 0).filter((line) => /CRITICAL|WARNING/.test(line)).length, 1);
-	fixture.alarms.b = [atRisk(18), faulty(2), ofDeadline('deadline-missed')];
-	assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
-	fixture.alarms.b = [faulty(20), misfit];
-	assert.deepEqual(await fixture.told(), []);
+	for (const alarms of [[atRisk(18), faulty(2)], [faulty(20)]]) {
+		fixture.alarms.b = alarms;
+		assert.deepEqual(await fixture.told(), []);
+		fixture.restart();
+	}
 	fixture.alarms.disks = [];
-	assert.deepEqual(await fixture.told(10), []);
-	fixture.alarms.b = [faulty(20)];
-	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable']);
+	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable', 'critical sectors-faulty']);
 	assert.match(notificationText(fixture.last[0]), /Still open: Sectors are faulty/);
-	fixture.restart();
-	assert.deepEqual(await fixture.told(), []);
 	fixture.alarms.b = [];
-	assert.deepEqual(await fixture.told(), ['resolved deadline-missed']);
+	assert.deepEqual(await fixture.told(), ['resolved sectors-faulty']);
 });
 
 const token = alarm('chain-permission', 'http://lotus');
@@ -77,7 +69,7 @@ test('a dead storage node is named within 20 epochs of any length, although its 
 		const fixture = await AlertsFixture.settled();
 		fixture.epochMs = seconds * 1000;
 		fixture.down.add('disks');
-		const early = await fixture.told(3 * seconds);
+		const early = await fixture.told(2 * seconds);
 		fixture.alarms = { c: [unreachable], b: [atRisk(8), misfit] };
 		assert.deepEqual([...early, ...(await fixture.told(Math.min(17 * seconds, 100)))], ['critical member-down']);
 		assert.match(fixture.shown().find(({ code }) => code === 'member-down').fix, /`poster-node roster remove disks`/);
@@ -142,15 +134,32 @@ test('a consequence that stays after its cause is repaired is notified, and so i
 	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
 });
 
-test('faulty sectors that do not recover within a proving period of the repair are notified', async () => {
+test('a critical incident is repeated every four hours, also across a restart, and a warning is not', async () => {
 	const fixture = await AlertsFixture.settled();
-	fixture.alarms = { disks: [lostDisk()], b: [faulty(2)] };
-	await fixture.told();
-	fixture.alarms.disks = [];
-	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable']);
-	fixture.clock.advance((ALERT_RECOVERY_EPOCHS - 70) * 1000);
-	assert.deepEqual(await fixture.told(20), []);
-	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+	fixture.alarms = { disks: [lostDisk()], a: [alarm('clock-skew', 'c')] };
+	assert.equal((await fixture.told(300)).length, 2);
+	fixture.restart();
+	assert.deepEqual(await fixture.told(175), []);
+	assert.deepEqual(await fixture.told(20), ['critical storage-unavailable']);
+	assert.match(notificationText(fixture.last[0]), /`poster-node alerts ack \w{8}` stops the reminders/);
+});
+
+test('a flapping mount is one incident from its return on, and is resolved once it has stayed away', async () => {
+	const fixture = await AlertsFixture.settled();
+	const told = [];
+	for (let round = 0; round < 6; round++) {
+		fixture.alarms.disks = [lostDisk()];
+		told.push(...(await fixture.told(6)));
+		if (round === 1) assert.match(notificationText(fixture.last[0]), /keeps returning/);
+		fixture.alarms.disks = [];
+		told.push(...(await fixture.told(10)));
+	}
+	assert.deepEqual(
+		told.map((line) => line.split(' ')[0]),
+		['critical', 'resolved', 'critical'],
+	);
+	assert.match(fixture.shown()[0].detail, /6 times/);
+	assert.deepEqual(await fixture.told(60), ['resolved storage-unavailable']);
 });
 
 test('sectors that turn faulty are not reported as repaired, and a new loss is notified', async () => {
@@ -160,19 +169,19 @@ test('sectors that turn faulty are not reported as repaired, and a new loss is n
 		[[faulty(3)], []],
 		[[faulty(3), atRisk(1)], ['critical sectors-at-risk']],
 		[[faulty(4)], []],
-		[[faulty(19)], ['resolved sectors-at-risk', 'critical sectors-faulty']],
-		[[], ['resolved sectors-faulty']],
+		[[faulty(19)], ['critical sectors-faulty']],
+		[[], ['resolved sectors-at-risk', 'resolved sectors-faulty']],
 	]) {
 		fixture.alarms.b = alarms;
-		assert.deepEqual(await fixture.told(), expected);
+		assert.deepEqual((await fixture.told(70)).sort(), expected);
 	}
 });
 
-test('a fault is sent again when it has grown markedly, and Alertmanager sees new labels', async () => {
+test('a fault is sent again when it has grown, and Alertmanager sees new labels', async () => {
 	for (const kind of ['webhook', 'alertmanager']) {
 		const fixture = await AlertsFixture.settled(kind);
 		const told = [];
-		for (const count of [3, 4, 19, 22, 3, 12]) {
+		for (const count of [3, 19, 3, 12]) {
 			fixture.alarms.b = [faulty(count)];
 			await fixture.run(45);
 			told.push(...fixture.last.map(({ status, grownTo }) => `${status} ${grownTo ?? 'first'}`));
@@ -184,6 +193,23 @@ test('a fault is sent again when it has grown markedly, and Alertmanager sees ne
 				told.filter((line, i) => line !== told[i - 1]),
 				expected,
 			);
+	}
+});
+
+test('slow growth is collected for half an hour, unless time is short', async () => {
+	for (const [epochsLeft, expected] of [
+		[2000, [104]],
+		[30, [101, 102, 103, 104]],
+	]) {
+		const fixture = await AlertsFixture.settled();
+		fixture.rate = (incident) => ({ ...incident, epochsLeft });
+		const told = [];
+		for (const count of [100, 101, 102, 103, 104, 104, 104]) {
+			fixture.alarms.b = [atRisk(count)];
+			await fixture.run(10);
+			told.push(...fixture.last.flatMap(({ grownTo }) => grownTo ?? []));
+		}
+		assert.deepEqual(told, expected);
 	}
 });
 

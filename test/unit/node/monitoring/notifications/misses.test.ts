@@ -11,7 +11,7 @@ test('a miss is notified with its cause, even if that is acknowledged', async ()
 	fixture.alarms = { c: [params], a: [atRisk] };
 	assert.deepEqual(await fixture.told(), ['critical params-unusable']);
 	const cause = fixture.shown().find(({ code }) => code === 'params-unusable');
-	fixture.alerts.silences.ack({ cause, consequences: [] }, { forMs: 1e9, by: 'a', reason: '' });
+	fixture.alerts.silences.ack({ cause, consequences: [] }, fixture.shown(), { forMs: 1e9, by: 'a', reason: '' });
 	fixture.alarms.a = [missed];
 	assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
 	assert.match(notificationText(fixture.last[0]), /\nCaused by: A parameter file is unusable/);
@@ -74,15 +74,6 @@ test('a member that was restored with an old mesh key is named as such', async (
 	assert.deepEqual(await fixture.told(), ['critical mesh-key-missing']);
 });
 
-test('an old mesh key explains a member that has long been down, at its severity', async () => {
-	const fixture = await AlertsFixture.settled();
-	fixture.down.add('c');
-	assert.deepEqual(await fixture.told(), ['critical member-down']);
-	fixture.alarms.b = [alarm('mesh-key-missing', 'c')];
-	assert.deepEqual(await fixture.told(), ['critical mesh-key-missing']);
-	assert.equal(fixture.shown().find(({ causedBy }) => !causedBy).code, 'mesh-key-missing');
-});
-
 test('a restarted node does not notify a miss again', async () => {
 	const fixture = await AlertsFixture.settled();
 	const closedMs = fixture.clock.wallMs();
@@ -118,15 +109,6 @@ test('a stalled full node is not resolved by becoming unreachable', async () => 
 	await fixture.told();
 	fixture.alarms.a = [alarm('chain-lost', 'id-a')];
 	assert.deepEqual(await fixture.told(), ['warning chain-lost']);
-});
-
-test('the messages behind a stuck one send nothing more', async () => {
-	const fixture = await AlertsFixture.settled();
-	const stuck = (nonce) => alarm('submission-stuck', `f3sender/${nonce}`, { miner: 'f01000' });
-	fixture.alarms.a = [stuck(3)];
-	await fixture.told();
-	fixture.alarms.a = [stuck(3), stuck(4)];
-	assert.deepEqual(await fixture.told(), []);
 });
 
 test('a lost block has no other incident as its cause, and an adapter for blocks explains no deadline', async () => {

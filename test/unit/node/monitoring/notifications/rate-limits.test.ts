@@ -51,10 +51,12 @@ test('80 misses of 40 miners are one message, and a disk that is lost meanwhile 
 
 test('a backlog keeps within the limit, and a new critical fault passes the warnings in it', async () => {
 	const { fixture, accepted } = await dingTalk();
-	fixture.clock.advance(MINERS.length * MINUTE);
+	fixture.clock.advance(10 * (MINERS.length + 1) * MINUTE);
 	const warnings = [];
 	for (const miner of MINERS) {
-		warnings.push(alarm('low-balance', miner, { miner, reason: 'It is low.', ageMs: warnings.length * MINUTE }));
+		warnings.push(
+			alarm('low-balance', miner, { miner, reason: 'It is low.', ageMs: 10 * (warnings.length + 1) * MINUTE }),
+		);
 	}
 	fixture.alarms = { a: warnings };
 	while (accepted.length === 0) await fixture.run(1);

@@ -2,10 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { groupsOf } from '../../../../../src/node/monitoring/alarms/group.ts';
+import { notificationText } from '../../../../../src/node/monitoring/notifications/notification.ts';
 import { AlertsFixture, alarm, atRisk, faulty, lostDisk } from './fixture.ts';
 
 const terms = (seconds) => ({ forMs: seconds * 1000, reason: '', by: 'c' });
-const ack = (fixture, seconds) => fixture.alerts.silences.ack(groupsOf(fixture.shown())[0], terms(seconds));
+const ack = (fixture, seconds) =>
+	fixture.alerts.silences.ack(groupsOf(fixture.shown())[0], fixture.shown(), terms(seconds));
 
 test('what is still open is notified when a mute expires or is undone', async () => {
 	const fixture = await AlertsFixture.settled();
@@ -27,25 +29,78 @@ test('faults that a muted cause leaves behind are notified', async () => {
 	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
 });
 
-test('an ack ends when its incident grows or resolves, and its expiry sends a reminder', async () => {
+test('an ack covers no further sector, and its expiry sends a reminder', async () => {
 	const fixture = await AlertsFixture.settled();
-	fixture.alarms = { disks: [lostDisk()], b: [atRisk(3)] };
+	fixture.alarms = { disks: [lostDisk()], b: [atRisk(300)] };
 	await fixture.told();
 	ack(fixture, 50);
 	assert.deepEqual(await fixture.told(), []);
 	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
 	ack(fixture, 3600);
 	await fixture.told();
-	fixture.alarms.b = [atRisk(19)];
+	fixture.alarms.b = [atRisk(301)];
 	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
-	assert.deepEqual(fixture.alerts.silences.list(), []);
+	assert.deepEqual(fixture.alerts.report().silences, []);
+});
+
+test('an ack ends once its incident has stayed away', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.disks = [lostDisk()];
+	await fixture.told();
 	ack(fixture, 3600);
 	await fixture.told();
 	fixture.alarms = {};
-	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable']);
+	assert.deepEqual(await fixture.told(70), ['resolved storage-unavailable']);
 	fixture.alarms.disks = [lostDisk()];
 	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	assert.deepEqual(fixture.alerts.report().silences, []);
 });
+
+const SILENCES = {
+	ack: (fixture) => ack(fixture, 3600),
+	mute: (fixture) => fixture.alerts.silences.mute({ node: 'disks' }, terms(3600)),
+};
+
+for (const [kind, silence] of Object.entries(SILENCES)) {
+	test(`the ${kind} of a lost disk covers its sectors as they become faulty, and no others`, async () => {
+		const fixture = await AlertsFixture.settled();
+		fixture.alarms = { disks: [lostDisk()], b: [atRisk(90)] };
+		await fixture.told();
+		silence(fixture);
+		for (const count of [10, 20]) {
+			await fixture.run(2);
+			fixture.alarms.b = [atRisk(90 - count), faulty(count)];
+			assert.deepEqual(await fixture.told(), []);
+		}
+		fixture.alarms.b = [atRisk(70), faulty(21)];
+		await fixture.told();
+		assert.match(notificationText(fixture.last[0]), /^\[critical.*Sectors are faulty/s);
+	});
+
+	test(`the ${kind} of faulty sectors no longer covers those that have recovered`, async () => {
+		const fixture = await AlertsFixture.settled();
+		fixture.alarms.b = [faulty(40)];
+		await fixture.told();
+		silence(fixture);
+		await fixture.run(2);
+		fixture.alarms.b = [faulty(2)];
+		assert.deepEqual(await fixture.told(), []);
+		fixture.restart();
+		await fixture.run(20);
+		fixture.alarms.b = [faulty(30)];
+		assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+	});
+
+	test(`a warning that turns critical pages despite its ${kind}`, async () => {
+		const fixture = await AlertsFixture.settled();
+		fixture.alarms.disks = [alarm('storage-unavailable', '/mnt/1', { node: 'disks', severity: 'warning' })];
+		await fixture.told();
+		silence(fixture);
+		await fixture.told();
+		fixture.alarms.disks = [lostDisk()];
+		assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	});
+}
 
 test('an ack ends the alert in Alertmanager, and undoing it fires the alert again', async () => {
 	const fixture = await AlertsFixture.settled('alertmanager');

@@ -284,8 +284,9 @@ test('any other critical incident is a risk for the miners that it concerns, and
 	const [first, second] = mesh.verdicts();
 	assert.partialDeepStrictEqual(first, { cause: 'deadline-at-risk', powerBytes: 2 * POWER, epochsLeft: 460 });
 	assert.equal(second.state, 'safe');
-	const root = mesh.raise('chain', 'many-skips', 'work', { miner: 'f01000', deadline: 5, partition: 0 });
-	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'many-skips', causes: [root.id, late.id] });
+	const root = mesh.raise('chain', 'submission-fails', 'work', { miner: 'f01000', deadline: 5, partition: 0 });
+	mesh.verdict();
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'submission-fails', causes: [root.id, late.id] });
 });
 
 test('a few faulty sectors hide neither the cause nor the stakes of a fault that stops every proof', () => {
