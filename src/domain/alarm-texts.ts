@@ -83,7 +83,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'mesh-key-missing': { title: 'A member lacks the current mesh key' },
 	'store-stalled': { title: 'A node cannot write its database', fix: (a) => a.advice ?? `Free disk space in the home of ${a.reporter}. \`poster-node doctor\` there tests it. The node resumes by itself.` },
 	'node-isolated': { title: 'A member reaches no other member', fix: (a) => `Repair the network or firewall of ${a.reporter}, or start the other members. \`poster-node doctor\` on ${a.reporter} tests each connection.` },
-	'member-down': { title: 'A member is down', many: (count) => `${count} members are down`, fix: downFix },
+	'member-down': { title: 'A member is down', many: (count) => `${count} members are down`, fix: (a) => a.advice ?? downFix(a) },
 	'clock-skew': { title: "A member's clock is wrong" },
 
 	// Full nodes and submitters

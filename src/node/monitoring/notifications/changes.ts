@@ -144,7 +144,9 @@ export class Changes {
 			one.component !== 'capacity' && (brokenBy(one) !== null || one.component === 'message');
 		const cause = isLoss(lead) ? incidents.find((one) => one.id === lead.causedBy && isFault(one)) : undefined;
 		const isHeld = !isLoss(lead) && this.#mayWait(listed);
-		this.list.push({ kind: 'fire', receipt, consequences, cause, why, delayMs: delays.settleMs, isHeld });
+		// An open deadline leaves no time to wait for a cause.
+		const delayMs = lead.component === 'deadline' ? delays.settleMs / 3 : delays.settleMs;
+		this.list.push({ kind: 'fire', receipt, consequences, cause, why, delayMs, isHeld });
 	}
 
 	/** A restart disturbs much, so everything waits for its end if time allows. A warning may still turn critical. */

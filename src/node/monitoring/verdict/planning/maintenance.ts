@@ -100,8 +100,8 @@ export function maintenance(situation: Situation, node: string, minutes: number)
 }
 
 /** Faulty sectors that have a usable copy and are not declared recovered yet. */
-function undeclared({ faulty, recovering, noHolder, atRisk }: DeadlineSummary | MinerSummary): number {
-	return Math.max(0, faulty - recovering - (noHolder - atRisk));
+function undeclared({ faulty, recovering, noHolder, atRisk, arriving = 0 }: DeadlineSummary | MinerSummary): number {
+	return Math.max(0, faulty - recovering - (noHolder - atRisk - arriving));
 }
 
 /** Such sectors are checked and declared before the fault cutoff, and proven in the deadline that follows. */
