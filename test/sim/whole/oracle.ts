@@ -160,11 +160,10 @@ function judgeVerdicts(plan: Plan, harm: Harm): Finding[] {
 function dueEpochOf(plan: Plan, { lostBlocks, challenge, close, repairEpoch }: Harm): number {
 	const kinds = eventsOf(plan).map(({ kind }) => FAULTS[kind]);
 	if (kinds.some((kind) => kind.showsAsLoss)) return repairEpoch;
-	if (kinds.some((kind) => kind.showsInDeadline?.(plan.layout))) return close - ACTING_EPOCHS;
+	const late = close - Math.min(ACTING_EPOCHS, ...kinds.flatMap((kind) => kind.actingEpochs ?? []));
+	if (kinds.some((kind) => kind.showsInDeadline?.(plan.layout))) return late;
 	// A block can come at any time.
-	return lostBlocks.length > 0 || kinds.every((kind) => kind.strikesAtChallenge)
-		? challenge - 1
-		: close - ACTING_EPOCHS;
+	return lostBlocks.length > 0 || kinds.every((kind) => kind.strikesAtChallenge) ? challenge - 1 : late;
 }
 
 /** Of two faults that begin together, one can hide the other. So a message may name either. */

@@ -49,6 +49,8 @@ export const DISK_FAULTS: FaultKinds = sharing(TRAITS, {
 	'disk-slow': { places: paths, inject: (world, path) => set(diskAt(world, path), 'readMs', 500) },
 	'disk-emptied': {
 		places: paths,
+		// If other disks have the sectors, this is how a move ends.
+		isSilentIfCovered: true,
 		inject(world, path) {
 			const disk = diskAt(world, path);
 			const held = disk.miners.map((miner) => [miner, disk.sectors(miner)] as const);

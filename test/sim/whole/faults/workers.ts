@@ -35,6 +35,9 @@ export const WORKER_FAULTS: FaultKinds = {
 		// Only a chain node knows how much time a proof has.
 		places: (layout) => (withRole('chain')(layout).length > 0 ? withRole('prover')(layout) : []),
 		needsProof: true,
+		// The mesh learns the new proof time only when a proof ends.
+		blinds: () => true,
+		actingEpochs: 18,
 		codes: ['plan-does-not-fit', 'infeasible', 'deadline-at-risk'],
 		inject(world, name) {
 			const machine = world.machine(name);
