@@ -209,8 +209,9 @@ export class Changes {
 }
 
 /** True for a further fault of the notification's kind, which needs a repair of its own. */
-function isUnnamed({ id, code, subject }: Incident, { incident, joined = [], harm }: ReceiptBody): boolean {
-	return harm !== undefined && code === incident.code && subject !== incident.subject && !joined.includes(id);
+function isUnnamed({ id, code, subject, outage }: Incident, { incident, joined = [], harm }: ReceiptBody): boolean {
+	const isSame = subject === incident.subject || (outage !== undefined && outage === incident.outage);
+	return harm !== undefined && code === incident.code && !isSame && !joined.includes(id);
 }
 
 /** A repeat keeps what identifies the notification at its receiver, and stays critical. */

@@ -127,6 +127,7 @@ function factsOf(
 		advice: ['Run `poster-node plan` for the figures.', ...fixesOf(misfits)].join(' '),
 		miner,
 		...(first.slowStorage && { node: first.slowStorage.node, path: first.slowStorage.path }),
+		deadline: first.deadline,
 		count: misfits.length,
 		powerBytes: sectors.reduce((a, b) => a + b) * sectorSize,
 		epochsLeft: first.close - epoch,
