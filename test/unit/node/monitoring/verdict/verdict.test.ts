@@ -202,11 +202,12 @@ const PROVER_FAULTS = [
 	},
 ];
 
-test("a fault of the only prover is critical, and costs the miner's power at the next close", () => {
+test("a fault of the only prover is critical, and costs the miner's power unless the proof can still start in time", () => {
 	for (const fault of PROVER_FAULTS) {
 		const mesh = meshOf();
 		const { id, code, fix } = fault(mesh);
-		const stakes = { powerBytes: POWER, epochsLeft: 160, leftMs: 80 * MINUTE };
+		// The close is 160 epochs away. The proof takes 20, the margin 8 and the restart 2.
+		const stakes = { powerBytes: POWER, epochsLeft: 130, leftMs: 65 * MINUTE };
 		assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', cause: code, advice: fix, ...stakes });
 		assert.equal(mesh.severityOf(id), 'critical');
 		assert.deepEqual(mesh.after(PLAN_ALARM_EPOCHS * EPOCH_MS), ['plan-does-not-fit'], code);
@@ -257,9 +258,9 @@ test('a lost path is a risk only if sectors are left without a copy', () => {
 	assert.deepEqual(answer(), ['safe', 'warning']);
 	mesh.state.summaries[0].atRisk = 2349;
 	assert.deepEqual(answer(), ['unknown', 'warning'], 'its node restarts');
-	mesh.raise('chain', 'sectors-at-risk', 'f01000', { node: 'store', path: '/mnt/a', powerBytes: 3, epochsLeft: 7 });
+	mesh.raise('chain', 'sectors-at-risk', 'f01000', { node: 'store', path: '/mnt/a', powerBytes: 3, deadline: 0 });
 	assert.deepEqual(answer(), ['at-risk', 'critical']);
-	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'storage-unavailable', powerBytes: POWER, epochsLeft: 7 });
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'storage-unavailable', powerBytes: POWER, epochsLeft: 130 });
 });
 
 test('a bad token stops a submitter, and a bad token file does not', () => {
@@ -282,7 +283,7 @@ test('any other critical incident is a risk for the miners that it concerns, and
 	const mesh = meshOf(two(), [minerWith(1000, { 0: 1, 5: 2 }), minerWith(2000, { 9: 1 })]);
 	const late = mesh.raise('chain', 'deadline-at-risk', 'work', { miner: 'f01000', deadline: 5, partition: 0 });
 	const [first, second] = mesh.verdicts();
-	assert.partialDeepStrictEqual(first, { cause: 'deadline-at-risk', powerBytes: 2 * POWER, epochsLeft: 460 });
+	assert.partialDeepStrictEqual(first, { cause: 'deadline-at-risk', powerBytes: 2 * POWER, epochsLeft: 430 });
 	assert.equal(second.state, 'safe');
 	const root = mesh.raise('chain', 'submission-fails', 'work', { miner: 'f01000', deadline: 5, partition: 0 });
 	mesh.verdict();
@@ -293,10 +294,10 @@ test('a few faulty sectors hide neither the cause nor the stakes of a fault that
 	for (const code of ['infeasible', 'role-missing', 'sender-blocked', 'submission-stuck']) {
 		const mesh = meshOf();
 		mesh.raise('chain', 'sectors-faulty', 'f01000', { powerBytes: 3, epochsLeft: 2000 });
-		mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, epochsLeft: 900 });
-		assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'sectors-at-risk', powerBytes: 4, epochsLeft: 900 });
+		mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, deadline: 0 });
+		assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'sectors-at-risk', powerBytes: 4, epochsLeft: 78 });
 		mesh.raise('chain', code, 'f01000');
-		assert.partialDeepStrictEqual(mesh.verdict(), { cause: code, powerBytes: POWER, epochsLeft: 160 });
+		assert.partialDeepStrictEqual(mesh.verdict(), { cause: code, powerBytes: POWER, epochsLeft: 78 });
 	}
 });
 
@@ -312,7 +313,7 @@ test('the time left runs down while no full node delivers heads', () => {
 	const mesh = meshOf();
 	mesh.raise('chain', 'chain-lost', 'chain');
 	mesh.after(10 * EPOCH_MS);
-	assert.equal(mesh.verdict().epochsLeft, 150);
+	assert.equal(mesh.verdict().epochsLeft, 120);
 });
 
 test("a stuck message has the whole miner's stakes, also if it is notified with another miner's", () => {
@@ -320,7 +321,7 @@ test("a stuck message has the whole miner's stakes, also if it is notified with 
 	mesh.raise('chain', 'sectors-faulty', 'f01000', { powerBytes: 3, epochsLeft: 2000 });
 	mesh.raise('chain', 'submission-stuck', 'f3b/1', { miner: 'f02000' }).sinceWallMs = -1;
 	mesh.raise('chain', 'submission-stuck', 'f3a/1', { miner: 'f01000' });
-	assert.partialDeepStrictEqual(mesh.verdict(), { powerBytes: POWER, epochsLeft: 160 });
+	assert.partialDeepStrictEqual(mesh.verdict(), { powerBytes: POWER, epochsLeft: 150 });
 });
 
 test('a silent Curio puts the next deadline at stake, and one that has never called is named', () => {
@@ -328,9 +329,9 @@ test('a silent Curio puts the next deadline at stake, and one that has never cal
 	mesh.state.modeOf = () => 'watch';
 	attach(mesh, 'a', 'curio');
 	assert.match(mesh.verdict().reason, /Curio has sent no request/);
-	mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, epochsLeft: 900 });
+	mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, deadline: 0 });
 	mesh.raise('chain', 'requests-missing', 'f01000');
-	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'requests-missing', powerBytes: POWER, epochsLeft: 160 });
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'requests-missing', powerBytes: POWER, epochsLeft: 98 });
 });
 
 test('a watched miner is unknown, not at risk, while the mesh has no full node', () => {
@@ -359,8 +360,8 @@ test('fee debt puts no deadline at stake', () => {
 	const mesh = meshOf();
 	mesh.raise('chain', 'fee-debt', 'f01000');
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', powerBytes: null, epochsLeft: null });
-	mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, epochsLeft: 900 });
-	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'sectors-at-risk', powerBytes: 4, epochsLeft: 900 });
+	mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, deadline: 0 });
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'sectors-at-risk', powerBytes: 4, epochsLeft: 78 });
 });
 
 test('shadow mode needs no submitter, and a mesh without a chain node needs its provers, its storage and an adapter', () => {
@@ -414,7 +415,7 @@ test('a plan that does not fit is an alarm once it lasts, and clears with the re
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'unknown', cause: 'unconfirmed' });
 	assert.deepEqual(mesh.after(PLAN_ALARM_EPOCHS * EPOCH_MS - 1), []);
 	assert.deepEqual(mesh.after(1), ['plan-does-not-fit']);
-	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'plan-does-not-fit', powerBytes: 4 * POWER, epochsLeft: 160 });
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'plan-does-not-fit', powerBytes: 4 * POWER, epochsLeft: 78 });
 	mesh.member('store').state = 'draining';
 	assert.deepEqual(mesh.after(1), ['plan-does-not-fit'], 'a restart does not clear it');
 	mesh.member('store').state = 'up';
