@@ -202,7 +202,7 @@ function sidesOf({ running, network, web }: World): Record<string, number> {
 	const sides: Record<string, number> = {};
 	for (const group of groups) {
 		const able = group.filter(({ host }) => !web.isBlocked(host, RECEIVER_HOST));
-		for (const receiver of new Set(able.flatMap(({ layout }) => layout.receivers)))
+		for (const receiver of new Set(able.flatMap(({ layout }) => layout.receivers ?? [])))
 			sides[receiver] = (sides[receiver] ?? 0) + 1;
 	}
 	return sides;
