@@ -95,7 +95,7 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	/** The forecast of the coming deadlines. */
 	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'signers', 'sender', 'path', 'read', 'sectors'], isOutcome: true },
 	/** The slots in service. Without any, the adapters withdraw. */
-	capacity: { follows: [...PROVING, 'plan'] },
+	capacity: { follows: [...PROVING, 'plan'], isOutcome: true },
 	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'], isForSender: true, isOutcome: true },
 	message: { uses: CHAIN, follows: ['submitter', 'sender'], isOnChain: true },
 	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'caller-sender', 'signers', 'sender', 'path', 'sectors', 'plan', 'capacity', 'proof', 'message'], isOnChain: true, isOutcome: true },

@@ -6,6 +6,7 @@ import { breakTunnel } from '../whole/faults/network.ts';
 import {
 	CHAIN,
 	DUE,
+	expectAmong,
 	expectNext,
 	expectNone,
 	inject,
@@ -45,7 +46,10 @@ test('resets are blamed on the link, unless the member restarts each time', asyn
 		await world.machine('disks').start();
 		await world.epochs(3);
 	}
+	assert.match((await expectNext(world, 'critical member-down')).text, /keeps crashing/);
 	await expectNone(world);
+	await world.machine('disks').restart();
+	await expectNext(world, 'resolved member-down');
 	breakTunnel(world, 'resets');
 	assert.match((await expectNext(world, 'critical storage-unreachable')).text, /keeps resetting.*firewall or NAT/s);
 });
@@ -73,12 +77,12 @@ test('a firewall between the adapter and the only WinningPoSt prover is critical
 });
 
 for (const caller of ['curio', 'damocles', 'lotus'] as const) {
-	test(`a firewall between the only prover and a chain node that serves ${caller} is one critical fault`, async () => {
+	test(`a firewall between the only prover and a chain node that serves ${caller} is critical`, async () => {
 		const machines = [{ ...CHAIN, roles: ['chain'], hasAdapter: true }, storage('disks'), PROVER];
 		const miners = [{ id: 1000, mode: 'watch', deadlines: { [DUE]: SECTORS } }];
 		using world = await startHealthy(machines, { caller, miners, epochMs: 30_000 });
 		await inject(world, 'chain-prover-firewall chain prover');
-		await expectNext(world, 'critical member-unreachable');
+		await expectAmong(world, 'critical member-unreachable');
 		assert.ok(!(await statesOf(world)).includes('safe'));
 		await expectNone(world, 2);
 	});

@@ -77,6 +77,14 @@ export async function expectNext(world: World, expected: string, meanwhile?: () 
 	return assertNews(world, [expected]);
 }
 
+/** Like `expectNext`, for a fault that also sends other notifications. */
+export async function expectAmong(world: World, expected: string): Promise<Notification> {
+	const look = () => world.notifications.slice(SEEN.get(world)).find((one) => briefly(one) === expected);
+	const found = await world.until(expected, look, NOTICE_EPOCHS);
+	SEEN.set(world, world.notifications.length);
+	return found;
+}
+
 /** Asserts that no further notification has come after these epochs. The default outlasts a second sender's turn. */
 export async function expectNone(world: World, epochs = 12): Promise<void> {
 	await world.epochs(epochs);

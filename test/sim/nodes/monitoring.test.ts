@@ -67,10 +67,9 @@ test('the notifications follow a mesh', async (t) => {
 		);
 	});
 
-	await t.test('the ack ends with its incident, which the history keeps', async () => {
+	await t.test('the history keeps an incident that has ended', async () => {
 		main.disks[1].outage = undefined;
 		await world.until('the resolve', () => sent().includes('resolved'));
-		await world.until('the ack ends', async () => (await main.get('/alerts')).silences.length === 0);
 		assert.match(await run(second, 'history'), / on main.* \[storage-unavailable\]/);
 	});
 

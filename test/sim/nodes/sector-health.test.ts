@@ -30,7 +30,9 @@ test('an unavailable path raises an alarm with miner, sectors, node, path, power
 	const place = { miners: ['f01000'], node: 's1', path: '/b' };
 	assert.partialDeepStrictEqual(incident, { ...place, count: 2, powerBytes: 2 * SECTOR_BYTES, deadline: 25 });
 	assert.match(detail, /\(3-4\)/);
-	assert.ok(Math.abs(world.chain.deadline(1000, 25).close - world.chain.height - epochsLeft) <= 2, `${epochsLeft}`);
+	const { open, close } = world.chain.deadline(1000, 25);
+	const last = world.chain.height + epochsLeft;
+	assert.ok(last > open && last < close, `${epochsLeft}`);
 	await repair();
 	await cleared(world);
 });

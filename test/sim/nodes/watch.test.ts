@@ -30,7 +30,7 @@ test('watch mode proves only requests, and reports what the other system fails t
 		await world.skipTo(open + 20);
 		assert.match(
 			await raised('requests-missing'),
-			/Curio does not request.*Curio had requested no proof for deadline 1/,
+			/Curio does not request.*Curio has requested no proof for deadline 1/,
 		);
 		await prove(postChallenge(world.chain.seed, MINER, challenge));
 		await world.until('no alarm', async () => (await node.get('/status')).alarms.length === 0, 10);

@@ -51,7 +51,8 @@ const costsAsMuch: Relation = (effect, cause, delays) => {
 	if (stops.length > 0)
 		return (brokenBy(cause) !== null || isSameDeadline) && stops.every((miner) => cause.stops?.includes(miner));
 	const endangers = cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
-	return endangers && cause.severity === 'critical' && (isTogether || traitsOf(effect).isOutcome === true);
+	const isCostly = endangers && cause.severity === 'critical';
+	return traitsOf(effect).isOutcome ? isCostly || effect.severity === 'warning' : isCostly && isTogether;
 };
 
 /** The earlier row of the catalogue, or else the older incident, stands for both. */

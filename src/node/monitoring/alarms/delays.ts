@@ -10,7 +10,7 @@ export interface Delays {
 	readonly epochMs: number;
 	/** An incident must last this long to be sent, and be gone this long to be resolved. */
 	readonly settleMs: number;
-	/** A restart may take this long, and a warning waits as long. */
+	/** A restart may take this long, and a warning waits half as long. */
 	readonly restartMs: number;
 	/** Slow growth is collected for this long. An incident that returns within this time is the same one. */
 	readonly collectMs: number;

@@ -15,9 +15,8 @@ export function spareMs(incidents: readonly Incident[], { epochMs }: Delays): nu
 	return Math.max(0, Math.min(...times) - limits.actingEpochs) * epochMs;
 }
 
-/** True while the incident is younger than a restart may take. */
-export function isYoung({ component, sinceWallMs }: Incident, wallMs: number, delays: Delays): boolean {
-	return wallMs - sinceWallMs < (component === 'member' ? delays.memberRestartMs : delays.restartMs);
+export function restartMsOf({ component }: Incident, delays: Delays): number {
+	return component === 'member' ? delays.memberRestartMs : delays.restartMs;
 }
 
 /** Marks an incident that may still be the restart of a member, a full node or a caller. */
@@ -25,6 +24,7 @@ export function withGrace(incident: Incident, wallMs: number, delays: Delays): I
 	const { code, graceEpochs } = incident;
 	const mayBeRestart =
 		code === 'member-down' || ['full-node', 'head'].includes(brokenBy(incident) ?? '') || graceEpochs;
-	const isInGrace = mayBeRestart && isYoung(incident, wallMs, delays) && spareMs([incident], delays) > 0;
+	const isInGrace =
+		mayBeRestart && wallMs - incident.sinceWallMs < restartMsOf(incident, delays) && spareMs([incident], delays) > 0;
 	return isInGrace ? { ...incident, isInGrace } : incident;
 }

@@ -6,7 +6,7 @@ import { brokenBy, endingOf, isAftermath, isFaulty, isLoss, minersOf, overlap } 
 import { leadOf, sectorsOf, severityOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
-import { isYoung, spareMs } from '../alarms/urgency.ts';
+import { restartMsOf, spareMs } from '../alarms/urgency.ts';
 import { type Announcement, Harms, hasTurnedCritical, unrecoveredIn } from './harm.ts';
 import type { Notification } from './notification.ts';
 import { type ReceiptBody, wasSent } from './receipts.ts';
@@ -151,15 +151,13 @@ export class Changes {
 
 	/** A restart disturbs much, so everything waits for its end if time allows. A warning may still turn critical. */
 	#mayWait(listed: Listed): boolean {
-		const { incidents, impending, starting, delays } = this.#mesh;
+		const { incidents, starting, delays } = this.#mesh;
 		const [lead] = listed;
 		this.#awaiting ??= awaitingMembers(this.#mesh);
 		if (listed.some(({ id }) => this.#awaiting?.has(id))) return true;
-		if (!isCritical(listed)) return isYoung(lead, this.#wallMs + delays.settleMs, delays);
-		const isRestarting =
-			starting.size > 0 ||
-			incidents.some(({ isInGrace }) => isInGrace) ||
-			impending.some(({ sinceWallMs }) => this.#wallMs - sinceWallMs < delays.restartMs);
+		const ageMs = this.#wallMs + delays.settleMs - lead.sinceWallMs;
+		if (!isCritical(listed) && ageMs < restartMsOf(lead, delays) / 2) return true;
+		const isRestarting = starting.size > 0 || incidents.some(({ isInGrace }) => isInGrace);
 		return isRestarting && spareMs(listed, delays) > delays.settleMs;
 	}
 

@@ -28,7 +28,9 @@ export function isRetested(incident: Incident, situation: Situation): boolean {
 	const miners = situation.miners.filter((miner) => overlap([minerAddress(miner)], minersOf(incident)));
 	if (component === 'sectors' || component === 'power' || component === 'plan') {
 		return miners.every((miner) => {
-			const evidence = fromSummary(new MinerPath(situation, miner), epoch);
+			const path = new MinerPath(situation, miner);
+			if (component === 'sectors' && path.members('storage').length === 0) return false;
+			const evidence = fromSummary(path, epoch);
 			return evidence.state === 'passed' || evidence.doubt === 'no-sectors';
 		});
 	}

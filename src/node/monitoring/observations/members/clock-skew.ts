@@ -21,21 +21,21 @@ export function watchClocks(
 	members: Pick<MemberDirectory, 'clockOffsetMs'>,
 ): void {
 	const pauseMs = (): number => CLOCK_CHECK_EPOCHS * core.shortEpochMs();
-	// The members behind an open alarm are asked again. Another one with the same wrong time would end the alarm.
-	let peersInAlarm: readonly string[] = [];
+	let isWrong = false;
 	tasks.every('clocks', pauseMs, async () => {
 		const connected = core.members().filter(({ self, isConnected }) => !self && isConnected);
 		// A node with a wrong clock needs every member's offset to date that member's alarms.
-		const peers = shuffled(random, connected)
-			.toSorted((a, b) => peersInAlarm.indexOf(b.name) - peersInAlarm.indexOf(a.name))
-			.slice(0, peersInAlarm.length > 0 ? undefined : CLOCK_PEERS);
+		const peers = shuffled(random, connected).slice(0, isWrong ? undefined : CLOCK_PEERS);
 		const answers = await Promise.all(
 			peers.map(async ({ id, name }) => ({ name, ms: await members.clockOffsetMs(id) })),
 		);
-		const offsets = answers.filter((answer): answer is ClockOffset => answer.ms !== null).slice(0, CLOCK_PEERS);
+		const all = answers.filter((answer): answer is ClockOffset => answer.ms !== null);
+		const differing = all.filter(({ ms }) => Math.abs(ms) > limits.clockToleranceMs);
+		// Only a majority ends the alarm, because another member may have the same wrong time.
+		const offsets = isWrong && differing.length > all.length / 2 ? differing.slice(0, CLOCK_PEERS) : all;
 		if (offsets.length === 0) return;
 		const skew = clockSkew(core.nameOf(core.self), offsets);
-		peersInAlarm = skew.size > 0 ? offsets.map(({ name }) => name) : [];
+		isWrong = skew.size > 0;
 		alarms.replace('clock-skew', skew);
 	});
 }

@@ -84,9 +84,10 @@ export class MinerPath {
 		return member === undefined ? all : all.filter((incident) => hostsOf(incident).includes(member.name));
 	}
 
-	/** Passes if the member is up. */
+	/** Passes if the member is up, and does not keep crashing. */
 	presence(member: Member): Check {
-		return (member.state === 'up' ? undefined : failedBy(this.faults('member', member))) ?? fromHeartbeat(member);
+		const faults = this.faults('member', member).filter(({ code }) => member.state !== 'up' || code === 'member-down');
+		return failedBy(faults) ?? fromHeartbeat(member);
 	}
 
 	/** All that the member needs for the role, apart from a prover's slots and links. */
@@ -257,14 +258,15 @@ export class MinerPath {
 
 	/**
 	 * Curio sends the vanilla proofs to its adapter, and lotus-miner is offered only the provers that its adapter reaches.
-	 * No copy of the sectors replaces that link.
+	 * An adapter that reaches none withdraws. No copy of the sectors replaces that link.
 	 */
 	#cutFromCallers(prover: Member): readonly Incident[] {
 		if (this.#links.length === 0) return [];
-		const lotus = this.callers().filter(({ kind, needsWindow }) => kind === 'lotus' && needsWindow);
+		const hasWithdrawn = this.faults('capacity').length > 0;
+		const direct = this.callers().filter(({ kind, needsWindow }) => needsWindow && (kind === 'lotus' || hasWithdrawn));
 		return [
 			...this.#suppliers('curio').flatMap((one) => this.#between(prover, one)),
-			...lotus.flatMap((caller) => this.cutFrom(caller, prover)),
+			...direct.flatMap((caller) => this.cutFrom(caller, prover)),
 		];
 	}
 
