@@ -13,8 +13,8 @@ const FILE_BITS = 5;
 const PROVING_FILES = SEALED_FILES | UPDATE_FILES;
 const ENTRIES_PER_TURN = 4096;
 const ENTRY = z.object({ Miner: z.int().min(0), Number: z.int().min(0), SectorFileType: z.int() });
-/** The start of a storage path's list, or one entry. `JSON.parse` would block the event loop on a large index. */
-const TOKEN = /\[|\{\s*"(?:Miner|Number|SectorFileType)"[^{}]*\}/g;
+/** The id that starts a storage path's list, or one entry. `JSON.parse` would block the event loop on a large index. */
+const TOKEN = /"([^"]*)"\s*:\s*\[|\{\s*"(?:Miner|Number|SectorFileType)"[^{}]*\}/g;
 
 /** By page and sector number: the file types in the low bits, and the storage path above them. */
 type Pages = Map<number, Map<number, number>>;
@@ -22,6 +22,13 @@ type Pages = Map<number, Map<number, number>>;
 export class RemoteIndex {
 	#miners = new Map<number, Pages>();
 	#holdings = new Map<number, Map<number, Bitfield>>();
+
+	readonly #ignored: readonly string[];
+
+	/** It leaves out the storage paths with these ids. */
+	constructor(ignored: readonly string[] = []) {
+		this.#ignored = ignored;
+	}
 
 	/** False until the index has listed a sector. */
 	get isLoaded(): boolean {
@@ -44,7 +51,7 @@ export class RemoteIndex {
 	/** A failure keeps the previous copy. */
 	async refresh(rpc: RpcClient, signal: AbortSignal, nextTurn: () => Promise<void> = setImmediate): Promise<void> {
 		const text = await rpc.send('StorageList', [], signal, limits.proxyListBytes);
-		const miners = await parseEntries(text, nextTurn);
+		const miners = await parseEntries(text, this.#ignored, nextTurn);
 		// A response without entries may be an error.
 		if (miners.size === 0) rpc.decode('StorageList', text, z.record(z.string(), z.array(ENTRY).nullable()));
 		const holdings = new Map<number, Map<number, Bitfield>>();
@@ -60,18 +67,24 @@ export class RemoteIndex {
 	}
 }
 
-async function parseEntries(text: string, nextTurn: () => Promise<void>): Promise<Map<number, Pages>> {
+async function parseEntries(
+	text: string,
+	ignored: readonly string[],
+	nextTurn: () => Promise<void>,
+): Promise<Map<number, Pages>> {
 	const miners = new Map<number, Pages>();
 	let path = 0;
 	let count = 0;
-	for (const [token] of text.matchAll(TOKEN)) {
+	let isIgnored = false;
+	for (const [token, id] of text.matchAll(TOKEN)) {
 		if (++count % ENTRIES_PER_TURN === 0) await nextTurn();
-		if (token === '[') {
+		if (id !== undefined) {
+			isIgnored = ignored.includes(id);
 			path++;
 			continue;
 		}
 		const { Miner: miner, Number: sector, SectorFileType: files } = ENTRY.parse(JSON.parse(token));
-		if ((files & PROVING_FILES) === 0) continue;
+		if (isIgnored || (files & PROVING_FILES) === 0) continue;
 		const entries = mapAt(mapAt(miners, miner), Math.floor(sector / PAGE_SECTORS));
 		entries.set(sector, (entries.get(sector) ?? path << FILE_BITS) | (files & PROVING_FILES));
 	}

@@ -105,6 +105,16 @@ test('a muted mirror does not hide that the other one has lost its files', async
 	await expectPage(world, /storage-1|sectors-at-risk/, 20);
 });
 
+test('a dead mirror does not hide that lotus-miner has dropped the other copy', async () => {
+	const layout = provider({ caller: 'lotus' });
+	const mirror = { name: 'mirror', roles: ['storage'], disks: { '/mnt/mirror': { 1000: range(4) } } };
+	using world = await startProvider({ caller: 'lotus', machines: [...layout.machines, mirror] });
+	world.machine('mirror').kill();
+	await age(world);
+	await inject(world, 'lotus-store-unlisted f01000 /mnt/d0');
+	await expectPage(world, /no longer lists \/mnt\/d0/, 20);
+});
+
 test('40 faulty sectors do not hide that lotus-miner skips 30 more', async () => {
 	using world = await startProvider({ caller: 'lotus', per: 60 });
 	await loseForGood(world, 1000, range(40, 60));

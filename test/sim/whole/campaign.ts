@@ -32,7 +32,8 @@ export async function runCampaign(options: Options, say: (line: string) => void)
 			const plan = plans[seed - options.firstSeed];
 			for (const line of trace) say(line);
 			total.messages += messages ?? 0;
-			total.faults += messages === undefined ? 0 : eventsOf(plan).length;
+			// A fault that has not shown yet must not pay for the extra messages of another.
+			total.faults += Math.min(messages ?? 0, eventsOf(plan).length);
 			if (findings.length === 0) return;
 			say(`seed ${seed}: ${describeFaults(plan)}\n  in: ${describeLayout(plan.layout)}`);
 			for (const { rule, detail } of findings) say(`  ${rule}: ${detail}`);

@@ -34,6 +34,7 @@ const LOSS_CODES = [
 	'sectors-faulty',
 	'deadline-missed',
 	'deadline-at-risk',
+	'infeasible',
 	'requests-missing',
 	'many-skips',
 	'unbacked-skip',

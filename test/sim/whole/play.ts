@@ -88,7 +88,8 @@ async function watch(world: World, plan: Plan, repair: Repair): Promise<Harm> {
 	const { miners } = plan.layout;
 	const { challenge, open, close } = chain.deadline(miners[0].id, DUE);
 	const kinds = plan.faults.map(({ kind }) => FAULTS[kind]);
-	const isHidden = kinds.some((kind) => kind.showsInDeadline?.(plan.layout));
+	// A proof that hangs looks like a slow one until its time limit.
+	const isHidden = kinds.some((kind) => kind.showsInDeadline?.(plan.layout) || kind.needsProof);
 	const isTimed = plan.repair === 'before the printed time';
 	const [sides, informed] = [sidesOf(world), informedOf(world)];
 	const landed = new Set<number>();

@@ -21,6 +21,8 @@ interface Absent {
 }
 
 export class Absence {
+	/** When a member last came back. */
+	returnedMs = -Infinity;
 	#sinceMs = new Map<NodeId, number>();
 	#down: ReadonlySet<NodeId> = new Set();
 
@@ -34,6 +36,7 @@ export class Absence {
 		downMs: number,
 		views: readonly { readonly author: NodeId; readonly absent: readonly string[] | undefined }[],
 	): Absent {
+		if (peers.some(({ id, isUp }) => isUp && this.#sinceMs.has(id))) this.returnedMs = now;
 		this.#sinceMs = new Map(peers.filter(({ isUp }) => !isUp).map(({ id }) => [id, this.#sinceMs.get(id) ?? now]));
 		const absences = new Map(this.#sinceMs.entries().map(([id, sinceMs]) => [id, now - sinceMs]));
 		const isMissed = (id: NodeId): boolean =>

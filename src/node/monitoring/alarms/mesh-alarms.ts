@@ -57,6 +57,8 @@ export interface MeshStatus {
 	readonly isAlone: boolean;
 	/** The names of the members that started recently. */
 	readonly starting: ReadonlySet<string>;
+	/** This node or another has just come back, so the consequences of its absence may still be listed. */
+	readonly isSettling: boolean;
 	/** True if there is evidence that an incident which is no longer reported has ended. */
 	readonly hasEnded: (incident: Incident) => boolean;
 	/** The names of the running members that have a receiver. */
@@ -172,6 +174,7 @@ export class MeshAlarms {
 			idle: down.union(new Set(stalled.map(({ id }) => id))),
 			isAlone: cutOff.length > 0 || (down.size > 0 && up.length === 1),
 			starting,
+			isSettling: Math.min(uptimeMs, clock.now() - this.#absence.returnedMs) <= delays.startMs,
 			hasEnded: (incident) => !this.#recurrence.hasReturned(incident.id) && hasEnded(incident),
 			notifiers: namesWith('notifies').sort(),
 		};

@@ -151,13 +151,13 @@ export class Changes {
 
 	/** A restart disturbs much, so everything waits for its end if time allows. A warning may still turn critical. */
 	#mayWait(listed: Listed): boolean {
-		const { incidents, starting, delays } = this.#mesh;
+		const { incidents, isSettling, delays } = this.#mesh;
 		const [lead] = listed;
 		this.#awaiting ??= awaitingMembers(this.#mesh);
 		if (listed.some(({ id }) => this.#awaiting?.has(id))) return true;
 		const ageMs = this.#wallMs + delays.settleMs - lead.sinceWallMs;
 		if (!isCritical(listed) && ageMs < restartMsOf(lead, delays) / 2) return true;
-		const isRestarting = starting.size > 0 || incidents.some(({ isInGrace }) => isInGrace);
+		const isRestarting = isSettling || incidents.some(({ isInGrace }) => isInGrace);
 		return isRestarting && spareMs(listed, delays) > delays.settleMs;
 	}
 

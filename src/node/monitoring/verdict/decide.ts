@@ -221,10 +221,13 @@ function isUnseen(path: MinerPath, incident: Incident, whole: Check): boolean {
 }
 
 /** A chain node that also proves reports its broken connection as a prover's link, which the miner may not need. */
-function isChainNodeLinkFault({ incidents }: MinerPath, fault: Incident, whole: Check): boolean {
+function isChainNodeLinkFault(path: MinerPath, fault: Incident, whole: Check): boolean {
 	if (fault.component !== 'link') return fault.component === 'connection';
-	const isNeeded = whole.state === 'failed' && whole.incidents.includes(fault);
-	return !isNeeded && incidents.some(({ component, causedBy }) => component === 'connection' && causedBy === fault.id);
+	const isOnlyReader = !path.isReadByCaller() && path.members('prover').every(({ name }) => fault.nodes.includes(name));
+	const isNeeded = isOnlyReader || (whole.state === 'failed' && whole.incidents.includes(fault));
+	return (
+		!isNeeded && path.incidents.some(({ component, causedBy }) => component === 'connection' && causedBy === fault.id)
+	);
 }
 
 /** True for a fault of one storage node while a chain node cannot see the copies on another. */

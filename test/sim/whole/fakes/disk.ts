@@ -159,7 +159,7 @@ export class DiskSource implements VanillaSource {
 		const problems = this.#disks.flatMap((disk) => this.#problemOf(disk) ?? []);
 		const paths = this.#disks.map((disk) => ({
 			path: disk.path,
-			id: null,
+			id: disk.path,
 			...(this.#read.has(disk) && { speed: { readMs: disk.readMs, sectorsPerSecond: 1000 / disk.readMs } }),
 		}));
 		return {

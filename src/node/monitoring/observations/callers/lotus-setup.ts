@@ -18,6 +18,7 @@ import { fitStatement } from '../../../base/messaging/bounds.ts';
 import { bitfield } from '../../../base/messaging/fields.ts';
 import type { SharedValues, ValueType } from '../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../base/node-base.ts';
+import type { Health } from '../sectors/api.ts';
 
 /**
  * `StorageList` is large, and `WorkerStats` calls every sealing worker. So the pause between two readings doubles up to
@@ -86,7 +87,9 @@ const ConfigFile = z.object({
 		.prefault({}),
 });
 
-type Ports = Needs<'settings' | 'clock' | 'http' | 'core' | 'tasks' | 'values'>;
+type Ports = Needs<'settings' | 'clock' | 'http' | 'core' | 'tasks' | 'values'> & {
+	readonly health: Pick<Health, 'summaries'>;
+};
 
 /** Only a node with [lotus_worker] can ask a miner. The Lotus worker reports one that does not answer. */
 export function shareLotusSetups(node: Ports): void {
@@ -120,6 +123,7 @@ class SetupReader {
 	readonly #ports: Ports;
 	readonly #target: RpcTarget;
 	readonly #rpc: RpcClient;
+	#miner: ActorId | undefined;
 	#last: { readonly state: string; readonly pauseMs: number; readonly untilMs: number } | undefined;
 
 	constructor(ports: Ports, target: RpcTarget) {
@@ -132,12 +136,13 @@ class SetupReader {
 		const { settings, clock, values } = this.#ports;
 		const session = await this.#rpc.call('Session', [], z.string(), signal);
 		const paths = await minerPaths(this.#rpc, signal);
-		const state = [session, ...paths].join();
+		const state = [session, ...paths, ...this.#lostStores()].join();
 		const last = this.#last?.state === state ? this.#last : undefined;
 		if (last !== undefined && clock.now() < last.untilMs) return;
 		const pauseMs = Math.min(2 * (last?.pauseMs ?? limits.healthPollMaxMs / 2), MAX_PAUSE_MS);
 		this.#last = { state, pauseMs, untilMs: clock.now() + pauseMs };
 		const miner = parseMiner(await this.#rpc.call('ActorAddress', [], z.string(), signal));
+		this.#miner = miner;
 		// Only the paths that the mesh does not read are ever named.
 		const own = new Set(settings.current.storage?.paths);
 		const shared = fitStatement(paths.toSorted((a, b) => Number(own.has(a)) - Number(own.has(b))));
@@ -166,14 +171,22 @@ class SetupReader {
 		};
 	}
 
+	/** The ids of the stores that no member can read. The index still lists their copies, which prove nothing. */
+	#lostStores(): readonly string[] {
+		const paths = this.#ports.health.summaries().find(({ minerId }) => minerId === this.#miner)?.paths ?? [];
+		const readable = new Set(paths.flatMap(({ id, problem }) => (problem === null ? id : [])));
+		return [...new Set(paths.flatMap(({ id }) => (id === null || readable.has(id) ? [] : id)))].sort();
+	}
+
 	/** The holdings are taken first, so that a sector that is sealed meanwhile does not count. */
 	async #unindexed(miner: ActorId, signal: AbortSignal): Promise<Bitfield> {
 		const { core, clock } = this.#ports;
 		const held = core
 			.members('storage', miner)
+			.filter(({ isUp }) => isUp)
 			.flatMap(({ id }) => core.holdingsOf(id, miner)?.intersect(COMPARED) ?? []);
 		if (held.length === 0) return Bitfield.empty;
-		const index = new RemoteIndex();
+		const index = new RemoteIndex(this.#lostStores());
 		await index.refresh(this.#rpc, signal, () => clock.nextTurn());
 		const lacking = [...index.pages(miner).values()].reduce(
 			(rest, page) => rest.subtract(page),

@@ -17,7 +17,7 @@ export function watchCallers(
 	chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined,
 ): CallerWatch['explain'] {
 	const { core, roster, tasks } = node;
-	shareLotusSetups(node);
+	shareLotusSetups({ ...node, ...observers });
 	if (chain === undefined) return () => undefined;
 	const sources = { ...node, ...observers, chain: chain.client };
 	const [watch, funds] = [new CallerWatch(sources), new CallerFunds(sources)];
