@@ -32,6 +32,7 @@ export const HANDOVER_EPOCHS = 6;
 /** These alarms are about a deadline that has gone wrong. They may last until its sectors recover, which takes a day. */
 const LOSS_CODES = [
 	'sectors-faulty',
+	'sectors-at-risk',
 	'deadline-missed',
 	'deadline-at-risk',
 	'infeasible',

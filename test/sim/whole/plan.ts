@@ -2,6 +2,7 @@
 import type { Role } from '../../../src/domain/roster.ts';
 import { Random } from '../random.ts';
 import { FAULTS } from './faults/index.ts';
+import { WORKER_FAULTS } from './faults/workers.ts';
 import { CALLER_KINDS, type Layout, type MachineLayout, type MinerLayout, range, serves, submits } from './layout.ts';
 import { LATER, OLD_TROUBLES } from './old-trouble.ts';
 
@@ -70,7 +71,9 @@ export function drawPlan(seed: number): Plan {
 	// One fault can hide another, for which the printed time then cannot hold.
 	const isTimed = faults.length === 1 && random.chance(400);
 	const repair = isTimed ? 'before the printed time' : random.chance(200) ? 'after the close' : 'after the proofs';
-	return { seed, layout: { ...layout, machines, startEpoch }, old, sealEpoch, faults, repair };
+	// Provers assume that a caller's request has the time of mainnet, and order and retry it by that.
+	const epochMs = isTimed && layout.caller !== undefined && kind in WORKER_FAULTS ? 30_000 : EPOCH_MS;
+	return { seed, layout: { ...layout, machines, startEpoch, epochMs }, old, sealEpoch, faults, repair };
 }
 
 const hasChainNode = ({ machines }: Layout): boolean => machines.some(({ roles }) => roles.includes('chain'));

@@ -120,6 +120,11 @@ async function watch(world: World, plan: Plan, repair: Repair): Promise<Harm> {
 			await world.find(() => notifications.some(({ epoch }) => epoch >= open), close - chain.height + PATIENT_EPOCHS);
 			await world.epochs(HANDOVER_EPOCHS);
 		}
+		// A spare's rehearsed proof counts as hung only after 64 usual proof times.
+		if (kinds.some(({ needsProof }) => needsProof) && lostPower.length === 0) {
+			await world.find(() => notifications.some(({ epoch }) => epoch >= plan.faults[0].epoch), 3 * PATIENT_EPOCHS);
+			await world.epochs(HANDOVER_EPOCHS);
+		}
 		repairEpoch = chain.height;
 		await repair();
 	}
@@ -189,6 +194,9 @@ async function settle(
 function informedOf({ machines, running, network, layout }: World): string[] {
 	const chainNodes = machines.filter((machine) => machine.layout.roles.includes('chain'));
 	const seesChain = chainNodes.length > 0 && chainNodes.every((machine) => running.includes(machine));
+	// A caller needs only its adapter and a prover, which may be working behind a broken link.
+	const away = machines.filter((machine) => !running.includes(machine)).map((machine) => machine.layout);
+	if (away.some(({ hasAdapter }) => hasAdapter) && away.some(({ roles }) => roles.includes('prover'))) return [];
 	if (2 * running.length <= machines.length || (layout.caller !== undefined && !seesChain)) return [];
 	return running.filter((one) => running.every(({ id }) => !network.isSilent(id, one.id))).map(({ name }) => name);
 }

@@ -46,7 +46,12 @@ export const DISK_FAULTS: FaultKinds = sharing(TRAITS, {
 			return allOf([flap(world, 10, 6, turn('stale'), turn()), turn()]);
 		},
 	},
-	'disk-slow': { places: paths, inject: (world, path) => set(diskAt(world, path), 'readMs', 500) },
+	// A sector still takes only seconds, which is no fault unless it costs a block or a deadline.
+	'disk-slow': {
+		places: paths,
+		isSilentIfCovered: true,
+		inject: (world, path) => set(diskAt(world, path), 'readMs', 500),
+	},
 	'disk-emptied': {
 		places: paths,
 		// If other disks have the sectors, this is how a move ends.

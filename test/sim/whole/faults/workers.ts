@@ -41,7 +41,7 @@ export const WORKER_FAULTS: FaultKinds = {
 		codes: ['plan-does-not-fit', 'infeasible', 'deadline-at-risk'],
 		inject(world, name) {
 			const machine = world.machine(name);
-			const restoreSpeed = set(machine.hardware, 'proveMs', 90 * world.layout.epochMs);
+			const restoreSpeed = set(machine.hardware, 'proveMs', 45 * 60_000);
 			return allOf([restoreSpeed, () => machine.kill(), () => machine.start()]);
 		},
 	},
