@@ -117,6 +117,14 @@ export function verifyCandidates(state: Uses<'peers' | 'partitions' | 'manifests
 			if (candidate.verifying) busy.add(candidate.statement.envelope.from);
 		}
 	}
+	// Once every open partition has its proof, no verdict would end the alarm. The rehearsal reports a broken verifier too.
+	const needsProof = (one: Partition): boolean => !isClosed(state, one) && resultsOf(state, one).best === null;
+	if (
+		state.alarms.has(`verifier-unavailable/${state.config.self}`) &&
+		running + waiting.length === 0 &&
+		!state.partitions.values().some(needsProof)
+	)
+		clearAlarm(state, 'verifier-unavailable', state.config.self);
 	if (state.config.keys === null) return;
 	waiting.sort((a, b) => a.by - b.by);
 	for (const { partition, hash, candidate } of waiting) {

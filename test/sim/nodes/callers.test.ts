@@ -12,6 +12,7 @@ import {
 	expectNone,
 	inject,
 	layoutOf,
+	RETURN_EPOCHS,
 	SECTORS,
 	startHealthy,
 	statesOf,
@@ -38,7 +39,7 @@ test('a dead lotus-miner is a risk at once, and pages after the time of a restar
 	await untilAtRisk(world, 3);
 	await world.epochs(5);
 	await repair();
-	await expectNone(world);
+	await expectNone(world, RETURN_EPOCHS + 5);
 
 	repair = await inject(world, 'caller-killed f01000');
 	await expectNone(world, 9);

@@ -141,6 +141,32 @@ test('an acknowledged faulty sector leaves the miner safe, and a covered fault a
 	assert.deepEqual(headlines(pages(world, from)), []);
 });
 
+test('beside a dead server, a lost sector has its own figures, and the ack of its fault spares the server', async () => {
+	using world = await startProvider({ due: [2, 30], per: 4 });
+	const node = world.machine('chain-1');
+	killServer(world);
+	await age(world);
+	diskOf(world, 4).delete(1000, [4]);
+	await expectPage(world, /at risk: 32 GiB of power/, 20);
+	assert.ok(pages(world).at(-1).epochsLeft > 1000);
+	markFaulty(world, 1000, [2]);
+	await world.epochs(10);
+	const ack = async (body) => (await node.post('/alerts/ack', body)).silences.map(({ incident }) => incident.code);
+	assert.deepEqual(await ack({ ...KNOWN, target: 'sectors-faulty' }), ['sectors-faulty']);
+	await world.epochs(1);
+	assert.deepEqual((await ack({ forMs: 60_000 })).sort(), ['member-down', 'sectors-at-risk']);
+});
+
+test('the ack of a miss does not make a Curio safe that sends nothing', async () => {
+	using world = await startProvider({ caller: 'curio', due: [1, 2] });
+	await inject(world, 'caller-sends-nothing f01000');
+	await world.skipTo(world.chain.deadline(1000, 1).open - 2);
+	await world.until('the miss', () => pages(world).some(({ code }) => code === 'deadline-missed'));
+	await acknowledge(world);
+	await world.epochs(1);
+	assert.ok((await world.verdicts()).every(({ state }) => state === 'at-risk'));
+});
+
 test('a prover that keeps crashing is named within 60 epochs', async () => {
 	using world = await startProvider({ epochMs: 30_000 });
 	await inject(world, 'prover-crash-loop prover-1');

@@ -9,7 +9,7 @@ export function endingOf(incident: Pick<Incident, 'code'>): Ending {
 }
 
 /** True if it stays for up to a day after its cause is repaired, and needs no action. */
-export function isAftermath(incident: Incident): boolean {
+export function isAftermath(incident: Pick<Incident, 'code'>): boolean {
 	return ['event', 'quiet', 'recovery'].includes(endingOf(incident));
 }
 

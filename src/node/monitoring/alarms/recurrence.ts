@@ -1,6 +1,7 @@
 /** Makes one incident of a fault that keeps returning, such as a flapping mount. */
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { limits } from '../../../domain/limits.ts';
+import { coarseDuration } from '../../../text/format.ts';
 import type { Delays } from './delays.ts';
 import { endingOf } from './faults.ts';
 import type { Incident } from './incident.ts';
@@ -16,6 +17,13 @@ interface Seen {
 const isFlapping = ({ returns = 0 }: Incident): boolean => returns + 1 >= limits.flappingTimes;
 /** The other incidents belong to one deadline, or outlast their cause anyway. */
 const canReturn = (one: Incident): boolean => endingOf(one) === 'repair' || one.component === 'sectors';
+
+function inPause(incident: Incident, collectMs: number): Incident {
+	return {
+		...incident,
+		detail: `It works now, and the alarm ends after ${coarseDuration(collectMs)} without a return. ${incident.detail}`,
+	};
+}
 
 export class Recurrence {
 	readonly #seen = new Map<string, Seen>();
@@ -33,7 +41,7 @@ export class Recurrence {
 			if (listed.has(id)) continue;
 			if (now - lastMs >= settleMs) seen.isOver ||= hasEnded(incident);
 			if (now - lastMs >= collectMs || lastMs - firstMs < settleMs) this.#seen.delete(id);
-			else if (isFlapping(incident)) listed.set(id, incident);
+			else if (isFlapping(incident)) listed.set(id, seen.isOver ? inPause(incident, collectMs) : incident);
 		}
 		return [...listed.values()];
 	}

@@ -51,6 +51,7 @@ export class Changes {
 	readonly #wallMs: number;
 	readonly #minSeverity: Severity;
 	readonly #harms: Harms;
+	readonly #sent: ReadonlyMap<string, ReceiptBody>;
 	readonly #news: News[] = [];
 	#awaiting: ReadonlySet<string> | undefined;
 
@@ -60,6 +61,7 @@ export class Changes {
 		this.#minSeverity = minSeverity;
 		this.#harms = new Harms(mesh.incidents);
 		const sent = new Map(receipts.filter(wasSent).map((receipt) => [receipt.incident.id, receipt]));
+		this.#sent = sent;
 		const groups = this.#harms.assign([...sent.values()].map(announcementOf));
 		for (const [id, group] of groups) if (!sent.has(id)) this.#begin(id, group);
 		for (const [id, receipt] of sent) this.#follow(receipt, groups.get(id) ?? []);
@@ -75,11 +77,20 @@ export class Changes {
 		}
 	}
 
-	/** A receiver that got a resolve learns of the return, even though the incident keeps its ack. */
+	/** An ack stops repeats only. So a receiver that got a resolve learns of the return. */
 	#begin(id: string, group: readonly Incident[]): void {
-		const heard = group.filter(({ silenced, returns }) => !silenced || (silenced.kind === 'ack' && returns));
+		const heard = group.filter(({ silenced }) => silenced?.kind !== 'mute');
 		const lead = heard.find((one) => one.id === id) ?? heard[0];
-		if (lead !== undefined && this.#isWanted(heard)) this.#news.push({ listed: ledBy(lead, heard) });
+		if (lead === undefined || !this.#isWanted(heard) || this.#isCollected(lead)) return;
+		this.#news.push({ listed: ledBy(lead, heard) });
+	}
+
+	/** A fault that stops 40 miners misses a deadline every minute. After the first, those misses are slow growth. */
+	#isCollected(lead: Incident): boolean {
+		const { collectMs, settleMs } = this.#mesh.delays;
+		const isRecent = ({ incident: { code, causedBy }, sentWallMs = 0 }: ReceiptBody): boolean =>
+			code === lead.code && causedBy === lead.causedBy && this.#wallMs - sentWallMs < collectMs - settleMs;
+		return this.#causeOf(lead) !== undefined && this.#sent.values().some(isRecent);
 	}
 
 	/** A notification lasts while an incident with its code remains in it, such as the last member of a lost rack. */
@@ -87,36 +98,31 @@ export class Changes {
 		const { id, code, severity } = old.incident;
 		const heard = group.filter(({ silenced }) => !silenced);
 		const lead = heard.find((one) => one.id === id) ?? heard.find((one) => one.code === code);
-		const isOpen = this.#isListed(old) || group.some((one) => one.code === code);
-		const isLost = !isOpen && this.#hasCostPower(old, group);
-		const why = this.#isWanted(heard) ? this.#whyAgain(old, heard) : undefined;
-		const silenced = heard.length === 0 ? group[0]?.silenced : undefined;
 		if (old.quiet === undefined) {
 			const incident = lead === undefined ? old.incident : { ...incidentOf(ledBy(lead, heard), old), severity };
 			this.firing.push({ ...old, incident, consequences: heard.filter((one) => one !== lead) });
 		}
+		const why = this.#isWanted(heard) ? this.#whyAgain(old, heard) : undefined;
+		const lasts = this.#isListed(old) || group.some((one) => one.code === code) || this.#hasCostPower(old, group);
 		if (why !== undefined && lead !== undefined) this.#news.push({ listed: ledBy(lead, heard), old, why });
-		else if (!isOpen && !isLost && (why === undefined || old.quiet) && this.#mesh.hasEnded(old.incident))
-			this.#resolve(old, group);
-		// What remains is then sent under its own name.
-		else if (why !== undefined) this.#note({ ...old, joined: [], harm: {} });
-		else if (silenced !== undefined && old.quiet === undefined) {
-			const receipt = { ...old, incident: { ...old.incident, silenced }, quiet: 'silenced' } as const;
-			this.list.push({ kind: 'silence', receipt, delayMs: 0 });
-		} else if (isLost && !old.leftFaults) this.#note({ ...old, leftFaults: true }, this.#mesh.delays.settleMs);
-		else if (isOpen || isLost) this.#track(old, group);
+		else if (why !== undefined && (lasts || why !== 'reminder')) this.#release(old);
+		else if (lasts) this.#keep(old, group);
+		else if (this.#mesh.hasEnded(old.incident)) this.#resolve(old, group);
+		else if (why !== undefined) this.#release(old);
 	}
 
 	#whyAgain(old: ReceiptBody, heard: readonly Incident[]): Notification['why'] {
 		const [told, { delays }] = [announcementOf(old), this.#mesh];
-		const alike = heard.filter(({ code }) => code === old.incident.code);
-		const isBack = old.leftFaults && alike.some(({ sinceWallMs }) => sinceWallMs > told.wallMs);
+		const own = heard.find(({ id }) => id === told.id);
+		const isBack = old.leftFaults && own !== undefined && own.sinceWallMs > told.wallMs;
 		if (isBack || hasTurnedCritical(told, heard)) return 'changed';
-		const growth = alike.some((one) => isUnnamed(one, old)) ? Infinity : this.#harms.growth(told, heard);
+		const growth = heard.some((one) => isUnnamed(one, old)) ? Infinity : this.#harms.growth(told, heard);
 		const ageMs = this.#wallMs - told.wallMs;
-		const collectMs = Math.min(growth < FAST_GROWTH ? delays.collectMs : delays.restartMs, spareMs(heard, delays));
-		if (growth > 1 && (ageMs >= collectMs || old.quiet || told.severity === 'warning')) return 'grown';
-		return old.quiet || (isCritical(heard) && ageMs >= delays.repeatMs) ? 'reminder' : undefined;
+		const isDue = ageMs >= Math.min(growth < FAST_GROWTH ? delays.collectMs : delays.restartMs, spareMs(heard, delays));
+		if (growth > 1 && (isDue || old.quiet || told.severity === 'warning')) return 'grown';
+		const hasReturned = (own?.returns ?? 0) > (old.incident.returns ?? 0);
+		const isRepeated = isCritical(heard) && (ageMs >= delays.repeatMs || (hasReturned && isDue));
+		return old.quiet || isRepeated ? 'reminder' : undefined;
 	}
 
 	#fire({ listed: own, old, why }: News): void {
@@ -126,27 +132,33 @@ export class Changes {
 		const faults = news.filter((one) => isFaulty(one) && one.subject in harm);
 		const listed: Listed = [...own, ...faults.filter((one) => !own.includes(one))];
 		const [lead, ...consequences] = listed;
-		const { delays, incidents } = this.#mesh;
+		const { delays } = this.#mesh;
 		const sectors = sectorsOf(listed);
 		const { grownTo, updates } = why === 'grown' ? { grownTo: sectors, updates: (old?.updates ?? 0) + 1 } : (old ?? {});
 		const receipt: ReceiptBody = {
 			status: 'firing',
 			incident: incidentOf(listed, old),
-			joined: listed.map(({ id }) => id).filter((id) => id !== (old?.incident ?? lead).id),
+			joined: [...new Set([...listed.map(({ id }) => id), ...(old?.joined ?? [])])].filter(
+				(id) => id !== (old?.incident ?? lead).id,
+			),
 			harm,
 			sentWallMs: this.#wallMs,
 			sectors,
 			...(grownTo && { grownTo }),
 			...(updates && { updates }),
 		};
-		// A forecast of the loss is no cause.
-		const isFault = (one: Incident): boolean =>
-			one.component !== 'capacity' && (brokenBy(one) !== null || one.component === 'message');
-		const cause = isLoss(lead) ? incidents.find((one) => one.id === lead.causedBy && isFault(one)) : undefined;
+		const cause = this.#causeOf(lead);
 		const isHeld = !isLoss(lead) && this.#mayWait(listed);
 		// An open deadline leaves no time to wait for a cause.
 		const delayMs = lead.component === 'deadline' ? delays.settleMs / 3 : delays.settleMs;
 		this.list.push({ kind: 'fire', receipt, consequences, cause, why, delayMs, isHeld });
+	}
+
+	/** The fault behind a loss. A forecast of the loss is none. */
+	#causeOf(loss: Incident): Incident | undefined {
+		const isFault = (one: Incident): boolean =>
+			one.component !== 'capacity' && (brokenBy(one) !== null || one.component === 'message');
+		return isLoss(loss) ? this.#mesh.incidents.find((one) => one.id === loss.causedBy && isFault(one)) : undefined;
 	}
 
 	/** A restart disturbs much, so everything waits for its end if time allows. A warning may still turn critical. */
@@ -159,6 +171,21 @@ export class Changes {
 		if (!isCritical(listed) && ageMs < restartMsOf(lead, delays) / 2) return true;
 		const isRestarting = isSettling || incidents.some(({ isInGrace }) => isInGrace);
 		return isRestarting && spareMs(listed, delays) > delays.settleMs;
+	}
+
+	/** The notification's own incident is gone, so what remains of it is sent under its own name. */
+	#release(old: ReceiptBody): void {
+		this.#note({ ...old, joined: [], harm: {} });
+	}
+
+	#keep(old: ReceiptBody, group: readonly Incident[]): void {
+		const silenced = group.every((one) => one.silenced) ? group[0]?.silenced : undefined;
+		if (silenced !== undefined && old.quiet === undefined) {
+			const receipt = { ...old, incident: { ...old.incident, silenced }, quiet: 'silenced' } as const;
+			this.list.push({ kind: 'silence', receipt, delayMs: 0 });
+		} else if (!old.leftFaults && !this.#isListed(old) && this.#mesh.hasEnded(old.incident))
+			this.#note({ ...old, leftFaults: true }, this.#mesh.delays.settleMs);
+		else this.#track(old, group);
 	}
 
 	/** The receipt takes in new consequences at once. It forgets what is repaired, so that a relapse is news. */
@@ -184,13 +211,18 @@ export class Changes {
 	/** True if the incident has ended in a loss, which is no repair. */
 	#hasCostPower({ incident, harm }: ReceiptBody, group: readonly Incident[]): boolean {
 		if (incident.component !== 'deadline' && !['loss', 'close'].includes(endingOf(incident))) return false;
-		return this.#mesh.incidents.some((one) => {
-			if (!overlap(minersOf(incident), one.miners) && !group.includes(one)) return false;
-			if (!isFaulty(one)) return one.component === 'deadline' && (incident.deadline ?? one.deadline) === one.deadline;
-			const isUnsettled = one.severity === 'critical' || Boolean(one.recovering);
-			if (group.includes(one)) return isUnsettled || one.raisedSeverity === 'critical';
-			return isUnsettled && (isLoss(incident) || unrecoveredIn(one) > (harm?.[one.subject]?.faulty ?? 0));
-		});
+		if (this.#causeOf(incident) !== undefined) return true;
+		const isSameDeadline = ({ component, deadline }: Incident): boolean =>
+			component === 'deadline' && (incident.deadline ?? deadline) === deadline;
+		// Old faulty sectors must not keep every later notification open.
+		const isItsLoss = (faults: Incident): boolean => {
+			const isRecent = faults.severity === 'critical' || Boolean(faults.recovering);
+			if (group.includes(faults)) return isRecent || faults.raisedSeverity === 'critical';
+			return isRecent && (isLoss(incident) || unrecoveredIn(faults) > (harm?.[faults.subject]?.faulty ?? 0));
+		};
+		return this.#mesh.incidents
+			.filter((one) => overlap(minersOf(incident), one.miners) || group.includes(one))
+			.some((one) => (isFaulty(one) ? isItsLoss(one) : isSameDeadline(one)));
 	}
 
 	#isWanted(incidents: readonly Incident[]): boolean {
@@ -208,7 +240,7 @@ export class Changes {
 
 /** True for a further fault of the notification's kind, which needs a repair of its own. */
 function isUnnamed({ id, code, subject, outage }: Incident, { incident, joined = [], harm }: ReceiptBody): boolean {
-	const isSame = subject === incident.subject || (outage !== undefined && outage === incident.outage);
+	const isSame = outage === undefined ? subject === incident.subject : outage === incident.outage;
 	return harm !== undefined && code === incident.code && !isSame && !joined.includes(id);
 }
 

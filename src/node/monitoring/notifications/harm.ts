@@ -26,8 +26,8 @@ export const harmSchema = z.record(z.string(), Counts);
 export type Harm = z.infer<typeof harmSchema>;
 
 export interface Announcement {
-	/** The id of its first incident, and those of the others. */
 	readonly id: string;
+	/** The ids of the incidents that it names, apart from one that has its own id. */
 	readonly joined: readonly string[];
 	readonly severity: Severity;
 	/** Undefined if an earlier release made it. It then covers the harm that a later release first sees. */
@@ -120,14 +120,19 @@ export class Harms {
 		const oldestFirst = announcements.toSorted((a, b) => a.wallMs - b.wallMs);
 		const naming = new Map(oldestFirst.flatMap((one) => [one.id, ...one.joined].map((id) => [id, one])));
 		const byId = new Map(this.#incidents.map((incident) => [incident.id, incident]));
+		/** Sectors that are no new loss stay with the announcement that names them. */
+		const announcerOf = (faults: Incident): Announcement | undefined => {
+			const { id, severity, raisedSeverity = severity } = faults;
+			const covering = oldestFirst.filter(({ harm }) => this.hasFaults(harm, faults));
+			const known = covering.find((one) => one.id === id || one.joined.includes(id));
+			return known ?? (raisedSeverity === 'critical' ? covering[0] : undefined);
+		};
 		const ownerOf = (incident: Incident): string => {
-			const { id, causedBy = '', severity, raisedSeverity = severity } = incident;
+			const { id, causedBy = '' } = incident;
 			const [named, cause] = [naming.get(id), byId.get(causedBy)];
 			if (isFaulty(incident)) {
-				const covering = oldestFirst.filter(({ harm }) => this.hasFaults(harm, incident));
-				const known = covering.find((one) => one.id === id || one.joined.includes(id));
-				const owner = known ?? (raisedSeverity === 'critical' ? covering[0] : undefined);
-				return owner?.id ?? (cause === undefined || named !== undefined || naming.has(causedBy) ? id : ownerOf(cause));
+				const isNewWithCause = cause !== undefined && named === undefined && !naming.has(causedBy);
+				return announcerOf(incident)?.id ?? (isNewWithCause ? ownerOf(cause) : id);
 			}
 			// The same deadline can be missed again a day later.
 			if (isLoss(incident)) return named !== undefined && incident.sinceWallMs <= named.wallMs ? named.id : id;

@@ -3,7 +3,7 @@
 import { limits } from '../../../domain/limits.ts';
 import { coarseDuration, compareNames, countOf, powerText } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
-import { isLoss, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
+import { isAftermath, isLoss, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import { rescueSteps, shownState, type Verdict } from '../verdict/api.ts';
@@ -38,7 +38,7 @@ export function withVerdicts(notification: Notification, { verdicts: all, stakes
 	const isListed = (ids: readonly string[]): boolean => group.some(({ id }) => ids.includes(id));
 	const verdicts = all
 		.filter(({ causes, warnings }) => isListed([...causes, ...warnings]))
-		.map((one) => ({ ...one, ...stakesOf(one.miner, group) }));
+		.map((one) => (isLoss(incident) ? one : { ...one, ...stakesOf(one.miner, group) }));
 	const endangered = verdicts.filter(({ causes }) => isListed(causes));
 	const known = (key: 'powerBytes' | 'epochsLeft', from: readonly (Verdict | Incident)[]): number[] =>
 		from.flatMap((one) => one[key] ?? []);
@@ -127,9 +127,10 @@ function verdictLines(verdicts: readonly Verdict[], incidents: readonly Incident
 		if (state === 'safe') return `${subject} still safe.`;
 		const powerBytes = group.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
 		const leftMs = Math.min(...group.flatMap((one) => one.leftMs ?? []));
+		const purpose = group.every(({ cause }) => isAftermath({ code: cause ?? '' })) ? ' to declare a recovery' : '';
 		const figures = [
 			...(powerBytes === 0 ? [] : [`${powerText(powerBytes)} of power`]),
-			...(leftMs === Infinity ? [] : [leftMs > 0 ? `${coarseDuration(leftMs)} left` : 'repair it now']),
+			...(leftMs === Infinity ? [] : [leftMs > 0 ? `${coarseDuration(leftMs)} left${purpose}` : 'repair it now']),
 		];
 		const isOurs = group.some(({ causes }) => incidents.some(({ id }) => causes.includes(id)));
 		const claim =

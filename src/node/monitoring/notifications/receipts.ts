@@ -29,7 +29,7 @@ const receiptSchema = z.object({
 	/** The same number at the last delivery that reported growth, and the number of those deliveries. */
 	grownTo: z.number().optional(),
 	updates: z.number().optional(),
-	/** The incident has ended in a loss of power. */
+	/** The incident has ended, and has left a loss or other incidents that keep its notification open. */
 	leftFaults: z.boolean().optional(),
 	/** The ids of the other incidents that the notification covers. */
 	joined: z

@@ -8,7 +8,9 @@ import { mapAtOnce } from '../../../ports/semaphore.ts';
 import { type Added, serve, withBody } from '../../base/control/routes.ts';
 import { query } from '../../base/messaging/fields.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { isFaulty } from '../alarms/faults.ts';
 import { type Group, groupsOf } from '../alarms/group.ts';
+import type { Incident } from '../alarms/incident.ts';
 import type { Alerts, AlertsReport } from './alerts.ts';
 import { type Silence, silenceSchema } from './silences.ts';
 
@@ -32,8 +34,8 @@ export interface SilenceReport {
 
 const HAND_OVER = query('alert-silence', 'members', silenceSchema, z.null());
 
-export function alertRoutes(parts: Needs<'control' | 'core' | 'roster' | 'queries'>, alerts: Alerts) {
-	const { control, core, roster, queries } = parts;
+export function alertRoutes(parts: Needs<'clock' | 'control' | 'core' | 'roster' | 'queries'>, alerts: Alerts) {
+	const { clock, control, core, roster, queries } = parts;
 	queries.handle(HAND_OVER, (silence) => {
 		alerts.silences.adopt(silence);
 		return null;
@@ -62,7 +64,10 @@ export function alertRoutes(parts: Needs<'control' | 'core' | 'roster' | 'querie
 		'POST /alerts/test': async () => ({ receivers: await alerts.test(by()) }),
 		'POST /alerts/ack': withBody(AckBody, ({ target, ...rest }) => {
 			const { incidents } = alerts.report();
-			const groups = chooseGroups(groupsOf(incidents), target);
+			// `--all` must not shorten the long ack of an old fault.
+			const isAcked = ({ silenced }: Incident): boolean =>
+				silenced?.kind === 'ack' && silenced.untilWallMs > clock.wallMs() + rest.forMs;
+			const groups = chooseGroups(target === undefined ? incidents.filter((one) => !isAcked(one)) : incidents, target);
 			return handOver(groups.map((group) => alerts.silences.ack(group, incidents, { ...rest, by: by() })));
 		}),
 		'POST /alerts/mute': withBody(MuteBody, ({ node, code, ...rest }) => {
@@ -89,9 +94,10 @@ function isNamed(target: string | undefined, id: string, ...names: (string | und
 	return target === undefined || names.includes(target) || (target.length >= MIN_ID_CHARS && id.startsWith(target));
 }
 
-/** Naming a consequence acknowledges its cause. */
-function chooseGroups(groups: readonly Group[], target: string | undefined): readonly Group[] {
-	const chosen = groups.filter(({ cause, consequences }) =>
+/** Naming a consequence acknowledges its cause. Faulty sectors stand alone, because their cause may threaten more. */
+function chooseGroups(incidents: readonly Incident[], target: string | undefined): readonly Group[] {
+	const namesFaults = incidents.filter(({ id, code }) => isNamed(target, id, code)).every(isFaulty);
+	const chosen = groupsOf(namesFaults ? incidents.filter(isFaulty) : incidents).filter(({ cause, consequences }) =>
 		[cause, ...consequences].some(({ id, code }) => isNamed(target, id, code)),
 	);
 	if (target !== undefined && chosen.length === 0) throw unknown(`no open incident matches ${target}`, LIST_ADVICE);

@@ -27,7 +27,7 @@ export const silenceSchema = z.object({
 	incident: incidentFields
 		.pick({ code: true, subject: true, severity: true, scope: true, nodes: true, summary: true, count: true })
 		.optional(),
-	/** What it covers. A mute learns that while its incidents begin. Absent before release 0.8. */
+	/** What it covers. A mute learns that while an incident begins, and then lists it in `joined`. Absent before release 0.8. */
 	covered: z
 		.object({ severity: incidentFields.shape.severity, harm: harmSchema, joined: z.array(incidentFields.shape.id) })
 		.optional(),
@@ -113,7 +113,7 @@ export class Silences {
 		const [all, severity] = [[group.cause, ...group.consequences], severityOf(group)];
 		const incident = { code, subject, scope, nodes: nodes.slice(0, limits.alertSenders), summary, severity };
 		// The other consequences follow their cause, and all silences must fit one statement.
-		const joined = group.consequences.filter((one) => one.code === code || isAftermath(one)).map((one) => one.id);
+		const joined = all.filter((one) => one.code === code || isAftermath(one)).map((one) => one.id);
 		const covered = { severity, harm: new Harms(open).of(all), joined };
 		return this.#add({ id, kind: 'ack', incident: { ...incident, count: sectorsOf(all) }, covered }, terms);
 	}
@@ -147,25 +147,37 @@ export class Silences {
 				if (hasLasted(`gone/${id}`, mesh.delays.collectMs)) this.end(silence);
 				continue;
 			}
-			const joined = told.joined.filter((one) => mesh.incidents.some((incident) => incident.id === one));
+			const begun = kind === 'mute' ? group.filter((one) => !one.causedBy && !this.#isBeginning(one, told, mesh)) : [];
+			const isOpen = (one: string): boolean => mesh.incidents.some((incident) => incident.id === one);
+			const joined = [...new Set([...told.joined.filter(isOpen), ...begun.map((one) => one.id)])];
 			const covered = { severity: told.severity, harm: harms.leftOf(told.harm, group), joined };
 			if (isDeepStrictEqual(covered, silence.covered)) continue;
-			const hasLearned = silence.covered === undefined || told.harm !== silence.covered.harm;
+			const hasLearned =
+				silence.covered === undefined ||
+				told.harm !== silence.covered.harm ||
+				joined.some((one) => !told.joined.includes(one));
 			if (hasLearned || hasLasted(id, mesh.delays.togetherMs)) this.#write({ ...silence, covered });
 		}
 	}
 
-	#scopes({ incidents, delays }: Mesh): Scope[] {
+	/** After a restart, a node dates old incidents from its start. */
+	#isBeginning({ id, causedBy, sinceWallMs }: Incident, { joined }: Announcement, { delays }: Mesh): boolean {
+		return !causedBy && !joined.includes(id) && this.#clock.wallMs() - sinceWallMs < delays.downMs + delays.togetherMs;
+	}
+
+	#scopes(mesh: Mesh): Scope[] {
+		const { incidents } = mesh;
 		const [silences, harms] = [this.list(), new Harms(incidents)];
 		if (silences.length === 0) return [];
 		const acked = harms.assign(silences.filter(({ kind }) => kind === 'ack').map(announcementOf));
-		const isBeginning = ({ causedBy, sinceWallMs }: Incident): boolean =>
-			causedBy === undefined && this.#clock.wallMs() - sinceWallMs < delays.downMs + delays.togetherMs;
 		return silences.map((silence) => {
 			const told = announcementOf(silence);
-			const group = silence.kind === 'ack' ? (acked.get(silence.id) ?? []) : mutedBy(silence, incidents);
+			// An ack that outlasts its first incident does not cover that one's return.
+			const isOurs = ({ id }: Incident): boolean => id !== told.id || told.joined.includes(id);
+			const group = silence.kind === 'ack' ? (acked.get(told.id) ?? []).filter(isOurs) : mutedBy(silence, incidents);
 			const isExceeded = !harms.covers(told, group);
-			const isLearning = silence.covered === undefined || (isExceeded && group.some(isBeginning));
+			const isLearning =
+				silence.covered === undefined || (isExceeded && group.some((one) => this.#isBeginning(one, told, mesh)));
 			if (silence.kind === 'ack' || !isLearning) return { silence, told, group, isExceeded };
 			const severity = group.some((one) => one.severity === 'critical') ? 'critical' : 'warning';
 			return { silence, told: { ...told, severity, harm: harms.of(group) }, group, isExceeded: false };
@@ -220,7 +232,7 @@ const fit = (silences: readonly Silence[]): Silence[] => fitStatement(silences.s
 function announcementOf({ id, incident, covered, changedWallMs }: Silence): Announcement {
 	return {
 		id,
-		joined: [],
+		joined: incident === undefined ? [] : [id],
 		severity: incident?.severity ?? 'warning',
 		harm: undefined,
 		wallMs: changedWallMs,

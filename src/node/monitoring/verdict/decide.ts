@@ -33,7 +33,7 @@ export interface Decision {
 	readonly severities: ReadonlyMap<string, Severity | null>;
 	/** The ids of the incidents that cost the miner whole proofs. */
 	readonly stopping: ReadonlySet<string>;
-	/** The power and the time left if only these incidents were open. */
+	/** The power and the time left if only these incidents and their consequences were open. */
 	stakesOf(ids: readonly string[]): Stakes;
 	/** False for a miner without live sectors. */
 	readonly hasStake: boolean;
@@ -55,9 +55,13 @@ const isMemberFault = (incident: Incident): boolean => stoppedRoles(incident) !=
 /** Proving goes on, so it has no power or time of its own. */
 const sparesPower = (incident: Incident): boolean => incident.component === 'debt';
 
-/** Power that is already lost is not at risk once the operator knows of it. */
-const isAcceptedLoss = (incident: Incident): boolean =>
-	isAftermath(incident) && (incident.severity === 'warning' || incident.silenced?.kind === 'ack');
+/** Lost power is not at risk once the operator knows of it. After another system's miss, only a proof shows that it works. */
+function isAcceptedLoss({ situation, miner, summary }: MinerPath, incident: Incident): boolean {
+	if (!isAftermath(incident) || incident.silenced?.kind !== 'ack') return false;
+	return (
+		isFaulty(incident) || isSubmitting(situation, miner) || !!summary?.deadlines.some((one) => one.provenPartitions > 0)
+	);
+}
 
 const traitsOf = ({ component }: Incident): Dependencies => (component === null ? {} : COMPONENTS[component]);
 
@@ -83,7 +87,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	// A chain node's connection is on the path only if an adapter uses it. A check then names its fault.
 	const blamed = checks.flatMap((check) => (check?.state === 'passed' ? [] : (check?.incidents ?? [])));
 	const severityOf = (incident: Incident): Severity | null => {
-		if (!canHarm(path, incident) || (isFaulty(incident) && isAcceptedLoss(incident))) return 'warning';
+		if (!canHarm(path, incident) || (isFaulty(incident) && isAcceptedLoss(path, incident))) return 'warning';
 		if (incident.component === 'connection' && blamed.includes(incident)) return 'critical';
 		if (!isMemberFault(incident)) return incident.severity;
 		return uncovered.includes(incident) ? 'critical' : isTested ? 'warning' : null;
@@ -116,7 +120,8 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		verdict,
 		severities: new Map(incidents.map((incident) => [incident.id, severityOf(incident)])),
 		stopping: new Set(stopping.map(({ id }) => id)),
-		stakesOf: (ids) => stakesWith(dangers.filter(({ id }) => ids.includes(id))),
+		stakesOf: (ids) =>
+			stakesWith(dangers.filter(({ id, causedBy = id }) => ids.includes(id) || ids.includes(causedBy))),
 		hasStake: summary?.live !== 0,
 		blindness:
 			// Some lost sectors must not hide that the mesh knows nothing about the others.
@@ -195,7 +200,9 @@ function canHarm({ situation, miner, summary }: MinerPath, incident: Incident): 
 /** The incidents that break the path, and the critical ones of the miner's stages. Their causes come first. */
 function faultsOf(path: MinerPath, whole: Check, all: ById): readonly Incident[] {
 	const critical = path.incidents
-		.filter((incident) => incident.severity === 'critical' && !isMemberFault(incident) && !isAcceptedLoss(incident))
+		.filter(
+			(incident) => incident.severity === 'critical' && !isMemberFault(incident) && !isAcceptedLoss(path, incident),
+		)
 		// A block that was lost says nothing about the next deadline.
 		.filter((incident) => incident.component !== 'block');
 	const threats = [...(whole.state === 'failed' ? whole.incidents : []), ...critical]

@@ -37,8 +37,8 @@ function powerOf(path: MinerPath, causes: readonly Incident[], lostSectors: numb
 	// An incident that names a deadline and no power costs the whole deadline.
 	const indexes = own.flatMap(({ deadline, powerBytes }) => (powerBytes === undefined ? (deadline ?? []) : []));
 	const named = deadlines.reduce((sum, one) => sum + (indexes.includes(one.index) ? dueSectors(one) : 0), 0);
-	// Each lost disk has an incident of its own, and the summary has their total.
-	const unreadable = own.some(({ component }) => component === 'sectors') ? atRisk : 0;
+	const counts = own.flatMap(({ component, count = atRisk }) => (component === 'sectors' ? count : []));
+	const unreadable = counts.reduce((sum, count) => sum + count, 0);
 	let sectors = Math.max(reported / sectorSize, named, unreadable, lostSectors);
 	if (sectors === 0 && indexes.length === 0) {
 		const holders = [...new Set(causes.flatMap((cause) => holdersHitBy(path, cause)))];

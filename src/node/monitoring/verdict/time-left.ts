@@ -45,12 +45,19 @@ export class TimeLeft {
 		const timed = causes.filter(({ component }) => !UNTIMED.includes(component));
 		const threats = timed.filter((cause) => !isAftermath(cause));
 		const holders = [...new Set(threats.flatMap((cause) => holdersHitBy(this.#path, cause)))];
-		const last = Math.min(...threats.map((cause) => this.#lastEpoch(cause, holders, stopsAll))) - RESUME_EPOCHS;
+		// The sectors at risk in earlier deadlines belong to other faults.
+		const firsts = threats.flatMap(({ component, deadline = -1 }) =>
+			component === 'sectors' ? (this.#summary.deadlines[deadline]?.close ?? 0) : [],
+		);
+		const from = firsts.length === 0 ? 0 : Math.min(...firsts);
+		const isHit = (one: DeadlineSummary): boolean =>
+			(one.atRisk > 0 && one.close >= from) || sectorsLostWith(one, holders) > 0;
+		const last = Math.min(...threats.map((cause) => this.#lastEpoch(cause, isHit, stopsAll))) - RESUME_EPOCHS;
 		const end = last === Infinity && timed.some(isAftermath) ? this.#recoveryCutoff() : last;
 		return end === Infinity ? null : Math.max(0, end - this.epoch);
 	}
 
-	#lastEpoch(cause: Incident, holders: readonly string[], stopsAll: boolean): number {
+	#lastEpoch(cause: Incident, isHit: (deadline: DeadlineSummary) => boolean, stopsAll: boolean): number {
 		const named = minersOf(cause)?.length === 1 && brokenBy(cause) === null ? cause.deadline : undefined;
 		// A deadline beyond the next two has a whole window more for its proofs.
 		const soonest = (due: readonly DeadlineSummary[], epochOf: (one: DeadlineSummary) => number): number =>
@@ -58,7 +65,7 @@ export class TimeLeft {
 		const stopped = this.#due.filter(({ index }) => index === (named ?? index));
 		const toProve = (): number => soonest(stopped, (one) => this.#lastToProve(cause, one));
 		if (!hidesSectors(this.#path, cause)) return toProve();
-		const hit = this.#due.filter((one) => one.index === named || one.atRisk + sectorsLostWith(one, holders) > 0);
+		const hit = this.#due.filter((one) => one.index === named || isHit(one));
 		const toRead = soonest(hit, (one) => this.#lastToRead(cause, one));
 		return stopsAll && brokenBy(cause) !== null ? Math.min(toRead, toProve()) : toRead;
 	}

@@ -146,8 +146,9 @@ test('a critical incident is repeated every four hours, also across a restart, a
 
 test('a flapping mount is one incident from its return on, and is resolved once it has stayed away', async () => {
 	const fixture = await AlertsFixture.settled();
+	fixture.rate = (incident) => ({ ...incident, epochsLeft: 2000 });
 	const told = [];
-	for (let round = 0; round < 6; round++) {
+	for (let round = 0; round < 4; round++) {
 		fixture.alarms.disks = [lostDisk()];
 		told.push(...(await fixture.told(6)));
 		if (round === 1) assert.match(notificationText(fixture.last[0]), /keeps returning/);
@@ -158,8 +159,11 @@ test('a flapping mount is one incident from its return on, and is resolved once 
 		told.map((line) => line.split(' ')[0]),
 		['critical', 'resolved', 'critical'],
 	);
-	assert.match(fixture.shown()[0].detail, /6 times/);
-	assert.deepEqual(await fixture.told(60), ['resolved storage-unavailable']);
+	assert.match(fixture.shown()[0].detail, /^It works now.*4 times/);
+	fixture.alarms.disks = [lostDisk()];
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable'], 'it fails for good');
+	fixture.alarms.disks = [];
+	assert.deepEqual(await fixture.told(70), ['resolved storage-unavailable']);
 });
 
 test('sectors that turn faulty are not reported as repaired, and a new loss is notified', async () => {

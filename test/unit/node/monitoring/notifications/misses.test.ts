@@ -125,3 +125,16 @@ test('a lost block has no other incident as its cause, and an adapter for blocks
 	);
 	assert.equal(fixture.shown().at(-1).code, 'block-lost');
 });
+
+test('the misses of one fault are collected for half an hour, and each is named', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms = { c: [params], a: [] };
+	await fixture.told();
+	const counts = [];
+	for (let deadline = 0; deadline < 14; deadline++) {
+		if (deadline < 10) fixture.alarms.a.push(ofDeadline('deadline-missed', deadline));
+		await fixture.run(5);
+		counts.push(...fixture.last.map(({ consequences }) => 1 + consequences.length));
+	}
+	assert.deepEqual(counts, [1, 9]);
+});

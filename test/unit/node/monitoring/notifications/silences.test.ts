@@ -122,3 +122,60 @@ test('one mute too many is refused, and ended ones make room', async () => {
 	mute('more');
 	assert.equal(fixture.alerts.silences.list().length, limits.silences);
 });
+
+test('a receiver that got a resolve learns of the return, also after an ack and a restart', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.disks = [lostDisk()];
+	await fixture.told();
+	ack(fixture, 3600);
+	fixture.alarms.disks = [];
+	assert.deepEqual(await fixture.told(20), ['resolved storage-unavailable']);
+	fixture.restart();
+	fixture.alarms.disks = [lostDisk()];
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+});
+
+test('a restart does not let an old mute cover more', async () => {
+	const fixture = await AlertsFixture.settled();
+	SILENCES.mute(fixture);
+	fixture.down.add('disks');
+	assert.deepEqual(await fixture.told(60), []);
+	fixture.restart();
+	await fixture.run(14);
+	fixture.alarms.b = [atRisk(1000)];
+	assert.deepEqual(await fixture.told(), ['critical member-down']);
+});
+
+test('each of two miners pages when it stops again while the other still lacks a block, with or without an ack', async () => {
+	const missing = (miner, outage) => alarm('blocks-missing', miner, { miner, outage });
+	for (const isAcked of [false, true]) {
+		for (const [large, small] of [
+			['f01000', 'f01001'],
+			['f01001', 'f01000'],
+		]) {
+			const fixture = await AlertsFixture.settled();
+			fixture.alarms.a = [missing(large, 1), missing(small, 1)];
+			await fixture.told();
+			if (isAcked) ack(fixture, 3600);
+			fixture.alarms.a = [missing(small, 1)];
+			assert.deepEqual(await fixture.told(120), []);
+			fixture.alarms.a = [missing(large, 2), missing(small, 1)];
+			assert.deepEqual(await fixture.told(), ['critical blocks-missing']);
+		}
+	}
+});
+
+test('the receipts and the ack of release 0.7 repeat nothing, and cover no later growth', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms = { disks: [lostDisk()], b: [atRisk(40)] };
+	await fixture.told();
+	ack(fixture, 3600);
+	await fixture.told();
+	for (const { value } of fixture.statements.values())
+		for (const entry of [value].flat())
+			for (const key of ['harm', 'joined', 'sentWallMs', 'covered']) delete entry[key];
+	fixture.restart();
+	assert.deepEqual(await fixture.told(), []);
+	fixture.alarms.b = [atRisk(41)];
+	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+});
