@@ -20,7 +20,7 @@ const storageNodes = ({ peers }: Roster): number => peers.filter(({ roles }) => 
 
 /** A running node knows the whole mesh. */
 export function checkMeshCoverage(roster: Roster, { miners = [], meshAlarms }: StatusReport): readonly Finding[] {
-	return (storageNodes(roster) === 0 ? [] : miners).map(({ miner, live, noHolder, atRisk = noHolder }) => {
+	return (storageNodes(roster) === 0 ? [] : miners).map(({ miner, live, noHolder, atRisk }) => {
 		const component = atRisk > 0 ? 'sectors' : 'power';
 		const incident =
 			noHolder > 0 && meshAlarms?.find((one) => one.component === component && one.miners?.includes(miner));

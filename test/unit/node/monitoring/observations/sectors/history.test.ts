@@ -67,7 +67,7 @@ test('an updated sector waits for its files beside a damaged one, but not a seco
 	await read(store, [1], 'short');
 	for (const [count, ...outcome] of [[1, 'mismatch'], [1, 'short', { arriving: '/a/update' }], [1], [2, 'mismatch']]) {
 		await read(store, [2], ...outcome);
-		assert.deepEqual(counts(await miners.pass(4)), { 'f01000 s1:/a': count }, `${outcome}`);
+		assert.deepEqual(counts(await miners.pass(4)), { 'f01000 s1:/a': count }, JSON.stringify(outcome));
 	}
 });
 
