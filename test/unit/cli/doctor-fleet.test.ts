@@ -22,7 +22,7 @@ function findings({ meshAlarms = [], lostPath = '', poor = [] }) {
 	const status = {
 		name: 'one',
 		meshAlarms,
-		miners: MINERS.map((miner) => ({ miner, live: 9, noHolder: lostPath ? 1 : 0 })),
+		miners: MINERS.map((miner) => ({ miner, live: 9, noHolder: lostPath ? 1 : 0, atRisk: lostPath ? 1 : 0 })),
 		verdicts: MINERS.map((miner) => {
 			const causes = causesOf(miner);
 			return { ...figures, miner, causes, state: causes[0] ? 'at-risk' : 'safe', advice: causes[0] ? 'Act.' : null };

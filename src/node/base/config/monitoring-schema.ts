@@ -49,6 +49,7 @@ export const alerts = z
 			unit: 'duration',
 			trade:
 				'A longer time lets a machine reboot unreported. Below 40s, a member without a direct connection looks down between its heartbeats. Takeovers do not wait for it.',
+			example: '"10m"',
 		}),
 	})
 	.register(sectionDocs, { what: 'Notifications for the alarms of the whole mesh.' });
