@@ -48,7 +48,7 @@ test('a dead lotus-miner is a risk at once, and pages after the time of a restar
 	await repair();
 	await expectNext(world, 'resolved adapter-disconnected');
 
-	await world.skipTo(dueOf(world).challenge);
+	await world.skipTo(dueOf(world).close - 48);
 	const killedAt = world.chain.height;
 	await inject(world, 'caller-killed f01000');
 	assert.ok((await expectNext(world, 'critical adapter-disconnected')).epoch <= killedAt + 6);

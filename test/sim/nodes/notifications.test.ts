@@ -89,7 +89,8 @@ test("neither a restart nor the reporter's death resolves or repeats an incident
 	for (const machine of world.machines) await machine.restart();
 	await expectNone(world, 20);
 	world.machine('disks').kill();
-	await expectNext(world, 'critical member-down');
+	// Its sectors are already at risk, so its death adds no harm.
+	await expectNext(world, 'warning member-down');
 	await expectNone(world, 20);
 });
 

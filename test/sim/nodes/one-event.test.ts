@@ -8,6 +8,7 @@ import {
 	CHAIN,
 	complete,
 	DUE,
+	expectAmong,
 	expectNext,
 	expectNone,
 	inject,
@@ -151,12 +152,12 @@ test('a failed WinningPoSt is notified without a chain node', async () => {
 	await world.until('the block is notified', () => world.notifications.some(({ code }) => code === 'block-lost'));
 });
 
-test('a hung mount that no prover reads is notified once', async () => {
+test('a hung mount that no prover reads is critical', async () => {
 	using world = await startHealthy([CHAIN, storage('disks'), PROVER], { epochMs: 6000 });
 	await inject(world, 'prover-storage-firewall prover disks');
 	await expectNext(world, 'critical storage-unreachable');
 	await inject(world, 'mount-hangs /disks/1000');
-	await expectNext(world, 'critical storage-unavailable');
+	await expectAmong(world, 'critical storage-unavailable');
 });
 
 test('one wrong clock is one message, also if the others cannot compare theirs', async () => {

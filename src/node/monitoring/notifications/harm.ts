@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { Severity } from '../../../domain/alarms.ts';
+import { isSmall } from '../../base/messaging/bounds.ts';
 import { isFaulty, isLoss } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 
@@ -22,7 +23,7 @@ type Counts = z.infer<typeof Counts>;
 const NONE: Counts = { atRisk: 0, faulty: 0, total: 0 };
 
 /** By miner. */
-export const harmSchema = z.record(z.string(), Counts);
+export const harmSchema = z.record(z.string(), Counts).refine(isSmall);
 export type Harm = z.infer<typeof harmSchema>;
 
 export interface Announcement {

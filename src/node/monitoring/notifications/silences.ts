@@ -29,7 +29,11 @@ export const silenceSchema = z.object({
 		.optional(),
 	/** What it covers. A mute learns that while an incident begins, and then lists it in `joined`. Absent before release 0.8. */
 	covered: z
-		.object({ severity: incidentFields.shape.severity, harm: harmSchema, joined: z.array(incidentFields.shape.id) })
+		.object({
+			severity: incidentFields.shape.severity,
+			harm: harmSchema,
+			joined: z.array(incidentFields.shape.id).max(limits.queryItems),
+		})
 		.optional(),
 	reason: text,
 	/** The member on which it was typed. */

@@ -41,8 +41,10 @@ export function submissionSteps(
 		if (fault === null) return blockedSender(view, wallet?.sendersInFiles().includes(sender) === true);
 		return [ownProblem({ core }, 'submitter-fails', minerAddress(miner), { ...fault, miner: minerAddress(miner) })];
 	};
-	return () =>
-		roster()
+	return () => {
+		// The senders often share a wallet, so the first fault gives all of them their turn.
+		const hasFault = roster().miners.some(({ miner }) => core.chainView(miner)?.sender.fault);
+		return roster()
 			.miners.filter((entry) => hasSender(entry) && chain.signs(entry.miner) && core.hasRole('submitter', entry.miner))
 			.map(({ miner, sender }, _, all) => ({
 				everyEpochs: Math.max(settings.current.rehearsal.intervalEpochs, all.length / REHEARSAL_SENDERS_PER_EPOCH),
@@ -52,6 +54,7 @@ export function submissionSteps(
 				miners: [miner],
 				inputs: [
 					roster(),
+					hasFault,
 					settings.current.submitter,
 					settings.current.chain,
 					core.chainView(miner)?.sender.fault?.reason,
@@ -59,6 +62,7 @@ export function submissionSteps(
 				],
 				run: () => run(miner, sender),
 			}));
+	};
 }
 
 /** The mesh raises the fees of proofs and recoveries. It must not replace any other message. */
