@@ -109,10 +109,10 @@ const ROWS = {
 
 	// Provers
 	'params-unusable': row<Diagnosis>({ component: 'params', breaks: true, ends: 'repair', severity: 'critical', scope: 'node' }),
+	'slot-out-of-service': row<Reason>({ component: 'slot', breaks: true, ends: 'repair', severity: 'warning', scope: 'node' }),
 	'rehearsal-failed': row<Diagnosis & { component: Component }>({ component: 'slot', breaks: true, ends: 'repair', severity: 'critical', scope: 'node' }),
 	'verifier-unavailable': row({ component: 'verifier', breaks: true, ends: 'repair', severity: 'critical', scope: 'node' }),
 	'keys-differ': row<Digests>({ component: 'verifier', ends: 'repair', severity: 'warning', scope: 'mesh', blames: 'subject' }),
-	'slot-out-of-service': row<Reason>({ component: 'slot', breaks: true, ends: 'repair', severity: 'warning', scope: 'node' }),
 	'own-prover': row<Diagnosis>({ component: 'slot', ends: 'repair', severity: 'warning', scope: 'node' }),
 	'slot-fails': row<Reason | { failures: number; code: string }>({ component: 'slot', breaks: true, ends: 'repair', severity: 'warning', scope: 'node' }),
 	'crashing-partition': row<{ crashes: number; slots: number }>({ component: 'slot', ends: 'close', severity: 'warning', scope: 'node' }),
