@@ -31,9 +31,9 @@ test('a restart gets no grace near a deadline, or beyond member_down_ms', async 
 	}
 });
 
-test('restarting a prover with damaged parameters resolves nothing, although its next proof takes long', async () => {
+test('restarting a prover whose proofs are invalid resolves nothing, although its next proof takes long', async () => {
 	using world = await startHealthy(MESH, { proveMs: 40_000 });
-	const repair = await inject(world, 'params-damaged prover');
+	const repair = await inject(world, 'proofs-invalid prover');
 	await world.machine('prover').restart();
 	await world.until('the file is notified', () => world.notifications.length > 0);
 	await expectNext(world, 'critical params-unusable');

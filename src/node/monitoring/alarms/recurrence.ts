@@ -10,7 +10,9 @@ interface Seen {
 	readonly incident: Incident;
 	readonly firstMs: number;
 	readonly lastMs: number;
-	/** There is evidence that it has ended, so its next report is a return. */
+	/** The last time without evidence that it has ended. A check's result can arrive just before its alarm. */
+	doubtedMs: number;
+	/** That evidence has lasted, so its next report is a return. */
 	isOver: boolean;
 }
 
@@ -39,7 +41,8 @@ export class Recurrence {
 		for (const [id, seen] of this.#seen) {
 			const { incident, firstMs, lastMs } = seen;
 			if (listed.has(id)) continue;
-			if (now - lastMs >= settleMs) seen.isOver ||= hasEnded(incident);
+			if (!seen.isOver && !hasEnded(incident)) seen.doubtedMs = now;
+			seen.isOver = now - seen.doubtedMs >= settleMs;
 			if (now - lastMs >= collectMs || lastMs - firstMs < settleMs) this.#seen.delete(id);
 			else if (isFlapping(incident)) listed.set(id, seen.isOver ? inPause(incident, collectMs) : incident);
 		}
@@ -57,7 +60,7 @@ export class Recurrence {
 		const incident = returns === 0 ? reported : { ...reported, returns };
 		if (returns > 0) incident.detail = `This keeps returning (${returns + 1} times so far). ${reported.detail}`;
 		if (seen !== undefined && isFlapping(incident)) incident.sinceWallMs = seen.incident.sinceWallMs;
-		const next = { incident, firstMs: seen?.firstMs ?? now, lastMs: now, isOver: false };
+		const next = { incident, firstMs: seen?.firstMs ?? now, lastMs: now, doubtedMs: now, isOver: false };
 		setBounded(this.#seen, incident.id, next, 2 * limits.incidents);
 		return incident;
 	}
