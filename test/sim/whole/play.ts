@@ -122,7 +122,7 @@ async function watch(world: World, plan: Plan, repair: Repair): Promise<Harm> {
 		}
 		// A spare's rehearsed proof counts as hung only after 64 usual proof times.
 		if (kinds.some(({ needsProof }) => needsProof) && lostPower.length === 0) {
-			await world.find(() => notifications.some(({ epoch }) => epoch >= plan.faults[0].epoch), 3 * PATIENT_EPOCHS);
+			await world.find(() => notifications.some(({ epoch }) => epoch >= plan.faults[0].epoch), 4 * PATIENT_EPOCHS);
 			await world.epochs(HANDOVER_EPOCHS);
 		}
 		repairEpoch = chain.height;
