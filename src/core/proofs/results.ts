@@ -8,7 +8,14 @@ import { resultHash } from '../../codec/work-id.ts';
 import { type Epoch, type Hex32, type NodeId, epoch as toEpoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { EventOf } from '../api.ts';
-import { isClosed, isRejected, manifestOf, type Partition, raisePartitionAlarm } from '../deadlines/index.ts';
+import {
+	isClosed,
+	isOnlyWatched,
+	isRejected,
+	manifestOf,
+	type Partition,
+	raisePartitionAlarm,
+} from '../deadlines/index.ts';
 import { acknowledge, creditPeer, distrustPeer, hasRole, isDistrusted } from '../membership/index.ts';
 import {
 	clearAlarm,
@@ -95,7 +102,9 @@ function isVouchedFor(state: Uses<'peers' | 'results'>, partition: Partition): b
  * Starts verifications, most urgent first, since a restarted node has a day of results to verify. Each author gets one
  * at a time, so a flood delays only its sender.
  */
-export function verifyCandidates(state: Uses<'peers' | 'partitions' | 'manifests' | 'results' | 'unverified'>): void {
+export function verifyCandidates(
+	state: Uses<'peers' | 'partitions' | 'manifests' | 'results' | 'unverified' | 'watchedMiners'>,
+): void {
 	const busy = new Set<NodeId>();
 	const waiting: {
 		readonly partition: Partition;
@@ -118,7 +127,8 @@ export function verifyCandidates(state: Uses<'peers' | 'partitions' | 'manifests
 		}
 	}
 	// Once every open partition has its proof, no verdict would end the alarm. The rehearsal reports a broken verifier too.
-	const needsProof = (one: Partition): boolean => !isClosed(state, one) && resultsOf(state, one).best === null;
+	const needsProof = (one: Partition): boolean =>
+		!isClosed(state, one) && !isOnlyWatched(state, one) && resultsOf(state, one).best === null;
 	if (
 		state.alarms.has(`verifier-unavailable/${state.config.self}`) &&
 		running + waiting.length === 0 &&
