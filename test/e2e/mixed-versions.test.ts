@@ -63,10 +63,11 @@ test('a mesh of current nodes and nodes of every release', {
 	await start('new-prover', 'new-chain');
 	await bench.confirmed('new-chain', DEADLINE, PARTITIONS);
 	for (const { server } of RELEASES) {
-		await bench.waitFor(`${server} has confirmed the deadline`, async () => {
+		const hasConfirmed = async () => {
 			const { claims } = await cluster.node(server).claims();
 			return claims.filter(({ kind, phase }) => kind === 'post' && phase === 'done').length === PARTITIONS;
-		});
+		};
+		await bench.mineUntil(`${server} has confirmed the deadline`, hasConfirmed, epochsOf(DEADLINE).close);
 	}
 	await bench.mineTo(epochsOf(DEADLINE).close + SETTLE_EPOCHS);
 

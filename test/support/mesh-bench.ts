@@ -323,7 +323,8 @@ export class MeshBench {
 		// The second half of the window is left for the messages themselves and their confirmation.
 		await this.mineUntil(`deadline ${deadline} is on chain`, () => reached('included', 'done'), (open + close) / 2);
 		await this.cluster.chain.call('Devnet.Mine', [limits.confirmationEpochs, 0]);
-		await this.waitFor(`deadline ${deadline} is confirmed`, () => reached('done'));
+		// A node looks a message up once per head, so a head that arrives during a lookup confirms nothing.
+		await this.mineUntil(`${witness} has confirmed deadline ${deadline}`, () => reached('done'), close - 1);
 	}
 
 	/** As `confirmed`, and then mines past the close. */
