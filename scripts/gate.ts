@@ -1,4 +1,4 @@
-/** `npm run gate [-- NAME [OPTION…]] [--json]`: every harness that `npm test` omits, and each benchmark in a short form. */
+/** `npm run gate [-- NAME [OPTION…]] [--json]`: every harness that `npm test -- --all` omits, and each benchmark in a short form. */
 import { spawnSync } from 'node:child_process';
 import { LANES, type Need, REPOSITORY, runStages, type Stages, tests, WORKER } from './stages.ts';
 

@@ -3,15 +3,18 @@ import { type StdioOptions, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
+import { FULL_OUTPUT, failedTests, type Output, testCounts } from './stage-output.ts';
 
 export interface Stage {
 	/** A shell command. The user's arguments follow it. */
 	readonly command: string;
-	/** A pattern of test files. It follows the user's arguments, because Node reads no options after it. */
-	readonly files?: string;
+	/** Arguments that the shell must not interpret. */
+	readonly options?: readonly string[];
+	/** Patterns of test files. They follow the user's arguments, because Node reads no options after them. */
+	readonly files?: readonly string[];
 	readonly needs?: Need | undefined;
-	/** The other stages wait for this one. */
-	readonly isFirst?: boolean;
+	/** It has the machine to itself, before the stages that share it. */
+	readonly isAlone?: boolean;
 }
 
 /** What a stage needs beyond `npm ci` and Rust. */
@@ -36,16 +39,16 @@ export const REPOSITORY = resolve(import.meta.dirname, '..');
 /** Without the CLI's compile cache, each test file and each fake process spends seconds on stripping types. */
 const ENV = { NODE_COMPILE_CACHE: join(REPOSITORY, 'node_modules/.cache/poster-node'), ...process.env };
 
-/** Node's runner ends with the place, the name and the error of each failed test. Cargo marks the name. */
-const FAILED_TEST = /^test at .*(\n.*){1,4}|^test .* FAILED$/gm;
-
 /** Most stages leave a core idle for part of their time, so two run at once. */
 export const LANES = 2;
-export const WORKER: Stage = { command: 'npm run --silent build:native --', isFirst: true };
+export const WORKER: Stage = { command: 'npm run --silent build:native --', isAlone: true };
 
 /** A stage of Node's test runner. Only a hung test reaches the timeout. */
 export function tests(files: string, concurrency = 1): Stage {
-	return { command: `node --test --test-force-exit --test-timeout=1800000 --test-concurrency=${concurrency}`, files };
+	return {
+		command: `node --test --test-force-exit --test-timeout=1800000 --test-concurrency=${concurrency}`,
+		files: [files],
+	};
 }
 
 /**
@@ -53,38 +56,56 @@ export function tests(files: string, concurrency = 1): Stage {
  * argument names a stage, only that one runs, with the further arguments. Sets the exit code to 1 unless every stage
  * passes, and exits with 2 on an unknown name.
  */
-export async function runStages(stages: Stages, [name, ...args]: readonly string[], lanes = 1): Promise<Outcomes> {
-	const selected = Object.entries(stages).filter(([known]) => known === (name ?? known));
-	if (selected.length === 0) {
-		if (name !== '--help') console.error(`There is no stage "${name}".`);
-		console.log(`Name one stage, followed by its options, or none to run all: ${Object.keys(stages).join(', ')}`);
-		process.exit(name === '--help' ? 0 : 2);
-	}
+export async function runStages(
+	stages: Stages,
+	[name, ...args]: readonly string[],
+	lanes = 1,
+	output: Output = FULL_OUTPUT,
+): Promise<Outcomes> {
+	if (name !== undefined) return runNamed(stages, name, args);
 	const startedMs = performance.now();
 	const outcomes: Record<string, Outcome> = {};
-	const failedTests: string[] = [];
-	const runAll = async (queue: Iterable<[string, Stage]>, isLabelled: boolean): Promise<void> => {
+	const logs = new Map<string, string[]>();
+	const runAll = async (queue: Iterable<[string, Stage]>): Promise<void> => {
 		for (const [known, stage] of queue) {
-			const output: string[] = [];
-			const label = (text: string): void => {
-				output.push(text);
-				console.log(`[${known}] ${text}`);
-			};
-			const outcome = await run(known, stage, args, isLabelled ? label : undefined);
-			if (!outcome.ok) failedTests.push(...(output.join('\n').match(FAILED_TEST) ?? []));
+			const lines: string[] = [];
+			logs.set(known, lines);
+			output.started(known);
+			const outcome = await run(known, stage, [], (text) => {
+				lines.push(text);
+				output.line(known, text);
+			});
+			output.ended(known, outcome.ok, lines);
 			outcomes[known] = outcome;
 		}
 	};
-	const [first, rest] = [true, false].map((flag) => selected.filter(([, { isFirst = false }]) => isFirst === flag));
-	await runAll(first ?? [], false);
+	await runAll(Object.entries(stages).filter(([, { isAlone }]) => isAlone));
 	// The lanes share one iterator, so each takes the next stage when it becomes free.
-	const queue = (rest ?? []).values();
-	await Promise.all(Array.from({ length: lanes }, () => runAll(queue, lanes > 1 && name === undefined)));
+	const queue = Object.entries(stages)
+		.filter(([, { isAlone }]) => !isAlone)
+		.values();
+	await Promise.all(Array.from({ length: lanes }, () => runAll(queue)));
 	const total: Outcome = { ok: Object.values(outcomes).every(({ ok }) => ok), seconds: secondsSince(startedMs) };
-	const table = Object.entries({ ...outcomes, total }).map(line);
-	if (name === undefined) console.log(`\n${[...failedTests, table.join('\n')].join('\n\n')}`);
+	const failed = [...logs].flatMap(([known, lines]) => (outcomes[known]?.ok ? [] : failedTests(lines)));
+	logs.set('total', [...logs.values()].flat());
+	const table = Object.entries({ ...outcomes, total }).map(([known, outcome]) =>
+		row(known, outcome, logs.get(known) ?? []),
+	);
+	console.log(`\n${[...failed, table.join('\n')].join('\n\n')}`);
 	process.exitCode = total.ok ? 0 : 1;
 	return outcomes;
+}
+
+async function runNamed(stages: Stages, name: string, args: readonly string[]): Promise<Outcomes> {
+	const stage = new Map(Object.entries(stages)).get(name);
+	if (stage === undefined) {
+		if (name !== '--help') console.error(`There is no stage "${name}".`);
+		console.log(`Name one stage, followed by its options: ${Object.keys(stages).join(', ')}`);
+		process.exit(name === '--help' ? 0 : 2);
+	}
+	const outcome = await run(name, stage, args);
+	process.exitCode = outcome.ok ? 0 : 1;
+	return { [name]: outcome };
 }
 
 /** `onLine` receives the stage's output. Without it, the stage writes to the terminal itself. */
@@ -94,15 +115,14 @@ async function run(
 	args: readonly string[],
 	onLine?: (text: string) => void,
 ): Promise<Outcome> {
-	const { command, files, needs } = stage;
-	console.error(`\n> ${name}: ${[command, ...args, files ?? ''].join(' ').trim()}`);
+	const { command, options = [], files = [], needs } = stage;
 	if (needs !== undefined && spawnSync('sh', ['-c', needs.probe], { cwd: REPOSITORY, stdio: 'ignore' }).status !== 0) {
 		const reason = `It needs ${needs.what}.`;
 		console.error(`The stage ${name} cannot run. ${reason}`);
 		return { ok: false, seconds: 0, reason };
 	}
 	const startedMs = performance.now();
-	const words = ['-c', `${command} "$@"`, name, ...args, ...(files === undefined ? [] : [files])];
+	const words = ['-c', `${command} "$@"`, name, ...options, ...args, ...files];
 	const stdio: StdioOptions = onLine === undefined ? 'inherit' : ['ignore', 'pipe', 'pipe'];
 	const child = spawn('sh', words, { cwd: REPOSITORY, env: ENV, stdio });
 	for (const input of [child.stdout, child.stderr]) {
@@ -116,7 +136,7 @@ function secondsSince(startedMs: number): number {
 	return Math.round((performance.now() - startedMs) / 1000);
 }
 
-function line([name, { ok, seconds, reason }]: readonly [string, Outcome]): string {
+function row(name: string, { ok, seconds, reason }: Outcome, lines: readonly string[]): string {
 	if (reason !== undefined) return `NOT RUN${' '.repeat(10)}${name}. ${reason}`;
-	return `${ok ? 'passed ' : 'FAILED '} ${String(seconds).padStart(5)} s  ${name}`;
+	return `${ok ? 'passed ' : 'FAILED '} ${String(seconds).padStart(5)} s  ${name.padEnd(12)} ${testCounts(lines)}`.trimEnd();
 }

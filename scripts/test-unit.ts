@@ -1,26 +1,28 @@
 /**
- * `node scripts/test-unit.ts [PATTERN…]` runs in-process tests in one shard per core. The files of a shard share one
+ * `node scripts/test-unit.ts [OPTION…] PATTERN…` runs in-process tests in one shard per core. The files of a shard share one
  * process, so they load and optimize the sources only once. Exits with 1 if any shard fails.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 
-const UNIT_FILES = ['unit', 'stories', 'compliance'].map((kind) => `test/${kind}/**/*.test.ts`);
 /** Only a hung test reaches this timeout. */
 const HUNG_MS = 300_000;
 
 async function run(shard: number, shards: number): Promise<boolean> {
-	const files = process.argv.length > 2 ? process.argv.slice(2) : UNIT_FILES;
 	const options = [
 		'--max-semi-space-size=32',
 		'--test-isolation=none',
 		'--test-force-exit',
 		`--test-timeout=${HUNG_MS}`,
 	];
-	const child = spawn(process.execPath, ['--test', ...options, `--test-shard=${shard}/${shards}`, ...files], {
-		stdio: 'inherit',
-	});
+	const child = spawn(
+		process.execPath,
+		['--test', ...options, `--test-shard=${shard}/${shards}`, ...process.argv.slice(2)],
+		{
+			stdio: 'inherit',
+		},
+	);
 	const [code] = await once(child, 'exit');
 	return code === 0;
 }

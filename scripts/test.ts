@@ -1,30 +1,54 @@
-/** `npm test [-- NAME [OPTION…]]` and `npm run test:quick`. scripts/gate.ts has the longer harnesses. */
-import { LANES, runStages, type Stages, tests, WORKER } from './stages.ts';
+/** `npm test [-- --all | -- NAME [OPTION…]]`. scripts/gate.ts has the longer harnesses. */
+import { globSync } from 'node:fs';
+import { CATCHERS, testOf } from '../test/long/mutants/catalogue.ts';
+import { QuietOutput } from './stage-output.ts';
+import { LANES, REPOSITORY, runStages, type Stages, tests, WORKER } from './stages.ts';
 
+const IN_PROCESS = 'node scripts/test-unit.ts';
+const UNIT_FILES = 'test/{unit,stories,compliance}/**/*.test.ts';
 const types = { command: 'npm run --silent check --' };
-const unit = { command: 'node scripts/test-unit.ts' };
 
-/** The longest stages come first, so that the last ones to end are short. */
+/** The stages with real timeouts run alone. Of the others, the longest comes first. */
 export const STAGES: Stages = {
 	worker: WORKER,
-	e2e: tests('test/e2e/**/*.test.ts', 2),
-	sim: { command: 'node scripts/test-unit.ts', files: 'test/sim/**/*.test.ts' },
-	integration: tests('test/integration/**/*.test.ts', 2),
+	unit: { command: IN_PROCESS, files: [UNIT_FILES], isAlone: true },
+	e2e: { ...tests('test/e2e/**/*.test.ts', 2), isAlone: true },
+	integration: { ...tests('test/integration/**/*.test.ts', 2), isAlone: true },
+	sim: { command: IN_PROCESS, files: ['test/sim/**/*.test.ts'] },
 	native: { command: 'node scripts/test-native.ts' },
-	unit,
 	types,
 };
 
-/** These need no Rust. */
-const QUICK: Stages = {
+const SLOW_UNIT_FILES = [
+	'test/unit/cli/fleet-reports.test.ts',
+	'test/unit/core/leases/slow-holders.test.ts',
+	'test/unit/core/sectors/holdings-pages.test.ts',
+	'test/unit/node/base/recorder/recorder.test.ts',
+	'test/unit/node/setup/discovery/discovery.test.ts',
+];
+const quickFiles = globSync(UNIT_FILES, { cwd: REPOSITORY, exclude: SLOW_UNIT_FILES });
+const sample = CATCHERS.map(testOf).filter(({ file }) => !quickFiles.includes(file));
+
+/** The short suite has every test that a mutant names, so it catches them all. */
+const SHORT: Stages = {
+	worker: WORKER,
+	unit: { command: IN_PROCESS, files: quickFiles, isAlone: true },
+	e2e: { ...tests('test/e2e/demo.test.ts'), options: ['--test-name-pattern=survives a killed prover'], isAlone: true },
+	sim: {
+		command: IN_PROCESS,
+		options: sample.map(({ option }) => option),
+		files: [...new Set(sample.map(({ file }) => file))],
+	},
 	types,
-	lint: { command: 'biome ci . && oxlint --type-aware --deny-warnings' },
-	unit,
-	sim: { command: 'npm run --silent sim -- --seeds 6 --nodes 5 --jobs 2' },
 };
+
+const LEFT_OUT = `Left out: the integration and Rust tests, most e2e and simulator tests, and ${SLOW_UNIT_FILES.length} slow files of unit tests.
+\`npm test -- --all\` runs everything.`;
 
 if (import.meta.main) {
 	const args = process.argv.slice(2);
-	if (args[0] === '--quick') await runStages(QUICK, args.slice(1));
-	else await runStages(STAGES, args, LANES);
+	const isShort = args.length === 0;
+	const selection = args.filter((word) => word !== '--all');
+	await runStages(isShort ? SHORT : STAGES, selection, LANES, new QuietOutput());
+	if (isShort) console.log(`\n${LEFT_OUT}`);
 }

@@ -11,7 +11,7 @@ import { type Outcomes, REPOSITORY, type Stages } from '../../scripts/stages.ts'
 const SAMPLE: Stages = {
 	failing: { command: 'false' },
 	unmet: { command: 'echo ran', needs: { probe: 'false', what: 'a tool' } },
-	passing: { command: "printf '[%s]'", files: 'test/*.ts', needs: { probe: 'true', what: 'nothing' } },
+	passing: { command: "printf '[%s]'", files: ['test/*.ts'], needs: { probe: 'true', what: 'nothing' } },
 };
 
 function node(...args: readonly string[]) {
@@ -21,9 +21,11 @@ function node(...args: readonly string[]) {
 
 const runSample = (...args: readonly string[]) => runTable(SAMPLE, args);
 
-function runTable(stages: Stages, args: readonly string[], lanes = 1) {
-	const call = `await runStages(${JSON.stringify(stages)}, ${JSON.stringify(args)}, ${lanes})`;
-	return node('-e', `import { runStages } from './scripts/stages.ts'; console.log('\\n' + JSON.stringify(${call}))`);
+function runTable(stages: Stages, args: readonly string[], lanes = 1, output = 'undefined') {
+	const call = `await runStages(${JSON.stringify(stages)}, ${JSON.stringify(args)}, ${lanes}, ${output})`;
+	const imports =
+		"import { runStages } from './scripts/stages.ts'; import { QuietOutput } from './scripts/stage-output.ts';";
+	return node('-e', `${imports} console.log('\\n' + JSON.stringify(${call}))`);
 }
 
 test('later stages run after a failure, and a stage that cannot run says why and does not pass', () => {
@@ -43,29 +45,35 @@ test('later stages run after a failure, and a stage that cannot run says why and
 	assert.equal(runSample('unmet').status, 1);
 });
 
-test('two lanes run two stages at once after the first one, and label their output', (t) => {
+test('two lanes run two stages at once after the one that runs alone, and label their output', (t) => {
 	const folder = mkdtempSync(join(tmpdir(), 'poster-stages-'));
 	t.after(() => rmSync(folder, { recursive: true }));
 	// Each of the two stages ends only when it has seen the other's file.
 	const meet = (own, other) => ({
 		command: `cd ${folder} && test -e first && touch ${own} && timeout 120 sh -c 'until test -e ${other}; do sleep 0.1; done' && echo met`,
 	});
-	const first = { command: `sleep 0.2 && touch ${folder}/first`, isFirst: true };
+	const first = { command: `sleep 0.2 && touch ${folder}/first`, isAlone: true };
 	const { status, stdout } = runTable({ a: meet('a', 'b'), b: meet('b', 'a'), first }, [], 2);
 	assert.deepEqual([status, stdout.match(/^\[.*/gm).toSorted()], [0, ['[a] met', '[b] met']]);
 });
 
-test('the end of the output repeats each failed test with its place and its error', (t) => {
+test('a quiet run prints only the log of a failed stage, and ends with each failed test and the counts', (t) => {
 	const folder = mkdtempSync(join(tmpdir(), 'poster-stages-'));
 	t.after(() => rmSync(folder, { recursive: true }));
 	const files = join(folder, 'a.test.mjs');
 	writeFileSync(files, "import { test } from 'node:test';\ntest('a rule', () => JSON.parse(''));\ntest('another');");
 	// A runner that inherits this variable reports to its parent, and prints nothing.
 	const command = `env -u NODE_TEST_CONTEXT ${process.execPath} --test`;
-	const { stdout } = runTable({ a: { command, files } }, [], 2);
+	const { stdout } = runTable(
+		{ a: { command, files: [files] }, b: { command: 'echo chatter' } },
+		[],
+		2,
+		'new QuietOutput()',
+	);
 	const end = stdout.slice(stdout.lastIndexOf('[a] '));
 	assert.match(end, /a\.test\.mjs:2:1\n✖ a rule .*\n {2}SyntaxError: /);
-	assert.doesNotMatch(end, /another/);
+	assert.match(end, /^FAILED .* total +1 passed, 1 failed$/m);
+	assert.doesNotMatch(stdout, /another|chatter/);
 });
 
 test('a named stage runs alone, and gets its arguments unchanged before its files', () => {
@@ -95,7 +103,7 @@ test("the gate's JSON reports the outcome of its stages", () => {
 test('every harness in test/long is a stage of the gate', () => {
 	const { scripts } = JSON.parse(readFileSync(join(REPOSITORY, 'package.json'), 'utf8'));
 	const commands = Object.values(STAGES).map(({ command, files }) =>
-		(files ?? command).replace(/^npm run (\S+)/, (_, name) => scripts[name]),
+		(files?.[0] ?? command).replace(/^npm run (\S+)/, (_, name) => scripts[name]),
 	);
 	const harnesses = globSync('test/long/*', { cwd: REPOSITORY });
 	assert.ok(harnesses.length > 0);

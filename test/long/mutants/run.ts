@@ -1,30 +1,19 @@
 /**
  * `npm run gate -- mutants [NAME …]`: checks that the tests detect broken invariants. Each patch in this folder breaks one
  * in a copy of the sources. Its tests must pass without the patch, and one must fail with it. Each core has a copy.
- *
- * A patch is made with `git diff -U1` and starts with this header:
- *     Breaks: the bug, in one sentence
- *     Catch: story NAME | unit FILE [TEST NAME …] | sim ARGUMENT …      one or more lines, cheapest first
  */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
+import { MUTANTS, type Mutant, testOf } from './catalogue.ts';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
-const HERE = fileURLToPath(new URL('.', import.meta.url));
 /** A generous timeout. A command that hangs does not count as a catch. */
 const COMMAND_MS = 180_000;
-
-interface Mutant {
-	readonly name: string;
-	readonly path: string;
-	readonly breaks: string;
-	readonly catchers: readonly string[];
-}
 
 interface Run {
 	readonly failed: boolean;
@@ -34,27 +23,9 @@ interface Run {
 	readonly useless: boolean;
 }
 
-function readMutant(path: string): Mutant {
-	const [header = ''] = readFileSync(path, 'utf8').split('diff --git');
-	const values = (key: string): readonly string[] =>
-		[...header.matchAll(new RegExp(`^${key}: (.+)$`, 'gm'))].map(([, value]) => value as string);
-	const [breaks] = values('Breaks');
-	const catchers = values('Catch');
-	if (breaks === undefined || catchers.length === 0) throw new Error(`${path} has no header`);
-	return { name: basename(path, '.patch'), path, breaks, catchers };
-}
-
-function argumentsOf(catcher: string): readonly string[] {
-	const [kind = '', first = '', ...rest] = catcher.split(' ');
-	const named = (name: string): string => `--test-name-pattern=${name.replace(/[.*+?^${}()|[\]\\]/g, '\\$&')}`;
-	if (kind === 'story') return [named(`${first}.story:`), 'test/stories/stories.test.ts'];
-	if (kind === 'unit') return [...(rest.length === 0 ? [] : [named(rest.join(' '))]), first];
-	if (kind === 'sim') return ['test/sim/main.ts', first, ...rest];
-	throw new Error(`no catcher is called ${kind}`);
-}
-
 async function run(folder: string, catcher: string): Promise<Run> {
-	const child = spawn(process.execPath, argumentsOf(catcher), {
+	const { file, option } = testOf(catcher);
+	const child = spawn(process.execPath, [option, file], {
 		cwd: folder,
 		timeout: COMMAND_MS,
 		killSignal: 'SIGKILL',
@@ -129,10 +100,7 @@ async function judgeAll(queue: Mutant[], controls: Map<string, Promise<Run>>): P
 }
 
 const names = process.argv.slice(2);
-const mutants = readdirSync(HERE)
-	.filter((file) => file.endsWith('.patch'))
-	.map((file) => readMutant(join(HERE, file)))
-	.filter(({ name }) => names.length === 0 || names.includes(name));
+const mutants = MUTANTS.filter(({ name }) => names.length === 0 || names.includes(name));
 const [queue, controls] = [[...mutants], new Map<string, Promise<Run>>()];
 const copies = Math.min(availableParallelism(), mutants.length);
 const failures = (await Promise.all(Array.from({ length: copies }, () => judgeAll(queue, controls)))).flat();
