@@ -67,6 +67,13 @@ const lotusWorker = z
 			unit: ENDPOINTS,
 			trade: 'Use the output of `lotus-miner auth api-info --perm admin`. Each miner must be in the roster.',
 		}),
+		repos: z.array(path).max(64).optional().register(optionDocs, {
+			what: 'The repos of those lotus-miner nodes. The node reads their proving and fee settings from config.toml.',
+			unit: 'paths',
+			trade:
+				'A repo belongs to the miner that has its token. Those of storage.lotus_storage, and the default one, are also tried.',
+			example: '["/srv/lotusminer"]',
+		}),
 		listen: listenAddress.default('127.0.0.1:4160').register(optionDocs, {
 			what: 'Address on which lotus-miner calls this node.',
 			unit: 'host:port',

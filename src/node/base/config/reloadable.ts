@@ -43,6 +43,10 @@ const RELOADABLE = {
 		holds: (...[current, wanted]) => [current, wanted].every(({ storage }) => storage?.curioSecretFile !== undefined),
 	},
 	'lotus_worker.api_info': onlyTokens(({ lotusWorker }) => lotusWorker?.apiInfo),
+	'lotus_worker.repos': null,
+	'curio.max_fee_fil': null,
+	'curio.maximize_fee_cap': null,
+	'curio.addresses': null,
 	'damocles_worker.managers': onlyTokens(({ damoclesWorker }) => damoclesWorker?.managers),
 	'remote_vanilla.api_info': onlyTokens(({ remoteVanilla }) => remoteVanilla?.apiInfo),
 } satisfies Record<string, Condition | null>;

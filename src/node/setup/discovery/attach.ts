@@ -61,10 +61,13 @@ async function lotus(findings: Findings): Promise<Attachment> {
 	const remote =
 		'Set RemoteListenAddress under [API] to an address that this machine reaches, and let lotus-miner reach port 4160 here.';
 	const others = `This node registers only with the lotus-miner of ${findings.origin('minerApis')}. Add the others to lotus_worker.api_info in its config.toml.`;
+	const repos = findings.get('repos');
 	// A service does not inherit MINER_API_INFO from this shell, so the tokens are saved.
 	const entries = apis.map(({ href, token }) => `${token}:${href}`);
 	return {
-		sections: { lotus_worker: { api_info: entries, ...(!isLocal && { listen: '0.0.0.0:4160' }) } },
+		sections: {
+			lotus_worker: { api_info: entries, ...(repos && { repos }), ...(!isLocal && { listen: '0.0.0.0:4160' }) },
+		},
 		steps: [
 			...(isLocal ? [] : [remote]),
 			...((findings.get('miners')?.length ?? 0) > apis.length ? [others] : []),
@@ -75,10 +78,10 @@ async function lotus(findings: Findings): Promise<Attachment> {
 }
 
 /** The costs are those of `TypeDetails` in Curio's `tasks/window` and `tasks/winning`. Neither task can be preempted. */
-function curio(): Attachment {
+function curio(findings: Findings): Attachment {
 	const fullAt = Math.min(availableParallelism(), Math.floor(totalmem() / 2 ** 30), limits.curioWindowCalls);
 	return {
-		sections: { curio: { listen: CURIO_ADDRESS } },
+		sections: { curio: { listen: CURIO_ADDRESS, ...findings.get('curio') } },
 		steps: [
 			`With Curio v1.28.1 or later, save this as poster.toml, and run \`curio config set poster.toml\`:\n[Cuzk]\nAddress = "${CURIO_ADDRESS}"\nMaxPending = ${limits.curioWindowCalls}\nProveTimeout = "30m"`,
 			'Add poster to the layers of Curio on this machine, and restart Curio. Its packaged service takes them from CURIO_LAYERS in /etc/curio.env, and `curio run` from --layers. Keep the layer off machines that seal: the mesh refuses PoRep and SnapDeals, and Curio has no local fallback.',

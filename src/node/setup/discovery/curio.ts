@@ -2,21 +2,37 @@
 import { parse } from 'node:path';
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
-import type { ActorId } from '../../../domain/ids.ts';
 import { minersText } from '../../../text/lists.ts';
 import { apiInfo, miner } from '../../base/config/fields.ts';
+import type { Table } from '../../base/config/normalize.ts';
 import { type Findings, feeLimit, type Source } from './findings.ts';
 import { decodeAsGo, type ForeignFile, keysOf, notTaken } from './foreign-file.ts';
+import { compact } from './machine-flags.ts';
 
-const Addresses = z.object({ mineraddresses: z.array(miner).optional() });
+/** `MaxWindowPoStGasFee` in deps/config/types.go:40. */
+const DEFAULT_MAX_FEE = '5 FIL';
+
+const Accounts = z.array(z.string());
+const Addresses = z
+	.object({
+		mineraddresses: z.array(miner),
+		precommitcontrol: Accounts,
+		commitcontrol: Accounts,
+		dealpublishcontrol: Accounts,
+		terminatecontrol: Accounts,
+		disableworkerfallback: z.boolean(),
+		disableownerfallback: z.boolean(),
+	})
+	.partial();
+type Addresses = z.infer<typeof Addresses>;
 const Layer = z.object({
 	// Early layers have one table instead of a list.
 	addresses: z.preprocess((value) => [value].flat(), z.array(Addresses)).optional(),
 	apis: z.object({ chainapiinfo: z.array(apiInfo).optional() }).optional(),
-	fees: z.object({ maxwindowpostgasfee: feeLimit.optional() }).optional(),
+	fees: z.object({ maxwindowpostgasfee: feeLimit.optional(), maximizefeecap: z.boolean().optional() }).optional(),
 });
 
-const NOT_TAKEN = /^(proving\.|cuzk\.|subsystems\.\w*win(dow|ning)post|fees\.maximizefeecap|addresses\.disable)/i;
+const NOT_TAKEN = /^(proving\.|cuzk\.|subsystems\.\w*win(dow|ning)post)/i;
 
 /** lotus-miner also has [Addresses], [Fees], [Proving] and [Subsystems], but with other keys or beside other sections. */
 export function isCurioLayer({ file, table }: ForeignFile): boolean {
@@ -36,11 +52,10 @@ export function readCurioLayers(files: readonly ForeignFile[], findings: Finding
 		const keys = keysOf(table).filter((key) => NOT_TAKEN.test(key));
 		findings.notes.push(...notTaken(file, keys));
 	}
-	// Go decodes a list into the earlier one, so an entry keeps the miners that it does not set.
-	let lists: readonly (readonly ActorId[])[] = [];
-	for (const { addresses } of layers)
-		lists = addresses?.map(({ mineraddresses }, i) => mineraddresses ?? lists[i] ?? []) ?? lists;
-	const miners = new Set(lists.flat());
+	// Go decodes a list into the earlier one, so an entry keeps the keys that it does not set.
+	let entries: readonly Addresses[] = [];
+	for (const { addresses } of layers) entries = addresses?.map((entry, i) => ({ ...entries[i], ...entry })) ?? entries;
+	const miners = new Set(entries.flatMap(({ mineraddresses = [] }) => mineraddresses));
 	const named = new Set(layers.flatMap(({ addresses = [] }) => addresses.flatMap((a) => a.mineraddresses ?? [])));
 	const replaced = [...named.difference(miners)].map(minerAddress);
 	if (replaced.length > 0) {
@@ -50,11 +65,35 @@ export function readCurioLayers(files: readonly ForeignFile[], findings: Finding
 	}
 	const last = <T>(pick: (layer: z.infer<typeof Layer>) => T | undefined): T | undefined =>
 		layers.map(pick).findLast((value) => value !== undefined);
+	const maxFee = last(({ fees }) => fees?.maxwindowpostgasfee);
+	const addresses = entries.flatMap(addressSettings);
 	return {
 		origin: ordered.map(({ file }) => file).join(', '),
 		kind: 'curio',
 		miners: [...miners],
 		fullNodes: last(({ apis }) => apis?.chainapiinfo)?.map((url) => ({ url })),
-		maxFee: last(({ fees }) => fees?.maxwindowpostgasfee),
+		maxFee,
+		curio: compact({
+			// Layers that name no miner lack the base layer, which may set another limit.
+			max_fee_fil: maxFee ?? (miners.size > 0 ? DEFAULT_MAX_FEE : undefined),
+			maximize_fee_cap: last(({ fees }) => fees?.maximizefeecap),
+			addresses: addresses.length > 0 ? addresses : undefined,
+		}),
 	};
+}
+
+/** Empty for an entry that has only Curio's defaults. */
+function addressSettings({
+	mineraddresses = [],
+	disableworkerfallback,
+	disableownerfallback,
+	...lists
+}: Addresses): Table[] {
+	const reserved = [...new Set(Object.values(lists).flatMap((list) => list ?? []))];
+	const settings = {
+		...(reserved.length > 0 && { reserved }),
+		...(disableworkerfallback && { disable_worker_fallback: true }),
+		...(disableownerfallback && { disable_owner_fallback: true }),
+	};
+	return Object.keys(settings).length === 0 ? [] : [{ miners: mineraddresses.map(minerAddress), ...settings }];
 }

@@ -81,10 +81,14 @@ export async function draftConfig(
 }
 
 /** Where the new config does less than the operator may expect from the other system's. */
-function limitNotes({ findings }: Survey, { prover, submitter }: Config, miners: readonly RosterMiner[]): string[] {
+function limitNotes(
+	{ findings }: Survey,
+	{ prover, submitter, curio, lotusWorker }: Config,
+	miners: readonly RosterMiner[],
+): string[] {
 	const notes: string[] = [];
 	const fee = findings.get('maxFee');
-	if (fee !== undefined && submitter === undefined) {
+	if (fee !== undefined && (submitter ?? curio ?? lotusWorker) === undefined) {
 		notes.push(
 			`MaxWindowPoStGasFee (${fee}) is not taken, because this node sends nothing. A submitter has submitter.max_fee_fil instead.`,
 		);

@@ -29,6 +29,10 @@ export interface Facts {
 	readonly prover: { readonly slots: readonly Table[]; readonly external: readonly Table[] };
 	readonly params: string;
 	readonly maxFee: string;
+	/** The repos of lotus-miner. */
+	readonly repos: readonly string[];
+	/** What the [curio] section copies from Curio's layers. */
+	readonly curio: Table;
 	/** The [winning] section. */
 	readonly winning: Table;
 	/** The ext-prover.cfg of a Damocles manager that has ext-provers. */

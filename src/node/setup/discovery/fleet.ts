@@ -87,6 +87,7 @@ function combined(sources: readonly Source[]): Source[] {
 		...combine('sectorSizes', union),
 		...combine('storage', combineStorage),
 		...combine('minerApis', union, repos),
+		...combine('repos', union),
 		...combine('maxFee', (fees) => fees.reduce((a, b) => (parseFil(b) > parseFil(a) ? b : a))),
 	];
 }

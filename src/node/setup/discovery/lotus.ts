@@ -48,6 +48,7 @@ export async function readLotusRepo(
 			...(hasStorage && (await readStorageFile(storageFile, findings))),
 			origin: repo,
 			kind: isMiner ? 'lotus-miner' : undefined,
+			repos: isMiner ? [repo] : undefined,
 			minerApis: endpoint && [endpoint],
 			maxFee: config.fees?.maxwindowpostgasfee,
 		};

@@ -17,6 +17,7 @@ export function watchCallers(
 	chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined,
 ): CallerWatch['explain'] {
 	const { core, roster, tasks } = node;
+	node.settings.follow(['lotus_worker.repos', 'curio.max_fee_fil', 'curio.maximize_fee_cap', 'curio.addresses']);
 	shareLotusSetups({ ...node, ...observers });
 	if (chain === undefined) return () => undefined;
 	const sources = { ...node, ...observers, chain: chain.client };
