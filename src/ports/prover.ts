@@ -33,6 +33,8 @@ export interface ProofJob {
 	readonly fallback?: boolean;
 	/** How long an attempt may take before a second one would be too late. Absent for a sample. */
 	readonly spareMs?: number;
+	/** The time until the deadline closes. Absent for a sample. */
+	readonly leftMs?: number;
 	/** A sample for the engine whose trial is due. */
 	readonly isTrial?: boolean;
 	/** Waits for a shared GPU instead of interrupting a sealing job. */
