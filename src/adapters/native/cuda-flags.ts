@@ -8,7 +8,10 @@ import { assert } from '../../domain/errors.ts';
 /** ec-gpu-gen passes this variable to nvcc. sppark asks nvcc for its architectures by itself. */
 export const NVCC_FLAGS = 'EC_GPU_CUDA_NVCC_ARGS';
 
-/** The workspace's flags without the architectures that nvcc does not know. The environment overrides them. */
+/** It needs CUDA 12.8. The workspace leaves it out, so that plain cargo works with older toolkits. */
+const BLACKWELL = '--generate-code=arch=compute_120,code=sm_120';
+
+/** The flags for those of our architectures that nvcc knows. The environment overrides them. */
 export async function nvccFlags(sources: string, env: NodeJS.ProcessEnv): Promise<string> {
 	const given = env[NVCC_FLAGS];
 	if (given !== undefined) return given;
@@ -17,10 +20,11 @@ export async function nvccFlags(sources: string, env: NodeJS.ProcessEnv): Promis
 	assert(flags !== undefined, 'the workspace sets the flags of nvcc');
 	// If nvcc is broken, the build shows its error.
 	const listed = await promisify(execFile)('nvcc', ['--list-gpu-code'], { env }).catch(() => undefined);
-	const known = listed?.stdout.split(/\s+/);
+	if (listed === undefined) return flags;
+	const known = listed.stdout.split(/\s+/);
 	const isKnown = (flag: string): boolean => {
 		const code = /code=(sm_\d+)$/.exec(flag)?.[1];
-		return code === undefined || known === undefined || known.includes(code);
+		return code === undefined || known.includes(code);
 	};
-	return flags.split(' ').filter(isKnown).join(' ');
+	return [...flags.split(' '), BLACKWELL].filter(isKnown).join(' ');
 }

@@ -9,6 +9,7 @@ import { page } from '../../../support/pages.ts';
 const SOURCES = resolve(import.meta.dirname, '../../../../native');
 /** What `nvcc --list-gpu-code` prints. */
 const CUDA_12 = [50, 52, 53, 60, 61, 62, 70, 72, 75, 80, 86, 87, 89, 90];
+const CUDA_12_9 = [...CUDA_12, 100, 101, 103, 120, 121];
 const CUDA_13 = [75, 80, 86, 87, 88, 89, 90, 100, 103, 110, 120, 121];
 
 async function compiled(t, known: readonly number[]): Promise<string[]> {
@@ -23,9 +24,10 @@ async function compiled(t, known: readonly number[]): Promise<string[]> {
 test('the build compiles exactly the architectures that the docs promise for each CUDA version', async (t) => {
 	const rows = [...page('gpus').matchAll(/^\|[^|]+\| `(sm_\d+)` \| ([^|]+) \|$/gm)];
 	const codes = (selected) => selected.map(([, code]) => code).sort();
-	assert.deepEqual(await compiled(t, CUDA_12), codes(rows));
+	assert.deepEqual(await compiled(t, CUDA_12), codes(rows.filter(([, , toolkit]) => toolkit.startsWith('11.8'))));
+	assert.deepEqual(await compiled(t, CUDA_12_9), codes(rows));
 	assert.deepEqual(await compiled(t, CUDA_13), codes(rows.filter(([, , toolkit]) => toolkit.endsWith('or newer'))));
-	assert.ok(codes(rows).includes('sm_70'));
+	assert.ok(codes(rows).includes('sm_70') && codes(rows).includes('sm_120'));
 });
 
 test('flags in the environment are used as they are', async () => {
