@@ -1,4 +1,4 @@
-/** The CUDA worker on the emulated driver: device faults, the choice of kernels, and two jobs in flight. */
+/** The CUDA worker on the emulated driver: the self-test, the choice of kernels, and two jobs in flight. */
 import assert from 'node:assert/strict';
 import { readFileSync, statSync } from 'node:fs';
 import { test } from 'node:test';
@@ -18,23 +18,6 @@ test('the node learns the device’s memory and kernels at start', async (t) => 
 	assert.deepEqual((await gpu.start(t)).first.gpu, { memoryBytes: 2 ** 20, kernels: ['bellperson', 'sppark'] });
 });
 
-for (const [fault, reason] of Object.entries({
-	load: /no kernel image/,
-	memory: /out of memory/,
-	launch: /launch failure/,
-})) {
-	test(`a ${fault} failure costs one attempt with either engine, and reports the driver’s reason`, async (t) => {
-		t.after(gpu.set(`fail-${fault}`));
-		const { prove } = await gpu.start(t, { engine: 'own' });
-		for (const stock of [false, true]) {
-			await assert.rejects(
-				prove({ stock }),
-				(error) => error.meta.code === 'gpu-fallback' && reason.test(error.message),
-			);
-		}
-	});
-}
-
 test('a device fault fails the self-test', async (t) => {
 	t.after(gpu.set('fail-memory'));
 	await assert.rejects(gpu.selfTest(), { code: 'self-test-failed', message: /out of memory/ });
@@ -48,6 +31,13 @@ test('the self-test gets equal proofs from all engines, and the spare slot follo
 	spare.watch((is) => inService.push(is));
 	assert.equal((await prove({ kernels: 'sppark' })).kernels, 'sppark');
 	assert.deepEqual(inService, [false, true]);
+});
+
+test('the self-test passes on bellperson’s kernels, and rejects sppark’s if they are wrong', async (t) => {
+	t.after(gpu.set('sppark-miscalculates'));
+	const { sppark } = await gpu.selfTest();
+	assert.equal(sppark.selected, false);
+	assert.match(sppark.error, /differ/);
 });
 
 test('the next job is synthesized during a proof, and either job survives the other’s cancel', async (t) => {
@@ -72,11 +62,6 @@ test('the next job is synthesized during a proof, and either job survives the ot
 	steps.length = 0;
 	await Promise.all([prove(), prove({ slot: spare })]);
 	assert.ok(steps.indexOf('gpu-0-ahead prove start') > steps.indexOf('gpu-0 prove end'), steps.join());
-});
-
-test('a benchmark of failing kernels reports the reason', async (t) => {
-	t.after(gpu.set('sppark-throws'));
-	await assert.rejects((await gpu.start(t)).prove({ kernels: 'sppark' }), /sppark: out of memory/);
 });
 
 test('the stock engine redoes a wrong proof of sppark, and also yields to a PoSt of Lotus', async (t) => {

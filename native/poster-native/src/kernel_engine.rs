@@ -8,6 +8,14 @@ use serde::{Deserialize, Serialize};
 use crate::job_error::JobError;
 use crate::partition::{with_blocks, Partition};
 
+/// CUDA's texts for the errors 2, 46, 214 and 999, which sppark quotes. Other kernels would meet the same error.
+const DEVICE_ERRORS: [&str; 4] = [
+    "out of memory",
+    "busy or unavailable",
+    "uncorrectable ECC error",
+    "unknown error",
+];
+
 /// Whose FFTs and MSMs run on the GPU.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -27,6 +35,11 @@ impl KernelSet {
             Some(gpu) if gpu.has_cuda => &[Self::Bellperson, Self::Sppark],
             Some(_) => &[Self::Bellperson],
         }
+    }
+
+    /// Whether another engine may succeed on the same GPU after this error. The stock engine runs bellperson's kernels too.
+    pub fn is_replaceable_after(self, error: &str) -> bool {
+        self == Self::Sppark && !DEVICE_ERRORS.iter().any(|text| error.contains(text))
     }
 
     /// The kernels for one proof. The set must be available.

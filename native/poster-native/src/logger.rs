@@ -1,6 +1,7 @@
-//! Logs to stderr, and detects events that bellperson reports only through its log.
+//! Logs to stderr, and detects events that bellperson reports only through its log or a panic.
 
 use std::env;
+use std::panic;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use log::{LevelFilter, Log, Metadata, Record};
@@ -18,6 +19,8 @@ pub enum LibraryLine {
     MsmKernel,
     /// bellperson fell back to the CPU.
     Fallback(String),
+    /// A call of the CUDA driver failed, and the process is about to abort.
+    DriverPanic(String),
 }
 
 type Listener = Arc<dyn Fn(LibraryLine) + Send + Sync>;
@@ -39,6 +42,34 @@ pub fn install() {
     if log::set_boxed_logger(Box::new(Logger { level })).is_ok() {
         // The events are logged down to level debug, so they must reach the logger even when that level is not printed.
         log::set_max_level(LevelFilter::Debug);
+    }
+    watch_driver_panics();
+}
+
+/// After a fault of the device, every CUDA call fails. rustacuda's destructors then panic one after another, which aborts the
+/// process before any `catch_unwind`. Only the hook sees the error in time.
+fn watch_driver_panics() {
+    let print = panic::take_hook();
+    panic::set_hook(Box::new(move |info| {
+        print(info);
+        let file = info.location().map_or("", |location| location.file());
+        if file.contains("rustacuda") || file.contains("rust-gpu-tools") {
+            let text = info.payload().downcast_ref::<String>();
+            let text = text.map_or("no message", String::as_str);
+            notify(LibraryLine::DriverPanic(format!(
+                "the GPU's driver failed: {text}"
+            )));
+        }
+    }));
+}
+
+fn notify(line: LibraryLine) {
+    let listener = LISTENER
+        .lock()
+        .unwrap_or_else(PoisonError::into_inner)
+        .clone();
+    if let Some(listener) = listener {
+        listener(line);
     }
 }
 
@@ -79,13 +110,7 @@ impl Log for Logger {
     fn log(&self, record: &Record<'_>) {
         if record.target().starts_with("bellperson::") {
             if let Some(line) = recognise(record.target(), &record.args().to_string()) {
-                let listener = LISTENER
-                    .lock()
-                    .unwrap_or_else(PoisonError::into_inner)
-                    .clone();
-                if let Some(listener) = listener {
-                    listener(line);
-                }
+                notify(line);
             }
         }
         if record.level() <= self.level {

@@ -2,10 +2,14 @@
 //!
 //! sppark's host types have blst's layout, so points and field elements are passed without conversion.
 
+mod driver;
+
 use blst::{blst_fr, blst_p1, blst_p1_affine, blst_p2, blst_p2_affine};
 use blstrs::{G1Affine, G2Affine, Scalar};
 use post_prover::{Exponent, Fft, Kernels};
 use sppark::Error;
+
+pub use driver::check_driver;
 
 extern "C" {
     fn poster_fft(values: *mut blst_fr, log_size: u32, inverse: bool, coset: bool) -> Error;

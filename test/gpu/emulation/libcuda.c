@@ -1,14 +1,41 @@
 /*
  * Emulates NVIDIA's driver with EMULATED_GPUS devices (default 0). A module is the path of a shared library that ./nvcc compiled from
- * bellperson's kernel source. Device memory is host memory.
+ * bellperson's kernel source. Device memory is host memory. These control files cause faults:
+ *
+ *   mismatch      the library does not match the kernel module; processes that already run are not affected
+ *   hang          cuInit does not return (`hold` does the same to a kernel)
+ *   fail-memory   another process has left room for a context, but for no buffer
+ *   fail-context  it has left no room at all
+ *   fail-load     the module has no code for this card
+ *   fail-launch   a kernel raises an exception
+ *   lost          the card has fallen off the bus
+ *
+ * The codes are those of CUresult in cuda.h. NVIDIA documents none for a lost card; its users report 999.
  */
 #include <dlfcn.h>
 
 #include "control.h"
 
-enum { SUCCESS = 0, OUT_OF_MEMORY = 2, NO_DEVICE = 100, NO_BINARY_FOR_GPU = 209, NOT_FOUND = 500, LAUNCH_FAILED = 719, UNKNOWN = 999 };
+enum {
+	SUCCESS = 0,
+	OUT_OF_MEMORY = 2,
+	NO_DEVICE = 100,
+	NO_BINARY_FOR_GPU = 209,
+	NOT_FOUND = 500,
+	LAUNCH_FAILED = 719,
+	SYSTEM_DRIVER_MISMATCH = 803,
+	UNKNOWN = 999,
+};
 
 typedef int Result;
+
+/* After such an error, all further work of the process returns it, even a call that frees memory. */
+static _Atomic Result sticky;
+
+static Result status(void) {
+	if (is_set("lost")) sticky = UNKNOWN;
+	return sticky;
+}
 
 static int gpus(void) {
 	const char *count = getenv("EMULATED_GPUS");
@@ -17,7 +44,9 @@ static int gpus(void) {
 
 Result cuInit(unsigned flags) {
 	(void)flags;
-	return gpus() > 0 ? SUCCESS : NO_DEVICE;
+	while (is_set("hang")) usleep(10000);
+	if (is_set("mismatch")) sticky = SYSTEM_DRIVER_MISMATCH;
+	return gpus() > 0 ? status() : NO_DEVICE;
 }
 
 Result cuDeviceGetCount(int *count) {
@@ -65,6 +94,10 @@ static void (*set_thread)(unsigned);
 Result cuCtxCreate_v2(void **context, unsigned flags, int device) {
 	(void)flags, (void)device;
 	*context = &handle;
+	return is_set("fail-context") ? OUT_OF_MEMORY : status();
+}
+
+Result cuCtxSetCurrent(void) {
 	return SUCCESS;
 }
 
@@ -74,6 +107,7 @@ Result cuCtxPopCurrent_v2(void **context) {
 }
 
 Result cuModuleLoadData(void **module, const void *image) {
+	if (status() != SUCCESS) return sticky;
 	*module = is_set("fail-load") ? NULL : dlopen(image, RTLD_NOW);
 	return *module == NULL ? NO_BINARY_FOR_GPU : SUCCESS;
 }
@@ -93,8 +127,10 @@ typedef void Msm(void *, void *, void *, void *, unsigned, unsigned, unsigned, u
 Result cuLaunchKernel(void *kernel, unsigned blocks, unsigned blocks_y, unsigned blocks_z, unsigned threads, unsigned threads_y,
 		unsigned threads_z, unsigned shared_bytes, void *stream, void **args) {
 	(void)blocks_y, (void)blocks_z, (void)threads_y, (void)threads_z, (void)stream;
-	if (is_set("fail-launch")) return LAUNCH_FAILED;
+	if (status() != SUCCESS) return sticky;
 	on_launch("cuda");
+	/* A launch is asynchronous, so the next call reports its failure. */
+	if (is_set("fail-launch")) sticky = LAUNCH_FAILED;
 #pragma omp parallel for schedule(dynamic)
 	for (unsigned id = 0; id < (shared_bytes > 0 ? blocks : blocks * threads); id++) {
 		long shared[shared_bytes / sizeof(long) + 1];
@@ -112,18 +148,19 @@ Result cuStreamCreateWithPriority(void **stream, unsigned flags, int priority) {
 }
 
 Result cuMemAlloc_v2(void **pointer, size_t bytes) {
+	if (status() != SUCCESS) return sticky;
 	*pointer = is_set("fail-memory") ? NULL : calloc(bytes, 1);
 	return *pointer == NULL ? OUT_OF_MEMORY : SUCCESS;
 }
 
 Result cuMemFree_v2(void *pointer) {
 	free(pointer);
-	return SUCCESS;
+	return status();
 }
 
 Result cuMemcpyHtoDAsync_v2(void *to, const void *from, size_t bytes) {
 	memcpy(to, from, bytes);
-	return SUCCESS;
+	return status();
 }
 
 Result cuMemcpyDtoHAsync_v2(void *to, const void *from, size_t bytes) {
@@ -131,14 +168,20 @@ Result cuMemcpyDtoHAsync_v2(void *to, const void *from, size_t bytes) {
 }
 
 Result cuGetErrorString(int error, const char **text) {
-	*text = error == OUT_OF_MEMORY ? "out of memory" : error == NO_BINARY_FOR_GPU ? "no kernel image" : "launch failure";
+	switch (error) {
+	case OUT_OF_MEMORY: *text = "out of memory"; break;
+	case NO_DEVICE: *text = "no CUDA-capable device is detected"; break;
+	case NO_BINARY_FOR_GPU: *text = "no kernel image is available for execution on the device"; break;
+	case LAUNCH_FAILED: *text = "unspecified launch failure"; break;
+	case SYSTEM_DRIVER_MISMATCH: *text = "system has unsupported display driver / cuda driver combination"; break;
+	default: *text = "unknown error";
+	}
 	return SUCCESS;
 }
 
 /* Called on the way, with nothing to do. */
-#define DOES_NOTHING(name) Result name(void) { return SUCCESS; }
+#define DOES_NOTHING(name) Result name(void) { return status(); }
 DOES_NOTHING(cuCtxDestroy_v2)
-DOES_NOTHING(cuCtxSetCurrent)
 DOES_NOTHING(cuModuleUnload)
 DOES_NOTHING(cuStreamDestroy_v2)
 DOES_NOTHING(cuStreamSynchronize)

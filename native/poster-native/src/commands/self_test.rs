@@ -7,7 +7,7 @@ use std::time::Instant;
 
 use frames::{ProofType, Randomness};
 use post_prover::{Circuit, Padding, Randomisers, PROOF_BYTES};
-use proofs_core::{gpus, sample_vanilla, PartitionCircuit};
+use proofs_core::{sample_vanilla, PartitionCircuit};
 use rayon::prelude::*;
 use serde_json::json;
 
@@ -18,7 +18,7 @@ use crate::job_error::{Code, JobError};
 use crate::kernel_engine::{assign, KernelSet};
 use crate::key_folder::KeyFolder;
 use crate::logger::{on_library_line, LibraryLine};
-use crate::modes::prove::device::Seen;
+use crate::modes::prove::device::{Devices, Seen};
 use crate::own_engine::{arithmetic, Engine, OpenProver, OwnEngine};
 use crate::partition::{with_blocks, Partition};
 use crate::resident::prepare;
@@ -45,13 +45,13 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
         ProofType::from_number(number).map_err(|error| Failure::arguments(error.to_string()))?;
     let keys = KeyFolder::open(Path::new(required("params")?), arguments.has("test-params"))?;
     let on_gpu = arguments.has("gpu");
-    let devices = if on_gpu { gpus() } else { Vec::new() };
-    if on_gpu && devices.is_empty() {
-        return Err(failure(JobError::new(
-            Code::NoGpu,
-            "the driver shows no GPU to this process",
-        )));
-    }
+    let devices = if on_gpu {
+        let devices = Devices::open(true);
+        devices.check().map_err(failure)?;
+        devices.gpus().to_vec()
+    } else {
+        Vec::new()
+    };
     let multiples = arguments.number("multiples").map_err(Failure::arguments)?;
     let multiples = multiples.unwrap_or(0);
     let open = OwnEngine::new(Engine::Own, arithmetic(&arguments)?, multiples, &devices)

@@ -18,15 +18,24 @@ pub struct Devices {
     gpus: Vec<Gpu>,
     /// Fail a proof that falls back to the CPU.
     required: bool,
+    error: Option<String>,
 }
 
 impl Devices {
     /// Lists the GPUs.
     pub fn open(required: bool) -> Self {
+        let gpus = gpus();
+        let error = (required && gpus.is_empty()).then(driver_error).flatten();
         Self {
-            gpus: gpus(),
+            gpus,
             required,
+            error,
         }
+    }
+
+    /// The driver's reason why a required GPU is missing.
+    pub fn error(&self) -> Option<&str> {
+        self.error.as_deref()
     }
 
     /// In the driver's order.
@@ -37,7 +46,10 @@ impl Devices {
     /// Fails if a GPU is required but missing.
     pub fn check(&self) -> Result<(), JobError> {
         if self.required && self.gpus.is_empty() {
-            let reason = "the driver shows no GPU to this process".to_string();
+            let cause = self
+                .error()
+                .map_or_else(String::new, |error| format!(" ({error})"));
+            let reason = format!("the driver shows no GPU to this process{cause}");
             return Err(JobError::new(Code::NoGpu, reason));
         }
         Ok(())
@@ -52,6 +64,13 @@ impl Devices {
             seen: Mutex::default(),
         })
     }
+}
+
+fn driver_error() -> Option<String> {
+    #[cfg(feature = "cuda")]
+    return sppark_kernels::check_driver().err();
+    #[cfg(not(feature = "cuda"))]
+    None
 }
 
 /// Watches bellperson's GPU events during one proof.
@@ -77,7 +96,7 @@ impl Seen {
             LibraryLine::SynthesisEnd | LibraryLine::BeforeKernel => {}
             LibraryLine::FftKernel => self.fft_kernels += 1,
             LibraryLine::MsmKernel => self.msm_kernels += 1,
-            LibraryLine::Fallback(reason) => {
+            LibraryLine::Fallback(reason) | LibraryLine::DriverPanic(reason) => {
                 self.fallback.get_or_insert_with(|| reason.clone());
             }
         }

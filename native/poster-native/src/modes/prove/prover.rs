@@ -281,22 +281,22 @@ impl Prover {
     ) -> Result<Proven, JobError> {
         job.phases.start("prove");
         let kernels = job.kernels.unwrap_or_default();
-        let result = on_gpu(
-            &*self.open_own(job, false)?,
-            job,
-            vanilla,
-            assignment,
-            kernels,
-        );
+        let open = self.open_own(job, false)?;
+        let device = self.devices.watch(job.id, &self.output);
+        let listener = Arc::clone(&device);
+        on_library_line(Some(Arc::new(move |line| {
+            if let LibraryLine::DriverPanic(reason) = line {
+                listener.on_gpu_failure(&reason);
+            }
+        })));
+        let result = on_gpu(&open, job, vanilla, assignment, kernels);
+        on_library_line(None);
         let proof = result.map_err(|error| {
             if error.code != Code::GpuFallback {
                 return error;
             }
-            // The stock engine can replace sppark, but it would run bellperson's kernels again.
-            if kernels == KernelSet::Bellperson {
-                self.devices
-                    .watch(job.id, &self.output)
-                    .on_gpu_failure(&error.reason);
+            if !kernels.is_replaceable_after(&error.reason) {
+                device.on_gpu_failure(&error.reason);
             }
             JobError::new(Code::ProofFailed, error.reason)
         })?;

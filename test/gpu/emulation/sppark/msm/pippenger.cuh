@@ -8,9 +8,21 @@
 
 struct gpu_t {};
 
+extern "C" int cuGetErrorString(int, const char**);
+
+// Throws as sppark's CUDA_OK does. The runtime has the same codes as the driver in libcuda.c.
+static void fail_if(const char* fault, int code) {
+    const char* text;
+    cuGetErrorString(code, &text);
+    if (is_set(fault)) throw std::runtime_error(std::string("cudaGetLastError()@sppark/ntt/ntt.cuh:1 failed: \"") + text + '"');
+}
+
 static gpu_t select_gpu(int) {
-    if (is_set("sppark-throws")) throw std::runtime_error("out of memory");
+    fail_if("fail-memory", 2);
+    fail_if("fail-load", 209);
     on_launch("sppark");
+    fail_if("fail-launch", 719);
+    fail_if("lost", 999);
     return {};
 }
 
