@@ -280,6 +280,7 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 	},
 
 	slots: (state, event) => {
+		if (state.slots.out.some(({ slot }) => event.slots.includes(slot))) leases.endBackoffs(state);
 		slots.onSlots(state, event);
 		leases.releaseSlotless(state);
 	},

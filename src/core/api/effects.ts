@@ -57,6 +57,8 @@ export type Effect =
 			readonly stock: boolean;
 			readonly attempts: number;
 			readonly spareMs: number;
+			/** How long the proof may take before it, or one that waits behind it, is too late. */
+			readonly leftMs: number;
 	  }
 	/** `hung` means that the proof has stalled and its process may never respond. */
 	| { readonly type: 'prove-cancel'; readonly work: WorkId; readonly slot: string; readonly hung?: true }
@@ -122,6 +124,11 @@ export type Effect =
 			readonly call: MinerCall;
 			readonly nonce: number;
 			readonly gas: Gas;
+			/**
+			 * The full node assigns the nonce and pushes the message as it signs, so `nonce` is only a forecast. If the full
+			 * node fails, the answer is `prepare-failed`.
+			 */
+			readonly assignsNonce?: boolean;
 	  }
 	/** Verify a message's signature. Answer: `message-checked`. */
 	| { readonly type: 'check-message'; readonly cid: CidText; readonly signed: SignedMessage }

@@ -171,6 +171,8 @@ export type Event =
 			readonly slot: string;
 			readonly code: string;
 			readonly ownEngine?: boolean;
+			/** Why the GPU failed, if it did. The vanilla proofs are then still good. */
+			readonly device?: Omit<SlotOut, 'slot'>;
 	  }
 	/** The built-in prover works, or has a `failure`. With `keepsTimes`, the slot stays with its engine. */
 	| {

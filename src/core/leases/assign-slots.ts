@@ -1,24 +1,25 @@
 /** Assigns slots to jobs whose vanilla proofs are gathered. */
 
-import type { Partition } from '../deadlines/index.ts';
+import { limits } from '../../domain/limits.ts';
+import { type Partition, timeLeftMs } from '../deadlines/index.ts';
 import { bestResult } from '../proofs/index.ts';
-import { emit, logDecision } from '../runtime/index.ts';
+import { emit, logDecision, shortEpochMs } from '../runtime/index.ts';
 import {
 	eligibleSlots,
 	generality,
 	halfProofMs,
 	isFailing,
 	occupySlot,
-	pastNoReturn,
+	proofEstimate,
 	slotEstimate,
 	spareMs,
 	speedRank,
 	timelySlots,
 } from '../slots/index.ts';
 import { hasPriority, jobsByUrgency } from './capacity.ts';
-import { isLatestStart, type Load } from './load.ts';
+import { isLatestStart, type Load, neededMs, needsEverySlot } from './load.ts';
 import { preempt } from './preemption.ts';
-import { awaitsStockAttempt, needsStockProver } from './quarantine.ts';
+import { awaitsStockAttempt } from './quarantine.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
 
 /** Starts proofs in free slots, most urgent job first. */
@@ -26,7 +27,7 @@ export function assignSlots(state: LeasesContext, load: Load): void {
 	for (const { job, partition } of jobsByUrgency(state)) {
 		if (job.phase !== 'ready' || !state.jobs.has(job.work)) continue;
 		if (job.reserve === null && areSlotsReserved(state, partition, load)) continue;
-		const slot = pickSlot(state, partition);
+		const slot = pickSlot(state, partition, load);
 		if (slot === undefined) {
 			preempt(state, partition, load);
 			continue;
@@ -36,7 +37,7 @@ export function assignSlots(state: LeasesContext, load: Load): void {
 		job.progressAt = state.now;
 		occupySlot(state, job.work, slot);
 		// A reserve slot has neither the time nor the memory for the stock prover.
-		const stock = job.reserve === null && needsStockProver(state, partition);
+		const stock = job.reserve === null && awaitsStockAttempt(state, partition);
 		emit(state, {
 			type: 'prove',
 			work: partition.item,
@@ -49,10 +50,21 @@ export function assignSlots(state: LeasesContext, load: Load): void {
 				partition,
 				job.reserve === null ? undefined : slotEstimate(state, partition.item.proofType, slot),
 			),
+			leftMs: allowedMs(state, partition, load),
 		});
 		job.engineChanged = false;
 		logDecision(state, 'prove', slot, { work: job.work, facts: { skipped: job.skipped.size } });
 	}
+}
+
+/**
+ * How long the proof may take, so that it and the waiting partitions can still land. A partition that crashes only the
+ * built-in prover need not leave time for the others, because rust-fil-proofs is its only chance.
+ */
+function allowedMs(state: LeasesContext, partition: Partition, load: Load): number {
+	const leftMs = timeLeftMs(state, partition) + (limits.marginEpochs - limits.lastEpochs) * shortEpochMs(state.clock);
+	const othersMs = neededMs(state, partition, load) - proofEstimate(state, partition.item.proofType).p99Ms;
+	return awaitsStockAttempt(state, partition) ? leftMs : leftMs - Math.max(0, othersMs);
 }
 
 /** True if the free slots must be kept for more urgent jobs that are still gathering and cannot wait for this proof. */
@@ -75,9 +87,9 @@ function areSlotsReserved(state: LeasesContext, partition: Partition, load: Load
 
 /**
  * Picks the free slot in which the partition failed least, then a healthy, restricted and fast one. After a failure it
- * waits for an untried slot, unless the stock prover is next or the point of no return has passed.
+ * waits for an untried slot, unless the stock prover is next or the deadline needs every slot.
  */
-export function pickSlot(state: LeasesContext, partition: Partition): string | undefined {
+export function pickSlot(state: LeasesContext, partition: Partition, load: Load): string | undefined {
 	const reserve = state.jobs.get(partition.item.id)?.reserve ?? null;
 	if (reserve !== null) return state.slots.busy.has(reserve) ? undefined : reserve;
 	const failed = [...claimOf(state, partition).crashes, ...claimOf(state, partition).failedIn];
@@ -93,11 +105,11 @@ export function pickSlot(state: LeasesContext, partition: Partition): string | u
 	const best = eligible.find((name) => !state.slots.busy.has(name));
 	const [least] = eligible;
 	if (best === undefined || least === undefined || times(best) === 0 || times(least) > 0) return best;
-	return awaitsStockAttempt(state, partition) || pastNoReturn(state, partition, 0) ? best : undefined;
+	return awaitsStockAttempt(state, partition) || needsEverySlot(state, partition, load) ? best : undefined;
 }
 
-/** Local failures plus long attempts by peers. Each one doubles the time before a proof counts as hung. */
+/** Local hangs plus long attempts by peers. Each one doubles the time before a proof counts as hung. */
 export function attemptsBefore(state: Uses<'claims'>, partition: Partition): number {
-	const { failures, slowProvers } = claimOf(state, partition);
-	return failures + slowProvers.length;
+	const { hangs, slowProvers } = claimOf(state, partition);
+	return hangs + slowProvers.length;
 }

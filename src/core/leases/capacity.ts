@@ -26,8 +26,8 @@ export function hasPriority(state: Uses<'roster' | 'results'>, partition: Partit
 }
 
 /**
- * This node's jobs, most urgent first. Backups run in reverse order, starting with the one that its primary holder
- * reaches last.
+ * This node's jobs, most urgent first. Equally urgent jobs run in the order of their ids. Backups follow in the reverse
+ * order, so that this node starts with the partition that the primary holder would reach last.
  */
 export function jobsByUrgency(
 	state: Uses<'roster' | 'partitions' | 'jobs'>,
@@ -37,9 +37,10 @@ export function jobsByUrgency(
 		return partition === undefined ? [] : [{ job, partition }];
 	});
 	return jobs.sort((a, b) => {
-		const later =
-			urgency(state, a.partition) - urgency(state, b.partition) || Number(a.job.backup) - Number(b.job.backup);
-		return later || (a.job.work < b.job.work === a.job.backup ? 1 : -1);
+		const byUrgency = urgency(state, a.partition) - urgency(state, b.partition);
+		const backupsLast = Number(a.job.backup) - Number(b.job.backup);
+		const byId = a.job.work < b.job.work ? -1 : 1;
+		return byUrgency || backupsLast || (a.job.backup ? -byId : byId);
 	});
 }
 

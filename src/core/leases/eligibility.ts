@@ -21,7 +21,7 @@ export function whyNotClaim(state: LeasesContext, partition: Partition, load: Lo
 	if (state.jobs.has(partition.item.id)) return 'own';
 	const blocker = whyNotProve(state, partition, load) ?? whyNoSlot(state, partition);
 	if (blocker !== null) return blocker;
-	if (isQuarantined(state, partition)) return 'quarantined';
+	if (isQuarantined(state, partition, load)) return 'quarantined';
 	if (isTooLate(state, partition) || isLeftToFasterPeer(state, partition)) return 'too-late';
 	if (!isReached(state, claimOf(state, partition).retryAt)) return 'failed-recently';
 	return whyNotGather(state, partition, load);

@@ -34,7 +34,7 @@ export function hedgePartitions(state: LeasesContext, partitions: readonly Parti
 	const candidates = partitions.flatMap((partition) => {
 		if (partition.item.kind === 'dry' || whyNotDue(state, partition) !== null) return [];
 		const leases = liveLeases(state, partition);
-		return { partition, leases, busyPeer: queuedAt(state, partition, leases) };
+		return { partition, leases, busyPeer: queuedAt(state, partition, load, leases) };
 	});
 	candidates.sort(
 		(a, b) =>
@@ -42,7 +42,7 @@ export function hedgePartitions(state: LeasesContext, partitions: readonly Parti
 	);
 	for (const { partition, leases, busyPeer } of candidates) {
 		const copies = busyPeer === null ? countCopies(state, partition, load, leases) : 0;
-		const missing = leases.length === 0 ? 0 : copiesWanted(state, partition) - copies;
+		const missing = leases.length === 0 ? 0 : copiesWanted(state, partition, load) - copies;
 		const claim = claimOf(state, partition);
 		if (missing <= 0 || whyNotClaim(state, partition, load) !== null) {
 			claim.hedgeAt = null;
@@ -86,8 +86,8 @@ function isFull(state: LeasesContext, partition: Partition): boolean {
  * Uses the estimate of the slot that would run the backup, so that a slower slot next to it does not cause an early
  * start.
  */
-function copiesWanted(state: LeasesContext, partition: Partition): number {
-	const slot = pickSlot(state, partition);
+function copiesWanted(state: LeasesContext, partition: Partition, load: Load): number {
+	const slot = pickSlot(state, partition, load);
 	const reported = slot === undefined ? undefined : slotEstimate(state, partition.item.proofType, slot);
 	if (pastNoReturn(state, partition, THIRD_COPY_TENTHS, reported)) return 3;
 	return pastNoReturn(state, partition, 0, reported) ? 2 : 1;

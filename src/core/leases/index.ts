@@ -9,7 +9,7 @@ export { whyNotClaim } from './eligibility.ts';
 export { liveLeases } from './expiry.ts';
 export { onHoldersFound, retryHolder, retryObjectedHolders, updateHoldings } from './gather-sources.ts';
 export { onGatherEnded, onGathered, onGatherLost } from './gather-streams.ts';
-export { discardTimings, releaseAll, releaseSlotless } from './jobs.ts';
+export { discardTimings, endBackoffs, releaseAll, releaseSlotless } from './jobs.ts';
 export { currentLoad, type Load } from './load.ts';
 export { checkOverload } from './overload.ts';
 export { indexLeases, pruneProvers } from './peer-leases.ts';

@@ -4,9 +4,10 @@ import type { ReleaseReason } from '../../codec/lease.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { type Partition, timeLeftMs } from '../deadlines/index.ts';
+import type { EventOf } from '../api.ts';
+import type { Partition } from '../deadlines/index.ts';
 import { wasPaused } from '../membership/index.ts';
-import { emit, logDecision, markRecordChanged, SortedMap } from '../runtime/index.ts';
+import { emit, logDecision, longEpochMs, markRecordChanged, SortedMap } from '../runtime/index.ts';
 import { eligibleSlots, noteFailedAttempt, noteSlotFailure, raiseSlotEstimate } from '../slots/index.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
 
@@ -17,8 +18,6 @@ export const HUNG = 'prover-hung';
 export const INVALID_PROOF = 'own-proof-does-not-verify';
 /** Failures that suggest a broken device. Crashes are counted separately (quarantine.ts). */
 const SLOT_FAULTS: readonly string[] = [REFUSED, HUNG, INVALID_PROOF];
-/** The backoff is at most an eighth of the time left, because the cause may be fixed at any moment. */
-const BACKOFF_DIVISOR = 8;
 /** After these releases the gathered vanilla proofs are still good, and a later job resumes from them. */
 const SPOOL_KEPT: readonly ReleaseReason[] = ['incomplete', 'withdrawn', 'shutdown'];
 /** The checker process died. The spool is intact. */
@@ -88,10 +87,11 @@ export function releaseJob(
 	id: WorkId,
 	reason: ReleaseReason,
 	why: string,
+	device?: EventOf<'prove-failed'>['device'],
 ): void {
 	const partition = state.partitions.get(id);
 	const slot = state.jobs.get(id)?.slot ?? null;
-	const keepSpool = SPOOL_KEPT.includes(reason) || why === CHECKER_DIED;
+	const keepSpool = SPOOL_KEPT.includes(reason) || why === CHECKER_DIED || device !== undefined;
 	stopJob(state, id, keepSpool, why === HUNG);
 	const others = state.released.filter((entry) => entry.work !== id);
 	state.released = [{ work: id, reason }, ...others].slice(0, limits.recordEnded);
@@ -100,14 +100,20 @@ export function releaseJob(
 	if (reason === 'failed' || reason === 'unverified') {
 		const claim = claimOf(state, partition);
 		const doublings = Math.min(claim.failures++, limits.failedDoublings);
-		const maxMs = Math.max(limits.gatherPauseMs, Math.floor(timeLeftMs(state, partition) / BACKOFF_DIVISOR));
+		const maxMs = Math.max(limits.failedMs, longEpochMs(state.clock));
 		claim.retryAt = state.now + Math.min(limits.failedMs * 2 ** doublings, maxMs);
+		if (why === HUNG) claim.hangs++;
 		if (slot !== null) noteFailedAttempt(state, slot);
 		if (slot !== null && SLOT_FAULTS.includes(why)) {
 			claim.failedIn = [...claim.failedIn, slot].slice(-limits.crashesKept);
-			noteSlotFailure(state, slot, why, why === HUNG);
+			noteSlotFailure(state, slot, why, why === HUNG, device);
 		}
 	}
+}
+
+/** A slot has returned to service, so the cause of the earlier failures may be gone. */
+export function endBackoffs(state: Uses<'claims'>): void {
+	for (const claim of state.claims.values()) claim.retryAt = Math.min(claim.retryAt, state.now);
 }
 
 /** Releases every lease at shutdown, so that peers need not wait for them to expire. */

@@ -255,6 +255,15 @@ export function isLatestStart(
 }
 
 /**
+ * True from one proof before the latest start. The deadline then needs every slot, including those in which the
+ * partition has failed.
+ */
+export function needsEverySlot(state: LeasesContext, partition: Partition, load: Load): boolean {
+	const { p99Ms } = proofEstimate(state, partition.item.proofType);
+	return isLatestStart(state, partition, load, shortEpochMs(state.clock), p99Ms);
+}
+
+/**
  * True if one extra proof of `extra` would make an unproven partition late that this node could prove and no peer is making
  * progress on.
  */

@@ -138,16 +138,17 @@ function learnProofTime(state: Uses<'durations'>, { item: { proofType } }: Parti
 	learnDuration(state, proofType, gatherMs + (job.result?.proveMs ?? 0));
 }
 
-export function onProveFailed(state: LeasesContext, { work, slot, code, ownEngine }: EventOf<'prove-failed'>): void {
+export function onProveFailed(state: LeasesContext, event: EventOf<'prove-failed'>): void {
+	const { work, slot, code, ownEngine, device } = event;
 	freeSlot(state, work, slot);
 	const job = state.jobs.get(work);
 	const partition = state.partitions.get(work);
 	if (code === CRASHED && partition !== undefined) noteCrash(state, partition, { slot, ownEngine: ownEngine === true });
-	if (job?.phase === 'prove' && job.slot === slot) releaseJob(state, work, 'failed', code);
+	if (job?.phase === 'prove' && job.slot === slot) releaseJob(state, work, 'failed', code, device);
 }
 
 /**
- * Cancels proofs that report no progress for twice their slot's T95. The limit doubles with each earlier attempt, so
+ * Cancels proofs that report no progress for twice their slot's T95. The limit doubles with each earlier hang, so
  * that a slow machine or partition eventually succeeds. A proof is left running if no estimate exists, if the slot has
  * changed provers, or past the point of no return, when a restart would be too late and backups are running.
  */

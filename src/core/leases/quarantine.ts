@@ -9,6 +9,7 @@ import { resultsOf } from '../proofs/index.ts';
 import { keys, put } from '../runtime/index.ts';
 import { eligibleSlots, pastNoReturn } from '../slots/index.ts';
 import { canProve, hasIdleSlot } from './capacity.ts';
+import { type Load, needsEverySlot } from './load.ts';
 import { hasReleased } from './peer-leases.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
 
@@ -17,14 +18,10 @@ const SLOT_NAME_CHARS = 128;
 /** One crash may be caused by the machine. Two point to the partition. */
 const CRASHES_TO_QUARANTINE = 2;
 
-/** After two crashes, use only rust-fil-proofs, in case the built-in prover is at fault. */
-export function needsStockProver(state: Uses<'claims'>, partition: Partition): boolean {
-	const claim = claimOf(state, partition);
-	return claim.crashes.length >= CRASHES_TO_QUARANTINE;
-}
-
+/** After two crashes, rust-fil-proofs goes first until it crashes too, in case the built-in prover is at fault. */
 export function awaitsStockAttempt(state: Uses<'claims'>, partition: Partition): boolean {
-	return needsStockProver(state, partition) && !claimOf(state, partition).stockCrashed;
+	const { crashes, stockCrashed } = claimOf(state, partition);
+	return crashes.length >= CRASHES_TO_QUARANTINE && !stockCrashed;
 }
 
 /** Crashes are persisted, because the partition may bring down the whole node. */
@@ -53,16 +50,17 @@ export function reportCrashes(state: Uses<'partitions' | 'results' | 'claims'>, 
 }
 
 /**
- * True if the partition crashed the stock prover and every eligible slot. It is left to peers until the point of no
- * return. If no peer is left to try, it may use a slot that no other partition needs.
+ * True if the partition crashed the stock prover and every eligible slot. It is left to peers that have time for
+ * it. Otherwise it may use a slot that no other partition needs, and from the point of no return any slot.
  */
-export function isQuarantined(state: LeasesContext, partition: Partition): boolean {
+export function isQuarantined(state: LeasesContext, partition: Partition, load: Load): boolean {
 	const { crashes } = claimOf(state, partition);
 	if (crashes.length < CRASHES_TO_QUARANTINE || awaitsStockAttempt(state, partition)) return false;
 	if (eligibleSlots(state, partition).some((name) => !crashes.includes(name))) return false;
 	const mayTry = (id: NodeId): boolean =>
 		isPresent(state, id) && canProve(state, id, partition) && !hasReleased(state, id, partition);
-	return (state.peers.keys().some(mayTry) || !hasIdleSlot(state)) && !pastNoReturn(state, partition, 0);
+	const isLeftToPeers = state.peers.keys().some(mayTry) && !needsEverySlot(state, partition, load);
+	return (isLeftToPeers || !hasIdleSlot(state)) && !pastNoReturn(state, partition, 0);
 }
 
 export interface Crashes {

@@ -6,6 +6,7 @@ import type { Partition } from '../deadlines/index.ts';
 import { slotEstimate } from '../slots/index.ts';
 import { pickSlot } from './assign-slots.ts';
 import type { LiveLease } from './expiry.ts';
+import type { Load } from './load.ts';
 import { claimOf, type LeasesContext } from './state.ts';
 
 const PERMILLE = 1_000;
@@ -14,13 +15,18 @@ const PERMILLE = 1_000;
  * The peer to take the partition from, or null. Its lease must be the only one, and wait behind a running proof. The
  * gain must pay for a second gather. A node that has failed at the partition leaves it alone.
  */
-export function queuedAt(state: LeasesContext, partition: Partition, leases: readonly LiveLease[]): NodeId | null {
+export function queuedAt(
+	state: LeasesContext,
+	partition: Partition,
+	load: Load,
+	leases: readonly LiveLease[],
+): NodeId | null {
 	const [held] = leases;
 	if (held?.lease.phase !== 'ready' || leases.length > 1) return null;
 	const { failures, incomplete } = claimOf(state, partition);
 	const record = state.peers.get(held.node)?.record?.envelope.body;
 	const running = record?.leases.filter(({ phase }) => phase === 'prove') ?? [];
-	const slot = pickSlot(state, partition);
+	const slot = pickSlot(state, partition, load);
 	if (failures + incomplete > 0 || running.length === 0 || slot === undefined) return null;
 	const { proofType } = partition.item;
 	const ownMs = slotEstimate(state, proofType, slot).p95Ms;

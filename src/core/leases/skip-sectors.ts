@@ -64,7 +64,7 @@ export function skipOrRelease(
 	noteMissing(state, job, partition, missing);
 	const reason = whySkip(state, partition, missing, load, late);
 	const early = reason === 'prover-idle';
-	const hasSlot = pickSlot(state, partition) !== undefined;
+	const hasSlot = pickSlot(state, partition, load) !== undefined;
 	if (reason === null || (early && (!hasSlot || countDueJobs(state) > ownCapacity(state)))) {
 		releaseIncomplete(state, job, partition, missing, 'holders-exhausted');
 		return;

@@ -35,6 +35,8 @@ export interface Claim {
 	/** Failed local attempts. The partition is left to peers until `retryAt`. */
 	failures: number;
 	retryAt: number;
+	/** How many of those attempts were cancelled as hung. */
+	hangs: number;
 	/** This node's latest job was in a reserve slot. */
 	inReserve: boolean;
 	/** The slot of each failed or invalid proof since startup. */
@@ -183,6 +185,7 @@ function createClaim(): Claim {
 		term: 0,
 		lastHolder: null,
 		failures: 0,
+		hangs: 0,
 		heldMs: new SortedMap(),
 		slowProvers: [],
 		inReserve: false,

@@ -66,11 +66,17 @@ export function noteFailedAttempt(state: Uses<'slots'>, slot: string): void {
 }
 
 /** No partition makes a prover hang, and a second hang could take until the close to show. */
-export function noteSlotFailure(state: Uses<'slots'>, slot: string, why: string, isHung: boolean): void {
+export function noteSlotFailure(
+	state: Uses<'slots'>,
+	slot: string,
+	why: string,
+	isHung: boolean,
+	device?: EventOf<'prove-failed'>['device'],
+): void {
 	const failures = (state.slots.failures.get(slot) ?? 0) + 1;
 	state.slots.failures.set(slot, failures);
 	if (failures < FAILURES_TO_ALARM && !isHung) return;
-	raiseAlarm(state, 'slot-fails', slot, { failures, code: why, ...(isHung && { severity: 'critical' }) });
+	raiseAlarm(state, 'slot-fails', slot, { failures, code: why, ...device, ...(isHung && { severity: 'critical' }) });
 }
 
 export function noteSlotSuccess(state: Uses<'slots'>, slot: string): void {

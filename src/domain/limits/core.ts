@@ -65,10 +65,7 @@ export const coreLimits = {
 	/** Concurrent skip checks, and the timeout of each. The holder may have other requests queued. */
 	questions: 4,
 	questionMs: 30_000,
-	/**
-	 * Backoff after a local failure. It doubles up to nine minutes, capped at the longer of `gatherPauseMs` and an eighth
-	 * of the time left.
-	 */
+	/** Backoff after a local failure. It doubles up to one epoch, because the cause may pass at any moment. */
 	failedMs: 2_000,
 	failedDoublings: 8,
 	/**

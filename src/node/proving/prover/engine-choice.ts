@@ -194,8 +194,8 @@ export class EngineChoice {
 
 	#ranked(): readonly Engine[] {
 		const keyOf = ({ name, finding, strikes }: Engine): readonly number[] => [
-			Number(finding.failure !== null),
 			Math.floor(strikes.count / STRIKES_TO_YIELD),
+			Number(finding.failure !== null),
 			FALLBACKS.indexOf(name),
 			Number(!finding.isVerified),
 			finding.ms ?? Number.MAX_SAFE_INTEGER,

@@ -12,6 +12,8 @@ export interface Chooser {
 	readonly choice: EngineChoice;
 	/** Stores and reports the choice. */
 	readonly changed: () => void;
+	/** A low estimate of a proof by rust-fil-proofs in this slot. */
+	readonly stockMs: () => number;
 	/** A worker before release 0.5 runs rust-fil-proofs unless it has a record of its self-test. */
 	isOverruled: boolean;
 	/** The worker's exit count after the built-in prover's latest proof. While it holds, the parameters are loaded. */
@@ -28,10 +30,10 @@ interface Run {
 }
 
 const HUNG = 'prover-hung';
-/** After this error in bellperson's kernels the worker exits. */
+/** The GPU failed. The kernels are blamed only if others then prove the same real job. */
 const DEVICE_ERROR = 'gpu-fallback';
 /** The worker's codes for failures that another engine may not have. */
-const ENGINE_ERRORS: ReadonlySet<unknown> = new Set(['proof-failed', 'panic', DEVICE_ERROR]);
+const ENGINE_ERRORS: ReadonlySet<unknown> = new Set(['proof-failed', 'panic']);
 
 export class EngineSlot implements ProverSlot {
 	readonly name: string;
@@ -84,7 +86,7 @@ export class EngineSlot implements ProverSlot {
 		const run: Run = { chooser, job, onPhase, signal, startedMs: clock.now(), failed: new Map() };
 		const candidate = job.isTrial === true ? choice.dueTrial(clock.now()) : undefined;
 		try {
-			return await this.#inTurn(run, candidate === undefined ? orderFor(job, choice) : trialOrder(candidate, choice));
+			return await this.#inTurn(run, candidate === undefined ? orderFor(job, chooser) : trialOrder(candidate, choice));
 		} catch (error) {
 			if (candidate !== undefined) choice.postpone(candidate, clock.now());
 			throw error;
@@ -107,7 +109,7 @@ export class EngineSlot implements ProverSlot {
 			else if (isPosterError(signal.reason, HUNG)) chooser.choice.struck(name, 'the proof hung');
 			// The core counts the crashes of real work and retries it. In a trial, the engine in use runs next.
 			const isRival = job.isTrial === true && name !== chooser.choice.ranking[0];
-			const mayBeEngine = made.code === HUNG || ENGINE_ERRORS.has(made.meta['code']) || (hasCrashed && isRival);
+			const mayBeEngine = isEngineError(made, job) || (hasCrashed && isRival);
 			if (!mayBeEngine || signal.aborted) throw made;
 			failed.set(name, made);
 		}
@@ -128,7 +130,7 @@ export class EngineSlot implements ProverSlot {
 		const isOnTrial = name !== 'stock' && failed.size === 0 && chooser.choice.triedFallbackMs !== undefined;
 		const giveUp = (): void => late.abort(new PosterError(HUNG, 'its first proof took longer than rust-fil-proofs'));
 		const cancel =
-			isOnTrial && job.spareMs !== undefined
+			isOnTrial && job.spareMs !== undefined && !isStockLate(job, chooser)
 				? this.#ports.clock.after(Math.min(job.spareMs, limits.measureMs), giveUp)
 				: () => undefined;
 		const watched = (phase: ProofPhase): void => {
@@ -172,12 +174,25 @@ export class EngineSlot implements ProverSlot {
 	}
 }
 
-function orderFor({ stock, spareMs }: ProofJob, choice: EngineChoice): readonly EngineName[] {
-	const { ranking, triedFallbackMs } = choice;
-	if (stock === true && ranking.includes('stock')) return ['stock'];
+/** After a device error a trial is only postponed, but real work is worth an attempt with other kernels. */
+function isEngineError({ code, meta }: PosterError, { isTrial }: ProofJob): boolean {
+	return code === HUNG || ENGINE_ERRORS.has(meta['code']) || (meta['code'] === DEVICE_ERROR && isTrial !== true);
+}
+
+function isStockLate({ leftMs = Number.POSITIVE_INFINITY }: ProofJob, { stockMs }: Chooser): boolean {
+	return stockMs() > leftMs;
+}
+
+/** Earlier failures only change the order. An engine that has failed has a better chance than one that is too slow. */
+function orderFor(job: ProofJob, chooser: Chooser): readonly EngineName[] {
+	const { stock, spareMs } = job;
+	const { ranking, triedFallbackMs } = chooser.choice;
+	if (!ranking.includes('stock')) return ranking;
+	const others = ranking.filter((name) => name !== 'stock');
+	if (isStockLate(job, chooser)) return [...others, 'stock'];
 	// An untried engine may be as slow as its fallback.
 	const isUrgent = spareMs !== undefined && triedFallbackMs !== undefined && spareMs < triedFallbackMs;
-	return isUrgent ? ['stock', ...ranking.filter((name) => name !== 'stock')] : ranking;
+	return stock === true || isUrgent ? ['stock', ...others] : ranking;
 }
 
 /** The engine in use repeats a failed sample to place the blame. A known failure is not worth a slow proof. */

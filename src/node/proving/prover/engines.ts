@@ -20,6 +20,8 @@ import { type Chooser, EngineSlot } from './engine-slot.ts';
 import type { ProofTimes } from './proof-times.ts';
 
 export const ENGINE_PREFIX = 'engine/';
+/** On a CPU, rust-fil-proofs takes at least this many times as long as the built-in prover (benchmarks.md). */
+const STOCK_LEAST_TIMES = 6;
 const SPPARK_SUFFIX = ' (sppark)';
 /** The GPU workers of these releases hold the whole witness, and share no resident parameters. */
 const BEFORE_STREAMING = /^0\.[1-4]\./;
@@ -162,11 +164,18 @@ export class Engines {
 			failure = choice.failure;
 			this.#ports.enqueue({ type: 'own-prover', slot, proofType, failure, ...(keepsTimes && { keepsTimes }) });
 		};
-		const chooser = { conditions, choice, changed, isOverruled: false, warmDeaths: undefined };
+		const stockMs = (): number => this.#stockMs(slot, proofType);
+		const chooser = { conditions, choice, changed, stockMs, isOverruled: false, warmDeaths: undefined };
 		this.#choosers.set(key, chooser);
 		// The alarm of a stored failure must return after a restart, and that of a replaced worker must clear.
 		if (known !== undefined || choice.failure !== null) changed();
 		return chooser;
+	}
+
+	#stockMs(slot: string, proofType: PoStProofType): number {
+		const latest = this.#ports.proofTimes.latest(slot, proofType);
+		if (latest === undefined) return 0;
+		return latest.whole.p50Ms * (latest.engine === 'own' && latest.device === 'cpu' ? STOCK_LEAST_TIMES : 1);
 	}
 
 	#former(slot: string, proofType: PoStProofType, device: string): FormerEngine | undefined {

@@ -19,7 +19,7 @@ const LONGEST_TIMER_MS = 2 ** 31 - 1;
 export interface PhaseWatchOptions {
 	/** Usual phase durations for an engine in this slot. */
 	readonly known: (engine: ProofEngine | undefined) => Readonly<Record<string, Spread>>;
-	/** Failed attempts at this job. Each doubles the timeout, because the machine may only be slow. */
+	/** Earlier hangs of this job. Each doubles the timeout, because the machine may only be slow. */
 	readonly attempts: number;
 	/** As `ProverSlot.activity`. @default not known */
 	readonly activity?: () => string | undefined;

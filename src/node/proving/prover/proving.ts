@@ -49,6 +49,8 @@ const HUNG = 'prover-hung';
 const SLOT_FAULTS: ReadonlySet<string> = new Set(['prover-failed', 'prover-crashed', HUNG]);
 /** The worker's codes for missing or damaged parameter files. */
 const BAD_FILES: ReadonlySet<unknown> = new Set(['no-params', 'bad-params', 'no-key', 'key-refused']);
+/** The worker's codes for a failure of the GPU or its driver. */
+const DEVICE_FAULTS: ReadonlySet<unknown> = new Set(['no-gpu', 'gpu-fallback']);
 
 export class Proving {
 	readonly #ports: ProvingPorts;
@@ -90,7 +92,7 @@ export class Proving {
 	}
 
 	/** Effect `prove`. */
-	async prove({ work, slot: name, skipped, stock, attempts, spareMs }: EffectOf<'prove'>): Promise<void> {
+	async prove({ work, slot: name, skipped, stock, attempts, spareMs, leftMs }: EffectOf<'prove'>): Promise<void> {
 		const { log, clock } = this.#ports;
 		const { enqueue, times, proofTimes, progressed } = this.#options;
 		const abort = new AbortController();
@@ -119,7 +121,7 @@ export class Proving {
 			let permilleOf = track();
 			const { mergePadding, isRepresentative } = planPadding(proofTimes, name, statement);
 			const made = await slot.prove(
-				{ statement, spool, stock, mergePadding, spareMs: Math.max(0, spareMs - (clock.now() - startedMs)) },
+				{ statement, spool, stock, mergePadding, leftMs, spareMs: Math.max(0, spareMs - (clock.now() - startedMs)) },
 				(phase) => {
 					stopwatch.onPhase(phase);
 					watch.onPhase(phase);
@@ -160,7 +162,9 @@ export class Proving {
 			// Every retry would fail the same way, so raise the slot's alarm now, with the file's name.
 			if (BAD_FILES.has(error.meta['code'])) enqueue({ type: 'measure-failed', ...outFor(name, error) });
 			const ownEngine = error.meta['ownEngine'] === true;
-			enqueue({ type: 'prove-failed', work: work.id, slot: name, code, ...(ownEngine && { ownEngine }) });
+			const device = DEVICE_FAULTS.has(error.meta['code']) && explain(error);
+			const blame = { ...(ownEngine && { ownEngine }), ...(device && { device }) };
+			enqueue({ type: 'prove-failed', work: work.id, slot: name, code, ...blame });
 		} finally {
 			watch.end();
 		}
@@ -219,8 +223,12 @@ export class Proving {
 }
 
 function outFor(slot: string, why: unknown): SlotOut {
+	return { slot, ...explain(why) };
+}
+
+function explain(why: unknown): Omit<SlotOut, 'slot'> {
 	const reason = (why instanceof Error ? why.message : String(why)).slice(0, limits.errorChars);
-	return { slot, reason, ...(isPosterError(why) && why.advice !== undefined && { advice: why.advice }) };
+	return { reason, ...(isPosterError(why) && why.advice !== undefined && { advice: why.advice }) };
 }
 
 /** The events that raise or clear the `own-prover` alarm after a proof by a worker that chooses its engine itself. */

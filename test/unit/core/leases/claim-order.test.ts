@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Effect, EffectOf } from '../../../../src/core/api.ts';
-import { FIRST_SYNC_MS } from '../../../../src/core/membership/identity.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { deadlineIndex, epoch, hex32, type WorkId } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
@@ -208,21 +207,19 @@ test('two tombstones prevent a claim but do not cancel a running proof', () => {
 	assert.deepEqual(decided([...free, ...bench.second(), ...bench.second()], 'claim'), []);
 });
 
-test('the backoff after a failure grows, up to an eighth of the time left', () => {
+test('the backoff after a failure grows, up to one epoch', () => {
 	const bench = new ClaimBench();
 	const item = itemOf(0);
 	bench.announce(item);
 	const waits: number[] = [];
 	while (bench.state.jobs.has(item.id)) {
-		const leftMs = (item.close - limits.marginEpochs - 165) * 30_000 - bench.now + FIRST_SYNC_MS;
-		const mostMs = Math.max(limits.gatherPauseMs, leftMs / 8) + limits.tickMs;
 		bench.give({ type: 'gather-lost', work: item.id, code: 'spool-io' });
 		const waited = bench.msUntil('claim', 600_000);
 		if (waited === null) break;
-		assert.ok(waited <= mostMs, `${waited} of ${leftMs} ms`);
+		assert.ok(waited <= 30_000, `${waited} ms`);
 		waits.push(waited);
 	}
-	assert.deepEqual(waits.slice(0, 6), [2_000, 4_000, 8_000, 16_000, 32_000, 64_000]);
+	assert.deepEqual(waits.slice(0, 6), [2_000, 4_000, 8_000, 16_000, 30_000, 30_000]);
 	assert.ok(bench.now > (item.close - 165) * 30_000, 'it is tried until the close');
 });
 

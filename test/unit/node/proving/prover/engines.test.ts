@@ -241,3 +241,43 @@ test('the fallback within an older worker raises the alarm', async () => {
 	assert.deepEqual([await prove(), await prove()], ['own', 'stock']);
 	assert.match(alarm(), /it gave up/);
 });
+
+test('an engine that has failed gets the job if rust-fil-proofs would be too late', async () => {
+	const ownTimed = { engine: 'own', device: 'cpu', whole: { p50Ms: 2 * MINUTE } };
+	for (const timed of [ownTimed, { ...STOCK_TIMED, whole: { p50Ms: 12 * MINUTE } }]) {
+		const { prove, does } = await world({ timed });
+		does.own = failed('panic');
+		assert.deepEqual([await prove(), await prove({ leftMs: 20 * MINUTE })], ['own stock', 'stock']);
+		does.own = 1;
+		assert.equal(await prove({ leftMs: 5 * MINUTE, stock: true }), 'own');
+	}
+});
+
+test('an engine that has failed gets the job if rust-fil-proofs fails or keeps crashing', async () => {
+	const { prove, does } = await world();
+	does.own = failed('panic');
+	await prove();
+	Object.assign(does, { own: 1, stock: crash });
+	assert.deepEqual([await prove(), await prove(), await prove()], ['stock !', 'stock !', 'own']);
+	does.stock = failed('proof-failed');
+	assert.equal(await prove({ stock: true }), 'stock own');
+});
+
+test('a card whose memory was full keeps its best kernels', async () => {
+	const { prove, idle, does, alarm } = await world(GPU);
+	await idle();
+	Object.assign(does, { sppark: failed('gpu-fallback'), bellperson: failed('gpu-fallback') });
+	for (let attempt = 0; attempt < 5; attempt++) await prove();
+	Object.assign(does, { sppark: 1, bellperson: 9 });
+	assert.deepEqual([await prove(), alarm()], ['sppark', null]);
+});
+
+test('a device error in a trial raises no alarm about the kernels, which win a later trial', async () => {
+	const { prove, idle, does, alarm, clock } = await world(GPU);
+	does.sppark = failed('gpu-fallback');
+	assert.deepEqual([await idle(), alarm()], [['bellperson', 'sppark !'], null]);
+	does.sppark = 1;
+	clock.advance(MINUTE);
+	await idle();
+	assert.equal(await prove(), 'sppark');
+});
