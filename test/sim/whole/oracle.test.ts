@@ -44,6 +44,11 @@ test('a miner that came to no harm was not at risk, unless the harm comes later 
 	assert.deepEqual(rulesOf({ verdicts, savedByCaller: ['f01001'] }), []);
 });
 
+test('a fault that passes in time must cost no power, however well it was reported', () => {
+	const plan = { ...planOf('mount-stale'), repair: 'by itself', passEpoch: 60 };
+	assert.deepEqual([rulesOf({}, plan), rulesOf({ lostPower: [] }, plan)], [['needlessLoss'], []]);
+});
+
 test('a member that can know must not keep saying unknown', () => {
 	assert.deepEqual(rulesOf({ informed: ['b'] }), ['falseSafe']);
 	assert.deepEqual(rulesOf({ informed: ['b'], laterVerdicts: [said('b', 'f01000', 'at-risk')] }), []);

@@ -17,6 +17,7 @@ export const RULES = [
 	'unresolved',
 	'falseResolved',
 	'falseTimeLeft',
+	'needlessLoss',
 ] as const;
 
 export interface Finding {
@@ -57,7 +58,7 @@ export interface Harm {
 	readonly challenge: number;
 	readonly close: number;
 	readonly repairEpoch: number;
-	/** The repair came just before the printed time ran out. Otherwise it came after the outcome. */
+	/** The repair came by itself, or just before the printed time ran out. Otherwise it came after the outcome. */
 	readonly isRepairedInTime: boolean;
 	/** The miners whose deadline did not land whole, and those that lost a block. */
 	readonly lostPower: readonly string[];
@@ -126,7 +127,17 @@ export function printedEnd(plan: Plan, notifications: readonly Notification[], l
 }
 
 export function judgeHarm(plan: Plan, harm: Harm): Finding[] {
-	return [judgeVerdicts, judgeNotice, judgeResolves, judgeTimeLeft, judgeCount].flatMap((judge) => judge(plan, harm));
+	// A fault that passes begins with the challenge, so no verdict or message can precede its harm.
+	const judges =
+		plan.repair === 'by itself'
+			? [judgeRecovery]
+			: [judgeVerdicts, judgeNotice, judgeResolves, judgeTimeLeft, judgeCount];
+	return judges.flatMap((judge) => judge(plan, harm));
+}
+
+function judgeRecovery({ passEpoch }: Plan, { lostPower, close }: Harm): Finding[] {
+	const detail = `${lostPower.join(', ')} lost power, although the fault passed ${close - passEpoch} epochs before the close`;
+	return lostPower.length === 0 ? [] : [{ rule: 'needlessLoss', detail }];
 }
 
 function judgeVerdicts(plan: Plan, harm: Harm): Finding[] {

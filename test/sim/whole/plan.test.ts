@@ -19,7 +19,7 @@ test('most seeds have old trouble, and some have new sectors, consecutive deadli
 	assert.ok(old.length > plans.length / 2);
 	assert.deepEqual(new Set(old.map(({ kind }) => kind)), new Set(Object.keys(OLD_TROUBLES)));
 	assert.deepEqual(new Set(old.map(({ answer }) => answer)), new Set([undefined, 'ack', 'mute']));
-	assert.equal(new Set(plans.map(({ repair }) => repair)).size, 3);
+	assert.equal(new Set(plans.map(({ repair }) => repair)).size, 4);
 	assert.ok(plans.some(({ sealEpoch }) => sealEpoch !== undefined));
 	assert.ok(layouts.some(({ miners }) => DUE + 1 in miners[0].deadlines));
 });

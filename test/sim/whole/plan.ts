@@ -1,6 +1,7 @@
 /** Draws a provider and its faults from a seed. */
 import type { Role } from '../../../src/domain/roster.ts';
 import { Random } from '../random.ts';
+import { ENGINE_FAULTS } from './faults/engines.ts';
 import { FAULTS } from './faults/index.ts';
 import { WORKER_FAULTS } from './faults/workers.ts';
 import { CALLER_KINDS, type Layout, type MachineLayout, type MinerLayout, range, serves, submits } from './layout.ts';
@@ -22,7 +23,9 @@ export interface Plan {
 	/** One or two, in order. */
 	readonly faults: readonly PlannedFault[];
 	/** When the faults are repaired. Without a printed time, the repair follows the proofs, and without proofs the close. */
-	readonly repair: 'before the printed time' | 'after the proofs' | 'after the close';
+	readonly repair: 'before the printed time' | 'after the proofs' | 'after the close' | 'by itself';
+	/** When a fault passes by itself. The proofs still have enough time then. */
+	readonly passEpoch?: number;
 }
 
 /** The index of every miner's next deadline. Its challenge follows the verdicts. */
@@ -36,6 +39,10 @@ export const OLD_EPOCHS = 34;
 export const CHALLENGE = 2880 + DUE * 60 - 20;
 /** A fault that flaps begins this much earlier. */
 const FLAP_EPOCHS = 12;
+export const CLOSE = CHALLENGE + 80;
+/** After a fault has passed, the mesh gets this long beside its proofs: to reconnect, to gather and to send. */
+const SLACK_EPOCHS = 16;
+const PROOF_EPOCHS = 2;
 const SEAL_EPOCHS = 10;
 const EPOCH_MS = 6_000;
 const OFTEN_PROVING = { rehearsal: { proof_interval_epochs: 6 } };
@@ -70,10 +77,23 @@ export function drawPlan(seed: number): Plan {
 	const startEpoch = (old?.epoch ?? sealEpoch ?? first) - START_EPOCHS;
 	// One fault can hide another, for which the printed time then cannot hold.
 	const isTimed = faults.length === 1 && random.chance(400);
+	// Provers assume that a caller's request has the time of mainnet, and order it and choose its engine by that.
+	const epochMs =
+		isTimed && layout.caller !== undefined && kind in { ...WORKER_FAULTS, ...ENGINE_FAULTS } ? 30_000 : EPOCH_MS;
+	if (isTimed && FAULTS[kind].passes?.(layout, ...taken) && random.chance(600)) {
+		const passing = { faults: [{ ...faults[0], epoch: CHALLENGE - 1 }], passEpoch: drawPassEpoch(random, layout) };
+		return { seed, layout: { ...layout, machines, startEpoch, epochMs }, old, ...passing, repair: 'by itself' };
+	}
 	const repair = isTimed ? 'before the printed time' : random.chance(200) ? 'after the close' : 'after the proofs';
-	// Provers assume that a caller's request has the time of mainnet, and order and retry it by that.
-	const epochMs = isTimed && layout.caller !== undefined && kind in WORKER_FAULTS ? 30_000 : EPOCH_MS;
 	return { seed, layout: { ...layout, machines, startEpoch, epochMs }, old, sealEpoch, faults, repair };
+}
+
+/** One prover must be able to make every proof that is due. */
+function drawPassEpoch(random: Random, { miners, machines }: Layout): number {
+	const partitions = miners.reduce((sum, { partitionSectors }) => sum + (partitionSectors ? 2 : 1), 0);
+	const { slots } = machines.find(({ roles }) => roles.includes('prover'));
+	const last = CLOSE - SLACK_EPOCHS - PROOF_EPOCHS * Math.ceil(partitions / slots);
+	return random.pick([last, random.between(CHALLENGE + 2, last)]);
 }
 
 const hasChainNode = ({ machines }: Layout): boolean => machines.some(({ roles }) => roles.includes('chain'));
@@ -210,8 +230,10 @@ export function describeLayout({ machines, miners, caller, hasWinning, hasNoBuil
 	return [modes.join(' + '), ...traits, ...parts].join('; ');
 }
 
-export function describeFaults({ old, sealEpoch, faults, repair }: Plan): string {
+export function describeFaults({ old, sealEpoch, faults, repair, passEpoch }: Plan): string {
 	const describe = ({ kind, place, epoch }: PlannedFault): string => `${kind} (${place}) at ${epoch}`;
 	const before = [old && describe(old), old?.answer, sealEpoch && `a new sector at ${sealEpoch}`].filter(Boolean);
-	return [...before, ...faults.map(describe), `the repair ${repair}`].join(', then ');
+	return [...before, ...faults.map(describe), `the repair ${repair}${passEpoch ? ` at ${passEpoch}` : ''}`].join(
+		', then ',
+	);
 }

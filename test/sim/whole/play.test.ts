@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { provider } from '../nodes/old-trouble.ts';
 import { LATER } from './old-trouble.ts';
 import { isFailure } from './oracle.ts';
-import { CHALLENGE, DUE, OLD_EPOCHS, type Plan, START_EPOCHS, VERDICT_EPOCHS } from './plan.ts';
+import { CHALLENGE, CLOSE, DUE, OLD_EPOCHS, type Plan, START_EPOCHS, VERDICT_EPOCHS } from './plan.ts';
 import { play } from './play.ts';
 
 const EPOCH = CHALLENGE - 1 - VERDICT_EPOCHS;
@@ -16,13 +16,11 @@ async function assertPasses(
 	old?: Plan['old'],
 ): Promise<void> {
 	const layout = provider({ due: [DUE, LATER], per: 4, startEpoch: (old?.epoch ?? EPOCH) - START_EPOCHS, ...options });
-	const { findings } = await play({
-		seed: 1,
-		layout,
-		old,
-		faults: [{ kind, place, epoch: EPOCH }],
-		repair: 'after the proofs',
-	});
+	await assertNoFailure({ seed: 1, layout, old, faults: [{ kind, place, epoch: EPOCH }], repair: 'after the proofs' });
+}
+
+async function assertNoFailure(plan: Plan): Promise<void> {
+	const { findings } = await play(plan);
 	const failures = findings.filter(isFailure).map(({ rule, detail }) => `${rule}: ${detail}`);
 	assert.equal(failures.length, 0, failures.join('\n'));
 }
@@ -36,3 +34,21 @@ test('a covered fault sends its warning', () => assertPasses('prover-killed', 'p
 
 test('a dead Curio is not resolved when the next deadline opens', () =>
 	assertPasses('caller-killed', 'f01000', { caller: 'curio', due: [DUE, DUE + 1] }));
+
+for (const [kind, place, caller, leftEpochs] of [
+	['proofs-killed', 'prover-1', undefined, 9],
+	['proofs-killed', 'prover-1', 'curio', 9],
+	['spool-full', 'prover-1', 'curio', 9],
+	['mount-stale', '/mnt/d0', undefined, 22],
+	['storage-frozen', 'storage-1', 'lotus', 22],
+	['full-node-hangs', 'lotus-1', undefined, 12],
+] as const) {
+	test(`${kind} passes ${leftEpochs} epochs before the close, and ${caller ?? 'the mesh'} lands the proof`, () => {
+		const epoch = CHALLENGE - 1;
+		// A slot chooses its engine by a request's time, which assumes the epochs of mainnet.
+		const epochMs = caller !== undefined && kind === 'proofs-killed' ? 30_000 : 3_000;
+		const layout = provider({ due: [DUE, LATER], per: 4, startEpoch: epoch - START_EPOCHS, caller, epochMs });
+		const faults = [{ kind, place, epoch }];
+		return assertNoFailure({ seed: 1, layout, faults, repair: 'by itself', passEpoch: CLOSE - leftEpochs });
+	});
+}

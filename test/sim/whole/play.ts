@@ -91,6 +91,7 @@ async function watch(world: World, plan: Plan, repair: Repair): Promise<Harm> {
 	// A proof that hangs looks like a slow one until its time limit.
 	const isHidden = kinds.some((kind) => kind.showsInDeadline?.(plan.layout) || kind.needsProof);
 	const isTimed = plan.repair === 'before the printed time';
+	const dueEpoch = (): number => plan.passEpoch ?? (isTimed ? printedEnd(plan, notifications) - 1 : Infinity);
 	const [sides, informed] = [sidesOf(world), informedOf(world)];
 	const landed = new Set<number>();
 	let repairEpoch: number | undefined;
@@ -98,15 +99,15 @@ async function watch(world: World, plan: Plan, repair: Repair): Promise<Harm> {
 		while (chain.height < height && landed.size < miners.length) {
 			await world.runTo(chain.height + 1);
 			for (const { id } of miners) if (!landed.has(id) && chain.hasLanded(id, DUE)) landed.add(id);
-			if (!isTimed || repairEpoch !== undefined || chain.height < printedEnd(plan, notifications) - 1) continue;
+			if (repairEpoch !== undefined || chain.height < dueEpoch()) continue;
 			repairEpoch = chain.height;
 			await repair();
-			askAgain(world, open);
+			if (isTimed) askAgain(world, open);
 		}
 	};
 	await runTo(challenge - 1);
 	const verdicts = await world.verdicts();
-	const lostBlocks = isTimed ? [] : await mineBlocks(world, plan);
+	const lostBlocks = isTimed || plan.repair === 'by itself' ? [] : await mineBlocks(world, plan);
 	await runTo(isHidden ? close - ACTING_EPOCHS : open);
 	const laterVerdicts = await world.verdicts();
 	await runTo(close - 1);

@@ -5,7 +5,16 @@ import { keyFileOf } from '../config.ts';
 import { type Layout, serves, submits } from '../layout.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
-import { type FaultKind, type FaultKinds, isAttached, minerOf, type Repair, sharing, withRole } from './fault.ts';
+import {
+	always,
+	type FaultKind,
+	type FaultKinds,
+	isAttached,
+	minerOf,
+	type Repair,
+	sharing,
+	withRole,
+} from './fault.ts';
 
 const FIL = 10n ** 18n;
 
@@ -19,6 +28,7 @@ const onFullNode = (inject: (fullNode: FullNodeHost) => Repair | Promise<Repair>
 	],
 	codes: ['chain-lost', 'chain-stalled', 'full-node-unusable'],
 	blinds: isAttached,
+	passes: always,
 	inject: (world, name) => inject(world.chain.fullNodes.find(({ host }) => host.startsWith(`${name}.`))),
 });
 

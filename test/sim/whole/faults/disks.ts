@@ -2,7 +2,7 @@
 import type { Damage, Disk, Outage } from '../fakes/disk.ts';
 import type { Layout } from '../layout.ts';
 import type { World } from '../world.ts';
-import { allOf, type FaultKind, type FaultKinds, flap, minerOf, set, sharing } from './fault.ts';
+import { allOf, type FaultKind, type FaultKinds, flap, isActive, minerOf, set, sharing } from './fault.ts';
 
 const disksOf = ({ machines }: Layout) => machines.flatMap(({ disks = {} }) => Object.entries(disks));
 const paths = (layout: Layout): string[] => disksOf(layout).map(([path]) => path);
@@ -35,8 +35,8 @@ const TRAITS: Partial<FaultKind> = { codes: ['sectors-at-risk', 'sectors-faulty'
 export const DISK_FAULTS: FaultKinds = sharing(TRAITS, {
 	'disk-unmounted': outage('unmounted'),
 	'disk-unreadable': outage('denied'),
-	'mount-stale': outage('stale'),
-	'mount-hangs': outage('hung'),
+	'mount-stale': { ...outage('stale'), passes: isActive },
+	'mount-hangs': { ...outage('hung'), passes: isActive },
 	'mount-flaps': {
 		places: paths,
 		flaps: true,

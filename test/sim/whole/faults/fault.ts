@@ -32,6 +32,8 @@ export interface FaultKind {
 	readonly isSilentIfCovered?: boolean;
 	/** It keeps the mesh from knowing the outcome, as docs/readiness.md describes. */
 	blinds?(layout: Layout): boolean;
+	/** It can pass by itself inside a window, and must then cost nothing if enough time remains. */
+	passes?(layout: Layout, ...place: string[]): boolean;
 	/** It leaves a record, which a warning may show for long after the repair. */
 	readonly lingers?: boolean;
 }
@@ -43,6 +45,14 @@ export const sharing = (traits: Partial<FaultKind>, kinds: FaultKinds): FaultKin
 	Object.fromEntries(Object.entries(kinds).map(([name, kind]) => [name, { ...traits, ...kind }]));
 
 export const isAttached = ({ caller }: Layout): boolean => caller !== undefined;
+
+export const always = (): boolean => true;
+
+/** Another system skips at once a sector that it cannot read, and may give up on an adapter that does not answer. */
+export const isActive = ({ miners }: Layout): boolean => miners.every(({ mode = 'active' }) => mode === 'active');
+
+export const sparesAdapter = (layout: Layout, ...place: string[]): boolean =>
+	isActive(layout) || !layout.machines.some(({ name, hasAdapter }) => hasAdapter && place.includes(name));
 
 /** Calls `fail` once in each period, and `recover` after `downEpochs`. The returned function stops both. */
 export function flap(world: World, epochs: number, downEpochs: number, fail: Repair, recover: Repair): () => void {

@@ -2,6 +2,7 @@
 import { CALLER_FAULTS } from './callers.ts';
 import { CHAIN_FAULTS } from './chain.ts';
 import { DISK_FAULTS } from './disks.ts';
+import { ENGINE_FAULTS } from './engines.ts';
 import type { FaultKinds } from './fault.ts';
 import { MACHINE_FAULTS } from './machines.ts';
 import { NETWORK_FAULTS } from './network.ts';
@@ -16,4 +17,5 @@ export const FAULTS: FaultKinds = {
 	...CHAIN_FAULTS,
 	...ROSTER_FAULTS,
 	...CALLER_FAULTS,
+	...ENGINE_FAULTS,
 };

@@ -11,6 +11,7 @@ import {
 	type Repair,
 	set,
 	sharing,
+	sparesAdapter,
 	withRole,
 } from './fault.ts';
 
@@ -22,10 +23,11 @@ function kill(world: World, ...names: string[]): Repair {
 	return allOf(machines.map((machine) => () => machine.start()));
 }
 
-const killed = (role: Role): FaultKind => ({ places: withRole(role), inject: kill });
+const killed = (role: Role): FaultKind => ({ places: withRole(role), passes: sparesAdapter, inject: kill });
 
 const frozen = (role: Role): FaultKind => ({
 	places: withRole(role),
+	passes: sparesAdapter,
 	inject: (world, name) => world.machine(name).freeze(),
 });
 

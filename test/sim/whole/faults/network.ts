@@ -8,6 +8,7 @@ import {
 	anyMachine,
 	type FaultKind,
 	type FaultKinds,
+	isActive,
 	isAttached,
 	type Repair,
 	sharing,
@@ -38,7 +39,7 @@ export function breakTunnel({ machines, network }: World, fault: LinkFault): Rep
 	return allOf(near.flatMap((a) => far.map((b) => network.impair(a.id, b.id, fault))));
 }
 
-const TRAITS: Partial<FaultKind> = { codes: ['node-isolated', 'member-down'] };
+const TRAITS: Partial<FaultKind> = { codes: ['node-isolated', 'member-down'], passes: isActive };
 
 export const NETWORK_FAULTS: FaultKinds = sharing(TRAITS, {
 	'prover-storage-firewall': firewall('prover', 'storage'),

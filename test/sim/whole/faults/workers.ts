@@ -3,7 +3,18 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { Role } from '../../../../src/domain/roster.ts';
 import { WINDOW_TYPE } from '../fakes/disk.ts';
 import type { Hardware, WorkerMode } from '../fakes/worker.ts';
-import { allOf, type FaultKind, type FaultKinds, isAttached, type Repair, set, withRole } from './fault.ts';
+import {
+	allOf,
+	always,
+	type FaultKind,
+	type FaultKinds,
+	isActive,
+	isAttached,
+	type Repair,
+	set,
+	sparesAdapter,
+	withRole,
+} from './fault.ts';
 
 const onHardware = (roles: readonly Role[], inject: (hardware: Hardware) => Repair): FaultKind => ({
 	places: withRole(...roles),
@@ -26,10 +37,10 @@ function spoil(part: 'key' | 'parameters', change: (file: string) => void) {
 }
 
 export const WORKER_FAULTS: FaultKinds = {
-	'prover-out-of-memory': outOfMemory('prove', 'prover'),
-	'checker-out-of-memory': outOfMemory('check', 'prover'),
-	'verifier-out-of-memory': outOfMemory('verify', 'prover', 'submitter'),
-	'reader-out-of-memory': { ...outOfMemory('vanilla', 'storage'), blinds: isAttached },
+	'prover-out-of-memory': { ...outOfMemory('prove', 'prover'), passes: always },
+	'checker-out-of-memory': { ...outOfMemory('check', 'prover'), passes: always },
+	'verifier-out-of-memory': { ...outOfMemory('verify', 'prover', 'submitter'), passes: sparesAdapter },
+	'reader-out-of-memory': { ...outOfMemory('vanilla', 'storage'), blinds: isAttached, passes: isActive },
 	'prover-hangs': { ...onProver((hardware) => set(hardware, 'proofs', 'endless')), needsProof: true },
 	'prover-too-slow': {
 		// Only a chain node knows how much time a proof has.
@@ -45,9 +56,14 @@ export const WORKER_FAULTS: FaultKinds = {
 			return allOf([restoreSpeed, () => machine.kill(), () => machine.start()]);
 		},
 	},
-	'proofs-invalid': { ...onProver((hardware) => set(hardware, 'proofs', 'invalid')), needsProof: true, lingers: true },
+	'proofs-invalid': {
+		...onProver((hardware) => set(hardware, 'proofs', 'invalid')),
+		needsProof: true,
+		lingers: true,
+		passes: always,
+	},
 	'memory-short': { ...onProver((hardware) => set(hardware, 'freeBytes', 1e9)), isLatent: true },
-	'spool-full': onProver((hardware) => set(hardware, 'isSpoolFull', true)),
+	'spool-full': { ...onProver((hardware) => set(hardware, 'isSpoolFull', true)), passes: always },
 	'params-deleted': onProver(spoil('parameters', rmSync)),
 	'params-damaged': onProver(
 		spoil('parameters', (file) => writeFileSync(file, readFileSync(file).fill(0, 9000, 9100))),
