@@ -86,9 +86,9 @@ export function pricesText({ baseFee, marketPremium }: Prices): string {
 	return `a base fee of ${priceText(baseFee)}${premium}`;
 }
 
-/** A price per gas with two significant digits, such as `100 attoFIL` or `0.2 nanoFIL`. */
+/** A price per gas, such as `175 attoFIL` or `0.2 nanoFIL`. From 1,000 attoFIL on it has two significant digits. */
 export function priceText(price: bigint): string {
-	const rounded = BigInt(Number(Number(price).toPrecision(2)));
+	const rounded = price < 1_000n ? price : BigInt(Number(Number(price).toPrecision(2)));
 	return rounded < 1_000_000n ? `${rounded} attoFIL` : `${decimalText(rounded, NANO_DIGITS)} nanoFIL`;
 }
 

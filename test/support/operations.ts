@@ -1,6 +1,8 @@
 /** Sample members, miners and history rows. */
+
 import { actorId, nodeId } from '../../src/domain/ids.ts';
 import type { Role } from '../../src/domain/roster.ts';
+import { UNKNOWN_SETUP } from '../../src/node/monitoring/observations/callers/programs/setup.ts';
 import type { HistoryRow } from '../../src/node/monitoring/observations/history/row.ts';
 import type { Member } from '../../src/node/monitoring/observations/members/members.ts';
 import type { MinerSummary } from '../../src/node/monitoring/observations/sectors/api.ts';
@@ -75,7 +77,7 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 		miners,
 		modeOf: () => 'active',
 		hasSender: () => true,
-		lotusOf: () => undefined,
+		setupOf: () => UNKNOWN_SETUP,
 		incidents: [],
 		summaries,
 		gatherMs: 0,

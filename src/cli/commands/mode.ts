@@ -111,6 +111,7 @@ export function describeMode({
 	sender,
 	borrowed,
 	known: isKnown,
+	provingOff,
 }: ModeRow): string {
 	if (isKnown === false) return `${miner}: not known yet. This node sends nothing until it has synced with a peer.`;
 	const meaning = {
@@ -119,7 +120,8 @@ export function describeMode({
 		standby: `sends what your miner software has not landed, from ${beforeCloseEpochs} epochs before the close`,
 		active: 'sends every proof',
 	};
-	return `${miner}: ${name}. The mesh ${meaning[name]}.${borrowed ? ' The sender is borrowed.' : ''}`;
+	const warning = provingOff === undefined || name === 'active' ? '' : `\nWarning: ${provingOff}`;
+	return `${miner}: ${name}. The mesh ${meaning[name]}.${borrowed ? ' The sender is borrowed.' : ''}${warning}`;
 }
 
 function usage(message: string, advice = 'For example: `poster-node mode f01000 standby`.'): PosterError {

@@ -19,7 +19,14 @@ const TOKEN = /"([^"]*)"\s*:\s*\[|\{\s*"(?:Miner|Number|SectorFileType)"[^{}]*\}
 /** By page and sector number: the file types in the low bits, and the storage path above them. */
 type Pages = Map<number, Map<number, number>>;
 
+interface Store {
+	readonly id: string;
+	readonly sectors: number[];
+}
+
 export class RemoteIndex {
+	/** By the id of a storage path: the sectors of which it has a file. Only for the miner that `refresh` names. */
+	stores: ReadonlyMap<string, Bitfield> = new Map();
 	#miners = new Map<number, Pages>();
 	#holdings = new Map<number, Map<number, Bitfield>>();
 
@@ -49,9 +56,14 @@ export class RemoteIndex {
 	}
 
 	/** A failure keeps the previous copy. */
-	async refresh(rpc: RpcClient, signal: AbortSignal, nextTurn: () => Promise<void> = setImmediate): Promise<void> {
+	async refresh(
+		rpc: RpcClient,
+		signal: AbortSignal,
+		nextTurn: () => Promise<void> = setImmediate,
+		storesOf?: ActorId,
+	): Promise<void> {
 		const text = await rpc.send('StorageList', [], signal, limits.proxyListBytes);
-		const miners = await parseEntries(text, this.#ignored, nextTurn);
+		const { miners, stores } = await parseEntries(text, this.#ignored, nextTurn, storesOf);
 		// A response without entries may be an error.
 		if (miners.size === 0) rpc.decode('StorageList', text, z.record(z.string(), z.array(ENTRY).nullable()));
 		const holdings = new Map<number, Map<number, Bitfield>>();
@@ -62,6 +74,7 @@ export class RemoteIndex {
 				await nextTurn();
 			}
 		}
+		this.stores = new Map(stores.map(({ id, sectors }) => [id, Bitfield.of(sectors)]));
 		this.#miners = miners;
 		this.#holdings = holdings;
 	}
@@ -71,24 +84,26 @@ async function parseEntries(
 	text: string,
 	ignored: readonly string[],
 	nextTurn: () => Promise<void>,
-): Promise<Map<number, Pages>> {
+	storesOf: ActorId | undefined,
+): Promise<{ miners: Map<number, Pages>; stores: readonly Store[] }> {
 	const miners = new Map<number, Pages>();
-	let path = 0;
+	const stores: Store[] = [];
 	let count = 0;
 	let isIgnored = false;
 	for (const [token, id] of text.matchAll(TOKEN)) {
 		if (++count % ENTRIES_PER_TURN === 0) await nextTurn();
 		if (id !== undefined) {
 			isIgnored = ignored.includes(id);
-			path++;
+			stores.push({ id, sectors: [] });
 			continue;
 		}
 		const { Miner: miner, Number: sector, SectorFileType: files } = ENTRY.parse(JSON.parse(token));
 		if (isIgnored || (files & PROVING_FILES) === 0) continue;
+		if (miner === storesOf) stores.at(-1)?.sectors.push(sector);
 		const entries = mapAt(mapAt(miners, miner), Math.floor(sector / PAGE_SECTORS));
-		entries.set(sector, (entries.get(sector) ?? path << FILE_BITS) | (files & PROVING_FILES));
+		entries.set(sector, (entries.get(sector) ?? stores.length << FILE_BITS) | (files & PROVING_FILES));
 	}
-	return miners;
+	return { miners, stores };
 }
 
 function has(entry: number, files: number): boolean {

@@ -9,7 +9,8 @@ import { watchRosterEdits } from '../base/membership/edit-journal.ts';
 import { publishAddresses } from '../base/membership/links.ts';
 import { membershipRoutes } from '../base/membership/routes.ts';
 import { Shutdown } from '../base/runtime/shutdown.ts';
-import { lotusSetupOf } from '../monitoring/observations/callers/lotus-setup.ts';
+import { callerOf } from '../monitoring/observations/callers/callers.ts';
+import { setupsIn } from '../monitoring/observations/callers/programs/setup.ts';
 import { watchCallers } from '../monitoring/observations/callers/start.ts';
 import { startHistory } from '../monitoring/observations/history/start.ts';
 import { watchClocks } from '../monitoring/observations/members/clock-skew.ts';
@@ -145,7 +146,7 @@ export async function runNode(
 	startRoleChecks(node, members, checks);
 	watchClocks(node, members);
 	const history = startHistory(node, members, chain);
-	const explainLate = watchCallers(node, { members, history, health }, chain);
+	const explainLate = watchCallers(node, { members, history, health, adapters }, chain);
 	const ownStatus = () => ({
 		explainLate,
 		isChainLost: follower?.isUnreachable === true,
@@ -165,7 +166,11 @@ export async function runNode(
 	const finishAndStop = startStop(node, requests, stop);
 	startDoctor(node, health);
 	const reloader = startReload(node, options.configSource);
-	startBorrow({ ...node, reloader, reserved: (miner) => lotusSetupOf(node.values, miner)?.reserved ?? [] });
+	startBorrow({
+		...node,
+		reloader,
+		reserved: (miner) => callerOf(members.list(), setupsIn(node.values), miner).setup.reserved,
+	});
 	membershipRoutes(node);
 	eventRoute(node.control, node);
 

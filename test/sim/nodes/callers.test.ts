@@ -148,8 +148,11 @@ test('a prepared sender that lotus-miner would choose without having its key is 
 	await world.setMode(1000, 'watch');
 	await chain.call('Devnet.SetKeyHeld', chain.senderOf(1000), false);
 	await setBalance(world, chain.workerOf(1000), 2n * FIL);
+	await setBalance(world, chain.senderOf(1000), FIL / 5n);
+	await chain.call('Devnet.SetBaseFee', `${1e9}`);
 	await expectNone(world);
-	await setBalance(world, chain.senderOf(1000), 3n * FIL);
+	// Both can pay for a proof, but neither has the estimate for 20 epochs.
+	await setBalance(world, chain.workerOf(1000), FIL / 10n);
 	assert.match((await expectNext(world, 'critical sender-refused')).text, /whose key it lacks/);
 });
 

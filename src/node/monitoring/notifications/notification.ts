@@ -47,9 +47,19 @@ export function withVerdicts(notification: Notification, { verdicts: all, stakes
 	const epochsLeft = Math.min(...known('epochsLeft', endangered.length > 0 ? endangered : group));
 	const figures = { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
 	const repair = incident.title === undefined ? fixOf({ cause: incident, consequences }) : incident.fix;
-	const steps = rescueSteps(endangered);
-	const fix = steps.length === 0 ? repair : `${repair} The mesh can also land the deadline itself. ${steps.join(' ')}`;
+	const fix = withRescue(repair, rescueSteps(endangered), group);
 	return { ...notification, incident: { ...incident, ...figures, fix }, verdicts };
+}
+
+/** In an open deadline the rescue comes first, because the search for the cause may take too long. */
+function withRescue(repair: string, steps: readonly string[], group: readonly Incident[]): string {
+	if (steps.length === 0) return repair;
+	const isOpen = group.some(
+		({ component, deadline }) => deadline !== undefined && (component === 'deadline' || component === 'caller'),
+	);
+	return isOpen
+		? `The mesh can land the deadline itself. ${steps.join(' ')} Or repair the cause. ${repair}`
+		: `${repair} The mesh can also land the deadline itself. ${steps.join(' ')}`;
 }
 
 export function notificationText(notification: Notification): string {

@@ -7,7 +7,7 @@ import { COMPONENTS, type Dependencies } from '../../../domain/path.ts';
 import { brokenBy, hostsOf, isAftermath, isFaulty, stoppedRoles } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
-import { CALLERS } from '../observations/callers/callers.ts';
+import { hasConfig } from '../observations/callers/programs/setup.ts';
 import type { Verdict } from './api.ts';
 import { allOf, type Check, doubtsIn } from './path/checks.ts';
 import { type Doubt, type Evidence, type Unknown, unknown } from './path/evidence.ts';
@@ -283,9 +283,10 @@ function stopsAll(incident: Incident): boolean {
 /** Says what the mesh cannot check about the other system before a deadline. */
 function callerText({ situation, miner }: MinerPath, caller: Caller | undefined): string {
 	if (caller === undefined) return isSubmitting(situation, miner) ? '' : ' Your miner software must send the proofs.';
-	const { name } = CALLERS[caller.kind];
+	const { name } = caller.program;
 	if (caller.isUntested) return ` ${name} has sent no request since the adapter started, so its setup is untested.`;
-	return ` ${name} must request and send the proofs, which only a deadline can test.`;
+	const unread = hasConfig(caller.setup) ? '' : ' Its settings are unknown.';
+	return ` ${name} must request and send the proofs, which only a deadline can test.${unread}`;
 }
 
 function abilityText(path: MinerPath): string {

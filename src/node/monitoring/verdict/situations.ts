@@ -7,7 +7,7 @@ import { hasSender, minerIds } from '../../../domain/roster.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { MinerModes } from '../../proving/modes/miner-modes.ts';
 import type { Incident } from '../alarms/incident.ts';
-import { lotusSetupOf } from '../observations/callers/lotus-setup.ts';
+import { setupsIn } from '../observations/callers/programs/setup.ts';
 import type { History } from '../observations/history/history.ts';
 import { gatherMs } from '../observations/history/row.ts';
 import type { MemberDirectory } from '../observations/members/members.ts';
@@ -57,7 +57,7 @@ export function situations(
 			miners: minerIds(roster()),
 			modeOf: (miner) => modeOf.get(miner) ?? 'active',
 			hasSender: (miner) => roster().miners.some((entry) => entry.miner === miner && hasSender(entry)),
-			lotusOf: (miner) => lotusSetupOf(values, miner),
+			setupOf: setupsIn(values),
 			summaries: health.summaries(),
 			gatherMs: gather.ms,
 			proofsMade: (miner, close) => {

@@ -5,7 +5,7 @@ import type { Component } from '../../../domain/path.ts';
 import { isAssigned } from '../../../domain/roster.ts';
 import { brokenBy, hostsOf, isAftermath, minersOf } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
-import { callerOf, offersFor } from '../observations/callers/callers.ts';
+import { callerOf } from '../observations/callers/callers.ts';
 import type { DeadlineSummary, MinerSummary } from '../observations/sectors/api.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
 import type { MinerPath } from './path/miner-path.ts';
@@ -37,7 +37,8 @@ export class TimeLeft {
 		this.#path = path;
 		this.#summary = summary;
 		this.#due = unproven(summary, epoch);
-		this.#startEpochs = callerOf(offersFor(path.situation.members, path.miner), path.miner).startEpochs;
+		const { program, setup } = callerOf(path.situation.members, path.situation.setupOf, path.miner);
+		this.#startEpochs = setup.startEpochs ?? program.startEpochs;
 	}
 
 	/** Null if no deadline depends on a repair. Power that is already lost counts only if no more is at risk. */
@@ -94,14 +95,14 @@ export class TimeLeft {
 		return hasProofs || SENDING.includes(cause.component) ? close - limits.marginEpochs : this.#latestStart(deadline);
 	}
 
-	/** Curio's attempts at a request end within seconds. Only lotus-miner repeats a message that it could not send. */
 	#makesCallerGiveUp(cause: Incident): boolean {
 		const { component } = cause;
-		return this.#path.callers().some(({ kind, needsWindow, adapters, verifierFaults }) => {
-			if (!needsWindow || kind === 'lotus') return false;
-			if (component === 'caller-sender' || verifierFaults.includes(cause)) return true;
+		return this.#path.callers().some(({ program: { givesUpOn }, needsWindow, adapters, verifierFaults }) => {
+			if (!needsWindow) return false;
+			if (component === 'caller-sender') return givesUpOn.includes('send');
+			if (verifierFaults.includes(cause)) return givesUpOn.includes('proof');
 			const isOnAdapter = adapters.some(({ member }) => hostsOf(cause).includes(member.name));
-			return kind === 'curio' && isOnAdapter && (component === 'member' || component === 'adapter');
+			return givesUpOn.includes('call') && isOnAdapter && (component === 'member' || component === 'adapter');
 		});
 	}
 

@@ -17,7 +17,8 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 		anyProver(path, countsReserves, true) ?? missing(path, 'prover'),
 		winning(path),
 		...callers(path),
-		damoclesReads(path),
+		callerReads(path),
+		callerPays(path),
 	];
 	const storage = path.members('storage');
 	if (isUnfollowed(situation, miner)) {
@@ -156,33 +157,41 @@ function winning(path: MinerPath): Check | undefined {
 }
 
 /**
- * Damocles skips the sectors that its own machine cannot see (`checkSectors` in modules/poster/runner.go). The adapter
- * usually runs there, so its broken links may be those of the manager's mounts.
+ * A program that supplies no vanilla proofs still skips the sectors that its own machine cannot see. The adapter usually
+ * runs there, so its broken links may be those of the program's mounts.
  */
-function damoclesReads(path: MinerPath): Check | undefined {
-	const managers = path.callers().filter(({ kind }) => kind === 'damocles');
+function callerReads(path: MinerPath): Check | undefined {
+	const managers = path.callers().filter(({ program }) => program.suppliesVanilla === 'never');
 	const faultsOf = (holder: Member): Incident[] => managers.flatMap((manager) => path.cutFrom(manager, holder));
 	const cut = path.members('storage').filter((holder) => faultsOf(holder).length > 0);
 	const incidents = cut.flatMap(faultsOf);
 	const [first] = incidents;
 	if (first === undefined || path.sectorsLostWith(cut) === 0) return undefined;
-	const reason = `${headline(first)}. If this also breaks the mounts of Damocles, it cannot prove their sectors.`;
+	const reason = `${headline(first)}. If this also breaks the mounts of ${managers[0]?.program.name}, it cannot prove their sectors.`;
 	return { ...unknown('state-unread', reason, first.fix), incidents };
+}
+
+/** Such a fault is a warning if it depends on a setting that the mesh cannot read. */
+function callerPays(path: MinerPath): Check | undefined {
+	const incidents = path.faults('caller-sender').filter(({ severity }) => severity === 'warning');
+	const [first] = incidents;
+	return first && { ...unknown('state-unread', first.detail, first.fix), incidents };
 }
 
 function callers(path: MinerPath): readonly Check[] {
 	const { situation, address } = path;
 	const all = path.callers();
-	const checks = all.flatMap(({ provesItself, isSilent, needsWindow, adapters, verifierFaults }): Check | never[] => {
+	const checks = all.flatMap((caller): Check | never[] => {
+		const { program, setup, provesItself, isSilent, needsWindow, adapters, verifierFaults } = caller;
 		if (verifierFaults.length > 0) return failedBy(verifierFaults) as Check;
 		const check = anyOf(adapters.map((adapter) => adapter.check)) as Check;
 		if (check.state === 'failed' && isSilent && !needsWindow) return [];
 		if (check.state === 'passed' || !provesItself) return check;
-		const { hasBuiltin = null, otherWorkers = 0 } = situation.lotusOf(path.miner)?.window ?? {};
+		const { hasBuiltin, otherWorkers } = setup.window;
 		const reason =
 			hasBuiltin || otherWorkers > 0
-				? 'lotus-miner cannot use the mesh, and falls back to a prover that the mesh cannot test.'
-				: 'lotus-miner cannot use the mesh. If DisableBuiltinWindowPoSt is set, it proves nothing. No member can read its config.';
+				? `${program.name} cannot use the mesh, and falls back to a prover that the mesh cannot test.`
+				: `${program.name} cannot use the mesh. If its built-in prover is disabled, it proves nothing. No member can read its config.`;
 		return needsWindow ? unknown('no-adapter', reason, 'Run `poster-node alerts` for the cause.') : [];
 	});
 	// Release 0.6 only warns of a lotus-miner that requests nothing.

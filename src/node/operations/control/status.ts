@@ -12,8 +12,11 @@ import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { Loop } from '../../base/runtime/loop.ts';
+import { callerOf, provingOff } from '../../monitoring/observations/callers/callers.ts';
+import { setupsIn } from '../../monitoring/observations/callers/programs/setup.ts';
 import type { Monitors } from '../../monitoring/start.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
+import type { ModeRow } from '../../proving/modes/miner-modes.ts';
 import type { ProofTimes } from '../../proving/prover/proof-times.ts';
 import type { NodeFacts, StatusReport } from './api.ts';
 import { connectionsOf } from './connections.ts';
@@ -116,7 +119,14 @@ export async function startStatus(
 				...connectionsOf(members.list(), incidents),
 			};
 		},
-		'GET /modes': () => ({ miners: modes.rows(roster()) }),
+		'GET /modes': () => {
+			const [all, setups] = [members.list(), setupsIn(node.values)];
+			const miners = roster().miners.map((entry): ModeRow => {
+				const off = provingOff(callerOf(all, setups, entry.miner));
+				return { ...modes.row(entry), ...(off && { provingOff: `${off.reason} ${off.advice}` }) };
+			});
+			return { miners };
+		},
 		'GET /peers': () => ({ peers: core.view(noItems).peers }),
 		'GET /times': () => ({ times: node.times.all() }),
 	});

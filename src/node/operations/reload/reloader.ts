@@ -2,6 +2,7 @@
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Log } from '../../../ports/log.ts';
+import type { Config } from '../../base/config/config.ts';
 import type { Changes } from '../../base/config/live-config.ts';
 import { type Origin, overridesOf } from '../../base/config/origins.ts';
 import { covers } from '../../base/config/reloadable.ts';
@@ -22,6 +23,8 @@ export interface ReloaderPorts extends Needs<'settings' | 'clock' | 'alarms' | '
 	/** Writes at every `log_level`. */
 	readonly log: Log;
 	readonly name: () => string;
+	/** The storage paths that the node has taken from the lists of Lotus, Curio and Damocles. */
+	readonly listedPaths?: () => readonly string[];
 }
 
 export class Reloader {
@@ -48,7 +51,7 @@ export class Reloader {
 	preview(): Promise<ReloadReport> {
 		return this.#inTurn('preview', async () => {
 			const { config, origins } = await this.#source.load();
-			return { ...this.#ports.settings.compare(config), overrides: overridesOf(origins) };
+			return { ...this.#ports.settings.compare(this.#withoutAdopted(config)), overrides: overridesOf(origins) };
 		});
 	}
 
@@ -73,6 +76,16 @@ export class Reloader {
 			}
 			throw error;
 		}
+	}
+
+	/** The node adopts a newly listed path by itself, so that path waits for no reload. */
+	#withoutAdopted(config: Config): Config {
+		const { settings, listedPaths } = this.#ports;
+		const adopted = new Set(listedPaths?.()).difference(new Set(settings.current.storage?.paths));
+		const { storage } = config;
+		return storage
+			? { ...config, storage: { ...storage, paths: storage.paths.filter((path) => !adopted.has(path)) } }
+			: config;
 	}
 
 	async #apply(): Promise<Outcome> {

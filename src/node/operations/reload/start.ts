@@ -9,13 +9,15 @@ import { Reloader } from './reloader.ts';
 
 type ReloadParts = Needs<'home' | 'settings' | 'clock' | 'core' | 'alarms' | 'tasks' | 'control'> & {
 	readonly log: NodeLog;
+	readonly workers: { readonly local?: { readonly listed: readonly string[] } | undefined };
 };
 
 /** Call this after every feature has declared what it follows. Without `source`, the home's config file is read. */
 export function startReload(node: ReloadParts, source: ConfigSource | undefined): Reloader {
 	const { settings, log, core, tasks, control } = node;
 	const file = node.home.paths.config;
-	const ports = { ...node, log: log.unfiltered, name: () => core.nameOf(core.self) };
+	const listedPaths = (): readonly string[] => node.workers.local?.listed ?? [];
+	const ports = { ...node, log: log.unfiltered, name: () => core.nameOf(core.self), listedPaths };
 	const reloader = new Reloader(ports, source ?? { file, origins: [], load: () => loadWithOrigins(file) });
 	settings.follow(['log_level'], (next) => () => log.setLevel(next.logLevel));
 	// The options of a shared file are compared one by one.

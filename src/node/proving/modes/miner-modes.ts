@@ -27,6 +27,8 @@ export interface ModeRow {
 	readonly borrowed?: MinerMode['borrowed'];
 	/** False while the node is learning the modes. It sends nothing meanwhile. */
 	readonly known: boolean;
+	/** Set by `GET /modes` if the miner software has its WindowPoSt switched off. It names the setting and the fix. */
+	readonly provingOff?: string;
 }
 
 export class MinerModes {

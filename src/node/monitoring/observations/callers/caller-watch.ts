@@ -1,7 +1,7 @@
 /** Follows the open deadline of each miner whose proofs another system sends first, from its requests to its messages. */
 import { minerAddress } from '../../../../codec/address.ts';
 import type { ChainView, ChallengeView } from '../../../../core/api.ts';
-import { Bitfield } from '../../../../domain/bitfield.ts';
+import type { Facts } from '../../../../domain/alarms.ts';
 import type { TipSet } from '../../../../domain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, WorkId } from '../../../../domain/ids.ts';
@@ -12,8 +12,8 @@ import { ANSWERED } from '../../../proving/requests/answered.ts';
 import type { History } from '../history/history.ts';
 import type { MemberDirectory } from '../members/members.ts';
 import type { Health } from '../sectors/api.ts';
-import { CALLERS, type Caller, callerOf, type Offer, offersFor } from './callers.ts';
-import { lotusSetupOf } from './lotus-setup.ts';
+import { callerOf, type MinerCaller, provingOff } from './callers.ts';
+import { type ProgramSetup, setupsIn } from './programs/setup.ts';
 import { diagnose, type Finding, STALL_EPOCHS, type Unproven } from './progress.ts';
 import { RequestLog } from './request-log.ts';
 import { SilentCallers, silenceFacts } from './silent-callers.ts';
@@ -36,9 +36,8 @@ interface Seen {
 	finding?: Finding | undefined;
 }
 
-interface Watched {
+interface Watched extends MinerCaller {
 	readonly view: ChainView;
-	readonly offers: readonly Offer[];
 }
 
 type ByMiner<T> = ReadonlyMap<ActorId, T>;
@@ -86,7 +85,9 @@ export class CallerWatch {
 	update(views: readonly ChainView[], attached: readonly ActorId[]): void {
 		const { alarms, members, values } = this.#sources;
 		const all = views.length > 0 ? members.list() : [];
-		const watched = new Map(views.map((view) => [view.miner, { view, offers: offersFor(all, view.miner) }]));
+		const watched = new Map(
+			views.map((view) => [view.miner, { view, ...callerOf(all, setupsIn(values), view.miner) }]),
+		);
 		for (const known of [this.#seen, this.#bypassEpochs]) {
 			for (const miner of known.keys()) if (!watched.has(miner)) known.delete(miner);
 		}
@@ -101,7 +102,7 @@ export class CallerWatch {
 			const view = watched.get(miner)?.view;
 			return [minerAddress(miner), silenceFacts(miner, silence, view && unprovenIn(view))] as const;
 		});
-		alarms.replace('requests-missing', new Map(missing));
+		alarms.replace('requests-missing', new Map([...missing, ...watched.values().flatMap(offAlarm)]));
 	}
 
 	/** The close of the last deadline that the caller has requested or landed. In standby mode a late proof may be ours. */
@@ -129,7 +130,7 @@ export class CallerWatch {
 		const [miner, caller] = [minerAddress(id), own.offers[0]?.caller];
 		if (caller === undefined) return;
 		const all = withSameCaller(own, watched);
-		const isIdle = own.view.epoch - this.#busyEpoch(id, CALLERS[caller]) >= STALL_EPOCHS;
+		const isIdle = own.view.epoch - this.#busyEpoch(own) >= STALL_EPOCHS;
 		const known = this.#silent.list();
 		for (const { view } of isIdle && !hasSignFrom(close, all, signs) ? all : [own]) {
 			if (view === own.view ? known.get(id)?.miner !== miner : !known.has(view.miner))
@@ -138,10 +139,10 @@ export class CallerWatch {
 	}
 
 	/** Returns true if the caller has made no step for the open deadline, and is overdue. */
-	#check({ view, offers }: Watched): boolean {
+	#check(watched: Watched): boolean {
+		const { view, program: caller, setup } = watched;
 		const { miner, epoch, baseFee } = view;
-		const caller = callerOf(offers, miner);
-		if (!this.#bypassEpochs.has(miner) || this.#mayBypass(miner, offers)) this.#bypassEpochs.set(miner, epoch);
+		if (!this.#bypassEpochs.has(miner) || hasOtherProver(watched)) this.#bypassEpochs.set(miner, epoch);
 		const open = unprovenIn(view);
 		if (open === undefined) return false;
 		const { challenge, due, posted } = open;
@@ -161,10 +162,9 @@ export class CallerWatch {
 			...(seen.sentEpoch === undefined ? [] : [seen.sentEpoch]),
 		];
 		const stepEpoch = steps.length === 0 ? undefined : Math.max(...steps);
-		const canBypass = caller === CALLERS.lotus || offers.length === 0;
-		const mayBypass = canBypass && (this.#bypassEpochs.get(miner) as number) > challenge.challenge;
-		const busyEpoch = this.#busyEpoch(miner, caller);
-		const unreadable = this.#unreadable(challenge);
+		const mayBypass = caller.choosesWorker && (this.#bypassEpochs.get(miner) as number) > challenge.challenge;
+		const busyEpoch = this.#busyEpoch(watched);
+		const unreadable = this.#unreadable(challenge, setup);
 		const finding = diagnose({
 			caller,
 			challenge,
@@ -183,10 +183,9 @@ export class CallerWatch {
 	}
 
 	/** Counts only due sectors. A sector may lack both a copy and an index entry. */
-	#unreadable({ miner, deadline }: ChallengeView['challenge']): number {
-		const { health, values } = this.#sources;
+	#unreadable({ miner, deadline }: ChallengeView['challenge'], { unindexed }: ProgramSetup): number {
+		const { health } = this.#sources;
 		const { atRisk = 0 } = health.summaries().find(({ minerId }) => minerId === miner)?.deadlines[deadline] ?? {};
-		const unindexed = lotusSetupOf(values, miner)?.unindexed ?? Bitfield.empty;
 		const partitions = health.state(miner)?.deadlines[deadline]?.partitions ?? [];
 		const due = partitions.map(({ live, faulty, recovering }) => live.subtract(faulty.subtract(recovering)));
 		return Math.max(
@@ -195,15 +194,8 @@ export class CallerWatch {
 		);
 	}
 
-	/** Lotus picks one of its enabled workers at random, and uses its own prover if there is none. */
-	#mayBypass(miner: ActorId, offers: readonly Offer[]): boolean {
-		const isConnected = offers.some(({ member, connecting }) => member.state === 'up' && !connecting);
-		return !isConnected || lotusSetupOf(this.#sources.values, miner)?.window.otherWorkers !== 0;
-	}
-
-	/** A lotus-miner serves one miner. The other callers serve all. */
-	#busyEpoch(miner: ActorId, caller: Caller): number {
-		const own = this.#requests.list().filter(({ item }) => caller !== CALLERS.lotus || item.miner === miner);
+	#busyEpoch({ view, program }: Watched): number {
+		const own = this.#requests.list().filter(({ item }) => program.servesMany || item.miner === view.miner);
 		return Math.max(0, ...own.map(({ epoch }) => epoch));
 	}
 
@@ -215,11 +207,25 @@ export class CallerWatch {
 	}
 }
 
-/** The miner and those that share its adapter. A lotus-miner serves only one. */
+/** A program that chooses its worker picks one at random, and uses its own prover if there is none. */
+function hasOtherProver({ offers, setup }: MinerCaller): boolean {
+	const isConnected = offers.some(({ member, connecting }) => member.state === 'up' && !connecting);
+	return !isConnected || setup.window.otherWorkers !== 0;
+}
+
+/** It replaces the alarm of a silent caller, because it names the cause. */
+function offAlarm(watched: Watched): (readonly [string, Facts<'requests-missing'>])[] {
+	const [{ view, program }, off] = [watched, provingOff(watched)];
+	if (off === undefined) return [];
+	const [miner, title] = [minerAddress(view.miner), `WindowPoSt is switched off in ${program.name}`];
+	return [[miner, { ...off, miner, title, ...(view.mode?.mode === 'standby' && { severity: 'warning' }) }]];
+}
+
+/** The miner and those that the same process serves. */
 function withSameCaller(own: Watched, watched: ByMiner<Watched>): readonly Watched[] {
 	const [first] = own.offers;
-	const isShared = ({ offers: [offer] }: Watched): boolean =>
-		offer !== undefined && offer.caller !== 'lotus' && offer.member === first?.member && offer.name === first.name;
+	const isShared = ({ program, offers: [offer] }: Watched): boolean =>
+		offer !== undefined && program.servesMany && offer.member === first?.member && offer.name === first.name;
 	return [...watched.values()].filter((one) => one === own || isShared(one));
 }
 

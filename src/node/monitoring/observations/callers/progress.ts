@@ -4,7 +4,7 @@ import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { filText, marketPrice, priceText, roundUp } from '../../../../domain/fees.ts';
 import type { Message } from '../../../../domain/message.ts';
 import type { Challenge } from '../../../../domain/work.ts';
-import { CALLERS, type Caller } from './callers.ts';
+import type { Program } from './programs/program.ts';
 import type { Request } from './request-log.ts';
 
 /** A caller that makes no step for this long has stopped. Lotus checks a partition's sectors and sends within that time. */
@@ -24,7 +24,7 @@ export interface Unproven {
 }
 
 export interface Progress {
-	readonly caller: Caller;
+	readonly caller: Program;
 	readonly challenge: Challenge;
 	readonly epoch: number;
 	readonly baseFee: bigint;
@@ -73,9 +73,14 @@ function partitionsText(all: readonly Unproven[]): string {
 	return `partition${all.length === 1 ? '' : 's'} ${all.map(({ partition }) => partition).join(', ')}`;
 }
 
-function withRetry({ caller, challenge }: Progress, all: readonly Unproven[], advice: string): string {
+function withRetry(
+	{ caller, challenge }: Progress,
+	all: readonly Unproven[],
+	advice: string,
+	retry: 'requestAgain' | 'sendAgain' = 'requestAgain',
+): string {
 	const partitions = all.map(({ partition }) => partition);
-	return [advice, caller.again?.(challenge, partitions)].filter(Boolean).join(' ');
+	return [advice, caller[retry]?.(challenge, partitions)].filter(Boolean).join(' ');
 }
 
 /** Lotus and Damocles request one batch after another, and Curio limits its tasks across all miners. */
@@ -91,15 +96,11 @@ function inMpool(
 	const { from, nonce, gasFeeCap, gasLimit } = message;
 	const isUnderpriced = gasFeeCap < baseFee;
 	const isStopped = epoch - seen.epoch >= (isUnderpriced ? UNDERPRICED_EPOCHS : STALL_EPOCHS);
-	const prices = `a fee cap of ${priceText(gasFeeCap)}, and the base fee is ${priceText(baseFee)}`;
+	const isClose = priceText(gasFeeCap) === priceText(baseFee);
+	const text = (price: bigint): string => (isClose ? `${price} attoFIL` : priceText(price));
+	const prices = `a fee cap of ${text(gasFeeCap)}, and the base fee is ${text(baseFee)}`;
 	const reason = `${caller.name} sent the proof from ${from} with nonce ${nonce}. It waits in the mpool with ${prices}.`;
-	// Damocles keeps its messages in sophon-messager, and their keys are not in the full node.
-	if (caller === CALLERS.damocles)
-		return {
-			reason,
-			isStopped,
-			advice: 'Raise its fee, and that of any earlier message, with `sophon-messager msg replace`.',
-		};
+	if (caller.replacing !== undefined) return { reason, isStopped, advice: caller.replacing };
 	if (!isUnderpriced) {
 		const advice = 'Replace any earlier message of that address that waits, and then the proof, with a higher fee.';
 		return { reason, isStopped, advice, step: 'pending', target: from };
@@ -161,7 +162,7 @@ function unsent(progress: Progress): Finding | undefined {
 	const isComplete = unproven.every(({ request, pending }) => pending !== undefined || request?.state === 'answered');
 	return {
 		reason: `The mesh has proven ${partitionsText(all)} for ${caller.name}, which has not sent the proof.`,
-		advice: withRetry(progress, all, caller.sending),
+		advice: withRetry(progress, all, caller.sending, 'sendAgain'),
 		isStopped: isComplete && hasStalled(progress),
 	};
 }

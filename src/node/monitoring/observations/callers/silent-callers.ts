@@ -9,7 +9,7 @@ import { type ActorId, actorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { ValueType } from '../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import { CALLERS } from './callers.ts';
+import { PROGRAMS } from './callers.ts';
 
 const Silence = z.object({
 	caller: z.enum(KINDS),
@@ -61,7 +61,7 @@ export function silenceFacts(
 	silence: Silence,
 	open: ChallengeView | undefined,
 ): Facts<'requests-missing'> {
-	const [miner, { name, asking, again }] = [minerAddress(id), CALLERS[silence.caller]];
+	const [miner, { name, asking, requestAgain }] = [minerAddress(id), PROGRAMS[silence.caller]];
 	const partitions = open?.due.flatMap(({ partition }) => (open.posted?.has(partition) ? [] : partition)) ?? [];
 	const waiting = open ? ` Deadline ${open.challenge.deadline} of ${miner} is open and lacks its proof.` : '';
 	return {
@@ -70,6 +70,6 @@ export function silenceFacts(
 		...(silence.isStandby && { severity: 'warning' }),
 		title: `${name} does not request its proofs`,
 		reason: `${name} has requested no proof for deadline ${silence.deadline} of ${silence.miner}, and none for ${miner} since.${waiting}`,
-		advice: [asking(miner), open && again?.(open.challenge, partitions)].filter(Boolean).join(' '),
+		advice: [asking(miner), open && requestAgain?.(open.challenge, partitions)].filter(Boolean).join(' '),
 	};
 }

@@ -8,17 +8,17 @@ import type { Needs } from '../../../base/node-base.ts';
 import type { ChainFollower } from '../../../proving/chain/follower.ts';
 import { CallerFunds } from './caller-funds.ts';
 import { type CallerSources, CallerWatch } from './caller-watch.ts';
-import { shareLotusSetups } from './lotus-setup.ts';
+import { PROGRAMS } from './callers.ts';
+import type { SetupPorts } from './programs/setup.ts';
 
 /** `chain` is undefined without a full node. Returns `CallerWatch.explain`. */
 export function watchCallers(
 	node: Needs<'settings' | 'clock' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'>,
-	observers: Pick<CallerSources, 'members' | 'history' | 'health'>,
+	observers: Pick<CallerSources, 'members' | 'history'> & Pick<SetupPorts, 'health' | 'adapters'>,
 	chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined,
 ): CallerWatch['explain'] {
 	const { core, roster, tasks } = node;
-	node.settings.follow(['lotus_worker.repos', 'curio.max_fee_fil', 'curio.maximize_fee_cap', 'curio.addresses']);
-	shareLotusSetups({ ...node, ...observers });
+	for (const program of Object.values(PROGRAMS)) program.shareSetups?.({ ...node, ...observers });
 	if (chain === undefined) return () => undefined;
 	const sources = { ...node, ...observers, chain: chain.client };
 	const [watch, funds] = [new CallerWatch(sources), new CallerFunds(sources)];

@@ -6,6 +6,7 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import { hasSender, isAssigned, isGranted, type Roster } from '../../../../domain/roster.ts';
 import { notGranted } from '../../../base/config/roles.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
+import { PROGRAMS } from '../callers/callers.ts';
 import type { Member } from './members.ts';
 
 /** A miner without a sender has no adapter for this long before that raises an alarm. */
@@ -35,13 +36,13 @@ export class MissingAdapters {
 	}
 }
 
-/** Damocles sends no vanilla proofs, so its miners need a storage node in every mode. */
+/** The miners of a program that supplies no vanilla proofs need a storage node in every mode. */
 export function missingStorage({ miners }: Roster, members: readonly Member[]): Map<string, Facts<'role-missing'>> {
 	const ready = members.find(({ profile }) => profile?.roles.includes('storage'));
 	const isCalled = (miner: ActorId): boolean => {
 		const offers = members.flatMap((one) => (isAssigned(one, miner) ? (one.profile?.adapters ?? []) : []));
 		const own = offers.filter((one) => one.miners?.includes(miner) ?? true);
-		return own.length > 0 && own.every(({ caller }) => caller === 'damocles');
+		return own.length > 0 && own.every(({ caller }) => PROGRAMS[caller].suppliesVanilla === 'never');
 	};
 	return new Map(
 		miners

@@ -19,6 +19,11 @@ export interface Health {
 	check(miner: ActorId, sectors: Bitfield, options: CheckOptions): Promise<CheckResult>;
 }
 
+export interface Stores {
+	/** The miner's sectors in each store that a member has listed in full, by the id in sectorstore.json. */
+	stores(miner: ActorId, signal: AbortSignal): Promise<ReadonlyMap<string, Bitfield>>;
+}
+
 export interface MinerState {
 	readonly miner: ActorId;
 	readonly head: TipSet;

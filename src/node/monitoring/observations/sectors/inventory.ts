@@ -61,6 +61,11 @@ export class Inventory {
 		return this.#cursor.run !== '';
 	}
 
+	/** The numbers of the pages that the node has reported. */
+	pages(): number[] {
+		return [...this.#pages.keys()];
+	}
+
 	runs(page: number): Uint16Array | undefined {
 		if (!this.hasAnswered && !this.#pages.has(page)) {
 			this.#pages.set(page, runsOf(this.member.listed?.intersect(pageRange(page)) ?? Bitfield.empty, 0));

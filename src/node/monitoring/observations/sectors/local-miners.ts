@@ -5,6 +5,7 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
 import type { FullNodeWatch } from '../full-node/full-node-watch.ts';
 import type { Health } from './api.ts';
+import type { Copies } from './copies.ts';
 import { locateSector, selectSectors } from './coverage.ts';
 import { holdersOf } from './holders.ts';
 import { type MinerReport, MinerWatch, type WatchPorts } from './miner-watch.ts';
@@ -48,6 +49,10 @@ export class LocalMiners {
 
 	report(miner: ActorId): MinerReport | undefined {
 		return this.follows(miner) ? this.#watches.get(miner)?.report : undefined;
+	}
+
+	copies(miner: ActorId): Copies | undefined {
+		return this.report(miner) && this.#watch(miner).copies;
 	}
 
 	isCurrent(miner: ActorId): boolean {

@@ -3,8 +3,10 @@ import type { Bitfield } from '../../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 
 export interface Unindexed {
-	/** The sectors that lotus-miner's index lacks. */
+	/** The sectors that the other system's index lacks, or has in another store. */
 	readonly sectors: Bitfield;
+	/** The ids of its own stores that hold some of them, and what corrects its index. */
+	readonly undeclared?: { readonly stores: readonly string[]; readonly advice: string | undefined };
 	/** The paths that the other system's storage.json or config has stopped listing. They matter from its next start. */
 	readonly paths: readonly { readonly node: string; readonly path: string }[];
 }

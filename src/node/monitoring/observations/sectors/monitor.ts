@@ -3,15 +3,18 @@
 import { minerAddress } from '../../../../codec/address.ts';
 import { ALARMS, CODES, type Facts } from '../../../../domain/alarms.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
+import { setBounded } from '../../../../domain/bounded-map.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { AskOptions, Query } from '../../../base/messaging/queries.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import type { CheckOptions, CheckResult, Health, MinerState, MinerSummary, SectorProblem } from './api.ts';
+import type { CheckOptions, CheckResult, Health, MinerState, MinerSummary, SectorProblem, Stores } from './api.ts';
 import { type CheckerPorts, checkBatch, randomChallenge } from './checker.ts';
+import { Copies } from './copies.ts';
 import type { LocalMiners } from './local-miners.ts';
 import { type MinerAnswer, restoreKnown } from './summary-lists.ts';
+import { sectorsByStore } from './unindexed.ts';
 import { COMMITMENTS, MINER } from './wire.ts';
 
 export interface MonitorPorts extends CheckerPorts, Needs<'alarms' | 'clock' | 'metrics' | 'random'> {}
@@ -33,11 +36,12 @@ const SECTOR_STATES = [
 	['at_risk', 'atRisk'],
 ] as const;
 
-export class HealthMonitor implements Health {
+export class HealthMonitor implements Health, Stores {
 	readonly ports: MonitorPorts;
 	/** Undefined without a full node. */
 	readonly local: LocalMiners | undefined;
 	readonly #reports = new Map<ActorId, Omit<MinerAnswer, 'epochMs'> & { readonly version: string | undefined }>();
+	readonly #copies = new Map<ActorId, Copies>();
 
 	constructor(ports: MonitorPorts, local?: LocalMiners) {
 		this.ports = ports;
@@ -50,6 +54,17 @@ export class HealthMonitor implements Health {
 
 	state(miner: ActorId): MinerState | undefined {
 		return this.local?.report(miner)?.state;
+	}
+
+	/** A node that does not follow the miner asks the storage nodes now. */
+	async stores(miner: ActorId, signal: AbortSignal): Promise<ReadonlyMap<string, Bitfield>> {
+		const { queries, members } = this.ports;
+		const followed = this.local?.copies(miner);
+		if (followed !== undefined) return sectorsByStore(followed);
+		const copies = this.#copies.get(miner) ?? new Copies();
+		setBounded(this.#copies, miner, copies, limits.rosterMiners);
+		await copies.poll(queries, { miner, speeds: false, fresh: false }, members.storage(miner), signal);
+		return sectorsByStore(copies);
 	}
 
 	async check(miner: ActorId, sectors: Bitfield, options: CheckOptions): Promise<CheckResult> {

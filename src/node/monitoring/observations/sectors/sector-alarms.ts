@@ -9,6 +9,7 @@ import { type Copies, type Copy, copyAt, type Place } from './copies.ts';
 import type { Risk } from './coverage.ts';
 import type { Faults } from './fault-watch.ts';
 import { placeText, rangesText } from './text.ts';
+import type { UnindexedRisk } from './unindexed.ts';
 
 const MINUTE_MS = 60_000;
 
@@ -83,18 +84,24 @@ export function overflowAlarm(situation: Situation, risks: readonly Risk[]): Ala
 }
 
 /** The mesh can read these sectors. The other system checks them in its own index first, and skips them. */
-export function unindexedAlarm(situation: Situation, risk: Risk): Alarm<'sectors-at-risk'> {
+export function unindexedAlarm(situation: Situation, risk: UnindexedRisk): Alarm<'sectors-at-risk'> {
 	const { code, subject, facts } = riskAlarm(situation, risk);
 	const { step: _step, code: _error, ...figures } = facts;
 	const { node = '', path } = risk.place ?? {};
 	const store = `${path ?? 'a storage path'} on ${node}`;
-	const reason = `Your miner software no longer lists ${store}, so it will skip ${countOf(risk.count, 'sector')} of ${facts.miner} (${facts.sectors}) that are still there.`;
-	const advice = `If your miner software reads the path through another machine now, run \`poster-node reload\` on ${node}. Otherwise give it the path again.`;
-	const step = { step: 'attach', target: path ?? 'PATH', graceEpochs: limits.restartEpochs } as const;
+	const sectors = `${countOf(risk.count, 'sector')} of ${facts.miner} (${facts.sectors})`;
+	const unlisted = {
+		reason: `Your miner software no longer lists ${store}, so it will skip ${sectors} that are still there.`,
+		advice: `If your miner software reads the path through another machine now, run \`poster-node reload\` on ${node}. Otherwise give it the path again.`,
+		step: 'attach',
+		target: path ?? 'PATH',
+	} as const;
+	const reason = `Your miner software will skip ${sectors}, because its index does not have the files in ${store}.`;
+	const diagnosis = risk.redeclaring === undefined ? unlisted : { reason, advice: risk.redeclaring };
 	return {
 		code,
 		subject: `${subject} (unlisted)`,
-		facts: { ...figures, node, path: path ?? 'unknown', reason, advice, ...step },
+		facts: { ...figures, node, path: path ?? 'unknown', ...diagnosis, graceEpochs: limits.restartEpochs },
 	};
 }
 

@@ -1,7 +1,7 @@
 /** Starts the early warning: the health monitor, and its parts on storage nodes and chain nodes. */
 import { minerAddress } from '../../../../codec/address.ts';
+import { CALLERS } from '../../../../compat/adapter-list.ts';
 import type { MemberView } from '../../../../core/reader.ts';
-import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -15,12 +15,14 @@ import type { ChainFollower } from '../../../proving/chain/follower.ts';
 import { DamageStore } from '../../../proving/storage/damage-store.ts';
 import { SectorHealth } from '../../../proving/storage/local-sectors.ts';
 import type { Storage } from '../../../proving/storage/start.ts';
-import { lotusPathsOf, lotusSetupOf } from '../callers/lotus-setup.ts';
+import { callerOf } from '../callers/callers.ts';
+import { lotusPathsOf } from '../callers/programs/lotus-setup.ts';
+import { setupsIn } from '../callers/programs/setup.ts';
 import { FullNodeWatch } from '../full-node/full-node-watch.ts';
 import type { MemberDirectory } from '../members/members.ts';
 import { PROFILE } from '../members/profile.ts';
 import { LocalMiners } from './local-miners.ts';
-import type { MinerMembers } from './members.ts';
+import type { MinerMembers, Unindexed } from './members.ts';
 import type { WatchPorts } from './miner-watch.ts';
 import { HealthMonitor } from './monitor.ts';
 import { Precheck } from './precheck.ts';
@@ -61,7 +63,7 @@ export function startHealth(
 	{ directory, chain, storage }: HealthParts,
 ): { readonly health: HealthMonitor; readonly scanned: (miner: ActorId, holdings: Holdings) => void } {
 	const { settings, clock, log, core, tasks, queries } = node;
-	const members = minerMembers(node);
+	const members = minerMembers(node, directory);
 	const ports = {
 		queries,
 		members,
@@ -115,12 +117,17 @@ export function startHealth(
 	return { health, scanned: tasks.guard('health/scans', (miner, holdings) => sectors?.scanned(miner, holdings)) };
 }
 
-function minerMembers({
-	core,
-	roster,
-	values,
-	notices,
-}: Needs<'core' | 'roster' | 'values' | 'notices'>): MinerMembers {
+function minerMembers(
+	{ core, roster, values, notices }: Needs<'core' | 'roster' | 'values' | 'notices'>,
+	directory: MemberDirectory,
+): MinerMembers {
+	const setups = setupsIn(values);
+	const indexFaults = (miner: ActorId): Omit<Unindexed, 'paths'> => {
+		// Listing the members costs more than this test.
+		const members = CALLERS.some((kind) => setups(kind, miner).unindexed.size > 0) ? directory.list() : [];
+		const { program, setup } = callerOf(members, setups, miner);
+		return { sectors: setup.unindexed, undeclared: { stores: setup.undeclared ?? [], advice: program.redeclaring } };
+	};
 	const chainNodes = (miner: ActorId): MemberView[] =>
 		core.members('chain', miner).filter(({ self, isReachable }) => !self && isReachable);
 	return {
@@ -149,7 +156,7 @@ function minerMembers({
 		hasChain: (miner) => core.members('chain', miner).length > 0,
 		lotusPaths: (miner) => lotusPathsOf(values, miner),
 		unindexed: (miner) => ({
-			sectors: lotusSetupOf(values, miner)?.unindexed ?? Bitfield.empty,
+			...indexFaults(miner),
 			paths: values
 				.list(PROFILE)
 				.flatMap(({ author, value }) =>

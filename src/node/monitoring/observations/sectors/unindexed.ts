@@ -1,4 +1,4 @@
-/** Finds the sectors that the mesh can read, but that the other system will skip because it no longer knows their path. */
+/** Finds the sectors that the mesh can read, but that the other system will skip because it looks for them elsewhere. */
 import { PAGE_SECTORS } from '../../../../codec/holdings-page.ts';
 import { Bitfield, type Run } from '../../../../domain/bitfield.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -6,15 +6,33 @@ import { forEachRun } from '../../../proving/storage/pages.ts';
 import type { MinerState } from './api.ts';
 import { type Copies, copyAt, type Place } from './copies.ts';
 import { pagesOf, type Risk } from './coverage.ts';
+import type { Inventory } from './inventory.ts';
 import type { Unindexed } from './members.ts';
 
-export function unindexedRisks({ deadlines }: MinerState, copies: Copies, { sectors, paths }: Unindexed): Risk[] {
+export interface UnindexedRisk extends Risk {
+	/** Set if the other system has the store, and only its index is wrong. */
+	readonly redeclaring: string | undefined;
+}
+
+export function sectorsByStore({ inventories }: Copies): ReadonlyMap<string, Bitfield> {
+	const listed = inventories.filter(({ isListing }) => !isListing);
+	const stores = new Map<string, Bitfield>();
+	for (const { id, stored } of readablePlaces(
+		listed,
+		listed.flatMap((one) => one.pages()),
+	))
+		if (id !== null) stores.set(id, stores.get(id)?.union(stored) ?? stored);
+	return stores;
+}
+
+export function unindexedRisks(
+	{ deadlines }: MinerState,
+	copies: Copies,
+	{ sectors, paths, undeclared }: Unindexed,
+): UnindexedRisk[] {
 	const partitions = deadlines.flatMap(({ index, partitions: all }) => all.map((sets) => ({ ...sets, index })));
 	if (paths.length === 0 && partitions.every(({ live }) => live.intersect(sectors).size === 0)) return [];
-	const places = readablePlaces(
-		copies,
-		[...new Set(partitions.flatMap(pagesOf))].sort((a, b) => a - b),
-	);
+	const places = readablePlaces(copies.inventories, partitions.flatMap(pagesOf));
 	const isDropped = (place: Place): boolean =>
 		paths.some(({ node, path }) => node === place.node && path === place.path);
 	const storedOn = (dropped: boolean): Bitfield =>
@@ -26,7 +44,7 @@ export function unindexedRisks({ deadlines }: MinerState, copies: Copies, { sect
 			left: live.subtract(faulty).union(recovering).intersect(lacking),
 		}))
 		.filter(({ left }) => left.size > 0);
-	return places.flatMap(({ place, stored }) => {
+	return places.flatMap(({ place, id, stored }) => {
 		const risk: Risk = { place, count: 0, first: [], deadlines: new Set() };
 		for (const partition of due) {
 			const found = partition.left.intersect(stored);
@@ -37,12 +55,17 @@ export function unindexedRisks({ deadlines }: MinerState, copies: Copies, { sect
 			risk.first.push(...Iterator.from(found).take(limits.sectorsNamed - risk.first.length));
 			risk.deadlines.add(partition.index);
 		}
-		return risk.count > 0 ? risk : [];
+		const redeclaring = undeclared?.stores.includes(id ?? '') ? undeclared.advice : undefined;
+		return risk.count > 0 ? { ...risk, redeclaring } : [];
 	});
 }
 
 /** A path that is unavailable has its own alarm. */
-function readablePlaces({ inventories }: Copies, pages: readonly number[]): { place: Place; stored: Bitfield }[] {
+function readablePlaces(
+	inventories: readonly Inventory[],
+	wanted: readonly number[],
+): { place: Place; id: string | null; stored: Bitfield }[] {
+	const pages = [...new Set(wanted)].sort((a, b) => a - b);
 	return inventories.flatMap((inventory) => {
 		const byPath = inventory.paths.map((): Run[] => []);
 		for (const page of pages) {
@@ -54,7 +77,7 @@ function readablePlaces({ inventories }: Copies, pages: readonly number[]): { pl
 		return byPath.flatMap((runs, index) => {
 			const copy = copyAt(inventory, index);
 			return copy?.problem === null
-				? { place: { node: copy.node, path: copy.path }, stored: Bitfield.ofRuns(runs) }
+				? { place: { node: copy.node, path: copy.path }, id: copy.id, stored: Bitfield.ofRuns(runs) }
 				: [];
 		});
 	});

@@ -6,7 +6,9 @@ import type { Component } from '../../../../domain/path.ts';
 import { isAssigned, type Role } from '../../../../domain/roster.ts';
 import { brokenBy, hostsOf, minersOf, stoppedRoles } from '../../alarms/faults.ts';
 import type { Incident } from '../../alarms/incident.ts';
-import { lacksFallback } from '../../observations/callers/lotus-setup.ts';
+import { PROGRAMS } from '../../observations/callers/callers.ts';
+import type { Program } from '../../observations/callers/programs/program.ts';
+import { lacksFallback, type ProgramSetup } from '../../observations/callers/programs/setup.ts';
 import { type Member, serves } from '../../observations/members/members.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
@@ -21,7 +23,8 @@ export const WINNING = 'winning';
 /** One of a miner's callers, with the members that can take its requests. One of them is enough. */
 export interface Caller {
 	readonly name: string;
-	readonly kind: CallerKind;
+	readonly program: Program;
+	readonly setup: ProgramSetup;
 	/** Without the mesh, a running lotus-miner may have its own prover or other workers. Curio and Damocles have neither. */
 	readonly provesItself: boolean;
 	/** It does not answer the mesh's calls. */
@@ -186,7 +189,7 @@ export class MinerPath {
 
 	/** True if the caller supplies the vanilla proofs that the storage nodes cannot. */
 	isReadByCaller(): boolean {
-		return this.#suppliers('curio').length + this.#suppliers('lotus').length > 0;
+		return this.#suppliers('always', 'on-demand').length > 0;
 	}
 
 	/** The faults that separate every adapter of the caller from the member. */
@@ -209,10 +212,11 @@ export class MinerPath {
 		const kinds = isSubmitting(this.situation, this.miner) ? (['winning'] as const) : (['window', 'winning'] as const);
 		return kinds.flatMap((kind) => {
 			const offered = offers.filter((offer) => offer[kind]);
-			return [...Map.groupBy(offered, ({ caller, name }) => (caller === 'curio' ? caller : name))].map(
+			return [...Map.groupBy(offered, ({ caller, name }) => (PROGRAMS[caller].callsOneAddress ? caller : name))].map(
 				([name, all]) => {
-					// Curio calls one address, so another member's adapter counts only once it has had a request.
-					const used = all.filter(({ caller, lastRequestWallMs }) => caller !== 'curio' || lastRequestWallMs !== null);
+					const caller = all[0]?.caller as CallerKind;
+					const [program, setup] = [PROGRAMS[caller], this.situation.setupOf(caller, this.miner)];
+					const used = all.filter(({ lastRequestWallMs }) => !program.callsOneAddress || lastRequestWallMs !== null);
 					const adapters = (used.length > 0 ? used : all).map(({ member, name: subject }) => {
 						const faults = [...this.faults('adapter', member), ...this.faults('winning-adapter', member)].filter(
 							(fault) => fault.subject === subject,
@@ -225,15 +229,15 @@ export class MinerPath {
 					const verifierFaults = adapters.flatMap(({ member, check }) =>
 						check.state === 'passed' ? this.faults('verifier', member) : [],
 					);
-					const caller = all[0]?.caller as CallerKind;
 					// Only the alarm of a caller that does not answer has a grace.
 					const isSilent = adapters.some(
 						({ check }) => check.state === 'failed' && check.incidents.some(({ graceEpochs }) => graceEpochs),
 					);
 					return {
 						name,
-						kind: caller,
-						provesItself: caller === 'lotus' && !isSilent && !lacksFallback(this.situation.lotusOf(this.miner), kind),
+						program,
+						setup,
+						provesItself: program.choosesWorker && !isSilent && !lacksFallback(setup, kind),
 						isSilent,
 						isUntested: used.length === 0,
 						needsWindow: kind === 'window',
@@ -263,22 +267,26 @@ export class MinerPath {
 	#cutFromCallers(prover: Member): readonly Incident[] {
 		if (this.#links.length === 0) return [];
 		const hasWithdrawn = this.faults('capacity').length > 0;
-		const direct = this.callers().filter(({ kind, needsWindow }) => needsWindow && (kind === 'lotus' || hasWithdrawn));
+		const direct = this.callers().filter(
+			({ program, needsWindow }) => needsWindow && (program.choosesWorker || hasWithdrawn),
+		);
 		return [
-			...this.#suppliers('curio').flatMap((one) => this.#between(prover, one)),
+			...this.#suppliers('always').flatMap((one) => this.#between(prover, one)),
 			...direct.flatMap((caller) => this.cutFrom(caller, prover)),
 		];
 	}
 
 	/** Passes if the prover gets the vanilla proofs through an adapter: Curio sends them, and lotus-miner reads them on demand. */
 	#supply(prover: Member): Check | undefined {
-		const suppliers = [...this.#suppliers('curio'), ...this.#suppliers('lotus')];
+		const suppliers = this.#suppliers('always', 'on-demand');
 		const isReached = suppliers.length > 0 && suppliers.every((one) => this.#between(prover, one).length === 0);
 		return isReached ? anyOf(suppliers.map((one) => this.presence(one))) : undefined;
 	}
 
-	#suppliers(kind: CallerKind): readonly Member[] {
-		const callers = this.callers().filter((caller) => caller.kind === kind && caller.needsWindow);
+	#suppliers(...when: readonly Program['suppliesVanilla'][]): readonly Member[] {
+		const callers = this.callers().filter(
+			(caller) => when.includes(caller.program.suppliesVanilla) && caller.needsWindow,
+		);
 		return callers.flatMap(({ adapters }) => adapters.flatMap(({ member }) => (member.state === 'up' ? member : [])));
 	}
 

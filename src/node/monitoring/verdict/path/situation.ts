@@ -3,7 +3,7 @@ import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import type { MinerMode } from '../../../../domain/mode.ts';
 import { isGranted } from '../../../../domain/roster.ts';
 import type { Incident } from '../../alarms/incident.ts';
-import type { LotusSetup } from '../../observations/callers/lotus-setup.ts';
+import type { Setups } from '../../observations/callers/programs/setup.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
@@ -22,8 +22,7 @@ export interface Situation {
 	readonly gatherMs: number;
 	modeOf(miner: ActorId): MinerMode['mode'];
 	hasSender(miner: ActorId): boolean;
-	/** Undefined unless a member has read the miner's lotus-miner. */
-	lotusOf(miner: ActorId): LotusSetup | undefined;
+	readonly setupOf: Setups;
 	/** The number of proofs that the mesh already has for the deadline with this close. */
 	proofsMade(miner: ActorId, close: number): number;
 	/** What the member has rehearsed for the miner. */

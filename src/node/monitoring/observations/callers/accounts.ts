@@ -1,0 +1,101 @@
+/** Reads a miner's accounts, and finds out for which of them its program can sign. */
+import type { ChainView } from '../../../../core/api.ts';
+import { setBounded } from '../../../../domain/bounded-map.ts';
+import type { MinerInfo, TipSetKey } from '../../../../domain/chain.ts';
+import { expected, isPosterError } from '../../../../domain/errors.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { hasSender } from '../../../../domain/roster.ts';
+import type { Chain } from '../../../../ports/chain.ts';
+import type { Account, Accounts } from './programs/program.ts';
+
+/** A token without write permission cannot ask the wallet. It is tried again after this long. */
+const REFUSED_EPOCHS = 20;
+/** The miner actor allows ten control addresses. */
+const MAX_ACCOUNTS = 12 * limits.rosterMiners;
+
+interface Key {
+	readonly key: string;
+	readonly isInWallet: boolean;
+}
+
+type Nonces = ReadonlyMap<string, number>;
+
+export class AccountReader {
+	readonly #chain: Chain;
+	/** The nonces from before the first proof of the open deadline. */
+	readonly #before = new Map<ActorId, { readonly close: number; readonly nonces: Nonces }>();
+	/** The account that was last seen to send a proof. */
+	readonly #signers = new Map<ActorId, string>();
+	/** By ID address. */
+	readonly #keys = new Map<string, Key>();
+	#refusedEpoch = -Infinity;
+
+	constructor(chain: Chain) {
+		this.#chain = chain;
+	}
+
+	/**
+	 * A wallet that has the worker's key is taken for the program's. Otherwise the program is assumed to have every key but
+	 * that of the mesh's sender, and that of the owner, which is usually offline, until the owner sends a proof.
+	 */
+	async read(view: ChainView, { owner, worker, controlAddresses }: MinerInfo, at: TipSetKey): Promise<Accounts> {
+		const { miner, sender, epoch } = view;
+		const ours = await this.ids(hasSender({ miner, sender: sender.address }) ? [sender.address] : [], at);
+		const found: (Omit<Account, 'hasKey'> & Key)[] = [];
+		for (const address of new Set([worker, owner, ...controlAddresses])) {
+			const [{ balance, nonce }, key] = await Promise.all([
+				this.#chain.actor(address, at),
+				this.#keyOf(address, epoch, at),
+			]);
+			found.push({ address, balance, nonce, ...key });
+		}
+		this.#noteSigner(view, new Map(found.map(({ address, nonce }) => [address, nonce])));
+		const isAssumed = (address: string): boolean =>
+			address === worker || (address === owner ? this.#signers.get(miner) === owner : !ours.includes(address));
+		const all = found.map(({ isInWallet, ...one }) => ({
+			...one,
+			hasKey: isInWallet || (!found[0]?.isInWallet && isAssumed(one.address)),
+		}));
+		const find = (wanted: string): Account => all.find(({ address }) => address === wanted) as Account;
+		const controls = all.filter(({ address }) => address !== owner && address !== worker);
+		return { owner: find(owner), worker: find(worker), controls };
+	}
+
+	/** Leaves out the addresses that the chain does not know. */
+	async ids(addresses: readonly string[], at: TipSetKey): Promise<string[]> {
+		const ids = await Promise.all(addresses.map((address) => unlessRefused(this.#chain.lookupId(address, at))));
+		return ids.filter((id) => id !== undefined);
+	}
+
+	/** A failed call keeps the last answer. A multisig has no key. */
+	async #keyOf(id: string, epoch: number, at: TipSetKey): Promise<Key> {
+		const known = this.#keys.get(id);
+		const key = known && known.key !== id ? known.key : ((await unlessRefused(this.#chain.accountKey(id, at))) ?? id);
+		const mayAsk = key !== id && epoch - this.#refusedEpoch >= REFUSED_EPOCHS;
+		const answer = mayAsk ? await this.#chain.walletHas(key).catch(expected) : undefined;
+		if (isPosterError(answer, 'chain-permission')) this.#refusedEpoch = epoch;
+		const found = { key, isInWallet: typeof answer === 'boolean' ? answer : known?.isInWallet === true };
+		setBounded(this.#keys, id, found, MAX_ACCOUNTS);
+		return found;
+	}
+
+	/** If only one account has sent anything while a proof landed, that account sent the proof. */
+	#noteSigner({ miner, challenges }: ChainView, nonces: Nonces): void {
+		const before = this.#before.get(miner);
+		const followed = challenges.find(({ challenge }) => challenge.close === before?.close);
+		if (followed !== undefined && !followed.posted?.size) return;
+		const [signer, other] = nonces.keys().filter((address) => nonces.get(address) !== before?.nonces.get(address));
+		if (followed && signer && !other) setBounded(this.#signers, miner, signer, limits.rosterMiners);
+		const next = challenges.find(({ due, posted }) => due.length > 0 && !posted?.size);
+		setBounded(this.#before, miner, { close: next?.challenge.close ?? -1, nonces }, limits.rosterMiners);
+	}
+}
+
+/** Undefined if the full node answers with an error. */
+function unlessRefused(call: Promise<string>): Promise<string | undefined> {
+	return call.catch((error: unknown) => {
+		if (!isPosterError(error, 'chain-rpc')) throw error;
+		return undefined;
+	});
+}

@@ -1,0 +1,91 @@
+/**
+ * The rules of Curio. Lines are those of curio e0294b0f, and `…_task.go` files are in tasks/window. Its settings, such as
+ * `EnableWindowPost` (cmd/curio/tasks/tasks.go:193), and its sector index are in its database, which the mesh cannot read.
+ * It corrects that index itself every four hours (lib/paths/local.go:513).
+ */
+import { filText } from '../../../../../domain/fees.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import type { Challenge } from '../../../../../domain/work.ts';
+import { parseFil } from '../../../../../input/values.ts';
+import { servedMinerIds } from '../../../../base/config/served-miners.ts';
+import { bySettings, funding, lowBalance, lowLimit } from './payment.ts';
+import { estimatedFee, pickAddress } from './pick-address.ts';
+import type { Payment, PaymentFault, Program } from './program.ts';
+import { publishSetup, type SetupPorts } from './setup.ts';
+
+/** deps/config/types.go:40. Line 43 turns `MaximizeFeeCap` on. */
+const DEFAULT_MAX_FEE = parseFil('5');
+
+export const curio: Program = {
+	name: 'Curio',
+	shareSetups,
+	servesMany: true,
+	// It adds tasks only for the open deadline (compute_task.go:496).
+	startEpochs: 20,
+	askEpochs: 20,
+	// It tries a proof 5 times and a message 10 times, without a pause (compute_task.go:458, submit_task.go:199).
+	givesUpOn: ['call', 'proof', 'send'],
+	callsOneAddress: true,
+	choosesWorker: false,
+	suppliesVanilla: 'always',
+	paymentFault,
+	feeSetting: "Fees.MaxWindowPoStGasFee (and its copy, curio.max_fee_fil on the adapter's node)",
+	revealing: "The adapter's node takes them from curio.max_fee_fil.",
+	asking: (miner) =>
+		`Check that a Curio machine has EnableWindowPost for ${miner}, that its full node is in sync, and that its [Cuzk] Address names this mesh. Its log shows the error under \`generating window PoSt failed\`.`,
+	sending: "Fix the error of Curio's WdPostSubmit or SendMessage task, such as a low balance.",
+	requestAgain: (challenge, partitions) =>
+		`If Curio has given up, this statement in its database makes it ask again: ${deleteTasks(challenge, partitions)}`,
+	sendAgain: (challenge, partitions) =>
+		`Then this statement in its database makes it send again: ${releaseProofs(challenge, partitions)} Only if that changes no row, run ${deleteTasks(challenge, partitions)}`,
+};
+
+/** The row outlives its task, and prevents another (compute_task.go:537). A second proof cannot be stored (285). */
+function deleteTasks({ miner, periodStart, deadline }: Challenge, partitions: readonly number[]): string {
+	return `\`DELETE FROM curio.wdpost_partition_tasks WHERE sp_id = ${miner} AND proving_period_start = ${periodStart} AND deadline_index = ${deadline} AND partition_index IN (${partitions.join(', ')});\``;
+}
+
+/** A stored proof is due while it has no task (submit_task.go:223). */
+function releaseProofs({ miner, periodStart, deadline }: Challenge, partitions: readonly number[]): string {
+	return `\`UPDATE curio.wdpost_proofs SET submit_task_id = NULL WHERE sp_id = ${miner} AND proving_period_start = ${periodStart} AND deadline = ${deadline} AND partition IN (${partitions.join(', ')}) AND message_cid IS NULL;\``;
+}
+
+/**
+ * It picks the address by a frugal estimate (submit_task.go:300,312). Only then does it maximize the cap, and it tries no
+ * other address if the balance is below that (tasks/message/sender.go:336,383).
+ */
+function paymentFault(payment: Payment): PaymentFault | null {
+	const { setup, prices, partitions } = payment;
+	const maxFee = BigInt(setup.maxFee ?? DEFAULT_MAX_FEE);
+	const [frugal, estimate] = [estimatedFee(prices, 4n), estimatedFee(prices, 20n)];
+	const payer = pickAddress(payment, frugal, frugal);
+	const fee = setup.maximizesCap === false && estimate < maxFee ? estimate : maxFee;
+	// Each partition has its own message, and the mpool reserves the fee of all that wait.
+	const funds = BigInt(partitions + 1) * maxFee;
+	const shortfall = lowBalance(curio.name, payment, payer, funds) ?? lowLimit(curio, payment, payer, maxFee);
+	if (shortfall !== null || payer.balance >= fee) return shortfall;
+	const limit = fee === maxFee ? ', its whole Fees.MaxWindowPoStGasFee' : '';
+	const source = setup.maxFee === null ? '' : " The mesh has these settings from [curio] on the adapter's node.";
+	const reason = `Curio can pick ${payer.address}, which has ${filText(payer.balance)} FIL. It then needs ${filText(fee)} FIL there${limit}, whatever its other addresses have.${source}`;
+	return bySettings(curio, payment, { reason, ...funding(payer, funds) });
+}
+
+/** `init` copies the settings from Curio's layers into [curio]. */
+function shareSetups({ settings, tasks, values, roster, core }: SetupPorts): void {
+	settings.follow(['curio.max_fee_fil', 'curio.maximize_fee_cap', 'curio.addresses']);
+	if (settings.current.curio === undefined) return;
+	tasks.every('curio-setup', limits.healthPollMaxMs, () => {
+		const { maxFeeFil, maximizeFeeCap, addresses = [] } = settings.current.curio ?? {};
+		for (const miner of servedMinerIds(roster(), core.self)) {
+			// A later entry replaces an earlier one (lib/multictladdr/address.go:79).
+			const entry = addresses.findLast(({ miners }) => miners.includes(miner));
+			publishSetup(values, 'curio', miner, {
+				maxFee: maxFeeFil?.toString() ?? null,
+				maximizesCap: maximizeFeeCap ?? (maxFeeFil === undefined ? null : true),
+				reserved: [...(entry?.reserved ?? [])],
+				usesWorker: !entry?.disableWorkerFallback,
+				usesOwner: !entry?.disableOwnerFallback,
+			});
+		}
+	});
+}

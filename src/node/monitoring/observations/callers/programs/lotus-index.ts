@@ -1,0 +1,103 @@
+/** Compares the sector index of a lotus-miner with the stores that the mesh reads. */
+import type { RpcClient } from '../../../../../compat/rpc-client.ts';
+import { RemoteIndex } from '../../../../../compat/storage/remote-index.ts';
+import { Bitfield } from '../../../../../domain/bitfield.ts';
+import type { ActorId } from '../../../../../domain/ids.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import type { PathSummary } from '../../sectors/api.ts';
+import type { ProgramSetup, SetupPorts } from './setup.ts';
+
+/** This many runs of sector numbers fit in one statement. */
+const UNINDEXED_RUNS = 5_000;
+/** A member's holdings can only be read by range. */
+const COMPARED = Bitfield.ofBounds([0, 2 ** 26]);
+/** The pause between two readings while the index is wrong. It lets the mesh's scan catch up with a move of Lotus's own. */
+const RECHECK_EPOCHS = 2;
+
+/** By store id. */
+type Stores = ReadonlyMap<string, Bitfield>;
+
+export class LotusIndex {
+	found: Pick<ProgramSetup, 'unindexed' | 'undeclared'> = { unindexed: Bitfield.empty };
+	readonly #ports: SetupPorts;
+	readonly #rpc: RpcClient;
+	#indexed: Stores = new Map();
+	#misplaced = Bitfield.empty;
+	/** The stores and their sector counts at the last comparison. */
+	#counts = '';
+	#comparedAt = -Infinity;
+
+	constructor(ports: SetupPorts, rpc: RpcClient) {
+		this.#ports = ports;
+		this.#rpc = rpc;
+	}
+
+	/** The ids of the stores that no member can read. The index still lists their copies, which prove nothing. */
+	lostStores(miner: ActorId): readonly string[] {
+		const paths = this.#paths(miner);
+		const readable = new Set(paths.flatMap(({ id, problem }) => (problem === null ? id : [])));
+		return [...new Set(paths.flatMap(({ id }) => (id === null || readable.has(id) ? [] : id)))].sort();
+	}
+
+	/** The index is large. Unless `isDue`, it is read only if its last copy is wrong about a sector. */
+	async update(miner: ActorId, isDue: boolean, signal: AbortSignal): Promise<void> {
+		const { core, clock, health } = this.#ports;
+		if (!isDue && clock.now() - this.#comparedAt < RECHECK_EPOCHS * core.longEpochMs()) return;
+		const counts = this.#paths(miner)
+			.map(({ id, sectors }) => `${id}:${sectors}`)
+			.join();
+		const mustRead =
+			isDue || (this.#hasDue(miner, this.#misplaced.union(this.found.unindexed)) ?? this.#misplaced.size > 0);
+		if (!mustRead && counts === this.#counts) return;
+		[this.#counts, this.#comparedAt] = [counts, clock.now()];
+		const stored = await health.stores(miner, signal);
+		if (!mustRead && this.#hasDue(miner, misplacedIn(this.#indexed, stored)) === false) return;
+		// The holdings are taken first, so that a sector that is sealed meanwhile does not count.
+		const held = unionOf(
+			core
+				.members('storage', miner)
+				.filter(({ isUp }) => isUp)
+				.flatMap(({ id }) => core.holdingsOf(id, miner)?.intersect(COMPARED) ?? []),
+		);
+		const index = new RemoteIndex(this.lostStores(miner));
+		if (held.size > 0) await index.refresh(this.#rpc, signal, () => clock.nextTurn(), miner);
+		this.#indexed = index.stores;
+		const misplaced = misplacedIn(index.stores, stored).intersect(held);
+		const lacking = held
+			.subtract(unionOf([...index.pages(miner).values()]))
+			.union(misplaced.intersect(this.#misplaced));
+		this.#misplaced = misplaced;
+		const undeclared = [...index.stores.keys()].filter((id) => stored.get(id)?.intersect(lacking).size);
+		this.found = {
+			unindexed: Bitfield.ofBounds(lacking.bounds.slice(0, 2 * UNINDEXED_RUNS)),
+			undeclared: undeclared.slice(0, limits.riskAlarms),
+		};
+	}
+
+	/** Undefined without a full node, which tells the sectors that are due. */
+	#hasDue(miner: ActorId, sectors: Bitfield): boolean | undefined {
+		if (sectors.size === 0) return false;
+		const all = this.#ports.health.state(miner)?.deadlines.flatMap(({ partitions }) => partitions);
+		return all?.some((one) => one.live.intersect(sectors).subtract(one.faulty.subtract(one.recovering)).size > 0);
+	}
+
+	#paths(miner: ActorId): readonly PathSummary[] {
+		return this.#ports.health.summaries().find(({ minerId }) => minerId === miner)?.paths ?? [];
+	}
+}
+
+/** The sectors that the index has only in stores which lack them. A store that the mesh does not read may have any. */
+function misplacedIn(indexed: Stores, stored: Stores): Bitfield {
+	const absent = unionOf([...indexed].map(([id, sectors]) => sectors.subtract(stored.get(id) ?? sectors)));
+	if (absent.size === 0) return absent;
+	return [...indexed].reduce(
+		(rest, [id, sectors]) => rest.subtract(sectors.intersect(stored.get(id) ?? sectors)),
+		absent,
+	);
+}
+
+/** In halves, because sectors that alternate between many stores make as many runs. */
+function unionOf(all: readonly Bitfield[]): Bitfield {
+	const half = all.length >> 1;
+	return half === 0 ? (all[0] ?? Bitfield.empty) : unionOf(all.slice(0, half)).union(unionOf(all.slice(half)));
+}

@@ -1,0 +1,184 @@
+/** Reads what the API and the repo of each attached lotus-miner tell about its next proof, and shares it with the mesh. */
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { parse as parseToml } from 'smol-toml';
+import { z } from 'zod';
+import { TASK_TYPES, WORKER_PREFIX } from '../../../../../compat/lotus/worker-info.ts';
+import { RpcClient, type RpcTarget } from '../../../../../compat/rpc-client.ts';
+import { lowerKeys, minerPaths } from '../../../../../compat/storage/store-paths.ts';
+import { expected } from '../../../../../domain/errors.ts';
+import type { ActorId } from '../../../../../domain/ids.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import { decodeText, parseFil, parseMiner } from '../../../../../input/values.ts';
+import { mounts } from '../../../../../mounts/index.ts';
+import { lotusWorkerMiners } from '../../../../base/config/live-targets.ts';
+import { fitStatement } from '../../../../base/messaging/bounds.ts';
+import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import { LotusIndex } from './lotus-index.ts';
+import { type ProgramSetup, publishSetup, type SetupPorts } from './setup.ts';
+
+/**
+ * `StorageList` is large, and `WorkerStats` calls every sealing worker. So the pause between two readings doubles up to
+ * this time, and starts again when lotus-miner restarts or its paths change.
+ */
+const MAX_PAUSE_MS = 600_000;
+
+/** They let an alarm name a path that the mesh does not read. The subject is the miner's actor id. */
+const LOTUS_PATHS: ValueType<string[]> = {
+	name: 'lotus-paths',
+	schema: z.array(z.string()),
+	epochs: limits.retentionEpochs,
+	renew: true,
+};
+
+const Addresses = z.array(z.string()).nullable();
+const AddressConfig = z.object({
+	PreCommitControl: Addresses,
+	CommitControl: Addresses,
+	TerminateControl: Addresses,
+	DealPublishControl: Addresses,
+	DisableWorkerFallback: z.boolean(),
+	DisableOwnerFallback: z.boolean().default(false),
+});
+const WorkerStats = z.record(
+	z.string(),
+	z.object({ Info: z.object({ Hostname: z.string() }), Tasks: z.array(z.string()).nullable(), Enabled: z.boolean() }),
+);
+const ConfigFile = z.object({
+	subsystems: z.object({ disablewindowpost: z.boolean().default(false) }).prefault({}),
+	proving: z
+		.object({ disablebuiltinwindowpost: z.boolean(), disablebuiltinwinningpost: z.boolean() })
+		.partial()
+		.prefault({}),
+	fees: z
+		.object({
+			maxwindowpostgasfee: z.string().transform(parseFil).optional(),
+			maximizewindowpostfeecap: z.boolean().default(true),
+		})
+		.prefault({}),
+});
+
+/** Only a node with [lotus_worker] can ask a miner. The Lotus worker reports one that does not answer. */
+export function shareLotusSetups(node: SetupPorts): void {
+	node.settings.follow(['lotus_worker.repos']);
+	for (const target of lotusWorkerMiners(node.settings)) {
+		const reader = new SetupReader(node, target);
+		node.tasks.every(
+			`lotus-setup/${target.label}`,
+			limits.healthPollMaxMs,
+			async (signal) => void (await reader.share(signal).catch(expected)),
+		);
+	}
+}
+
+export function lotusPathsOf(values: Pick<SharedValues, 'list'>, miner: ActorId): readonly string[] {
+	return values.list(LOTUS_PATHS).flatMap(({ subject, value }) => (subject === String(miner) ? value : []));
+}
+
+/** A part that cannot be read keeps its last value, and does not hold back the others. */
+class SetupReader {
+	readonly #ports: SetupPorts;
+	readonly #target: RpcTarget;
+	readonly #rpc: RpcClient;
+	readonly #index: LotusIndex;
+	/** The running process. It reads its config only at its start, so an edit does not switch its proving on. */
+	#process: { readonly session: string; readonly miner: ActorId; startedOff?: boolean } | undefined;
+	#repo: string | undefined;
+	#config: z.infer<typeof ConfigFile> | undefined;
+	#addresses: Partial<ProgramSetup> = {};
+	/** The tasks of each enabled worker outside the mesh. */
+	#workers: readonly (readonly string[])[] | undefined;
+	#paths: readonly string[] = [];
+	#last: { readonly state: string; readonly pauseMs: number; readonly untilMs: number } | undefined;
+
+	constructor(ports: SetupPorts, target: RpcTarget) {
+		this.#ports = ports;
+		this.#target = target;
+		this.#rpc = new RpcClient(target, ports.http);
+		this.#index = new LotusIndex(ports, this.#rpc);
+	}
+
+	async share(signal: AbortSignal): Promise<void> {
+		const session = await this.#rpc.call('Session', [], z.string(), signal);
+		if (this.#process?.session !== session) {
+			this.#process = { session, miner: parseMiner(await this.#rpc.call('ActorAddress', [], z.string(), signal)) };
+			this.#config = undefined;
+		}
+		const { miner } = this.#process;
+		this.#config = (await this.#readConfig()) ?? this.#config;
+		if (this.#config !== undefined) this.#process.startedOff ??= this.#config.subsystems.disablewindowpost;
+		await this.#sharePaths(miner, signal).catch(expected);
+		const isDue = this.#isDue([session, ...this.#paths, ...this.#index.lostStores(miner)].join());
+		const parts = [this.#index.update(miner, isDue, signal)];
+		if (isDue) parts.push(this.#readAddresses(signal), this.#readWorkers(signal));
+		await Promise.all(parts.map((part) => part.catch(expected)));
+		publishSetup(this.#ports.values, 'lotus', miner, this.#setup());
+	}
+
+	#isDue(state: string): boolean {
+		const now = this.#ports.clock.now();
+		const last = this.#last?.state === state ? this.#last : undefined;
+		if (last !== undefined && now < last.untilMs) return false;
+		const pauseMs = Math.min(2 * (last?.pauseMs ?? limits.healthPollMaxMs / 2), MAX_PAUSE_MS);
+		this.#last = { state, pauseMs, untilMs: now + pauseMs };
+		return true;
+	}
+
+	#setup(): Partial<ProgramSetup> {
+		const config = this.#config;
+		const fallback = (kind: 'window' | 'winning'): ProgramSetup['window'] => ({
+			hasBuiltin: config === undefined ? null : !config.proving[`disablebuiltin${kind}post`],
+			otherWorkers: this.#workers?.filter((tasks) => tasks.includes(TASK_TYPES[kind])).length ?? -1,
+		});
+		return {
+			window: fallback('window'),
+			winning: fallback('winning'),
+			...(config && { isOff: this.#process?.startedOff || config.subsystems.disablewindowpost }),
+			maxFee: config?.fees.maxwindowpostgasfee?.toString() ?? null,
+			maximizesCap: config?.fees.maximizewindowpostfeecap ?? null,
+			...this.#addresses,
+			...this.#index.found,
+		};
+	}
+
+	/** Only the paths that the mesh does not read are ever named. */
+	async #sharePaths(miner: ActorId, signal: AbortSignal): Promise<void> {
+		const { settings, values } = this.#ports;
+		this.#paths = await minerPaths(this.#rpc, signal);
+		const own = new Set(settings.current.storage?.paths);
+		const shared = fitStatement(this.#paths.toSorted((a, b) => Number(own.has(a)) - Number(own.has(b))));
+		values.publish(LOTUS_PATHS, String(miner), shared);
+	}
+
+	async #readAddresses(signal: AbortSignal): Promise<void> {
+		const config = await this.#rpc.call('ActorAddressConfig', [], AddressConfig, signal);
+		const { DisableWorkerFallback, DisableOwnerFallback, ...lists } = config;
+		const reserved = Object.values(lists).flatMap((list) => list ?? []);
+		this.#addresses = { reserved, usesWorker: !DisableWorkerFallback, usesOwner: !DisableOwnerFallback };
+	}
+
+	async #readWorkers(signal: AbortSignal): Promise<void> {
+		this.#workers = Object.values(await this.#rpc.call('WorkerStats', [], WorkerStats, signal))
+			.filter(({ Info, Enabled }) => Enabled && !Info.Hostname.startsWith(WORKER_PREFIX))
+			.map(({ Tasks }) => Tasks ?? []);
+	}
+
+	/** No method of the API returns the config. The miner's repo is the one that has the same token. */
+	async #readConfig(): Promise<z.infer<typeof ConfigFile> | undefined> {
+		const { storage, lotusWorker } = this.#ports.settings.current;
+		const files = storage?.lotusStorage ?? [];
+		const usual = process.env['LOTUS_MINER_PATH'] ?? join(homedir(), '.lotusminer');
+		const repos = [...(lotusWorker?.repos ?? []), ...files, ...files.map(dirname), usual];
+		for (const repo of new Set([...repos.filter((one) => one === this.#repo), ...repos])) {
+			const read = async (name: string): Promise<string> => decodeText(await mounts.readFile(join(repo, name)));
+			try {
+				if ((await read('token')).trim() !== this.#target.token) continue;
+				this.#repo = repo;
+				return ConfigFile.parse(lowerKeys(parseToml(await read('config.toml'), { integersAsBigInt: 'asNeeded' })));
+			} catch {
+				// This is no repo, or one that this node cannot read.
+			}
+		}
+		return undefined;
+	}
+}

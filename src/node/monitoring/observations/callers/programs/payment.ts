@@ -1,0 +1,70 @@
+/** What the chain and the mpool require of any program's message, and the words for it. */
+import { filText, findShortfall, marketPrice, max, min, type Prices } from '../../../../../domain/fees.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import { parseFil } from '../../../../../input/values.ts';
+import type { Account, Payment, PaymentFault, Program } from './program.ts';
+import { hasConfig } from './setup.ts';
+
+export const PROOF_GAS = BigInt(limits.postGas);
+const ONE_PROOF = { what: 'one proof', gas: limits.postGas };
+
+export function proofCost(prices: Prices): bigint {
+	return PROOF_GAS * marketPrice(prices);
+}
+
+export function richest(accounts: readonly Account[]): Account | undefined {
+	return accounts.toSorted((a, b) => Number(b.balance - a.balance))[0];
+}
+
+/** The best case, for a program whose senders are unknown. */
+export function anyPayer({ owner, worker, controls }: Payment): Account {
+	return richest([worker, ...controls, owner].filter(({ hasKey }) => hasKey)) ?? worker;
+}
+
+export function funding({ address }: Account, amount: bigint): Omit<PaymentFault, 'reason'> {
+	const amountFil = filText(amount);
+	return {
+		sender: address,
+		advice: `Fund ${address} with ${amountFil} FIL.`,
+		step: 'send',
+		target: address,
+		amountFil,
+	};
+}
+
+/** The advised amount is at least `funds`. */
+export function lowBalance(name: string, { prices }: Payment, payer: Account, funds = 0n): PaymentFault | null {
+	const poor = findShortfall(ONE_PROOF, prices, { address: payer.address, actor: payer });
+	if (poor === null) return null;
+	const reason = `${name} cannot pay from any address that it uses for proofs. ${poor.reason}`;
+	return { code: poor.code, reason, ...funding(payer, max(funds, 2n * parseFil(poor.neededFil))) };
+}
+
+/** A message that waits has the nonce of its sender's actor. */
+export function lowLimit(
+	program: Program,
+	{ prices, setup }: Payment,
+	payer: Account,
+	maxFee: bigint,
+): PaymentFault | null {
+	const { name, feeSetting } = program;
+	const capped = findShortfall(ONE_PROOF, prices, { address: payer.address, maxFee });
+	if (capped === null) return null;
+	return {
+		code: capped.code,
+		sender: payer.address,
+		reason: `${name} cannot land a proof${hasConfig(setup) ? '' : ' with its default limit. Its own limit is unknown'}. ${capped.reason}`,
+		advice: `Raise ${feeSetting} to allow ${capped.neededFil} FIL, keep more than that on ${payer.address}, and restart ${name}. A proof that it has already sent keeps its low cap, so replace that too.`,
+		step: 'replace',
+		target: payer.key,
+		nonce: payer.nonce,
+		amountFil: filText(min(payer.balance, parseFil(capped.neededFil))),
+	};
+}
+
+/** A fault that follows from the program's settings is only a warning while those are unknown. */
+export function bySettings({ name, revealing }: Program, { setup }: Payment, fault: PaymentFault): PaymentFault {
+	if (hasConfig(setup)) return fault;
+	const reason = `The settings of ${name} are unknown. With its defaults, ${fault.reason} ${revealing}`;
+	return { ...fault, reason, severity: 'warning' };
+}

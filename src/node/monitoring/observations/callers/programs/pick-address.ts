@@ -1,0 +1,40 @@
+/** `PickAddress` in Lotus's storage/ctladdr/addresses.go. Curio imports that function, and calls it with other amounts. */
+import { marketPrice, type Prices } from '../../../../../domain/fees.ts';
+import { PROOF_GAS, richest } from './payment.ts';
+import type { Account, Payment } from './program.ts';
+
+/** The fee of a proof that may wait so many epochs, in each of which the base fee rises by an eighth (gasutils.go:314). */
+export function estimatedFee(prices: Prices, epochs: bigint): bigint {
+	return PROOF_GAS * marketPrice({ ...prices, baseFee: (prices.baseFee * 9n ** epochs) / 8n ** epochs });
+}
+
+/**
+ * In the order of lines 48-83, which Curio repeats in lib/multictladdr/multiaddresses.go:50-85. The control addresses
+ * come from a Go map, so any may be the first. This takes the worst order.
+ */
+function candidates({ owner, worker, controls, setup }: Payment): readonly Account[] {
+	const free = controls.filter(({ address }) => !setup.reserved.includes(address));
+	return [
+		...free.sort((a, b) => Number(a.balance - b.balance)),
+		...(setup.usesWorker || free.length === 0 ? [worker] : []),
+		...(setup.usesOwner === false ? [] : [owner]),
+	];
+}
+
+/**
+ * The first address with `goodFunds` and a key (lines 129-149). Otherwise the richest between `minFunds` and `goodFunds`,
+ * whose key is not checked (152). Otherwise the worker (89).
+ */
+export function pickAddress(payment: Payment, goodFunds: bigint, minFunds: bigint): Account {
+	const all = candidates(payment);
+	return (
+		all.find(({ balance, hasKey }) => hasKey && balance >= goodFunds) ??
+		richest(all.filter(({ balance }) => balance > minFunds && balance < goodFunds)) ??
+		payment.worker
+	);
+}
+
+/** The address that is best given more funds. */
+export function addressToFund(payment: Payment): Account {
+	return richest(candidates(payment).filter(({ hasKey }) => hasKey)) ?? payment.worker;
+}

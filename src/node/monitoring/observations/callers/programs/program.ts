@@ -1,0 +1,90 @@
+/** What monitoring needs to know about a miner program. docs/programs.md lists the ways in which each one gives up. */
+import type { Diagnosis } from '../../../../../domain/alarms.ts';
+import type { Prices } from '../../../../../domain/fees.ts';
+import type { Challenge } from '../../../../../domain/work.ts';
+import type { ProgramSetup, SetupPorts } from './setup.ts';
+
+export interface Program {
+	readonly name: string;
+	/** Starts to publish its `ProgramSetup` for each miner, if this node is attached to it. */
+	shareSetups?(node: SetupPorts): void;
+
+	// When it works.
+	/** One process proves several miners, so they stop together. */
+	readonly servesMany: boolean;
+	/** By default it reads the sectors this many epochs after the challenge, and skips those that fail. */
+	readonly startEpochs: number;
+	/** It has requested its first proof this many epochs after the opening. That leaves it 20 or more to read its sectors. */
+	readonly askEpochs: number;
+	/** The steps that it abandons within seconds if they fail: the call of the adapter, the proof, and the message. */
+	readonly givesUpOn: readonly ('call' | 'proof' | 'send')[];
+
+	// How it uses the mesh.
+	/** It calls one configured address and keeps no session, so only a request shows which adapter it uses. */
+	readonly callsOneAddress: boolean;
+	/** It chooses among registered workers and its own prover. The adapter registers only the provers that it reaches. */
+	readonly choosesWorker: boolean;
+	/** When it gives the mesh the vanilla proofs that it reads from its own disks. */
+	readonly suppliesVanilla: 'always' | 'on-demand' | 'never';
+
+	// How it pays.
+	/** Why its next proof would not land, if it were sent now. */
+	paymentFault(payment: Payment): PaymentFault | null;
+	/** The setting that limits the fee of a proof. */
+	readonly feeSetting: string;
+
+	// What repairs it.
+	/** What switches its proving off, and how to undo that. Absent if the mesh cannot read it. */
+	readonly off?: Pick<Diagnosis, 'reason' | 'advice'>;
+	/** How to let the mesh read its settings. */
+	readonly revealing?: string;
+	/** What to do if it requests no proof. */
+	asking(miner: string): string;
+	/** What to do if it has a proof and does not send it. */
+	readonly sending: string;
+	/** How to raise the fee of a waiting message, if the full node cannot. */
+	readonly replacing?: string;
+	/** What makes it find the sectors that were moved between its stores. Absent if the mesh cannot read its index. */
+	readonly redeclaring?: string;
+	/** What makes it request these partitions again. */
+	requestAgain?(challenge: Challenge, partitions: readonly number[]): string;
+	/** What makes it send their finished proofs again. Absent if it keeps trying. */
+	sendAgain?(challenge: Challenge, partitions: readonly number[]): string;
+}
+
+export interface Account {
+	/** The ID address. */
+	readonly address: string;
+	/** The key address, which `mpool replace` and sophon-messager need. The ID address if it has none. */
+	readonly key: string;
+	readonly balance: bigint;
+	readonly nonce: number;
+	/** Whether the program can sign for it, as far as the mesh can tell. */
+	readonly hasKey: boolean;
+}
+
+/** The accounts that the miner actor accepts proofs from. */
+export interface Accounts {
+	readonly owner: Account;
+	readonly worker: Account;
+	/** Without the owner and the worker. */
+	readonly controls: readonly Account[];
+}
+
+export interface Payment extends Accounts {
+	/** Its addresses are ID addresses. */
+	readonly setup: ProgramSetup;
+	readonly prices: Prices;
+	/** Of the miner's largest deadline. */
+	readonly partitions: number;
+}
+
+export interface PaymentFault extends Diagnosis {
+	readonly sender: string;
+	/** Set for a shortfall that any program would meet. */
+	readonly code?: 'wallet-fee-cap' | 'not-enough-funds';
+	/** Set if the fault depends on a setting that the mesh cannot read. */
+	readonly severity?: 'warning';
+	/** That of a message which must be replaced. */
+	readonly nonce?: number;
+}

@@ -1,0 +1,90 @@
+/** What an adapter's node has read about the program that proves a miner. It shares that with every member. */
+import { z } from 'zod';
+import type { AdapterList, Caller } from '../../../../../compat/adapter-list.ts';
+import { Bitfield } from '../../../../../domain/bitfield.ts';
+import type { ActorId } from '../../../../../domain/ids.ts';
+import { limits } from '../../../../../domain/limits.ts';
+import { bitfield } from '../../../../base/messaging/fields.ts';
+import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import type { Needs } from '../../../../base/node-base.ts';
+import type { Health, Stores } from '../../sectors/api.ts';
+
+const attoFil = z.string().regex(/^\d+$/);
+
+const Fallback = z.object({
+	/** Null if no member can read the program's config. */
+	hasBuiltin: z.boolean().nullable(),
+	/** Its enabled workers for this proof, apart from those of the mesh. -1 if unknown. */
+	otherWorkers: z.int(),
+});
+
+/** A program sets only the fields that it has. Release 0.7 knows the required ones, and only for lotus-miner. */
+const ProgramSetup = z.object({
+	window: Fallback,
+	winning: Fallback,
+	/** Its WindowPoSt is switched off. */
+	isOff: z.boolean().exactOptional(),
+	/** Replaces `Program.startEpochs`. */
+	startEpochs: z.int().exactOptional(),
+	/** The limit for one message. Null if the config does not set it, or cannot be read. */
+	maxFee: attoFil.nullable(),
+	/** Each message reserves that whole limit. Null if the config cannot be read. */
+	maximizesCap: z.boolean().nullable(),
+	/** The limit per unit of gas. */
+	feeCap: attoFil.exactOptional(),
+	/** The only addresses from which it sends proofs. */
+	senders: z.array(z.string()).exactOptional(),
+	/** The control addresses that it keeps for other messages than proofs. */
+	reserved: z.array(z.string()),
+	usesWorker: z.boolean(),
+	usesOwner: z.boolean().exactOptional(),
+	/** The sectors that the mesh's storage has, and that its index lacks or has in another store. They need not be live. */
+	unindexed: bitfield(Number.MAX_SAFE_INTEGER),
+	/** The ids of its own stores that hold some of them. */
+	undeclared: z.array(z.string()).exactOptional(),
+});
+export type ProgramSetup = z.infer<typeof ProgramSetup>;
+
+export const UNKNOWN_SETUP: ProgramSetup = {
+	window: { hasBuiltin: null, otherWorkers: -1 },
+	winning: { hasBuiltin: null, otherWorkers: -1 },
+	maxFee: null,
+	maximizesCap: null,
+	reserved: [],
+	usesWorker: true,
+	unindexed: Bitfield.empty,
+};
+
+export type SetupPorts = Needs<'settings' | 'clock' | 'http' | 'roster' | 'core' | 'tasks' | 'values'> & {
+	readonly health: Pick<Health, 'summaries' | 'state'> & Stores;
+	readonly adapters: Pick<AdapterList, 'list'>;
+};
+
+export type Setups = (kind: Caller, miner: ActorId) => ProgramSetup;
+
+/** The subject is the miner's actor id. */
+function valueType(kind: Caller): ValueType<ProgramSetup> {
+	return { name: `${kind}-setup`, schema: ProgramSetup, epochs: limits.retentionEpochs, renew: true };
+}
+
+export function publishSetup(values: SharedValues, kind: Caller, miner: ActorId, known: Partial<ProgramSetup>): void {
+	values.publish(valueType(kind), String(miner), { ...UNKNOWN_SETUP, ...known });
+}
+
+/** Finds the newest reading of any member. One that could read the config comes first. */
+export function setupsIn(values: Pick<SharedValues, 'list'>): Setups {
+	return (kind, miner) => {
+		const all = values.list(valueType(kind)).filter(({ subject }) => subject === String(miner));
+		const newestFirst = all.sort((a, b) => b.epoch - a.epoch).map(({ value }) => value);
+		return newestFirst.find(hasConfig) ?? newestFirst[0] ?? UNKNOWN_SETUP;
+	};
+}
+
+export function hasConfig({ maximizesCap }: ProgramSetup): boolean {
+	return maximizesCap !== null;
+}
+
+/** True if the program's own prover is off, and it is not known to have another worker. */
+export function lacksFallback(setup: ProgramSetup, kind: 'window' | 'winning'): boolean {
+	return setup[kind].hasBuiltin === false && setup[kind].otherWorkers <= 0;
+}
