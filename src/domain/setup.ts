@@ -60,8 +60,8 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool = 'lotus-miner',
 	const { target, amountFil, miner = '', nonce } = facts;
 	const { cli, wallet, list, send, peers, message } = FULL_NODE_COMMANDS[fullNode];
 	const position = fullNode === 'forest' ? `--from ${target} --nonce ${nonce}` : `${target} ${nonce}`;
-	// Without a limit, Lotus spends at most its default of 0.07 FIL.
-	const limit = amountFil !== undefined && fullNode === 'lotus' ? `--fee-limit ${amountFil} ` : '';
+	// Without a limit, Lotus and Forest spend at most their default of 0.07 FIL. That of Venus is 10 FIL.
+	const limit = amountFil !== undefined && fullNode !== 'venus' ? `--fee-limit ${amountFil} ` : '';
 	const replace = `\`${cli} mpool replace --auto ${limit}${position}\``;
 	const lists = pathLists.map((name) => PATH_LISTS[name]).join(' and ');
 	return {
