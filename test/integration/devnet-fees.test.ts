@@ -107,3 +107,16 @@ test('a full node that does not relay keeps its messages until it relays again',
 	assert.deepEqual([await pending(1), await nonce(0)], [0, 2]);
 	await assert.rejects(call('Devnet.Freeze', [true, 2]), /full node 2 does not exist/);
 });
+
+test("a full node assigns the higher of its own counter and the mpool's next nonce, as Lotus does", async (t) => {
+	const { call, sender, transfer } = await start(t);
+	const send = (index = 0) =>
+		call<{ CID: unknown; Message: { Nonce: number } }>('Filecoin.MpoolPushMessage', [transfer, null], index);
+	const atOnce = await Promise.all([send(), send()]);
+	assert.deepEqual(atOnce.map(({ Message }) => Message.Nonce).sort(), [0, 1]);
+	assert.equal((await send(1)).Message.Nonce, 2);
+	await call('Devnet.DropMessage', [(await send()).CID]);
+	assert.equal(await call('Filecoin.MpoolGetNonce', [sender]), 3);
+	assert.equal((await send()).Message.Nonce, 4);
+	assert.equal((await send(1)).Message.Nonce, 3);
+});

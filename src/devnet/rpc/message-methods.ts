@@ -53,11 +53,13 @@ function gasMethods(node: FullNode, pool: () => MessagePool): MethodTable {
 }
 
 function poolMethods(node: FullNode, pool: () => MessagePool): MethodTable {
-	const requests = new Map<string, Promise<SignedMessage>>();
+	const requests = new Map<string, SignedMessage>();
+	/** The nonce after the last one that this full node assigned, for each key of its wallet. */
+	const counters = new Map<string, number>();
 	/** Serializes pushes so that they get consecutive nonces. */
 	let turn: Promise<unknown> = Promise.resolve();
 	const enqueue = (wanted: Message, spec: SendSpec): Promise<SignedMessage> => {
-		const pushed = turn.then(() => pushMessage(node, pool(), wanted, spec));
+		const pushed = turn.then(() => pushMessage(node, pool(), counters, wanted, spec));
 		turn = pushed.catch(() => undefined);
 		return pushed;
 	};
@@ -75,22 +77,21 @@ function poolMethods(node: FullNode, pool: () => MessagePool): MethodTable {
 		}),
 		MpoolPush: method('write', [signedMessage], async ([signed]) => cidToJson(await node.push(signed, pool()))),
 		MpoolPushMessage: method('sign', [message, sendSpec], async ([wanted, spec]) => {
-			// A repeated request ID returns the first message, even if that push is still in progress.
-			const earlier = spec.uuid === '' ? undefined : requests.get(spec.uuid);
-			const pushed = earlier ?? enqueue(wanted, spec);
-			if (spec.uuid !== '' && earlier === undefined) remember(requests, spec.uuid, pushed);
-			return namedSignedToJson(await pushed);
+			// Lotus knows a request ID only once its push has succeeded (`node/impl/full/mpool.go:166,228`).
+			const pushed = requests.get(spec.uuid) ?? (await enqueue(wanted, spec));
+			if (spec.uuid !== '') setBounded(requests, spec.uuid, pushed, DEVNET_REQUEST_IDS);
+			return namedSignedToJson(pushed);
 		}),
 	};
 }
 
-function remember(requests: Map<string, Promise<SignedMessage>>, uuid: string, pushed: Promise<SignedMessage>): void {
-	setBounded(requests, uuid, pushed, DEVNET_REQUEST_IDS);
-	// A failed request may be retried. Its caller receives the error.
-	pushed.catch(() => requests.delete(uuid));
-}
-
-async function pushMessage(node: FullNode, pool: MessagePool, wanted: Message, spec: SendSpec): Promise<SignedMessage> {
+async function pushMessage(
+	node: FullNode,
+	pool: MessagePool,
+	counters: Map<string, number>,
+	wanted: Message,
+	spec: SendSpec,
+): Promise<SignedMessage> {
 	if (wanted.nonce !== 0) {
 		throw new RpcError(`MpoolPushMessage expects message nonce to be 0, was ${wanted.nonce}`);
 	}
@@ -105,12 +106,15 @@ async function pushMessage(node: FullNode, pool: MessagePool, wanted: Message, s
 	if (account === undefined) throw new RpcError(`resolution lookup failed (${from}): actor not found`);
 	const required = requiredFunds(filled) + filled.value;
 	if (account.balance < required) throw new RpcError(`mpool push: not enough funds: ${account.balance} < ${required}`);
-	const signed = node.sign(from, { ...filled, nonce: pool.nextNonce(account) });
+	// No nonce is assigned twice, even if the mpool lost its message (Lotus `chain/messagesigner/messagesigner.go:164`).
+	const nonce = Math.max(pool.nextNonce(account), counters.get(from) ?? 0);
+	const signed = node.sign(from, { ...filled, nonce });
 	try {
 		await node.push(signed, pool);
 	} catch (error) {
 		throw wrapped('mpool push: failed to push message', error);
 	}
+	counters.set(from, nonce + 1);
 	return signed;
 }
 
