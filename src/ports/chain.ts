@@ -70,6 +70,11 @@ export interface Chain {
 	nextNonce(sender: string): Promise<number>;
 	/** Idempotent, and uses every full node. Rejects with `chain-outbid` if the mpool holds a message with this nonce and a higher premium. */
 	push(signed: SignedMessage): Promise<CidText>;
+	/**
+	 * One full node assigns the nonce, signs and pushes, in one step. The nonce must be 0. After a failure, the message
+	 * may be in the mpool.
+	 */
+	pushMessage(message: Message): Promise<SignedMessage>;
 	/** Returns undefined if the message is not in the chain that ends at `at`, even if another message used its nonce. */
 	searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined>;
 	walletHas(address: string): Promise<boolean>;

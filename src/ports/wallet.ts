@@ -12,3 +12,8 @@ export interface Wallet {
 	checkKey(miner: ActorId): Promise<void>;
 	sign(miner: ActorId, call: MinerCall, nonce: number, gas: Gas): Promise<SignedMessage>;
 }
+
+export interface SendingWallet extends Wallet {
+	/** Like `sign`, but the full node assigns the nonce and pushes the message. The key must be in its wallet. */
+	send(miner: ActorId, call: MinerCall, gas: Gas): Promise<SignedMessage>;
+}

@@ -13,6 +13,7 @@ export const USAGE = `npm run sim -- [options]
   --kind short|full  400 virtual seconds, or a whole window of 40 minutes (default short)
   --faults LIST      all, none, or some of ${FAULT_CLASSES.join(', ')} (default all)
   --recoveries       also declare faulty sectors recovered
+  --borrowed         the senders are borrowed, and their owner sends other messages at any moment
   --attached         also draw miner modes, callers that request proofs, and graceful stops
   --fees             also draw real partition sizes, gas, prices, limits and balances (default: 2 to 8 machines)
   --against RELEASE  fail on an excused miss that this release (${COMPARABLE.join(', ')}) does not have on the same seed
@@ -33,6 +34,7 @@ export interface Arguments {
 	readonly only: readonly number[] | null;
 	readonly recoveries: boolean;
 	readonly attached: boolean;
+	readonly borrowed: boolean;
 	readonly fees: boolean;
 	readonly against: Comparable | null;
 	readonly jobs: number;
@@ -59,6 +61,7 @@ export function readArguments(argv: readonly string[]): Arguments {
 			against: { type: 'string' },
 			jobs: { type: 'string' },
 			recoveries: { type: 'boolean', default: false },
+			borrowed: { type: 'boolean', default: false },
 			attached: { type: 'boolean', default: false },
 			fees: { type: 'boolean', default: false },
 			trace: { type: 'boolean', default: false },
@@ -75,7 +78,9 @@ export function readArguments(argv: readonly string[]): Arguments {
 		throw new Error(`--against is one of ${COMPARABLE.join(', ')}, not ${values.against}`);
 	if (values.fees && (values.attached || against !== null))
 		throw new Error('--fees works with neither --attached nor --against');
-	const foreign = argv.find((word) => /^--(nodes|kind|faults|only|against|recoveries|attached|fees)\b/.test(word));
+	const foreign = argv.find((word) =>
+		/^--(nodes|kind|faults|only|against|recoveries|attached|borrowed|fees)\b/.test(word),
+	);
 	if (values.whole && foreign !== undefined)
 		throw new Error(`--whole draws everything from the seed, and takes no ${foreign}`);
 	return {
@@ -89,6 +94,7 @@ export function readArguments(argv: readonly string[]): Arguments {
 		only: only === undefined ? null : listOf(only).map((part) => integer('--only', part, 0, SEED_MOST)),
 		jobs: integer('--jobs', values.jobs ?? `${values.whole ? availableParallelism() : 1}`, 1, JOBS_MOST),
 		recoveries: values.recoveries,
+		borrowed: values.borrowed,
 		attached: values.attached,
 		fees: values.fees,
 		against,

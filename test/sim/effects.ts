@@ -2,8 +2,8 @@
 
 import { minerAddress } from '../../src/codec/address.ts';
 import { encodeMinerCall } from '../../src/codec/miner-params.ts';
-import { submissionOf } from '../../src/codec/submission.ts';
-import type { AgedStatement, Effect, EffectOf } from '../../src/core/api.ts';
+import { type Submission, submissionOf } from '../../src/codec/submission.ts';
+import type { AgedStatement, Effect, EffectOf, Event } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { type ActorId, attoFil, epoch, hex32, workIdOf } from '../../src/domain/ids.ts';
 import type { Message, SignedMessage } from '../../src/domain/message.ts';
@@ -251,7 +251,23 @@ function senderOf(node: SimNode, miner: ActorId): string {
 	return sender;
 }
 
-function sign(node: SimNode, { work, miner, call, nonce, gas }: EffectOf<'sign'>): void {
+function sign(node: SimNode, effect: EffectOf<'sign'>): void {
+	const { heap, lender } = node.world;
+	if (effect.assignsNonce !== true) {
+		node.answer(SIGN_MS, { type: 'signed', submission: signedBy(node, effect) });
+		return;
+	}
+	const failure = { work: effect.work, code: 'chain-timeout', refused: false, detail: 'no answer' };
+	let answer: Event = { type: 'prepare-failed', ...failure };
+	// The full node acts even if the process has died since.
+	heap.after(SIGN_MS, () => {
+		const submission = lender.assign(effect.sender, (nonce) => signedBy(node, { ...effect, nonce }));
+		if (submission !== null) answer = { type: 'signed', submission };
+	});
+	node.later(SIGN_MS + PUSH_MS, () => node.give(answer));
+}
+
+function signedBy(node: SimNode, { work, miner, call, nonce, gas }: EffectOf<'sign'>): Submission {
 	const sender = senderOf(node, miner);
 	const message: Message = {
 		version: 0,
@@ -265,12 +281,13 @@ function sign(node: SimNode, { work, miner, call, nonce, gas }: EffectOf<'sign'>
 		...encodeMinerCall(call),
 	};
 	const signed: SignedMessage = { message, signatureType: 1, signature: messageSignature(message) };
-	node.answer(SIGN_MS, { type: 'signed', submission: submissionOf(work, signed) });
+	return submissionOf(work, signed);
 }
 
 function push(node: SimNode, { cid, signed }: EffectOf<'push'>): void {
 	const { call, bytes } = submissionOf(workIdOf('00'.repeat(32)), signed);
 	node.later(PUSH_MS, () => {
+		node.world.lender?.beforePush(signed.message);
 		const code = node.fullNode?.push({ cid, bytes, signed, call }) ?? null;
 		node.give({ type: 'pushed', cid, code: node.fullNode === null ? 'chain-rpc' : code });
 	});

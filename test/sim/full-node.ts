@@ -131,7 +131,10 @@ export class FullNode {
 
 	/** Sends an external message at the address's next nonce. */
 	send(from: string): void {
-		const nonce = this.nextNonce(from);
+		this.push(this.transfer(from, this.nextNonce(from)));
+	}
+
+	transfer(from: string, nonce: number): PoolMessage {
 		// At real prices, the message pays enough for any block.
 		const premium = max(1_000n, ...this.#chain.prices.map((price) => 2n * price.premium));
 		const feeCap = max(1_000_000n, ...this.#chain.prices.map(({ baseFee }) => baseFee + premium));
@@ -146,8 +149,7 @@ export class FullNode {
 			method: 0,
 			params: new Uint8Array(),
 		} as const;
-		const [sent] = poolOf(from, [{ message, signatureType: 1, signature: messageSignature(message) }]);
-		if (sent !== undefined) this.push(sent);
+		return poolOf(from, [{ message, signatureType: 1, signature: messageSignature(message) }])[0];
 	}
 
 	view(miner: SimMiner, withPool: boolean): ChainView {

@@ -76,14 +76,16 @@ function explain(given: Arguments, outcome: Outcome, atLength: boolean, say: (li
 }
 
 function command(
-	{ nodes, kind, faults, recoveries, attached, fees, against }: Arguments,
+	{ nodes, kind, faults, recoveries, attached, borrowed, fees, against }: Arguments,
 	seed: number,
 	only: readonly number[] | null,
 ): string {
 	const size = nodes === null ? '' : ` --nodes ${nodes}`;
 	const release = against === null ? '' : ` --against ${against}`;
 	const part = only === null ? '' : ` --only ${only.join(',') || '""'}`;
-	const flags = Object.entries({ recoveries, attached, fees }).map(([name, isSet]) => (isSet ? ` --${name}` : ''));
+	const flags = Object.entries({ recoveries, attached, borrowed, fees }).map(([name, isSet]) =>
+		isSet ? ` --${name}` : '',
+	);
 	return `npm run sim -- --seeds 1 --first-seed ${seed} --kind ${kind} --faults ${faults}${size}${part}${flags.join('')}${release} --trace`;
 }
 

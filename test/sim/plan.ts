@@ -84,6 +84,8 @@ export interface Plan {
 	readonly fees?: FeePlan;
 	/** By miner. Absent if all are active. */
 	readonly attached?: readonly Attached[];
+	/** Every sender belongs to miner software that keeps sending from it (lender.ts). */
+	readonly borrowed?: boolean;
 	/** Dry runs that operators request. */
 	readonly dryRuns?: readonly DryRun[];
 	/** The simulator leaves out encoding and hashing that no decision depends on. */
@@ -131,6 +133,7 @@ export interface Wanted {
 	readonly recoveries?: boolean;
 	readonly attached?: boolean;
 	readonly fees?: boolean;
+	readonly borrowed?: boolean;
 }
 
 /** With fees, meshes are small, because the runs are long and the partitions large. No member lies. */
@@ -179,9 +182,16 @@ export function drawPlan(wanted: Wanted): Plan {
 		calmMs: 0,
 	};
 	const plan = { ...calm, recoveries, holdings: dealSectors(calm, random), dryRuns: drawDryRuns(calm) };
-	const faulty = { ...plan, ...drawFaults(plan, classes, Random.of(seed, 'faults')) };
+	const drawn = { ...plan, ...drawFaults(plan, classes, Random.of(seed, 'faults')) };
+	const faulty = wanted.borrowed ? borrow(drawn) : drawn;
 	if (fees) return withFees(faulty, priced);
 	return attached ? attach(faulty, Random.of(seed, 'attached')) : faulty;
+}
+
+/** Blocks have room for the lender's messages, and nothing else uses its keys. */
+function borrow(plan: Plan): Plan {
+	const faults = plan.faults.filter(({ kind }) => kind !== 'foreign' && kind !== 'byzantine');
+	return { ...plan, faults, borrowed: true, tipsetMessages: limits.pendingMessages };
 }
 
 function withReserves(machines: readonly Machine[], proveMs: number, random: Random): readonly Machine[] {

@@ -99,5 +99,6 @@ export class Watch {
 	end(): void {
 		this.#invariants.end();
 		this.#progress.end();
+		this.#world.lender?.end();
 	}
 }

@@ -15,6 +15,7 @@ import { SimChain, type SimMiner, type Slot } from './chain.ts';
 import { NodeClock } from './clock.ts';
 import { PoolGossip } from './full-node.ts';
 import { Heap } from './heap.ts';
+import { Lender } from './lender.ts';
 import { Nemesis } from './nemesis.ts';
 import { Network } from './network.ts';
 import { SimNode } from './node.ts';
@@ -61,6 +62,7 @@ export class World {
 	lost: Bitfield;
 	/** A miner without an entry is active. */
 	readonly modes = new Map<ActorId, MinerMode>();
+	readonly lender: Lender | undefined;
 	readonly callers = new Callers(this);
 	readonly liars = new Map<SimNode, Byzantine>();
 	readonly #byId = new Map<NodeId, SimNode>();
@@ -84,6 +86,9 @@ export class World {
 			this.modes.set((this.chain.miners[i] as SimMiner).miner, mode);
 			this.lose(lost);
 		}
+		this.lender = plan.borrowed ? new Lender(this) : undefined;
+		for (const { miner, sender } of plan.borrowed ? this.chain.miners : [])
+			this.modes.set(miner, { mode: 'active', ...this.modes.get(miner), borrowed: sender });
 	}
 
 	#populate(): readonly SimNode[] {
@@ -158,6 +163,7 @@ export class World {
 			}
 			this.watch.epoch();
 			this.callers.epoch();
+			this.lender?.epoch();
 			this.#nextEpoch();
 		});
 	}

@@ -31,7 +31,7 @@ import type {
 	TipSet,
 	TipSetKey,
 } from '../../domain/chain.ts';
-import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
+import { assert, expected, isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32, SectorNumber } from '../../domain/ids.ts';
 import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
@@ -395,8 +395,7 @@ export class LotusChain implements StateSource {
 
 	async estimateGas(message: Message, maxFee: AttoFil, at: TipSetKey): Promise<Message> {
 		const method = 'GasEstimateMessageGas';
-		const spec = { MaxFee: maxFee.toString(), MsgUuid: NO_UUID, MaximizeFeeCap: false };
-		const params = [lotus.messageToJson(message), spec, key(at)];
+		const params = [lotus.messageToJson(message), sendSpec(maxFee), key(at)];
 		const estimated = await this.#call(method, params, (result) => lotus.messageFromJson(result));
 		if (!sameCall(estimated, message)) throw badResponse(method, 'the estimate is for a different message');
 		return estimated;
@@ -425,6 +424,33 @@ export class LotusChain implements StateSource {
 
 	push(signed: SignedMessage): Promise<CidText> {
 		return this.#broadcast.push(signed);
+	}
+
+	/**
+	 * Each full node counts nonces by itself, so this uses the first configured one that answers and has the key, even
+	 * while another is followed. A failed call is not repeated on the next, because it may have sent the message.
+	 */
+	async pushMessage(message: Message): Promise<SignedMessage> {
+		const { signal } = this.#closing;
+		const endpoint = await this.#firstWithKey(message.from);
+		// Without MaxFee, the full node lowers the fee cap to its own default.
+		const params = [lotus.messageToJson(message), sendSpec(message.gasFeeCap * BigInt(message.gasLimit))];
+		const request = {
+			method: 'MpoolPushMessage',
+			params,
+			read: (result: unknown) => lotus.signedMessageFromJson(result),
+		};
+		return this.#failover.use(endpoint, () => endpoint.call(request, signal));
+	}
+
+	async #firstWithKey(address: string): Promise<RpcEndpoint> {
+		const { endpoints, current } = this.#failover;
+		const request = { ...walletHas(address), timeoutMs: limits.chainOthersMs };
+		for (const endpoint of this.hasFallback ? endpoints : []) {
+			if (this.#refused.has(endpoint) && endpoint !== current) continue;
+			if ((await endpoint.call(request, this.#closing.signal).catch(expected)) === true) return endpoint;
+		}
+		return current;
 	}
 
 	async searchMessage(cid: CidText, at: TipSetKey, lookback: number): Promise<MessageLookup | undefined> {
@@ -467,8 +493,10 @@ export class LotusChain implements StateSource {
 	}
 }
 
-/** Only MpoolPushMessage uses the UUID, to deduplicate requests. */
-const NO_UUID = '00000000-0000-0000-0000-000000000000';
+/** Forest requires every field. Lotus takes the zero UUID as none. */
+function sendSpec(maxFee: bigint): unknown {
+	return { MaxFee: maxFee.toString(), MsgUuid: '00000000-0000-0000-0000-000000000000', MaximizeFeeCap: false };
+}
 
 /** An empty tipset key would mean "current head", and some methods reject it. */
 function key(at: TipSetKey): unknown {

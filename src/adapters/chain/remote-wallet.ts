@@ -9,15 +9,15 @@ import type { ActorId } from '../../domain/ids.ts';
 import type { Gas, Message, MinerCall, SignedMessage } from '../../domain/message.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { Verifier } from '../../ports/verifier.ts';
-import type { Wallet } from '../../ports/wallet.ts';
+import type { SendingWallet } from '../../ports/wallet.ts';
 import { PostPolicy, type WalletOptions } from './post-policy.ts';
 
 export interface RemoteWalletComponents {
-	readonly chain: Pick<Chain, 'walletHas' | 'walletSignMessage'>;
+	readonly chain: Pick<Chain, 'walletHas' | 'walletSignMessage' | 'pushMessage'>;
 	readonly verifier: Pick<Verifier, 'verifySignature'>;
 }
 
-export class RemoteWallet implements Wallet {
+export class RemoteWallet implements SendingWallet {
 	readonly #components: RemoteWalletComponents;
 	readonly #policy: PostPolicy;
 
@@ -36,7 +36,16 @@ export class RemoteWallet implements Wallet {
 
 	async sign(miner: ActorId, call: MinerCall, nonce: number, gas: Gas): Promise<SignedMessage> {
 		const message = this.#policy.message(miner, call, nonce, gas);
-		const signed = await this.#signRemotely(message);
+		return this.#verify(message, await this.#signRemotely('walletSignMessage', message));
+	}
+
+	async send(miner: ActorId, call: MinerCall, gas: Gas): Promise<SignedMessage> {
+		const message = this.#policy.message(miner, call, 0, gas);
+		const signed = await this.#signRemotely('pushMessage', message);
+		return this.#verify({ ...message, nonce: signed.message.nonce }, signed);
+	}
+
+	async #verify(message: Message, signed: SignedMessage): Promise<SignedMessage> {
 		if (messageCid(signed.message) !== messageCid(message)) throw tampered('it signed a different message');
 		const { protocol, payload } = parseAddress(message.from);
 		const type = protocol === 3 ? 2 : 1;
@@ -48,9 +57,9 @@ export class RemoteWallet implements Wallet {
 		return { message, signatureType: type, signature: signed.signature };
 	}
 
-	async #signRemotely(message: Message): Promise<SignedMessage> {
+	async #signRemotely(method: 'walletSignMessage' | 'pushMessage', message: Message): Promise<SignedMessage> {
 		try {
-			return await this.#components.chain.walletSignMessage(message);
+			return await this.#components.chain[method](message);
 		} catch (error) {
 			// A missing key is the usual cause, but the error text does not say so reliably.
 			if (isPosterError(error, 'chain-rpc')) await this.#checkKey(message.from);
@@ -68,7 +77,7 @@ export class RemoteWallet implements Wallet {
 }
 
 function tampered(why: string): PosterError {
-	return new PosterError('chain-bad-answer', `invalid response from the full node to WalletSignMessage: ${why}`, {
-		advice: 'Nothing was sent. Check that chain.url points to your full node.',
+	return new PosterError('chain-bad-answer', `invalid response from the full node to a signing request: ${why}`, {
+		advice: 'The node discarded the response. Check that chain.url points to your full node.',
 	});
 }

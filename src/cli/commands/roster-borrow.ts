@@ -17,7 +17,7 @@ import { connectControl } from '../control-client.ts';
 import { chosenMiners } from '../for-miners.ts';
 import { homeFlag } from '../home-flag.ts';
 import { requireOperator, type SigningOptions, sendOperatorCommand } from '../operator.ts';
-import { printResult, printText } from '../output.ts';
+import { printRemark, printResult, printText } from '../output.ts';
 import { type Edited, editRoster } from '../roster-edit.ts';
 
 export interface BorrowOptions extends SigningOptions {
@@ -30,6 +30,8 @@ type Loan = Offer & RosterMiner;
 
 /** Each chain node that hangs takes one call's time. */
 const ANSWER_MS = 4 * limits.callHandlerMs;
+const OLDER_NODE =
+	'This node still runs an older release, whose proofs can replace any message of the key. Restart it first.';
 
 export async function borrowSenders(options: BorrowOptions): Promise<void> {
 	await requireOperator(options);
@@ -41,6 +43,8 @@ export async function borrowSenders(options: BorrowOptions): Promise<void> {
 	const loans = offers.flatMap(({ miner, sender, ...rest }) =>
 		sender ? { miner: actorId(miner), sender, ...rest } : [],
 	);
+	const warnings = warningsOf(loans);
+	for (const warning of warnings) printRemark(`Warning for ${warning}`);
 	const edited = loans.length > 0 ? await enterLoans(options, rows, loans) : undefined;
 	const now = await chosenMiners(node, options.miner);
 	const ready = now.flatMap(({ miner, sender }) => (sender === null ? [] : miner)).join();
@@ -54,7 +58,11 @@ export async function borrowSenders(options: BorrowOptions): Promise<void> {
 	].join('\n');
 	const left = miners.filter((miner) => !loans.some((loan) => loan.miner === miner));
 	if (left.length === 0)
-		return printResult(options.json, { ...edited?.json, changed: edited !== undefined, miners: now }, () => text);
+		return printResult(
+			options.json,
+			{ ...edited?.json, changed: edited !== undefined, miners: now, warnings },
+			() => text,
+		);
 	if (ready !== '' && !options.json) printText(text);
 	const reasons = offers.flatMap(({ miner, member, reason }) =>
 		left.includes(actorId(miner)) ? safeText(`${member}: ${reason}`) : [],
@@ -62,6 +70,14 @@ export async function borrowSenders(options: BorrowOptions): Promise<void> {
 	throw new PosterError('wallet-no-key', `cannot borrow a key for ${minersText(left.map(minerAddress))}`, {
 		advice: [...new Set(reasons)].join('\n') || 'Start a chain node, and repeat the command.',
 	});
+}
+
+/** One line for each risk, with the miners that it concerns. */
+function warningsOf(loans: readonly Loan[]): readonly string[] {
+	const all = loans.flatMap(({ miner, risks = [OLDER_NODE] }) => risks.map((risk) => ({ miner, risk })));
+	return [...Map.groupBy(all, ({ risk }) => risk)].map(([risk, same]) =>
+		safeText(`${minersText(same.map(({ miner }) => minerAddress(miner)))}: ${risk}`),
+	);
 }
 
 /** The file may be a pipe. */

@@ -10,7 +10,7 @@ import { senderOf } from '../membership/index.ts';
 import { alarmFacts, clearAlarm, emit, logDecision, type Runtime, raiseAlarm, updateAlarm } from '../runtime/index.ts';
 import { addMessage, messagesFrom, pendingMessages } from './messages.ts';
 import { isBorrowed } from './modes.ts';
-import { isLendersNonce } from './nonces.ts';
+import { mayUseNonce } from './nonces.ts';
 import { type Message, progressOf, type SubmissionContext, type Target, type Uses } from './state.ts';
 import { includedAt } from './status.ts';
 import { isRecovery, raiseTargetAlarm, recentOf, targetOf } from './targets.ts';
@@ -91,7 +91,7 @@ export function repushMissing(
 	view: ChainView,
 ): void {
 	for (const message of pendingMessages(state, view)) {
-		if (message.inMpool || message.pushing || isLendersNonce(state, view, message.nonce)) continue;
+		if (message.inMpool || message.pushing || !mayUseNonce(state, view, message.nonce)) continue;
 		const target = targetOf(state, message.submission.work);
 		if (target === undefined || includedAt(message) !== null) continue;
 		const isOwn = message.statement?.envelope.from === state.config.self;

@@ -6,9 +6,8 @@ import type { ChainView } from '../api.ts';
 import { bidAt, gasOf, mayLandAt } from './fee-policy.ts';
 import { projectedBaseFee } from './funds.ts';
 import { currentMessages, isInMpool, isLive, messagesFrom } from './messages.ts';
-import { isBorrowed } from './modes.ts';
 import { pushMessage } from './mpool.ts';
-import { mpoolNonces } from './nonces.ts';
+import { mayUseNonce, mpoolNonces } from './nonces.ts';
 import { dueProofs } from './readiness.ts';
 import { signReplacement } from './replace-by-fee.ts';
 import type { Message, Sender, SubmissionContext, Uses } from './state.ts';
@@ -33,8 +32,8 @@ export function fillGap(state: SubmissionContext, view: ChainView, sender: Sende
 	const next = mostUrgentBlocked(state, view, sender, gap.nonce);
 	const target = next === undefined ? undefined : targetOf(state, next.submission.work);
 	if (next === undefined || target === undefined || !isSigner(state, target)) return;
-	// A recovery is not worth replacing an external message. Those of a borrowed sender may seal sectors.
-	if (gap.isOccupied && (isRecovery(target) || isBorrowed(view))) return;
+	// A recovery is not worth replacing an external message.
+	if ((gap.isOccupied && isRecovery(target)) || !mayUseNonce(state, view, gap.nonce)) return;
 	// A message for a closed deadline still consumes its nonce, if the nonce is free and the fee cap is high enough.
 	const late = messagesFrom(state, sender.address).find(
 		({ nonce, status, submission: { signed } }) =>

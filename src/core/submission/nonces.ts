@@ -1,5 +1,8 @@
 /**
  * Nonce allocation. The nonce acts as a fencing token: the chain executes only one message for each sender and nonce.
+ *
+ * A borrowed sender's owner can take any free nonce between a read and a push. So the mesh never chooses a free nonce of
+ * such a sender. The full node assigns it, under the lock that the owner's messages pass too.
  */
 
 import { minerAddress } from '../../codec/address.ts';
@@ -23,8 +26,18 @@ export function mpoolNonces(state: Uses<'chain' | 'messages'>, view: ChainView):
 	return standing.map(({ signed }) => signed.message.nonce);
 }
 
+/** False if the sender is borrowed, unless the nonce is already that of a mesh message or of a proof that cannot land. */
+export function mayUseNonce(state: Uses<'chain' | 'messages'>, view: ChainView, nonce: number): boolean {
+	if (!isBorrowed(view)) return true;
+	const { address, pool } = view.sender;
+	const isUsed =
+		pool?.some(({ signed }) => signed.message.nonce === nonce) === true ||
+		messagesFrom(state, address).some((message) => message.nonce === nonce && message.signatureCheck === 'passed');
+	return isUsed && !isLendersNonce(state, view, nonce);
+}
+
 /** True if the other system has a message at this nonce of a borrowed sender, which the mesh must not replace. */
-export function isLendersNonce(state: Uses<'chain' | 'messages'>, view: ChainView, nonce: number): boolean {
+function isLendersNonce(state: Uses<'chain' | 'messages'>, view: ChainView, nonce: number): boolean {
 	const isTheirs = ({ cid, signed }: PoolMessage): boolean =>
 		signed.message.nonce === nonce && !state.messages.has(cid);
 	return isBorrowed(view) && view.sender.pool?.some(isTheirs) === true && mpoolNonces(state, view).includes(nonce);

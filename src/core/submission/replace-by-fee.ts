@@ -9,7 +9,7 @@ import { emit, logDecision, raiseAlarm, updateAlarm } from '../runtime/index.ts'
 import { gasOf, replacementPrice, tipOf } from './fee-policy.ts';
 import { currentMessages, firstSeen, isInMpool, messagesFrom, pendingMessages, stuckSubject } from './messages.ts';
 import { isBorrowed } from './modes.ts';
-import { isLendersNonce } from './nonces.ts';
+import { mayUseNonce } from './nonces.ts';
 import { type Message, type Sender, type SubmissionContext, senderAt, type Target, type Uses } from './state.ts';
 import { isRecovery, targetOf } from './targets.ts';
 import { isSigner, landingEpochs, mayLand, rankForMessage, rankStep } from './turns.ts';
@@ -37,7 +37,7 @@ export function replaceStuck(state: SubmissionContext, view: ChainView, sender: 
 	if (first.nonce !== view.sender.nonce) return;
 	if (sender.busy !== null || view.epoch - sender.replaceFailedEpoch < limits.turnEpochs) return;
 	const isSlow = isQueueTooSlow(state, view, pending);
-	for (const message of pending.filter(({ nonce }) => !isLendersNonce(state, view, nonce))) {
+	for (const message of pending.filter(({ nonce }) => mayUseNonce(state, view, nonce))) {
 		const target = targetOf(state, message.submission.work);
 		if (target === undefined || !mayLand(view.epoch, target.item.close) || !isSigner(state, target)) continue;
 		// A recovery is as urgent as the proofs that wait behind it.
@@ -79,7 +79,7 @@ function whyStuck(state: Uses<'messages'>, view: ChainView, message: Message): D
 		}
 		return {
 			reason: `The mesh's ${what} waits for nonce ${next}, which the mesh has no message for`,
-			advice: `Look for another program's message, and let that program raise its fee. The mesh ${isBorrowed(view) ? 'never replaces it, because the sender is borrowed' : `takes that nonce ${limits.hurryEpochs} epochs before the close`}.`,
+			advice: `Look for another program's message, and let that program raise its fee. The mesh ${isBorrowed(view) ? `never takes that nonce, because the sender is borrowed. If no full node has such a message, send 0 FIL from ${address} to itself with nonce ${next}` : `takes that nonce ${limits.hurryEpochs} epochs before the close`}.`,
 			step: 'pending',
 			target: address,
 		};

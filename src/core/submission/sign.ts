@@ -29,7 +29,7 @@ import {
 	viewEpoch,
 } from './messages.ts';
 import { noteRejection, noteShortfall, pushMessage } from './mpool.ts';
-import { nextNonce } from './nonces.ts';
+import { mayUseNonce, nextNonce } from './nonces.ts';
 import { mustYield } from './precedence.ts';
 import { isLastChance, whyNotSign, whyViewUnusable } from './readiness.ts';
 import { progressOf, type Sender, type SubmissionContext, senderAt, type Target, type Uses } from './state.ts';
@@ -171,7 +171,8 @@ export function signNew(
 	sender.busy = { work, nonce };
 	const why = isFallback ? 'without-recovering-sectors' : 'turn-has-come';
 	logDecision(state, 'sign', isRecovery(target) ? 'recovery' : why, { work, facts: { nonce } });
-	emit(state, { type: 'sign', work, miner, sender: sender.address, call, nonce, gas });
+	const assigned = !mayUseNonce(state, view, nonce) && { assignsNonce: true };
+	emit(state, { type: 'sign', work, miner, sender: sender.address, call, nonce, gas, ...assigned });
 }
 
 /**
@@ -220,8 +221,8 @@ export function onSigned(state: SubmissionContext, { submission }: EventOf<'sign
 	sender.busy = null;
 	state.dirty = true;
 	if (target === undefined) return;
-	// Another submitter or a clone of this node may have signed meanwhile. This message has not left the node, so discard
-	// it.
+	// Another submitter or a clone of this node may have signed meanwhile. Discard the message. It has left the node only if
+	// the full node assigned its nonce, and then the next view shows it in the mpool.
 	if (state.identity.cloned || isRedundant(state, target, submission, replaced)) {
 		if (replaced !== undefined) sender.replaceFailedEpoch = viewEpoch(state, target);
 		return;

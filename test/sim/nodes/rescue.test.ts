@@ -21,14 +21,28 @@ const { challenge, open, close } = epochsOf(1);
 const BORROW = ['roster', 'miner', 'senders', '--miner', 'all', '--borrow'];
 
 /** As after `init --attach` with a read-only token. Without the chain role, the first node gets a chain node beside it. */
-async function attached({ ids = [MINER], roles = ['chain'], mode = 'watch', caller = 'lotus' } = {}): Promise<World> {
+async function attached({
+	ids = [MINER],
+	roles = ['chain'],
+	mode = 'watch',
+	caller = 'lotus',
+	fullNodes = [0],
+} = {}): Promise<World> {
 	const disks = { '/disk': Object.fromEntries(ids.map((id) => [id, [0, 1, 2, 3, 4]])) };
 	const world = await World.start({
 		epochMs: 6_000,
 		startEpoch: challenge - 20,
 		caller,
 		machines: [
-			{ name: 'first', roles: [...roles, 'storage', 'prover'], slots: 2, disks, hasAdapter: true, receivers: ['ops'] },
+			{
+				name: 'first',
+				roles: [...roles, 'storage', 'prover'],
+				fullNodes,
+				slots: 2,
+				disks,
+				hasAdapter: true,
+				receivers: ['ops'],
+			},
 			...(roles.includes('chain') ? [] : [{ name: 'chain', roles: ['chain'] }]),
 		],
 		miners: ids.map((id) => ({ id, mode, deadlines: { 1: [0, 1, 2], 2: [3], 3: [4] }, partitionSectors: 2 })),
@@ -149,6 +163,7 @@ test("the operator's machine rescues Curio's miner through another node, with a 
 	assert.match((await node.cli(...borrow)).stderr, /only the operator/);
 	assert.equal(readFileSync(node.home.paths.config, 'utf8'), config);
 	const output = await run(world, [...borrow, '--token-file', join(world.folder, 'lotus/token')]);
+	assert.match(output, /Warning for f01100: Curio chooses its nonces/);
 	await run(world, activate);
 	await lands(world);
 	assert.ok(
@@ -230,6 +245,36 @@ test('a blocked, empty, absent or taken key is not borrowed, and the other miner
 	await run(world, commandsIn(stdout)[0]);
 });
 
+test('a key whose messages wait behind a nonce gap is not borrowed', async () => {
+	using world = await attached();
+	const [{ chain }, node] = [world, world.machine('first')];
+	await node.installToken('sign');
+	await chain.call('Devnet.SetKeyHeld', chain.workerOf(MINER), false);
+	await chain.call('Devnet.DropMessage', await pushStuck(world, chain.senderOf(MINER)));
+	await pushStuck(world, chain.senderOf(MINER));
+	assert.match((await node.cli(...BORROW)).stderr, /is blocked until a message takes its nonce 0/);
+});
+
+test('the first full node assigns every nonce, and the fallback does so only while the first is down', async () => {
+	using world = await attached({ roles: ['chain', 'submitter'], fullNodes: [0, 1] });
+	const { chain } = world;
+	await world.machine('first').installToken('sign');
+	world.callers[0].kill();
+	await run(world, BORROW, ['mode', 'active']);
+	const assigners: number[] = [];
+	for (const fullNode of chain.fullNodes) {
+		fullNode.around = async (method, serve) => {
+			const answer = await serve();
+			const isLost = method === 'MpoolPushMessage' && assigners.push(fullNode.index) === 1;
+			return isLost ? { status: 502, body: '' } : answer;
+		};
+	}
+	await lands(world, 1, 60);
+	chain.fullNodes[0].kill();
+	await lands(world, 2, 70);
+	assert.deepEqual(assigners, [0, 0, 1]);
+});
+
 test('a sealing message of the borrowed key is never replaced, and the operator hears that it blocks', async () => {
 	using world = await attached();
 	const { chain } = world;
@@ -245,6 +290,61 @@ test('a sealing message of the borrowed key is never replaced, and the operator 
 	await chain.call('Devnet.SetBaseFee', '100');
 	await world.runTo(close + 2);
 	assert.deepEqual((await chain.call('Filecoin.StateSearchMsg', [], sealing, 100, false)).Message, sealing);
+	await assertPaidOnce(world, 2);
+});
+
+test('a late rescue lets every message run that the key sends between its calls, although a reply is lost', async () => {
+	using world = await attached();
+	const { chain } = world;
+	await world.machine('first').installToken('sign');
+	world.callers[0].kill();
+	await run(world, ['mode', 'shadow']);
+	await world.runTo(close - 9);
+	const noGas = { Version: 0, Nonce: 0, GasLimit: 0, GasFeeCap: '0', GasPremium: '0' };
+	const transfer = {
+		...noGas,
+		From: chain.senderOf(MINER),
+		To: chain.workerOf(MINER),
+		Value: '1',
+		Method: 0,
+		Params: null,
+	};
+	const transfers: unknown[] = [];
+	let pushes = 0;
+	await run(world, BORROW);
+	chain.fullNodes[0].around = async (method, serve) => {
+		if (/^(Mpool|WalletSign|GasEstimateMessage)/.test(method) && chain.height < close)
+			transfers.push((await chain.call('Filecoin.MpoolPushMessage', transfer, null)).CID);
+		const answer = await serve();
+		return method.startsWith('MpoolPush') && pushes++ === 0 ? { status: 502, body: '' } : answer;
+	};
+	await run(world, ['mode', 'active']);
+	await world.runTo(close + 3);
+	assert.ok(transfers.length > 0);
+	for (const cid of transfers)
+		assert.deepEqual((await chain.call('Filecoin.StateSearchMsg', [], cid, 100, false))?.Message, cid);
+	await assertPaidOnce(world, 2);
+});
+
+test('a proof that the full node sent while the node died is not sent again, and its fee is raised', async () => {
+	using world = await attached();
+	const [{ chain }, node] = [world, world.machine('first')];
+	await node.installToken('sign');
+	world.callers[0].kill();
+	await run(world, BORROW, ['mode', 'active']);
+	let isKilled = false;
+	chain.fullNodes[0].around = async (method, serve) => {
+		const answer = await serve();
+		if (isKilled || !method.startsWith('MpoolPush') || !answer.body.includes('"result"')) return answer;
+		isKilled = true;
+		node.kill();
+		await chain.call('Devnet.SetBaseFee', '1000000000', '200000000');
+		return answer;
+	};
+	await world.until('the first push', () => isKilled, 60);
+	await node.start();
+	await lands(world, 1, 20);
+	await world.epochs(3);
 	await assertPaidOnce(world, 2);
 });
 

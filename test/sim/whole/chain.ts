@@ -141,6 +141,8 @@ export class FullNodeHost {
 	clock: ProcessClock;
 	/** By method. Each replaces the embedded chain's `result` or `error`, so that the node can pass for another program. */
 	answers: Record<string, object> = {};
+	/** Runs around each HTTP call, so that a test can act just before or after the node does, or change the reply. */
+	around = (_method: string, serve: () => Promise<Answer>): Promise<Answer> => serve();
 	/** While this is set, the node has no peers: its head stays, and it relays no message. */
 	#stalledHead: Answer | undefined;
 	readonly #parts: { readonly chain: SimChain; readonly time: VirtualTime; readonly web: Web };
@@ -182,8 +184,9 @@ export class FullNodeHost {
 		return {
 			answer: async (request, signal) => {
 				const text = request.body.toString();
-				const answer = await server.answer(request, async () => text, signal);
-				const other = answer.status !== 401 && this.answers[/"Filecoin\.(\w+)"/.exec(text)?.[1]];
+				const method = /"Filecoin\.(\w+)"/.exec(text)?.[1];
+				const answer = await this.around(method, () => server.answer(request, async () => text, signal));
+				const other = answer.status !== 401 && this.answers[method];
 				if (other)
 					return { type: 'application/json', status: 200, body: JSON.stringify({ jsonrpc: '2.0', id: 1, ...other }) };
 				const isHead = answer.status === 200 && text.includes('"Filecoin.ChainHead"');

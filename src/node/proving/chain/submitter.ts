@@ -1,6 +1,6 @@
 /** Runs the core's message effects: prepare, sign, push and search. */
 
-import { stepOf } from '../../../adapters/chain/errors.ts';
+import { isUnreachable, stepOf } from '../../../adapters/chain/errors.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import { encodeMinerCall } from '../../../codec/miner-params.ts';
 import { submissionOf } from '../../../codec/submission.ts';
@@ -16,7 +16,7 @@ import type { RecoveryItem } from '../../../domain/recovery.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Log } from '../../../ports/log.ts';
-import type { Wallet } from '../../../ports/wallet.ts';
+import type { SendingWallet } from '../../../ports/wallet.ts';
 import { actorRefusal, isOutOfGas } from './actor-refusal.ts';
 import { readClosedDeadline } from './closed-deadline.ts';
 import { messageFee } from './message-fee.ts';
@@ -29,7 +29,7 @@ const RECOVERY_GAS = 2_500_000_000;
 
 export interface SubmitterPorts {
 	readonly chain: Chain;
-	readonly wallet: Wallet | undefined;
+	readonly wallet: SendingWallet | undefined;
 	readonly log: Log;
 }
 
@@ -168,7 +168,7 @@ export class Submitter {
 	}
 
 	/** Effect `sign`. */
-	async sign({ work, miner, sender, call, nonce, gas }: EffectOf<'sign'>): Promise<void> {
+	async sign({ work, miner, sender, call, nonce, gas, assignsNonce }: EffectOf<'sign'>): Promise<void> {
 		const { wallet } = this.#ports;
 		try {
 			if (wallet === undefined) {
@@ -180,10 +180,12 @@ export class Submitter {
 				this.#options.enqueue({ type: 'sign-failed', work, nonce, code: 'wallet-sender-changed' });
 				return;
 			}
-			const signed = await wallet.sign(miner, call, nonce, gas);
+			const signed = await (assignsNonce ? wallet.send(miner, call, gas) : wallet.sign(miner, call, nonce, gas));
 			this.#options.enqueue({ type: 'signed', submission: submissionOf(work, signed) });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
+			// The mpool refused the message, or the reply was lost. The next attempt looks for it in the mpool first.
+			if (assignsNonce && (isUnreachable(error) || error.code === 'chain-rpc')) return this.#prepareFailed(work, error);
 			this.#ports.log.error({ error, code: error.code, work }, 'signing failed');
 			const cause = { reason: `Signing failed: ${error.message}`, advice: error.advice ?? '', ...stepOf(error) };
 			this.#options.enqueue({ type: 'sign-failed', work, nonce, code: error.code, cause });

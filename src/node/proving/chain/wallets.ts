@@ -9,7 +9,7 @@ import { hasSender, minerIds, type Roster } from '../../../domain/roster.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
-import type { Wallet } from '../../../ports/wallet.ts';
+import type { SendingWallet, Wallet } from '../../../ports/wallet.ts';
 import type { Config } from '../../base/config/config.ts';
 import { servedMiners, unnamedMiners, walletsOf } from '../../base/config/served-miners.ts';
 
@@ -38,7 +38,7 @@ export function requiredPermission({ submitter }: Config): 'read' | 'write' | 's
 	return walletsOf(submitter).includes(IN_FULL_NODE) ? 'sign' : 'write';
 }
 
-export class Wallets implements Wallet {
+export class Wallets implements SendingWallet {
 	readonly #ports: WalletPorts;
 	readonly #self: string;
 	readonly #keys = new Map<string, KeyState>();
@@ -163,6 +163,12 @@ export class Wallets implements Wallet {
 		return this.#use(miner, (wallet) => wallet.sign(miner, call, nonce, gas));
 	}
 
+	send(miner: ActorId, call: MinerCall, gas: Gas): Promise<SignedMessage> {
+		return this.#use(miner, (wallet) =>
+			wallet instanceof RemoteWallet ? wallet.send(miner, call, gas) : Promise.reject(needsFullNode(miner)),
+		);
+	}
+
 	/** Remembers whether the key was found. */
 	async #use<T>(miner: ActorId, run: (wallet: Wallet) => Promise<T>): Promise<T> {
 		const sender = this.sender(miner);
@@ -251,6 +257,18 @@ function notListed(miner: ActorId): PosterError {
 		advice: 'Add the miner to submitter.miners in config.toml, and run `poster-node reload`.',
 		meta: { miner },
 	});
+}
+
+function needsFullNode(miner: ActorId): PosterError {
+	return new PosterError(
+		'wallet-no-key',
+		`the borrowed key of ${minerAddress(miner)} must be in the full node's wallet`,
+		{
+			advice:
+				'Use the full node of your miner software, add "node" to submitter.wallets, and run `poster-node reload`.',
+			meta: { miner },
+		},
+	);
 }
 
 function senderChanged(miner: ActorId): PosterError {

@@ -39,11 +39,20 @@ export async function keysOf(chain: Chain, miner: ActorId, head: TipSet, reserve
 	return keys;
 }
 
-/** The best key, or why each is unusable. `taken` are the senders of other miners. */
+interface KeyFacts {
+	readonly mpool: readonly Message[];
+	/** The first free nonce of each key with pending messages, read after `mpool`. */
+	readonly nextNonces: ReadonlyMap<string, number>;
+	readonly baseFee: bigint;
+	/** The senders of other miners. */
+	readonly taken: ReadonlySet<string>;
+}
+
+/** The best key, or why each is unusable. */
 export function chooseKey(
 	miner: ActorId,
 	keys: readonly Key[],
-	{ mpool, baseFee, taken }: { mpool: readonly Message[]; baseFee: bigint; taken: ReadonlySet<string> },
+	{ mpool, nextNonces, baseFee, taken }: KeyFacts,
 ): { sender: string | null; reason: string } {
 	const price = BigInt(limits.postGas) * (baseFee + limits.postPremium);
 	const pending = ({ address }: Key) => mpool.filter(({ from }) => from === address);
@@ -53,6 +62,9 @@ export function chooseKey(
 		if (!key.isHeld) return "is not in the full node's wallet";
 		if (taken.has(key.address)) return 'is the sender of another miner';
 		if (key.balance < price) return `needs at least ${filText(price)} FIL`;
+		// The full node would queue a proof behind the gap, and the mesh fills none for a borrowed key.
+		const free = nextNonces.get(key.address) ?? 0;
+		if (pending(key).some(({ nonce }) => nonce > free)) return `is blocked until a message takes its nonce ${free}`;
 		const stuck = pending(key).find((message) => !isProof(message) && message.gasFeeCap < baseFee);
 		return stuck && `is blocked until its message ${stuck.nonce} gets a fee cap above the base fee`;
 	};

@@ -55,7 +55,10 @@ export async function lendKeys(
 		keys: await keysOf(chain, miner, head, parts.reserved(miner)),
 	}));
 	const pending = await chain.pending(found.flatMap(({ keys }) => keys.map(({ address }) => address)));
-	const facts = { mpool: pending.map(({ message }) => message), baseFee: head.parentBaseFee, taken };
+	const mpool = pending.map(({ message }) => message);
+	const nextNonces = new Map<string, number>();
+	for (const key of new Set(mpool.map(({ from }) => from))) nextNonces.set(key, await chain.nextNonce(key));
+	const facts = { mpool, nextNonces, baseFee: head.parentBaseFee, taken };
 	// Miners can have keys in common, so those with the fewest choose first.
 	const choices = found
 		.toSorted((a, b) => a.keys.length - b.keys.length)

@@ -1,14 +1,18 @@
 /** Serves `roster miner senders --borrow`. The operator's node asks the chain nodes in turn for keys of their full nodes. */
 import { z } from 'zod';
 import { parseToken } from '../../../adapters/chain/endpoint-url.ts';
+import { minerAddress } from '../../../codec/address.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
-import { actorId } from '../../../domain/ids.ts';
+import { actorId, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { serve, withBody } from '../../base/control/routes.ts';
 import { list, shownText, text, u53 } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { PROFILE } from '../../monitoring/observations/members/profile.ts';
+import { setups } from '../../monitoring/observations/members/setup.ts';
 import { type Choice, type LendParts, lendKeys } from './lend.ts';
+import { risksOfLoan, type Signer } from './risks.ts';
 
 const Body = z.object({ miners: list(u53, limits.rosterMiners), token: z.string().optional() });
 const Request = Body.extend({ taken: list(text, limits.rosterMiners) });
@@ -24,9 +28,11 @@ const BORROW: Query<z.infer<typeof Request>, readonly Choice[]> = {
 /** A chain node's answer for a miner. */
 export interface Offer extends Choice {
 	readonly member: string;
+	/** How the key's other messages can still be lost. Absent before release 0.8. */
+	readonly risks?: readonly string[];
 }
 
-type Parts = LendParts & Needs<'core' | 'queries' | 'control'>;
+type Parts = LendParts & Needs<'core' | 'queries' | 'control' | 'values' | 'version'>;
 
 export function startBorrow(node: Parts) {
 	if (node.chain !== undefined) {
@@ -40,7 +46,8 @@ export function startBorrow(node: Parts) {
 	});
 }
 
-async function askChainNodes({ core, queries, roster }: Parts, { miners, token }: z.infer<typeof Body>) {
+async function askChainNodes(node: Parts, { miners, token }: z.infer<typeof Body>) {
+	const { core, queries, roster } = node;
 	const offers: Offer[] = [];
 	const ownFirst = roster().peers.toSorted((a, b) => Number(b.id === core.self) - Number(a.id === core.self));
 	for (const { id, name } of ownFirst) {
@@ -55,7 +62,19 @@ async function askChainNodes({ core, queries, roster }: Parts, { miners, token }
 		const choices = isPosterError(answer)
 			? open.map((miner) => ({ miner, sender: null, reason: `${answer.message}. ${answer.advice ?? ''}` }))
 			: answer.filter(({ miner }) => open.includes(miner));
-		offers.push(...choices.map((choice) => ({ ...choice, member: name })));
+		offers.push(...choices.map((choice) => ({ ...choice, member: name, risks: risksOf(node, id, choice) })));
 	}
 	return offers;
+}
+
+function risksOf(node: Parts, lender: NodeId, { miner, sender }: Choice): readonly string[] {
+	if (sender === null) return [];
+	const { core, values, version } = node;
+	const signer = (id: NodeId): Signer => ({
+		name: core.nameOf(id),
+		profile: values.list(PROFILE).find(({ author }) => author === id)?.value,
+	});
+	const others = core.members('submitter', actorId(miner)).flatMap(({ id }) => (id === lender ? [] : signer(id)));
+	const setup = setups(node)([core.nameOf(lender)], minerAddress(actorId(miner)));
+	return risksOfLoan(signer(lender), others, setup, version);
 }
