@@ -5,15 +5,15 @@ import { limits } from '../../../../domain/limits.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { coarseDuration, powerText } from '../../../../text/format.ts';
+import type { Needs } from '../../../base/node-base.ts';
 import type { MinerSummary } from '../sectors/api.ts';
 import type { ReportedAlarm } from '../sectors/sector-alarms.ts';
+import { NetworkVersionCheck } from './network-version.ts';
 
 /** Lower bound on the time of `limits.chainStallEpochs`, for chains with short epochs. */
 const CHAIN_STALL_MIN_MS = 5_000;
 /** The lower bound until the head first advances, because a test chain may start paused. */
 const CHAIN_STALL_START_MS = 60_000;
-/** The newest network version that this release was tested with. */
-export const KNOWN_NETWORK_VERSION = 28;
 
 export interface FullNodeOptions {
 	readonly name: () => string;
@@ -30,14 +30,16 @@ export class FullNodeWatch {
 	readonly head: FullNodeOptions['head'];
 	readonly #clock: Clock;
 	readonly #options: FullNodeOptions;
+	readonly #versionCheck: NetworkVersionCheck;
 	#progress: { readonly height: number; readonly at: number; readonly minMs: number } | undefined;
 	/** The first head of the current network version, if this node saw the version change. */
 	#upgradeEpoch: number | undefined;
-	#version: { readonly value: number; readonly at: TipSet } | undefined;
+	#version: { readonly value: number; readonly at: TipSet; readonly sinceEpoch: number } | undefined;
 
-	constructor(clock: Clock, options: FullNodeOptions) {
+	constructor({ clock, values }: Needs<'clock' | 'values'>, options: FullNodeOptions) {
 		this.#clock = clock;
 		this.#options = options;
+		this.#versionCheck = new NetworkVersionCheck(values);
 		this.head = options.head;
 	}
 
@@ -50,20 +52,14 @@ export class FullNodeWatch {
 		if (at === undefined || at === this.#version?.at) return;
 		const value = await chain.networkVersion(at.key);
 		if (value > (this.#version?.value ?? value)) this.#upgradeEpoch = at.height;
-		this.#version = { value, at };
+		this.#version = { value, at, sinceEpoch: value === this.#version?.value ? this.#version.sinceEpoch : at.height };
 	}
 
 	alarms(miners: readonly MinerSummary[]): readonly ReportedAlarm[] {
-		const version = this.#version?.value ?? 0;
+		const { value: version = 0, sinceEpoch = 0 } = this.#version ?? {};
 		const behind = this.#epochsBehind();
 		const alarms = behind > 0 ? [this.#stalled(behind, miners)] : [];
-		if (version <= KNOWN_NETWORK_VERSION) return alarms;
-		const reason = `The network is at version ${version}, and this release knows versions up to ${KNOWN_NETWORK_VERSION}. Proving continues.`;
-		const advice = 'Upgrade poster-node, and check that the next proofs land.';
-		return [
-			...alarms,
-			{ code: 'network-version-unknown', subject: `nv${version}`, facts: { reason, advice, version } },
-		];
+		return [...alarms, ...this.#versionCheck.alarms(version, sinceEpoch, miners)];
 	}
 
 	#stalled(epochsBehind: number, miners: readonly MinerSummary[]): ReportedAlarm {

@@ -169,7 +169,7 @@ function minerMembers(
 }
 
 function watchMiners({ core }: Needs<'core'>, ports: WatchPorts, follower: ChainFollower): LocalMiners {
-	const fullNode = new FullNodeWatch(ports.clock, {
+	const fullNode = new FullNodeWatch(ports, {
 		name: () => core.nameOf(core.self),
 		head: () => (follower.status === 'following' ? follower.head : undefined),
 		meshEpoch: () => core.epochMarks().others?.epoch ?? -1,

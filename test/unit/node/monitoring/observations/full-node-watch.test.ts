@@ -12,7 +12,7 @@ function setup({ meshEpoch = -1, isPublic = false, miners = ['f01000'] } = {}) {
 	const chain = { height: 0, version: 28, networkVersion: async () => chain.version };
 	const head = () => ({ height: chain.height, timestamp: (chain.height * EPOCH_MS) / 1000 });
 	const options = { name: () => 'chain', head, meshEpoch: () => meshEpoch, epochMs: () => EPOCH_MS, isPublic };
-	const watch = new FullNodeWatch(clock, options);
+	const watch = new FullNodeWatch({ clock, values: { list: () => [] } }, options);
 	/** Returns the alarms of the last epoch. */
 	const pass = async (epochs: number, headsPerEpoch = 1) => {
 		let alarms = [];

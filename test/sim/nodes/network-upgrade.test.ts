@@ -1,0 +1,42 @@
+/** The network moves to a version that no release knows. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { World } from '../whole/world.ts';
+import { epochsOf } from './deadline-steps.ts';
+
+const MINER = 1100;
+
+/** The upgrade comes in deadline 1, after its proof has landed. */
+async function upgraded(answers: object = {}): Promise<World> {
+	const roles = ['chain', 'storage', 'prover', 'submitter'];
+	const world = await World.start({
+		epochMs: 6_000,
+		startEpoch: epochsOf(1).open + 10,
+		machines: [{ name: 'first', roles, slots: 1, disks: { '/disk': { [MINER]: [0, 1] } }, receivers: ['ops'] }],
+		miners: [{ id: MINER, deadlines: { 1: [0], 2: [1] } }],
+	});
+	await world.until('the first proof lands', () => world.chain.hasLanded(MINER, 1), 20);
+	world.chain.fullNodes[0].answers = { StateNetworkVersion: { result: 99 }, ...answers };
+	await world.runTo(epochsOf(2).open);
+	return world;
+}
+
+const statusesOf = ({ notifications }: World): string[] =>
+	notifications.filter(({ text }) => text.includes('nv99')).map(({ status }) => status);
+
+test('an unknown version is notified once, and a proof under it ends the warning for good', async () => {
+	using world = await upgraded();
+	assert.deepEqual(statusesOf(world), ['firing']);
+	await world.until('the warning ends', () => statusesOf(world).length > 1, 40);
+	await world.machine('first').restart();
+	await world.epochs(30);
+	await world.untilHealthy(1);
+	assert.deepEqual(statusesOf(world), ['firing', 'resolved']);
+});
+
+test('a version whose state cannot be read is critical, and its warning stays', async () => {
+	using world = await upgraded({ StateMinerProvingDeadline: { result: { Changed: true } } });
+	await world.epochs(30);
+	assert.deepEqual(statusesOf(world), ['firing']);
+	assert.ok(world.notifications.some(({ status, severity }) => status === 'firing' && severity === 'critical'));
+});
