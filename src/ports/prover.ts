@@ -1,3 +1,4 @@
+import type { PosterError } from '../domain/errors.ts';
 import type { PoStProofType } from '../domain/proof.ts';
 import type { Spool } from './vanilla.ts';
 import type { PostStatement } from './verifier.ts';
@@ -33,7 +34,7 @@ export interface ProofJob {
 	readonly fallback?: boolean;
 	/** How long an attempt may take before a second one would be too late. Absent for a sample. */
 	readonly spareMs?: number;
-	/** The time until the deadline closes. Absent for a sample. */
+	/** How long this proof may take before it, or one that waits behind it, is too late. Absent for a sample. */
 	readonly leftMs?: number;
 	/** A sample for the engine whose trial is due. */
 	readonly isTrial?: boolean;
@@ -48,6 +49,14 @@ export interface GpuInfo {
 	readonly memoryBytes: number;
 	/** The kernels that the worker can run on this device. */
 	readonly kernels: readonly GpuKernels[];
+}
+
+/** The device memory for a GPU slot's largest circuit. */
+export interface GpuNeed {
+	readonly circuit: string;
+	readonly bytes: number;
+	/** How much of it must be free before a proof. A sealer that shares the slot's lock gives up the rest. */
+	readonly freeBytes: number;
 }
 
 /** The process behind a built-in slot. */
@@ -109,9 +118,12 @@ export interface ProverSlot {
 	prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput>;
 	/**
 	 * Sets the single listener for service changes. A slot starts in service and leaves it when its worker crashes
-	 * repeatedly. The listener also runs when the error changes, and immediately if the slot is already out of service.
+	 * repeatedly or cannot use its GPU. The listener also runs when the error changes, and immediately
+	 * if the slot is already out of service.
 	 */
 	watch(changed: (inService: boolean, why?: unknown) => void): void;
+	/** Why the slot, which works now, will fail when its worker restarts. */
+	readonly risk?: PosterError | undefined;
 	/** An opaque sample of the worker's activity, if available. Two equal samples mean that it was idle in between. */
 	readonly activity?: string | undefined;
 	/** How often the worker has exited, if known. An exit discards its loaded parameters. */

@@ -5,6 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GpuDevice } from '../../src/adapters/native/gpu-device.ts';
+import { GpuWatch, NO_PROBES } from '../../src/adapters/native/gpu-watch.ts';
 import type { Event } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
@@ -74,7 +75,7 @@ async function setUp() {
 	const events: Event[] = [];
 	const proving = new Proving(
 		{
-			slots: new GpuDevice([first, spare], clock, memoryLog()).slots,
+			slots: new GpuDevice([first, spare], new GpuWatch(FIRST, NO_PROBES, clock, 30_000)).slots,
 			verifier: new FakeVerifier(),
 			manifestStore,
 			clock,

@@ -1,20 +1,18 @@
 /**
  * The state of one GPU, shared by the slots of its worker.
  *
- * - A crash, a missing device or a CPU fallback is a fault. Each costs minutes, so repeated faults take the GPU out of
- * service for a while. A successful proof resets the count.
+ * - A crash, a missing device or a CPU fallback is a fault, which `GpuWatch` judges.
  * - The spare slot synthesizes the next job, which only the own engine can do. It is in service while the own engine
  * made the latest proof of every type.
  * - Two jobs in one process die together. Each is retried once with the worker to itself, and only a job that crashes
  * alone is reported as crashed.
  */
 import { raceSignal } from 'race-signal';
-import { assert, isPosterError, type PosterError } from '../../domain/errors.ts';
-import { limits } from '../../domain/limits.ts';
+import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import type { Clock } from '../../ports/clock.ts';
-import type { Log } from '../../ports/log.ts';
 import type { GpuInfo, MemoryMode, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../ports/prover.ts';
+import { GPU_STATES } from './gpu-health.ts';
+import type { GpuWatch } from './gpu-watch.ts';
 import { CANCELLED } from './native-child.ts';
 import { cancelled } from './prover.ts';
 
@@ -36,29 +34,22 @@ interface Running {
 export class GpuDevice {
 	/** All but the first one are spare. */
 	readonly slots: readonly ProverSlot[];
-	readonly #name: string;
-	readonly #clock: Clock;
-	readonly #log: Log;
+	readonly #watch: GpuWatch;
 	readonly #running = new Set<Running>();
 	/** One job has the worker to itself. */
 	#isTaken = false;
 	/** Resolves when the next job leaves the worker. */
 	#left = Promise.withResolvers<void>();
-	#faults = 0;
-	/** Why the device is out of service; undefined while it is not. */
-	#demoted: { readonly why: unknown } | undefined;
 	#worker: Parameters<Changed> = [true];
 	/** Whether the own engine made the latest proof of each type. */
 	readonly #ours = new Map<PoStProofType, boolean>();
 	readonly #watchers: (() => void)[] = [];
-	#stopTimer: () => void = () => undefined;
 
 	/** Takes the main slot and, optionally, the spare slot of one worker. */
-	constructor(slots: readonly [ProverSlot, ...ProverSlot[]], clock: Clock, log: Log) {
+	constructor(slots: readonly [ProverSlot, ...ProverSlot[]], watch: GpuWatch) {
 		const [first] = slots;
-		this.#name = first.name;
-		this.#clock = clock;
-		this.#log = log;
+		this.#watch = watch;
+		watch.attach({ isBusy: () => this.#running.size > 0, changed: () => this.#changed() });
 		this.slots = slots.map((slot) => new GpuSlot(this, slot, slot === first ? undefined : first.name));
 		first.watch((...state) => {
 			this.#worker = state;
@@ -68,13 +59,15 @@ export class GpuDevice {
 
 	/** Rejects like a slot. */
 	async prove(job: ProofJob, prove: Prove, onPhase: OnPhase, signal: AbortSignal): Promise<ProofOutput> {
+		const { state, why } = this.#watch.health;
+		if (state === 'unusable' && why !== undefined)
+			throw new PosterError('prover-unavailable', why.message, { cause: why, advice: why.advice });
 		const waits = (): void => onPhase({ phase: 'worker', state: 'waits' });
 		const made =
 			(await this.#attempt(prove, waits, signal, false)) ?? (await this.#attempt(prove, waits, signal, true));
 		assert(made !== undefined, 'a job that runs alone is not retried');
-		this.#faults = 0;
 		this.#ours.set(job.statement.proofType, made.engine === 'own');
-		this.#changed();
+		this.#watch.proved();
 		return made;
 	}
 
@@ -83,14 +76,20 @@ export class GpuDevice {
 		this.#watchers.push(changed);
 	}
 
-	/** A slot's service state. An unusable spare slot has no reason attached, so it raises no alarm. */
+	/** A slot's service state. A spare slot has no reason attached, so one card raises one alarm. */
 	state(isSpare: boolean): Parameters<Changed> {
-		if (isSpare && (this.#ours.size === 0 || [...this.#ours.values()].includes(false))) return [false];
-		return this.#demoted === undefined ? this.#worker : [false, this.#demoted.why];
+		const { state, why } = this.#watch.health;
+		const main: Parameters<Changed> = GPU_STATES[state].isInService ? this.#worker : [false, why];
+		return isSpare ? [main[0] && this.#ours.size > 0 && this.#ours.values().every(Boolean)] : main;
+	}
+
+	get risk(): PosterError | undefined {
+		const { state, why } = this.#watch.health;
+		return state === 'stranded' ? why : undefined;
 	}
 
 	close(): void {
-		this.#stopTimer();
+		this.#watch.close();
 	}
 
 	/** Returns undefined if another job may have caused the worker's exit. */
@@ -112,12 +111,14 @@ export class GpuDevice {
 			const isShared = !isAlone && this.slots.length > 1 && isLost;
 			if (isShared && exitedDeliberately(error)) return undefined;
 			if (isShared && (running.diedTogether || this.#running.size > 1)) {
-				if (!running.diedTogether) this.#fault(error);
+				if (!running.diedTogether) void this.#watch.failed(error);
 				for (const other of this.#running) other.diedTogether = true;
 				return undefined;
 			}
-			if (isFault(error)) this.#fault(error);
-			throw error;
+			if (!isPosterError(error) || !isFault(error)) throw error;
+			// A slow nvidia-smi is no hung phase.
+			waits();
+			throw await raceSignal(this.#watch.failed(error), signal, { translateError: () => error });
 		} finally {
 			this.#running.delete(running);
 			if (isAlone) this.#isTaken = false;
@@ -129,23 +130,6 @@ export class GpuDevice {
 	async #untilLeft(signal: AbortSignal): Promise<void> {
 		await raceSignal(this.#left.promise, signal, { translateError: cancelled });
 		if (signal.aborted) throw cancelled(signal);
-	}
-
-	#fault(error: unknown): void {
-		this.#faults++;
-		if (this.#demoted !== undefined || this.#faults < limits.gpuFaults) return;
-		this.#demoted = { why: error };
-		this.#log.error(
-			{ slot: this.#name, faults: this.#faults, error },
-			'the GPU failed repeatedly and is temporarily out of service; check nvidia-smi and the kernel log',
-		);
-		this.#stopTimer = this.#clock.after(limits.gpuDemotedMs, () => {
-			this.#demoted = undefined;
-			// One more fault takes it out of service again.
-			this.#faults = limits.gpuFaults - 1;
-			this.#changed();
-		});
-		this.#changed();
 	}
 
 	#changed(): void {
@@ -168,6 +152,10 @@ class GpuSlot implements ProverSlot {
 
 	get gpu(): GpuInfo | undefined {
 		return this.#slot.gpu;
+	}
+
+	get risk(): PosterError | undefined {
+		return this.#device.risk;
 	}
 
 	get memory(): MemoryMode | undefined {

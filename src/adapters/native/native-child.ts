@@ -21,8 +21,8 @@ const NATIVE_START_MS = 60_000;
  * three minutes, so healthy disks are still served for hours.
  */
 const NATIVE_LEFT = 64;
-/** Longest restart backoff, so that a recovered driver is used again soon. */
-export const NATIVE_RESTART_MAX_MS = 30_000;
+/** Longest restart backoff, so that a repaired worker is ready within an epoch. */
+export const NATIVE_RESTART_MAX_MS = 20_000;
 
 export interface NativeComponents {
 	readonly clock: Clock;
@@ -183,6 +183,14 @@ export class NativeChild {
 		}
 	}
 
+	/** Kills a process that is ready, which counts as no failure. Resolves when its successor is scheduled. */
+	async replace(): Promise<void> {
+		const process = this.#process;
+		if (process?.isReady !== true) return;
+		process.kill(new PosterError(CANCELLED, 'the worker was replaced'));
+		await process.exited;
+	}
+
 	/** Stops the process and removes its scratch folder. Idempotent. */
 	close(): Promise<void> {
 		this.#closed ??= this.#close();
@@ -218,10 +226,12 @@ export class NativeChild {
 	async #attempt(pauseMs: number): Promise<Running> {
 		const closing = this.#closing.signal;
 		if (pauseMs > 0) await this.#clock.sleep(pauseMs, closing);
+		const { env, prepare } = this.#options;
+		const added = prepare && (await raceSignal(prepare(), closing));
 		closing.throwIfAborted();
 		let started = false;
 		const process = await WorkerProcess.spawn(
-			this.#options,
+			{ ...this.#options, env: { ...env, ...added } },
 			{
 				frame: (frame) => this.#dispatch(frame),
 				exited: (cause, gone) => {

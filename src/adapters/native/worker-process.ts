@@ -25,6 +25,8 @@ export interface WorkerOptions {
 	readonly command: readonly [string, ...string[]];
 	/** The child's environment. TMPDIR and RUST_BACKTRACE are overridden. */
 	readonly env: Readonly<Record<string, string | undefined>>;
+	/** Runs before each start, and returns additions to `env`. If it rejects, that start fails. */
+	readonly prepare?: (() => Promise<Readonly<Record<string, string>>>) | undefined;
 	/** Private folder for the child's working directory and TMPDIR. It is emptied at each start. */
 	readonly scratch: string;
 	/**
@@ -127,6 +129,10 @@ export class WorkerProcess {
 		const { pid, gpus } = this.#hello ?? {};
 		const isAlone = pid === this.pid && Array.isArray(gpus) && gpus.length === 0;
 		return isAlone && !this.#isForeign && this.pid !== undefined ? activityOf(this.pid) : undefined;
+	}
+
+	get isReady(): boolean {
+		return this.#hello !== undefined;
 	}
 
 	/** Why it ended; undefined while it lives. */

@@ -1,11 +1,14 @@
 /** Checks a config file in this process: for a node that does not answer, for an older one, and for a file that the node does not use. */
 import { once } from 'node:events';
+import { copyFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
+import { join } from 'node:path';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { createMetrics } from '../../adapters/observe/metrics.ts';
 import { systemRandom } from '../../adapters/observe/random.ts';
 import { expected } from '../../domain/errors.ts';
 import {
+	CARDS_FILE,
 	type Config,
 	checkNetwork,
 	gpuCommand,
@@ -131,6 +134,8 @@ async function* startInScratch(
 	)
 		return undefined;
 	const { path: root } = stack.adopt(await openScratch('poster-doctor-'), (folder) => folder.remove());
+	// The slots must find the cards that the node would use. A home without GPUs has no such file.
+	await copyFile(join(home.paths.root, CARDS_FILE), join(root, CARDS_FILE)).catch(() => undefined);
 	const options = { home: { ...home, paths: homePaths(root) }, config, signal, isBesideNode: !isStopped };
 	const opened = await openWorkers(options, roster, ports, stack).catch(expected);
 	if (!(opened instanceof Error)) return opened;

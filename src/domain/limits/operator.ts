@@ -130,10 +130,8 @@ export const operatorLimits = {
 	paramsReadMs: 10 * 60_000,
 	/** Timeout of the start-up benchmark: the 80 epochs from challenge to close. A slower proof could never land. */
 	measureMs: 40 * 60_000,
-	/** Consecutive faults until a GPU is out of service. A single fault may be caused by another program. */
+	/** Consecutive unexplained faults after which a GPU rests for 45 s between attempts. */
 	gpuFaults: 3,
-	/** Time for which that GPU stays out of service: two deadlines, enough for a driver restart. */
-	gpuDemotedMs: 3_600_000,
 	/** Timeout of a WinningPoSt request. A block must be ready within its 30 s epoch. */
 	winningMs: 25_000,
 	/** Concurrent WinningPoSt requests through one node. */

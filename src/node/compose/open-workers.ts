@@ -1,6 +1,7 @@
 /** Starts a node's workers, checks the machine's resources, and finds the proof types that it can prove and verify. */
 import { join } from 'node:path';
 import { raceSignal } from 'race-signal';
+import { expected } from '../../domain/errors.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
@@ -14,16 +15,10 @@ import {
 	type WinningTypes,
 } from '../proving/params/proof-keys.ts';
 import { reserveSlotNames } from '../proving/workers/builtin-provers.ts';
-import { checkGpuLocks } from '../proving/workers/gpu-locks.ts';
+import { CARDS_FILE } from '../proving/workers/card-numbers.ts';
 import { gpuCommand, nativeCommand, verifies } from '../proving/workers/native-command.ts';
 import { hasRoomForReserve, withoutReserve } from '../proving/workers/reserve-memory.ts';
-import {
-	checkCores,
-	checkGpuMemory,
-	checkResources,
-	slotsInMemory,
-	thisMachine,
-} from '../proving/workers/resources.ts';
+import { checkCores, checkResources, gpuNeeds, slotsInMemory, thisMachine } from '../proving/workers/resources.ts';
 import { startWorkers, type Workers } from '../proving/workers/workers.ts';
 import { openProxy } from './open-proxy.ts';
 
@@ -49,9 +44,12 @@ export async function openWorkers(
 ): Promise<OpenedWorkers> {
 	const machine = { ...(await thisMachine()), ...(isBesideNode && { openFiles: undefined }) };
 	checkCores(config, machine);
-	await checkGpuLocks(config);
 	const command = await nativeCommand(config, log, signal);
-	const commands = { command, gpuCommand: isBesideNode ? command : await gpuCommand(config, log, signal) };
+	const commands = {
+		command,
+		gpuCommand: isBesideNode ? command : await gpuCommand(config, log, signal).catch(expected),
+	};
+	signal.throwIfAborted();
 	const workers = startWorkers(
 		{ clock, log },
 		{
@@ -59,19 +57,19 @@ export async function openWorkers(
 			...commands,
 			scratch: join(home.paths.root, 'workers'),
 			sectorIndex: join(home.paths.root, 'sector-index'),
+			cardsFile: join(home.paths.root, CARDS_FILE),
 			decoded: home.paths.decoded,
 		},
 	);
 	stack.defer(() => workers.close());
 	const keys = verifies(config) ? await raceSignal(readProofKeys(config, workers.verifier, log), signal) : NO_KEYS;
 	const winningTypes = config.winning && (await raceSignal(readWinningTypes(config, workers.verifier, log), signal));
-	if (!isBesideNode) await raceSignal(workers.requireProvers(), signal);
 	const configured = { config, members: peers.length, ...keys, winning: winningTypes?.provable ?? [] };
+	if (!isBesideNode) await raceSignal(workers.startProvers(gpuNeeds(configured)), signal);
 	const dropped = hasRoomForReserve(configured, machine) ? [] : reserveSlotNames(config);
 	if (dropped.length > 0) log.warn({}, 'not enough memory for the reserve slot: a failed GPU has no stand-in here');
 	const wanted = dropped.length === 0 ? configured : withoutReserve(configured);
 	const kept = workers.slots.filter(({ name }) => !dropped.includes(name));
-	checkGpuMemory(workers.slots, wanted);
 	workers.setMemoryMode(checkResources(wanted, machine));
 	const slots = slotsInMemory(kept, wanted, machine);
 	if (slots.length < kept.length) {

@@ -24,6 +24,7 @@ export type { ConfigSource, StartOptions } from '../base/config/start-options.ts
 export { optionLine } from '../base/config/template.ts';
 export { addressFile, readAddresses } from '../base/home/address-file.ts';
 export { missingParameters, wantedParameters } from '../proving/params/required.ts';
+export { CARDS_FILE } from '../proving/workers/card-numbers.ts';
 export { BUILD_MESSAGE, gpuCommand, nativeCommand, verifies } from '../proving/workers/native-command.ts';
 export { gpuSlots } from '../setup/discovery/gpus.ts';
 export { compact, flagLayer, type MachineFlags, walletNotes } from '../setup/discovery/machine-flags.ts';

@@ -20,6 +20,7 @@ import { openFullNode } from '../../../src/node/proving/chain/open-full-node.ts'
 import { NO_KEYS, readProofKeys, readWinningTypes } from '../../../src/node/proving/params/proof-keys.ts';
 import { ProofTimes } from '../../../src/node/proving/prover/proof-times.ts';
 import { verifies } from '../../../src/node/proving/workers/native-command.ts';
+import { gpuNeeds } from '../../../src/node/proving/workers/resources.ts';
 import type { CliResult } from '../../support/cli.ts';
 import type { MemoryNode } from '../../support/fakes/memory-mesh.ts';
 import { MemoryStore } from '../../support/fakes/memory-store.ts';
@@ -258,6 +259,7 @@ export class Machine {
 				return { address: listen, ...web.bind(run, listen, { answer }) };
 			},
 		};
+		await workers.startProvers(gpuNeeds({ ...services, config, members: 1 }));
 		return runNode(options, services, stack);
 	}
 }

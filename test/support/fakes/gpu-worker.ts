@@ -2,9 +2,13 @@
  * A fake CUDA build of `poster-native prove` with one device. It prepares the next job while one runs.
  * The spool name selects the outcome: `quick` finishes immediately, `held` runs until cancelled, `dies` exits silently,
  * and `leaves` stops using the GPU. Proofs are all zeros. No job reaches the device while the worker is paused.
+ * If FAKE_DRIVER names the state file of the stand-in nvidia-smi, the worker looks up its card there, once.
  */
+
+import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
 import { FrameDecoder, type FrameHeader, frameHead, type NativeFrame } from '../../../src/adapters/native/frame.ts';
+import type { FakeDriver } from './nvidia-smi.ts';
 
 const EXIT_FALLBACK = 3;
 const NO_BODY = new Uint8Array(0);
@@ -71,7 +75,15 @@ function take({ header }: NativeFrame): void {
 	});
 }
 
-say({ type: 'ready', mode: 'prove', pid, gpus: ['a GPU'], engine: 'auto', pauses: true, args: argv.slice(2) });
+function devices(): FrameHeader {
+	const { FAKE_DRIVER: file, CUDA_VISIBLE_DEVICES: id } = process.env;
+	if (file === undefined) return { gpus: ['a GPU'] };
+	const { cards, fault }: FakeDriver = JSON.parse(readFileSync(file, 'utf8'));
+	const card = cards.filter(({ isLost }) => !isLost).find(({ uuid }, index) => [uuid, `${index}`].includes(id));
+	return card && !fault ? { gpus: [card.uuid] } : { gpus: [], gpuError: `CUDA error ${fault ? 803 : 100}` };
+}
+
+say({ type: 'ready', mode: 'prove', pid, ...devices(), engine: 'auto', pauses: true, args: argv.slice(2) });
 const decoder = new FrameDecoder();
 process.stdin.on('data', (chunk: Buffer) => {
 	for (const frame of decoder.push(chunk)) take(frame);

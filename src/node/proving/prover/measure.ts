@@ -232,6 +232,9 @@ export class SlotBenchmark {
 					// A slot without a worker already has an out-of-service alarm.
 					if (isPosterError(error, 'prover-failed', 'prover-crashed', 'prover-hung'))
 						this.#reportFailure(slot.name, error);
+					// The other slots still need an estimate.
+					fitting.splice(fitting.indexOf(slot), 1);
+					if (fitting.length > 0 && isPosterError(error, 'prover-unavailable', 'prover-failed')) return undefined;
 					throw error;
 				})
 				.finally(stopWaiting);

@@ -1,25 +1,34 @@
 /** The worker processes and slots for `[prover] slots`. */
 import { availableParallelism } from 'node:os';
+import { CardReader, nvidiaSmi } from '../../../adapters/native/cards.ts';
 import { GpuDevice } from '../../../adapters/native/gpu-device.ts';
+import { workerProbes } from '../../../adapters/native/gpu-probes.ts';
+import { GpuWatch, NO_PROBES } from '../../../adapters/native/gpu-watch.ts';
 import type { NativeComponents } from '../../../adapters/native/native-child.ts';
 import { NativeProverSlot } from '../../../adapters/native/prover.ts';
-import { assert } from '../../../domain/errors.ts';
+import { assert, PosterError } from '../../../domain/errors.ts';
 import type { ProverSlot } from '../../../ports/prover.ts';
 import type { Config, ProverSlotConfig } from '../../base/config/config.ts';
 import { coresOf } from '../../base/config/cpu-list.ts';
+import { CardNumbers } from './card-numbers.ts';
 import type { OpenChild } from './external-provers.ts';
+import { checkLockDir } from './gpu-locks.ts';
 
 /** The lowest priority, so that a reserve slot gets the CPU time that a GPU slot's synthesis leaves. */
 const RESERVE_NICE = 19;
 /** Cores that a reserve slot leaves to each GPU slot, up to a quarter of all. */
 const CORES_PER_GPU = 2;
+/** GPU probes follow `epoch_ms` within these bounds, because each one starts processes. */
+const PROBE_EPOCH_MS = { least: 2_000, most: 30_000 };
 
 export interface NativeCommands {
 	readonly config: Config;
 	/** The native worker without its mode. */
 	readonly command: readonly string[];
-	/** The same for GPU slots. @default command */
-	readonly gpuCommand?: readonly string[] | undefined;
+	/** The same for GPU slots, or why there is none. @default command */
+	readonly gpuCommand?: readonly string[] | PosterError | undefined;
+	/** Where `CardNumbers` keeps its record. */
+	readonly cardsFile?: string;
 	/** Default folder for the self-test records of a worker before release 0.5. */
 	readonly decoded: string;
 }
@@ -31,6 +40,8 @@ export interface OwnProver {
 	readonly slots: readonly ProverSlot[];
 	/** The same slots without the GPU's fault handling. */
 	readonly natives: readonly NativeProverSlot[];
+	/** Set for a GPU. */
+	readonly watch?: GpuWatch;
 }
 
 /** One process for each entry of the config. */
@@ -40,25 +51,59 @@ export function ownProvers(
 	open: OpenChild,
 ): readonly OwnProver[] {
 	const { config, command, gpuCommand = command } = commands;
+	const cards = new CardNumbers(config, new CardReader(clock, nvidiaSmi(process.env)), commands.cardsFile, log);
+	const gpuProgram = gpuCommand instanceof PosterError ? command : gpuCommand;
 	return (config.prover?.slots ?? []).map((slot, index, all) => {
 		const { kind, cpus, reserve, nice = reserve ? RESERVE_NICE : undefined, lockDir, worker } = slot;
 		const threads = slot.threads ?? coresOf(cpus) ?? defaultThreads(slot, all, availableParallelism());
-		const program = kind === 'gpu' ? [...gpuCommand, 'prove', '--gpu'] : [...command, 'prove'];
+		const program = kind === 'gpu' ? [...gpuProgram, 'prove', '--gpu'] : [...command, 'prove'];
 		const line = worker ?? [...program, ...proverArguments(commands), '--threads', String(threads)];
 		const isForeign = worker !== undefined;
 		const isStoppable = process.platform === 'linux' && kind === 'cpu' && !isForeign;
-		const place = { env: deviceEnv(slot), cpus, nice, tmpDir: lockDir, isForeign, isStoppable };
+		const prepare = kind === 'gpu' ? gpuPreparer(slot, commands, cards) : undefined;
+		const place = { env: deviceEnv(slot), prepare, cpus, nice, tmpDir: lockDir, isForeign, isStoppable };
 		const child = open(`prove-${index}`, line, place);
 		const [first, ...others] = slotNames(config, slot, index).map((name) => new NativeProverSlot(name, child, clock));
 		assert(first !== undefined, 'a slot has a name');
 		const slots = [first, ...others] as const;
-		return {
-			config: slot,
-			first,
-			natives: slots,
-			slots: kind === 'gpu' ? new GpuDevice(slots, clock, log).slots : slots,
+		const prover = { config: slot, first, natives: slots, slots };
+		if (kind === 'cpu') return prover;
+		const probes = {
+			...workerProbes(first, () => open(`probe-${index}`, line, place)),
+			status: () => cards.status(slot.device ?? firstVisibleDevice()),
 		};
+		const watch = new GpuWatch(first.name, isForeign ? NO_PROBES : probes, clock, probeEpochMs(config));
+		return { ...prover, watch, slots: new GpuDevice(slots, watch).slots };
 	});
+}
+
+/** The `prepare` of a GPU's worker. A third-party worker keeps the device's number, which it may parse. */
+function gpuPreparer(
+	{ device, lockDir, worker }: ProverSlotConfig,
+	{ gpuCommand }: NativeCommands,
+	cards: CardNumbers,
+): () => Promise<Record<string, string>> {
+	// A folder that vanishes later must not stop the proofs.
+	let unchecked = lockDir;
+	return async () => {
+		if (unchecked !== undefined) await checkLockDir(unchecked);
+		unchecked = undefined;
+		if (worker !== undefined) return {};
+		if (gpuCommand instanceof PosterError) {
+			const { code, message, advice = '' } = gpuCommand;
+			throw new PosterError(code, message, { advice: `${advice} Then restart the node.` });
+		}
+		return device === undefined ? {} : { CUDA_VISIBLE_DEVICES: await cards.idOf(device) };
+	};
+}
+
+/** The card of a slot without `device`. */
+function firstVisibleDevice(): string {
+	return process.env['CUDA_VISIBLE_DEVICES']?.split(',')[0] || '0';
+}
+
+export function probeEpochMs({ epochMs = PROBE_EPOCH_MS.most }: Pick<Config, 'epochMs'>): number {
+	return Math.min(Math.max(epochMs, PROBE_EPOCH_MS.least), PROBE_EPOCH_MS.most);
 }
 
 /** The other slots share the cores as if there were no reserve slot. Reserve slots share what the GPU slots leave. */

@@ -11,7 +11,10 @@ import type { ExternalProverConfig } from '../../base/config/config.ts';
 export type OpenChild = (
 	name: string,
 	line: readonly string[],
-	options: Pick<WorkerOptions, 'readyMs' | 'format' | 'tmpDir' | 'isForeign' | 'isStoppable' | 'isReplaceable'> & {
+	options: Pick<
+		WorkerOptions,
+		'readyMs' | 'prepare' | 'format' | 'tmpDir' | 'isForeign' | 'isStoppable' | 'isReplaceable'
+	> & {
 		readonly env?: Readonly<Record<string, string>>;
 		readonly cpus?: string | undefined;
 		readonly nice?: number | undefined;

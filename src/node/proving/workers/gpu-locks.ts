@@ -15,18 +15,22 @@ const SHARED_MODE = 0o666;
 /** Rejects with `config-locks` if a lock file cannot be used. */
 export async function checkGpuLocks({ prover }: Pick<Config, 'prover'>): Promise<void> {
 	for (const { kind, lockDir } of prover?.slots ?? []) {
-		if (kind !== 'gpu' || lockDir === undefined) continue;
-		for (const name of LOCKS) {
-			const path = join(lockDir, name);
-			await prepare(path, lockDir).catch((cause: unknown) => {
-				throw new PosterError('config-locks', `[prover] lock_dir: ${path} cannot be opened`, {
-					cause,
-					advice:
-						'lock_dir must be the TMPDIR of the sealing process, and this user needs access to it. For a service, repeat `poster-node service --install`.',
-					meta: { option: '[prover] lock_dir', path },
-				});
+		if (kind === 'gpu' && lockDir !== undefined) await checkLockDir(lockDir);
+	}
+}
+
+/** The same for one slot. */
+export async function checkLockDir(lockDir: string): Promise<void> {
+	for (const name of LOCKS) {
+		const path = join(lockDir, name);
+		await prepare(path, lockDir).catch((cause: unknown) => {
+			throw new PosterError('config-locks', `[prover] lock_dir: ${path} cannot be opened`, {
+				cause,
+				advice:
+					'lock_dir must be the TMPDIR of the sealing process, and this user needs access to it. For a service, repeat `poster-node service --install`.',
+				meta: { option: '[prover] lock_dir', path },
 			});
-		}
+		});
 	}
 }
 

@@ -4,12 +4,13 @@
 
 import { readFile } from 'node:fs/promises';
 import { freemem, totalmem } from 'node:os';
+import { tooSmall } from '../../../adapters/native/gpu-texts.ts';
 import type { SlotFilter } from '../../../core/api.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { MemoryMode, ProverSlot } from '../../../ports/prover.ts';
+import type { GpuNeed, MemoryMode, ProverSlot } from '../../../ports/prover.ts';
 import { bytesText } from '../../../text/format.ts';
 import type { Config, ProverSlotConfig } from '../../base/config/config.ts';
 import { coreList } from '../../base/config/cpu-list.ts';
@@ -117,22 +118,28 @@ export function checkOpenFiles({ config, members }: Workload, { openFiles }: Mac
 	});
 }
 
-/** Throws `prover-gpu-memory`. bellperson's FFT holds two vectors on the device, and every engine may need that FFT. */
-export function checkGpuMemory(slots: readonly Pick<ProverSlot, 'name' | 'gpu'>[], workload: Workload): void {
-	for (const { name, types } of ownSlots(workload)) {
-		const available = slots.find((slot) => slot.name === name)?.gpu?.memoryBytes;
+/** bellperson's FFT holds two vectors on the device, and every engine may need that FFT. */
+export function gpuBytesNeeded(type: PoStProofType): number {
+	return twoVectorsBytes(type) + GPU_DRIVER_BYTES;
+}
+
+/** By slot. */
+export function gpuNeeds(workload: Workload): ReadonlyMap<string, GpuNeed> {
+	const needs = new Map<string, GpuNeed>();
+	for (const { slot, name, types } of ownSlots(workload)) {
 		const type = largest(types);
-		if (available === undefined || type === undefined) continue;
-		const needed = twoVectorsBytes(type) + GPU_DRIVER_BYTES;
-		if (needed <= available) continue;
-		throw new PosterError(
-			'prover-gpu-memory',
-			`the GPU of ${name} has ${bytesText(available)} of memory, but ${circuitName(type)} needs ${bytesText(needed)}`,
-			{
-				advice: 'Use a larger GPU, limit the slot to smaller sectors with proof_types, or make it a CPU slot.',
-				meta: { slot: name, needed, available },
-			},
-		);
+		if (type === undefined) continue;
+		const bytes = gpuBytesNeeded(type);
+		needs.set(name, { circuit: circuitName(type), bytes, freeBytes: slot.lockDir ? GPU_DRIVER_BYTES : bytes });
+	}
+	return needs;
+}
+
+/** Throws `prover-gpu-memory`. */
+export function checkGpuMemory(slots: readonly Pick<ProverSlot, 'name' | 'gpu'>[], workload: Workload): void {
+	for (const [name, need] of gpuNeeds(workload)) {
+		const available = slots.find((slot) => slot.name === name)?.gpu?.memoryBytes ?? Infinity;
+		if (available < need.bytes) throw tooSmall(name, available, need);
 	}
 }
 

@@ -8,7 +8,7 @@ import { makeSample } from '../../../adapters/native/sample.ts';
 import { NativeVerifier } from '../../../adapters/native/verifier.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { BuiltInWorker, MemoryMode, ProofJob, ProverSlot } from '../../../ports/prover.ts';
+import type { BuiltInWorker, GpuNeed, MemoryMode, ProofJob, ProverSlot } from '../../../ports/prover.ts';
 import type { VanillaChecker, VanillaSource } from '../../../ports/vanilla.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
 import type { ExternalProverConfig } from '../../base/config/config.ts';
@@ -16,7 +16,7 @@ import type { LocalSource } from '../storage/local-source.ts';
 import { openSource } from '../storage/open-source.ts';
 import { keyArguments, type NativeCommands, ownProvers, proverArguments } from './builtin-provers.ts';
 import { externalSlots, type OpenChild } from './external-provers.ts';
-import { probeProvers, requireProvers } from './require-provers.ts';
+import { probeProvers, requireProvers, startProvers } from './require-provers.ts';
 import { usableMemory } from './shortages.ts';
 
 export interface Workers {
@@ -38,10 +38,11 @@ export interface Workers {
 	/** The sectors on this machine's own storage paths, without proxy storage. */
 	readonly local?: LocalSource | undefined;
 	/**
-	 * Waits for the built-in provers. Rejects with `native-refused` if a worker rejects its arguments, because restarts
-	 * cannot fix that. Rejects with `prover-no-gpu` or the worker's error if the node has only GPU slots, none works, and
-	 * it has no storage or chain role.
+	 * Waits briefly for the built-in provers. Rejects with `native-refused` if the CPU worker rejects its arguments, because
+	 * restarts cannot fix that. A GPU slot that cannot work goes out of service. `needs` are by slot.
 	 */
+	startProvers(needs: ReadonlyMap<string, GpuNeed>): Promise<void>;
+	/** The same for a command that cannot wait for a repair. It also rejects if all slots are GPUs that cannot work. */
 	requireProvers(): Promise<void>;
 	readonly probes: ReturnType<typeof probeProvers>;
 	readonly usableMemory: typeof usableMemory;
@@ -84,6 +85,7 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 		own.flatMap(({ config, slots, first }) => (config.worker === undefined ? slots.map((slot) => [slot, first]) : [])),
 	);
 	if (requiredWinning !== undefined) builtIn.set(requiredWinning, requiredWinning);
+	const provers = { own, external: external.flat(), winning: requiredWinning };
 	return {
 		verifier,
 		slots,
@@ -94,11 +96,9 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 		source,
 		local: source,
 		files: { listReplicas, readPAuxFiles },
-		requireProvers: () => {
-			const isProverOnly = storage === undefined && chain === undefined;
-			return requireProvers({ own, external: external.flat(), winning: requiredWinning, isProverOnly }, components);
-		},
-		probes: probeProvers({ own, external: external.flat() }),
+		startProvers: (needs) => startProvers(provers, needs, clock),
+		requireProvers: () => requireProvers(provers, clock),
+		probes: probeProvers(provers),
 		usableMemory,
 		setMemoryMode: (mode) => {
 			for (const { config: slot, first, natives } of own) {

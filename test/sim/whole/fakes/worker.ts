@@ -2,6 +2,8 @@
 import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { GpuDevice } from '../../../../src/adapters/native/gpu-device.ts';
+import { GpuWatch } from '../../../../src/adapters/native/gpu-watch.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { parameterFiles } from '../../../../src/domain/parameters.ts';
@@ -9,7 +11,8 @@ import { proofShape } from '../../../../src/domain/proof.ts';
 import type { Config } from '../../../../src/node/base/config/config.ts';
 import { LocalSource } from '../../../../src/node/proving/storage/local-source.ts';
 import { listerOf } from '../../../../src/node/proving/storage/open-source.ts';
-import { slotNames } from '../../../../src/node/proving/workers/builtin-provers.ts';
+import { probeEpochMs, slotNames } from '../../../../src/node/proving/workers/builtin-provers.ts';
+import { CARDS_FILE, CardNumbers } from '../../../../src/node/proving/workers/card-numbers.ts';
 import type { Workers } from '../../../../src/node/proving/workers/workers.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
 import type { Log } from '../../../../src/ports/log.ts';
@@ -18,6 +21,7 @@ import { fakePAux, fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
 import { FakeChecker } from '../../../support/fakes/fake-vanilla.ts';
 import { TagVerifier, tagProof } from '../../../support/fakes/tag-verifier.ts';
 import { madeKey, madeParameters } from '../../../support/parameter-file.ts';
+import { Cards, CardWorker } from './cards.ts';
 import { commROf, Disk, DiskSource, type SectorIndex, WINDOW_TYPE, WINNING_TYPE } from './disk.ts';
 
 export type WorkerMode = 'vanilla' | 'check' | 'prove' | 'verify';
@@ -47,6 +51,7 @@ export class Hardware {
 	winningMs = WINNING_MS;
 	freeBytes = 256 * GB;
 	isSpoolFull = false;
+	readonly cards = new Cards();
 	/** If set, the GPU slots have this speed and these faults instead of the machine's. */
 	gpu: Hardware | undefined;
 	/** The path of the worker's program while it is not executable. The prove worker has died and cannot start again. */
@@ -110,11 +115,20 @@ export class Hardware {
 		const source = storage?.paths.length
 			? new LocalSource({ open, clock, log }, [...storage.paths], listerOf(storage))
 			: undefined;
-		const names = (prover?.slots ?? []).flatMap((slot, index) => slotNames(config, slot, index));
+		const numbers = new CardNumbers(config, this.cards.reader(clock), join(this.#folder, CARDS_FILE), log);
+		const watches = new Map<string, GpuWatch>();
+		const slots = (prover?.slots ?? []).flatMap((slot, index): readonly ProverSlot[] => {
+			const [name, ...spares] = slotNames(config, slot, index);
+			if (slot.kind === 'cpu') return [new TimedSlot(name, this, clock)];
+			const worker = new CardWorker(name, slot.device ?? 0, this.cards, numbers);
+			watches.set(name, new GpuWatch(name, worker.probes, clock, probeEpochMs(config)));
+			const timed = (each: string) => new TimedSlot(each, this.gpu ?? this, clock, worker);
+			return new GpuDevice([timed(name), ...spares.map(timed)], watches.get(name)).slots;
+		});
 		let samples = 0;
 		return {
 			verifier: new KeyedVerifier(this),
-			slots: names.map((name) => new TimedSlot(name, (name.startsWith('gpu') && this.gpu) || this, clock)),
+			slots: slots.sort((a, b) => Number(a.spareOf !== undefined) - Number(b.spareOf !== undefined)),
 			winning: prover && winning && new TimedSlot('winning', this, clock),
 			builtIn: new Map(),
 			sample: async (proofType) => sampleAt(join(this.#folder, `sample-${samples++}`), proofType),
@@ -133,6 +147,9 @@ export class Hardware {
 					const readable = sectors.filter((one) => cached.has(one));
 					return { files: new Map(readable.map((sector) => [sector, fakePAux(commROf(minerId, sector))])) };
 				},
+			},
+			startProvers: async (needs) => {
+				for (const [name, watch] of watches) await watch.start(needs.get(name));
 			},
 			requireProvers: async () => undefined,
 			probes: new Map(),
@@ -205,10 +222,12 @@ export class TimedSlot implements ProverSlot {
 	readonly name: string;
 	readonly #hardware: Hardware;
 	readonly #clock: Clock;
+	readonly #gpu: CardWorker | undefined;
 	#isBusy = false;
 	#isClosed = false;
 
-	constructor(name: string, hardware: Hardware, clock: Clock) {
+	constructor(name: string, hardware: Hardware, clock: Clock, gpu?: CardWorker) {
+		this.#gpu = gpu;
 		this.name = name;
 		this.#hardware = hardware;
 		this.#clock = clock;
@@ -223,6 +242,7 @@ export class TimedSlot implements ProverSlot {
 			signal.throwIfAborted();
 			return await this.#prove(job, onPhase, signal);
 		} catch (error) {
+			if (signal.aborted) this.#gpu?.restart();
 			throw signal.aborted ? new PosterError('prover-cancelled', 'the proof was cancelled') : error;
 		} finally {
 			this.#isBusy = false;
@@ -247,6 +267,7 @@ export class TimedSlot implements ProverSlot {
 			await this.#clock.sleep((kind === 'window' ? hardware.proveMs : hardware.winningMs) / STEPS, signal);
 			const cause = hardware.failureOf('prove');
 			if (cause) throw new PosterError('prover-crashed', 'the worker died during a proof', { cause });
+			if (this.#gpu) await this.#gpu.launch(step === 0);
 			if (hardware.proofs !== 'endless')
 				onPhase({ phase: 'prove', state: 'progress', permille: (1000 * ++step) / STEPS });
 		}

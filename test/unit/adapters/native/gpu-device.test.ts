@@ -2,14 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GpuDevice } from '../../../../src/adapters/native/gpu-device.ts';
+import { GpuWatch, NO_PROBES } from '../../../../src/adapters/native/gpu-watch.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { actorId, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { ProofEngine, ProofJob, ProofOutput, ProverSlot } from '../../../../src/ports/prover.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
-import { memoryLog } from '../../../support/memory-log.ts';
 import { until } from '../../../support/until.ts';
 
+const EPOCH_MS = 30_000;
 const never = new AbortController().signal;
 const ignore = (): void => undefined;
 const MADE: ProofOutput = { proof: new Uint8Array(192), phaseMs: {}, device: 'a GPU' };
@@ -62,7 +63,7 @@ class Slot implements ProverSlot {
 function alone() {
 	const clock = new ManualClock();
 	const inner = new Slot('gpu-0');
-	const [slot] = new GpuDevice([inner], clock, memoryLog()).slots;
+	const [slot] = new GpuDevice([inner], new GpuWatch('gpu-0', NO_PROBES, clock, EPOCH_MS)).slots;
 	assert.ok(slot !== undefined);
 	const told: boolean[] = [];
 	slot.watch((inService) => told.push(inService));
@@ -74,20 +75,23 @@ function alone() {
 	return { clock, inner, told, run };
 }
 
-test('repeated faults of a device take it out of service, and it gets another try', async () => {
+test('repeated faults of a device take it out of service, and it gets another try within two epochs', async () => {
 	const { clock, told, run } = alone();
 	for (const fault of [fallback, crash]) await run(fault);
 	assert.deepEqual(told, []);
 	await run(noGpu);
 	assert.deepEqual(told, [false]);
-	clock.advance(limits.gpuDemotedMs - 1);
+	clock.advance(EPOCH_MS);
+	await settled();
 	assert.deepEqual(told, [false]);
-	clock.advance(1);
+	clock.advance(EPOCH_MS);
+	await settled();
 	assert.deepEqual(told, [false, true]);
 	// One more fault takes it out of service again.
 	await run(fallback);
 	assert.deepEqual(told, [false, true, false]);
-	clock.advance(limits.gpuDemotedMs);
+	clock.advance(2 * EPOCH_MS);
+	await settled();
 	await run();
 	await run(fallback);
 	assert.deepEqual(told, [false, true, false, true]);
@@ -104,7 +108,8 @@ test('a slot returns to service only when both GPU and worker are healthy', asyn
 	const { clock, inner, told, run } = alone();
 	for (const fault of [crash, crash, crash]) await run(fault);
 	inner.changed(false, crash);
-	clock.advance(limits.gpuDemotedMs);
+	clock.advance(2 * EPOCH_MS);
+	await settled();
 	assert.equal(told.at(-1), false);
 	inner.changed(true);
 	assert.equal(told.at(-1), true);
@@ -114,7 +119,7 @@ test('a slot returns to service only when both GPU and worker are healthy', asyn
 function pair() {
 	const clock = new ManualClock();
 	const [a, b] = [new Slot('gpu-0'), new Slot('gpu-0-ahead')];
-	const [first, spare] = new GpuDevice([a, b], clock, memoryLog()).slots;
+	const [first, spare] = new GpuDevice([a, b], new GpuWatch('gpu-0', NO_PROBES, clock, EPOCH_MS)).slots;
 	assert.ok(first !== undefined && spare !== undefined);
 	const told: (readonly [string, boolean, unknown])[] = [];
 	for (const slot of [first, spare]) slot.watch((inService, why) => told.push([slot.name, inService, why]));
@@ -153,7 +158,7 @@ test('one proof type on the stock engine keeps the spare slot out of service', a
 	assert.deepEqual(told.at(-1), ['gpu-0-ahead', true, undefined]);
 });
 
-test('a failed GPU takes both slots out of service, with the reason', async () => {
+test('a failed GPU takes both slots out of service, with one alarm', async () => {
 	const { clock, a, told, first, prove, run } = pair();
 	await run('own', false);
 	told.length = 0;
@@ -164,9 +169,10 @@ test('a failed GPU takes both slots out of service, with the reason', async () =
 	}
 	assert.deepEqual(told, [
 		['gpu-0', false, noGpu],
-		['gpu-0-ahead', false, noGpu],
+		['gpu-0-ahead', false, undefined],
 	]);
-	clock.advance(limits.gpuDemotedMs);
+	clock.advance(2 * EPOCH_MS);
+	await settled();
 	assert.deepEqual(
 		told.slice(2).map(([name, inService]) => [name, inService]),
 		[

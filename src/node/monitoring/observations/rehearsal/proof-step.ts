@@ -46,16 +46,15 @@ export class ProofStep {
 	}
 
 	steps(): readonly Step[] {
-		const { clock, core, settings, measuring, workers } = this.#parts;
+		const { clock, settings, measuring, workers } = this.#parts;
 		const { name } = this.#slot;
 		const miners = minersOfSize(this.#parts, this.#proofType).filter((miner) => this.#idle.accepts(miner));
 		if (miners.length === 0 || this.#isTooSlow || settings.current.rehearsal.proofIntervalEpochs === 0) return [];
 		const { passedMs, failures } = measuring.recordOf(name, this.#proofType);
 		if ((passedMs ?? -1) > (this.#waitingSinceMs ?? Number.POSITIVE_INFINITY)) this.#waitingSinceMs = undefined;
 		const step = { step: 'proof', target: name, variant: String(this.#proofType), miners, passedMs, isCostly: true };
-		const isInService = [...core.slots(), ...core.reserveSlots()].some((slot) => slot.name === name);
 		const crashes = workers.slots.find((slot) => slot.name === name)?.idleCrashes;
-		const inputs = [this.#files.changes, failures, isInService, crashes];
+		const inputs = [this.#files.changes, failures, this.#isInService(), crashes];
 		return [
 			{
 				...step,
@@ -67,9 +66,16 @@ export class ProofStep {
 		];
 	}
 
+	#isInService(): boolean {
+		const { core } = this.#parts;
+		return [...core.slots(), ...core.reserveSlots()].some(({ name }) => name === this.#slot.name);
+	}
+
 	async #run(attempt: Attempt): Promise<StepResult> {
 		const { clock, log, enqueue } = this.#parts;
 		const { name: slot, program } = this.#slot;
+		// The slot has its own alarm, and a sample would compete with a sealer for the memory of a full GPU.
+		if (!this.#isInService()) return 'later';
 		this.#waitingSinceMs ??= clock.now();
 		const isAlone = this.#idle.wantsIdleNode(this.#waitingSinceMs);
 		if (!this.#idle.isIdle(isAlone)) return 'later';

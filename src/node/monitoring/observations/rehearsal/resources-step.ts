@@ -1,4 +1,4 @@
-/** Rehearses what a proof needs from the machine: free memory, and a parameter disk that is fast enough. */
+/** Rehearses what a proof needs from the machine: free memory, a GPU driver, and a parameter disk that is fast enough. */
 import { limits } from '../../../../domain/limits.ts';
 import {
 	diskShortage,
@@ -23,8 +23,18 @@ export function resourceSteps(parts: LocalParts): StepSource {
 		miners: [],
 		run: async () => problems('memory', memoryShortage(workload, await parts.workers.usableMemory())),
 	};
+	const driver: Step = {
+		step: 'resources',
+		target: 'GPU driver',
+		miners: [],
+		async run() {
+			const risk = parts.workers.slots.find((slot) => slot.risk !== undefined)?.risk;
+			return problems('GPU driver', risk && { reason: risk.message, advice: risk.advice ?? '' });
+		},
+	};
+	const steps = config.prover.slots.some(({ kind }) => kind === 'gpu') ? [memory, driver] : [memory];
 	const disk = parameterDisk(workload);
-	if (disk === undefined) return () => [memory];
+	if (disk === undefined) return () => steps;
 	const check = new DiskCheck(clock, () => readSpeed(disk.path, parts));
 	const speed: Step = {
 		step: 'resources',
@@ -37,5 +47,5 @@ export function resourceSteps(parts: LocalParts): StepSource {
 			return typeof found === 'number' ? problems(disk.path, diskShortage(disk, found)) : 'later';
 		},
 	};
-	return () => [memory, speed];
+	return () => [...steps, speed];
 }

@@ -8,6 +8,7 @@ import { actorId, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { startWorkers, type Workers } from '../../../../../src/node/proving/workers/workers.ts';
 import type { ProofJob, ProofPhase, ProverSlot } from '../../../../../src/ports/prover.ts';
+import { installSmi } from '../../../../support/fakes/nvidia-smi.ts';
 import type { Told } from '../../../../support/fakes/told-worker.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
@@ -17,6 +18,9 @@ const FAKES = resolve(import.meta.dirname, '../../../../support/fakes');
 const root = await mkdtemp(join(tmpdir(), 'poster-gpu-slots-'));
 after(() => rm(root, { recursive: true, force: true }));
 const never = new AbortController().signal;
+// The cards of this machine must not matter.
+const bin = join(root, 'bin');
+process.env['PATH'] = bin;
 let homes = 0;
 
 function workers(t: TestContext, text: string, gpuCommand: readonly string[]): Workers {
@@ -49,13 +53,13 @@ function jobOf(fate: 'quick' | 'held' | 'dies' | 'leaves'): ProofJob {
 
 test('a GPU worker gets only its device, the engine setting and an empty directory', async (t) => {
 	const file = join(root, 'told');
-	const slots = '[{ kind = "gpu", device = 2 }, { kind = "gpu", device = 0, lock_dir = "/locks" }]';
+	const slots = `[{ kind = "gpu", device = 2 }, { kind = "gpu", device = 0, lock_dir = "${root}" }]`;
 	const text = `[prover]\nslots = ${slots}\n[proofs]\nengine = "own"\ndecoded = "/decoded"\n`;
 	await workers(t, text, [join(FAKES, 'told-worker.ts'), file]).requireProvers();
 	const lines = (await readFile(file, 'utf8')).trimEnd().split('\n');
 	const told = lines.map((line) => JSON.parse(line) as Told);
 	assert.deepEqual(
-		new Map(told.map(({ env }) => [env.devices, env.tmp === '/locks'])),
+		new Map(told.map(({ env }) => [env.devices, env.tmp === root])),
 		new Map([
 			['2', false],
 			['0', true],
@@ -168,3 +172,31 @@ for (const [fate, code] of [
 		assert.deepEqual(await beside, ['own', 'a GPU']);
 	});
 }
+
+test('real processes: a slot follows its card through a broken driver, shifted numbers and its loss', async (t) => {
+	process.env['FAKE_DRIVER'] = join(bin, 'nvidia-smi.json');
+	t.after(() => {
+		delete process.env['FAKE_DRIVER'];
+		return rm(bin, { recursive: true });
+	});
+	const [a, b, c] = ['GPU-aa', 'GPU-bb', 'GPU-cc'].map((uuid) => ({ uuid }));
+	installSmi(bin, { cards: [a, b, c], fault: 'mismatch' });
+	const text = 'epoch_ms = 2000\n[prover]\nslots = [{ kind = "gpu", device = 1 }]\n';
+	const started = workers(t, text, [join(FAKES, 'gpu-worker.ts')]);
+	await started.startProvers(new Map());
+	const [slot] = started.slots;
+	let state = '';
+	slot.watch((inService, why) => {
+		state = inService ? 'in service' : String(why);
+	});
+	const reaches = (wanted: RegExp) => until(String(wanted), () => wanted.test(state));
+	const prove = (fate) => slot.prove(jobOf(fate), () => undefined, new AbortController().signal);
+	await reaches(/CUDA error 803.*version mismatch/);
+	installSmi(bin, { cards: [a, b, c] });
+	await reaches(/^in service/);
+	installSmi(bin, { cards: [b, c] });
+	await assert.rejects(prove('leaves'), /nvidia-smi: GPU 0 .* free/);
+	assert.equal((await prove('quick')).device, 'GPU-bb');
+	installSmi(bin, { cards: [{ ...b, isLost: true }, c] });
+	await reaches(/CUDA error 100.*Unable to determine the device handle/);
+});

@@ -22,16 +22,9 @@ const JOB: ProofJob = {
 };
 
 let scratches = 0;
-function workers(
-	t: TestContext,
-	slots: string,
-	behaviour: string,
-	gpu?: string,
-	clock = systemClock,
-	log = memoryLog(),
-): Workers {
+function workers(t: TestContext, slots: string, behaviour: string, gpu?: string, clock = systemClock): Workers {
 	const started = startWorkers(
-		{ clock, log },
+		{ clock, log: memoryLog() },
 		{
 			config: parseConfig(`[prover]\nslots = ${slots}\n`, join(root, 'config.toml')),
 			command: [process.execPath, WORKER, behaviour],
@@ -52,17 +45,19 @@ test('a GPU slot is refused if its worker finds no GPU', async (t) => {
 	});
 });
 
-test('a missing or crashing GPU does not stop other slots or roles', async (t) => {
-	for (const [slots, gpu] of [
-		['[{ kind = "cpu" }, { kind = "gpu", device = 1 }]', undefined],
-		['[{ kind = "cpu" }, { kind = "gpu", device = 1 }]', 'exit-at-start'],
-		['[{ kind = "gpu", device = 1 }]\n[storage]\npaths = ["/sectors"]', undefined],
-		['[{ kind = "gpu", device = 1 }]\n[chain]\nurl = "http://127.0.0.1:1234/rpc/v1"', undefined],
+test('a GPU slot that cannot work leaves service with its reason, and start-up goes on', async (t) => {
+	for (const [slot, gpu, code] of [
+		['{ kind = "gpu", device = 1 }', undefined, 'prover-no-gpu'],
+		['{ kind = "gpu", device = 1 }', 'exit-at-start', 'native-exited'],
+		['{ kind = "gpu", device = 1 }', 'refuses', 'native-refused'],
+		['{ kind = "gpu", lock_dir = "missing" }', 'gpu', 'config-locks'],
 	] as const) {
-		const log = memoryLog();
-		await workers(t, slots, 'echo', gpu, systemClock, log).requireProvers();
-		assert.ok(log.entries.some(({ level, message }) => level === 'error' && message.startsWith('GPU not found')));
+		const started = workers(t, `[${slot}]`, 'echo', gpu);
+		await started.startProvers(new Map());
+		const why = await new Promise((resolve) => started.slots[0].watch((_, error) => resolve(error)));
+		assert.partialDeepStrictEqual({ ...(why as object) }, { code });
 	}
+	await workers(t, '[{ kind = "cpu" }, { kind = "gpu", device = 1 }]', 'echo').requireProvers();
 });
 
 test('a GPU slot is accepted if its worker lists a GPU or is a custom program', async (t) => {
