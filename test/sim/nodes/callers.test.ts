@@ -161,7 +161,8 @@ test('a proof that waits below the base fee is reported within a few epochs, wit
 	await inject(world, 'caller-underpays f01000');
 	await world.skipTo(dueOf(world).open - 8);
 	const { text, epoch } = await expectNext(world, 'critical deadline-at-risk');
-	assert.ok(epoch <= dueOf(world).open + 8, `at ${epoch}`);
+	// lotus-miner sends four epochs after the opening.
+	assert.ok(epoch <= dueOf(world).open + 4 + 6, `at ${epoch}`);
 	assert.match(text, /fee cap of 0\.\d+ nanoFIL, and the base fee is 1 nanoFIL/);
 	assert.match(text, /`lotus mpool replace --auto --fee-limit [\d.]+ \w+ 0`/);
 });

@@ -1,6 +1,6 @@
 /**
- * What lotus-miner, Curio and Damocles have in common: they follow the chain, read the disks, get each proof, verify it and
- * submit it. Their rules are those that test/long/interop/faults cites.
+ * The plumbing of a model caller: its process, its faults, the disks and the chain's formats. Every decision belongs to a
+ * subclass, which follows its own upstream source. All models send one partition per message and declare no recoveries.
  */
 import { raceSignal } from 'race-signal';
 import { addressBytes, parseAddress } from '../../../../src/codec/address.ts';
@@ -11,17 +11,34 @@ import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import type { DeadlineInfo } from '../../../../src/domain/chain.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { tagProof } from '../../../support/fakes/tag-verifier.ts';
-import { commROf, WINDOW_TYPE, WINNING_TYPE } from '../fakes/disk.ts';
+import { commROf, type Disk, WINDOW_TYPE, WINNING_TYPE } from '../fakes/disk.ts';
 import { ProcessClock } from '../fakes/time.ts';
 import type { Process } from '../fakes/web.ts';
-import { type MinerLayout, submits } from '../layout.ts';
+import type { MinerLayout } from '../layout.ts';
 import type { Machine } from '../machine.ts';
 import type { World } from '../world.ts';
+import { Daemon, type Message } from './daemon.ts';
+import { StoreIndex } from './store-index.ts';
 
 /** A proof, or the sectors that the prover could not read. */
 export interface Answer {
 	readonly proof: Uint8Array | null;
 	readonly skipped: readonly number[];
+}
+
+/** One occurrence of a miner's deadline. */
+export interface Window {
+	readonly miner: number;
+	readonly info: DeadlineInfo;
+}
+
+export interface Partition extends Window {
+	readonly index: number;
+}
+
+export interface Post extends Partition {
+	readonly proof: Uint8Array;
+	readonly skipped: Bitfield;
 }
 
 const NO_GAS = { Version: 0, Nonce: 0, Value: '0', GasLimit: 0, GasFeeCap: '0', GasPremium: '0' };
@@ -30,30 +47,24 @@ export abstract class Caller implements Process {
 	readonly world: World;
 	readonly host: string;
 	readonly miners: readonly MinerLayout[];
+	readonly daemon: Daemon;
 	clock: ProcessClock;
 	isRunning = false;
 	/** It runs, but its WindowPoSt does not. */
 	isIdle = false;
-	/** It proves, but its messages do not leave. */
+	/** It proves, but hangs before it sends. */
 	isMute = false;
 	/** It never begins the partition with this index. */
 	lostPartition: number | undefined;
 	/** Its own check fails for these sectors, although their files are whole. */
 	skipped: readonly number[] = [];
 	/** Its limit for the fee of a message, in attoFIL. */
-	maxFee = 5n * 10n ** 18n;
+	abstract maxFee: bigint;
 	/** The storage paths that it does not know. */
 	readonly unlisted = new Set<string>();
 	/** The miners for which it has made a proof without the mesh, or read a sector that the mesh cannot reach. */
 	readonly provedAlone = new Set<number>();
-	/** The partitions that it has begun, by miner, opening and index. */
-	protected readonly begun = new Set<string>();
-	/** It starts a proof this many epochs after the challenge. */
-	protected abstract readonly startEpochs: number;
-	/** A failed partition starts again at the next head. */
-	protected readonly repeats: boolean = false;
-	/** Each message reserves the whole fee limit. */
-	maximizesCap = false;
+	protected readonly index: StoreIndex;
 	/** It can have the mesh prove its blocks. */
 	readonly sendsBlocks: boolean = true;
 
@@ -61,6 +72,8 @@ export abstract class Caller implements Process {
 		this.world = world;
 		this.host = host;
 		this.miners = miners;
+		this.daemon = new Daemon(world);
+		this.index = new StoreIndex(world.layout);
 	}
 
 	/** The sections that its adapter needs. `all` are the callers of the layout. */
@@ -69,6 +82,11 @@ export abstract class Caller implements Process {
 	/** Starts its servers and its timers. */
 	protected abstract open(): Promise<void> | void;
 
+	protected abstract onHead(height: number): void;
+
+	/** Whether it would look for the sector in this store. */
+	protected abstract looksIn(store: Disk, miner: number, sector: number): boolean;
+
 	/** Gets a WindowPoSt or a WinningPoSt. */
 	protected abstract prove(wanted: PostStatement): Promise<Answer>;
 
@@ -76,29 +94,35 @@ export abstract class Caller implements Process {
 		return this.world.machines.find(({ layout }) => layout.hasAdapter);
 	}
 
+	/** The miners that the mesh has not taken over. */
+	protected get attached(): number[] {
+		return this.miners.flatMap(({ id, mode = 'active' }) => (mode === 'active' ? [] : id));
+	}
+
+	protected get stores(): Disk[] {
+		return this.world.machines.flatMap(({ disks }) => disks).filter(({ path }) => !this.unlisted.has(path));
+	}
+
+	protected readonly warn = (error: unknown): void => this.world.logOf(this.host).warn({ error }, 'a partition failed');
+
 	async start(): Promise<void> {
 		const clock = new ProcessClock(this.world.time);
 		this.clock = clock;
 		this.isRunning = true;
 		await this.open();
-		const stop = this.world.chain.parts.node.onHeads(() => clock.after(0, () => this.#onHead()));
+		const { chain } = this.world;
+		const stop = chain.parts.node.onHeads(() => clock.after(0, () => this.isIdle || this.onHead(chain.height)));
 		clock.ended.addEventListener('abort', stop);
 	}
 
 	kill(): void {
 		this.isRunning = false;
 		this.clock.kill();
-		this.forget();
 	}
 
-	/** Drops what a restart loses. */
-	protected forget(): void {
-		this.begun.clear();
-	}
-
-	/** Does what deleting Curio's row of the partition does. */
-	askAgain(miner: number, open: number, partition: number): void {
-		this.begun.delete(`${miner}/${open}/${partition}`);
+	async restart(): Promise<void> {
+		this.kill();
+		await this.start();
 	}
 
 	canRead(miner: number, sector: number): boolean {
@@ -107,7 +131,10 @@ export abstract class Caller implements Process {
 		const holders = machines.filter(
 			({ host, disks }) =>
 				(host === this.host || !web.isBlocked(this.host, host)) &&
-				disks.some((disk) => !this.unlisted.has(disk.path) && !disk.failureOf(miner, sector)),
+				disks.some(
+					(disk) =>
+						!this.unlisted.has(disk.path) && !disk.failureOf(miner, sector) && this.looksIn(disk, miner, sector),
+				),
 		);
 		// Behind a split, no member reaches both the holder and the adapter.
 		const isInMesh = (holder: Machine): boolean =>
@@ -131,45 +158,42 @@ export abstract class Caller implements Process {
 		return true;
 	}
 
-	#onHead(): void {
-		const { chain } = this.world;
-		for (const { id, mode = 'active', deadlines } of this.isIdle ? [] : this.miners) {
-			for (const index of mode === 'active' ? [] : Object.keys(deadlines).map(Number)) {
-				const info = chain.deadline(id, index);
-				if (chain.height < info.challenge + this.startEpochs) continue;
-				const { partitions, posted } = chain.miner(id).deadlines[index];
-				for (const [partition, { sectors, faults, recoveries }] of partitions.entries()) {
-					const key = `${id}/${info.open}/${partition}`;
-					if (this.begun.has(key) || posted.has(partition) || partition === this.lostPartition) continue;
-					this.begun.add(key);
-					const due = [...sectors.subtract(faults.subtract(recoveries))];
-					this.#provePartition(id, info, partition, due).catch((error: unknown) => {
-						this.world.logOf(this.host).warn({ error, miner: id }, 'a partition failed');
-						if (this.repeats) this.begun.delete(key);
-					});
-				}
-			}
-		}
+	/** The miner's deadlines that have not closed, in order. */
+	protected windowsOf(miner: number): Window[] {
+		const { deadlines } = this.miners.find(({ id }) => id === miner);
+		return Object.keys(deadlines)
+			.map((index) => ({ miner, info: this.world.chain.deadline(miner, Number(index)) }))
+			.sort((a, b) => a.info.open - b.info.open);
 	}
 
-	async #provePartition(miner: number, info: DeadlineInfo, partition: number, due: readonly number[]): Promise<void> {
-		const { chain, layout } = this.world;
+	protected partitionsOf({ miner, info }: Window): Partition[] {
+		const { partitions } = this.world.chain.miner(miner).deadlines[info.index];
+		return partitions.flatMap((_, index) => (index === this.lostPartition ? [] : { miner, info, index }));
+	}
+
+	/** The sectors for which the miner actor expects a proof. */
+	protected dueSectors({ miner, info, index }: Partition): number[] {
+		const { sectors, terminated, faults, recoveries } =
+			this.world.chain.miner(miner).deadlines[info.index].partitions[index];
+		return [...sectors.subtract(terminated).subtract(faults.subtract(recoveries))];
+	}
+
+	/** Asks once. There is no post if the proof is invalid or the prover has skipped sectors. A killed process gets no result. */
+	protected async attempt(
+		partition: Partition,
+		sectors: readonly number[],
+	): Promise<{ post?: Post; skipped: readonly number[] }> {
 		const { clock } = this;
-		for (let good = due.filter((sector) => this.canRead(miner, sector)); good.length > 0; ) {
-			const wanted = this.#statement(WINDOW_TYPE, miner, info.challenge, good);
-			const { proof, skipped } = await this.prove(wanted);
-			good = good.filter((sector) => !skipped.includes(sector));
-			if (skipped.length > 0) continue;
-			if (!isValid(wanted, proof)) throw new Error('the proof is invalid');
-			do await clock.sleep(layout.epochMs / 2);
-			while (chain.height < info.open || this.isMute);
-			return this.#submit(miner, info, { partition, proof, skipped: Bitfield.of(due).subtract(Bitfield.of(good)) });
-		}
-		throw new Error('no sector is readable');
+		const wanted = this.#statement(WINDOW_TYPE, partition.miner, partition.info.challenge, sectors);
+		const rest = Bitfield.of(this.dueSectors(partition)).subtract(Bitfield.of(sectors));
+		const { proof, skipped } = await this.prove(wanted).finally(() => clock.nextTurn());
+		return { post: isValid(wanted, proof) ? { ...partition, proof, skipped: rest } : undefined, skipped };
 	}
 
-	async #submit(miner: number, { index: deadline, challenge }: DeadlineInfo, post: object): Promise<void> {
-		const { chain } = this.world;
+	/** SubmitWindowedPoSt without a sender, a nonce or gas. */
+	protected async messageOf({ miner, info, index, proof, skipped }: Post): Promise<Message> {
+		const [{ chain, layout }, { index: deadline, challenge }] = [this.world, info];
+		while (this.isMute) await this.clock.sleep(layout.epochMs / 2);
 		const { Cids } = await chain.call('Filecoin.ChainHead');
 		const ticket = await chain.call(
 			'Filecoin.StateGetRandomnessFromTickets',
@@ -179,26 +203,12 @@ export abstract class Caller implements Process {
 			Cids,
 		);
 		const commit = { commitEpoch: challenge, commitRandomness: Buffer.from(ticket, 'base64').toString('hex') };
-		const call = { kind: 'submit-post', params: { deadline, proofType: WINDOW_TYPE, ...post, ...commit } };
-		const { method: Method, params } = encodeMinerCall(call);
-		const message = {
-			To: `f0${miner}`,
-			From: await this.#sender(miner),
-			Method,
-			Params: Buffer.from(params).toString('base64'),
+		const call = {
+			kind: 'submit-post',
+			params: { deadline, proofType: WINDOW_TYPE, partition: index, proof, skipped, ...commit },
 		};
-		const { Balance } = await chain.call('Filecoin.StateGetActor', message.From, null);
-		if (this.maximizesCap && BigInt(Balance) < this.maxFee) throw new Error('mpool push: not enough funds');
-		await chain.call('Filecoin.MpoolPushMessage', { ...NO_GAS, ...message }, { MaxFee: `${this.maxFee}` });
-	}
-
-	/** `PickAddress` in Lotus's storage/ctladdr/addresses.go. The control address is the mesh's, if the mesh has a sender. */
-	async #sender(miner: number): Promise<string> {
-		const { chain } = this.world;
-		const [worker, control] = [chain.workerOf(miner), chain.senderOf(miner)];
-		if (submits(this.miners.find(({ id }) => id === miner))) return worker;
-		const { Balance } = await chain.call('Filecoin.StateGetActor', control, null);
-		return BigInt(Balance) >= (this.maximizesCap ? this.maxFee : 10n ** 15n) ? control : worker;
+		const { method: Method, params } = encodeMinerCall(call);
+		return { ...NO_GAS, To: `f0${miner}`, Method, Params: Buffer.from(params).toString('base64') };
 	}
 
 	#statement(proofType: number, miner: number, epoch: number, numbers: readonly number[]): PostStatement {

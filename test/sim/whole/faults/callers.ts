@@ -60,11 +60,11 @@ export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 		showsAsLoss: true,
 		codes: ['sectors-faulty'],
 	},
-	// Its limit pays half the base fee.
+	// Its limit does not pay the base fee. Nor does the higher limit with which Curio replaces a stuck message.
 	'caller-underpays': {
 		...inDeadline(async (caller) => {
 			const setBaseFee = (fee: number) => caller.world.chain.call('Devnet.SetBaseFee', `${fee}`);
-			await setBaseFee(1e9);
+			await setBaseFee(caller.world.layout.caller === 'curio' ? 1e10 : 1e9);
 			return allOf([set(caller, 'maxFee', 10n ** 16n), () => setBaseFee(100)]);
 		}),
 		codes: ['deadline-at-risk', 'sender-refused', 'low-fee-limit'],

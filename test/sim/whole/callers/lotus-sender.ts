@@ -1,0 +1,48 @@
+/** How lotus-miner pays for a proof. Files are those of its storage/ folder at commit b835fab70. */
+import { type Daemon, type Message, requiredFunds, type SendSpec } from './daemon.ts';
+
+/** `[Addresses]` */
+interface AddressConfig {
+	readonly PreCommitControl: readonly string[] | null;
+	readonly CommitControl: readonly string[] | null;
+	readonly TerminateControl: readonly string[] | null;
+	readonly DealPublishControl: readonly string[] | null;
+	readonly DisableWorkerFallback: boolean;
+	readonly DisableOwnerFallback: boolean;
+}
+
+/** wdpost/wdpost_run.go:638-726. The full node assigns the nonce, and nothing replaces a stuck message. */
+export async function submitPost(
+	daemon: Daemon,
+	miner: number,
+	call: Message,
+	spec: SendSpec,
+	config: AddressConfig,
+): Promise<void> {
+	const { worker } = daemon.addressesOf(miner);
+	const message = await daemon.estimate({ ...call, From: worker }, spec);
+	const [good, frugal] = [requiredFunds(message), requiredFunds(await daemon.priced(message, 5, 4))];
+	// ctladdr/addresses.go:88-158. It does not ask whether the wallet has the key of a second choice.
+	let [From, available] = [worker, frugal < good ? frugal : good];
+	for (const key of candidates(daemon, miner, config)) {
+		const { balance } = daemon.account(key);
+		const isGood = balance >= good;
+		if (isGood && !daemon.holds(key)) continue;
+		if (isGood || balance > available) [From, available] = [key, balance];
+		if (isGood) break;
+	}
+	// It lowers the cap to the balance (:724). But the push has the first spec, which may maximize the cap again (:643).
+	const GasFeeCap = available < good ? `${available / BigInt(message.GasLimit)}` : message.GasFeeCap;
+	await daemon.pushMessage({ ...message, From, GasFeeCap }, spec);
+}
+
+/** ctladdr/addresses.go:48-82. There the control addresses come from a map, in any order. */
+function candidates(daemon: Daemon, miner: number, config: AddressConfig): string[] {
+	const { owner, worker, control } = daemon.addressesOf(miner);
+	const lists = [config.PreCommitControl, config.CommitControl, config.TerminateControl, config.DealPublishControl];
+	const taken = [owner, worker, ...lists.flatMap((list) => list ?? []).map((address) => daemon.account(address).key)];
+	const keys = control.filter((key) => !taken.includes(key));
+	if (keys.length === 0 || !config.DisableWorkerFallback) keys.push(worker);
+	if (!config.DisableOwnerFallback) keys.push(owner);
+	return keys;
+}
