@@ -171,7 +171,7 @@ function callerReads(path: MinerPath): Check | undefined {
 	return { ...unknown('state-unread', reason, first.fix), incidents };
 }
 
-/** Such a fault is a warning if it depends on a setting that the mesh cannot read. */
+/** Such a fault is a warning if the mesh cannot tell whether it will cost a proof. */
 function callerPays(path: MinerPath): Check | undefined {
 	const incidents = path.faults('caller-sender').filter(({ severity }) => severity === 'warning');
 	const [first] = incidents;

@@ -57,7 +57,10 @@ export class CallerFunds {
 			...accounts,
 			setup: { ...setup, reserved, ...(senders && { senders }) },
 			prices: view,
-			partitions: Math.max(1, ...state.deadlines.map(({ partitions }) => partitions.length)),
+			partitions: Math.max(
+				1,
+				...state.deadlines.map(({ partitions }) => partitions.filter(({ live }) => live.size > 0).length),
+			),
 		});
 		return fault && { ...fault, component: 'caller-sender', miner: minerAddress(view.miner) };
 	}

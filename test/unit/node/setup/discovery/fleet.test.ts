@@ -5,10 +5,14 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { withoutSender } from '../../../../../src/domain/roster.ts';
+import { parseConfig } from '../../../../../src/node/base/config/config.ts';
+import { configText } from '../../../../../src/node/base/config/template.ts';
+import { attachmentFor } from '../../../../../src/node/setup/discovery/attach.ts';
 import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
 import { readImport } from '../../../../../src/node/setup/discovery/import.ts';
 import { surveyMachine } from '../../../../../src/node/setup/discovery/survey.ts';
 import { NOTHING_TO_DISCOVER } from '../../../../support/cli.ts';
+import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/fakes/lotus-miner.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-fleet-readers-'));
 after(() => rm(root, { recursive: true }));
@@ -33,6 +37,8 @@ for (const [path, text] of Object.entries({
 	'curio/storage.json': storageJson('a'),
 	'layers/fees.toml': '[Fees]\nMaxWindowPoStGasFee = "7 FIL"',
 	'layers/other.toml': '[[Addresses]]\nDisableOwnerFallback = true\n[[Addresses]]\nMinerAddresses = ["f02002"]',
+	'layers/sealing.toml': '[Fees]\nMaximizeFeeCap = false\n[[Addresses]]\nCommitControl = ["f0300"]\n[[Addresses]]',
+	'no-stores/config.toml': '[Proving]\nDisableBuiltinWindowPoSt = true',
 	'layers/bad.toml': '[[Addresses]]\nMinerAddresses = ["f02000", "f0x"]',
 	'one/sector-manager.cfg': `[Common.Proving]\nParallelCheckLimit = 1\n[[Common.PersistStores]]\nPath = "${at('a')}"\n[[Miners]]\n#Actor = 10086\n[[Miners]]\nactor = 3000\n[Miners.PoSt]\nEnabled = false\nGasFeeCap = "5 nanoFIL"`,
 	'two/sector-manager.cfg': `[[Common.PersistStores]]\nPath = "${at('b')}"\n[[Miners]]\nActor = 3001`,
@@ -90,6 +96,35 @@ test('a Curio layer gives its miners and the storage.json beside it, also withou
 	const { miners, config, notes } = await draft('curio/base.toml');
 	assert.deepEqual([miners, config.storage.paths], [[2000, 2001], [at('a')]]);
 	assert.match(notes, /not taken: Subsystems.WindowPostMaxTasks$/m);
+});
+
+test("an attached node keeps the fee and address settings of Curio's layers", async () => {
+	const attached = async (...paths) => {
+		const file = at('config.toml');
+		const survey = await surveyMachine({ from: paths.map(at), attach: 'curio' }, NOTHING_TO_DISCOVER, file);
+		return parseConfig(configText((await attachmentFor('curio', survey, root)).sections), file).curio;
+	};
+	assert.equal((await attached('curio/base.toml')).maxFeeFil, 5n * 10n ** 18n);
+	assert.equal((await attached('layers/sealing.toml')).maxFeeFil, undefined);
+	assert.partialDeepStrictEqual(
+		await attached('curio/base.toml', 'layers/other.toml', 'layers/sealing.toml', 'layers/fees.toml'),
+		{
+			maxFeeFil: 7n * 10n ** 18n,
+			maximizeFeeCap: false,
+			addresses: [{ miners: [2000], reserved: ['f0300'], disableOwnerFallback: true }],
+		},
+	);
+});
+
+test('an attached node keeps a lotus-miner repo that has no stores', async (t) => {
+	const miner = await fakeLotusMiner();
+	t.after(() => miner.close());
+	await writeFile(at('no-stores/api'), miner.target.href);
+	await writeFile(at('no-stores/token'), ADMIN_TOKEN, { mode: 0o600 });
+	const flags = { from: [at('no-stores')], attach: 'lotus', miner: [1000] };
+	const survey = await surveyMachine(flags, NOTHING_TO_DISCOVER, at('config.toml'));
+	const { sections } = await attachmentFor('lotus', survey, root);
+	assert.deepEqual(parseConfig(configText(sections), at('config.toml')).lotusWorker.repos, [at('no-stores')]);
 });
 
 test('Curio layers are stacked on base', async () => {

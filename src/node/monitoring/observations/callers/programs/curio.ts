@@ -60,10 +60,14 @@ function paymentFault(payment: Payment): PaymentFault | null {
 	const [frugal, estimate] = [estimatedFee(prices, 4n), estimatedFee(prices, 20n)];
 	const payer = pickAddress(payment, frugal, frugal);
 	const fee = setup.maximizesCap === false && estimate < maxFee ? estimate : maxFee;
-	// Each partition has its own message, and the mpool reserves the fee of all that wait.
+	// Each partition has its own message, and the mpool reserves the fee of all that wait (Lotus's messagepool.go:870).
 	const funds = BigInt(partitions + 1) * maxFee;
 	const shortfall = lowBalance(curio.name, payment, payer, funds) ?? lowLimit(curio, payment, payer, maxFee);
-	if (shortfall !== null || payer.balance >= fee) return shortfall;
+	if (shortfall !== null || payer.balance >= BigInt(partitions) * fee) return shortfall;
+	if (payer.balance >= fee) {
+		const reason = `Curio can pick ${payer.address}, which has ${filText(payer.balance)} FIL. Each waiting proof reserves ${filText(fee)} FIL, so it loses one if the ${partitions} partitions of a deadline finish together.`;
+		return bySettings(curio, payment, { reason, severity: 'warning', ...funding(payer, funds) });
+	}
 	const limit = fee === maxFee ? ', its whole Fees.MaxWindowPoStGasFee' : '';
 	const source = setup.maxFee === null ? '' : " The mesh has these settings from [curio] on the adapter's node.";
 	const reason = `Curio can pick ${payer.address}, which has ${filText(payer.balance)} FIL. It then needs ${filText(fee)} FIL there${limit}, whatever its other addresses have.${source}`;

@@ -83,7 +83,7 @@ export interface PaymentFault extends Diagnosis {
 	readonly sender: string;
 	/** Set for a shortfall that any program would meet. */
 	readonly code?: 'wallet-fee-cap' | 'not-enough-funds';
-	/** Set if the fault depends on a setting that the mesh cannot read. */
+	/** Set if the fault depends on timing, or on a setting that the mesh cannot read. */
 	readonly severity?: 'warning';
 	/** That of a message which must be replaced. */
 	readonly nonce?: number;

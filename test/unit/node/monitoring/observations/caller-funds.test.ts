@@ -1,0 +1,71 @@
+/** The setups that whole nodes do not cover. f01 is the owner, f02 the worker, and f03 and f04 are control addresses. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Bitfield } from '../../../../../src/domain/bitfield.ts';
+import { PosterError } from '../../../../../src/domain/errors.ts';
+import { parseFil } from '../../../../../src/input/values.ts';
+import { CallerFunds } from '../../../../../src/node/monitoring/observations/callers/caller-funds.ts';
+import { UNKNOWN_SETUP } from '../../../../../src/node/monitoring/observations/callers/programs/setup.ts';
+
+const DEFAULTS = { maximizesCap: true };
+
+/** `wallet` is null for a token that may not ask it. */
+function watch(caller, setup, fil, { wallet = ['f01', 'f02', 'f03', 'f04'], baseFee = 100n, partitions = 1 } = {}) {
+	const nonces = {};
+	let [epoch, raised] = [0, new Map()];
+	const funds = new CallerFunds({
+		chain: {
+			actor: async (id) => ({ balance: parseFil(`${fil[id] ?? 0}`), nonce: nonces[id] ?? 0 }),
+			accountKey: async (id) => `key-${id}`,
+			lookupId: async (address) => address.replace('key-', ''),
+			walletHas: async (key) =>
+				wallet?.includes(key.slice(4)) ?? Promise.reject(new PosterError('chain-permission', 'no')),
+		},
+		health: {
+			state: () => ({
+				info: { owner: 'f01', worker: 'f02', controlAddresses: ['f03', 'f04'] },
+				deadlines: [{ partitions: Array(partitions).fill({ live: Bitfield.of([1]) }) }],
+			}),
+		},
+		members: {
+			list: () => [{ miners: [], profile: { adapters: caller && [{ caller, window: true, miners: null }] } }],
+		},
+		values: { list: () => [{ subject: '1000', value: { ...UNKNOWN_SETUP, ...setup } }] },
+		alarms: { replace: (_code, all) => (raised = all) },
+	});
+	const check = async (posted = []) => {
+		epoch += 4;
+		const challenges = [{ challenge: { close: 60 }, due: [{}], posted: Bitfield.of(posted) }];
+		await funds.update([{ miner: 1000, epoch, baseFee, challenges, sender: { address: 'f01000' } }], []);
+		const [facts] = raised.values();
+		return facts && `${facts.severity ?? 'critical'} ${facts.sender}`;
+	};
+	return { check, nonces };
+}
+
+// biome-ignore format: one row per setup
+for (const [name, expected, ...setup] of [
+	['Lotus with a cold owner', 'critical f02', 'lotus', DEFAULTS, { f01: 100, f02: 1 }, { wallet: ['f02'] }],
+	['Lotus with DisableOwnerFallback', 'critical f02', 'lotus', { ...DEFAULTS, usesOwner: false }, { f01: 100, f02: 1 }],
+	['Lotus without the key of its rich control address', 'critical f02', 'lotus', DEFAULTS, { f03: 100, f02: 1 }, { wallet: ['f02'] }],
+	["Lotus on another full node than the mesh's", undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: [] }],
+	['Curio with one poor control address of two', 'critical f04', 'curio', DEFAULTS, { f03: 100, f04: 2 }],
+	['Curio that keeps it for sealing', undefined, 'curio', { ...DEFAULTS, reserved: ['key-f04'] }, { f03: 100, f04: 2 }],
+	['Curio without MaximizeFeeCap', undefined, 'curio', { maximizesCap: false }, { f03: 2 }],
+	['Curio with unknown settings', 'warning f03', 'curio', {}, { f02: 100, f03: 2 }],
+	['Curio with one limit for two partitions', 'warning f03', 'curio', DEFAULTS, { f03: 6 }, { partitions: 2 }],
+	['Damocles with 1 FIL', undefined, 'damocles', {}, { f03: 1 }],
+	['Damocles with a sender that the miner has dropped', 'critical f02', 'damocles', { senders: ['f09'] }, { f02: 100 }],
+	["Damocles above the messager's default limit", 'warning f02', 'damocles', {}, { f02: 100 }, { baseFee: 4n * 10n ** 9n }],
+	["an unknown program above Lotus's default limit", undefined, undefined, {}, { f02: 100 }, { baseFee: 4n * 10n ** 11n }],
+]) test(`${name}: ${expected ?? 'no alarm'}`, async () => assert.equal(await watch(...setup).check(), expected));
+
+test('with a read token, the owner counts once it has sent a proof', async () => {
+	for (const [sent, expected] of [[{ f01: 1 }], [{ f01: 1, f02: 1 }, 'critical f02']]) {
+		const { check, nonces } = watch('lotus', DEFAULTS, { f01: 100, f02: 1 }, { wallet: null });
+		assert.equal(await check(), 'critical f02');
+		Object.assign(nonces, sent);
+		assert.equal(await check(), 'critical f02');
+		assert.equal(await check([0]), expected);
+	}
+});
