@@ -9,7 +9,7 @@ import type { Challenge } from '../../../../../domain/work.ts';
 import { parseFil } from '../../../../../input/values.ts';
 import { servedMinerIds } from '../../../../base/config/served-miners.ts';
 import { bySettings, funding, lowBalance, lowLimit } from './payment.ts';
-import { estimatedFee, pickAddress } from './pick-address.ts';
+import { estimatedFee, FULL_NODE_MAX_FEE, pickAddress } from './pick-address.ts';
 import type { Payment, PaymentFault, Program } from './program.ts';
 import { publishSetup, type SetupPorts } from './setup.ts';
 
@@ -56,7 +56,7 @@ function releaseProofs({ miner, periodStart, deadline }: Challenge, partitions: 
  */
 function paymentFault(payment: Payment): PaymentFault | null {
 	const { setup, prices, partitions } = payment;
-	const maxFee = BigInt(setup.maxFee ?? DEFAULT_MAX_FEE);
+	const maxFee = BigInt(setup.maxFee ?? DEFAULT_MAX_FEE) || FULL_NODE_MAX_FEE;
 	const [frugal, estimate] = [estimatedFee(prices, 4n), estimatedFee(prices, 20n)];
 	const payer = pickAddress(payment, frugal, frugal);
 	const fee = setup.maximizesCap === false && estimate < maxFee ? estimate : maxFee;

@@ -3,7 +3,7 @@ import { filText, min } from '../../../../../domain/fees.ts';
 import { parseFil } from '../../../../../input/values.ts';
 import { shareLotusSetups } from './lotus-setup.ts';
 import { bySettings, funding, lowBalance, lowLimit, proofCost } from './payment.ts';
-import { addressToFund, estimatedFee, pickAddress } from './pick-address.ts';
+import { addressToFund, estimatedFee, FULL_NODE_MAX_FEE, pickAddress } from './pick-address.ts';
 import type { Payment, PaymentFault, Program } from './program.ts';
 
 /** node/config/def.go:199. Line 203 turns `MaximizeWindowPoStFeeCap` on. */
@@ -49,7 +49,7 @@ export const lotus: Program = {
  */
 function paymentFault(payment: Payment): PaymentFault | null {
 	const { setup, prices } = payment;
-	const maxFee = BigInt(setup.maxFee ?? DEFAULT_MAX_FEE);
+	const maxFee = BigInt(setup.maxFee ?? DEFAULT_MAX_FEE) || FULL_NODE_MAX_FEE;
 	const maximizes = setup.maximizesCap ?? true;
 	const fee = maximizes ? maxFee : min(maxFee, estimatedFee(prices, 20n));
 	const picked = pickAddress(payment, fee, min(fee, estimatedFee(prices, 4n)));

@@ -1,7 +1,11 @@
 /** `PickAddress` in Lotus's storage/ctladdr/addresses.go. Curio imports that function, and calls it with other amounts. */
 import { marketPrice, type Prices } from '../../../../../domain/fees.ts';
+import { parseFil } from '../../../../../input/values.ts';
 import { PROOF_GAS, richest } from './payment.ts';
 import type { Account, Payment } from './program.ts';
+
+/** A limit of 0 means that of the full node (chain/messagepool/messagepool.go:228). This is its default. */
+export const FULL_NODE_MAX_FEE = parseFil('0.07');
 
 /** The fee of a proof that may wait so many epochs, in each of which the base fee rises by an eighth (gasutils.go:314). */
 export function estimatedFee(prices: Prices, epochs: bigint): bigint {
