@@ -90,6 +90,14 @@ fn is_post_waiting() -> bool {
 /// A proof without the lock may still succeed, so errors are only logged.
 fn lock(name: &str) -> Option<File> {
     let file = open(name)?;
+    if file.try_lock().is_ok() {
+        return Some(file);
+    }
+    let path = SHARED_FOLDER.get()?.join(name);
+    log::warn!(
+        "waiting for {}, which another process holds",
+        path.display()
+    );
     file.lock()
         .inspect_err(|error| log::warn!("cannot lock {name}: {error}"))
         .ok()?;
