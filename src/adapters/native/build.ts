@@ -10,7 +10,7 @@ import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { hasCode, PosterError } from '../../domain/errors.ts';
-import { NVCC_FLAGS, nvccFlags } from './cuda-flags.ts';
+import { isNvccRecent, NVCC_FLAGS, nvccFlags } from './cuda-flags.ts';
 
 export interface BuildProgress {
 	/** Crates compiled so far and in all. */
@@ -60,8 +60,7 @@ export async function ensureNative(options: NativeBuildOptions): Promise<string>
 	const { gpu } = options;
 	const suffix = gpu === undefined ? '' : `-${gpu}`;
 	if (options.binary !== undefined) return requireExecutable(options.binary);
-	const hash = (await sourceHash(options.sources)).slice(0, 16);
-	const built = join(options.cacheDir, 'native', hash, `poster-native${suffix}`);
+	const built = await cachedPath(options, suffix);
 	if (await isExecutable(built)) return built;
 	if (gpu === 'cuda') await requireNvcc();
 	const flags = gpu === 'cuda' ? await nvccFlags(options.sources, process.env) : undefined;
@@ -76,6 +75,31 @@ export async function ensureNative(options: NativeBuildOptions): Promise<string>
 	await copyFile(join(target, 'release', 'poster-native'), fresh);
 	await rename(fresh, built);
 	return built;
+}
+
+/** Whether this installation has a GPU worker, or the tools to build one. Builds nothing. */
+export async function gpuWorkerState(
+	gpu: GpuBackend,
+	env: NodeJS.ProcessEnv,
+): Promise<'ready' | 'buildable' | { readonly obstacle: string }> {
+	if (env[binaryVariable(gpu)]) return 'ready';
+	const sources = join(import.meta.dirname, '../../../native');
+	const built = await cachedPath({ sources, cacheDir: defaultCacheDir(env) }, `-${gpu}`).catch(() => undefined);
+	if (built === undefined) return { obstacle: 'its sources cannot be read' };
+	if (await isExecutable(built)) return 'ready';
+	for (const tool of gpu === 'cuda' ? ['nvcc', 'cargo'] : ['cargo'])
+		if (!(await isInPath(tool, env))) return { obstacle: `${tool} is not in PATH` };
+	return gpu === 'cuda' && !(await isNvccRecent(env)) ? { obstacle: 'nvcc is not of CUDA 11.8 or newer' } : 'buildable';
+}
+
+async function cachedPath({ sources, cacheDir }: NativeBuildOptions, suffix: string): Promise<string> {
+	return join(cacheDir, 'native', (await sourceHash(sources)).slice(0, 16), `poster-native${suffix}`);
+}
+
+async function isInPath(program: string, env: NodeJS.ProcessEnv): Promise<boolean> {
+	const folders = (env['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '');
+	for (const folder of folders) if (await isExecutable(join(folder, program))) return true;
+	return false;
 }
 
 async function isExecutable(path: string): Promise<boolean> {
@@ -97,8 +121,7 @@ async function requireExecutable(path: string): Promise<string> {
 
 /** Fails early. Cargo would notice a missing nvcc only after minutes of compiling. */
 async function requireNvcc(): Promise<void> {
-	const folders = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => folder !== '');
-	for (const folder of folders) if (await isExecutable(join(folder, 'nvcc'))) return;
+	if (await isInPath('nvcc', process.env)) return;
 	throw new PosterError('native-no-nvcc', 'cannot build the GPU worker: nvcc is not in PATH', {
 		advice:
 			'Install the CUDA toolkit and put its bin folder into PATH, name a ready binary with POSTER_NATIVE_CUDA or [native] gpu_worker, set [native] gpu_backend = "opencl", or use CPU slots.',

@@ -19,12 +19,21 @@ export async function nvccFlags(sources: string, env: NodeJS.ProcessEnv): Promis
 	const flags = new RegExp(`^${NVCC_FLAGS} = "(.+)"$`, 'm').exec(config)?.[1];
 	assert(flags !== undefined, 'the workspace sets the flags of nvcc');
 	// If nvcc is broken, the build shows its error.
-	const listed = await promisify(execFile)('nvcc', ['--list-gpu-code'], { env }).catch(() => undefined);
-	if (listed === undefined) return flags;
-	const known = listed.stdout.split(/\s+/);
+	const known = await knownCodes(env);
+	if (known === undefined) return flags;
 	const isKnown = (flag: string): boolean => {
 		const code = /code=(sm_\d+)$/.exec(flag)?.[1];
 		return code === undefined || known.includes(code);
 	};
 	return [...flags.split(' '), BLACKWELL].filter(isKnown).join(' ');
+}
+
+/** The flags need `sm_90`, which came with CUDA 11.8. */
+export async function isNvccRecent(env: NodeJS.ProcessEnv): Promise<boolean> {
+	return (await knownCodes(env))?.includes('sm_90') === true;
+}
+
+async function knownCodes(env: NodeJS.ProcessEnv): Promise<string[] | undefined> {
+	const listed = await promisify(execFile)('nvcc', ['--list-gpu-code'], { env }).catch(() => undefined);
+	return listed?.stdout.split(/\s+/);
 }

@@ -104,7 +104,7 @@ async function ensureHome(options: StartCommandOptions, signal: AbortSignal): Pr
 	});
 }
 
-/** A GPU driver that is down must not stop the node's other roles. A reload reuses `flags`, and looks for no GPUs. */
+/** A GPU driver that is down must not stop the node. A reload reuses `flags`, and looks for no GPUs. */
 export async function startConfig(
 	options: StartCommandOptions,
 	home: Home,
@@ -119,9 +119,8 @@ export async function startConfig(
 		if (!isPosterError(error, 'prover-no-gpu')) throw error;
 		const { gpus: _gpus, slots: _slots, ...others } = options;
 		const saved = await load(others);
-		const { storage, chain, prover } = saved.config;
+		const { prover } = saved.config;
 		if (!roster.peers.find(({ id }) => id === home.identity.id)?.roles.includes('prover')) return saved;
-		if (storage === undefined && chain === undefined && !prover?.slots.some(({ reserve }) => reserve)) throw error;
 		const hasGpu = prover?.slots.some(({ kind }) => kind === 'gpu');
 		printRemark(`${error.message}. The node starts and waits for ${hasGpu ? 'the GPUs in its config' : 'GPU 0'}.`);
 		return hasGpu ? saved : load({ ...options, gpus: [0] });

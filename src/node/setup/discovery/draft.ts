@@ -11,6 +11,7 @@ import { isTable, type Table } from '../../base/config/normalize.ts';
 import { hasRoomForReserve } from '../../proving/workers/reserve-memory.ts';
 import { type Machine, thisMachine } from '../../proving/workers/resources.ts';
 import { freeListenAddress } from './free-port.ts';
+import { fitGpus } from './gpu-fit.ts';
 import { RESERVE_SLOT } from './gpus.ts';
 import { chainSection, compact, flagLayer, walletNotes } from './machine-flags.ts';
 import { STORAGE_ADVICE } from './sources.ts';
@@ -35,6 +36,8 @@ export interface DraftOptions {
 	readonly defaults?: Table;
 	/** @default this machine */
 	readonly machine?: Machine;
+	/** @default '/proc' */
+	readonly proc?: string;
 }
 
 export interface Draft {
@@ -47,7 +50,7 @@ export interface Draft {
 /** Rejects `usage` if a role lacks its means, and otherwise like `loadConfig`. */
 export async function draftConfig(
 	survey: Survey,
-	{ file, roles, miners, defaults = {}, machine }: DraftOptions,
+	{ file, roles, miners, defaults = {}, machine, proc = '/proc' }: DraftOptions,
 ): Promise<Draft> {
 	const { flags, shared, env, findings } = survey;
 	if (findings.get('storage') === undefined && (roles?.includes('storage') ?? true))
@@ -70,6 +73,7 @@ export async function draftConfig(
 	const present = await pathsWithReplicas(paths);
 	const absent = paths.filter((path) => !present.includes(path));
 	if (absent.length > 0) notes.push(`These storage paths have no sealed/ directory: ${absent.join(', ')}`);
+	Object.assign(layer, await fitGpus(survey, { layer, config: await resolveConfig(layer, file), proc }, notes));
 	const config = await resolveConfig(layer, file);
 	notes.push(...limitNotes(survey, config, miners));
 	const { prover } = layer;

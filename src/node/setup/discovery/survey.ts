@@ -7,7 +7,7 @@ import { withBases } from '../../base/config/layers.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { configSchema } from '../../base/config/schema.ts';
 import { Findings, type Source } from './findings.ts';
-import { findGpus, gpuSlots } from './gpus.ts';
+import { gpuSlots, listGpus } from './gpus.ts';
 import { flagLayer, type MachineFlags } from './machine-flags.ts';
 import { askFullNode, askMiner, listSectorMiners, readSectorFiles, SECTOR_FILES } from './probes.ts';
 import { addSources, type SourceFlags } from './sources.ts';
@@ -28,6 +28,8 @@ export interface Survey {
 	readonly findings: Findings;
 	/** The config that --conf-dir names, or an empty table. */
 	readonly shared: Table;
+	/** Why nvidia-smi may have listed too few GPUs. */
+	readonly gpuError?: string | undefined;
 }
 
 /** Precedence: flags, the shared config, --from, the environment, the usual repos. `file` is the config to be written. */
@@ -45,10 +47,11 @@ export async function surveyMachine(flags: SurveyFlags, env: NodeJS.ProcessEnv, 
 	if (flags.confDir !== undefined) findings.add(sharedSource(shared, String(given['extends'])));
 	if (flags.discover === false) return { flags, env, findings, shared };
 	await addSources(findings, flags, env);
-	const gpus = findings.get('prover') === undefined ? await findGpus(env) : [];
-	if (gpus.length > 0)
-		findings.add({ origin: 'nvidia-smi', prover: { slots: await gpuSlots(gpus, env), external: [] } });
-	return { flags, env, findings, shared };
+	if (findings.get('prover') !== undefined) return { flags, env, findings, shared };
+	const { devices, error: gpuError } = await listGpus(env);
+	if (devices.length > 0)
+		findings.add({ origin: 'nvidia-smi', prover: { slots: await gpuSlots(devices, env), external: [] } });
+	return { flags, env, findings, shared, gpuError };
 }
 
 /** A shared file can be incomplete, so only its valid sections count here. The finished config is checked as a whole. */

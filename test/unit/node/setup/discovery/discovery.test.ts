@@ -18,6 +18,7 @@ import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
 import { saveConfig } from '../../../../../src/node/setup/discovery/save-config.ts';
 import { surveyChain, surveyMachine, surveyMiner } from '../../../../../src/node/setup/discovery/survey.ts';
 import { cliWith, NOTHING_TO_DISCOVER } from '../../../../support/cli.ts';
+import { installSmi } from '../../../../support/fakes/nvidia-smi.ts';
 import { SENDER } from '../../../../support/founder.ts';
 import { recordedResult } from '../../../../support/lotus-replay.ts';
 
@@ -75,16 +76,21 @@ for (const [path, text] of Object.entries({
 	'empty/storage.json': '{"StoragePaths":null}',
 	'winning/ext-prover.cfg': '[[WinPost]]\nEnvs = { FIL_PROOFS_PARAMETER_CACHE = "/winning" }',
 	'worker.toml': '[sealing]\nallowed_miners = [1003]\nallowed_sizes = ["64GiB"]\n[[attached]]\nlocation = "./disk"',
-	'bin/nvidia-smi': '#!/bin/sh\necho "0, GPU-aa"; echo "1, GPU-bb"; echo "2, GPU-cc"',
 })) {
 	await mkdir(dirname(at(path)), { recursive: true });
 	await writeFile(at(path), text, { mode: 0o700 });
 }
 
+installSmi(at('bin'), { cards: [{ uuid: 'GPU-aa' }, { uuid: 'GPU-bb' }, { uuid: 'GPU-cc' }] });
+
 /** Returns the findings, and the config as a node would load it. */
 async function discover(flags, env = {}, memoryBytes = 32 * 2 ** 30) {
 	const file = join(await mkdtemp(at('home-')), 'config.toml');
-	const survey = await surveyMachine(flags, { ...NOTHING_TO_DISCOVER, ...env }, file);
+	const survey = await surveyMachine(
+		flags,
+		{ ...NOTHING_TO_DISCOVER, PATH: root, POSTER_NATIVE_CUDA: process.execPath, ...env },
+		file,
+	);
 	await surveyMiner(survey);
 	await surveyChain(survey);
 	const miners = survey.findings.get('miners') ?? [];
@@ -94,6 +100,7 @@ async function discover(flags, env = {}, memoryBytes = 32 * 2 ** 30) {
 		roles: flags.roles,
 		miners: entries,
 		machine: { memoryBytes },
+		proc: at('proc'),
 	});
 	await saveConfig(file, layer);
 	return { config: await loadConfig(file), miners, notes, network: survey.findings.get('network') };
@@ -246,7 +253,7 @@ test('the init command of release 0.1 grants every role and configures none, wha
 	]);
 });
 
-test('--gpus all without a driver stops only a node that has no other role', async () => {
+test('--gpus all without a driver stops no node', async () => {
 	const home = { paths: { config: at('driverless.toml') }, identity: { id: 'self' } };
 	const devices = async (roles, text) => {
 		await writeFile(home.paths.config, text);
@@ -260,7 +267,7 @@ test('--gpus all without a driver stops only a node that has no other role', asy
 	assert.deepEqual(await devices(['storage', 'prover'], storage), [0, 'reserve']);
 	const withReserve = 'prover.slots = [{ kind = "gpu", device = 2 }, { reserve = true }]\n';
 	assert.deepEqual(await devices(['prover'], withReserve), [2, 'reserve']);
-	await assert.rejects(devices(['prover'], prover), { code: 'prover-no-gpu' });
+	assert.deepEqual(await devices(['prover'], prover), [2]);
 });
 
 test('only a WinPost entry enables WinningPoSt', async () => {

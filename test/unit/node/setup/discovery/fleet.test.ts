@@ -65,7 +65,8 @@ for (const [path, text] of Object.entries({
 const read = (...paths) => readImport(paths.map(at), NOTHING_TO_DISCOVER);
 
 async function draft(...paths) {
-	const survey = await surveyMachine({ from: paths.map(at) }, NOTHING_TO_DISCOVER, at('config.toml'));
+	const env = { ...NOTHING_TO_DISCOVER, PATH: root, POSTER_NATIVE_CUDA: process.execPath };
+	const survey = await surveyMachine({ from: paths.map(at) }, env, at('config.toml'));
 	const miners = survey.findings.get('miners');
 	const options = { file: at('config.toml'), miners: miners.map(withoutSender), machine: { memoryBytes: 2 ** 38 } };
 	const { config, notes } = await draftConfig(survey, options);

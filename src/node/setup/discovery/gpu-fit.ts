@@ -1,0 +1,89 @@
+/** Fits the GPU slots of a new config to this machine, so that the node starts and proves. */
+import { binaryVariable, type GpuBackend, gpuWorkerState } from '../../../adapters/native/build.ts';
+import type { Card } from '../../../adapters/native/cards.ts';
+import { WINDOW_TYPES } from '../../../domain/parameters.ts';
+import { bytesText } from '../../../text/format.ts';
+import type { Config } from '../../base/config/config.ts';
+import { isTable, type Table } from '../../base/config/normalize.ts';
+import { gpuBytesNeeded } from '../../proving/workers/resources.ts';
+import { shareLocks } from './gpu-sharing.ts';
+import { readCards } from './gpus.ts';
+import type { Survey } from './survey.ts';
+
+const MANUAL = 'docs/gpus.md#building-the-worker';
+
+const isGpu = ({ kind }: Table): boolean => kind === 'gpu';
+
+/** Returns the sections that replace those of `layer`. `config` is that layer, resolved. */
+export async function fitGpus(
+	{ flags, env, gpuError }: Survey,
+	{ layer: { prover }, config, proc }: { readonly layer: Table; readonly config: Config; readonly proc: string },
+	notes: string[],
+): Promise<Table> {
+	if (!isTable(prover)) return {};
+	const slots = [prover['slots']].flat().filter(isTable);
+	const gpus = slots.filter(isGpu);
+	const { cards, error } = gpus.length > 0 ? await readCards(env) : { cards: [], error: gpuError };
+	if (error !== undefined) {
+		notes.push(
+			`nvidia-smi failed (${error}), so GPUs may be missing. Repair the driver, then add them to prover.slots (${MANUAL}).`,
+		);
+	}
+	if (gpus.length === 0) return {};
+	const backend = backendOf(config, env);
+	const worker = config.native.gpuWorker === undefined ? await gpuWorkerState(backend, env) : 'ready';
+	const noWorker =
+		typeof worker === 'string'
+			? undefined
+			: `this installation has no GPU worker, and ${worker.obstacle}. Install an archive made with \`npm run release -- --gpu ${backend}\`, or build the worker`;
+	// The operator who names devices may add the worker to the config afterwards.
+	const isNamed = Array.isArray(flags.gpus);
+	const unfit = Map.groupBy(
+		gpus,
+		({ device }) =>
+			tooSmall(
+				cards.find(({ index }) => index === device),
+				config,
+			) ?? noWorker,
+	);
+	unfit.delete(undefined);
+	for (const [reason, group] of unfit) {
+		const names = `GPU ${group.map(({ device }) => Number(device)).join(', ')}`;
+		const entries = group.map(({ device }) => `{ kind = "gpu", device = ${Number(device)} }`).join(', ');
+		notes.push(
+			isNamed
+				? `${names} cannot prove yet: ${reason} (${MANUAL}).`
+				: `Left out ${names}: ${reason}. Then put ${entries} into prover.slots (${MANUAL}).`,
+		);
+	}
+	const dropped = isNamed ? [] : [...unfit.values()].flat();
+	const kept = slots.filter((slot) => !dropped.includes(slot));
+	if (!kept.some(isGpu)) return { prover: { ...prover, slots: cpuSlots(slots, config) } };
+	if (worker === 'buildable')
+		notes.push('The GPU worker is not built yet, and a service cannot build it. `poster-node doctor` builds it.');
+	return {
+		prover: { ...prover, slots: await shareLocks(kept, cards, proc, notes) },
+		...(backend !== config.native.gpuBackend && { native: { gpu_backend: backend } }),
+	};
+}
+
+/** An archive may bring only the OpenCL worker. */
+function backendOf({ native }: Config, env: NodeJS.ProcessEnv): GpuBackend {
+	return env[binaryVariable('opencl')] && !env[binaryVariable('cuda')] ? 'opencl' : native.gpuBackend;
+}
+
+/** The reason and the remedy. The parameters may not be installed yet, so the configured sizes count. */
+function tooSmall(card: Card | undefined, { proofs }: Config): string | undefined {
+	const types = (proofs.sectorSizes ?? ['32GiB']).flatMap((size) => WINDOW_TYPES[`window-${size}`] ?? []);
+	const needed = Math.max(...types.map(gpuBytesNeeded));
+	if (card?.totalBytes === undefined || card.totalBytes >= needed) return undefined;
+	return `the ${card.name} has ${bytesText(card.totalBytes)} of memory, and a proof needs ${bytesText(needed)}. Install a larger card`;
+}
+
+/** Without GPUs, a CPU slot proves unless something else does. It keeps the first GPU's limits, such as `miners`. */
+function cpuSlots(slots: readonly Table[], { prover }: Config): Table[] | 0 {
+	const others = slots.filter((slot) => !isGpu(slot) && !slot['reserve']);
+	if (others.length > 0) return others;
+	const { device: _device, lock_dir: _lock, ...options } = slots[0] ?? {};
+	return prover?.external.length ? 0 : [{ ...options, kind: 'cpu' }];
+}

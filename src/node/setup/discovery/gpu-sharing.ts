@@ -1,0 +1,115 @@
+/** Finds the Lotus, Curio and Damocles processes that may use a card, and shares their lock (bellperson `gpu/locks.rs`). */
+import { execFile } from 'node:child_process';
+import { constants } from 'node:fs';
+import { access, readdir, readFile, stat } from 'node:fs/promises';
+import { isAbsolute, join, resolve } from 'node:path';
+import { promisify } from 'node:util';
+import type { Card } from '../../../adapters/native/cards.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { Table } from '../../base/config/normalize.ts';
+import { isVisible } from './gpus.ts';
+
+/** Linux keeps 15 characters of a program's name. */
+const SEALERS = /^(lotus-miner|lotus-worker|curio|damocles-worker|damocles-manage)/;
+/** Other variables may hold secrets. */
+const VARIABLES = /^(TMPDIR|CUDA_VISIBLE_DEVICES|BELLMAN_NO_GPU|BELLPERSON_GPUS_PER_LOCK)=(.*)$/s;
+/** Only a SupraSeal build contains this log line (bellperson `groth16/prover/supraseal.rs`). */
+const SUPRASEAL = 'with SupraSeal is being used';
+/** A reboot may remove these folders, and a node does not start without its `lock_dir`. */
+const VOLATILE = /^\/(tmp|var\/tmp|run|dev\/shm)\//;
+const SEPARATE = 'Keep it off this card with CUDA_VISIBLE_DEVICES, or remove the slot';
+const MANUAL = 'docs/gpus.md#sharing-a-gpu-with-a-sealer';
+
+/** The folder of a lock that a slot can share, or else the reason and the remedy. */
+type Lock = { readonly lockDir?: string; readonly obstacle?: string };
+
+interface Sealer extends Lock {
+	readonly pid: number;
+	readonly program: string;
+	readonly env: NodeJS.ProcessEnv;
+}
+
+/** Adds `lock_dir` where that works, and a note for each card that a sealer may use. `proc` is the proc filesystem. */
+export async function shareLocks(
+	slots: readonly Table[],
+	cards: readonly Card[],
+	proc: string,
+	notes: string[],
+): Promise<Table[]> {
+	const result = [...slots];
+	const used = cards.filter(({ index }) => slots.some(({ device }) => device === index));
+	if (used.length === 0) return result;
+	const sealers = await findSealers(used, proc);
+	if (sealers.length === 0)
+		notes.push(`No Lotus, Curio or Damocles was seen running here. If one will use the same GPU, see ${MANUAL}.`);
+	for (const card of used) {
+		const at = slots.findIndex(({ device }) => device === card.index);
+		const users = usersOf(card, sealers);
+		const free = users.find(({ lockDir }) => lockDir && result.every((slot) => slot['lock_dir'] !== lockDir));
+		if (free !== undefined) result[at] = { ...slots[at], lock_dir: slots[at]?.['lock_dir'] ?? free.lockDir };
+		notes.push(...new Set(users.map((user) => sharingNote(card, user, result[at]?.['lock_dir']))));
+	}
+	return result;
+}
+
+function sharingNote({ index }: Card, { program, lockDir, obstacle }: Sealer, slotLock: unknown): string {
+	if (lockDir !== undefined && lockDir === slotLock)
+		return `GPU ${index} takes turns with ${program} through the lock in ${lockDir}.`;
+	const conflict =
+		slotLock === undefined
+			? `Its lock in ${lockDir} can serve only one slot. ${SEPARATE}`
+			: `The slot has another lock. Start it with the slot's lock_dir as its TMPDIR`;
+	return `${program} can use GPU ${index} at the same time as this node, so either may run out of GPU memory. ${obstacle ?? conflict} (${MANUAL}).`;
+}
+
+/** Those that use the card now come first. */
+function usersOf(card: Card, sealers: readonly Sealer[]): Sealer[] {
+	const active = card.users.flatMap((user) => sealers.filter(({ pid }) => pid === user.pid));
+	return [...active, ...sealers.filter(({ env }) => isVisible(card, env) && (env['BELLMAN_NO_GPU'] ?? '0') === '0')];
+}
+
+/** nvidia-smi does not list an idle sealer, and `proc` may hide that of another user. */
+async function findSealers(cards: readonly Card[], proc: string): Promise<Sealer[]> {
+	const programs = new Map(cards.flatMap(({ users }) => users.map(({ pid, program }) => [pid, program] as const)));
+	const pids = (await readdir(proc).catch(() => [])).map(Number).filter(Number.isInteger);
+	const sealers: Sealer[] = [];
+	for (const pid of new Set([...programs.keys(), ...pids])) {
+		const folder = join(proc, String(pid));
+		const read = (name: string): Promise<string | undefined> =>
+			readFile(join(folder, name), 'utf8').catch(() => undefined);
+		const program = [programs.get(pid), (await read('comm'))?.trim()].find((name) => SEALERS.test(name ?? ''));
+		if (program === undefined) continue;
+		const matches = (await read('environ'))?.split('\0').map((line) => VARIABLES.exec(line));
+		const env =
+			matches && Object.fromEntries(matches.flatMap((match) => (match ? [[String(match[1]), match[2]] as const] : [])));
+		sealers.push({ pid, program, env: env ?? {}, ...(await lockOf(program, folder, env)) });
+	}
+	return sealers;
+}
+
+async function lockOf(program: string, folder: string, env: NodeJS.ProcessEnv | undefined): Promise<Lock> {
+	// Curio gives each call a new TMPDIR (`lib/ffiselect/ffiselect.go`).
+	if (program.startsWith('curio')) return { obstacle: `Curio shares no lock. ${SEPARATE}` };
+	if (env === undefined)
+		return { obstacle: `This user cannot read its TMPDIR. Set the slot's lock_dir to that folder, by default /tmp` };
+	if (env['BELLPERSON_GPUS_PER_LOCK'])
+		return { obstacle: `With BELLPERSON_GPUS_PER_LOCK it ignores the common lock. ${SEPARATE}` };
+	const search = promisify(execFile)('grep', ['-qF', SUPRASEAL, join(folder, 'exe')], { timeout: limits.discoveryMs });
+	if (await search.catch(() => undefined)) return { obstacle: `A SupraSeal build takes no lock. ${SEPARATE}` };
+	const tmp = env['TMPDIR'] ?? '/tmp';
+	const lockDir = resolve(tmp);
+	if (!isAbsolute(tmp) || !(await isCommon(lockDir, folder).catch(() => false)))
+		return {
+			obstacle: `This node cannot reach its TMPDIR. Give it a TMPDIR that both can write, and set the slot's lock_dir to that`,
+		};
+	if (VOLATILE.test(lockDir))
+		return { obstacle: `Make sure that ${lockDir} exists after a reboot, and set the slot's lock_dir to it` };
+	return { lockDir };
+}
+
+/** In a container, or with systemd's PrivateTmp, the same path names another folder. */
+async function isCommon(path: string, processFolder: string): Promise<boolean> {
+	await access(path, constants.W_OK);
+	const [ours, theirs] = await Promise.all([stat(path), stat(join(processFolder, 'root', path))]);
+	return ours.dev === theirs.dev && ours.ino === theirs.ino;
+}

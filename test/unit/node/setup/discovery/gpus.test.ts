@@ -1,0 +1,89 @@
+/** The slots that `init` and a join write on a machine with NVIDIA cards. */
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { loadConfig } from '../../../../../src/node/base/config/config.ts';
+import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
+import { saveConfig } from '../../../../../src/node/setup/discovery/save-config.ts';
+import { surveyMachine } from '../../../../../src/node/setup/discovery/survey.ts';
+import { NOTHING_TO_DISCOVER } from '../../../../support/cli.ts';
+import { installSmi } from '../../../../support/fakes/nvidia-smi.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'poster-gpus-'));
+after(() => rmSync(root, { recursive: true }));
+
+const [A, B] = [{ uuid: 'GPU-aa' }, { uuid: 'GPU-bb' }];
+const SMALL = { uuid: 'GPU-cc', name: 'NVIDIA GeForce RTX 3070', totalMib: 8192 };
+const [CPU, RESERVE] = [{ kind: 'cpu' }, { kind: 'cpu', reserve: true }];
+const gpu = (device: number, lockDir?: string) => ({ kind: 'gpu', device, ...(lockDir && { lockDir }) });
+const WORKER = { POSTER_NATIVE_CUDA: process.execPath };
+
+/** One folder is the machine's PATH, cache, home and proc filesystem. The processes get the pids 0, 1 and so on. */
+async function init({ cards = [A], fault, env = WORKER, flags = {}, tools = {}, processes = [] }) {
+	const folder = mkdtempSync(join(root, 'machine-'));
+	installSmi(folder, { cards, fault });
+	for (const [name, output] of Object.entries<string>(tools))
+		writeFileSync(join(folder, name), `#!/bin/sh\necho ${output}`, { mode: 0o755 });
+	for (const [pid, { comm = 'lotus-worker', variables = [], exe = '', hasOwnTmp }] of processes.entries()) {
+		const at = (name: string) => join(folder, String(pid), name);
+		mkdirSync(at(hasOwnTmp ? 'root/tmp' : ''), { recursive: true });
+		if (!hasOwnTmp) symlinkSync('/', at('root'));
+		const environ = ['MINER_API_INFO=s3cret', ...variables, ''].join('\0');
+		for (const [name, text] of Object.entries({ comm: `${comm}\n`, environ, exe })) writeFileSync(at(name), text);
+	}
+	const file = join(folder, 'config.toml');
+	const own = { CUDA_VISIBLE_DEVICES: undefined, PATH: folder, XDG_CACHE_HOME: folder };
+	const survey = await surveyMachine(flags, { ...NOTHING_TO_DISCOVER, ...own, ...env }, file);
+	const machine = { memoryBytes: 2 ** 38 };
+	const { layer, notes } = await draftConfig(survey, { file, roles: ['prover'], miners: [], machine, proc: folder });
+	await saveConfig(file, layer);
+	const { prover, native } = await loadConfig(file);
+	assert.doesNotMatch(notes.join(), /s3cret/);
+	return { slots: prover.slots, native, notes: notes.join('\n') };
+}
+
+const DAMOCLES = join(root, 'worker.toml');
+writeFileSync(DAMOCLES, '[sealing]\nallowed_miners = [1000]\n[[processors.window_post]]\ncgroup.cpuset = "0"');
+
+// biome-ignore format: a table
+for (const [name, machine, slots, note] of [
+	['no worker and no toolkit', { env: {}, cards: [A, B] }, [CPU], /Left out GPU 0, 1: .*nvcc is not in PATH.*--gpu cuda.*device = 1/],
+	['--gpus all --slots 0 without a worker', { env: {}, flags: { gpus: 'all', slots: 0 } }, [CPU], /Left out GPU 0/],
+	['a Damocles processor without a worker', { env: {}, flags: { from: [DAMOCLES] } }, [{ ...CPU, cpus: '0' }], /Left out GPU 0/],
+	['a named device without a worker', { env: {}, flags: { gpus: [0] } }, [gpu(0), RESERVE], /GPU 0 cannot prove yet/],
+	['a toolkit without Rust', { env: {}, tools: { nvcc: 'sm_90' } }, [CPU], /cargo is not in PATH/],
+	['an old toolkit', { env: {}, tools: { nvcc: 'sm_86', cargo: '' } }, [CPU], /CUDA 11.8/],
+	['all build tools', { env: {}, tools: { nvcc: 'sm_90', cargo: '' } }, [gpu(0), RESERVE], /not built yet/],
+	['a small card beside a large one', { cards: [SMALL, A] }, [gpu(1), RESERVE], /Left out GPU 0: .*RTX 3070 has 8.* needs 8/],
+	['a small card and small sectors', { cards: [SMALL], flags: { sectorSize: ['2KiB'] } }, [gpu(0), RESERVE], /^No Lotus/],
+	['a broken driver', { fault: 'mismatch' }, [CPU], /Driver\/library version mismatch.*Repair/],
+	['a lost card', { cards: [{ ...A, isLost: true }, B] }, [gpu(1), RESERVE], /device handle for GPU0/],
+	['an idle lotus-miner', { processes: [{ comm: 'lotus-miner' }] }, [gpu(0, '/tmp'), RESERVE], /^GPU 0 takes turns with lotus-miner/],
+	['Damocles on the second card', { cards: [A, B], processes: [{ comm: 'damocles-worker', variables: ['TMPDIR=/var/tmp/', 'CUDA_VISIBLE_DEVICES=1'] }] }, [gpu(0), gpu(1, '/var/tmp'), RESERVE], /^GPU 1 takes turns/],
+	['one Lotus on two cards', { cards: [A, B], processes: [{}] }, [gpu(0, '/tmp'), gpu(1), RESERVE], /can use GPU 1 .*CUDA_VISIBLE_DEVICES/],
+	['two locks on one card', { cards: [{ ...A, users: [{ pid: 1, program: 'lotus-worker', usedMib: 300 }] }], processes: [{ comm: 'lotus-miner' }, { variables: ['TMPDIR=/var/tmp'] }] }, [gpu(0, '/var/tmp'), RESERVE], /lotus-miner can use GPU 0 .*another lock/],
+	['Lotus without a GPU', { processes: [{ variables: ['BELLMAN_NO_GPU=1'] }] }, [gpu(0), RESERVE], /^$/],
+	['Curio', { processes: [{ comm: 'curio' }] }, [gpu(0), RESERVE], /Curio shares no lock. Keep it off/],
+	['a SupraSeal build', { processes: [{ exe: '\0Bellperson  with SupraSeal is being used!\0' }] }, [gpu(0), RESERVE], /SupraSeal/],
+	['a lock per card', { processes: [{ variables: ['BELLPERSON_GPUS_PER_LOCK=1'] }] }, [gpu(0), RESERVE], /GPUS_PER_LOCK/],
+	['Lotus in a container', { processes: [{ hasOwnTmp: true }] }, [gpu(0), RESERVE], /cannot reach its TMPDIR/],
+	['the hidden Lotus of another user', { cards: [{ ...A, users: [{ pid: 7, program: '/usr/bin/lotus-worker', usedMib: 300 }] }] }, [gpu(0), RESERVE], /cannot read its TMPDIR. Set/],
+]) {
+	test(`the slots and the note for ${name}`, async () => {
+		const written = await init(machine);
+		assert.deepEqual(written.slots, slots);
+		assert.match(written.notes, note);
+	});
+}
+
+test('an archive with only the OpenCL worker uses that one', async () => {
+	const { slots, native } = await init({ env: { POSTER_NATIVE_OPENCL: process.execPath } });
+	assert.deepEqual([slots, native.gpuBackend], [[gpu(0), RESERVE], 'opencl']);
+});
+
+test('--gpus all quotes a failing nvidia-smi', async () => {
+	const failed = init({ fault: 'mismatch', flags: { gpus: 'all' } });
+	await assert.rejects(failed, { code: 'prover-no-gpu', message: /version mismatch/ });
+});
