@@ -18,6 +18,12 @@ import type { ProofTimes } from './proof-times.ts';
 const REHEARSAL_QUIET_EPOCHS = 120;
 /** A sample proof is hung after this many times the slot's p95, which covers a cold start with the slower engine. */
 const REHEARSAL_HUNG_PROOFS = 64;
+/**
+ * Real work in every deadline preempts a sample before that. So the slot also counts as hung if two samples in a row
+ * had reported nothing for this many times its p95 when they gave way.
+ */
+const REHEARSAL_SILENT_PROOFS = 2;
+const HUNG_ADVICE = 'Check the load of the machine, the disk of the parameters and the GPU.';
 
 interface MinerDeadlines {
 	readonly minerId: number;
@@ -48,6 +54,7 @@ export class IdleSlot {
 	readonly proofType: PoStProofType;
 	readonly #parts: IdleSlotParts;
 	#trialSinceMs: number | undefined;
+	#wasSilent = false;
 
 	constructor(parts: IdleSlotParts, slot: ConfiguredSlot, proofType: PoStProofType) {
 		this.#parts = parts;
@@ -142,12 +149,28 @@ export class IdleSlot {
 		const hungMs = REHEARSAL_HUNG_PROOFS * (this.usualMs() ?? limits.measureMs);
 		const timeoutMs = Math.min(limits.measureMs, Math.max(hungMs, attempt.timeoutMs, limits.hedgeLeastMs));
 		const prove = async (signal: AbortSignal): Promise<ProofOutput | PosterError | undefined> => {
-			const made = await measuring.rehearse(name, job, isAlone, signal).catch(expected);
+			let reportedMs = clock.now();
+			const onPhase = (): void => {
+				reportedMs = clock.now();
+			};
+			const made = await measuring.rehearse(name, job, isAlone, signal, onPhase).catch(expected);
+			// A sample may wait for a sealing job, and an engine on trial may be much slower than usual.
+			const silentMs = made === undefined && !sharesGpu && job.isTrial !== true ? clock.now() - reportedMs : 0;
+			if (this.#isSilentAgain(silentMs, attempt.timeoutMs)) return hung(`no progress in ${duration(silentMs)}`);
 			if (!(made instanceof PosterError) || !signal.aborted) return made;
-			const advice = 'Check the load of the machine, the disk of the parameters and the GPU.';
-			return sharesGpu ? undefined : new PosterError('prover-hung', `no proof in ${duration(timeoutMs)}`, { advice });
+			return sharesGpu ? undefined : hung(`no proof in ${duration(timeoutMs)}`);
 		};
 		// A wait for a sealing job must not count against the engine.
 		return withTimeout(clock, { ...attempt, timeoutMs }, prove, sharesGpu ? 'prover-cancelled' : 'prover-hung');
 	}
+
+	#isSilentAgain(silentMs: number, leastMs: number): boolean {
+		const wasSilent = this.#wasSilent;
+		this.#wasSilent = silentMs > Math.max(leastMs, REHEARSAL_SILENT_PROOFS * (this.usualMs() ?? Infinity));
+		return wasSilent && this.#wasSilent;
+	}
+}
+
+function hung(message: string): PosterError {
+	return new PosterError('prover-hung', message, { advice: HUNG_ADVICE });
 }

@@ -116,12 +116,18 @@ export class SlotBenchmark {
 	 * Proves a job that a real job on the same device preempts, or with `isAlone` on any device. Returns undefined if
 	 * it gave way. Rejects like a slot.
 	 */
-	async rehearse(name: string, job: ProofJob, isAlone: boolean, signal: AbortSignal): Promise<ProofOutput | undefined> {
+	async rehearse(
+		name: string,
+		job: ProofJob,
+		isAlone: boolean,
+		signal: AbortSignal,
+		onPhase: () => void = ignore,
+	): Promise<ProofOutput | undefined> {
 		const slot = this.#shared.find((candidate) => candidate.name === name);
 		if (slot === undefined || !this.isFree(name, isAlone)) return undefined;
 		this.#isTaken = true;
 		try {
-			return await slot.measure({ ...job, background: true }, ignore, signal, this.#yieldsTo(name, isAlone));
+			return await slot.measure({ ...job, background: true }, onPhase, signal, this.#yieldsTo(name, isAlone));
 		} finally {
 			this.#isTaken = false;
 		}

@@ -236,3 +236,25 @@ test('no proof is rehearsed once a reload sets its interval to 0', async () => {
 	parts.settings.current = { rehearsal: { proofIntervalEpochs: 0 } };
 	assert.deepEqual([step.steps(), winning.steps()], [[], []]);
 });
+
+for (const isHung of [true, false]) {
+	test(`with real work in every deadline, a ${isHung ? 'hung slot fails' : 'slow sample is no hang'}`, async () => {
+		const { clock, run, fakes, measuring } = await world();
+		const { prove } = fakes[0];
+		const reports = [];
+		fakes[0].prove = (job, onPhase, signal) => reports.push(onPhase) && prove(job, onPhase, signal);
+		fakes[0].hold();
+		const results = [];
+		for (const deadline of [0, 1]) {
+			const result = run();
+			await until('the sample runs', () => reports.length > deadline);
+			clock.advance(40 * EPOCH_MS);
+			if (!isHung) reports[deadline]({ phase: 'prove', state: 'progress' });
+			clock.advance(EPOCH_MS);
+			await measuring.slots[1].prove(await sample(10), ignore, attempt.signal);
+			results.push(await result);
+		}
+		assert.equal(results[0], 'later');
+		assert.match(JSON.stringify(results[1]), isHung ? /cpu-0 cannot prove: .*no progress/ : /^"later"$/);
+	});
+}
