@@ -102,6 +102,8 @@ for (const hasSmi of [true, false]) {
 		assert.match(stdout, /^FAIL .*out of service: gpu-0-device-0/m);
 		assert.doesNotMatch(stdout, /^ok +slots/m);
 		repair();
+		const before = cards.used.length;
+		await world.until('a rehearsed proof tests the card', () => cards.used.length > before, 10);
 		await world.untilHealthy(10);
 	});
 }

@@ -2,16 +2,17 @@
  * Keeps each `device` number on its card. When a card vanishes, the driver renumbers the rest, and a slot would move to the
  * card of another slot or of a sealer. So the node records the UUID of every number, and gives that to the worker.
  */
-import { readFile } from 'node:fs/promises';
 import { z } from 'zod';
 import type { Card, CardReader } from '../../../adapters/native/cards.ts';
 import type { CardStatus } from '../../../adapters/native/gpu-watch.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Config } from '../../base/config/config.ts';
-import { writeFileAtomic } from '../../base/home/files.ts';
+import { readSmallFile, writeFileAtomic } from '../../base/home/files.ts';
 
 /** In the node's home. */
 export const CARDS_FILE = 'gpus.json';
+/** 64 cards take 4 KB. */
+const CARDS_FILE_BYTES = 65_536;
 
 /** `devices` are those of the config. An operator who changes them means the numbers that nvidia-smi shows then. */
 const Stored = z.object({ devices: z.array(z.int()), uuids: z.record(z.string(), z.string()) });
@@ -59,8 +60,8 @@ export class CardNumbers {
 	async #load(): Promise<void> {
 		if (this.#file === undefined) return;
 		// The current numbers replace a missing or damaged file.
-		const stored = await readFile(this.#file, 'utf8')
-			.then((text) => Stored.parse(JSON.parse(text)))
+		const stored = await readSmallFile(this.#file, CARDS_FILE_BYTES)
+			.then((bytes) => bytes && Stored.parse(JSON.parse(bytes.toString())))
 			.catch(() => undefined);
 		if (stored?.devices.join() === this.#devices.join()) this.#uuids = stored.uuids;
 	}

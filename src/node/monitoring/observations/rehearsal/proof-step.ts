@@ -36,6 +36,8 @@ export class ProofStep {
 	#waitingSinceMs: number | undefined;
 	#overdueAtMs = Infinity;
 	#isTooSlow = false;
+	/** When the slot was last seen out of service. It proves again after its return. */
+	#outMs: number | undefined;
 
 	constructor(parts: ProofStepParts, idle: IdleSlot, files: ParamsStep) {
 		this.#parts = parts;
@@ -53,8 +55,9 @@ export class ProofStep {
 		const { passedMs, failures } = measuring.recordOf(name, this.#proofType);
 		if ((passedMs ?? -1) > (this.#waitingSinceMs ?? Number.POSITIVE_INFINITY)) this.#waitingSinceMs = undefined;
 		const step = { step: 'proof', target: name, variant: String(this.#proofType), miners, passedMs, isCostly: true };
+		if (!this.#isInService()) this.#outMs = clock.now();
 		const crashes = workers.slots.find((slot) => slot.name === name)?.idleCrashes;
-		const inputs = [this.#files.changes, failures, this.#isInService(), crashes];
+		const inputs = [this.#files.changes, failures, this.#outMs, crashes];
 		return [
 			{
 				...step,
