@@ -69,6 +69,7 @@ test('a partition that crashed is not left to a peer that cannot prove everythin
 	// The crashes struck every partition of the deadline.
 	on.give({ type: 'slots', slots: [] });
 	fillWindow(on);
+	on.second();
 	for (const claim of on.state.claims.values())
 		Object.assign(claim, { crashes: ['slot0', 'slot0'], stockCrashed: true });
 	on.give({ type: 'slots', slots: ['slot0'] });
