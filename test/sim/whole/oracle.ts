@@ -41,6 +41,7 @@ const LOSS_CODES = [
 	'many-skips',
 	'unbacked-skip',
 	'nothing-left-to-prove',
+	'crashing-partition',
 ];
 /** A lost deadline must have been notified with this many epochs left. */
 export const ACTING_EPOCHS = 30;

@@ -1,6 +1,7 @@
 /** Plays a plan: it starts the mesh, breaks it, watches the next deadline, and repairs it. */
 import { hash } from 'node:crypto';
 import { Random } from '../random.ts';
+import { Curio } from './callers/curio.ts';
 import { allOf, type Repair } from './faults/fault.ts';
 import { FAULTS } from './faults/index.ts';
 import type { Machine } from './machine.ts';
@@ -102,7 +103,7 @@ async function watch(world: World, plan: Plan, repair: Repair): Promise<Harm> {
 			if (repairEpoch !== undefined || chain.height < dueEpoch()) continue;
 			repairEpoch = chain.height;
 			await repair();
-			if (isTimed) askAgain(world, open);
+			if (isTimed) askAgain(world);
 		}
 	};
 	await runTo(challenge - 1);
@@ -145,9 +146,8 @@ function hasNewFaults({ chain }: World, miner: number): boolean {
 }
 
 /** Curio does not repeat a partition that has failed. The operator makes it, if a message says how. */
-function askAgain({ callers, layout, notifications }: World, open: number): void {
-	if (!notifications.some(({ text }) => text.includes('wdpost_partition_tasks'))) return;
-	for (const { id } of layout.miners) for (const partition of [0, 1]) callers[0].askAgain(id, open, partition);
+function askAgain({ callers: [caller], notifications }: World): void {
+	if (caller instanceof Curio) for (const { text } of notifications) caller.executeAll(text);
 }
 
 /** Returns the miners that lost their block. */
