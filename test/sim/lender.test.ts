@@ -14,7 +14,7 @@ const CASES: Record<string, readonly FaultClass[]> = {
 for (const [name, classes] of Object.entries(CASES)) {
 	test(`every message of a lender runs, and the proofs land, ${name}`, () => {
 		for (let seed = 1; seed <= 4; seed++) {
-			const world = new World(drawPlan({ seed, nodes: 3, kind: 'short', classes, borrowed: true }));
+			const world = new World(drawPlan({ seed, nodes: 3, kind: 'short', classes, borrowed: true, recoveries: true }));
 			const { missed, violations } = runWorld(world).outcome;
 			assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, `seed ${seed}`);
 			assert.ok(world.lender.transfers.size > 0, `seed ${seed}`);

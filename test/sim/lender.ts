@@ -68,10 +68,13 @@ export class Lender {
 	}
 
 	end(): void {
-		const { chain, watch } = this.#world;
+		const { chain, plan, watch } = this.#world;
 		for (const [key, { cid }] of this.transfers) {
 			if (this.#meshNonces.has(key)) watch.violate("S12 the mesh pushes at the nonce of a lender's message");
-			if (chain.tip.receipts.get(key)?.message.cid !== cid) watch.violate("S12 a lender's message never runs");
+			// At real prices, a transfer may still wait behind a proof that cannot pay.
+			const waits = plan.fees !== undefined && this.#daemon.pool.messages.some((pending) => pending.cid === cid);
+			if (!waits && chain.tip.receipts.get(key)?.message.cid !== cid)
+				watch.violate("S12 a lender's message never runs");
 		}
 	}
 

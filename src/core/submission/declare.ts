@@ -16,7 +16,7 @@ import { awaitsOtherSender, awaitsRoster } from './sender-change.ts';
 import { signNew } from './sign.ts';
 import { progressOf, type Recovery, type SubmissionContext, senderAt, type Uses } from './state.ts';
 import { carriesProof } from './targets.ts';
-import { mayLand, stepsSince, submittersOnTurn } from './turns.ts';
+import { mayLand, stepsSince, submittersOnTurn, whyNotStart } from './turns.ts';
 
 /** How long a recovery waits for the sender's pending messages before it queues behind them. */
 const RECOVERY_WAIT_EPOCHS = 10;
@@ -28,7 +28,10 @@ export function prepareRecovery(state: SubmissionContext): void {
 	const wanted = recoveries.filter(({ sectors }) => sectors.size > 0).sort((a, b) => a.item.close - b.item.close);
 	for (const recovery of wanted) {
 		const view = state.chain.views.get(recovery.item.miner);
-		const reason = view === undefined ? 'no-full-node' : whyNotDeclare(state, recovery, view);
+		const reason =
+			view === undefined
+				? 'no-full-node'
+				: (whyNotDeclare(state, recovery, view) ?? whyNotStart(state, view, recovery));
 		progressOf(state, recovery).reason = reason ?? 'ready';
 		if (reason !== null) continue;
 		recovery.preparing = true;

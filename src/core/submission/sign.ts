@@ -34,14 +34,14 @@ import { mustYield } from './precedence.ts';
 import { isLastChance, whyNotSign, whyViewUnusable } from './readiness.ts';
 import { progressOf, type Sender, type SubmissionContext, senderAt, type Target, type Uses } from './state.ts';
 import { isRecovery, raiseTargetAlarm, recentOf, targetOf } from './targets.ts';
-import { isAnySubmitterUnavailable, mayLand } from './turns.ts';
+import { isAnySubmitterUnavailable, mayLand, whyNotStart } from './turns.ts';
 import { acceptIfValid } from './validate.ts';
 
 /** Starts a message for the most urgent partition that is ready. If none is, has the gas of a held proof estimated. */
 export function prepareNext(state: SubmissionContext, view: ChainView, sender: Sender): void {
 	for (const partition of recentOf(state, view)) {
 		const progress = progressOf(state, partition);
-		progress.reason = whyNotSign(state, partition, view, sender) ?? 'ready';
+		progress.reason = whyNotSign(state, partition, view, sender) ?? whyNotStart(state, view, partition) ?? 'ready';
 		if (progress.reason !== 'ready') continue;
 		prepare(
 			state,

@@ -6,6 +6,7 @@ import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
 import { isPresent, ranking, senderOf } from '../membership/index.ts';
 import { derived, type StatementOf } from '../runtime/index.ts';
+import { isBorrowed } from './modes.ts';
 import type { Message, Target, Uses } from './state.ts';
 
 /** Silent submitters that keep their turn. This covers a four-way split and bounds the delay from an offline site. */
@@ -72,6 +73,16 @@ export function submittersOnTurn(state: Turns, target: Target, steps: number): r
 		ready.push(id);
 	}
 	return ready;
+}
+
+/**
+ * Submitters that sign at once choose the same nonce, so only one of their messages runs. A borrowed sender's would each
+ * get a nonce and be paid. So until the last epochs, its submitters start their messages in alternate epochs.
+ */
+export function whyNotStart(state: Turns, view: ChainView, target: Target): string | null {
+	if (!isBorrowed(view) || view.epoch >= target.item.close - limits.lastEpochs) return null;
+	const available = availableSubmitters(state, target);
+	return available[view.epoch % available.length] === state.config.self ? null : 'better-ranked';
 }
 
 /** Epochs between two turns. Shorter near the close. */

@@ -240,6 +240,10 @@ const methods: Record<string, Replayed> = {
 		call: ([signed]) => chain.push(signedMessageFromJson(signed)),
 		expect: (value) => (value as { '/': string })['/'],
 	},
+	MpoolPushMessage: {
+		call: ([message]) => chain.pushMessage(messageFromJson(message)),
+		expect: (value) => signedMessageFromJson(value),
+	},
 	StateSearchMsg: {
 		call: ([key, cid, lookback, allowReplaced]) =>
 			allowReplaced === false
@@ -319,7 +323,8 @@ function assertRequest(request: NodeRequest | undefined, method: string, params:
 	for (const [i, sent] of (request?.params ?? []).entries()) {
 		const recorded = params[i];
 		const chosenByUs = method === 'GasEstimateMessageGas' || method === 'AuthVerify' || method === 'MpoolPending';
-		if (chosenByUs || recorded === null || !isComparable(recorded)) continue;
+		const isSendSpec = method === 'MpoolPushMessage' && i === 1;
+		if (chosenByUs || isSendSpec || recorded === null || !isComparable(recorded)) continue;
 		assert.deepEqual(sent, withoutCids(recorded), `${file}: parameter ${i}`);
 	}
 }
