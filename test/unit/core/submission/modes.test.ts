@@ -49,6 +49,21 @@ test("a proof whose nonce the other system took does not replace a borrowed send
 	assert.equal(sends({ mode: 'active' }), true);
 });
 
+test("a proof does not take the nonce of a borrowed sender's message that this mpool lacks", () => {
+	const takesIt = (isBorrowed: boolean): boolean => {
+		const bench = new SubmitBench();
+		bench.prove(0);
+		const { submission } = bench.sign(of(bench.see(NOW), 'prepare')[0]);
+		bench.give({ type: 'pushed', cid: submission.cid, code: null });
+		const nonce = submission.signed.message.nonce - 1;
+		const sender = { ...bench.state.chain.views.get(MINER).sender, nonce, pool: [submission] };
+		const mode = { mode: 'active', ...(isBorrowed && { borrowed: bench.sender }) };
+		const effects = [close - 8, close - 3].flatMap((epoch) => see(bench, epoch, { sender, mode }));
+		return of(effects, 'sign').some((effect) => effect.nonce === nonce);
+	};
+	assert.deepEqual([takesIt(true), takesIt(false)], [false, true]);
+});
+
 test('standby mode starts at its epoch, and leaves pending partitions alone', () => {
 	const prepared = submitter();
 	assert.deepEqual(prepared(close - 16, standby([])), []);
