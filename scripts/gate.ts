@@ -37,6 +37,7 @@ export const STAGES: Stages = {
 	fees: { command: 'npm run sim -- --seeds 50 --jobs 2 --fees --recoveries' },
 	scenarios: { command: 'node --max-semi-space-size=32 test/sim/scenario-main.ts' },
 	attached: { command: 'npm run sim -- --seeds 50 --jobs 2 --attached --recoveries' },
+	borrowed: { command: 'npm run sim -- --seeds 50 --jobs 2 --borrowed --recoveries' },
 	gpu: { command: 'node scripts/test-gpu.ts', needs: POCL },
 	arm64: { ...tests('test/long/arm64.check.ts'), needs: ARM64 },
 	prometheus: { ...tests('test/long/{alert-rules,prometheus}.check.ts'), needs: PROMETHEUS },
