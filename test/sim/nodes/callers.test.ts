@@ -231,10 +231,10 @@ test('a partition that Curio has given up is named in time, and the printed stat
 	const { text, epoch } = await expectNext(world, 'critical deadline-at-risk');
 	assert.ok(epoch <= close - 30);
 	const row = `sp_id = 1000 AND proving_period_start = ${periodStart} AND deadline_index = ${DUE}`;
-	const [, partition] = new RegExp(
+	const [sql] = new RegExp(
 		`DELETE FROM curio.wdpost_partition_tasks WHERE ${row} AND partition_index IN \\((\\d)\\);`,
 	).exec(text);
-	curio.askAgain(1000, open, Number(partition));
+	curio.execute(sql);
 	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 10);
 	await expectNext(world, 'resolved deadline-at-risk');
 });

@@ -1,8 +1,8 @@
 /** Old trouble must not hide new trouble, and what is harmless must not page. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { FIL } from '../whole/callers/daemon.ts';
 import { range } from '../whole/layout.ts';
-import { OLD_TROUBLES } from '../whole/old-trouble.ts';
 import { commit, loseForGood, markFaulty, store } from '../whole/sectors.ts';
 import type { World } from '../whole/world.ts';
 import { inject } from './monitored.ts';
@@ -85,8 +85,18 @@ test('a dead server does not hide that the mining loop has stopped', async () =>
 
 test('low funds and a lost sector do not hide an empty wallet', async () => {
 	using world = await startProvider({ caller: 'curio', per: 4 });
-	await OLD_TROUBLES['low-funds'].inject(world);
-	await world.until('the warning', () => fired(world).length > 0);
+	const { chain, callers } = world;
+	// The funds are below Curio's default limit, and the mesh does not know the real one.
+	callers[0].maxFee = FIL;
+	callers[0].adapter.editConfig(({ curio }) => {
+		for (const key of ['max_fee_fil', 'maximize_fee_cap', 'addresses']) delete curio[key];
+	});
+	await callers[0].adapter.restart();
+	for (const address of [chain.workerOf(1000), chain.senderOf(1000)])
+		await chain.call('Devnet.SetBalance', address, `${4n * FIL}`);
+	await world.until('the warning', () =>
+		fired(world).some(({ code, severity }) => code === 'sender-refused' && severity === 'warning'),
+	);
 	diskOf(world, 7).delete(1000, [7]);
 	await age(world);
 	await inject(world, 'caller-wallet-empty f01000');

@@ -9,7 +9,6 @@ const MINER = 1000;
 const FAR_SECTORS = range(2, 3_000);
 
 export interface OldTrouble {
-	fits?(layout: Layout): boolean;
 	/** Adds what it breaks. */
 	extend?(layout: Layout): Layout;
 	inject(world: World): unknown;
@@ -62,13 +61,4 @@ export const OLD_TROUBLES: Readonly<Record<string, OldTrouble>> = {
 	},
 	'dead-mirror': dead('old-mirror', ({ miners }) => holder(sectorsOf(miners[0]))),
 	'dead-spare': dead('old-prover', () => ({ roles: ['prover'] })),
-	// The funds pay for many proofs, but are below the default fee limit.
-	'low-funds': {
-		codes: ['low-balance', 'sender-refused'],
-		fits: ({ caller, miners }) => caller === 'curio' && miners[0].mode === 'watch',
-		async inject({ chain }) {
-			for (const address of [chain.workerOf(MINER), chain.senderOf(MINER)])
-				await chain.call('Devnet.SetBalance', address, `${4n * 10n ** 18n}`);
-		},
-	},
 };

@@ -70,7 +70,7 @@ export function drawPlan(seed: number): Plan {
 		if (free.length > 0) faults.push({ kind: other, place: random.pick(free), epoch: last });
 	}
 	const config = { ...MAINNET_PRECHECK, ...(faults.some((fault) => FAULTS[fault.kind].needsProof) && OFTEN_PROVING) };
-	const old = hasOld ? drawOld(random, layout, first - OLD_EPOCHS) : undefined;
+	const old = hasOld ? drawOld(random, first - OLD_EPOCHS) : undefined;
 	layout = OLD_TROUBLES[old?.kind]?.extend?.(layout) ?? layout;
 	const machines = layout.machines.map((machine) => ({ ...machine, config }));
 	const sealEpoch = random.chance(250) ? first - SEAL_EPOCHS : undefined;
@@ -98,8 +98,8 @@ function drawPassEpoch(random: Random, { miners, machines }: Layout): number {
 
 const hasChainNode = ({ machines }: Layout): boolean => machines.some(({ roles }) => roles.includes('chain'));
 
-function drawOld(random: Random, layout: Layout, epoch: number): Plan['old'] {
-	const [kind, { member }] = random.pick(Object.entries(OLD_TROUBLES).filter(([, one]) => one.fits?.(layout) ?? true));
+function drawOld(random: Random, epoch: number): Plan['old'] {
+	const [kind, { member }] = random.pick(Object.entries(OLD_TROUBLES));
 	return { kind, place: member ?? 'f01000', epoch, answer: random.pick([undefined, 'ack', member && 'mute']) };
 }
 

@@ -186,8 +186,12 @@ export abstract class Caller implements Process {
 		const { clock } = this;
 		const wanted = this.#statement(WINDOW_TYPE, partition.miner, partition.info.challenge, sectors);
 		const rest = Bitfield.of(this.dueSectors(partition)).subtract(Bitfield.of(sectors));
-		const { proof, skipped } = await this.prove(wanted).finally(() => clock.nextTurn());
-		return { post: isValid(wanted, proof) ? { ...partition, proof, skipped: rest } : undefined, skipped };
+		try {
+			const { proof, skipped } = await this.prove(wanted);
+			return { post: isValid(wanted, proof) ? { ...partition, proof, skipped: rest } : undefined, skipped };
+		} finally {
+			await clock.nextTurn();
+		}
 	}
 
 	/** SubmitWindowedPoSt without a sender, a nonce or gas. */

@@ -43,7 +43,7 @@ export class Curio extends Caller {
 	/** `harmony_task` */
 	readonly #tasks = new Set<Task>();
 	/** `wdpost_partition_tasks`. A row outlasts its task, so a failed partition does not start again. */
-	readonly #partitions = new Map<string, Partition>();
+	readonly #partitions = new Set<string>();
 	/** `wdpost_proofs` */
 	readonly #proofs = new Map<string, ProofRow>();
 
@@ -70,12 +70,6 @@ export class Curio extends Caller {
 		for (const [, sql] of text.matchAll(/`((?:DELETE|UPDATE) [^`]+)`/g)) this.execute(sql);
 	}
 
-	/** Deletes the row of a partition's task. */
-	askAgain(miner: number, open: number, index: number): void {
-		for (const [row, one] of this.#partitions)
-			if (one.miner === miner && one.info.open === open && one.index === index) this.#partitions.delete(row);
-	}
-
 	protected open(): void {
 		for (const task of this.#tasks) void this.#work(task);
 		this.clock.every(REDECLARE_MS, () => {
@@ -94,7 +88,7 @@ export class Curio extends Caller {
 		const open = this.attached.flatMap((miner) => this.windowsOf(miner)).filter(({ info }) => height >= info.open);
 		for (const partition of open.flatMap((window) => this.partitionsOf(window))) {
 			if (this.#partitions.has(rowOf(partition))) continue;
-			this.#partitions.set(rowOf(partition), partition);
+			this.#partitions.add(rowOf(partition));
 			this.#add(COMPUTE_ATTEMPTS, () => this.#compute(partition));
 		}
 		// submit_task.go:223-241

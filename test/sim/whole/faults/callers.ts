@@ -1,6 +1,8 @@
 /** Faults of the system for which an attached mesh proves. */
 import type { Caller } from '../callers/caller.ts';
-import type { LotusMiner } from '../callers/lotus.ts';
+import { FIL } from '../callers/daemon.ts';
+import type { Damocles } from '../callers/damocles.ts';
+import { LotusMiner } from '../callers/lotus.ts';
 import { type Layout, type MinerLayout, submits } from '../layout.ts';
 import type { World } from '../world.ts';
 import { empty } from './chain.ts';
@@ -42,6 +44,29 @@ const inDeadline = (
 	showsInDeadline: () => true,
 });
 
+/** Edits the program's config file, and restarts the program. */
+export async function setProving(caller: Caller, miner: number, isOn: boolean): Promise<void> {
+	if (caller instanceof LotusMiner) {
+		caller.disablesWindowPost = !isOn;
+		caller.writeRepo();
+	} else {
+		const damocles = caller as Damocles;
+		damocles.disabled[isOn ? 'delete' : 'add'](miner);
+		damocles.writeConfig();
+	}
+	await caller.restart();
+}
+
+/** The pairs of the miner's stores that have no sector in common. */
+function movesOf({ machines }: Layout, miner: number): string[] {
+	const stores = machines
+		.flatMap(({ disks = {} }) => Object.entries(disks))
+		.flatMap(([path, all]) => (all[miner]?.length ? { path, sectors: new Set(all[miner]) } : []));
+	return stores.flatMap((from) =>
+		stores.filter((to) => to.sectors.isDisjointFrom(from.sectors)).map((to) => `${from.path} ${to.path}`),
+	);
+}
+
 const TRAITS: Partial<FaultKind> = { codes: ['adapter-disconnected', 'requests-missing', 'deadline-at-risk'] };
 
 export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
@@ -51,6 +76,19 @@ export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 	}),
 	'caller-idle': inDeadline((caller) => set(caller, 'isIdle', true)),
 	'caller-sends-nothing': inDeadline((caller) => set(caller, 'isMute', true)),
+	'caller-wallet-locked': inDeadline(({ daemon }) => set(daemon, 'isLocked', true)),
+	// The setting is left from a take-over. Only an adapter on the program's own machine can read it.
+	'caller-proving-off': {
+		places: (layout) =>
+			layout.caller !== 'curio' && layout.machines.some(({ hasAdapter, disks }) => hasAdapter && disks)
+				? followed(layout).map(({ id }) => `f0${id} caller`)
+				: [],
+		async inject(world, miner) {
+			const turn = (isOn: boolean) => setProving(callerOf(world, miner), minerOf(miner), isOn);
+			await turn(false);
+			return () => turn(true);
+		},
+	},
 	'caller-loses-partition': inDeadline(
 		(caller) => set(caller, 'lostPartition', 1),
 		({ partitionSectors }) => partitionSectors !== undefined,
@@ -77,6 +115,34 @@ export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 			const { chain } = world;
 			const miner = minerOf(address);
 			return allOf([await empty(world, chain.workerOf(miner)), await empty(world, chain.senderOf(miner))]);
+		},
+	},
+	// The address can pay for a proof, but not Curio's fee limit.
+	'curio-control-low': {
+		codes: ['sender-refused'],
+		places: (layout) => (layout.caller === 'curio' ? followed(layout).map(addressOf) : []),
+		async inject({ chain }, miner) {
+			const fund = (amount: bigint) => chain.call('Devnet.SetBalance', chain.senderOf(minerOf(miner)), `${amount}`);
+			await fund(2n * FIL);
+			return () => fund(100n * FIL);
+		},
+	},
+	// The operator empties one store into another with `mv`.
+	'lotus-sectors-moved': {
+		codes: ['sectors-at-risk', 'sectors-faulty'],
+		strikesAtChallenge: true,
+		isSilentIfCovered: true,
+		places: (layout) =>
+			(layout.caller === 'lotus' ? followed(layout) : []).flatMap(({ id }) =>
+				movesOf(layout, id).map((paths) => `f0${id} ${paths} caller`),
+			),
+		inject(world, miner, source, target) {
+			const all = world.machines.flatMap(({ disks }) => disks);
+			const [from, to] = [source, target].map((path) => all.find((disk) => disk.path === path));
+			const sectors = from.sectors(minerOf(miner));
+			to.write(minerOf(miner), sectors);
+			from.delete(minerOf(miner), sectors);
+			return () => (callerOf(world, miner) as LotusMiner).redeclare([from, to]);
 		},
 	},
 	// After a restore, lotus-miner starts without one of its paths.
