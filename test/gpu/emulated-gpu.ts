@@ -104,20 +104,21 @@ export class EmulatedGpu {
 		);
 	}
 
-	async start(t: TestContext, { engine = 'auto', memory = 'streaming', others = '' } = {}) {
+	/** With `need`, it starts as a node does: even without a GPU, and with epochs of 2 s. */
+	async start(t: TestContext, { engine = 'auto', memory = 'streaming', others = '', need, clock = systemClock } = {}) {
 		const { folder } = this;
 		const proofs = `[proofs]\nengine = "${engine}"\ntest_parameters = ${JSON.stringify(this.#parameters)}`;
 		const config = parseConfig(
-			`[prover]\nslots = [{ kind = "gpu", lock_dir = "." }, ${others}]\n${proofs}`,
+			`epoch_ms = ${need ? 2000 : 30_000}\n[prover]\nslots = [{ kind = "gpu", lock_dir = "." }, ${others}]\n${proofs}`,
 			join(folder, 'config.toml'),
 		);
 		await checkGpuLocks(config);
 		const workers = startWorkers(
-			{ clock: systemClock, log: memoryLog() },
+			{ clock, log: memoryLog() },
 			{ config, command: [native], gpuCommand: this.command, scratch: join(folder, 'scratch'), decoded: folder },
 		);
 		t.after(() => workers.close());
-		await workers.requireProvers();
+		await (need ? workers.startProvers(new Map([['gpu-0', need]])) : workers.requireProvers());
 		workers.setMemoryMode(memory);
 		const { slots } = workers;
 		const [first, spare] = [slots[0], slots.at(-1)];
