@@ -103,7 +103,7 @@ async function watch(world: World, plan: Plan, repair: Repair): Promise<Harm> {
 			if (repairEpoch !== undefined || chain.height < dueEpoch()) continue;
 			repairEpoch = chain.height;
 			await repair();
-			if (isTimed) askAgain(world);
+			if (isTimed) await askAgain(world);
 		}
 	};
 	await runTo(challenge - 1);
@@ -146,8 +146,13 @@ function hasNewFaults({ chain }: World, miner: number): boolean {
 }
 
 /** Curio does not repeat a partition that has failed. The operator makes it, if a message says how. */
-function askAgain({ callers: [caller], notifications }: World): void {
-	if (caller instanceof Curio) for (const { text } of notifications) caller.executeAll(text);
+async function askAgain({ callers: [caller], notifications, running }: World): Promise<void> {
+	if (!(caller instanceof Curio)) return;
+	const texts = notifications.map(({ text }) => text);
+	// A message about several miners has the statement for one, and points to the others.
+	for (const machine of texts.some((text) => text.includes('alerts show --all')) ? running : [])
+		for (const { fix = '' } of (await machine.get('/alerts')).incidents) texts.push(fix);
+	for (const text of texts) caller.executeAll(text);
 }
 
 /** Returns the miners that lost their block. */
