@@ -6,12 +6,14 @@
 import { limits } from '../../domain/limits.ts';
 import { closesWithin, type Partition, timeLeftMs } from '../deadlines/index.ts';
 import { isWithin, longEpochMs, type Runtime, shortEpochMs } from '../runtime/index.ts';
-import { measuredIn, proofEstimate } from './estimates.ts';
+import { measuredIn, proofEstimate, slotEstimate } from './estimates.ts';
 import { eligibleSlots } from './filters.ts';
 import type { Estimate, Uses } from './state.ts';
 
 /** A single proof may have been slow for a passing reason. */
 const MIN_SAMPLES = 3;
+/** A partition that waits for a busy slot ends after this many proof times, on average. */
+const QUEUED_PROOFS = 1.5;
 
 /** True if less time is left than the fastest local proof took. */
 export function isTooLate(state: Uses<'durations'>, partition: Partition): boolean {
@@ -46,15 +48,19 @@ function noReturnMs(p95Ms: number, tenths: number): number {
 
 /**
  * The eligible slots that would finish in time, or all of them if none would. A slow CPU must not take a partition from
- * the GPU next to it.
+ * the GPU next to it. A slot that is nearly as fast counts too, because it ends sooner than a wait for the faster one.
  */
 export function timelySlots(
-	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'slots'>,
+	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'slots' | 'peers' | 'durations'>,
 	partition: Partition,
 ): readonly string[] {
 	const eligible = eligibleSlots(state, partition);
 	const timely = eligible.filter((name) => endsInTime(state, partition, name));
-	return timely.length > 0 ? timely : eligible;
+	if (timely.length === 0) return eligible;
+	const proofMs = (name: string): number => slotEstimate(state, partition.item.proofType, name).p95Ms;
+	const queuedMs = QUEUED_PROOFS * Math.min(...timely.map(proofMs));
+	const beatsWaiting = (ms: number): boolean => ms < queuedMs && !closesWithin(state, partition, ms);
+	return eligible.filter((name) => timely.includes(name) || beatsWaiting(proofMs(name)));
 }
 
 export function endsInTime(state: Uses<'slots'>, partition: Partition, slot: string): boolean {

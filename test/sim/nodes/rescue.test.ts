@@ -326,6 +326,16 @@ test('a late rescue lets every message run that the key sends between its calls,
 	await assertPaidOnce(world, 2);
 });
 
+test('a rescue at the last moment uses every slot for the open deadline', async () => {
+	using world = await attached();
+	await world.machine('first').installToken('sign');
+	world.callers[0].kill();
+	await world.runTo(close - 7);
+	await run(world, BORROW, ['mode', 'active']);
+	await world.runTo(close + 3);
+	await assertPaidOnce(world, 2);
+});
+
 test('a proof that the full node sent while the node died is not sent again, and its fee is raised', async () => {
 	using world = await attached();
 	const [{ chain }, node] = [world, world.machine('first')];
