@@ -25,7 +25,7 @@ export const STAGES: Stages = {
 	worker: WORKER,
 	bench: { command: 'npm run bench -- --short' },
 	native: { command: 'node scripts/test-native.ts --ignored' },
-	whole: { command: 'npm run sim -- --whole --seeds 72' },
+	whole: { command: 'npm run sim -- --whole --seeds 77' },
 	'ordinary-day': tests('test/long/ordinary-day.check.ts'),
 	install: tests('test/long/install.check.ts'),
 	drill: { command: 'npm run drill --' },
