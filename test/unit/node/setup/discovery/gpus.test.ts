@@ -70,7 +70,7 @@ for (const [name, machine, slots, note] of [
 	['a lock per card', { processes: [{ variables: ['BELLPERSON_GPUS_PER_LOCK=1'] }] }, [gpu(0), RESERVE], /GPUS_PER_LOCK/],
 	['Lotus in a container', { processes: [{ hasOwnTmp: true }] }, [gpu(0), RESERVE], /cannot reach its TMPDIR/],
 	['the hidden Lotus of another user', { cards: [{ ...A, users: [{ pid: 7, program: '/usr/bin/lotus-worker', usedMib: 300 }] }] }, [gpu(0), RESERVE], /cannot read its TMPDIR. Set/],
-]) {
+] as const) {
 	test(`the slots and the note for ${name}`, async () => {
 		const written = await init(machine);
 		assert.deepEqual(written.slots, slots);
