@@ -54,15 +54,19 @@ export type Step = {
 	amountFil?: string;
 };
 
-type StepFacts = Omit<Step, 'step'> & { readonly miner?: string; readonly nonce?: number };
+type StepFacts = Omit<Step, 'step'> & { readonly miner?: string; readonly nonce?: number; readonly next?: number };
 
 function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool = 'lotus-miner', pathLists = [] }: Setup) {
-	const { target, amountFil, miner = '', nonce } = facts;
+	const { target, amountFil, miner = '', nonce, next } = facts;
 	const { cli, wallet, list, send, peers, message } = FULL_NODE_COMMANDS[fullNode];
 	const position = fullNode === 'forest' ? `--from ${target} --nonce ${nonce}` : `${target} ${nonce}`;
 	// Without a limit, Lotus and Forest spend at most their default of 0.07 FIL. That of Venus is 10 FIL.
 	const limit = amountFil !== undefined && fullNode !== 'venus' ? `--fee-limit ${amountFil} ` : '';
 	const replace = `\`${cli} mpool replace --auto ${limit}${position}\``;
+	const fill =
+		fullNode === 'forest'
+			? `${cli} mpool nonce-fix --addr ${target} --auto`
+			: `${send} --from ${target} --nonce ${next} ${target} 0`;
 	const lists = pathLists.map((name) => PATH_LISTS[name]).join(' and ');
 	return {
 		sync: `\`${cli} sync status\` shows whether the full node is in sync.`,
@@ -72,6 +76,7 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool = 'lotus-miner',
 		replace: `${replace} on the full node raises the fee.`,
 		'import-and-replace': `This node signs with a key file, so ${replace} works only after \`${wallet} import\` of that file.`,
 		send: `\`${send} ${target} ${amountFil}\` sends the funds.`,
+		'fill-nonce': `\`${fill}\` does that.`,
 		keys: `\`${wallet} ${list}\` lists the full node's keys.`,
 		export: `\`${wallet} export ${target}\` prints the key, on the machine that has it.`,
 		import: `\`${wallet} export ${target}\` prints the key on the machine that has it, and \`${wallet} import\` adds it.`,

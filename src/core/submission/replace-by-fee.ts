@@ -14,6 +14,9 @@ import { type Message, type Sender, type SubmissionContext, senderAt, type Targe
 import { isRecovery, targetOf } from './targets.ts';
 import { isSigner, landingEpochs, mayLand, rankForMessage, rankStep } from './turns.ts';
 
+/** A message leaves the mpool one epoch before the state shows its nonce as used. */
+const GAP_EPOCHS = 2;
+
 /**
  * If the sender's next message has waited too long, replaces one pending message, lowest nonce first. Each version has
  * a few epochs to land, fewer near the close.
@@ -23,13 +26,14 @@ export function replaceStuck(state: SubmissionContext, view: ChainView, sender: 
 	const [first] = pending;
 	if (first === undefined) return;
 	const waited = view.epoch - firstSeen(state, first);
-	if (waited >= limits.stuckAlarmEpochs) {
+	const gap = lendersGap(view, sender);
+	if (waited >= limits.stuckAlarmEpochs || gap !== null) {
 		const facts = {
 			sender: first.sender,
 			nonce: first.nonce,
 			next: view.sender.nonce,
 			epochs: waited,
-			...whyStuck(state, view, first),
+			...(gap ?? whyStuck(state, view, first)),
 		};
 		raiseAlarm(state, 'submission-stuck', stuckSubject(first), { miner: minerAddress(view.miner), ...facts });
 		updateAlarm(state, 'submission-stuck', stuckSubject(first), facts);
@@ -59,6 +63,18 @@ export function replaceStuck(state: SubmissionContext, view: ChainView, sender: 
 	}
 }
 
+/** The full node's counter stays ahead after its mpool loses a message, and only the operator may use that nonce. */
+function lendersGap(view: ChainView, { gap }: Sender): Diagnosis | null {
+	const { address, nonce } = view.sender;
+	if (!isBorrowed(view) || gap?.nonce !== nonce || view.epoch - (gap.freeEpoch ?? view.epoch) < GAP_EPOCHS) return null;
+	return {
+		reason: `The mesh's proofs wait for nonce ${nonce} of the borrowed key ${address}, and the mpool has no such message`,
+		advice: 'Unless another full node has that message, use the nonce for an empty transfer.',
+		step: 'fill-nonce',
+		target: address,
+	};
+}
+
 const RELAY_FIX = {
 	advice: "Check the full node's connections, or add another full node to [chain] fallback.",
 	step: 'peers',
@@ -79,7 +95,7 @@ function whyStuck(state: Uses<'messages'>, view: ChainView, message: Message): D
 		}
 		return {
 			reason: `The mesh's ${what} waits for nonce ${next}, which the mesh has no message for`,
-			advice: `Look for another program's message, and let that program raise its fee. The mesh ${isBorrowed(view) ? `never takes that nonce, because the sender is borrowed. If no full node has such a message, send 0 FIL from ${address} to itself with nonce ${next}` : `takes that nonce ${limits.hurryEpochs} epochs before the close`}.`,
+			advice: `Look for another program's message, and let that program raise its fee. The mesh ${isBorrowed(view) ? 'never replaces it, because the sender is borrowed' : `takes that nonce ${limits.hurryEpochs} epochs before the close`}.`,
 			step: 'pending',
 			target: address,
 		};
