@@ -32,7 +32,7 @@ export class RemoteIndex {
 
 	readonly #ignored: readonly string[];
 
-	/** It leaves out the storage paths with these ids. */
+	/** `pages` and `find` leave out the storage paths with these ids. */
 	constructor(ignored: readonly string[] = []) {
 		this.#ignored = ignored;
 	}
@@ -98,8 +98,9 @@ async function parseEntries(
 			continue;
 		}
 		const { Miner: miner, Number: sector, SectorFileType: files } = ENTRY.parse(JSON.parse(token));
-		if (isIgnored || (files & PROVING_FILES) === 0) continue;
+		if ((files & PROVING_FILES) === 0) continue;
 		if (miner === storesOf) stores.at(-1)?.sectors.push(sector);
+		if (isIgnored) continue;
 		const entries = mapAt(mapAt(miners, miner), Math.floor(sector / PAGE_SECTORS));
 		entries.set(sector, (entries.get(sector) ?? stores.length << FILE_BITS) | (files & PROVING_FILES));
 	}

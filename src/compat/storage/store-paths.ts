@@ -45,9 +45,12 @@ export function scanStores(patterns: readonly string[]): Promise<string[]> {
 
 /** The paths on a lotus-miner's own machine. Needs an admin token, and rejects `adapter-…`. */
 export async function minerPaths(miner: RpcClient, signal = new AbortController().signal): Promise<string[]> {
-	return Object.values(
-		(await miner.call('StorageLocal', [], z.record(z.string(), z.string()).nullable(), signal)) ?? {},
-	);
+	return Object.values(await minerStores(miner, signal));
+}
+
+/** The same paths, by the id of their store. */
+export async function minerStores(miner: RpcClient, signal: AbortSignal): Promise<Record<string, string>> {
+	return (await miner.call('StorageLocal', [], z.record(z.string(), z.string()).nullable(), signal)) ?? {};
 }
 
 /** Go's JSON and TOML decoders ignore the case of keys. The names of environment variables keep theirs. */

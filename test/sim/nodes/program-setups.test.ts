@@ -29,7 +29,8 @@ test('`mode watch` warns of DisableWindowPoSt, which holds until lotus-miner res
 	await expectNext(world, 'critical requests-missing');
 
 	writeFileSync(join(lotus.repo, 'config.toml'), '');
-	await world.epochs(6);
+	await node.restart();
+	await world.epochs(12);
 	assert.deepEqual(await statesOf(world), ['at-risk']);
 	lotus.server.restart();
 	await expectNext(world, 'resolved requests-missing');
@@ -70,6 +71,24 @@ test("an adapter without a full node tells a move by hand from one of Lotus's ow
 	assert.match(text, /1 sector of f01000 \(2\).*\/b on one.*`lotus-miner storage redeclare --all/s);
 	declare();
 	await world.until('safe', async () => (await statesOf(world)).join() === 'safe', 8);
+});
+
+test('restored sectors are at risk until lotus-miner forgets their hung store', async () => {
+	using world = await start([{ ...ONE, hasAdapter: true }]);
+	const lotus = lotusOf(world);
+	lotus.server.methods.StorageLocal = () => ({ '/a': '/a', '/b': '/b' });
+	world.machine('one').disks[1].write(1000, [1, 2, 3]);
+	lotus.redeclare();
+	await inject(world, 'mount-hangs /a');
+	await world.epochs(30);
+	assert.deepEqual(await statesOf(world), ['at-risk']);
+	assert.match(
+		(await world.machine('one').cli('alerts', 'show', '--all')).stdout,
+		/remove that one from storage\.json/,
+	);
+	lotus.unlisted.add('/a');
+	lotus.server.restart();
+	await world.until('safe', async () => (await statesOf(world)).join() === 'safe', 12);
 });
 
 test('a store that lotus-miner attaches waits for no reload', async () => {

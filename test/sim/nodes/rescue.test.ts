@@ -95,6 +95,11 @@ async function pushStuck({ chain }: World, From: string, call: object = { Method
 	return (await chain.call('Filecoin.MpoolPushMessage', { ...gas, From, To: `f0${MINER}`, ...call }, null)).CID;
 }
 
+function transferFrom(From: string) {
+	const noGas = { GasLimit: 0, GasFeeCap: '0', GasPremium: '0' };
+	return { ...noGas, Version: 0, Nonce: 0, From, To: From, Value: '0', Method: 0, Params: null };
+}
+
 async function writeLotusRepo(world: World, url: string): Promise<string> {
 	const [repo, token] = [join(world.folder, 'lotus'), await world.chain.newToken('sign')];
 	mkdirSync(repo, { recursive: true });
@@ -300,21 +305,14 @@ test('a late rescue lets every message run that the key sends between its calls,
 	world.callers[0].kill();
 	await run(world, ['mode', 'shadow']);
 	await world.runTo(close - 9);
-	const noGas = { Version: 0, Nonce: 0, GasLimit: 0, GasFeeCap: '0', GasPremium: '0' };
-	const transfer = {
-		...noGas,
-		From: chain.senderOf(MINER),
-		To: chain.workerOf(MINER),
-		Value: '1',
-		Method: 0,
-		Params: null,
-	};
 	const transfers: unknown[] = [];
 	let pushes = 0;
 	await run(world, BORROW);
 	chain.fullNodes[0].around = async (method, serve) => {
 		if (/^(Mpool|WalletSign|GasEstimateMessage)/.test(method) && chain.height < close)
-			transfers.push((await chain.call('Filecoin.MpoolPushMessage', transfer, null)).CID);
+			transfers.push(
+				(await chain.callAt(0, 'Filecoin.MpoolPushMessage', transferFrom(chain.senderOf(MINER)), null)).CID,
+			);
 		const answer = await serve();
 		return method.startsWith('MpoolPush') && pushes++ === 0 ? { status: 502, body: '' } : answer;
 	};
@@ -324,6 +322,52 @@ test('a late rescue lets every message run that the key sends between its calls,
 	for (const cid of transfers)
 		assert.deepEqual((await chain.call('Filecoin.StateSearchMsg', [], cid, 100, false))?.Message, cid);
 	await assertPaidOnce(world, 2);
+});
+
+test('a rescue behind a dropped message pages in time, with the transfer that lets it land', async () => {
+	using world = await attached();
+	const { chain } = world;
+	await world.machine('first').installToken('sign');
+	world.callers[0].kill();
+	const dropped = await chain.callAt(0, 'Filecoin.MpoolPushMessage', transferFrom(chain.senderOf(MINER)), null);
+	await chain.call('Devnet.DropMessage', dropped.CID);
+	await world.runTo(close - 16);
+	await run(world, BORROW, ['mode', 'active']);
+	const printed = () =>
+		/`lotus send --from (\S+) --nonce (\d+) \1 0`/.exec(world.notifications.map(({ text }) => text).join());
+	const [, key, nonce] = await world.until('the command', printed);
+	const transfer = await chain.call('Filecoin.GasEstimateMessageGas', transferFrom(key), null, []);
+	const signed = await chain.call('Filecoin.WalletSignMessage', key, { ...transfer, Nonce: Number(nonce) });
+	await chain.call('Filecoin.MpoolPush', signed);
+	await world.runTo(close + 3);
+	await assertPaidOnce(world, 2);
+});
+
+test('with a read token, an owner that pays is safe although the worker seals and the node restarts', async () => {
+	using world = await attached();
+	const [{ chain }, node] = [world, world.machine('first')];
+	const [{ worker: owner, control }, key] = [chain.miner(MINER), chain.senderOf(MINER)];
+	world.callers[0].server.addresses.DisableOwnerFallback = false;
+	await chain.call('Devnet.SetBalance', key, `${3n * 10n ** 18n}`);
+	chain.parts.node.chain.amend((state) => {
+		const miner = { ...state.miners.get(MINER), owner, worker: control[0], control: [] };
+		return { ...state, miners: new Map(state.miners).set(MINER, miner) };
+	});
+	await node.restart();
+	for (await world.runTo(open - 4); chain.height < open + 20; await world.epochs(3))
+		await chain.call('Filecoin.MpoolPushMessage', transferFrom(key), null);
+	await lands(world);
+	await node.restart();
+	await world.epochs(12);
+	assert.deepEqual(
+		world.notifications.map(({ status }) => status),
+		['firing', 'resolved'],
+	);
+	assert.match(world.notifications[0].text, /its next proof ends this alarm/);
+	assert.deepEqual(
+		(await world.verdicts()).map(({ state }) => state),
+		['safe'],
+	);
 });
 
 test('a rescue at the last moment uses every slot for the open deadline', async () => {

@@ -51,10 +51,15 @@ export class SimChain {
 	}
 
 	/** Calls a `Filecoin.…` or `Devnet.…` method as the administrator, on a full node that no fault touches. */
-	async call(method: string, ...params: readonly unknown[]) {
+	call(method: string, ...params: readonly unknown[]) {
+		return this.callAt(-1, method, ...params);
+	}
+
+	/** Each full node has its own nonce counters. */
+	async callAt(fullNode: number, method: string, ...params: readonly unknown[]) {
 		const head = { url: '/rpc/v1', headers: { authorization: `Bearer ${this.#adminToken}` } };
 		const text = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params });
-		const { body } = await this.parts.servers.at(-1).answer(head, async () => text, NEVER);
+		const { body } = await this.parts.servers.at(fullNode).answer(head, async () => text, NEVER);
 		const { result, error } = JSON.parse(body);
 		if (error) throw new Error(`${method}: ${error.message}`);
 		return result;

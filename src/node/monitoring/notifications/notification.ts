@@ -55,11 +55,12 @@ export function withVerdicts(notification: Notification, { verdicts: all, stakes
 function withRescue(repair: string, steps: readonly string[], group: readonly Incident[]): string {
 	if (steps.length === 0) return repair;
 	const isOpen = group.some(
-		({ component, deadline }) => deadline !== undefined && (component === 'deadline' || component === 'caller'),
+		({ code, component, deadline }) =>
+			code !== 'deadline-missed' && deadline !== undefined && (component === 'deadline' || component === 'caller'),
 	);
 	return isOpen
 		? `The mesh can land the deadline itself. ${steps.join(' ')} Or repair the cause. ${repair}`
-		: `${repair} The mesh can also land the deadline itself. ${steps.join(' ')}`;
+		: `${repair} The mesh can also land the next proofs itself. ${steps.join(' ')}`;
 }
 
 export function notificationText(notification: Notification): string {

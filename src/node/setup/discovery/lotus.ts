@@ -13,6 +13,7 @@ const LotusConfig = z.object({
 	fees: z.object({ maxwindowpostgasfee: feeLimit.optional() }).optional(),
 	chainstore: z.unknown().optional(),
 	sealing: z.unknown().optional(),
+	subsystems: z.object({ disablewindowpost: z.unknown().optional() }).optional(),
 	proving: z.object({ disablebuiltinwindowpost: z.unknown().optional() }).optional(),
 });
 
@@ -36,6 +37,10 @@ export async function readLotusRepo(
 	if (config.proving?.disablebuiltinwindowpost === true)
 		findings.notes.push(
 			`${foreign.file} sets DisableBuiltinWindowPoSt, so lotus-miner proves nothing without a worker.`,
+		);
+	if (config.subsystems?.disablewindowpost === true)
+		findings.notes.push(
+			`${foreign.file} sets DisableWindowPoSt, so lotus-miner sends no WindowPoSt. Watch mode needs it unset.`,
 		);
 	if (hasStorage || isMiner) {
 		findings.notes.push(

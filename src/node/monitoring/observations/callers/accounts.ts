@@ -1,4 +1,5 @@
 /** Reads a miner's accounts, and finds out for which of them its program can sign. */
+import { z } from 'zod';
 import type { ChainView } from '../../../../core/api.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import type { MinerInfo, TipSetKey } from '../../../../domain/chain.ts';
@@ -7,6 +8,7 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { hasSender } from '../../../../domain/roster.ts';
 import type { Chain } from '../../../../ports/chain.ts';
+import type { SharedValues, ValueType } from '../../../base/messaging/shared-values.ts';
 import type { Account, Accounts } from './programs/program.ts';
 
 /** A token without write permission cannot ask the wallet. It is tried again after this long. */
@@ -19,19 +21,20 @@ interface Key {
 	readonly isInWallet: boolean;
 }
 
-type Nonces = ReadonlyMap<string, number>;
+/** The owner that sent the latest proofs of a miner, whose actor id is the subject. It outlasts a restart. */
+const SIGNING_OWNER: ValueType<string> = { name: 'signing-owner', schema: z.string(), epochs: 2 * 2_880, renew: false };
 
 export class AccountReader {
 	readonly #chain: Chain;
-	/** The nonces from before the first proof of the open deadline. */
-	readonly #before = new Map<ActorId, { readonly close: number; readonly nonces: Nonces }>();
-	/** The account that was last seen to send a proof. */
-	readonly #signers = new Map<ActorId, string>();
+	readonly #values: SharedValues;
+	/** The owner's nonce from before the first proof of the open deadline. */
+	readonly #before = new Map<ActorId, { readonly close: number; readonly nonce: number }>();
 	/** By ID address. */
 	readonly #keys = new Map<string, Key>();
 	#refusedEpoch = -Infinity;
 
-	constructor(chain: Chain) {
+	constructor(chain: Chain, values: SharedValues) {
+		this.#values = values;
 		this.#chain = chain;
 	}
 
@@ -50,15 +53,15 @@ export class AccountReader {
 			]);
 			found.push({ address, balance, nonce, ...key });
 		}
-		this.#noteSigner(view, new Map(found.map(({ address, nonce }) => [address, nonce])));
 		const isAssumed = (address: string): boolean =>
-			address === worker || (address === owner ? this.#signers.get(miner) === owner : !ours.includes(address));
+			address === worker || (address === owner ? this.#isSigner(miner, owner) : !ours.includes(address));
 		const all = found.map(({ isInWallet, ...one }) => ({
 			...one,
 			hasKey: isInWallet || (!found[0]?.isInWallet && isAssumed(one.address)),
 		}));
 		const find = (wanted: string): Account => all.find(({ address }) => address === wanted) as Account;
 		const controls = all.filter(({ address }) => address !== owner && address !== worker);
+		if (owner !== worker) this.#followOwner(view, find(owner));
 		return { owner: find(owner), worker: find(worker), controls };
 	}
 
@@ -80,15 +83,21 @@ export class AccountReader {
 		return found;
 	}
 
-	/** If only one account has sent anything while a proof landed, that account sent the proof. */
-	#noteSigner({ miner, challenges }: ChainView, nonces: Nonces): void {
+	#isSigner(miner: ActorId, owner: string): boolean {
+		return this.#values.list(SIGNING_OWNER).some(({ subject, value }) => subject === String(miner) && value === owner);
+	}
+
+	/** An owner seldom sends anything else, so one whose nonce rose while a proof landed is taken for its sender. */
+	#followOwner({ miner, challenges }: ChainView, { address, nonce }: Account): void {
 		const before = this.#before.get(miner);
 		const followed = challenges.find(({ challenge }) => challenge.close === before?.close);
-		if (followed !== undefined && !followed.posted?.size) return;
-		const [signer, other] = nonces.keys().filter((address) => nonces.get(address) !== before?.nonces.get(address));
-		if (followed && signer && !other) setBounded(this.#signers, miner, signer, limits.rosterMiners);
+		if (followed !== undefined) {
+			if (!followed.posted?.size) return;
+			if (nonce !== before?.nonce) this.#values.publish(SIGNING_OWNER, String(miner), address);
+			else if (this.#isSigner(miner, address)) this.#values.retract(SIGNING_OWNER, String(miner));
+		}
 		const next = challenges.find(({ due, posted }) => due.length > 0 && !posted?.size);
-		setBounded(this.#before, miner, { close: next?.challenge.close ?? -1, nonces }, limits.rosterMiners);
+		setBounded(this.#before, miner, { close: next?.challenge.close ?? -1, nonce }, limits.rosterMiners);
 	}
 }
 

@@ -20,7 +20,7 @@ export class CallerFunds {
 
 	constructor(sources: CallerSources) {
 		this.#sources = sources;
-		this.#accounts = new AccountReader(sources.chain);
+		this.#accounts = new AccountReader(sources.chain, sources.values);
 	}
 
 	/** Call this at every head. A failed read keeps the last result. */

@@ -96,7 +96,7 @@ export function unindexedAlarm(situation: Situation, risk: UnindexedRisk): Alarm
 		step: 'attach',
 		target: path ?? 'PATH',
 	} as const;
-	const reason = `Your miner software will skip ${sectors}, because its index does not have the files in ${store}.`;
+	const reason = `Your miner software will skip ${sectors}, because its index does not lead it to the files in ${store}.`;
 	const diagnosis = risk.redeclaring === undefined ? unlisted : { reason, advice: risk.redeclaring };
 	return {
 		code,

@@ -11,11 +11,10 @@ const DEFAULTS = { maximizesCap: true };
 
 /** `wallet` is null for a token that may not ask it. */
 function watch(caller, setup, fil, { wallet = ['f01', 'f02', 'f03', 'f04'], baseFee = 100n, partitions = 1 } = {}) {
-	const nonces = {};
 	let [epoch, raised] = [0, new Map()];
 	const funds = new CallerFunds({
 		chain: {
-			actor: async (id) => ({ balance: parseFil(`${fil[id] ?? 0}`), nonce: nonces[id] ?? 0 }),
+			actor: async (id) => ({ balance: parseFil(`${fil[id] ?? 0}`), nonce: 0 }),
 			accountKey: async (id) => `key-${id}`,
 			lookupId: async (address) => address.replace('key-', ''),
 			walletHas: async (key) =>
@@ -33,14 +32,14 @@ function watch(caller, setup, fil, { wallet = ['f01', 'f02', 'f03', 'f04'], base
 		values: { list: () => [{ subject: '1000', value: { ...UNKNOWN_SETUP, ...setup } }] },
 		alarms: { replace: (_code, all) => (raised = all) },
 	});
-	const check = async (posted = []) => {
+	const check = async () => {
 		epoch += 4;
-		const challenges = [{ challenge: { close: 60 }, due: [{}], posted: Bitfield.of(posted) }];
+		const challenges = [{ challenge: { close: 60 }, due: [{}], posted: Bitfield.empty }];
 		await funds.update([{ miner: 1000, epoch, baseFee, challenges, sender: { address: 'f01000' } }], []);
 		const [facts] = raised.values();
 		return facts && `${facts.severity ?? 'critical'} ${facts.sender}`;
 	};
-	return { check, nonces };
+	return { check };
 }
 
 // biome-ignore format: one row per setup
@@ -59,13 +58,3 @@ for (const [name, expected, ...setup] of [
 	["Damocles above the messager's default limit", 'warning f02', 'damocles', {}, { f02: 100 }, { baseFee: 4n * 10n ** 9n }],
 	["an unknown program above Lotus's default limit", undefined, undefined, {}, { f02: 100 }, { baseFee: 4n * 10n ** 11n }],
 ]) test(`${name}: ${expected ?? 'no alarm'}`, async () => assert.equal(await watch(...setup).check(), expected));
-
-test('with a read token, the owner counts once it has sent a proof', async () => {
-	for (const [sent, expected] of [[{ f01: 1 }], [{ f01: 1, f02: 1 }, 'critical f02']]) {
-		const { check, nonces } = watch('lotus', DEFAULTS, { f01: 100, f02: 1 }, { wallet: null });
-		assert.equal(await check(), 'critical f02');
-		Object.assign(nonces, sent);
-		assert.equal(await check(), 'critical f02');
-		assert.equal(await check([0]), expected);
-	}
-});

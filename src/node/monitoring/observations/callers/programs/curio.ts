@@ -30,7 +30,7 @@ export const curio: Program = {
 	suppliesVanilla: 'always',
 	paymentFault,
 	feeSetting: "Fees.MaxWindowPoStGasFee (and its copy, curio.max_fee_fil on the adapter's node)",
-	revealing: "The adapter's node takes them from curio.max_fee_fil.",
+	revealing: 'Copy its settings into curio.max_fee_fil, curio.maximize_fee_cap and curio.addresses',
 	asking: (miner) =>
 		`Check that a Curio machine has EnableWindowPost for ${miner}, that its full node is in sync, and that its [Cuzk] Address names this mesh. Its log shows the error under \`generating window PoSt failed\`.`,
 	sending: "Fix the error of Curio's WdPostSubmit or SendMessage task, such as a low balance.",

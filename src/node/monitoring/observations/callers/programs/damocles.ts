@@ -38,7 +38,7 @@ export const damocles: Program = {
 		reason: 'Its sector-manager.cfg has Enabled = false under [Miners.PoSt].',
 		advice: 'Set Enabled = true there, and restart damocles-manager.',
 	},
-	revealing: "The adapter's node reads them from storage.damocles_config.",
+	revealing: 'Set storage.damocles_config',
 	asking: (miner) =>
 		`Check that damocles-manager runs with --poster, with PoSt enabled and a sender for ${miner}, and that its full node is in sync. Its log shows errors under \`poster\`.`,
 	sending:

@@ -19,6 +19,8 @@ type Stores = ReadonlyMap<string, Bitfield>;
 
 export class LotusIndex {
 	found: Pick<ProgramSetup, 'unindexed' | 'undeclared'> = { unindexed: Bitfield.empty };
+	/** The ids of the stores that lotus-miner reads itself. */
+	localStores: readonly string[] = [];
 	readonly #ports: SetupPorts;
 	readonly #rpc: RpcClient;
 	#indexed: Stores = new Map();
@@ -59,10 +61,13 @@ export class LotusIndex {
 				.filter(({ isUp }) => isUp)
 				.flatMap(({ id }) => core.holdingsOf(id, miner)?.intersect(COMPARED) ?? []),
 		);
-		const index = new RemoteIndex(this.lostStores(miner));
+		const lost = this.lostStores(miner);
+		const index = new RemoteIndex(lost);
 		if (held.size > 0) await index.refresh(this.#rpc, signal, () => clock.nextTurn(), miner);
-		this.#indexed = index.stores;
-		const misplaced = misplacedIn(index.stores, stored).intersect(held);
+		this.#indexed = new Map([...index.stores].filter(([id]) => !lost.includes(id)));
+		// Lotus takes any entry of a local store, and tries no other copy (storage/paths/local.go:608).
+		const dead = lost.filter((id) => this.localStores.includes(id)).flatMap((id) => index.stores.get(id) ?? []);
+		const misplaced = unionOf([misplacedIn(this.#indexed, stored), ...dead]).intersect(held);
 		const lacking = held
 			.subtract(unionOf([...index.pages(miner).values()]))
 			.union(misplaced.intersect(this.#misplaced));

@@ -5,7 +5,7 @@ import { parse as parseToml } from 'smol-toml';
 import { z } from 'zod';
 import { TASK_TYPES, WORKER_PREFIX } from '../../../../../compat/lotus/worker-info.ts';
 import { RpcClient, type RpcTarget } from '../../../../../compat/rpc-client.ts';
-import { lowerKeys, minerPaths } from '../../../../../compat/storage/store-paths.ts';
+import { lowerKeys, minerStores } from '../../../../../compat/storage/store-paths.ts';
 import { expected } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
@@ -15,7 +15,7 @@ import { lotusWorkerMiners } from '../../../../base/config/live-targets.ts';
 import { fitStatement } from '../../../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
 import { LotusIndex } from './lotus-index.ts';
-import { type ProgramSetup, publishSetup, type SetupPorts } from './setup.ts';
+import { type ProgramSetup, publishSetup, type SetupPorts, setupsIn } from './setup.ts';
 
 /**
  * `StorageList` is large, and `WorkerStats` calls every sealing worker. So the pause between two readings doubles up to
@@ -105,6 +105,7 @@ class SetupReader {
 			this.#config = undefined;
 		}
 		const { miner } = this.#process;
+		if (setupsIn(this.#ports.values)('lotus', miner).offSession === session) this.#process.startedOff = true;
 		this.#config = (await this.#readConfig()) ?? this.#config;
 		if (this.#config !== undefined) this.#process.startedOff ??= this.#config.subsystems.disablewindowpost;
 		await this.#sharePaths(miner, signal).catch(expected);
@@ -134,6 +135,7 @@ class SetupReader {
 			window: fallback('window'),
 			winning: fallback('winning'),
 			...(config && { isOff: this.#process?.startedOff || config.subsystems.disablewindowpost }),
+			...(this.#process?.startedOff && { offSession: this.#process.session }),
 			maxFee: config?.fees.maxwindowpostgasfee?.toString() ?? null,
 			maximizesCap: config?.fees.maximizewindowpostfeecap ?? null,
 			...this.#addresses,
@@ -144,7 +146,9 @@ class SetupReader {
 	/** Only the paths that the mesh does not read are ever named. */
 	async #sharePaths(miner: ActorId, signal: AbortSignal): Promise<void> {
 		const { settings, values } = this.#ports;
-		this.#paths = await minerPaths(this.#rpc, signal);
+		const stores = await minerStores(this.#rpc, signal);
+		this.#paths = Object.values(stores);
+		this.#index.localStores = Object.keys(stores);
 		const own = new Set(settings.current.storage?.paths);
 		const shared = fitStatement(this.#paths.toSorted((a, b) => Number(own.has(a)) - Number(own.has(b))));
 		values.publish(LOTUS_PATHS, String(miner), shared);

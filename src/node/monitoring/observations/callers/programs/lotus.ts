@@ -30,7 +30,7 @@ export const lotus: Program = {
 		advice:
 			'Set DisableWindowPoSt = false, and restart lotus-miner. If another program proves without the mesh, set lotus_worker.window = false instead.',
 	},
-	revealing: "The adapter's node reads them from lotus_worker.repos.",
+	revealing: 'Add its repo to lotus_worker.repos',
 	asking: () =>
 		'Check that lotus-miner runs without DisableWindowPoSt, that its full node is in sync, and that `lotus-miner proving workers` shows the mesh as enabled. It also requests nothing if it can read none of the sectors.',
 	sending:
@@ -39,8 +39,9 @@ export const lotus: Program = {
 	requestAgain: () => 'If lotus-miner could read no sector of a partition, only its restart makes it try again.',
 	// Before it asks a worker, it reads each sector from the indexed store alone (wdpost_run.go:353, storage/paths/local.go:600).
 	// Each command covers the stores of its own process (cli/miner/storage.go:259, cli/worker/storage.go:167).
+	// It reads every store under the lock that proofs need, so one hung store would stop them all (storage/paths/local.go:307).
 	redeclaring:
-		'Run `lotus-miner storage redeclare --all --drop-missing` while all its stores are mounted. If a worker has the old or the new store, run `lotus-worker storage redeclare --all --drop-missing` there.',
+		'If any store of lotus-miner hangs or is gone, remove that one from storage.json and restart lotus-miner. Only if all its stores answer, run `lotus-miner storage redeclare --all --drop-missing` instead. If a worker has the old or the new store, do the same with lotus-worker.',
 };
 
 /**
@@ -62,5 +63,8 @@ function paymentFault(payment: Payment): PaymentFault | null {
 	const reason = maximizes
 		? `lotus-miner needs the whole ${lotus.feeSetting} of ${filText(maxFee)} FIL on one address, because Fees.MaximizeWindowPoStFeeCap is set. The richest that it is known to use, ${payer.address}, has ${filText(payer.balance)} FIL.`
 		: `No address has the ${filText(fee)} FIL that lotus-miner looks for, so it will choose ${picked.address}, ${picked.hasKey ? 'which cannot pay' : 'whose key it lacks'}.`;
-	return bySettings(lotus, payment, { reason, ...funding(payer, funds) });
+	const { owner } = payment;
+	const hasIdleOwner = !owner.hasKey && owner.balance >= fee && setup.usesOwner !== false;
+	const hint = hasIdleOwner ? ` If it has the key of the owner ${owner.address}, its next proof ends this alarm.` : '';
+	return bySettings(lotus, payment, { reason: reason + hint, ...funding(payer, funds) });
 }

@@ -65,6 +65,6 @@ export function lowLimit(
 /** A fault that follows from the program's settings is only a warning while those are unknown. */
 export function bySettings({ name, revealing }: Program, { setup }: Payment, fault: PaymentFault): PaymentFault {
 	if (hasConfig(setup)) return fault;
-	const reason = `The settings of ${name} are unknown. With its defaults, ${fault.reason} ${revealing}`;
+	const reason = `The settings of ${name} are unknown. With its defaults, ${fault.reason} ${revealing} on the adapter's node, and run \`poster-node reload\`.`;
 	return { ...fault, reason, severity: 'warning' };
 }

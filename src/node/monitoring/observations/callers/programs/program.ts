@@ -36,7 +36,7 @@ export interface Program {
 	// What repairs it.
 	/** What switches its proving off, and how to undo that. Absent if the mesh cannot read it. */
 	readonly off?: Pick<Diagnosis, 'reason' | 'advice'>;
-	/** How to let the mesh read its settings. */
+	/** The edit of the adapter's config that lets the mesh read its settings. */
 	readonly revealing?: string;
 	/** What to do if it requests no proof. */
 	asking(miner: string): string;

@@ -24,6 +24,8 @@ const ProgramSetup = z.object({
 	winning: Fallback,
 	/** Its WindowPoSt is switched off. */
 	isOff: z.boolean().exactOptional(),
+	/** The session of a process that started with it off. An edit of the config does not change that process. */
+	offSession: z.string().exactOptional(),
 	/** Replaces `Program.startEpochs`. */
 	startEpochs: z.int().exactOptional(),
 	/** The limit for one message. Null if the config does not set it, or cannot be read. */
