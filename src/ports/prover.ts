@@ -51,6 +51,9 @@ export interface GpuInfo {
 	readonly kernels: readonly GpuKernels[];
 }
 
+/** The worker's codes for a failure of the GPU or its driver. */
+export const DEVICE_FAULTS: ReadonlySet<unknown> = new Set(['no-gpu', 'gpu-fallback']);
+
 /** The device memory for a GPU slot's largest circuit. */
 export interface GpuNeed {
 	readonly circuit: string;
@@ -124,6 +127,8 @@ export interface ProverSlot {
 	watch(changed: (inService: boolean, why?: unknown) => void): void;
 	/** Why the slot, which works now, will fail when its worker restarts. */
 	readonly risk?: PosterError | undefined;
+	/** Set while the worker waits for the lock of a GPU that it shares. */
+	readonly lockWait?: PosterError | undefined;
 	/** An opaque sample of the worker's activity, if available. Two equal samples mean that it was idle in between. */
 	readonly activity?: string | undefined;
 	/** How often the worker has exited, if known. An exit discards its loaded parameters. */

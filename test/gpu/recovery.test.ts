@@ -135,3 +135,29 @@ test('a node outlasts a driver mismatch at its start and full memory at the chal
 	assert.deepEqual(await bench.faults(miner), []);
 	bench.finish();
 });
+
+test('a proof that waits for the lock of Lotus names its holder, blames no engine, and ends afterwards', async (t) => {
+	const gpu = newGpu();
+	const bench = await MeshBench.start(t, [{ id: 1100, deadlines: { 1: [0, 1] } }]);
+	const config = {
+		...bench.chainConfig(),
+		storage: { paths: [await bench.storage('node', { 1100: [0, 1] })] },
+		prover: { slots: [{ kind: 'gpu', device: 0, lock_dir: gpu.folder }] },
+		native: { gpu_worker: gpu.command },
+	};
+	const roles = ['chain', 'submitter', 'storage', 'prover'] as const;
+	await bench.createMesh(bench.mesh([{ name: 'node', example: 'chain-submitter', roles, slots: 2, config }]));
+	await bench.cluster.startNodes(['node'], []);
+	const node = bench.cluster.node('node');
+	const alarms = async () => JSON.stringify((await node.status()).alarms);
+	await bench.waitFor('the slot is timed', async () => (await node.status()).proofTimes.length > 0);
+	const lotus = await gpu.lotusPost(t);
+	await lotus.hasGpu;
+	await bench.mineTo(epochsOf(1).challenge);
+	await bench.waitFor('the slot has an alarm', async () => (await alarms()).includes('slot-fails'));
+	assert.match(await alarms(), /waiting for the GPU lock in lock_dir, which flock \(pid \d+\) holds/);
+	lotus.end();
+	await bench.proven('node', 1, 1);
+	assert.doesNotMatch(await alarms(), /slot-fails|own-prover/);
+	bench.finish();
+});

@@ -221,11 +221,11 @@ test('a misspelled option, test parameters on mainnet or a world-readable key pr
 	assert.match(open.stderr, /chmod 600/);
 });
 
-test('start is refused if the lock directory of a GPU slot is not writable', async () => {
+test('a benchmark is refused if the lock directory of a GPU slot is not writable', async () => {
 	const [home, locks] = [await madeHome(), join(root, 'locks')];
 	await mkdir(join(locks, 'bellman.gpu.lock'), { recursive: true });
 	await writeFile(homePaths(home).config, `[prover]\nslots = [{ kind = "gpu", lock_dir = "${locks}" }]`);
-	const { code, stderr } = await cli('start', '--home', home);
+	const { code, stderr } = await cli('bench', 'prove', '--home', home);
 	assert.equal(code, 3, stderr);
 	assert.match(stderr, /lock_dir: .*bellman\.gpu\.lock cannot be opened\n.*poster-node service --install/);
 });

@@ -11,13 +11,12 @@ import { raceSignal } from 'race-signal';
 import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import type { GpuInfo, MemoryMode, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../ports/prover.ts';
+import { DEVICE_FAULTS } from '../../ports/prover.ts';
 import { GPU_STATES } from './gpu-health.ts';
 import type { GpuWatch } from './gpu-watch.ts';
 import { CANCELLED } from './native-child.ts';
 import { cancelled } from './prover.ts';
 
-/** Failure codes that count against the device. */
-const DEVICE_CODES: ReadonlySet<unknown> = new Set(['no-gpu', 'gpu-fallback']);
 /** Exit codes of a deliberate exit: a cancelled proof or a CPU fallback. */
 const ENDED_FOR_A_JOB: ReadonlySet<unknown> = new Set([0, 3]);
 
@@ -62,6 +61,7 @@ export class GpuDevice {
 		const { state, why } = this.#watch.health;
 		if (state === 'unusable' && why !== undefined)
 			throw new PosterError('prover-unavailable', why.message, { cause: why, advice: why.advice });
+		if (job.background === true) await raceSignal(this.#watch.untilRoom(signal), signal, { translateError: cancelled });
 		const waits = (): void => onPhase({ phase: 'worker', state: 'waits' });
 		const made =
 			(await this.#attempt(prove, waits, signal, false)) ?? (await this.#attempt(prove, waits, signal, true));
@@ -162,6 +162,10 @@ class GpuSlot implements ProverSlot {
 		return this.#slot.memory;
 	}
 
+	get lockWait(): ProverSlot['lockWait'] {
+		return this.#slot.lockWait;
+	}
+
 	get idleCrashes(): number | undefined {
 		return this.#slot.idleCrashes;
 	}
@@ -199,5 +203,5 @@ function exitedDeliberately({ cause }: PosterError): boolean {
 
 function isFault(error: unknown): boolean {
 	if (isPosterError(error, 'prover-crashed')) return true;
-	return isPosterError(error, 'prover-failed') && DEVICE_CODES.has(error.meta['code']);
+	return isPosterError(error, 'prover-failed') && DEVICE_FAULTS.has(error.meta['code']);
 }

@@ -5,7 +5,7 @@ import type { Card } from './cards.ts';
 
 const USERS_NAMED = 3;
 const DRIVER_ADVICE =
-	'Run `nvidia-smi` (for AMD, `clinfo`) and look for Xid errors in `dmesg`. Reload the driver or reboot; the slot returns by itself. If the card works, check the `device` of the slot, and that [native] gpu_worker is a CUDA or OpenCL build.';
+	'Run `nvidia-smi` (for AMD, `clinfo`) and look for Xid errors in `dmesg`. Reboot, or reload the driver and run `sudo nvidia-modprobe -c 0 -u`; the slot returns by itself. If the card works, check the `device` of the slot, and that [native] gpu_worker is a CUDA or OpenCL build.';
 
 export function noGpu(slot: string, driverError: unknown): PosterError {
 	const detail = typeof driverError === 'string' ? `: ${driverError}` : '';
@@ -29,7 +29,7 @@ export function memoryFull(card: Card, { bytes, circuit }: GpuNeed): PosterError
 		`waiting for ${mib(bytes)} of GPU memory for ${circuit}: ${cardText(card)}`,
 		{
 			advice:
-				'Stop the program that holds the memory, or let its job finish; the slot then returns by itself. To prevent this, give the slot its own card, or set its lock_dir to the TMPDIR of Lotus.',
+				'Stop the program that holds the memory, or let its job finish; the slot then returns by itself. To prevent this, give the slot its own card, or see docs/gpus.md#sharing-a-gpu-with-a-sealer.',
 		},
 	);
 }
@@ -55,6 +55,6 @@ export function cardText({ index, name, freeBytes, totalBytes, users }: Card): s
 	return [`GPU ${index} (${name}) has ${mib(freeBytes)} of ${mib(totalBytes)} free`, ...held].join(', ');
 }
 
-function mib(bytes: number | undefined): string {
+export function mib(bytes: number | undefined): string {
 	return bytes === undefined ? 'N/A' : `${Math.round(bytes / 2 ** 20)} MiB`;
 }

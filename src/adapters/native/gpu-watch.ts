@@ -66,6 +66,18 @@ export class GpuWatch {
 		if (this.health.state === 'starting') await this.#probe();
 	}
 
+	/**
+	 * A slot that shares a lock stays in service on a full card, because a real job may interrupt the sealer. After a
+	 * failure, its samples wait here until the memory is free.
+	 */
+	async untilRoom(signal: AbortSignal): Promise<void> {
+		const { bytes = 0, freeBytes = 0 } = this.#need ?? {};
+		while (freeBytes < bytes && this.health.faults > 0 && !signal.aborted) {
+			if (((await this.#probes.status()).card?.freeBytes ?? bytes) >= bytes) return;
+			await this.#clock.sleep(this.#epochMs, signal).catch(() => undefined);
+		}
+	}
+
 	proved(): void {
 		this.#apply({ type: 'proved' });
 	}

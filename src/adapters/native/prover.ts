@@ -17,6 +17,7 @@ import type {
 	ProverSlot,
 } from '../../ports/prover.ts';
 import { booleanField, type FrameHeader, frameError, type NativeFrame, numberField, textField } from './frame.ts';
+import { lockWaitOf } from './lock-wait.ts';
 import { CANCELLED, type NativeChild, type NativeJob } from './native-child.ts';
 import { encodeSectorList } from './sector-list.ts';
 
@@ -81,6 +82,10 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 		const device = readGpus(hello).join(', ');
 		// A GPU that has vanished is no other device.
 		if (device !== '' || this.gpu === undefined) this.identity = { version: String(version), device: device || 'cpu' };
+	}
+
+	get lockWait(): ProverSlot['lockWait'] {
+		return this.gpu && lockWaitOf(this.#child.pid);
 	}
 
 	get activity(): string | undefined {

@@ -79,10 +79,14 @@ export function noteSlotFailure(
 	raiseAlarm(state, 'slot-fails', slot, { failures, code: why, ...device, ...(isHung && { severity: 'critical' }) });
 }
 
+/** A main slot and its spare one share a worker, so a valid proof clears both. */
 export function noteSlotSuccess(state: Uses<'slots'>, slot: string): void {
-	state.slots.failures.delete(slot);
-	state.slots.failedLast.delete(mainSlotOf(state, slot));
-	clearAlarm(state, 'slot-fails', slot);
+	const main = mainSlotOf(state, slot);
+	state.slots.failedLast.delete(main);
+	for (const name of state.slots.failures.keys().filter((failed) => mainSlotOf(state, failed) === main)) {
+		state.slots.failures.delete(name);
+		clearAlarm(state, 'slot-fails', name);
+	}
 }
 
 export function onMeasureFailed(state: Uses<'slots'>, { slot, reason, advice }: EventOf<'measure-failed'>): void {

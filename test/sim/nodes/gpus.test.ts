@@ -73,6 +73,35 @@ for (const caller of CALLER_KINDS) {
 	});
 }
 
+const LOCKED = { kind: 'gpu', device: 0, lock_dir: '/tmp' };
+const withSlots = (...slots: readonly object[]) => ({
+	machines: [{ ...complete('one'), slots: 2, config: { prover: { slots } } }],
+	epochMs: 30_000,
+});
+
+test('a card is safe again after a sealer that ignores the lock has filled it', async () => {
+	using world = await start([], withSlots(LOCKED));
+	await world.skipTo(challenge - 2);
+	const release = world.cards.fill();
+	await world.epochs(8);
+	release();
+	await untilLanded(world, [1000], DUE);
+	await world.untilHealthy(5);
+	assert.equal(pages(world).length, 1);
+});
+
+test('rehearsed proofs leave such a card alone until its memory is free', async () => {
+	using world = await start([], withSlots(LOCKED));
+	const release = world.cards.fill();
+	await world.node.restart();
+	await world.epochs(6);
+	const attempts = world.cards.used.length;
+	await world.epochs(20);
+	assert.equal(world.cards.used.length, attempts);
+	release();
+	await world.untilHealthy(10);
+});
+
 test('a node that only proves starts with a broken driver, names it, and uses the card after the repair', async () => {
 	const machines = [
 		{ ...storage('chain'), ...CHAIN, roles: [...CHAIN.roles, 'storage'] },
@@ -121,7 +150,7 @@ test("a slot keeps its card when the numbers shift, never takes the sealer's, an
 	await world.skipTo(open);
 	await untilLanded(world, [1000], DUE);
 	assert.deepEqual(new Set(world.cards.used), new Set(['GPU-bb']));
-	assert.match((await world.out()).join('\n'), /^gpu-0-device-0: .*GPU-aa is not listed$/);
+	assert.match((await world.out()).join('\n'), /^gpu-0-device-0: .*GPU-aa is not listed.*delete gpus\.json.*$/);
 	cards.unshift({ uuid: 'GPU-new' });
 	await world.until('the new card proves', () => world.cards.used.includes('GPU-new'), 10);
 });

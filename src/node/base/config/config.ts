@@ -219,21 +219,21 @@ function camelKey(key: string): string {
 }
 
 /**
- * Checks the files that the roles need. Storage paths are excluded, because one missing disk must not stop the others.
+ * Checks the files that the roles need. Storage paths and the files of GPU slots are excluded, because one missing disk or
+ * card must not stop the others.
  */
 async function checkFiles(config: Config, file: string): Promise<void> {
 	const walletKey = config.submitter?.miners.length ? 'submitter.miners.wallet' : 'submitter.wallets';
 	const wallets = walletsOf(config.submitter).map((wallet) => [walletKey, wallet] as const);
 	const provers = config.prover?.external.map(({ bin }) => ['prover.external.bin', bin] as const) ?? [];
-	// A missing lock directory would otherwise fail the first proof.
-	const locks = config.prover?.slots.map(({ lockDir }) => ['prover.slots.lock_dir', lockDir] as const) ?? [];
-	const slotWorkers = config.prover?.slots.map(({ worker }) => ['prover.slots.worker', worker?.[0]] as const) ?? [];
+	const cpuSlots = config.prover?.slots.filter(({ kind }) => kind === 'cpu') ?? [];
+	const locks = cpuSlots.map(({ lockDir }) => ['prover.slots.lock_dir', lockDir] as const);
+	const slotWorkers = cpuSlots.map(({ worker }) => ['prover.slots.worker', worker?.[0]] as const);
 	const workers = [
 		...slotWorkers,
 		['storage.worker', config.storage?.worker?.[0]] as const,
 		['winning.worker', config.winning?.worker?.[0]] as const,
 		['native.worker', config.native.worker?.[0]] as const,
-		['native.gpu_worker', config.native.gpuWorker?.[0]] as const,
 	];
 	const needed: readonly (readonly [option: string, path: string | undefined])[] = [
 		...provers,

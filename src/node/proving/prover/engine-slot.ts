@@ -57,6 +57,10 @@ export class EngineSlot implements ProverSlot {
 		this.#ports = ports;
 	}
 
+	get lockWait(): ProverSlot['lockWait'] {
+		return this.#slot.lockWait;
+	}
+
 	get activity(): string | undefined {
 		return this.#slot.activity;
 	}

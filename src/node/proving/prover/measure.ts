@@ -308,6 +308,10 @@ class SharedSlot implements ProverSlot {
 		this.#proven = proven;
 	}
 
+	get lockWait(): ProverSlot['lockWait'] {
+		return this.#slot.lockWait;
+	}
+
 	get activity(): string | undefined {
 		return this.#slot.activity;
 	}

@@ -8,7 +8,7 @@ import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { WorkItem } from '../../../domain/work.ts';
-import type { ProofOutput, ProverSlot } from '../../../ports/prover.ts';
+import { DEVICE_FAULTS, type ProofOutput, type ProverSlot } from '../../../ports/prover.ts';
 import type { Spool } from '../../../ports/vanilla.ts';
 import type { PostStatement, Verifier } from '../../../ports/verifier.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -49,8 +49,6 @@ const HUNG = 'prover-hung';
 const SLOT_FAULTS: ReadonlySet<string> = new Set(['prover-failed', 'prover-crashed', HUNG]);
 /** The worker's codes for missing or damaged parameter files. */
 const BAD_FILES: ReadonlySet<unknown> = new Set(['no-params', 'bad-params', 'no-key', 'key-refused']);
-/** The worker's codes for a failure of the GPU or its driver. */
-const DEVICE_FAULTS: ReadonlySet<unknown> = new Set(['no-gpu', 'gpu-fallback']);
 
 export class Proving {
 	readonly #ports: ProvingPorts;
@@ -109,7 +107,10 @@ export class Proving {
 			activity: () => slot?.activity,
 			hung: (phase) => {
 				const why = `the phase ${phase} made no progress for twice its usual duration in ${name}`;
-				if (clock.now() - startedMs < spareMs) abort.abort(new PosterError(HUNG, why));
+				// A wait for another program is no fault of the engine, but another slot may still be free.
+				const lockWait = slot?.lockWait;
+				if (lockWait !== undefined) enqueue({ type: 'measure-failed', ...outFor(name, lockWait) });
+				if (clock.now() - startedMs < spareMs) abort.abort(lockWait ?? new PosterError(HUNG, why));
 				else log.warn({ work: work.id, slot: name, phase }, 'a proof seems hung, but it is too late to restart it');
 			},
 		});
@@ -148,9 +149,10 @@ export class Proving {
 			};
 			enqueue({ type: 'proved', work: work.id, slot: name, proof: made.proof, proveMs, ...measure });
 			for (const event of engineEvents(name, work.proofType, made)) enqueue(event);
-		} catch (error) {
-			if (!isPosterError(error)) throw error;
+		} catch (thrown) {
+			if (!isPosterError(thrown)) throw thrown;
 			// The slot reports every abort as a cancel.
+			const error = isPosterError(abort.signal.reason, 'prover-failed') ? abort.signal.reason : thrown;
 			const code = isPosterError(abort.signal.reason, HUNG) ? HUNG : error.code;
 			if (code === 'prover-cancelled') log.info({ work: work.id, slot: name }, 'a proof was cancelled');
 			else log.warn({ error, code, work: work.id, slot: name }, 'a proof failed');
@@ -162,7 +164,7 @@ export class Proving {
 			// Every retry would fail the same way, so raise the slot's alarm now, with the file's name.
 			if (BAD_FILES.has(error.meta['code'])) enqueue({ type: 'measure-failed', ...outFor(name, error) });
 			const ownEngine = error.meta['ownEngine'] === true;
-			const device = DEVICE_FAULTS.has(error.meta['code']) && explain(error);
+			const device = (error !== thrown || DEVICE_FAULTS.has(error.meta['code'])) && explain(error);
 			const blame = { ...(ownEngine && { ownEngine }), ...(device && { device }) };
 			enqueue({ type: 'prove-failed', work: work.id, slot: name, code, ...blame });
 		} finally {

@@ -22,6 +22,10 @@ export class ObservedSlot implements ProverSlot {
 		this.#slot = slot;
 	}
 
+	get lockWait(): ProverSlot['lockWait'] {
+		return this.#slot.lockWait;
+	}
+
 	get activity(): string | undefined {
 		return this.#slot.activity;
 	}

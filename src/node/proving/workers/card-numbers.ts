@@ -52,7 +52,11 @@ export class CardNumbers {
 		const card = cards.find(({ index, uuid }) => String(index) === id || uuid.startsWith(id));
 		if (card !== undefined) return { card };
 		if (state !== 'answered') return { error };
-		if (error === undefined) return { error: `the card ${id} is not listed` };
+		if (error === undefined) {
+			const isShifted = cards.some(({ index }) => index === device);
+			const remedy = `. GPU ${device} is now another card; to use that one, delete ${CARDS_FILE} in the home and restart the node`;
+			return { error: `the card ${id} is not listed${isShifted ? remedy : ''}` };
+		}
 		const [alone] = (await this.#reader.read(id)).cards;
 		return alone === undefined ? { error } : { card: alone };
 	}

@@ -1,8 +1,8 @@
 /** Fits the GPU slots of a new config to this machine, so that the node starts and proves. */
 import { binaryVariable, type GpuBackend, gpuWorkerState } from '../../../adapters/native/build.ts';
 import type { Card } from '../../../adapters/native/cards.ts';
+import { mib } from '../../../adapters/native/gpu-texts.ts';
 import { WINDOW_TYPES } from '../../../domain/parameters.ts';
-import { bytesText } from '../../../text/format.ts';
 import type { Config } from '../../base/config/config.ts';
 import { isTable, type Table } from '../../base/config/normalize.ts';
 import { gpuBytesNeeded } from '../../proving/workers/resources.ts';
@@ -53,7 +53,7 @@ export async function fitGpus(
 		notes.push(
 			isNamed
 				? `${names} cannot prove yet: ${reason} (${MANUAL}).`
-				: `Left out ${names}: ${reason}. Then put ${entries} into prover.slots (${MANUAL}).`,
+				: `Left out ${names}: ${reason}. Then put ${entries} into prover.slots, and make any CPU slot there { reserve = true } (${MANUAL}).`,
 		);
 	}
 	const dropped = isNamed ? [] : [...unfit.values()].flat();
@@ -77,7 +77,7 @@ function tooSmall(card: Card | undefined, { proofs }: Config): string | undefine
 	const types = (proofs.sectorSizes ?? ['32GiB']).flatMap((size) => WINDOW_TYPES[`window-${size}`] ?? []);
 	const needed = Math.max(...types.map(gpuBytesNeeded));
 	if (card?.totalBytes === undefined || card.totalBytes >= needed) return undefined;
-	return `the ${card.name} has ${bytesText(card.totalBytes)} of memory, and a proof needs ${bytesText(needed)}. Install a larger card`;
+	return `the ${card.name} has ${mib(card.totalBytes)} of memory, and a proof needs ${mib(needed)}. Install a larger card`;
 }
 
 /** Without GPUs, a CPU slot proves unless something else does. It keeps the first GPU's limits, such as `miners`. */

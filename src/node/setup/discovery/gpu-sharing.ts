@@ -15,7 +15,7 @@ const SEALERS = /^(lotus-miner|lotus-worker|curio|damocles-worker|damocles-manag
 const VARIABLES = /^(TMPDIR|CUDA_VISIBLE_DEVICES|BELLMAN_NO_GPU|BELLPERSON_GPUS_PER_LOCK)=(.*)$/s;
 /** Only a SupraSeal build contains this log line (bellperson `groth16/prover/supraseal.rs`). */
 const SUPRASEAL = 'with SupraSeal is being used';
-/** A reboot may remove these folders, and a node does not start without its `lock_dir`. */
+/** A reboot may remove these folders, and a slot is out of service without its `lock_dir`. */
 const VOLATILE = /^\/(tmp|var\/tmp|run|dev\/shm)\//;
 const SEPARATE = 'Keep it off this card with CUDA_VISIBLE_DEVICES, or remove the slot';
 const MANUAL = 'docs/gpus.md#sharing-a-gpu-with-a-sealer';
@@ -54,7 +54,7 @@ export async function shareLocks(
 
 function sharingNote({ index }: Card, { program, lockDir, obstacle }: Sealer, slotLock: unknown): string {
 	if (lockDir !== undefined && lockDir === slotLock)
-		return `GPU ${index} takes turns with ${program} through the lock in ${lockDir}.`;
+		return `GPU ${index} takes turns with ${program} through the lock in ${lockDir}. PreCommit2 ignores that lock (${MANUAL}).`;
 	const conflict =
 		slotLock === undefined
 			? `Its lock in ${lockDir} can serve only one slot. ${SEPARATE}`

@@ -262,7 +262,7 @@ test('a missing required file is an error, but a missing storage path is not', a
 		loadConfig(file),
 		(error) => isPosterError(error, 'config-path') && /wallet/.test(error.message),
 	);
-	await writeFile(file, '[prover]\nslots = [{ kind = "gpu" }, { kind = "gpu", lock_dir = "none" }]');
+	await writeFile(file, '[prover]\nslots = [{ kind = "gpu" }, { lock_dir = "none" }]');
 	await assert.rejects(
 		loadConfig(file),
 		(error) => isPosterError(error, 'config-path') && /lock_dir/.test(error.message),
@@ -286,7 +286,9 @@ test('a worker program must exist and must not be a relative path', async () => 
 		await withWorker(process.execPath, 'x');
 		await withWorker('poster-native');
 		const missing = `${option}: ${join(root, 'none')} cannot be read`;
-		await assert.rejects(withWorker(join(root, 'none')), { code: 'config-path', message: missing });
+		// A GPU's missing worker takes out only its slots.
+		if (option === 'native.gpu_worker') await withWorker(join(root, 'none'));
+		else await assert.rejects(withWorker(join(root, 'none')), { code: 'config-path', message: missing });
 		for (const words of [['./x'], ['bin/x'], [''], []]) {
 			await assert.rejects(withWorker(...words), { code: 'config-invalid' }, `${option} ${words.join()}`);
 		}

@@ -18,13 +18,15 @@ const FAKES = resolve(import.meta.dirname, '../../../../support/fakes');
 const root = await mkdtemp(join(tmpdir(), 'poster-gpu-slots-'));
 after(() => rm(root, { recursive: true, force: true }));
 const never = new AbortController().signal;
-// The cards of this machine must not matter.
 const bin = join(root, 'bin');
-process.env['PATH'] = bin;
+const { PATH } = process.env;
 let homes = 0;
 
 function workers(t: TestContext, text: string, gpuCommand: readonly string[]): Workers {
 	const home = join(root, String(homes++));
+	// The cards of this machine must not matter.
+	process.env['PATH'] = bin;
+	t.after(() => Object.assign(process.env, { PATH }));
 	const started = startWorkers(
 		{ clock: systemClock, log: memoryLog() },
 		{
