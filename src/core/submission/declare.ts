@@ -9,6 +9,7 @@ import type { ChainView, EventOf } from '../api.ts';
 import { isSynced, selfHasRole, senderOf } from '../membership/index.ts';
 import { clearAlarm, emit, isEpochReached, type Runtime } from '../runtime/index.ts';
 import { messagesFrom } from './messages.ts';
+import { isBorrowed } from './modes.ts';
 import { noteShortfall } from './mpool.ts';
 import { nextNonce } from './nonces.ts';
 import { dueProofs, isClosedElsewhere, whyViewUnusable } from './readiness.ts';
@@ -62,7 +63,8 @@ function whyNotDeclare(state: SubmissionContext, recovery: Recovery, view: Chain
 	progress.readyEpoch ??= epoch;
 	if (awaitsRoster(state, recovery, progress.readyEpoch, epoch)) return 'roster-differs';
 	const onTurn = submittersOnTurn(state, recovery, stepsSince(progress.readyEpoch, epoch, close));
-	if (!onTurn.includes(state.config.self)) return 'better-ranked';
+	// A recovery's messages go one at a time, so each cannot wait for both a rank and the epoch of `whyNotStart`.
+	if (!isBorrowed(view) && !onTurn.includes(state.config.self)) return 'better-ranked';
 	const sender = senderAt(state, view.sender.address);
 	return sender.busy !== null || dueProofs(state, view, sender).length > 0 || isProofUrgent(state, view)
 		? 'proofs-first'

@@ -77,10 +77,11 @@ export function submittersOnTurn(state: Turns, target: Target, steps: number): r
 
 /**
  * Submitters that sign at once choose the same nonce, so only one of their messages runs. A borrowed sender's would each
- * get a nonce and be paid. So until the last epochs, its submitters start their messages in alternate epochs.
+ * get a nonce and be paid. So only one of them may start in each epoch, except in a proof's last epochs.
  */
 export function whyNotStart(state: Turns, view: ChainView, target: Target): string | null {
-	if (!isBorrowed(view) || view.epoch >= target.item.close - limits.lastEpochs) return null;
+	const { kind, close } = target.item;
+	if (!isBorrowed(view) || (kind !== 'recovery' && view.epoch >= close - limits.lastEpochs)) return null;
 	const available = availableSubmitters(state, target);
 	return available[view.epoch % available.length] === state.config.self ? null : 'better-ranked';
 }
