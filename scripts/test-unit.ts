@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 
 /** Only a hung test reaches this timeout. */
-const HUNG_MS = 300_000;
+const HUNG_MS = 900_000;
 
 async function run(shard: number, shards: number): Promise<boolean> {
 	const options = [
