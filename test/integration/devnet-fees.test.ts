@@ -113,7 +113,10 @@ test("a full node assigns the higher of its own counter and the mpool's next non
 	const send = (index = 0) =>
 		call<{ CID: unknown; Message: { Nonce: number } }>('Filecoin.MpoolPushMessage', [transfer, null], index);
 	const atOnce = await Promise.all([send(), send()]);
-	assert.deepEqual(atOnce.map(({ Message }) => Message.Nonce).sort(), [0, 1]);
+	assert.deepEqual(
+		atOnce.map(({ Message }) => Message.Nonce).sort((a, b) => a - b),
+		[0, 1],
+	);
 	assert.equal((await send(1)).Message.Nonce, 2);
 	await call('Devnet.DropMessage', [(await send()).CID]);
 	assert.equal(await call('Filecoin.MpoolGetNonce', [sender]), 3);

@@ -57,4 +57,4 @@ for (const [name, expected, ...setup] of [
 	['Damocles with a sender that the miner has dropped', 'critical f02', 'damocles', { senders: ['f09'] }, { f02: 100 }],
 	["Damocles above the messager's default limit", 'warning f02', 'damocles', {}, { f02: 100 }, { baseFee: 4n * 10n ** 9n }],
 	["an unknown program above Lotus's default limit", undefined, undefined, {}, { f02: 100 }, { baseFee: 4n * 10n ** 11n }],
-]) test(`${name}: ${expected ?? 'no alarm'}`, async () => assert.equal(await watch(...setup).check(), expected));
+] as const) test(`${name}: ${expected ?? 'no alarm'}`, async () => assert.equal(await watch(...setup).check(), expected));
