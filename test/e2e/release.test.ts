@@ -11,7 +11,6 @@ import { ownCommand } from '../../src/cli/demo/processes.ts';
 import { openHome } from '../../src/node/base/home/home.ts';
 import { VanishedSectors } from '../../src/node/operations/repair/vanished-sectors.ts';
 import { CLI_MAIN, NOTHING_TO_DISCOVER } from '../support/cli.ts';
-import { alertReceiver } from '../support/fakes/alert-receiver.ts';
 import { SENDER } from '../support/founder.ts';
 import { assertReleasedJson, LATEST_RELEASE, RELEASES, type Release } from '../support/release.ts';
 import { eventually, unpackHome } from '../support/stored-home.ts';
@@ -66,6 +65,10 @@ for (const [release, source] of STORED) {
 
 		await keeps('blocks', 'blocks', async () => {
 			assert.deepEqual((await onHome('blocks')).rows, stored.blocks);
+		});
+
+		await keeps('blockCounts', 'blocks that the mesh did not prove', async () => {
+			assert.deepEqual((await onHome('blocks')).blocks, stored.blockCounts.blocks);
 		});
 
 		await keeps('senders', 'sender keys', async () => {
@@ -145,19 +148,14 @@ for (const [release, source] of STORED) {
 }
 
 test('the interface of every release', async (t) => {
-	const { stored, folder, cluster, node, editConfig, start, outputs, record, cli, run, onHome } = await unpackHome(
-		t,
-		LATEST_RELEASE,
-	);
+	const { stored, folder, cluster, node, receiver, editConfig, start, outputs, record, cli, run, onHome } =
+		await unpackHome(t, LATEST_RELEASE);
 	const deadline = firstDeadline(LATEST_RELEASE);
 	const miner = ['--miner', 'f01000'];
 	const { root, recorder } = node.home.paths;
-	const receiver = await alertReceiver(t);
 	const held = join(folder, 'held');
 	const worker = JSON.stringify([process.execPath, HELD_PROVER, held, cluster.native]);
-	await editConfig((text) =>
-		text.replace(/^\[native\]$/m, `[alerts]\nwebhook = ["${receiver.url}"]\n$&\nworker = ${worker}`),
-	);
+	await editConfig((text) => text.replace(/^\[native\]$/m, `$&\nworker = ${worker}`));
 	// An empty list shows no keys, so the reports need a corrupt sector and a missing one.
 	await writeFile(join(folder, 'sectors/sealed/s-t01000-1'), Buffer.alloc(2048, 1));
 	await rm(join(folder, 'sectors/sealed/s-t01000-2'));
@@ -218,6 +216,16 @@ test('the interface of every release', async (t) => {
 		await onHome('deadlines');
 	});
 
+	await t.test('the webhook gets the stored misses, and a safe verdict names the lost block', async () => {
+		await eventually('the misses are sent', async () =>
+			receiver.requests.some(({ body }) => body.code === 'deadline-missed'),
+		);
+		record('(webhook)', ...receiver.requests.map(({ body }) => body));
+		await eventually('a miner is safe', async () => (await onHome('status')).verdicts.some(({ despite }) => despite));
+		for (const name of ['alerts show', 'plan']) await onHome(name);
+		record('doctor', JSON.parse((await cli('doctor', '--home', root, '--json')).stdout));
+	});
+
 	await t.test('every gauge that a release exported while running has a value', async () => {
 		const metrics = () => node.control.text('/metrics');
 		await eventually('the loop delay is measured', async () => /^poster_loop_delay/m.test(await metrics()));
@@ -250,14 +258,16 @@ test('the interface of every release', async (t) => {
 		// The worker's key is ready to send, so it enters the roster.
 		await copyFile(join(folder, 'devnet/key-f01002'), join(root, 'keys/f01002.key'));
 		await onHome('roster miner senders', '--miner', 'all');
-		await onHome('roster miner add', 'f01004', '--sender', SENDER);
-		await onHome('roster miner sender', 'f01004', SENDER);
-		await onHome('roster miner remove', 'f01004');
+		await onHome('roster miner add', 'f01005', '--sender', SENDER);
+		await onHome('roster miner sender', 'f01005', SENDER);
+		await onHome('roster miner remove', 'f01005');
 		await onHome('roster miner remove', 'f01003');
 		await onHome('roster miner import', '--miner', 'f01003');
+		await onHome('roster miner senders --borrow', '--miner', 'f01003');
+		await onHome('mode', 'f01003', 'standby');
 		await onHome('roster operator add', 'third', '--out', join(folder, 'third.key'));
 		await onHome('roster rotate-key');
-		assert.equal((await node.status()).rosterVersion, stored.roster.version + 11);
+		assert.equal((await node.status()).rosterVersion, stored.roster.version + 12);
 	});
 
 	await t.test('every route is served', async () => {

@@ -32,8 +32,14 @@ class Release {
 
 export type { Release };
 
-export const LATEST_RELEASE = new Release('0.6');
-export const RELEASES = [new Release('0.1'), new Release('0.2'), new Release('0.5'), LATEST_RELEASE];
+export const LATEST_RELEASE = new Release('0.7');
+export const RELEASES = [
+	new Release('0.1'),
+	new Release('0.2'),
+	new Release('0.5'),
+	new Release('0.6'),
+	LATEST_RELEASE,
+];
 
 /** Every key that the command printed in a release must appear in at least one of the outputs. */
 export function assertReleasedJson(command: string, ...outputs: readonly unknown[]): void {

@@ -5,7 +5,14 @@ import { join, resolve } from 'node:path';
 
 const ROOT = resolve(import.meta.dirname, '../..');
 
-const COMMITS = { '0.1': '713b965', '0.2': 'ed569994', '0.4': 'fff7df35', '0.5': 'f98e52d9', '0.6': '694c9e8d' };
+const COMMITS = {
+	'0.1': '713b965',
+	'0.2': 'ed569994',
+	'0.4': 'fff7df35',
+	'0.5': 'f98e52d9',
+	'0.6': '694c9e8d',
+	'0.7': 'b9a77c9f',
+};
 
 export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[version]) => ({
 	version,

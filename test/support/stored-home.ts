@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync, fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
+import { copyFile, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
@@ -10,6 +10,7 @@ import { Cluster } from '../../src/cli/demo/cluster.ts';
 import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation.ts';
 import { openHome } from '../../src/node/base/home/home.ts';
 import { type CliResult, NOTHING_TO_DISCOVER } from './cli.ts';
+import { alertReceiver } from './fakes/alert-receiver.ts';
 import { PATIENCE_MS } from './mesh-bench.ts';
 import type { Release } from './release.ts';
 import { until } from './until.ts';
@@ -48,9 +49,18 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 	const node = cluster.add('stored', await openHome(join(folder, 'home')));
 	const editConfig = async (edit: (text: string) => string) =>
 		writeFile(node.home.paths.config, edit(await readFile(node.home.paths.config, 'utf8')));
-	// Only the ports change: the recorded ones may be in use.
+	// Only the ports and the directory change: the recorded ones may be in use.
 	const { port } = new URL(cluster.chain.started.url);
-	await editConfig((text) => text.replace(/2350[1-4]/g, '0').replace('23500', port));
+	const receiver = await alertReceiver(t);
+	await editConfig((text) =>
+		text
+			.replace(/2350[1-4]/g, '0')
+			.replace('23500', port)
+			.replace('http://127.0.0.1:23506', receiver.url)
+			.replace(`${stored.root}/`, `${folder}/`),
+	);
+	// Each devnet has its own secret.
+	if (stored.savedToken) await copyFile(join(folder, 'devnet/token-sign'), join(folder, 'home', stored.savedToken));
 
 	/** The JSON lines of every command that `run` ran. */
 	const outputs: Record<string, unknown[]> = {};
@@ -77,7 +87,7 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 			return sectors !== null && chain === 'following';
 		});
 	};
-	return { stored, folder, cluster, node, editConfig, start, outputs, record, cli, run, onHome };
+	return { stored, folder, cluster, node, receiver, editConfig, start, outputs, record, cli, run, onHome };
 }
 
 /** Runs one command at a time in a single process, because loading the CLI costs more than most commands. */
