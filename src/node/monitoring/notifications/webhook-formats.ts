@@ -1,6 +1,8 @@
 /** The request bodies of webhooks. The path of a URL shows which service it belongs to, also behind a proxy. */
+
 import { createHmac } from 'node:crypto';
 import { headline, type Incident } from '../alarms/incident.ts';
+import type { Verdict } from '../verdict/api.ts';
 import { bodyLines, type Notification, notificationText } from './notification.ts';
 
 export interface FormatContext {
@@ -48,24 +50,30 @@ export function formatOf({ pathname }: URL): Omit<Format, 'path'> {
 
 export const timestamp = (wallMs: number): string => new Date(wallMs).toISOString();
 
-/** Receivers rely on every field that a release has sent, so a new field of `Incident` is sent only if it is listed here. */
+/** Receivers rely on every field that a release has sent, so a new field of `Incident` or `Verdict` is sent only if it is listed here. */
 // biome-ignore format: a list
-const PUBLIC_FIELDS: readonly (keyof Incident)[] = [
+const INCIDENT_FIELDS: readonly (keyof Incident)[] = [
 	'id', 'code', 'subject', 'component', 'severity', 'raisedSeverity', 'nodes', 'summary', 'title', 'detail', 'fix', 'fleetFix',
 	'miners', 'node', 'site', 'ownSite', 'path', 'error', 'deadline', 'count', 'outage', 'powerBytes', 'epochsLeft', 'omitted',
 	'endangers', 'graceEpochs', 'causedBy', 'silenced',
 ];
 
-const publicFields = (incident: Incident): object =>
-	Object.fromEntries(PUBLIC_FIELDS.filter((key) => key in incident).map((key) => [key, incident[key]]));
+// biome-ignore format: a list
+const VERDICT_FIELDS: readonly (keyof Verdict)[] = [
+	'miner', 'state', 'cause', 'reason', 'advice', 'powerBytes', 'epochsLeft', 'leftMs', 'evidenceAgeMs', 'requestsOnly',
+	'awaitsRequest', 'despite', 'rescue', 'causes', 'warnings',
+];
+
+const pick = <T extends object>(value: T, keys: readonly (keyof T)[]): object =>
+	Object.fromEntries(keys.filter((key) => key in value).map((key) => [key, value[key]]));
 
 function plain(notification: Notification, { network, wallMs }: FormatContext): readonly WebhookRequest[] {
 	const { status, incident, consequences = [], verdicts = [] } = notification;
 	const body = {
 		status,
-		...publicFields(incident),
-		consequences: consequences.map(publicFields),
-		verdicts,
+		...pick(incident, INCIDENT_FIELDS),
+		consequences: consequences.map((one) => pick(one, INCIDENT_FIELDS)),
+		verdicts: verdicts.map((one) => pick(one, VERDICT_FIELDS)),
 		network,
 		startsAt: timestamp(incident.sinceWallMs),
 		endsAt: status === 'firing' ? null : timestamp(wallMs),

@@ -130,3 +130,16 @@ test('a refusal in the body of an HTTP 200 is a failure, and its text is not sho
 		assert.equal(await httpReceiver('webhook', server.url, options).send([firing()]), failure, body);
 	}
 });
+
+test('a plain webhook gets the released fields, and no new field of an incident or a verdict', async (t) => {
+	const incident = { ...firing().incident, fleetFix: 'Fix all.', internal: 1 };
+	const verdict = { miner: 'f01000', state: 'safe', reason: '', causes: [], warnings: [] };
+	const [{ body }] = await sent(t, '/', {
+		status: 'firing',
+		incident,
+		consequences: [incident],
+		verdicts: [{ ...verdict, internal: 1 }],
+	});
+	assert.doesNotMatch(JSON.stringify(body), /internal/);
+	assert.deepEqual([body.fleetFix, body.verdicts], ['Fix all.', [verdict]]);
+});
