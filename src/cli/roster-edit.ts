@@ -13,6 +13,7 @@ import {
 	lostEdits,
 	openEditJournal,
 	readSigningKey,
+	releasesAtJoin,
 	requireCaughtUp,
 	requireSignerIsMember,
 	type SignedRoster,
@@ -117,7 +118,7 @@ async function confirm({ home, newest, node }: Known, next: SignedRoster): Promi
 
 /**
  * Rejects `roster-members-older` unless every member is known to run release 0.`minor` or later. A member that is down counts
- * with the release that it last reported. Only a running node knows the releases.
+ * with the release that it last reported, or else joined with. Only a running node knows the releases.
  */
 export async function requireUpgradedMembers(
 	{ home, newest, node }: Pick<Known, 'home' | 'newest' | 'node'>,
@@ -132,18 +133,24 @@ export async function requireUpgradedMembers(
 			{ advice: 'Nothing was changed. Start this node, then repeat the command.' },
 		);
 	}
-	const { nodes } = await node.get('/nodes');
+	const joined = await releasesAtJoin(home);
+	const nodes = (await node.get('/nodes')).nodes.map((one) => ({
+		...one,
+		version: one.version ?? joined.get(one.id) ?? null,
+	}));
 	const older = nodes.filter(({ version }) => version === null || Number(/^0\.(\d+)\./.exec(version)?.[1]) < minor);
 	if (older.length === 0) return;
 	const list = older.map(
 		({ name, version, state }) => `${name} (${version ?? 'release unknown'}${state === 'down' ? ', down' : ''})`,
 	);
+	const [problem, step] = older.every(({ version, state }) => version === null && state === 'down')
+		? ['must start once to report a release', 'Start']
+		: ['cannot follow it', 'Upgrade and start'];
 	throw new PosterError(
 		'roster-members-older',
-		`this change needs release 0.${minor} on every member: ${list.join(', ')} cannot follow it`,
+		`this change needs release 0.${minor} on every member: ${list.join(', ')} ${problem}`,
 		{
-			advice:
-				'Nothing was changed. Upgrade and start each of them, or remove it with `poster-node roster remove NAME`. `poster-node nodes` shows the releases.',
+			advice: `Nothing was changed. ${step} each of them, or remove it with \`poster-node roster remove NAME\`. \`poster-node nodes\` shows the releases.`,
 			meta: { members: older.map(({ name }) => name).join() },
 		},
 	);

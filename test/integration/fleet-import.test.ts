@@ -78,6 +78,11 @@ test('init and import bring in only what is new, and one bad miner changes nothi
 	await writeFile(at('list'), `miner\n${ids.join('\n')}`);
 	const bad = await cli('roster', 'miner', 'import', at('list'), '--miner', 'f09999', '--home', home);
 	assert.match(bad.stderr, /does not know f09999/);
+	await writeFile(at('census'), Array.from({ length: 2000 }, (_, i) => `f0${1000 + i}\n`).join(''));
+	assert.match(
+		(await cli('roster', 'miner', 'import', at('census'), '--dry-run', '--home', home)).stderr,
+		/at most 1024 miners/,
+	);
 	assert.equal((await miner('import', at('list'), '--dry-run')).version, 2);
 	assert.equal((await miner('import', at('list'), '--mode', 'shadow')).version, 3);
 	assert.partialDeepStrictEqual(await miner('import', at('list')), { version: 3, changed: false });
@@ -146,4 +151,11 @@ test('a submitter with key files can borrow, and its own key replaces the borrow
 	await succeeds('mode', 'f01039', 'active', '--home', home);
 	await miner('senders', '--miner', 'f01039');
 	assert.deepEqual(await row(), { ...before, mode: 'active' });
+});
+
+test('a member that has joined and not started counts with the release that it joined with', async () => {
+	await succeeds('roster', 'invite', '--name', 'new', '--roles', 'bootstrap', '--out', at('invite'), '--home', home);
+	await succeeds('init', '--join', at('invite'), '--home', at('new'));
+	await succeeds('mode', 'f01039', 'watch', '--home', home);
+	await succeeds('roster', 'operator', 'add', 'spare', '--out', at('spare.key'), '--home', home);
 });

@@ -4,7 +4,7 @@ import { minerAddress } from '../../codec/address.ts';
 import { expected } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import { minerIds, withoutSender } from '../../domain/roster.ts';
+import { minerIds, type Roster, withoutSender } from '../../domain/roster.ts';
 import { loadConfig } from '../../node/entry/config.ts';
 import { checkImport, readImport } from '../../node/entry/miners.ts';
 import { addModes, inOneVersion, withMiner } from '../../node/entry/roster.ts';
@@ -37,6 +37,9 @@ export async function rosterMinerImport(options: ImportOptions, paths: readonly 
 	}
 	const present = found.filter((miner) => minerIds(newest.roster).includes(miner));
 	const added = found.filter((miner) => !present.includes(miner));
+	const evolve = (roster: Roster): Roster => inOneVersion(roster, added.map(withoutSender), withMiner);
+	// A list that the roster refuses also fails a dry run, and costs the full node no calls.
+	evolve(newest.roster);
 	const config = await loadConfig(home.paths.config).catch(expected);
 	const notes = await checkImport(findings, added, {
 		roster: newest.roster,
@@ -49,7 +52,7 @@ export async function rosterMinerImport(options: ImportOptions, paths: readonly 
 	const what = `${countOf(added.length, 'miner')} in ${mode} mode, without a sender: ${addresses.join(', ')}`;
 	const edit: Edit = {
 		what: `added ${what}`,
-		evolve: (roster) => inOneVersion(roster, added.map(withoutSender), withMiner),
+		evolve,
 		// With a mode of its own, a miner does not become active when it gets a sender.
 		async prepare({ roster }, { node, operator }) {
 			if (node === undefined && roster.peers.length === 1)

@@ -3,6 +3,8 @@ import { test } from 'node:test';
 import { requireWaitingSubmitters } from '../../../src/cli/commands/roster-miner.ts';
 import { requireUpgradedMembers } from '../../../src/cli/roster-edit.ts';
 
+const paths = { invitations: `${import.meta.dirname}/no-invitations` };
+
 /** The member `old` runs release 0.4. */
 function check(roles, pendingProofs) {
 	const nodes = [
@@ -11,7 +13,7 @@ function check(roles, pendingProofs) {
 	];
 	const node = { get: async () => ({ nodes }), post: async () => ({ roles: [], pendingProofs }) };
 	return requireWaitingSubmitters(
-		{ home: { identity: { id: 'new' } }, newest: { roster: { peers: nodes } }, node },
+		{ home: { paths, identity: { id: 'new' } }, newest: { roster: { peers: nodes } }, node },
 		1000,
 	);
 }
@@ -24,9 +26,14 @@ test('a sender change is refused only while an older submitter would pay for a p
 
 test('a change can need a later release than 0.5', async () => {
 	const meshOf = (version) => {
-		const nodes = [{ id: 'other', name: 'other', version, state: 'up' }];
-		return { home: { identity: {} }, newest: { roster: { peers: nodes } }, node: { get: async () => ({ nodes }) } };
+		const nodes = [{ id: 'other', name: 'other', version, state: version ? 'up' : 'down' }];
+		return {
+			home: { paths, identity: {} },
+			newest: { roster: { peers: nodes } },
+			node: { get: async () => ({ nodes }) },
+		};
 	};
 	await assert.rejects(requireUpgradedMembers(meshOf('0.5.0'), 6), { message: /release 0\.6 .*other \(0\.5\.0\)/ });
+	await assert.rejects(requireUpgradedMembers(meshOf(null), 6), { message: /must start once/, advice: /Start each/ });
 	for (const version of ['0.6.0', '0.10.1', '1.0.0']) await requireUpgradedMembers(meshOf(version), 6);
 });

@@ -3,6 +3,7 @@ import { publicKeyOf } from '../../../adapters/identity/ed25519.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
 import { ROLES, type Roster, type RosterMiner, type RosterPeer } from '../../../domain/roster.ts';
 
 /** The id cannot change, because it is the member's public key. */
@@ -58,6 +59,11 @@ export function withMiner(roster: Roster, { miner, sender }: RosterMiner): Roste
 		throw new PosterError('roster-duplicate', `${minerAddress(miner)} is already in the roster`, {
 			advice: `To change its sender, run: poster-node roster miner sender ${minerAddress(miner)} ADDRESS`,
 			meta: { miner },
+		});
+	}
+	if (roster.miners.length >= limits.rosterMiners) {
+		throw new PosterError('roster-bad', `a mesh serves at most ${limits.rosterMiners} miners`, {
+			advice: 'Nothing was changed. Name only your own miners, or divide them among several meshes.',
 		});
 	}
 	requireOwnSender(roster, { miner, sender });

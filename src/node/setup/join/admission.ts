@@ -54,7 +54,7 @@ export function admission(parts: AdmissionParts): GuestHandler {
 async function admit(
 	{ home, keeper, clock, log }: AdmissionParts,
 	guest: NodeId,
-	{ id, digest, slots, signature, rosterFormat: readable = 1 }: z.infer<typeof JoinRequest>,
+	{ id, digest, slots, signature, release, rosterFormat: readable = 1 }: z.infer<typeof JoinRequest>,
 ): Promise<void> {
 	const invitation = await readInvitation(home, guest);
 	if (invitation?.digest !== digest || id === guest) throw alteredError();
@@ -78,7 +78,7 @@ async function admit(
 		await keeper.accept(signRoster(withPeer(keeper.current.roster, peer), operator, keeper.current).bytes);
 	}
 	// After a crash at this point, the unique name in the roster keeps a second machine out.
-	await saveInvitation(home, { ...invitation, state: 'used' });
+	await saveInvitation(home, { ...invitation, state: 'used', joined: { id, release } });
 	log.info({ peer: id, member: member.name, roles: member.roles }, 'member joined by invitation');
 }
 

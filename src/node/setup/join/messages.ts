@@ -15,6 +15,8 @@ export const JoinRequest = z.object({
 	signature: bytesField.optional(),
 	/** The newest roster format that the machine reads. Releases before 0.5 send none. */
 	rosterFormat: z.int().optional(),
+	/** The machine's program version. Releases before 0.8 send none. */
+	release: z.string().max(64).optional(),
 });
 
 export const joinStatement = (digest: string): Uint8Array => Buffer.from(`poster-node/join/1\0${digest}`);

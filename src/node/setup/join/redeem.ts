@@ -6,6 +6,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import { type SignedRoster, verifyRoster } from '../../base/membership/roster-file.ts';
+import { programVersion } from '../../base/runtime/version.ts';
 import { JoinResponse, joinStatement, type MeshSettings } from './messages.ts';
 import { outdatedError, requireUnexpired, type Ticket, ticketDigest } from './ticket.ts';
 
@@ -44,7 +45,7 @@ async function callHost(
 	const { callAsGuest } = await import('../../../adapters/libp2p/connections/guests.ts');
 	const digest = ticketDigest(ticket);
 	const signature = identity.sign(joinStatement(digest));
-	const request = encodeCbor({ id: identity.id, digest, slots, signature, rosterFormat: 2 });
+	const request = encodeCbor({ id: identity.id, digest, slots, signature, rosterFormat: 2, release: programVersion() });
 	for (let attempt = 1; ; attempt++) {
 		try {
 			return await callAsGuest({ ...ticket, addresses: [...bootstrap, ...ticket.addresses] }, request, signal);
