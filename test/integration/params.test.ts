@@ -82,3 +82,12 @@ test('a truncated file is reported before it is hashed', async () => {
 		['params-truncated'],
 	);
 });
+
+test('fetch accepts complete test parameters, and names those that are missing', async () => {
+	const [folder, config] = [await ensureParams(), join(root, 'test.toml')];
+	await writeFile(config, `[prover]\n[proofs]\nparams = "published"\ntest_parameters = "${folder}"`);
+	const fetch = (size: string) => cli('params', 'fetch', '--config', config, '--source', root, '--size', size);
+	assert.ok((await fetch('2KiB')).stdout.includes(`${folder} has all files needed to prove`));
+	assert.match((await fetch('8MiB')).stderr, /test parameters .* lack: window 8MiB/);
+	assert.match((await cli('params', 'verify', '--config', config)).stderr, /uses test parameters/);
+});

@@ -31,6 +31,8 @@ import { watchTransfer } from '../transfer-watch.ts';
 
 const KINDS = { window: ['window'], winning: ['winning'], both: ['window', 'winning'] } as const;
 
+type Fetched = Awaited<ReturnType<typeof fetchParameters>>;
+
 export interface ParamsScope extends CommonOptions {
 	readonly config?: string;
 	readonly dir?: string;
@@ -51,11 +53,10 @@ export async function paramsFetch(options: ParamsFetchOptions): Promise<void> {
 		kinds: options.kind && KINDS[options.kind],
 		proves: options.for && options.for === 'prove',
 	});
-	const folder = folderOf(options, config);
-	const clock = createClock();
-	const named = options.source ?? config?.proofs.sources ?? parseConfig('', '').proofs.sources;
-	const sources = (await Promise.all(named.map((source) => sourcesOf(source, options.home, clock)))).flat();
-	const fetched = await watched({ folder, files }, (all) => fetchParameters(clock, sources, all));
+	const testFolder = options.dir === undefined ? config?.proofs.testParameters : undefined;
+	const folder = testFolder ?? folderOf(options, config);
+	const fetched =
+		testFolder === undefined ? await download(options, config, { folder, files }) : requireTestFiles(folder, files);
 	if (options.json)
 		return printJson({ dir: folder, files: fetched.map(({ file, source }) => ({ file: file.name, source })) });
 	const lines = fetched.map(
@@ -65,14 +66,43 @@ export async function paramsFetch(options: ParamsFetchOptions): Promise<void> {
 	printText([...lines, `${folder} has all files needed to ${use}.`].join('\n'));
 }
 
+async function download(
+	options: ParamsFetchOptions,
+	config: Config | undefined,
+	what: Pick<ParamsOptions, 'folder' | 'files'>,
+): Promise<Fetched> {
+	const clock = createClock();
+	const named = options.source ?? config?.proofs.sources ?? parseConfig('', '').proofs.sources;
+	const sources = (await Promise.all(named.map((source) => sourcesOf(source, options.home, clock)))).flat();
+	return watched(what, (all) => fetchParameters(clock, sources, all));
+}
+
+/** A node with test parameters never reads the published files, so a download would not help it. */
+function requireTestFiles(folder: string, files: readonly ParameterFile[]): Fetched {
+	const missing = files.filter(({ name }) => !existsSync(join(folder, name)));
+	if (missing.length === 0) return files.map((file) => ({ file, source: null }));
+	throw new PosterError(
+		'params-missing',
+		`the test parameters in ${folder} lack: ${missing.map(fileTitle).join(', ')}`,
+		{
+			advice:
+				'Copy them from a member, or run `poster-node params generate-test`. An invited node fetches them when it starts. For the published files, pass --dir.',
+		},
+	);
+}
+
 export async function paramsVerify(options: ParamsScope): Promise<void> {
-	const folder = folderOf(options, await configOf(options));
+	const config = await configOf(options);
+	const folder = folderOf(options, config);
 	const { size: sizes, kind = 'window' } = options;
 	const files =
 		sizes === undefined ? present(folder) : wantedParameters({}, { sizes, kinds: KINDS[kind], proves: true });
 	if (files.length === 0) {
 		throw new PosterError('params-missing', `${folder} contains no published parameter files`, {
-			advice: 'Pass another --dir, or run `poster-node params fetch`.',
+			advice:
+				config?.proofs.testParameters === undefined
+					? 'Pass another --dir, or run `poster-node params fetch`.'
+					: 'This node uses test parameters, which have no published digests. `poster-node doctor` checks them.',
 		});
 	}
 	const findings = await watched({ folder, files }, verifyParameters);
