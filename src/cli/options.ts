@@ -4,6 +4,7 @@ import { type Command, type CommandOptions, InvalidArgumentError, Option } from 
 import { normalizeAddress, parseAddress } from '../codec/address.ts';
 import { isPosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
+import { limits } from '../domain/limits.ts';
 import { networkName } from '../domain/network.ts';
 import { ROLES, type Role } from '../domain/roster.ts';
 import {
@@ -30,7 +31,7 @@ import {
 /** Upper bound for deadline indexes, partition indexes and ports. */
 export const MAX_INDEX = 0xffff;
 
-const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,62}$/;
+const NAME = /^[A-Za-z0-9][A-Za-z0-9._-]*$/;
 
 /** Declares a command that takes --home and --json. Each example omits the program's name. */
 export function command(
@@ -148,8 +149,10 @@ export function milliseconds(min: number, max: number): (text: string) => number
 
 export function nameText(text: string): string {
 	const name = unquote(text);
-	if (NAME.test(name)) return name;
-	throw new InvalidArgumentError('Expected 1 to 63 letters, digits, dots, dashes or underscores.');
+	if (NAME.test(name) && name.length <= limits.rosterNameChars) return name;
+	throw new InvalidArgumentError(
+		`Expected 1 to ${limits.rosterNameChars} letters, digits, dots, dashes or underscores.`,
+	);
 }
 
 export function networkText(text: string): string {

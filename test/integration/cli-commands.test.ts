@@ -104,7 +104,7 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 		/already the sender for f01000\n.*Each miner needs its own/,
 	],
 	[(home) => ['start', '--home', home, '--config', '/dev/zero'], 3, /not a regular file\n/],
-	[(home) => ['roster', 'network', '', '--home', home], 2, /Expected 1 to 63/],
+	[(home) => ['roster', 'network', '', '--home', home], 2, /Expected 1 to 64/],
 	[
 		(home) => ['roster', 'miner', 'add', 'f01000', '--sender', SENDER, '--home', home],
 		3,
@@ -258,7 +258,7 @@ test('claims and status ask the running node, and treat a refused token or a dea
 	const table = await cli('claims', '--home', home);
 	assert.match(
 		table.stdout,
-		/^prover-1 on testing, epoch 120, 1 of 1 other members connected\n\nID +Miner .*\nabababab +f01000 +7 +0 +2349 +prover-2/,
+		/^prover-1 on testing, epoch 120, 1 of 1 other member connected\n\nID +Miner .*\nabababab +f01000 +7 +0 +2349 +prover-2/,
 	);
 	const report = JSON.parse((await cli('claims', '--home', home, '--json')).stdout);
 	assert.equal(report.claims[0].holders[0].name, 'prover-2');

@@ -5,6 +5,7 @@ import type { Policy } from '../../devnet/policy.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { hex32 } from '../../domain/ids.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
+import { parseEditedJson } from '../../input/json.ts';
 import { readSmallFile } from '../../node/entry/home.ts';
 
 /** Size of a genesis file: half a million entries of about 120 bytes. */
@@ -69,7 +70,7 @@ function required(file: string, bytes: Buffer | undefined): string {
 export async function readGenesis(file: string): Promise<GenesisContent> {
 	let content: unknown;
 	try {
-		content = JSON.parse(required(file, await readSmallFile(file, DEVNET_GENESIS_BYTES)));
+		content = parseEditedJson(required(file, await readSmallFile(file, DEVNET_GENESIS_BYTES)));
 	} catch (error) {
 		throw new PosterError('devnet-genesis', `${file} cannot be read: ${(error as Error).message}`, {
 			cause: error,

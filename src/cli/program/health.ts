@@ -1,16 +1,7 @@
 /** Commands that show, test and recover a miner's deadlines and sectors. */
-import { type Command, InvalidArgumentError, Option } from 'commander';
-import {
-	command,
-	count,
-	listFlag,
-	MAX_INDEX,
-	minerId,
-	minersOption,
-	oneMiner,
-	pathText,
-	withScope,
-} from '../options.ts';
+import { type Command, Option } from 'commander';
+import { command, count, MAX_INDEX, minerId, minersOption, oneMiner, pathText, withScope } from '../options.ts';
+import { sectorNumbers, sectorRanges } from '../sector-lists.ts';
 
 const RECOVER_HELP = `
 Waits until the declarations are on chain, and exits with 1 if a faulty sector stays undeclared.
@@ -30,11 +21,6 @@ Examples:
   poster-node sectors give-up --miner all --node storage-2 --path /mnt/disk7 --dry-run
   poster-node sectors give-up 4711 4800-4899
   poster-node sectors give-up --undo`;
-
-type Range = readonly [first: number, last: number];
-
-const sectorNumber = count(0, Number.MAX_SAFE_INTEGER);
-const sectorNumbers = listFlag(sectorNumber);
 
 export function addHealthCommands(root: Command): void {
 	const deadlines = command(root, 'deadlines', "show the proving schedule, or one deadline's partitions and sectors", [
@@ -63,7 +49,7 @@ export function addHealthCommands(root: Command): void {
 		'sectors --lose storage-2',
 	]);
 	withScope(sectors)
-		.argument('[number...]', 'sectors to locate', sectorNumbers)
+		.argument('[number...]', 'sectors or ranges to locate, such as 7 10-20', sectorNumbers)
 		.option('--no-holder', 'list live sectors without a usable copy')
 		.addOption(new Option('--one-holder', 'list live sectors with only one copy').conflicts('holder'))
 		.addOption(
@@ -91,7 +77,7 @@ export function addHealthCommands(root: Command): void {
 		.option('--out <dir>', 'directory to save the proofs in', pathText)
 		.action(async (options) => (await import('../commands/compute.ts')).compute(options));
 	command(root, 'recover', 'check faulty sectors now and declare the good ones recovered')
-		.argument('[sector...]', 'sector numbers (default: all faulty sectors)', sectorNumbers)
+		.argument('[sector...]', 'sectors or ranges (default: all faulty sectors)', sectorNumbers)
 		.addOption(minersOption())
 		.addHelpText('after', RECOVER_HELP)
 		.action(async (sectors, options) => (await import('../commands/recover.ts')).recover(sectors, options));
@@ -104,7 +90,7 @@ function addSectorCommands(sectors: Command): void {
 		'sectors repair 4711 4712 --miner f01000',
 		'sectors repair 4711 --out repaired',
 	])
-		.argument('[number...]', 'sectors to repair (default: those known to be bad on this node)', sectorNumbers)
+		.argument('[number...]', 'sectors or ranges to repair (default: those known to be bad on this node)', sectorNumbers)
 		.option('--miner <id>', 'miner address (required if the roster has several)', minerId)
 		.option('--out <dir>', 'write the cache directories here instead of to storage', pathText)
 		.option('--threads <n>', 'hashing threads (default: all cores, or a quarter on a prover)', count(1, 1024))
@@ -130,11 +116,7 @@ function addSectorCommands(sectors: Command): void {
 		await (await import('../commands/forget.ts')).forget({ home, json });
 	});
 	command(sectors, 'give-up', 'stop waiting for lost sectors, and send the proofs that skip them')
-		.argument(
-			'[number...]',
-			'sectors or ranges, such as 7 10-20',
-			listFlag(range, (text) => text.split(',')),
-		)
+		.argument('[number...]', 'sectors or ranges, such as 7 10-20', sectorRanges)
 		.option('--deadline <index>', 'the unreadable sectors of this deadline', count(0, MAX_INDEX))
 		.option('--node <name>', 'the unreadable sectors of this storage node')
 		.option('--path <dir>', 'the unreadable sectors of this storage path')
@@ -146,13 +128,6 @@ function addSectorCommands(sectors: Command): void {
 			refuseFilters(self);
 			await (await import('../commands/give-up.ts')).giveUp(self.optsWithGlobals(), ranges);
 		});
-}
-
-function range(text: string): Range {
-	const [first = '', last = first, ...rest] = text.split('-');
-	const bounds = [sectorNumber(first), sectorNumber(last)] as const;
-	if (rest.length > 0 || bounds[0] > bounds[1]) throw new InvalidArgumentError('Expected a range such as 10-20.');
-	return bounds;
 }
 
 function refuseFilters(self: Command, what: string = self.name()): void {

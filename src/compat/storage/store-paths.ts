@@ -5,6 +5,7 @@ import { parse as parseToml, TomlError } from 'smol-toml';
 import { z } from 'zod';
 import { probeStorage } from '../../adapters/native/probe-storage.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { JsonError, parseEditedJson } from '../../input/json.ts';
 import { decodeText } from '../../input/values.ts';
 import { mounts } from '../../mounts/index.ts';
 import type { RpcClient } from '../rpc-client.ts';
@@ -25,7 +26,7 @@ export function lotusPaths(path: string): Promise<string[]> {
 		'storage.lotus_storage',
 		path,
 		'storage.json',
-		async (text) => LOTUS.parse(lowerKeys(JSON.parse(text))).storagepaths,
+		async (text) => LOTUS.parse(lowerKeys(parseEditedJson(text))).storagepaths,
 	);
 }
 
@@ -70,16 +71,19 @@ async function readPaths(
 ): Promise<string[]> {
 	let file = path;
 	let problem: string | undefined;
+	let remedy = `Set ${option} to a ${name} that this user can read`;
 	try {
 		if ((await mounts.stat(path)).kind === 'directory') file = join(path, name);
-		const paths = await parse(decodeText(await mounts.readFile(file)));
+		const bytes = await mounts.readFile(file);
+		remedy = `Correct that file, set ${option} to another one`;
+		const paths = await parse(decodeText(bytes));
 		if (paths.length > 0) return paths.map((entry) => resolve(dirname(file), entry));
 	} catch (error) {
 		if (isPosterError(error, 'storage-probe')) throw error;
 		problem = problemOf(error, name);
 	}
 	throw new PosterError('config-path', `${option}: ${file} ${problem ?? 'lists no storage paths'}`, {
-		advice: `Set ${option} to a ${name} that this user can read, or list the directories in storage.paths.`,
+		advice: `${remedy}, or list the directories in storage.paths.`,
 		meta: { option, path: file, isEmpty: problem === undefined },
 	});
 }
@@ -90,5 +94,5 @@ function problemOf(error: unknown, name: string): string {
 	if (syscall !== undefined) return `cannot be read (${code})`;
 	const issue = error instanceof z.ZodError ? error.issues[0] : undefined;
 	const cause = issue ? `${issue.path.join('.')}: ${issue.message}` : 'syntax error';
-	return `is not a valid ${name} (${cause}${error instanceof TomlError ? ` in line ${error.line}` : ''})`;
+	return `is not a valid ${name} (${cause}${error instanceof TomlError || error instanceof JsonError ? ` in line ${error.line}` : ''})`;
 }

@@ -35,6 +35,20 @@ test("storage paths come from Lotus's and Damocles' own files, which errors neve
 	// Go ignores the case of keys, and reads integers that JavaScript cannot hold.
 	await write('sector-manager.cfg', 'Big = 9223372036854775807\n[[common.persistStores]]\npath = "/b"');
 	assert.deepEqual((await load()).storage.paths, ['/a', '/MINER_REPO', '/b']);
+	await write('config.toml', '[storage]\nlotus_storage = ["storage.json"]');
+	await assert.rejects(load(), { advice: /that this user can read/ });
+	for (const [entry, line] of [
+		['{"Path": "/a"},', 4],
+		['{"Path": secret}', 3],
+		['{"Path": "/a}', 3],
+		['{"Path": "/a"}\n{"Path": "/b"}', 4],
+	]) {
+		await write('storage.json', `{\n"StoragePaths": [\n${entry}\n]\n}\n`);
+		await assert.rejects(load(), {
+			message: new RegExp(`json \\(syntax error in line ${line}\\)$`),
+			advice: /^Correct that file/,
+		});
+	}
 	await write('storage.json', '{"StoragePaths":null}');
 	await write('config.toml', `[storage]\nlotus_storage = ["storage.json", "${RECORDINGS}"]`);
 	assert.deepEqual((await load()).storage.paths, ['/MINER_REPO']);

@@ -6,6 +6,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { badValue } from '../../../input/values.ts';
 import {
 	COMMENT,
+	hasAddress,
 	hasMiner,
 	isComment,
 	isNumber,
@@ -19,6 +20,7 @@ import { readMinerTable } from './miner-table.ts';
 
 /** Actor ids of miners start here. A smaller number among others is a row number, a count or a group of thousands. */
 const FIRST_MINER = 1000;
+const NAMED = /^[\s|]*([ft]0\d+)[\s,;:=|–—-]+(\d*\p{L}.*)/iu;
 const BULLET = /^[>\s]*([-*+•·–]\s*(\[[ x]\])?\s|•|\d{1,3}([.)]\s|、))/i;
 
 /** Returns each miner once, in the order of the text. Throws `bad-value` with the line and the reason. */
@@ -31,6 +33,8 @@ export function parseMinerList(text: string): readonly ActorId[] {
 
 function readPlainList(texts: readonly string[]): readonly ActorId[] {
 	const all = texts.map((text, index) => ({ number: index + 1, text: plainText(text) }));
+	// A flag's value has no line end. A word in it is more likely a typing error than a name.
+	if (all.length > 1) for (const line of all) line.text = withoutName(line.text);
 	const lines = all.filter(({ text }) => /[\p{L}\d]/u.test(text) && !isComment(text) && !text.startsWith('```'));
 	if (all.filter(({ text }) => text !== '').length === 1) return lines.flatMap(({ text }) => readLine({ text }, true));
 	const isMiner = hasMiner(lines.map(({ text }) => text));
@@ -40,6 +44,12 @@ function readPlainList(texts: readonly string[]): readonly ActorId[] {
 		lines.findIndex(({ text }) => isMiner(text)),
 	);
 	return lines.slice(titles).flatMap((line, _, rest) => readLine(line, rest.length === 1 && titles === 0));
+}
+
+/** Drops the name in `f01000 Oslo`, unless a part of it could be another miner. */
+function withoutName(text: string): string {
+	const [, address, name = ''] = NAMED.exec(text.replace(BULLET, '').replace(COMMENT, '')) ?? [];
+	return address === undefined || hasAddress(name) || /\d{4}/.test(name) ? text : address;
 }
 
 function readLine(line: Line, isWholeList: boolean): readonly ActorId[] {

@@ -27,6 +27,17 @@ test('a list is read as people type it, or paste it from a chat', () => {
 	]);
 });
 
+test('a name may follow each address, unless it could hide a miner', () => {
+	assertBoth([
+		'f01000 Oslo\nf01001 Bern, rack 2',
+		'f01000,"Acme, Inc"\nf01001\t北京1号',
+		'Miner Name\n- f01000 - Oslo # 2026\n- f01001: 2号机房',
+		'f01000 and f01001\n',
+	]);
+	for (const text of ['f01000 Oslo f01001 Bern\n', 'f01000,fO1001\n', 'f01000 or 1001\n', '1000 Oslo\n', 'f01000,all'])
+		assert.throws(() => parseMinerList(text), { code: 'bad-value' }, text);
+});
+
 test('a table is read as spreadsheets, wikis and terminals write it', () => {
 	assertBoth([
 		'Site,Miner,Sectors\nOslo,f01000,2349\nBern,f01001,4698',
