@@ -3,6 +3,7 @@ import { isPosterError, PosterError } from '../domain/errors.ts';
 import { openHome } from '../node/entry/home.ts';
 import { type Delivery, loadRoster, type OperatorCommand, readSigningKey, signCommand } from '../node/entry/roster.ts';
 import type { Identity } from '../ports/identity.ts';
+import { countOf } from '../text/format.ts';
 import { connectControl } from './control-client.ts';
 import type { CommonOptions } from './output.ts';
 
@@ -42,6 +43,6 @@ export async function sendOperatorCommand<T>(
 }
 
 export function deliveryText({ applied, unreached }: Delivery): string {
-	const reached = `Applied on ${applied.length} of ${applied.length + unreached.length} nodes.`;
+	const reached = `Applied on ${applied.length} of ${countOf(applied.length + unreached.length, 'node')}.`;
 	return unreached.length === 0 ? reached : `${reached} Down or on an older release: ${unreached.join(', ')}.`;
 }

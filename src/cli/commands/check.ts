@@ -27,7 +27,7 @@ export async function check(options: CheckOptions): Promise<void> {
 		const name = miner === undefined ? '' : ` ${minerAddress(miner)}`;
 		const report = await request(node, { miner, deadline, faulty }, ({ checked, total }) => {
 			if (checked === total || (json && !process.stderr.isTTY)) return;
-			line.show('check', `Checking${name}: ${checked} of ${total} sectors`, checked / total);
+			line.show('check', `Checking${name}: ${checked} of ${countOf(total, 'sector')}`, checked / total);
 		});
 		return { ...report, sectors: report.sectors.filter(({ problems }) => !onlyBad || problems.length > 0) };
 	};

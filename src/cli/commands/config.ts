@@ -13,6 +13,7 @@ import { homePaths } from '../../node/entry/home.ts';
 import type { ReloadReport } from '../../node/entry/reports.ts';
 import { findControl, silenceOf, unlessOlder } from '../control-client.ts';
 import { type CommonOptions, printResult } from '../output.ts';
+import { padding } from '../render/width.ts';
 
 interface ConfigOptions extends CommonOptions {
 	readonly config?: string;
@@ -65,7 +66,7 @@ function settingsText({ file, running, settings, notes }: ShownSettings): string
 	const lines = settings.map((setting) =>
 		optionLine(setting.key, setting.value).replace(
 			/.*/,
-			(line) => `${line.padEnd(SOURCE_COLUMN)} # ${sourceText(setting)}`,
+			(line) => `${line}${padding(line, SOURCE_COLUMN)} # ${sourceText(setting)}`,
 		),
 	);
 	const title = running ? `The settings of the running node. Its file is ${file}.` : `The settings of ${file}.`;

@@ -2,6 +2,7 @@
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { type RepairPlan, type RepairRow, repairPlanned } from '../../node/entry/files.ts';
+import { countOf } from '../../text/format.ts';
 import { type ControlClient, connectControl } from '../control-client.ts';
 import { EXIT } from '../exit.ts';
 import { type CommonOptions, printResult, printText } from '../output.ts';
@@ -82,7 +83,7 @@ async function readPlan(
 	const plan = await ask(0);
 	const planned = [...plan.sectors];
 	for (let from = limits.repairPlanSectors; from < sectors.length; from += limits.repairPlanSectors) {
-		line.show('check', `Checking: ${from} of ${sectors.length} sectors`, from / sectors.length);
+		line.show('check', `Checking: ${from} of ${countOf(sectors.length, 'sector')}`, from / sectors.length);
 		planned.push(...(await ask(from)).sectors);
 	}
 	return { ...plan, sectors: planned };

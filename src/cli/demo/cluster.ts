@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Home } from '../../node/entry/home.ts';
+import { countOf } from '../../text/format.ts';
 import { ClusterNode } from './cluster-node.ts';
 import { type ChainStarted, DevnetClient } from './devnet-client.ts';
 import type { GenesisFile } from './genesis-file.ts';
@@ -105,7 +106,9 @@ export class Cluster {
 			const waiting = reports.filter(({ connected, synced }) => connected < names.length - 1 || !synced);
 			if (waiting.length === 0) return;
 			if (performance.now() > end) {
-				const found = waiting.map(({ name, connected, synced }) => `${name}: ${connected} peers, synced ${synced}`);
+				const found = waiting.map(
+					({ name, connected, synced }) => `${name}: ${countOf(connected, 'peer')}, synced ${synced}`,
+				);
 				throw new PosterError('demo-cluster', `the nodes did not all connect: ${found.join('; ')}`, {
 					advice: `See the logs in ${join(this.folder, 'logs')}.`,
 				});

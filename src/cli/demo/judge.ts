@@ -2,6 +2,7 @@
 import { minerAddress } from '../../codec/address.ts';
 import type { StatisticsReport } from '../../devnet/statistics.ts';
 import { type ClaimsReport, COMPUTE_STEPS, type StepMs } from '../../node/entry/reports.ts';
+import { countOf } from '../../text/format.ts';
 import type { Cluster } from './cluster.ts';
 import type { Disputes, Receipt } from './devnet-client.ts';
 import type { Observer } from './observer.ts';
@@ -43,7 +44,7 @@ export function judge(evidence: Evidence): DemoSummary {
 	};
 	const rules: readonly (readonly [holds: boolean, failure: string])[] = [
 		[proven === PARTITIONS && missed === 0, `only ${proven} of ${PARTITIONS} partitions were proven before the close`],
-		[faults === 0, `${faults} sectors became faulty`],
+		[faults === 0, `${countOf(faults, 'sector')} became faulty`],
 		[duplicateSubmissions === 0, `${duplicateSubmissions} duplicate messages landed`],
 		[kills.length > 0, 'no node was killed'],
 		[

@@ -1,7 +1,7 @@
 /** The demo's result: counts from the chain and timings from the nodes. Unknown values are null. */
 
 import { COMPUTE_STEPS, type ComputeStep } from '../../node/entry/reports.ts';
-import { duration } from '../../text/format.ts';
+import { countOf, duration } from '../../text/format.ts';
 import { type RunningMesh, runningText } from './keep-running.ts';
 
 export type DemoStep = ComputeStep | 'submit';
@@ -57,9 +57,9 @@ export function summaryText(summary: DemoSummary): string {
 	return [
 		'',
 		summary.ok ? 'All checks passed.' : `FAILED: ${summary.failures.join('; ')}.`,
-		`  Partitions proven and accepted   ${summary.proven} of ${summary.partitions}, missed ${summary.missed}, ${summary.faults} faulty sectors`,
+		`  Partitions proven and accepted   ${summary.proven} of ${summary.partitions}, missed ${summary.missed}, ${countOf(summary.faults, 'faulty sector')}`,
 		`  Killed                           ${victims.join(', ') || 'none'}`,
-		`  Taken over                       ${summary.takeovers} partitions${taken}`,
+		`  Taken over                       ${countOf(summary.takeovers, 'partition')}${taken}`,
 		`  Paid twice                       ${summary.duplicateSubmissions}`,
 		`  Disputes of accepted proofs      ${disputes.honestSurvived} of ${disputes.honest} survived`,
 		`  Control: tampered proof          ${disputes.tamperedLost} of ${disputes.tampered} lost its dispute`,

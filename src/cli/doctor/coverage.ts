@@ -15,6 +15,7 @@ import {
 	warn,
 } from '../../node/entry/reports.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
+import { countOf } from '../../text/format.ts';
 
 const storageNodes = ({ peers }: Roster): number => peers.filter(({ roles }) => roles.includes('storage')).length;
 
@@ -51,7 +52,7 @@ export async function* checkOwnCoverage(
 			reported.add(reason);
 			yield warn(reason, 'Repair that storage.');
 		}
-		const own = `this node stores ${held.size} sectors of ${address}; start it to compare the mesh with the chain`;
+		const own = `this node stores ${countOf(held.size, 'sector')} of ${address}; start it to compare the mesh with the chain`;
 		yield sectors === undefined
 			? { ...skip(own), miner: address }
 			: coverage(address, sectors.live.size, sectors.live.subtract(held).size, sectors.due.subtract(held).size);

@@ -3,7 +3,7 @@
 import type { SelfTestResult } from '../../adapters/native/self-test.ts';
 import { circuitName } from '../../domain/parameters.ts';
 import type { BenchResult, BenchStep, EngineResult, InFlight, Spread, StockResult } from '../../node/entry/bench.ts';
-import { duration } from '../../text/format.ts';
+import { countOf, duration } from '../../text/format.ts';
 import { type Column, renderTable } from './table.ts';
 
 interface Row extends Spread {
@@ -63,9 +63,9 @@ export function renderBench(result: BenchResult): string {
 	const rows = [...Object.entries(phases).map(([name, spread]) => row(name, spread)), row('whole proof', whole)];
 	const together = inFlight === null ? [] : [twoInFlight(inFlight)];
 	return [
-		`${proof} in ${slot} on ${madeBy(engine, result.device)}: a partition of ${sectors} sectors, ${repetitions} proofs, all verified`,
+		`${proof} in ${slot} on ${madeBy(engine, result.device)}: a partition of ${countOf(sectors, 'sector')}, ${repetitions} proofs, all verified`,
 		renderTable(columns, rows),
-		`The first proof took ${duration(firstMs)}. Sequential throughput: ${partitionsPerHour} partitions per hour.${memory(peakRssMb)}`,
+		`The first proof took ${duration(firstMs)}. Sequential throughput: ${countOf(partitionsPerHour, 'partition')} per hour.${memory(peakRssMb)}`,
 		...together,
 		...(stock === null ? [] : [stockComparison(stock)]),
 		...(engines.length > 1 ? ['', engineTable(engines)] : []),
@@ -84,7 +84,7 @@ function madeBy(engine: BenchResult['engine'], device: string): string {
 }
 
 function twoInFlight({ partitionsPerHour, speedup, whole }: InFlight): string {
-	return `Pipelined throughput: ${partitionsPerHour} partitions per hour (${speedup} x), at ${duration(whole.p50Ms)} per proof.`;
+	return `Pipelined throughput: ${countOf(partitionsPerHour, 'partition')} per hour (${speedup} x), at ${duration(whole.p50Ms)} per proof.`;
 }
 
 function stockComparison({ whole, phases, ratio }: StockResult): string {

@@ -23,10 +23,10 @@ const columns: readonly Column<ComputePartition>[] = [
 export function renderCompute(state: ComputeState, width?: number): string {
 	const { miner, deadline, wallMs, partitions, check, badSectors = [], faultyOmitted = 0 } = state;
 	if (state.state === 'running' && check?.total && check.ms === 0)
-		return `Deadline ${deadline} of ${miner}: ${check.checked} of ${check.total} sectors checked`;
+		return `Deadline ${deadline} of ${miner}: ${check.checked} of ${countOf(check.total, 'sector')} checked`;
 	if (state.state === 'empty') return `Deadline ${deadline} of ${miner} has nothing to prove.`;
 	const proven = partitions.filter(({ proof }) => proof !== null).length;
-	const head = `Deadline ${deadline} of ${miner}: ${proven} of ${partitions.length} partitions proven, ${duration(wallMs)} (${state.state})`;
+	const head = `Deadline ${deadline} of ${miner}: ${proven} of ${countOf(partitions.length, 'partition')} proven, ${duration(wallMs)} (${state.state})`;
 	const foot = state.submit ? 'The submitters send these proofs to the chain.' : 'Dry run: nothing was sent.';
 	const why = state.error === null ? [] : [state.error, ''];
 	const notes = [

@@ -44,7 +44,7 @@ function sectorsText(miners: readonly Totals[], where: (key: 'faulty' | 'atRisk'
 	const share = `${((100 * faulty) / live).toFixed(2)}%, ${power('faulty')}`;
 	const faults =
 		faulty === 0 ? 'no faults' : `${faulty} FAULTY (${share})${where('faulty')}, ${count('recovering')} recovering`;
-	return `${live} live sectors (${power('live')}), ${faults}${atRisk > 0 ? `, ${atRisk} AT RISK${where('atRisk')}` : ''}`;
+	return `${countOf(live, 'live sector')} (${power('live')}), ${faults}${atRisk > 0 ? `, ${atRisk} AT RISK${where('atRisk')}` : ''}`;
 }
 
 /** A titled table of the first rows, followed by an empty line. Nothing without a row. */

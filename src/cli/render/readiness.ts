@@ -1,5 +1,6 @@
 /** A node that is not ready shows no due partitions, and the output must say why. */
 import type { StatusReport } from '../../node/entry/reports.ts';
+import { countOf } from '../../text/format.ts';
 
 /** Returns null if the node is ready. */
 export function notReadyReason({
@@ -16,5 +17,5 @@ export function notReadyReason({
 /** A large mesh is only partly connected, so the number of its connections says nothing about its health. */
 export function membersText(report: Pick<StatusReport, 'members' | 'connected' | 'reachable'>): string {
 	const { members, connected, reachable = connected } = report;
-	return `${reachable} of ${members} other members ${reachable === connected ? 'connected' : 'up'}`;
+	return `${reachable} of ${countOf(members, 'other member')} ${reachable === connected ? 'connected' : 'up'}`;
 }

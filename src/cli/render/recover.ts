@@ -1,4 +1,5 @@
 import type { DeadlineRecovery, RecoverReport } from '../../node/entry/reports.ts';
+import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { type Column, renderTable } from './table.ts';
@@ -26,7 +27,7 @@ export function recoverProgress(report: Pick<RecoverReport, 'deadlines'>): [what
 	const faulty = total(report, 'faulty');
 	if (report.deadlines.some(({ state }) => state === 'checking')) {
 		const checked = total(report, 'good') + total(report, 'bad');
-		return ['check', `Checked ${checked} of ${faulty} faulty sectors.`, checked / faulty];
+		return ['check', `Checked ${checked} of ${countOf(faulty, 'faulty sector')}.`, checked / faulty];
 	}
 	const recovering = total(report, 'recovering');
 	return ['declare', `Waiting for the chain: ${recovering} of ${faulty} declared.`, recovering / faulty];

@@ -134,9 +134,13 @@ function stateText({ state, alarm }: Connection): string {
 }
 
 /** A release 0.1 node does not report `inactiveRoles`. */
-function rolesText({ roles, inactiveRoles = [] }: Pick<StatusReport, 'roles'> & Partial<StatusReport>): string {
+function rolesText({ roles, inactiveRoles = [], modes }: Pick<StatusReport, 'roles'> & Partial<StatusReport>): string {
 	const effective = roles.join(', ') || 'none';
 	if (inactiveRoles.length === 0) return effective;
+	// `roster miner senders` enables the submitter first, and grants the role with the first sender.
+	if (inactiveRoles.join() === 'submitter' && modes?.every(({ sender }) => sender === null)) {
+		return `${effective} (submitter once \`poster-node roster miner senders\` has set a sender)`;
+	}
 	return `${effective} (configured but NOT GRANTED BY THE ROSTER: ${inactiveRoles.join(', ')})`;
 }
 

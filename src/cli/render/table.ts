@@ -1,6 +1,7 @@
 /** Borderless text tables. Colors appear only if stdout supports them. */
 import { styleText } from 'node:util';
 import { safeText } from '../../text/safe-text.ts';
+import { cutTo, padding, widthOf } from './width.ts';
 
 type Style = Parameters<typeof styleText>[0];
 
@@ -24,7 +25,7 @@ const GAP = '  ';
 export function renderTable<Row>(columns: readonly Column<Row>[], rows: readonly Row[], maxWidth = Infinity): string {
 	const cells = rows.map((row) => columns.map((column) => toCell(column.cell(row))));
 	const widths = columns.map(({ title }, i) =>
-		cells.reduce((width, line) => Math.max(width, line[i]?.text.length ?? 0), title.length),
+		cells.reduce((width, line) => Math.max(width, widthOf(line[i]?.text ?? '')), title.length),
 	);
 	const last = columns.length - 1;
 	const before = widths.slice(0, last).reduce((sum, width) => sum + width + GAP.length, 0);
@@ -47,9 +48,9 @@ function toCell(cell: Cell | string): Cell {
 }
 
 function pad(text: string, width: number, toRight: boolean, isLast: boolean): string {
-	if (text.length > width) return `${text.slice(0, width - 1)}…`;
-	if (toRight) return text.padStart(width);
-	return isLast ? text : text.padEnd(width);
+	if (widthOf(text) > width) return `${cutTo(text, width - 1)}…`;
+	if (toRight) return padding(text, width) + text;
+	return isLast ? text : text + padding(text, width);
 }
 
 function styled(text: string, style: Style | undefined): string {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { summaryText } from '../../../src/cli/demo/summary.ts';
 import { renderClaims } from '../../../src/cli/render/claims.ts';
 import { renderCompute } from '../../../src/cli/render/compute.ts';
 import { renderNodes } from '../../../src/cli/render/nodes.ts';
@@ -33,7 +34,7 @@ test('the claims table shows holder, progress, time left and wait reason', () =>
 		'prover-1',
 	);
 	assert.deepEqual(lines(renderClaims(report)), [
-		'prover-1 on testing, epoch 120, 1 of 1 other members connected',
+		'prover-1 on testing, epoch 120, 1 of 1 other member connected',
 		'',
 		'ID        Miner       Deadline  Partition  Sectors  Prover       Phase      Progress    Left  On this node',
 		'abababab  f01000             7          0     2349  -            open              -  20m00s  no free slot',
@@ -263,5 +264,23 @@ test('200 members fit on a screen, and the one that is down comes first', () => 
 test('members that are dialled on demand do not look missing', () => {
 	const healthy = view([]);
 	const peers = healthy.peers.map((peer) => ({ ...peer, connected: false }));
-	assert.match(renderClaims(claimsReport({ ...healthy, peers }, 'prover-1')), /1 of 1 other members up/);
+	assert.match(renderClaims(claimsReport({ ...healthy, peers }, 'prover-1')), /1 of 1 other member up/);
+});
+
+test('a table aligns and cuts text by its width on a terminal', () => {
+	const columns = (['left', 'right', 'left'] as const).map((align) => ({ title: 'T', align, cell: String }));
+	const [, ...lines] = renderTable(columns, ['北京机房', 'Malmo\u0308'], 26).split('\n');
+	assert.deepEqual(lines, ['北京机房  北京机房  北京…', 'Malmo\u0308        Malmo\u0308  Malmo\u0308']);
+});
+
+test('status reports no fault for a submitter that waits for the first sender', () => {
+	const report = statusReport(view([]), { ...facts, inactiveRoles: ['submitter'] }, 1);
+	const text = (sender) => renderStatus({ ...report, modes: [{ miner: 'f01000', mode: 'watch', sender }] }, 0);
+	assert.match(text(null), /^Roles +prover \(submitter once .* has set a sender\)$/m);
+	assert.match(text('f1sender'), /NOT GRANTED/);
+});
+
+test("the demo's summary counts one thing in the singular", () => {
+	const summary = { ok: true, disputes: {}, stageMs: {}, victims: [], takeoverMs: [], takeovers: 1, faults: 1 };
+	assert.match(summaryText(summary), / 1 faulty sector\n.* 1 partition\n/s);
 });
