@@ -10,7 +10,7 @@ Each node serves Prometheus metrics at \`GET /metrics\`, without a token.
 See [Monitoring](monitoring.md#prometheus) for scraping, and [Alarms](alarms.md) for alarm codes.
 
 Counters reset on restart and are absent until their first increment. A label that peers control keeps at most 2,000 values, and
-further values count as \`other\`.
+further values count as \`other\`. The label \`miner\` is a miner's address.
 
 \`npm run docs\` generates this page from \`src/ports/metric-catalogue.ts\`.
 `;
@@ -38,7 +38,9 @@ function ownSections(): string[] {
 
 function row(name: keyof typeof METRICS): string {
 	const { kind, unit, labels, help } = METRICS[name];
-	const described = Object.entries(labels).map(([label, meaning]) => `\`${label}\`: ${meaning}`);
+	const described = Object.entries(labels).map(([label, meaning]) =>
+		label === 'miner' ? '`miner`' : `\`${label}\`: ${meaning}`,
+	);
 	return `| \`${name}\` | ${kind} | ${unit} | ${described.join('<br>')} | ${help} |\n`;
 }
 

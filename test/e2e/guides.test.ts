@@ -1,4 +1,4 @@
-/** Runs the guides' commands through a shell, in an empty home directory, on the mesh of devnet.md. */
+/** Runs the guides' commands through a shell, in an empty home directory, on a mesh with the names that they use. */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,10 +11,17 @@ import { DevnetClient } from '../../src/cli/demo/devnet-client.ts';
 import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation.ts';
 import { CLI_MAIN, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { freePort } from '../support/free-port.ts';
-import { applySnippet, blocksOf, commandsOf, guideCommands, needOf } from '../support/guides.ts';
+import { applySnippet, blocksOf, guideCommands, needOf } from '../support/guides.ts';
 import { page } from '../support/pages.ts';
 import { until } from '../support/until.ts';
 
+const STEPS = [
+	'poster-node start --home ~/mesh/chain',
+	'poster-node roster invite --name storage-1 --roles storage --out storage.invite',
+	'poster-node start --home ~/mesh/storage --invite storage.invite --storage ~/.poster-devnet/sectors-1000',
+	'poster-node roster invite --name prover-1 --roles prover --out prover.invite',
+	'poster-node start --home ~/mesh/prover --invite prover.invite',
+];
 const PATIENCE_MS = 300_000;
 /** These commands disturb the others, so they run last. */
 const DISRUPTIVE = /^poster-node (stop|start$|bench|roster (remove|network|miner sender ))/;
@@ -87,13 +94,10 @@ test("the guides' commands work as written", async (t) => {
 	const parameters = await prepareParameters(native, () => undefined);
 	const { home, waiting, examples, run, next, json } = await openShell(t, native);
 	const receiver = await openReceiver(t);
-	const section = page('devnet').split('## Three nodes on one machine')[1].split('\n## ')[0];
-	const [devnet, init, ...steps] = commandsOf(section).filter((command) => !command.includes('--watch'));
-	assert.ok(steps.length <= 5);
 
 	// With mainnet's epochs a deadline lasts half an hour, so load costs only time. The test mines to get ahead.
 	const flags = `--port 0 --epoch-ms 30000 --json --test-parameters '${parameters}'`;
-	const started = JSON.parse((await run(devnet, flags)).stdout);
+	const started = JSON.parse((await run('poster-node devnet --sectors 90', flags)).stdout);
 	const chain = await DevnetClient.open(started);
 	const mine = (epochs: number) => chain.call('Devnet.Mine', [epochs, 0]);
 	const landNextMessage = async () => {
@@ -102,10 +106,9 @@ test("the guides' commands work as written", async (t) => {
 		await mine(2);
 	};
 	const port = await freePort();
-	examples.set('poster-node init --full-node … --attach curio', started.attach).set('f02000', 'f01000');
-	examples.set('poster-node init --full-node …', started.init).set('/tcp/4101', `/tcp/${port}`);
+	examples.set('f02000', 'f01000');
 	examples.set('f3NEW…', started.faucet).set('f3…', started.faucet).set('/mnt/sectors', `${started.dir}/sectors-1000`);
-	await run(init, `--listen 127.0.0.1:${port}`);
+	await run(started.init, `--home ~/mesh/chain --name chain-1 --roles chain,submitter --listen 127.0.0.1:${port}`);
 	// The other guides use the default home.
 	await symlink(join(home, 'mesh/chain'), join(home, '.poster-node'));
 	const config = join(home, 'mesh/chain/config.toml');
@@ -116,7 +119,7 @@ test("the guides' commands work as written", async (t) => {
 		.replace('192.0.2.11:4151', metrics);
 	await writeFile(config, applySnippet(await readFile(config, 'utf8'), monitoring));
 	const results = [];
-	for (const step of steps) results.push(await run(step));
+	for (const step of STEPS) results.push(await run(step));
 	const [firstNode] = results;
 
 	await t.test('five commands after init give a three-node mesh that lands a proof', async () => {
@@ -162,7 +165,7 @@ test("the guides' commands work as written", async (t) => {
 	});
 
 	await t.test('new machines get a home', async () => {
-		assert.match((await run(next('init --full-node'), '--home ~/watching')).stdout, /mode +watch/);
+		assert.match((await run(started.attach, '--home ~/watching')).stdout, /mode +watch/);
 		await run(next('init --miner'), '--home ~/attached');
 		await run(next('roster invite --out'));
 		assert.match((await run(next('init --join invite.json'), '--home ~/by-hand')).stdout, /roster add/);

@@ -5,9 +5,9 @@ import { page } from './pages.ts';
 /** What a newcomer reads, in order. */
 export const PATH = ['getting-started', 'attach', 'take-over', 'operations'];
 
-/** The path, and the reference pages that have steps too. */
+/** The later guides, and the reference pages that have steps too. getting-started.test.ts runs the first guide. */
 export const GUIDES = [
-	...PATH,
+	...PATH.slice(1),
 	...['adapters', 'modes', 'proving', 'reports', 'readiness', 'monitoring'],
 	...['lost-sectors', 'sectors', 'troubleshooting', 'setup'],
 ];
@@ -17,11 +17,9 @@ const NEEDS = {
 	Lotus: /^(lotus|lotus-miner|export \$\(lotus-miner) |^poster-node init --name chain-1 --sender /,
 	'the system to attach to': /^(curio|poster-node init --attach) /,
 	'systemd or root': /^sudo /,
-	'its own chain, which demo.test.ts starts': /^poster-node demo$/,
-	'the end of the trial': /^rm -r /,
 	'a GPU': /^poster-node .*--gpus all/,
 	'lost or damaged sectors': /^poster-node sectors (give-up|repair)/,
-	'the published parameters': /^poster-node (params (fetch|verify)|bench prove --size 32GiB)/,
+	'the published parameters': /^poster-node (params (fetch -|verify)|bench prove --size 32GiB)/,
 	'a release build, which the install stage of the gate makes': /^npm ci && npm run release$/,
 };
 
@@ -41,7 +39,10 @@ export function commandsOf(text: string): string[] {
 	return [...lines.map((line) => line.replace(/(^|\s+)#.*/, '')).filter(Boolean), ...inline];
 }
 
-export const guideCommands = (): string[] => [...new Set(GUIDES.flatMap((name) => commandsOf(page(name))))];
+export const guideCommands = (): string[] => {
+	const byHand = page('miners').split('### A sender by hand')[1].split('\n## ')[0];
+	return [...new Set([...GUIDES.map(page), byHand].flatMap(commandsOf))];
+};
 
 const EDIT = '# edit this section if init wrote it';
 

@@ -175,7 +175,7 @@ test('mentioned commands exist and accept the given options and arguments', () =
 			const why = complaint(
 				program(),
 				words
-					.replace(/[[\](),]/g, ' ')
+					.replace(/[[\](),]| 2>.*/g, ' ')
 					.trim()
 					.split(/\s+/),
 			);

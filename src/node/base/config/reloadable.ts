@@ -4,7 +4,7 @@ import { rpcTargets } from './compat-targets.ts';
 import type { Config } from './config.ts';
 
 interface Condition {
-	/** Follows "A change needs: a reload," in docs/config.md. */
+	/** Follows "Reloadable," in docs/config.md. */
 	readonly text: string;
 	readonly holds: (current: Config, wanted: Config, key: string) => boolean;
 }

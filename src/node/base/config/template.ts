@@ -57,14 +57,14 @@ export function configReference(): string {
 function optionReference({ name }: Section, { key, doc, fallback }: Option): string {
 	const byDefault = { none: '', required: '- Required\n' }[fallback] ?? `- Default: \`${fallback}\`\n`;
 	const example = doc.example === undefined ? '' : `- Example: \`${doc.example}\`\n`;
-	const change = `- A change needs: ${changeText(name === '' ? key : `${name}.${key}`)}\n`;
+	const change = reloadText(name === '' ? key : `${name}.${key}`);
 	return `### \`${key}\`\n\n${doc.what} ${doc.trade}\n\n- Value: ${doc.unit}\n${byDefault}${example}${change}`;
 }
 
-function changeText(key: string): string {
+function reloadText(key: string): string {
 	const condition = reloadCondition(key);
-	if (condition === undefined) return 'a restart';
-	return `[a reload](setup.md#reload)${condition === null ? '' : `, ${condition.text}`}`;
+	if (condition === undefined) return '';
+	return `- Reloadable${condition === null ? '' : `, ${condition.text}`}\n`;
 }
 
 export function optionLine(key: string, value: unknown): string {

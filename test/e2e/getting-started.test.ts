@@ -1,0 +1,109 @@
+/** Types the first guide, and the practice of the later ones, into Bash. Only the ports and the chain's clock differ. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { type TestContext, test } from 'node:test';
+import { DevnetClient } from '../../src/cli/demo/devnet-client.ts';
+import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation.ts';
+import { shellCommand } from '../../src/text/shell.ts';
+import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
+import { freePort } from '../support/free-port.ts';
+import { blocksOf, needOf } from '../support/guides.ts';
+import { page } from '../support/pages.ts';
+import { until } from '../support/until.ts';
+
+const REPOSITORY = join(import.meta.dirname, '../..');
+const HELD_PROVER = join(REPOSITORY, 'test/support/fakes/held-prover.ts');
+const [prepare, devnet, firstNode, provers, look, kill, outcome, cleanUp, ...install] = blocksOf(
+	page('getting-started'),
+	'sh',
+);
+const eventually = (what: string, holds: () => boolean | Promise<boolean>) => until(what, holds, 300_000, 500);
+
+/** A Bash that exits at the first failure. */
+function openTerminal(t: TestContext, env: NodeJS.ProcessEnv) {
+	const bash = spawn('bash', ['-e'], { env, cwd: REPOSITORY, detached: true });
+	t.after(() => process.kill(-Number(bash.pid), 'SIGKILL'));
+	let output = '';
+	for (const stream of [bash.stdout, bash.stderr])
+		stream.on('data', (text) => {
+			output += text;
+		});
+	/** Returns the output once the lines have run and it matches. */
+	return async (lines: string, awaited = /^/) => {
+		output = '';
+		// Node would make the shell's input non-blocking.
+		bash.stdin.write(`{ ${lines}\n} </dev/null; echo PROMPT\n`);
+		await eventually(lines, () => bash.exitCode !== null || (output.includes('PROMPT') && awaited.test(output)));
+		assert.equal(bash.exitCode, null, `${lines}\n${output}`);
+		return output;
+	};
+}
+
+async function startChain(t: TestContext) {
+	const native = await prepareNative(() => undefined);
+	const parameters = await prepareParameters(native, () => undefined);
+	const home = await mkdtemp(join(tmpdir(), 'poster-trial-'));
+	const env = { ...process.env, ...NOTHING_TO_DISCOVER, HOME: home, POSTER_NATIVE: native };
+	const [first, type] = [openTerminal(t, env), openTerminal(t, env)];
+	t.after(() => rm(home, { recursive: true, force: true, maxRetries: 3 }));
+	await Promise.all([first(prepare), type(prepare)]);
+	// With mainnet's epochs a deadline lasts half an hour, so load costs only time. The test mines to get ahead.
+	const flags = `--port 0 --epoch-ms 30000 --sectors 12 --json --test-parameters '${parameters}'`;
+	const event = /\{"event":"started".*\n/;
+	const started = JSON.parse(event.exec(await first(`TMPDIR=~ ${devnet.trim()} ${flags} &`, event))[0]);
+	const chain = await DevnetClient.open(started);
+	const mineTo = async (height: number) => chain.call('Devnet.Mine', [Math.max(0, height - (await chain.height())), 0]);
+	const land = async () => {
+		await eventually('a proof is pending', async () => (await chain.call('Filecoin.MpoolPending', [[]]))?.length > 0);
+		await chain.call('Devnet.Mine', [8, 0]);
+	};
+	const shows = (lines: string, pattern: RegExp) =>
+		eventually(String(pattern), async () => pattern.test(await type(lines)));
+	return { home, native, started, chain, type, shows, mineTo, land };
+}
+
+test('the first guide lands a proof, and another one although its prover is killed', async (t) => {
+	const { home, native, started, chain, type, shows, mineTo, land } = await startChain(t);
+	const address = `127.0.0.1:${await freePort()}`;
+	await type(firstNode.replace(/.*…/, `${started.init} --listen ${address}`), /is running/);
+	// The provers withhold their proofs on demand, so the kill comes in time on any machine.
+	const [held, worker] = [join(home, 'held'), join(home, 'worker')];
+	await writeFile(worker, `#!/bin/sh\nexec ${shellCommand([process.execPath, HELD_PROVER, held, native])} "$@"`, {
+		mode: 0o755,
+	});
+	await type(`POSTER_NATIVE='${worker}'`);
+	await type(provers.replaceAll('127.0.0.1:4101', `${address} --listen 127.0.0.1:0`), /is running.*is running/s);
+	await mineTo(26);
+	await land();
+	await shows('poster-node claims', /prover-\d +done/);
+	await shows('poster-node status', /f01000: safe/);
+	assert.match(await type(look), /1 of 1 partition proven.*http:/s);
+
+	await writeFile(held, '');
+	await mineTo(86);
+	await type(kill);
+	await rm(held);
+	await land();
+	await shows(outcome, /landed.*landed.*f01000: safe.*\[member-down\]/s);
+	await type('grep takeover prover-?.log');
+	assert.partialDeepStrictEqual(await chain.stats(), { acceptedPartitions: 2, missedPartitions: 0 });
+
+	await type(cleanUp);
+	assert.ok(!existsSync(join(home, '.poster-node')));
+	for (const line of install.join('').trim().split('\n')) assert.ok(needOf(line.replace(/ +#.*/, '')), line);
+});
+
+test('an attached node on the embedded chain gets a sender and lands a proof, without an RPC call', async (t) => {
+	const { started, chain, type, mineTo, land } = await startChain(t);
+	await type(`${started.attach} --listen 127.0.0.1:0`);
+	await type('sed -i s/:9820/:0/ ~/.poster-node/config.toml');
+	await type('poster-node params fetch\nposter-node start &', /is running/);
+	assert.match(await type(blocksOf(page('devnet'), 'sh').join('')), /no sender yet.*has a sender for f01000/s);
+	await mineTo(62);
+	await land();
+	assert.equal((await chain.stats()).acceptedPartitions, 1);
+});
