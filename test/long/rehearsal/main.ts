@@ -17,6 +17,7 @@ import { type Options, parseOptions, USAGE } from './options.ts';
 import { FIRST_PERIOD } from './plan.ts';
 import { prepare } from './prepare.ts';
 import { makeReport, note, type Results, reportText, SNARK_NOTICE } from './report.ts';
+import { TURN_METER_OPTION } from './turn-meter.ts';
 
 async function rehearse(folder: string, options: Options, results: Results, signal: AbortSignal) {
 	const { stageMs } = results;
@@ -27,6 +28,7 @@ async function rehearse(folder: string, options: Options, results: Results, sign
 		return result;
 	};
 	const tools = await timed('prepare', () => prepare(folder, options, signal));
+	process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} ${TURN_METER_OPTION}`;
 	{
 		await using mesh = await timed('fixture', () => Mesh.create(folder, tools, options));
 		results.peaks = mesh.peaks;

@@ -23,7 +23,7 @@ export interface Results {
 	/** The same with a tenth of the sectors. */
 	baseline?: IndexCost;
 	streamPercent?: number;
-	peaks?: { rssMb: Record<string, number>; loopP99Ms: Record<string, number> };
+	peaks?: Record<'rssMb' | 'loopP99Ms' | 'turnCpuMs', Record<string, number>>;
 	proving?: {
 		killedAtSectors: number | null;
 		killedProver: string | null;
@@ -76,6 +76,8 @@ export function makeReport(options: Options, results: Results) {
 		peakRssMb: peaks?.rssMb ?? {},
 		eventLoopP99Ms: highest(peaks?.loopP99Ms),
 		eventLoopP99MsByNode: peaks?.loopP99Ms ?? {},
+		longestTurnCpuMs: highest(peaks?.turnCpuMs),
+		longestTurnCpuMsByNode: peaks?.turnCpuMs ?? {},
 		...proving,
 		idleCallsPerEpoch: idle?.perEpoch ?? null,
 		idleCallsByMethod: idle?.byMethod ?? {},
@@ -146,6 +148,7 @@ function targetsOf(options: Options, results: Results) {
 		atMost('challenge to last proof, ms', mainnetMs, stageMs['challengeToProofs']),
 		atMost('non-prover node with workers, peak RSS, MB', options.fleet ? 1_000 : 600, nonProverMb),
 		atMost('event loop p99, worst node and stage, ms', 50, highest(peaks?.loopP99Ms)),
+		atMost('longest event loop turn, worst node, CPU ms', 100, highest(peaks?.turnCpuMs)),
 	];
 	if (options.fleet) {
 		return [

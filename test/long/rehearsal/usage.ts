@@ -1,9 +1,11 @@
 /** Reads the memory, CPU time and event loop delay of running nodes. */
+
 import { readFile } from 'node:fs/promises';
 import { LOOP_RESOLUTION_MS } from '../../../src/adapters/observe/loop-delay.ts';
 import type { ClusterNode } from '../../../src/cli/demo/cluster-node.ts';
 import type { OwnedProcess } from '../../../src/cli/demo/processes.ts';
 import { descendants } from '../../support/descendants.ts';
+import { TURN_HEADER } from './turn-meter.ts';
 
 /** Linux reports CPU time in units of 1/100 s. */
 const TICK_MS = 10;
@@ -37,6 +39,7 @@ export async function usageOf({ pid }: OwnedProcess) {
 export class Peaks {
 	readonly rssMb: Record<string, number> = {};
 	readonly loopP99Ms: Record<string, number> = {};
+	readonly turnCpuMs: Record<string, number> = {};
 
 	async readMemory(process: OwnedProcess) {
 		if (process.running) raise(this.rssMb, process.name, (await usageOf(process)).peakRssMb);
@@ -53,6 +56,8 @@ export class Peaks {
 			node.name,
 			Math.round(metric('nodejs_eventloop_lag_p99_seconds') * 1000 - LOOP_RESOLUTION_MS),
 		);
+		const turnCpuMs = response.headers.get(TURN_HEADER);
+		if (turnCpuMs !== null) raise(this.turnCpuMs, node.name, Number(turnCpuMs));
 		return metric;
 	}
 }

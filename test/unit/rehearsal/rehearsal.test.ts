@@ -88,6 +88,7 @@ test("a fleet's slow report or large node misses its target, and a report withou
 	assert.deepEqual([reportOf({}).ok, missed({})], [true, '']);
 	assert.match(missed({ reports: [status, { ...status, command: 'plan', ms: 2_001 }] }), /^slowest report/);
 	assert.match(missed({ peaks: { ...peaks, rssMb: { 'storage-2': 1_001 } } }), /^non-prover/);
+	assert.match(missed({ peaks: { ...peaks, turnCpuMs: { 'chain-1': 101 } } }), /^longest event loop turn/);
 	assert.match(missed({ idle: { perEpoch: 61, executionsPerEpoch: 1, byMethod: {} } }), /^idle full node calls/);
 	assert.equal(reportOf({ reports: [{ ...status, error: 'error: timeout' }] }).ok, false);
 });
