@@ -74,7 +74,12 @@ export class RemoteIndex {
 				await nextTurn();
 			}
 		}
-		this.stores = new Map(stores.map(({ id, sectors }) => [id, Bitfield.of(sectors)]));
+		const byStore = new Map<string, Bitfield>();
+		for (const { id, sectors } of stores) {
+			byStore.set(id, Bitfield.of(sectors));
+			await nextTurn();
+		}
+		this.stores = byStore;
 		this.#miners = miners;
 		this.#holdings = holdings;
 	}

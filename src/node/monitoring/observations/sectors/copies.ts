@@ -128,15 +128,12 @@ export class Copies {
 	}
 
 	listed(sector: number): Copy[] {
-		const offset = sector % PAGE_SECTORS;
-		const found: Copy[] = [];
-		for (const inventory of this.inventories) {
-			forEachRun(inventory.runs(pageOf(sector)), (first, last, index) => {
-				const copy = first <= offset && offset <= last ? copyAt(inventory, index) : undefined;
-				if (copy !== undefined) found.push({ ...copy, problem: copy.problem ?? failureOf(inventory, sector) });
-			});
-		}
-		return found;
+		return this.inventories.flatMap((inventory) =>
+			inventory.pathsOf(sector).flatMap((index) => {
+				const copy = copyAt(inventory, index);
+				return copy === undefined ? [] : { ...copy, problem: copy.problem ?? failureOf(inventory, sector) };
+			}),
+		);
 	}
 
 	withSpeeds(paths: readonly PathSummary[]): readonly PathSummary[] {

@@ -1,10 +1,12 @@
 /** Compares a miner's live sectors with their copies. Yields to the event loop after each page of sector numbers. */
+
 import { PAGE_SECTORS } from '../../../../codec/holdings-page.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../../domain/chain.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
+import { ownTurn } from '../../../base/runtime/own-turn.ts';
 import { forEachRun, pageOf, pageRange } from '../../../proving/storage/pages.ts';
 import type { Coverage, MinerState, MinerSummary, PathSummary } from './api.ts';
 import { type Arrivals, AWAITED_SECTORS, type DueSector } from './arrivals.ts';
@@ -37,15 +39,6 @@ type Visit = (
 	partition: PartitionState,
 	last: number,
 ) => void;
-
-const lastTurns = new WeakMap<Clock, Promise<void>>();
-
-/** A storage node's outage has every miner measured again. In shared turns, a fleet would block the event loop for seconds. */
-function ownTurn(clock: Clock): Promise<void> {
-	const turn = Promise.resolve(lastTurns.get(clock)).then(() => clock.nextTurn());
-	lastTurns.set(clock, turn);
-	return turn;
-}
 
 /** Groups the sectors at risk by the place of their last usable copy. */
 class RiskGroups {
@@ -200,21 +193,13 @@ export function locateSector({ deadlines }: MinerState, copies: Copies, sector: 
 /** Returns the pages that have live sectors. */
 async function forEachLive(
 	clock: Clock,
-	{ deadlines }: MinerState,
+	state: MinerState,
 	copies: Copies,
 	visit: Visit,
 	isDone?: () => boolean,
 ): Promise<readonly number[]> {
-	const byPage = new Map<number, [number, PartitionState][]>();
-	for (const { index, partitions } of deadlines) {
-		for (const partition of partitions) {
-			for (const page of pagesOf(partition)) {
-				if (!byPage.has(page)) byPage.set(page, []);
-				byPage.get(page)?.push([index, partition]);
-			}
-		}
-	}
-	for (const [page, partitions] of [...byPage].sort(([a], [b]) => a - b)) {
+	const byPage = partitionsByPage(state);
+	for (const [page, partitions] of byPage) {
 		if (isDone?.()) break;
 		await ownTurn(clock);
 		const { node, storage, last } = copies.page(page);
@@ -232,7 +217,21 @@ async function forEachLive(
 	return [...byPage.keys()];
 }
 
-export function pagesOf({ live: { bounds } }: PartitionState): readonly number[] {
+/** The partitions that have live sectors in each page, with their deadlines. The pages ascend. */
+export function partitionsByPage({ deadlines }: MinerState): ReadonlyMap<number, readonly [number, PartitionState][]> {
+	const byPage = new Map<number, [number, PartitionState][]>();
+	for (const { index, partitions } of deadlines) {
+		for (const partition of partitions) {
+			for (const page of pagesOf(partition)) {
+				if (!byPage.has(page)) byPage.set(page, []);
+				byPage.get(page)?.push([index, partition]);
+			}
+		}
+	}
+	return new Map([...byPage].sort(([a], [b]) => a - b));
+}
+
+function pagesOf({ live: { bounds } }: PartitionState): readonly number[] {
 	const pages: number[] = [];
 	for (let i = 0, next = 0; i < bounds.length; i += 2) {
 		next = Math.max(next, pageOf(bounds[i] as number));

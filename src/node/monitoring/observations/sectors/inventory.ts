@@ -1,6 +1,8 @@
 /** A chain node's copy of one storage node's index for one miner. */
+
 import { isDeepStrictEqual } from 'node:util';
 import { isDenied } from '../../../../adapters/native/storage-texts.ts';
+import { PAGE_SECTORS } from '../../../../codec/holdings-page.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import { expected } from '../../../../domain/errors.ts';
@@ -9,12 +11,14 @@ import { limits } from '../../../../domain/limits.ts';
 import type { PathSpeed } from '../../../../ports/vanilla.ts';
 import type { ResponseOf } from '../../../base/messaging/fields.ts';
 import type { Queries } from '../../../base/messaging/queries.ts';
-import { pageRange, runsOf } from '../../../proving/storage/pages.ts';
+import { forEachRun, pageOf, pageRange, runsOf } from '../../../proving/storage/pages.ts';
 import { INVENTORY } from '../../../proving/storage/sector-queries.ts';
 import type { StorageMember } from './members.ts';
 
 /** Inventory responses per storage node and poll. The next poll fetches the rest. */
 export const INVENTORY_RESPONSES = 64;
+/** Per page. This covers the sectors that a miner's alarms name. */
+const LOCATED_SECTORS = 128;
 
 type Report = ResponseOf<typeof INVENTORY>;
 
@@ -48,6 +52,8 @@ export class Inventory {
 	/** The node may have sectors that it has not listed yet. */
 	isListing = false;
 	readonly #pages = new Map<number, Uint16Array>();
+	/** By a page's runs and the offset. Every poll locates the sectors of each open alarm, and a search reads all runs. */
+	readonly #located = new WeakMap<Uint16Array, Map<number, number[]>>();
 	/** `run` is empty until the node has answered. Until then, and for release 0.1, its published holdings apply. */
 	#cursor = { run: '', since: 0, digest: '' };
 	/** The member's version when it last gave a whole answer. */
@@ -71,6 +77,19 @@ export class Inventory {
 			this.#pages.set(page, runsOf(this.member.listed?.intersect(pageRange(page)) ?? Bitfield.empty, 0));
 		}
 		return this.#pages.get(page);
+	}
+
+	/** The positions in `paths` of the sector's copies. */
+	pathsOf(sector: number): readonly number[] {
+		const [runs, offset] = [this.runs(pageOf(sector)), sector % PAGE_SECTORS];
+		if (runs === undefined) return [];
+		const located = this.#located.get(runs) ?? new Map<number, number[]>();
+		const found = located.get(offset) ?? [];
+		if (!located.has(offset))
+			forEachRun(runs, (first, last, index) => first <= offset && offset <= last && found.push(index));
+		setBounded(located, offset, found, LOCATED_SECTORS);
+		this.#located.set(runs, located);
+		return found;
 	}
 
 	/**

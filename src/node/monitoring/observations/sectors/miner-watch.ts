@@ -1,5 +1,6 @@
 /** Watches one miner on a chain node: its state, the copies of its sectors, and the resulting alarms. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import type { TipSet } from '../../../../domain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
@@ -15,7 +16,7 @@ import { Copies } from './copies.ts';
 import { type CoverageReport, measureCoverage, type Risk } from './coverage.ts';
 import { type Faults, FaultWatch } from './fault-watch.ts';
 import { LossRecords } from './loss-records.ts';
-import type { MinerMembers } from './members.ts';
+import type { MinerMembers, Unindexed } from './members.ts';
 import { MinerReader } from './miner-reader.ts';
 import type { PrecheckCursors } from './precheck-cursors.ts';
 import {
@@ -29,7 +30,7 @@ import {
 	unindexedAlarm,
 } from './sector-alarms.ts';
 import { summarize } from './summary.ts';
-import { unindexedRisks } from './unindexed.ts';
+import { type UnindexedRisk, unindexedRisks } from './unindexed.ts';
 
 /**
  * Every poll fetches the read speeds of a miner with at most `TIMED_PATHS` paths. Each further path adds
@@ -72,6 +73,8 @@ export class MinerWatch {
 	readonly #arrivals: Arrivals;
 	readonly #lock = new Semaphore(1);
 	#coverage: CoverageReport | undefined;
+	/** The sectors that the other system will skip. They hold until the coverage or that system's index changes. */
+	#skipped: { readonly unindexed: Unindexed; readonly risks: readonly UnindexedRisk[] } | undefined;
 	/** When each risk was first seen, by alarm subject. The oldest comes first. */
 	readonly #riskSince = new Map<string, number>();
 	/** Since when each storage node has been listing a path. */
@@ -107,6 +110,7 @@ export class MinerWatch {
 			if (this.#coverage === undefined || moved || changed || head.height >= this.#arrivals.staleEpoch)
 				this.#coverage = await this.#measure(state);
 			const faults = await this.#faults.read(state, changed);
+			const skipped = sendsNothing(members.mode(state.miner)) ? await this.#findSkipped(state) : [];
 			const kept = speeds || moved || changed ? undefined : this.report?.summary.paths;
 			const paths = kept ?? this.copies.withSpeeds(this.#coverage.paths);
 			const precheck = cursors.coverage(state);
@@ -114,7 +118,7 @@ export class MinerWatch {
 			const summary = summarize(state, { ...this.#coverage, paths }, extras);
 			const hasStalled = this.#noteListings();
 			if (hasStalled || sparesIn(summary) < sparesIn(this.report?.summary ?? summary)) this.doubtEpoch = head.height;
-			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage, faults) };
+			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage, faults, skipped) };
 			return this.report;
 		} finally {
 			release();
@@ -139,7 +143,16 @@ export class MinerWatch {
 		}
 		const coverage = await measureCoverage(this.#ports.clock, state, this.copies, this.#arrivals);
 		this.#records.setLostFiles(coverage.losses);
+		this.#skipped = undefined;
 		return coverage;
+	}
+
+	async #findSkipped(state: MinerState): Promise<readonly UnindexedRisk[]> {
+		const { clock, members } = this.#ports;
+		const unindexed = members.unindexed(state.miner);
+		if (this.#skipped === undefined || !isDeepStrictEqual(this.#skipped.unindexed, unindexed))
+			this.#skipped = { unindexed, risks: await unindexedRisks(clock, state, this.copies, unindexed) };
+		return this.#skipped.risks;
 	}
 
 	/** Returns true if a node has begun a listing. */
@@ -174,6 +187,7 @@ export class MinerWatch {
 		summary: MinerSummary,
 		{ risks }: CoverageReport,
 		faults: Faults,
+		skipped: readonly UnindexedRisk[],
 	): readonly ReportedAlarm[] {
 		const { members } = this.#ports;
 		const situation = {
@@ -183,9 +197,6 @@ export class MinerWatch {
 			mode: members.mode(state.miner),
 			epochMs: members.epochMs(),
 		};
-		const skipped = sendsNothing(situation.mode)
-			? unindexedRisks(state, this.copies, members.unindexed(state.miner))
-			: [];
 		return [
 			...this.#riskAlarms(situation, risks),
 			...skipped.slice(0, limits.riskAlarms).map((risk) => unindexedAlarm(situation, risk)),

@@ -1,9 +1,12 @@
 /** Compares the sector index of a lotus-miner with the stores that the mesh reads. */
+
 import type { RpcClient } from '../../../../../compat/rpc-client.ts';
 import { RemoteIndex } from '../../../../../compat/storage/remote-index.ts';
 import { Bitfield } from '../../../../../domain/bitfield.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
+import type { Clock } from '../../../../../ports/clock.ts';
+import { ownTurn } from '../../../../base/runtime/own-turn.ts';
 import type { PathSummary } from '../../sectors/api.ts';
 import type { ProgramSetup, SetupPorts } from './setup.ts';
 
@@ -52,8 +55,10 @@ export class LotusIndex {
 			isDue || (this.#hasDue(miner, this.#misplaced.union(this.found.unindexed)) ?? this.#misplaced.size > 0);
 		if (!mustRead && counts === this.#counts) return;
 		[this.#counts, this.#comparedAt] = [counts, clock.now()];
+		await ownTurn(clock);
 		const stored = await health.stores(miner, signal);
-		if (!mustRead && this.#hasDue(miner, misplacedIn(this.#indexed, stored)) === false) return;
+		if (!mustRead && this.#hasDue(miner, await misplacedIn(clock, this.#indexed, stored)) === false) return;
+		await ownTurn(clock);
 		// The holdings are taken first, so that a sector that is sealed meanwhile does not count.
 		const held = unionOf(
 			core
@@ -63,11 +68,11 @@ export class LotusIndex {
 		);
 		const lost = this.lostStores(miner);
 		const index = new RemoteIndex(lost);
-		if (held.size > 0) await index.refresh(this.#rpc, signal, () => clock.nextTurn(), miner);
+		if (held.size > 0) await index.refresh(this.#rpc, signal, () => ownTurn(clock), miner);
 		this.#indexed = new Map([...index.stores].filter(([id]) => !lost.includes(id)));
 		// Lotus takes any entry of a local store, and tries no other copy (storage/paths/local.go:608).
 		const dead = lost.filter((id) => this.localStores.includes(id)).flatMap((id) => index.stores.get(id) ?? []);
-		const misplaced = unionOf([misplacedIn(this.#indexed, stored), ...dead]).intersect(held);
+		const misplaced = unionOf([await misplacedIn(clock, this.#indexed, stored), ...dead]).intersect(held);
 		const lacking = held
 			.subtract(unionOf([...index.pages(miner).values()]))
 			.union(misplaced.intersect(this.#misplaced));
@@ -92,13 +97,21 @@ export class LotusIndex {
 }
 
 /** The sectors that the index has only in stores which lack them. A store that the mesh does not read may have any. */
-function misplacedIn(indexed: Stores, stored: Stores): Bitfield {
-	const absent = unionOf([...indexed].map(([id, sectors]) => sectors.subtract(stored.get(id) ?? sectors)));
-	if (absent.size === 0) return absent;
-	return [...indexed].reduce(
-		(rest, [id, sectors]) => rest.subtract(sectors.intersect(stored.get(id) ?? sectors)),
-		absent,
-	);
+async function misplacedIn(clock: Clock, indexed: Stores, stored: Stores): Promise<Bitfield> {
+	const absent: Bitfield[] = [];
+	for (const [id, sectors] of indexed) {
+		const found = stored.get(id) ?? sectors;
+		if (found.equals(sectors)) continue;
+		await ownTurn(clock);
+		absent.push(sectors.subtract(found));
+	}
+	let rest = unionOf(absent);
+	for (const [id, sectors] of indexed) {
+		if (rest.size === 0) break;
+		await ownTurn(clock);
+		rest = rest.subtract(rest.intersect(sectors).intersect(stored.get(id) ?? sectors));
+	}
+	return rest;
 }
 
 /** In halves, because sectors that alternate between many stores make as many runs. */
