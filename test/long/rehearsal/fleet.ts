@@ -3,7 +3,7 @@ import { link, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { PAGE_SECTORS } from '../../../src/codec/holdings-page.ts';
-import { cli } from '../../support/cli.ts';
+import { cliWith } from '../../support/cli.ts';
 import { fleetMiners, setModes } from '../../support/fleet.ts';
 import { ZERO_P_AUX } from '../../support/zero-sectors.ts';
 import type { Mesh } from './mesh.ts';
@@ -15,6 +15,7 @@ const IDLE_EPOCHS = 4;
 /** Calls for which Lotus executes a message. */
 const EXECUTION = /^(GasEstimateMessageGas|GasEstimateGasLimit|StateCall)$/;
 const CALL_COUNT = /^poster_chain_call_(?:seconds_count|failures_total)\{.*?method="(?:Filecoin\.)?(\w+)".*\} (\d+)$/gm;
+const WITHOUT_METER = { NODE_OPTIONS: '' };
 const REPORTS = {
 	[CHAIN_NODE]: [
 		...['status', 'doctor', 'plan', 'deadlines', 'sectors', 'sectors --lose storage-1'],
@@ -93,7 +94,12 @@ export async function timeReports({ cluster }: Mesh): Promise<TimedReport[]> {
 	for (const [node, commands] of Object.entries(REPORTS)) {
 		for (const command of commands) {
 			const startMs = performance.now();
-			const { stdout, stderr } = await cli(...command.split(' '), '--home', cluster.node(node).home.paths.root);
+			const { stdout, stderr } = await cliWith(
+				WITHOUT_METER,
+				...command.split(' '),
+				'--home',
+				cluster.node(node).home.paths.root,
+			);
 			const ms = Math.round(performance.now() - startMs);
 			await writeFile(join(folder, `${node} ${command}.txt`.replaceAll(/[ -]+/g, '-')), stdout + stderr);
 			// A report that finds a problem exits with 1 too.
