@@ -15,6 +15,8 @@ import { bytes, list } from './bounds.ts';
 const BATCH_QUERIES = 48;
 const BATCH_COLLECT_MS = 25;
 const BATCH_ANSWER_MS = 1_000;
+/** Answers that are encoded or decoded in one turn of the event loop. Each can list hundreds of paths. */
+const ANSWERS_PER_TURN = 2;
 
 /** An encoded response, or null if its request must be sent by itself. */
 type Answer = Uint8Array | null;
@@ -59,14 +61,17 @@ export class Batches {
 		this.#waiting.set(key, waiting);
 		await this.#clock.sleep(BATCH_COLLECT_MS);
 		this.#waiting.delete(key);
-		while (waiting.length > 0) void settle(waiting.splice(0, BATCH_QUERIES), send);
+		while (waiting.length > 0) void settle(this.#clock, waiting.splice(0, BATCH_QUERIES), send);
 	}
 }
 
-async function settle(batch: readonly Waiting[], send: Send): Promise<void> {
+async function settle(clock: Clock, batch: readonly Waiting[], send: Send): Promise<void> {
 	try {
 		const answers = batch.length === 1 ? [] : await send(batch.map(({ request }) => request));
-		for (const [index, { resolve }] of batch.entries()) resolve(answers[index] ?? null);
+		for (const [index, { resolve }] of batch.entries()) {
+			if (startsTurn(index)) await clock.nextTurn();
+			resolve(answers[index] ?? null);
+		}
 	} catch (error) {
 		// The other errors are those of the connection, which each request would meet too.
 		const isOfBatch = isPosterError(error, 'query-unknown', 'query-too-long', 'batch-refused');
@@ -78,15 +83,27 @@ async function settle(batch: readonly Waiting[], send: Send): Promise<void> {
 }
 
 /** Leaves out the answers that are late, fail or do not fit, so that one miner delays the others only briefly. */
-export async function answerBatch(clock: Clock, answers: readonly Promise<Uint8Array>[]): Promise<Answer[]> {
+export async function answerBatch(
+	clock: Clock,
+	requests: readonly Uint8Array[],
+	respond: (request: Uint8Array) => Promise<Uint8Array>,
+): Promise<Answer[]> {
 	const late = Promise.withResolvers<null>();
-	const cancel = clock.after(BATCH_ANSWER_MS, () => late.resolve(null));
 	let room = limits.queryResponseBytes / 2;
 	const take = (answer: Answer): Answer => {
 		room -= answer?.length ?? 0;
 		return room >= 0 ? answer : null;
 	};
-	return Promise.all(answers.map((answer) => Promise.race([answer, late.promise]).then(take, () => null))).finally(
-		cancel,
-	);
+	const answers: Promise<Answer>[] = [];
+	for (const [index, request] of requests.entries()) {
+		if (startsTurn(index)) await clock.nextTurn();
+		answers.push(
+			room < 0 ? Promise.resolve(null) : Promise.race([respond(request), late.promise]).then(take, () => null),
+		);
+	}
+	return Promise.all(answers).finally(clock.after(BATCH_ANSWER_MS, () => late.resolve(null)));
+}
+
+function startsTurn(index: number): boolean {
+	return index > 0 && index % ANSWERS_PER_TURN === 0;
 }

@@ -2,6 +2,7 @@
  * Typed requests between members, on one protocol. A request is [name, value]. A response is [value], or
  * [code, message, advice] for an error.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { cborText, cborTuple, decodeAnyCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
@@ -68,7 +69,7 @@ export class Queries {
 	readonly #self: NodeId;
 	readonly #roster: () => Pick<Roster, 'peers' | 'keyChanges'>;
 	readonly #home: Home | undefined;
-	readonly #handlers = new Map<string, Handler<unknown, unknown>>();
+	readonly #handlers = new Map<string, Handler<unknown, Uint8Array>>();
 	readonly #batched = new Set<string>();
 	readonly #turns = new Map<string, Semaphore>();
 	readonly #batches: Batches;
@@ -88,23 +89,37 @@ export class Queries {
 		this.#home = home;
 		streams.onCall(QUERY_PROTOCOL, limits.queryBytes, (peer, bytes, signal) => this.#answer(peer, bytes, signal));
 		this.handle(BATCH, (requests, peer, signal) =>
-			answerBatch(
-				clock,
-				requests.map((one) => this.#answer(peer, one, signal, true)),
-			),
+			answerBatch(clock, requests, (one) => this.#answer(peer, one, signal, true)),
 		);
 	}
 
-	handle<Request, Response>(query: Query<Request, Response>, handler: Handler<Request, Response>): void {
+	/**
+	 * `bulkOf` returns the large part of an immutable response. The last response with that same object is kept in encoded
+	 * form, because each member may ask for it.
+	 */
+	handle<Request, Response>(
+		query: Query<Request, Response>,
+		handler: Handler<Request, Response>,
+		bulkOf?: (response: Response) => object,
+	): void {
 		const { name, callers, isBatched } = query;
 		if (isBatched) this.#batched.add(name);
+		const sent = new WeakMap<object, { readonly response: Response; readonly bytes: Uint8Array }>();
+		const encode = (response: Response): Uint8Array => {
+			const bulk = bulkOf?.(response);
+			const last = bulk && sent.get(bulk);
+			if (last && isDeepStrictEqual(last.response, response)) return last.bytes;
+			const bytes = encodeCbor([valid(name, query.response.safeEncode(response))]);
+			if (bulk) sent.set(bulk, { response, bytes });
+			return bytes;
+		};
 		this.#handlers.set(name, async (value, peer, signal) => {
 			const request = valid(name, query.request.safeParse(value));
 			const isAllowed = peer === this.#self || this.allows(peer, query, request) || this.#hasGrant(peer, value);
 			const redact = callers === 'members' || !this.#member(peer) ? undefined : callers.redact;
 			if (!isAllowed && redact === undefined) throw refusal(query, request);
 			const response = await handler(request, peer, signal);
-			return valid(name, query.response.safeEncode(isAllowed ? response : (redact?.(response) as Response)));
+			return encode(isAllowed ? response : (redact?.(response) as Response));
 		});
 	}
 
@@ -196,7 +211,7 @@ export class Queries {
 				advice: 'Send each by itself.',
 			});
 		try {
-			return encodeCbor([await handler(request, peer, signal)]);
+			return await handler(request, peer, signal);
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
 			return encodeCbor([error.code, error.message, error.advice ?? '']);

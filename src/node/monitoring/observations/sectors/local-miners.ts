@@ -28,7 +28,11 @@ export class LocalMiners {
 		this.fullNode = fullNode;
 		this.follows = follows;
 		const { queries } = ports;
-		queries.handle(MINER, async ({ miner, fresh, digests }) => omitKnown(await this.answer(miner, fresh), digests));
+		queries.handle(
+			MINER,
+			async ({ miner, fresh, digests }) => omitKnown(await this.answer(miner, fresh), digests),
+			({ summary }) => summary.paths,
+		);
 		queries.handle(PARTITIONS, (request) => this.#partitions(request));
 		queries.handle(FAULTS, async ({ miner }) =>
 			(await this.#latest(miner)).state.deadlines.flatMap(({ index: deadline, partitions }) =>

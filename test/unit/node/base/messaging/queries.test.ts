@@ -79,6 +79,55 @@ test('a slow miner does not hold up its batch, and large answers arrive whole', 
 	assert.equal(await answers[7], 'late');
 });
 
+test('neither side handles a whole batch in one turn of the event loop', async (t) => {
+	let turn = 0;
+	let next = setImmediate(function count() {
+		turn++;
+		next = setImmediate(count);
+	});
+	t.after(() => clearImmediate(next));
+	const { answers } = await askFleet(t, 'turns', () => String(turn));
+	const [sent, received] = await Promise.all(
+		[answers, answers.map((one) => one.then(() => turn))].map((all) => Promise.all(all)),
+	);
+	for (const turns of [sent, received]) assert.ok(new Set(turns).size >= 10, turns.join());
+});
+
+test('a batch that is full does not compute the remaining answers', async (t) => {
+	const answer = t.mock.fn(() => 'x'.repeat(limits.queryResponseBytes / 3));
+	b.handle({ ...GREET, name: 'large', isBatched: true }, answer);
+	const answers = await a.ask(
+		'b',
+		BATCH,
+		NUMBERS.map((word) => encodeCbor(['large', word])),
+	);
+	assert.deepEqual(
+		answers.map(Boolean),
+		NUMBERS.map((word) => word === '0'),
+	);
+	assert.ok(answer.mock.callCount() < 10);
+});
+
+test('a large response is encoded again only when a part of it changes', async (t) => {
+	const check = t.mock.fn(() => true);
+	const response = z.object({ word: z.string(), list: z.array(z.int()) });
+	const [query, list] = [{ ...GREET, name: 'bulky', response }, [1, 2]];
+	b.handle(
+		{ ...query, response: response.refine(check) },
+		(word) => ({ word, list }),
+		() => list,
+	);
+	for (const [word, isEncoded] of [
+		['x', true],
+		['x', false],
+		['y', true],
+	]) {
+		check.mock.resetCalls();
+		assert.deepEqual(await a.ask('b', query, word), { word, list });
+		assert.equal(check.mock.callCount() > 0, isEncoded);
+	}
+});
+
 test('a batch runs neither another batch nor a query that may change something', async () => {
 	let runs = 0;
 	b.handle({ ...GREET, name: 'change' }, () => String(++runs));
