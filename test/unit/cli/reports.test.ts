@@ -1,4 +1,5 @@
 /** Input and output of the mesh-wide reports. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findClaims } from '../../../src/cli/commands/claims-change.ts';
@@ -12,11 +13,12 @@ import { maintenance } from '../../../src/node/monitoring/verdict/planning/maint
 import { plan } from '../../../src/node/monitoring/verdict/planning/plan.ts';
 import { claimsReport } from '../../../src/node/operations/control/views.ts';
 import { historyRow, minerWith, prover, situationOf } from '../../support/operations.ts';
+import { systemClock } from '../../support/system-clock.ts';
 import { holder, item, view } from '../../support/views.ts';
 
 const totals = { proven: 0, missed: 0, posted: 0, landed: 1 };
 
-test("a member's name cannot control the terminal or start a line", () => {
+test("a member's name cannot control the terminal or start a line", async () => {
 	const name = 'x\u001b[2J\u009b\u202e\r\nforged';
 	const situation = situationOf([minerWith(1000, { 0: 1 })], [{ ...prover('a', 1), name }]);
 	const history = { totals, rows: [historyRow(0, { prover: name })] };
@@ -25,7 +27,7 @@ test("a member's name cannot control the terminal or start a line", () => {
 		renderHistory(history),
 		historyCsv(history),
 		renderPlan(plan(situation, { lose: name })),
-		renderMaintenance(maintenance(situation, name, 5)),
+		renderMaintenance(await maintenance(systemClock, situation, name, 5)),
 	]) {
 		assert.match(text, / forged/);
 		for (const raw of ['\u001b[2J', '\u009b', '\u202e', '\r', '\nforged']) assert.ok(!text.includes(raw), text);

@@ -25,7 +25,12 @@ export interface Window extends Demand {
 	readonly partitions: number;
 }
 
-export interface Forecast extends Window, Finish, Misfit {
+/** It refers to its parts, because copying their fields is slow with thousands of windows. */
+export interface Forecast extends Misfit {
+	readonly window: Window;
+	readonly proving: Finish;
+	/** Includes the wait for slow storage. Null without a slot. */
+	readonly endMs: number | null;
 	/** The time between the last proof and the safety margin before the close. */
 	readonly spareMs: number | null;
 	/** Those of `lostSectors` that have several holders, of which one may remain. */
@@ -92,15 +97,15 @@ export function nextDeadline(known: Pick<Situation, 'epoch' | 'epochMs' | 'summa
 	};
 }
 
-/** Ordered by close. Members that are down or draining count as lost too. */
-export function forecast(situation: Situation, windows: readonly Window[], lost?: Member): readonly Forecast[] {
+/** Ordered by close, and computed on demand. Members that are down or draining count as lost too. */
+export function forecast(situation: Situation, windows: readonly Window[], lost?: Member): IteratorObject<Forecast> {
 	const { epoch, epochMs, summaries } = situation;
 	const paths = summaries.map(({ minerId }) => new PlannedPath(situation, actorId(minerId), lost));
 	const miners = new Map(paths.map((path) => [path.miner, minerWith(path)]));
 	const present = situation.members.filter((member) => member.state === 'up' && member !== lost);
 	const reads = new ReadSchedule(present.map(({ name }) => name));
-	return schedule(windows, slotsOf(present, paths), epochMs).map((window) => {
-		const { partitions, proofs, summary, challenge, closeMs, proofMs } = window;
+	return schedule(windows, slotsOf(present, paths), epochMs).map(([window, proving]) => {
+		const { partitions, proofs, summary, challenge, closeMs } = window;
 		const { whole, absent, unserved } = miners.get(window.miner) as ReturnType<typeof minerWith>;
 		const limitMs = closeMs - limits.marginEpochs * epochMs;
 		const scale = proofs / Math.max(1, summary.duePartitions);
@@ -111,13 +116,13 @@ export function forecast(situation: Situation, windows: readonly Window[], lost?
 			startMs: Math.max(0, (challenge - epoch) * epochMs),
 		});
 		// The last proof starts when the last sector has been read.
-		const readEndMs = reading === undefined ? 0 : reading.endMs + proofMs;
-		const endMs = window.endMs === null ? null : Math.max(window.endMs, readEndMs);
+		const readEndMs = reading === undefined ? 0 : reading.endMs + proving.proofMs;
+		const endMs = proving.endMs === null ? null : Math.max(proving.endMs, readEndMs);
 		const spareMs = endMs === null || proofs === 0 ? null : limitMs - endMs;
 		const doubtfulSectors = absent.length > 1 ? sharedSectors(summary) : 0;
 		const lostSectors = partitions === 0 ? 0 : summary.atRisk + sectorsLostWith(summary, absent);
-		const isProvingLate = proofs > 0 && (window.endMs ?? 0) > limitMs;
-		const isReadingLate = reading !== undefined && readEndMs > Math.max(limitMs, window.endMs ?? 0);
+		const isProvingLate = proofs > 0 && (proving.endMs ?? 0) > limitMs;
+		const isReadingLate = reading !== undefined && readEndMs > Math.max(limitMs, proving.endMs ?? 0);
 		const problems: Problem[] = [];
 		if (endMs === null) problems.push('no-prover');
 		if (isProvingLate) problems.push('too-slow');
@@ -125,8 +130,7 @@ export function forecast(situation: Situation, windows: readonly Window[], lost?
 		if (lostSectors > 0) problems.push('sectors-lost');
 		if (partitions > 0) problems.push(...unserved);
 		const slowStorage = isReadingLate ? withoutEnd(reading) : null;
-		// `schedule` has copied the window, and a second copy is slow with thousands of them.
-		return Object.assign(window, { endMs, spareMs, lostSectors, doubtfulSectors, slowStorage, problems });
+		return { window, proving, endMs, spareMs, lostSectors, doubtfulSectors, slowStorage, problems };
 	});
 }
 

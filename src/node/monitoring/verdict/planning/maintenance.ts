@@ -1,7 +1,9 @@
 /** `maintenance`: the next interval in which no deadline depends on a member. */
+
 import { minerAddress } from '../../../../codec/address.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import type { Clock } from '../../../../ports/clock.ts';
 import { type Member, serves } from '../../observations/members/members.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
 import { soleSectors } from '../../observations/sectors/holders.ts';
@@ -49,8 +51,15 @@ export interface MaintenanceReport {
 }
 
 const MINUTE_MS = 60_000;
+/** A miner has 144 windows. */
+const WINDOWS_PER_TURN = 1024;
 
-export function maintenance(situation: Situation, node: string, minutes: number): MaintenanceReport {
+export async function maintenance(
+	clock: Clock,
+	situation: Situation,
+	node: string,
+	minutes: number,
+): Promise<MaintenanceReport> {
 	const { epoch, epochMs, wallMs, summaries } = situation;
 	const member = findMember(situation, node);
 	const onRequest = situation.miners.filter((miner) => isUnfollowed(situation, miner));
@@ -62,24 +71,28 @@ export function maintenance(situation: Situation, node: string, minutes: number)
 		}))
 		.filter(({ problems }) => problems.length > 0);
 	const windows = windowsOf(situation).map((window) => withRecovery(window, epoch));
-	const without = forecast(situation, windows, member);
+	const without = await collect(clock, forecast(situation, windows, member));
 	// A slow deadline may be the result of a backlog, so the member must help with the ones before it too.
 	const backlog = backlogOf(without);
-	const needs = forecast(situation, windows)
-		.map((usual, i) => ({ ...usual, problems: problemsWithout(member, without[i] as Forecast, backlog.has(i)) }))
+	const needs = (await collect(clock, forecast(situation, windows)))
+		.map(({ window, endMs }, i) => ({
+			window,
+			endMs,
+			problems: problemsWithout(member, without[i] as Forecast, backlog.has(i)),
+		}))
 		.filter(({ problems }) => problems.length > 0)
-		.sort((a, b) => a.neededFrom - b.neededFrom);
+		.sort((a, b) => a.window.neededFrom - b.window.neededFrom);
 	const gaps: Interval[] = [];
 	let startInMs = 0;
-	for (const need of needs) {
+	for (const { window, endMs } of needs) {
 		// The current epoch may be almost over.
-		const endInMs = (need.neededFrom - epoch - 1) * epochMs;
-		const endedBy = { miner: minerAddress(need.miner), deadline: need.summary.index };
+		const endInMs = (window.neededFrom - epoch - 1) * epochMs;
+		const endedBy = { miner: minerAddress(window.miner), deadline: window.summary.index };
 		if (endInMs > startInMs)
 			gaps.push({ startInMs, startWallMs: wallMs + startInMs, endWallMs: wallMs + endInMs, endedBy });
-		startInMs = Math.max(startInMs, confirmedInMs(situation, need));
+		startInMs = Math.max(startInMs, confirmedInMs(situation, window, endMs));
 	}
-	if (needs.every(({ challenge }) => challenge <= epoch)) {
+	if (needs.every(({ window }) => window.challenge <= epoch)) {
 		gaps.push({ startInMs, startWallMs: wallMs + startInMs, endWallMs: null, endedBy: null });
 	}
 	if (attached.length > 0) gaps.length = 0;
@@ -97,6 +110,15 @@ export function maintenance(situation: Situation, node: string, minutes: number)
 		awaitingRecovery: summaries.reduce((sum, summary) => sum + summary.recovering + undeclared(summary), 0),
 		attached: attached.map(({ miner }) => miner),
 	};
+}
+
+async function collect(clock: Clock, forecasts: Iterable<Forecast>): Promise<readonly Forecast[]> {
+	const all: Forecast[] = [];
+	for (const one of forecasts) {
+		if (all.length % WINDOWS_PER_TURN === 0) await clock.nextTurn();
+		all.push(one);
+	}
+	return all;
 }
 
 /** Faulty sectors that have a usable copy and are not declared recovered yet. */
@@ -122,10 +144,10 @@ function lengthMs({ startWallMs, endWallMs }: Interval): number {
 function backlogOf(forecasts: readonly Forecast[]): ReadonlySet<number> {
 	const backlog = new Set<number>();
 	let fromMs = Infinity;
-	for (const [i, { problems, proofs, startMs, endMs }] of [...forecasts.entries()].reverse()) {
-		if (!problems.includes('too-slow') && (proofs === 0 || (endMs ?? 0) <= fromMs)) continue;
+	for (const [i, { problems, window, endMs }] of [...forecasts.entries()].reverse()) {
+		if (!problems.includes('too-slow') && (window.proofs === 0 || (endMs ?? 0) <= fromMs)) continue;
 		backlog.add(i);
-		fromMs = Math.min(fromMs, startMs);
+		fromMs = Math.min(fromMs, window.startMs);
 	}
 	return backlog;
 }
@@ -138,7 +160,7 @@ function solves(member: Member, problem: Problem, miner: ActorId): boolean {
 /** Leaves out the problems that the member could not solve anyway. */
 function problemsWithout(
 	member: Member,
-	{ problems, miner, summary, doubtfulSectors }: Forecast,
+	{ problems, window: { miner, summary }, doubtfulSectors }: Forecast,
 	isBacklog: boolean,
 ): readonly Problem[] {
 	// The summary does not say whose sectors are missing, so they may belong to any member that is down.
@@ -149,7 +171,7 @@ function problemsWithout(
 }
 
 /** When the deadline's messages should be confirmed, plus the safety margin. */
-function confirmedInMs({ epoch, epochMs }: Situation, { open, endMs, closeMs }: Forecast): number {
+function confirmedInMs({ epoch, epochMs }: Situation, { open, closeMs }: Window, endMs: number | null): number {
 	const sentMs = Math.max(endMs ?? closeMs, (open + limits.submitDelayEpochs - epoch) * epochMs);
 	return Math.min(closeMs, sentMs + (limits.confirmationEpochs + limits.marginEpochs) * epochMs);
 }

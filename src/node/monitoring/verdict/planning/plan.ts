@@ -1,7 +1,7 @@
 /** `plan`: whether each deadline of the next proving period fits. */
 import { minerAddress } from '../../../../codec/address.ts';
 import { PosterError } from '../../../../domain/errors.ts';
-import type { MinerSummary } from '../../observations/sectors/api.ts';
+import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';
 import { attachedProblems, forecast, requireDeadlines, type Window, windowsOf } from './forecast.ts';
 import { lossOf } from './loss.ts';
@@ -64,30 +64,35 @@ export function plan(whole: Situation, { lose, addBytes, miner }: PlanRequest): 
 	requireDeadlines(situation, onRequest);
 	const { windows, add } =
 		addBytes === undefined ? { windows: windowsOf(situation), add: null } : grow(situation, addBytes, miner);
+	const next = nextOf(windows, epoch);
 	// Windows that close after the last of the next ones cannot delay them.
-	const lastClose = nextOf(windows, epoch).reduce((last, { close }) => Math.max(last, close), -Infinity);
+	const lastClose = next.values().reduce((last, { close }) => Math.max(last, close), -Infinity);
 	const relevant = windows.filter(({ close }) => close <= lastClose);
-	const next = nextOf(forecast(situation, relevant, lost), epoch);
-	const deadlines = next.map((window): PlannedDeadline => {
-		const { open, close, partitions, slots, untimedSlots, endMs, spareMs, lostSectors, slowStorage, problems } = window;
-		return {
-			miner: minerAddress(window.miner),
-			deadline: window.summary.index,
-			open,
-			close,
-			openInMs: (open - epoch) * epochMs,
-			partitions,
-			slots,
-			untimedSlots,
-			reservePartitions: window.reserveProofs,
-			neededMs: endMs === null || partitions === 0 ? null : endMs - (window.challenge - epoch) * epochMs,
-			spareMs,
-			lostSectors,
-			slowStorage,
-			fits: problems.length === 0,
-			problems,
-		};
-	});
+	const forecasts = forecast(situation, relevant, lost)
+		.filter(({ window }) => next.has(window))
+		.toArray();
+	const deadlines = forecasts.map(
+		({ window, proving, endMs, spareMs, lostSectors, slowStorage, problems }): PlannedDeadline => {
+			const { open, close, partitions } = window;
+			return {
+				miner: minerAddress(window.miner),
+				deadline: window.summary.index,
+				open,
+				close,
+				openInMs: (open - epoch) * epochMs,
+				partitions,
+				slots: proving.slots,
+				untimedSlots: proving.untimedSlots,
+				reservePartitions: proving.reserveProofs,
+				neededMs: endMs === null || partitions === 0 ? null : endMs - (window.challenge - epoch) * epochMs,
+				spareMs,
+				lostSectors,
+				slowStorage,
+				fits: problems.length === 0,
+				problems,
+			};
+		},
+	);
 	const [tightest = null] = tightestFirst(deadlines);
 	const down = members.filter(({ state }) => state !== 'up').map(({ name }) => name);
 	const alarms = seriousAlarms(situation.incidents);
@@ -103,9 +108,11 @@ export function plan(whole: Situation, { lose, addBytes, miner }: PlanRequest): 
 }
 
 /** The first window of each deadline whose challenge is still ahead. */
-function nextOf<W extends Window>(windows: readonly W[], epoch: number): W[] {
-	const coming = windows.filter(({ challenge }) => challenge > epoch);
-	return [...Map.groupBy(coming, ({ summary }) => summary).values()].map(([first]) => first as W);
+function nextOf(windows: readonly Window[], epoch: number): ReadonlySet<Window> {
+	const first = new Map<DeadlineSummary, Window>();
+	for (const window of windows)
+		if (window.challenge > epoch && !first.has(window.summary)) first.set(window.summary, window);
+	return new Set(first.values());
 }
 
 function grow(

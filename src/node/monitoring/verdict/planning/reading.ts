@@ -22,6 +22,14 @@ interface Reader extends Omit<Reading, 'endMs'> {
 	readonly sharedPart: number;
 }
 
+/** The holders of a miner's sectors that are up. */
+interface Readers {
+	readonly present: readonly Reader[];
+	readonly sharers: readonly Reader[];
+	/** While every holder is present, the shared sectors of the slowest one can be read elsewhere. */
+	readonly hasSpare: boolean;
+}
+
 interface Finished {
 	readonly reader: Reader;
 	readonly endMs: number;
@@ -37,7 +45,7 @@ export interface ReadDemand {
 
 export class ReadSchedule {
 	readonly #present: readonly string[];
-	readonly #readers = new Map<MinerSummary, readonly Reader[]>();
+	readonly #readers = new Map<MinerSummary, Readers>();
 	/** By node and path. */
 	readonly #freeAtMs = new Map<string, number>();
 
@@ -48,25 +56,31 @@ export class ReadSchedule {
 
 	/** Call this in order of the close. Undefined if nothing is read from a measured path. */
 	place(miner: MinerSummary, { summary, scale, startMs, closeMs }: ReadDemand): Reading | undefined {
-		const all = this.#readers.get(miner) ?? readersOf(miner);
-		this.#readers.set(miner, all);
-		const readers = all.filter(({ node }) => this.#present.includes(node));
-		const shared = sharedSectors(summary);
+		const { present, sharers, hasSpare } = this.#readers.get(miner) ?? this.#findReaders(miner);
+		const shared = sharers.length === 0 ? 0 : sharedSectors(summary);
 		const finish = (reader: Reader, sharedCount: number): Finished => {
 			const ms = (soleSectors(summary, reader.node) + sharedCount * reader.sharedPart) * scale * reader.msPerSector;
 			return { reader, endMs: ms === 0 ? 0 : Math.max(startMs, this.#freeAtMs.get(reader.key) ?? 0) + ms };
 		};
-		const sharers = readers.filter(({ sharedPart }) => sharedPart > 0).map((reader) => finish(reader, shared));
-		// While every holder is present, the shared sectors of the slowest one can be read elsewhere.
-		const needed = sharers.sort(lastFirst).slice(readers.length === all.length && sharers.length > 1 ? 1 : 0);
-		const readings = [...needed, ...readers.map((reader) => finish(reader, 0))]
-			.filter(({ endMs }) => endMs > 0)
-			.sort(lastFirst);
-		for (const { reader, endMs } of readings.toReversed()) this.#freeAtMs.set(reader.key, Math.min(endMs, closeMs));
-		const [last] = readings;
+		const spared = hasSpare ? sharers.map((reader) => finish(reader, shared)).sort(lastFirst)[0]?.reader : undefined;
+		let last: Finished | undefined;
+		for (const reader of present) {
+			const reading = finish(reader, reader === spared ? 0 : shared);
+			if (reading.endMs > 0) this.#freeAtMs.set(reader.key, Math.min(reading.endMs, closeMs));
+			if (reading.endMs > (last?.endMs ?? 0)) last = reading;
+		}
 		if (last === undefined) return undefined;
 		const { node, path, sectorsPerSecond } = last.reader;
 		return { node, path, sectorsPerSecond, endMs: last.endMs };
+	}
+
+	#findReaders(miner: MinerSummary): Readers {
+		const all = readersOf(miner);
+		const present = all.filter(({ node }) => this.#present.includes(node));
+		const sharers = present.filter(({ sharedPart }) => sharedPart > 0);
+		const readers = { present, sharers, hasSpare: present.length === all.length && sharers.length > 1 };
+		this.#readers.set(miner, readers);
+		return readers;
 	}
 }
 

@@ -96,7 +96,7 @@ export function schedule<D extends Demand>(
 	demands: readonly D[],
 	slots: readonly Slot[],
 	epochMs: number,
-): readonly (D & Finish)[] {
+): IteratorObject<readonly [D, Finish]> {
 	const freeAt = new Map<Slot, number>();
 	/** Returns the end of the last proof, and the number of proofs in reserve slots. */
 	const occupy = (queues: readonly Queue[], proofs: number, closeMs: number): readonly [number, number] => {
@@ -114,7 +114,7 @@ export function schedule<D extends Demand>(
 	};
 	// A slot's time depends only on the miner and its proof type.
 	const timesByMiner = new Map<ActorId, readonly { slot: Slot; proofMs: ReturnType<Slot['proofMs']> }[]>();
-	const place = (demand: D): D & Finish => {
+	const place = (demand: D): Finish => {
 		const { proofs, startMs, closeMs } = demand;
 		const times = timesByMiner.get(demand.miner) ?? slots.map((slot) => ({ slot, proofMs: slot.proofMs(demand) }));
 		timesByMiner.set(demand.miner, times);
@@ -128,23 +128,24 @@ export function schedule<D extends Demand>(
 		const limitMs = closeMs - limits.marginEpochs * epochMs;
 		const late = Math.max(0, proofs - finishedBy(ordinary, limitMs));
 		const queues = late === 0 ? ordinary : all;
-		const placed = {
-			...demand,
+		const finish = (endMs: number | null, reserveProofs = 0): Finish => ({
 			slots: queues.length,
 			untimedSlots: times.filter(({ proofMs }) => proofMs === 'untimed').length,
 			proofMs: queues.length === 0 ? 0 : Math.min(...queues.map(({ proofMs }) => proofMs)),
-			reserveProofs: 0,
-		};
-		if (proofs === 0) return { ...placed, endMs: startMs };
-		if (queues.length === 0) return { ...placed, endMs: null };
-		if (late === 0 || late === proofs || finishedBy(reserves, limitMs) < late) {
-			const [endMs, reserveProofs] = occupy(queues, proofs, closeMs);
-			return { ...placed, endMs, reserveProofs };
-		}
+			reserveProofs,
+			endMs,
+		});
+		if (proofs === 0) return finish(startMs);
+		if (queues.length === 0) return finish(null);
+		if (late === 0 || late === proofs || finishedBy(reserves, limitMs) < late)
+			return finish(...occupy(queues, proofs, closeMs));
 		const ends = [occupy(ordinary, proofs - late, closeMs), occupy(reserves, late, closeMs)].map(([endMs]) => endMs);
-		return { ...placed, endMs: Math.max(...ends), reserveProofs: late };
+		return finish(Math.max(...ends), late);
 	};
-	return demands.toSorted((a, b) => a.closeMs - b.closeMs).map(place);
+	return demands
+		.toSorted((a, b) => a.closeMs - b.closeMs)
+		.values()
+		.map((demand) => [demand, place(demand)]);
 }
 
 function finishedBy(queues: readonly Queue[], ms: number): number {
@@ -155,7 +156,7 @@ function finishedBy(queues: readonly Queue[], ms: number): number {
 
 /** Bisects, because `--add` can ask for any number of proofs. */
 function earliestEnd(queues: readonly Queue[], proofs: number): number {
-	let early = 0;
+	let early = Math.ceil(Math.min(...queues.map(({ fromMs, proofMs }) => fromMs + proofMs))) - 1;
 	let late = Math.min(...queues.map(({ fromMs, proofMs }) => fromMs + proofs * proofMs));
 	for (let i = 0; i < BISECTIONS && late - early > 1; i++) {
 		const middle = Math.floor((early + late) / 2);

@@ -17,15 +17,19 @@ type Verdicts = Partial<Pick<Judgment, 'verdicts'>>;
 export type PlanAnswer = Added<PlanReport, 'attached'> & Verdicts;
 export type MaintenanceAnswer = Added<MaintenanceReport, 'attached' | 'awaitingRecovery'> & Verdicts;
 
-export function startPlanning({ control }: Needs<'control'>, situation: Situations, latest: () => Judgment) {
+export function startPlanning(
+	{ clock, control }: Needs<'clock' | 'control'>,
+	situation: Situations,
+	latest: () => Judgment,
+) {
 	return serve(control, {
 		'GET /plan': withQuery(PlanQuery, (request): PlanAnswer => {
 			const { incidents, verdicts } = latest();
 			return { ...plan(situation(incidents), request), verdicts };
 		}),
-		'GET /maintenance': withQuery(MaintenanceQuery, ({ node, minutes }): MaintenanceAnswer => {
+		'GET /maintenance': withQuery(MaintenanceQuery, async ({ node, minutes }): Promise<MaintenanceAnswer> => {
 			const { incidents, verdicts } = latest();
-			return { ...maintenance(situation(incidents), node, minutes), verdicts };
+			return { ...(await maintenance(clock, situation(incidents), node, minutes)), verdicts };
 		}),
 		'GET /verdicts': () => ({ verdicts: latest().verdicts }),
 	});

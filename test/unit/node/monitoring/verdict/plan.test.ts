@@ -1,4 +1,5 @@
 /** A deadline has 36 minutes from its challenge to the safety margin. */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { actorId } from '../../../../../src/domain/ids.ts';
@@ -8,6 +9,7 @@ import { nextDeadline } from '../../../../../src/node/monitoring/verdict/plannin
 import { maintenance } from '../../../../../src/node/monitoring/verdict/planning/maintenance.ts';
 import { plan } from '../../../../../src/node/monitoring/verdict/planning/plan.ts';
 import { MINUTE, member, minerWith, prover, situationOf } from '../../../../support/operations.ts';
+import { systemClock } from '../../../../support/system-clock.ts';
 
 const two = [prover('a', 10), prover('b', 10)];
 
@@ -69,10 +71,10 @@ test('added storage fills the emptiest deadlines first', () => {
 	assert.equal(plan(situation, { addBytes: 2 ** 66 }).fits, false);
 });
 
-test('nothing is promised while the deadlines of a miner are unknown', () => {
+test('nothing is promised while the deadlines of a miner are unknown', async () => {
 	const situation = { ...situationOf([minerWith(1000, {})], two), miners: [actorId(1000), actorId(2000)] };
 	assert.throws(() => plan(situation, {}), { code: 'plan-no-deadlines' });
-	assert.throws(() => maintenance(situation, 'a', 1), { code: 'plan-no-deadlines' });
+	await assert.rejects(maintenance(systemClock, situation, 'a', 1), { code: 'plan-no-deadlines' });
 });
 
 test('the next deadline skips empty ones and wraps into the next proving period', () => {
@@ -86,58 +88,84 @@ test('the next deadline skips empty ones and wraps into the next proving period'
 	assert.equal(at(200)?.challengeInMs, 1440 * MINUTE);
 });
 
-test('maintenance takes the first gap that is long enough, and ends before a challenge', () => {
+test('maintenance takes the first gap that is long enough, and ends before a challenge', async () => {
 	const situation = situationOf([minerWith(1000, { 0: 1, 1: 1, 5: 1 })], two);
-	const interval = (node: string, minutes: number) => maintenance(situation, node, minutes).interval;
-	assert.partialDeepStrictEqual(interval('store', 39), { startInMs: 0, endWallMs: 39.5 * MINUTE });
-	assert.partialDeepStrictEqual(interval('store', 40), { startInMs: 88.5 * MINUTE, endedBy: { deadline: 5 } });
-	assert.partialDeepStrictEqual(interval('a', 9999), { startInMs: 0, endWallMs: null });
-	assert.partialDeepStrictEqual(maintenance(situation, 'chain', 1440), {
+	const interval = async (node: string, minutes: number) =>
+		(await maintenance(systemClock, situation, node, minutes)).interval;
+	assert.partialDeepStrictEqual(await interval('store', 39), { startInMs: 0, endWallMs: 39.5 * MINUTE });
+	assert.partialDeepStrictEqual(await interval('store', 40), { startInMs: 88.5 * MINUTE, endedBy: { deadline: 5 } });
+	assert.partialDeepStrictEqual(await interval('a', 9999), { startInMs: 0, endWallMs: null });
+	assert.partialDeepStrictEqual(await maintenance(systemClock, situation, 'chain', 1440), {
 		interval: null,
 		longest: { endedBy: { deadline: 0 } },
 	});
 });
 
-test('an open deadline needs its members until its proofs are on chain', () => {
+test('maintenance yields to the event loop within each forecast of a fleet', async (t) => {
+	const miners = Array.from({ length: 40 }, (_, i) => minerWith(1000 + i, { 0: 1 }));
+	const nextTurn = t.mock.fn(async () => undefined);
+	await maintenance({ nextTurn }, situationOf(miners, two), 'store', 10);
+	assert.ok(nextTurn.mock.callCount() >= 10);
+});
+
+test('an open deadline needs its members until its proofs are on chain', async () => {
 	const miner = minerWith(1000, { 0: 1 });
-	const startInMs = () =>
-		maintenance({ ...situationOf([miner], two, 130), proofsMade: () => 1 }, 'chain', 40).interval?.startInMs;
-	assert.equal(startInMs(), 6.5 * MINUTE);
+	const startInMs = async () =>
+		(await maintenance(systemClock, { ...situationOf([miner], two, 130), proofsMade: () => 1 }, 'chain', 40)).interval
+			?.startInMs;
+	assert.equal(await startInMs(), 6.5 * MINUTE);
 	for (const deadline of miner.deadlines) deadline.provenPartitions = deadline.partitions;
-	assert.equal(startInMs(), 0);
+	assert.equal(await startInMs(), 0);
 });
 
-test('a prover is needed from the first of the deadlines that form a backlog', () => {
+test('a prover is needed from the first of the deadlines that form a backlog', async () => {
 	const situation = situationOf([minerWith(1000, { 0: 3 }), minerWith(2000, { 0: 3 }, 130)], two);
-	assert.deepEqual(maintenance(situation, 'a', 10).interval?.endedBy, { miner: 'f01000', deadline: 0 });
+	assert.deepEqual((await maintenance(systemClock, situation, 'a', 10)).interval?.endedBy, {
+		miner: 'f01000',
+		deadline: 0,
+	});
 });
 
-test('a member whose full node, sender or store has failed is no substitute', () => {
+test('a member whose full node, sender or store has failed is no substitute', async () => {
 	const situation = situationOf([minerWith(1000, { 0: 1 })], [...two, member('spare', ['chain', 'submitter'])]);
 	const alarmOf = (code, subject) => ({ code, subject, facts: code === 'sender-refused' ? { miner: subject } : {} });
-	const without = (node, code, subject, ...nodes) =>
-		maintenance(
-			{
-				...situation,
-				incidents: mergeIncidents(nodes.flatMap((name) => incidentsOf([alarmOf(code, subject)], name, String, 0))),
-			},
-			node,
-			40,
+	const without = async (node, code, subject, ...nodes) =>
+		(
+			await maintenance(
+				systemClock,
+				{
+					...situation,
+					incidents: mergeIncidents(nodes.flatMap((name) => incidentsOf([alarmOf(code, subject)], name, String, 0))),
+				},
+				node,
+				40,
+			)
 		).problems;
-	assert.deepEqual(without('chain', 'chain-lost', 'spare', 'spare'), ['no-chain', 'no-submitter']);
-	assert.deepEqual(without('chain', 'chain-stalled', 'chain', 'chain', 'spare'), []);
-	assert.deepEqual(without('chain', 'sender-refused', 'f01000', 'spare'), ['no-submitter']);
-	assert.deepEqual(without('chain', 'sender-refused', 'f02000', 'spare'), []);
-	assert.deepEqual(without('a', 'store-stalled', 'b', 'b'), ['no-prover']);
+	assert.deepEqual(await without('chain', 'chain-lost', 'spare', 'spare'), ['no-chain', 'no-submitter']);
+	assert.deepEqual(await without('chain', 'chain-stalled', 'chain', 'chain', 'spare'), []);
+	assert.deepEqual(await without('chain', 'sender-refused', 'f01000', 'spare'), ['no-submitter']);
+	assert.deepEqual(await without('chain', 'sender-refused', 'f02000', 'spare'), []);
+	assert.deepEqual(await without('a', 'store-stalled', 'b', 'b'), ['no-prover']);
 });
 
-test('a mirror that drains or has only just stopped is no substitute', () => {
+test('a mirror that drains or has only just stopped is no substitute', async () => {
 	const paths = ['store', 'mirror'].map((node) => ({ node, sectors: 2349, problem: null }));
 	const miner = { ...minerWith(1000, { 0: 1 }), paths };
 	for (const deadline of miner.deadlines) deadline.lostWith = {};
-	const problems = (state) =>
-		maintenance(situationOf([miner], [...two, member('mirror', ['storage'], { state })]), 'store', 40).problems;
-	assert.deepEqual(['up', 'draining', 'down'].map(problems), [[], ['sectors-lost'], ['sectors-lost']]);
+	const problems = async (state) =>
+		(
+			await maintenance(
+				systemClock,
+				situationOf([miner], [...two, member('mirror', ['storage'], { state })]),
+				'store',
+				40,
+			)
+		).problems;
+	assert.deepEqual(await Promise.all(['up', 'draining', 'down'].map(problems)), [
+		[],
+		['sectors-lost'],
+		['sectors-lost'],
+	]);
 });
 
 const path = (node, name, sectors, sectorsPerSecond) => ({
@@ -183,28 +211,31 @@ test('a fast mirror covers a slow storage node for as long as it runs', () => {
 	);
 });
 
-test('maintenance keeps a member up from the check of faulty sectors to their proof', () => {
-	const report = (node, change) => {
+test('maintenance keeps a member up from the check of faulty sectors to their proof', async () => {
+	const report = async (node, change) => {
 		const miner = minerWith(1000, { 5: 1 });
 		for (const counts of [miner, miner.deadlines[5]])
 			Object.assign(counts, { faulty: 2349, duePartitions: 0, ...change });
-		return maintenance(situationOf([miner], [prover('a', 10)]), node, 30);
+		return await maintenance(systemClock, situationOf([miner], [prover('a', 10)]), node, 30);
 	};
 	// The fault cutoff is at epoch 330, and the challenge at 380.
 	for (const node of ['store', 'chain', 'a']) {
-		assert.partialDeepStrictEqual(report(node), { awaitingRecovery: 2349, interval: { endWallMs: 134.5 * MINUTE } });
+		assert.partialDeepStrictEqual(await report(node), {
+			awaitingRecovery: 2349,
+			interval: { endWallMs: 134.5 * MINUTE },
+		});
 	}
-	assert.partialDeepStrictEqual(report('store', { recovering: 2349, duePartitions: 1 }), {
+	assert.partialDeepStrictEqual(await report('store', { recovering: 2349, duePartitions: 1 }), {
 		awaitingRecovery: 2349,
 		interval: { endWallMs: 189.5 * MINUTE },
 	});
-	assert.partialDeepStrictEqual(report('chain', { noHolder: 2349 }), {
+	assert.partialDeepStrictEqual(await report('chain', { noHolder: 2349 }), {
 		awaitingRecovery: 0,
 		interval: { endWallMs: null },
 	});
 });
 
-test('without a chain node, a member can be down only if the others can serve a request', () => {
+test('without a chain node, a member can be down only if the others can serve a request', async () => {
 	const miners = [actorId(1000)];
 	const attached = (provers) => ({
 		...situationOf([], [], -1),
@@ -214,12 +245,12 @@ test('without a chain node, a member can be down only if the others can serve a 
 	});
 	assert.partialDeepStrictEqual(plan(attached(two), { lose: 'a' }), { fits: true, attached: [{ miner: 'f01000' }] });
 	assert.equal(plan(attached(two.slice(0, 1)), { lose: 'a' }).fits, false);
-	assert.equal(maintenance(attached(two), 'a', 60).interval.startInMs, 0);
-	assert.partialDeepStrictEqual(maintenance(attached(two.slice(0, 1)), 'a', 60), {
+	assert.equal((await maintenance(systemClock, attached(two), 'a', 60)).interval.startInMs, 0);
+	assert.partialDeepStrictEqual(await maintenance(systemClock, attached(two.slice(0, 1)), 'a', 60), {
 		interval: null,
 		problems: ['no-prover'],
 	});
-	assert.partialDeepStrictEqual(maintenance(attached(two), 'store', 60), {
+	assert.partialDeepStrictEqual(await maintenance(systemClock, attached(two), 'store', 60), {
 		interval: null,
 		problems: ['sectors-lost'],
 	});
