@@ -43,7 +43,11 @@ export function epochText(epoch: number): string {
 	return epoch < 0 ? 'epoch unknown' : `epoch ${epoch}`;
 }
 
+/** `localeCompare` with options would build one for each comparison. */
+let collator: Intl.Collator | undefined;
+
 /** Sorts store-2 before store-10. */
 export function compareNames(a: string, b: string): number {
-	return a.localeCompare(b, 'en', { numeric: true });
+	collator ??= new Intl.Collator('en', { numeric: true });
+	return collator.compare(a, b);
 }

@@ -6,7 +6,7 @@ import type { Chain } from '../../../../ports/chain.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { coarseDuration, powerText } from '../../../../text/format.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import type { MinerSummary } from '../sectors/api.ts';
+import type { DeadlineSummary, MinerSummary } from '../sectors/api.ts';
 import type { ReportedAlarm } from '../sectors/sector-alarms.ts';
 import { NetworkVersionCheck } from './network-version.ts';
 
@@ -79,13 +79,15 @@ export class FullNodeWatch {
 			subject: node,
 			facts: { reason: stalled, advice, node, epoch, epochsBehind },
 		} as const;
+		const isDue = ({ close, provenPartitions, duePartitions }: DeadlineSummary): boolean =>
+			provenPartitions < duePartitions && close > epoch + epochsBehind;
+		const byClose = (a: DeadlineSummary, b: DeadlineSummary): number => a.close - b.close;
 		const [next] = miners
-			.flatMap(({ miner, sectorSize, deadlines }) => deadlines.map((one) => ({ ...one, miner, sectorSize })))
-			.filter(
-				({ close, provenPartitions, duePartitions }) =>
-					provenPartitions < duePartitions && close > epoch + epochsBehind,
-			)
-			.sort((a, b) => a.close - b.close);
+			.flatMap(({ miner, sectorSize, deadlines }) => {
+				const [first] = deadlines.filter(isDue).sort(byClose);
+				return first === undefined ? [] : { miner, sectorSize, ...first };
+			})
+			.sort(byClose);
 		if (next === undefined) return alarm;
 		const { miner, index: deadline } = next;
 		const count = next.live - next.faulty + next.recovering;

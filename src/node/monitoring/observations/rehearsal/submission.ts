@@ -38,7 +38,7 @@ export function submissionSteps(
 		if (head === undefined || status === 'lost' || view?.sender.address !== sender || view.sender.fault) return 'later';
 		const fault = await chain.senders.rehearse({ miner, sender, at: head.key }).catch(expected);
 		if (fault instanceof Error) return 'later';
-		if (fault === null) return blockedSender(view, wallet?.sendersInFiles().includes(sender) === true);
+		if (fault === null) return blockedSender(view, () => wallet?.sendersInFiles().includes(sender) === true);
 		return [ownProblem({ core }, 'submitter-fails', minerAddress(miner), { ...fault, miner: minerAddress(miner) })];
 	};
 	return () => {
@@ -70,7 +70,7 @@ function stuckMessage(view: ChainView | undefined): PoolMessage | undefined {
 	return view?.sender.pool?.find(({ call, signed }) => call === null && signed.message.gasFeeCap < view.baseFee);
 }
 
-function blockedSender(view: ChainView, isInFile: boolean): readonly Problem[] {
+function blockedSender(view: ChainView, isInFile: () => boolean): readonly Problem[] {
 	const {
 		miner,
 		mode,
@@ -84,7 +84,7 @@ function blockedSender(view: ChainView, isInFile: boolean): readonly Problem[] {
 		reason: `Message ${nonce} of ${address} has a fee cap of ${gasFeeCap} attoFIL, below the base fee of ${baseFee}. Proofs would wait behind it.`,
 		advice: 'Raise its fee in the program that sent it, and give the mesh a control address of its own.',
 		// The full node signs the replacement with its own wallet (lotus `cli/mpool.go`).
-		step: isInFile ? 'import-and-replace' : 'replace',
+		step: isInFile() ? 'import-and-replace' : 'replace',
 		target: address,
 		nonce,
 		miner: minerAddress(miner),

@@ -34,23 +34,23 @@ export class Arrivals {
 
 	/** Whether a sector without a usable copy looks like one whose files are on their way. */
 	isCandidate(sector: number): boolean {
+		if (this.#copies.lastSeen(sector) === null) return true;
 		const failure = this.#copies.lastFailure(sector);
 		// Until the files of an update arrive, a check finds those of the old replica.
-		return this.#copies.lastSeen(sector) === null || failure?.cause === 'mismatch' || failure?.arriving === true;
+		return failure?.cause === 'mismatch' || failure?.arriving === true;
+	}
+
+	/** Call this for each sector that has a usable copy, before `awaited`. */
+	noteUsable({ head }: MinerState, sector: number): void {
+		const replicaEpoch = this.#replicaEpochs.get(sector);
+		if (replicaEpoch !== undefined && head.height - replicaEpoch < limits.newSectorEpochs)
+			setBounded(this.#arrived, sector, replicaEpoch, AWAITED_SECTORS);
 	}
 
 	/** The candidates whose replica is new, has never been usable and is not due soon. */
 	async awaited({ miner, head, deadlines }: MinerState, candidates: readonly DueSector[]): Promise<Bitfield> {
 		const numbers = Bitfield.of(candidates.map(({ sector }) => sector));
-		for (const [sector, replicaEpoch] of this.#replicaEpochs) {
-			if (numbers.has(sector)) continue;
-			this.#replicaEpochs.delete(sector);
-			if (
-				head.height - replicaEpoch < limits.newSectorEpochs &&
-				this.#copies.listed(sector).some(({ problem }) => problem === null)
-			)
-				setBounded(this.#arrived, sector, replicaEpoch, AWAITED_SECTORS);
-		}
+		for (const sector of this.#replicaEpochs.keys()) if (!numbers.has(sector)) this.#replicaEpochs.delete(sector);
 		const unread = numbers.subtract(Bitfield.of(this.#replicaEpochs.keys()));
 		const read = unread.size === 0 ? [] : await this.#chain.sectors(miner, unread, head.key).catch(expected);
 		this.staleEpoch = read instanceof Error ? head.height + 1 : Number.POSITIVE_INFINITY;

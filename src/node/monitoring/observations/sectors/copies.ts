@@ -114,7 +114,8 @@ export class Copies {
 	}
 
 	lastSeen(sector: number): Place | null {
-		return this.#places[(this.#lastSeen.get(pageOf(sector))?.places[sector % PAGE_SECTORS] ?? 0) - 1] ?? null;
+		const number = this.#lastSeen.get(pageOf(sector))?.places[sector % PAGE_SECTORS] ?? 0;
+		return number === 0 ? null : (this.#places[number - 1] as Place);
 	}
 
 	/** Every copy of the sector, ending with the last usable one, even if that is gone. */

@@ -90,6 +90,7 @@ export async function measureCoverage(
 		(sector, deadline, node, storage, { faulty, recovering }, last) => {
 			const tally = tallies[deadline] as (typeof tallies)[number];
 			if (node !== NONE) {
+				arrivals.noteUsable(state, sector);
 				if (storage !== SEVERAL) tally.oneHolder++;
 				if (node !== SEVERAL) tally.sole[node - 1] = (tally.sole[node - 1] as number) + 1;
 				return;

@@ -3,14 +3,20 @@ import type { Coverage, MinerSummary } from './api.ts';
 
 type Counts = Pick<Coverage, 'noHolder' | 'lostWith'> & { readonly live: number };
 
+/** Each verdict and plan asks, and a miner can have thousands of paths. */
+const SERVING = new WeakMap<MinerSummary['paths'], ReadonlySet<string>>();
+
 /** The names of the members that serve sectors. That includes those that drain or have only just stopped. */
 export function holdersOf({
 	holders,
 	paths,
 	lostWith,
 }: Pick<MinerSummary, 'holders' | 'paths' | 'lostWith'>): readonly string[] {
-	const serving = paths.filter(({ sectors, problem }) => sectors > 0 && problem === null);
-	return holders ?? [...new Set([...serving.map(({ node }) => node), ...Object.keys(lostWith)])];
+	const serving =
+		SERVING.get(paths) ??
+		new Set(paths.filter(({ sectors, problem }) => sectors > 0 && problem === null).map(({ node }) => node));
+	SERVING.set(paths, serving);
+	return holders ?? [...new Set([...serving, ...Object.keys(lostWith)])];
 }
 
 /** Before release 0.7, a chain node that withholds the paths does not name the holders of mirrored sectors either. */

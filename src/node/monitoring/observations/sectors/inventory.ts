@@ -117,18 +117,21 @@ export class Inventory {
 		if (isRelisted) this.#pages.clear();
 		this.member = member;
 		this.isListing &&= member.reachable;
-		this.outage = member.reachable ? await this.#fetch(queries, wanted, signal) : 'the node is not connected';
+		// A node that announces its changes is seldom asked, so each change brings its speeds along.
+		const speeds = wanted.speeds || (member.version !== undefined && !isCurrent);
+		this.outage = member.reachable
+			? await this.#fetch(queries, { ...wanted, speeds }, signal)
+			: 'the node is not connected';
 		return isRelisted || !isDeepStrictEqual(before, facts());
 	}
 
 	/** Returns the outage. */
 	async #fetch(queries: Queries, wanted: Wanted, signal: AbortSignal): Promise<string | null> {
 		const { version, mayNeedDial } = this.member;
-		const wantsSpeeds = wanted.speeds || version !== undefined;
 		for (let asked = 0; asked < INVENTORY_RESPONSES; asked++) {
 			const options = { signal, timeoutMs: limits.healthAskMs + (mayNeedDial ? limits.handshakeMs : 0) };
 			const report = await queries
-				.ask(this.member.id, INVENTORY, { miner: wanted.miner, speeds: wantsSpeeds, ...this.#cursor }, options)
+				.ask(this.member.id, INVENTORY, { miner: wanted.miner, speeds: wanted.speeds, ...this.#cursor }, options)
 				.catch(expected);
 			this.isListing = report instanceof Error ? report.code === 'storage-scanning' : report.listing === true;
 			if (report instanceof Error) {
@@ -144,7 +147,7 @@ export class Inventory {
 			if (report.digest !== this.#cursor.digest) this.#setPaths(report.paths);
 			this.#cursor = { run: report.run, since: report.revision, digest: report.digest ?? '' };
 			const speeds = report.speeds ?? report.paths.map(({ speed }, position) => ({ position, speed }));
-			if (wantsSpeeds)
+			if (wanted.speeds)
 				this.speeds = new Map(speeds.map(({ position, speed }) => [this.paths[position]?.path ?? null, speed]));
 			this.failed = report.failed;
 			if (report.more) continue;

@@ -58,14 +58,12 @@ export class LotusIndex {
 		await ownTurn(clock);
 		const stored = await health.stores(miner, signal);
 		if (!mustRead && this.#hasDue(miner, await misplacedIn(clock, this.#indexed, stored)) === false) return;
-		await ownTurn(clock);
 		// The holdings are taken first, so that a sector that is sealed meanwhile does not count.
-		const held = unionOf(
-			core
-				.members('storage', miner)
-				.filter(({ isUp }) => isUp)
-				.flatMap(({ id }) => core.holdingsOf(id, miner)?.intersect(COMPARED) ?? []),
-		);
+		let held = Bitfield.empty;
+		for (const { id } of core.members('storage', miner).filter(({ isUp }) => isUp)) {
+			await ownTurn(clock);
+			held = held.union(core.holdingsOf(id, miner)?.intersect(COMPARED) ?? Bitfield.empty);
+		}
 		const lost = this.lostStores(miner);
 		const index = new RemoteIndex(lost);
 		if (held.size > 0) await index.refresh(this.#rpc, signal, () => ownTurn(clock), miner);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../../../src/domain/limits.ts';
 import { storagePaths } from '../../../../../../src/node/base/config/config.ts';
+import { Inventory } from '../../../../../../src/node/monitoring/observations/sectors/inventory.ts';
 import { HealthMonitor } from '../../../../../../src/node/monitoring/observations/sectors/monitor.ts';
 import { SELECT } from '../../../../../../src/node/monitoring/observations/sectors/wire.ts';
 import { INVENTORY } from '../../../../../../src/node/proving/storage/sector-queries.ts';
@@ -65,6 +66,20 @@ test('a member gets the lists of a summary only when they change, and the speeds
 	assert.deepEqual(monitor.summaries()[0].paths[7].speed, slow);
 	store.scan(...filled({ problem: 'not mounted' }));
 	assert.deepEqual(await pass(1), [48, 400]);
+});
+
+test("a node's announced change fetches its speeds, and a report's fresh read does not", async (t) => {
+	const store = holder('s1', { path: '/a', sectors: [1], speed });
+	const inventory = new Inventory(store);
+	const ask = t.mock.fn((_peer, query, request) => store.ask(query, request));
+	for (const version of ['a', 'a', 'b']) {
+		await inventory.poll({ ask }, { miner: MINER, speeds: false, fresh: true }, { ...store, version }, t.signal);
+		assert.deepEqual(inventory.speeds.get('/a'), speed);
+	}
+	assert.deepEqual(
+		ask.mock.calls.map((call) => call.arguments[2].speeds),
+		[true, false, true],
+	);
 });
 
 test('a selection counts all sectors, although it lists only the first or none', async () => {
