@@ -91,4 +91,5 @@ test('ten machines prove a block and a deadline without their bootstrap node and
 	assert.partialDeepStrictEqual(report, { ok: true, machines: 10, killed: 3, provenSectors: 16, missed: 0 });
 	for (const figure of ['maxConnections', 'storageCpuPercent', 'chainCpuPercent', 'storagePacketsPerSecond'])
 		assert.ok(report[figure] > 0, figure);
+	assert.ok(Number.isFinite(report.recoveredEpochs));
 });

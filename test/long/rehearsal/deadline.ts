@@ -123,7 +123,7 @@ export async function submitProofs(mesh: Mesh, { open, close }: Epochs) {
 }
 
 /** Closes the deadline and disputes every proof. All figures come from the chain. */
-export async function disputeProofs(mesh: Mesh) {
+export async function disputeProofs(mesh: Mesh, oldFaults = 0) {
 	const { chain, chainProcess } = mesh.cluster;
 	// The sectors of the next deadline cannot be proven, so the nodes stop before its challenge.
 	if (!mesh.options.loseDisk) await mesh.end(mesh.running, 'stop');
@@ -142,7 +142,7 @@ export async function disputeProofs(mesh: Mesh) {
 	const disputes = { made, ...stats.disputes };
 	await mesh.peaks.readMemory(chainProcess);
 	const { partitionSectors } = mesh.options;
-	const skipped = faults - missed * partitionSectors;
+	const skipped = faults - oldFaults - missed * partitionSectors;
 	return { provenSectors: acceptedPartitions * partitionSectors - skipped, skipped, missed, paidTwice, disputes };
 }
 

@@ -14,6 +14,10 @@ export const BOOTSTRAP = 'bootstrap-1';
 export const CHAIN_NODES = [CHAIN_NODE, 'chain-2'];
 export const PROVERS = ['prover-1', 'prover-2', 'prover-3'];
 export const WINNING_32GIB = 3;
+/** One more storage node, which dies before the measurement. It has a third copy of a sector. */
+export const DEAD_SERVER = 'storage-old';
+/** Each miner's partition also has this many faulty sectors without files. */
+export const FAULTY_SECTORS = 2;
 
 /** Each miner has one sector per storage node, with a copy in the next rack. A rack is a quarter of the machines. */
 export function racksOf({ machines, partitionSectors: length }: Options) {
@@ -25,7 +29,8 @@ export function racksOf({ machines, partitionSectors: length }: Options) {
 export async function createMachines(folder: string, tools: Tools, options: Options) {
 	await addWinningKey(tools);
 	const { proofType, commR, sealProof } = options.shape;
-	const sectors = [{ commR, sealProof, number: 0, count: options.partitionSectors, deadline: DEADLINE }];
+	const healthy = { commR, sealProof, number: 0, count: options.partitionSectors, deadline: DEADLINE };
+	const sectors = [healthy, { ...healthy, number: healthy.count, count: FAULTY_SECTORS, faulty: true }];
 	const ids = dueMiners(options);
 	const cluster = await Cluster.start(folder, {
 		...tools,
@@ -54,7 +59,8 @@ export async function createMachines(folder: string, tools: Tools, options: Opti
 		...PROVERS.map((name) => ({ name, example: 'prover', roles: ['prover'], slots: 1, config: prover })),
 	];
 	const { storage, holders } = racksOf(options);
-	for (const name of storage) {
+	holders[1].push(DEAD_SERVER);
+	for (const name of [...storage, DEAD_SERVER]) {
 		const held = holders.flatMap((names, sector) => (names.includes(name) ? sector : []));
 		const path = join(folder, 'due', name);
 		await writeZeroSectors(path, ids, held, options.rowsToDiscard);

@@ -1,20 +1,30 @@
-/** `--machines`: what an idle mesh of many processes costs, and whether it proves after it has lost a rack. */
+/** `--machines`: what an idle mesh with old trouble costs, and whether it proves after an overload and a lost rack. */
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
-import { availableParallelism, cpus, setPriority } from 'node:os';
+import { availableParallelism, setPriority } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../../../src/domain/limits.ts';
 import { disputeProofs, submitProofs } from './deadline.ts';
-import { BOOTSTRAP, CHAIN_NODES, createMachines, PROVERS, racksOf, WINNING_32GIB } from './machines-plan.ts';
+import {
+	BOOTSTRAP,
+	CHAIN_NODES,
+	createMachines,
+	DEAD_SERVER,
+	FAULTY_SECTORS,
+	PROVERS,
+	racksOf,
+	WINNING_32GIB,
+} from './machines-plan.ts';
 import { Mesh } from './mesh.ts';
 import type { Options } from './options.ts';
+import { signalAll, starve, suspend, untilWhole } from './overload.ts';
 import { CHAIN_NODE, FIRST_PERIOD, MINER } from './plan.ts';
 import { prepare } from './prepare.ts';
 import { note } from './report.ts';
 import { Traffic } from './traffic.ts';
 import { sum, usageOf } from './usage.ts';
 
-/** Storage nodes send fewer heartbeats from a minute after the last member's start. */
+/** Storage nodes send fewer heartbeats from a minute after the last member's start or death. */
 const SETTLE_MS = 65_000;
 /** An idle connection stays open for longer, so every connection is seen. */
 const SAMPLE_MS = 1_500;
@@ -24,13 +34,22 @@ const STORAGE_NICE = 4;
 
 /** A stage that was not reached leaves its figures null. */
 export function emptyReport({ machines }: Options) {
-	const figures = ['missed', 'maxConnections', 'storageCpuPercent', 'chainCpuPercent', 'storagePacketsPerSecond'];
+	const figures = [
+		'missed',
+		'maxConnections',
+		'storageCpuPercent',
+		'chainCpuPercent',
+		'storagePacketsPerSecond',
+		'recoveredEpochs',
+	];
 	return { ok: false, machines, ...Object.fromEntries(figures.map((name) => [name, null])) };
 }
 
 export async function rehearseMachines(folder: string, options: Options, report: object, signal: AbortSignal) {
 	await using mesh = new Mesh(await createMachines(folder, await prepare(folder, options, signal), options), options);
 	await startAll(mesh);
+	Object.assign(report, { startedEpochs: await untilWhole(mesh) });
+	await mesh.end([DEAD_SERVER], 'kill');
 	const traffic = new Traffic([...mesh.cluster.nodes.values()]);
 	if (options.machines > limits.fullMeshPeers) {
 		note(`Letting the mesh settle for ${SETTLE_MS / 1000} s.`);
@@ -38,6 +57,12 @@ export async function rehearseMachines(folder: string, options: Options, report:
 	}
 	Object.assign(report, await measureIdle(mesh, traffic));
 	Object.assign(report, { block: await proveBlock(mesh) });
+
+	await starve(mesh);
+	const starvedEpochs = await untilWhole(mesh);
+	await suspend(mesh);
+	const resumedEpochs = await untilWhole(mesh);
+	Object.assign(report, { starvedEpochs, resumedEpochs, recoveredEpochs: Math.max(starvedEpochs, resumedEpochs) });
 
 	const { rack } = racksOf(options);
 	await mesh.end([BOOTSTRAP, ...rack], 'kill');
@@ -55,22 +80,20 @@ export async function rehearseMachines(folder: string, options: Options, report:
 	const isWithinLimit = async () => (await traffic.sample()) <= limits.fullMeshPeers;
 	if (options.machines > limits.fullMeshPeers)
 		await mesh.until('the connection limit', isWithinLimit, { timeoutMs: 60_000 });
-	const chain = await disputeProofs(mesh);
+	const chain = await disputeProofs(mesh, FAULTY_SECTORS * options.miners);
 	const { missed, skipped, paidTwice, disputes } = chain;
 	Object.assign(report, chain, { ok: missed + skipped + paidTwice === 0 && disputes.survived === options.partitions });
 }
 
 /**
- * Every node has the whole roster, and only the address of the bootstrap node. A start takes seconds of CPU time, and
- * many starts on one machine would starve the running mesh. So each node is suspended after its start.
- * They then join one by one.
+ * Every node has the whole roster, and only the address of the bootstrap node. A start takes seconds of CPU time, which
+ * real machines do not share. So each node is suspended after its start, and all then join at once.
  */
 async function startAll(mesh: Mesh) {
 	const { cluster, options } = mesh;
 	const { storage } = racksOf(options);
 	await cluster.chain.call('Devnet.Resume');
-	// One chain node gives the others the epoch. The remaining ones and the provers would report each join to all members.
-	const names = [CHAIN_NODE, ...storage, ...CHAIN_NODES.slice(1), ...PROVERS];
+	const names = [...CHAIN_NODES, ...PROVERS, ...storage, DEAD_SERVER];
 	const startSuspended = async (name: string) => {
 		await mesh.start([name], BOOTSTRAP);
 		// A prover times its first proofs, which must not include the suspension.
@@ -81,22 +104,10 @@ async function startAll(mesh: Mesh) {
 	await startSuspended(BOOTSTRAP);
 	for (const waiting = [...names]; waiting.length > 0; ) {
 		await Promise.all(waiting.splice(0, 7 * availableParallelism()).map(startSuspended));
-		note(`${options.machines - waiting.length} of ${options.machines} nodes are ready to join.`);
+		note(`${mesh.running.length} nodes are ready to join.`);
 	}
-	cluster.node(BOOTSTRAP).process.kill('SIGCONT');
-	for (const [index, name] of names.entries()) {
-		const node = cluster.node(name);
-		node.process.kill('SIGCONT');
-		await mesh.until(`${name} to join`, async () => (await node.get('/debug/mesh')).peers.length > 0);
-		const spare = await untilSpareCpu(index * (storage.includes(name) ? 700 : 2_000));
-		if (storage.includes(name)) await lowerPriority(node.process.pid);
-		note(`${index + 2} of ${options.machines} nodes have joined. ${spare} % of a core is idle.`);
-	}
-	const isHeld = async () => {
-		const { miners } = await cluster.node(CHAIN_NODE).status();
-		return miners.filter(({ noHolder }) => noHolder === 0).length === options.miners;
-	};
-	await mesh.until('a holder for every sector', isHeld, SLOW_POLL);
+	for (const name of storage) await lowerPriority(cluster.node(name).process.pid);
+	signalAll(mesh, 'SIGCONT');
 }
 
 /** Chain nodes and provers serve every storage node. On one shared machine, an equal share of the CPU would starve them. */
@@ -104,17 +115,6 @@ async function lowerPriority(pid: number) {
 	setPriority(pid, STORAGE_NICE);
 	// Each node has its own session. A kernel with autogroups weighs the sessions instead of the processes.
 	await writeFile(`/proc/${pid}/autogroup`, String(STORAGE_NICE)).catch(() => undefined);
-}
-
-/** Waits until a tenth of a core is idle, so that the work of the joins does not pile up. Returns the idle percentage. */
-async function untilSpareCpu(timeoutMs: number) {
-	const idleMs = () => sum(cpus().map(({ times }) => times.idle));
-	for (const endMs = performance.now() + timeoutMs; ; ) {
-		const before = idleMs();
-		await sleep(1_000);
-		const percent = Math.round((idleMs() - before) / 10);
-		if (percent >= 10 || performance.now() >= endMs) return percent;
-	}
 }
 
 /** Means per role. The pre-check and the continuous rehearsal keep running, and the CPU time includes the workers. */
