@@ -23,15 +23,13 @@ import { NodeAlarms } from '../base/runtime/alarms.ts';
 import { EventHub } from '../base/runtime/event-hub.ts';
 import { guardedLoop } from '../base/runtime/guarded-loop.ts';
 import type { Loop } from '../base/runtime/loop.ts';
+import { routinePauseMs } from '../base/runtime/pace.ts';
 import { StepTimes } from '../base/runtime/step-times.ts';
 import { startCore } from '../base/runtime/stored-entries.ts';
 import { Tasks } from '../base/runtime/tasks.ts';
 import { isBefore07, PROFILE } from '../monitoring/observations/members/profile.ts';
 import { reserveSlotNames } from '../proving/workers/builtin-provers.ts';
 import type { Services } from './services.ts';
-
-/** In a large mesh some member always has news, and little of it concerns a storage node or a relay. */
-const QUIET_WAKE_MS = 5_000;
 
 /** The epoch duration of public networks, used as the initial estimate. */
 const EPOCH_SECONDS_GUESS = 30;
@@ -66,9 +64,11 @@ export async function openBase(
 	const core = new CoreReader(state, () => clock.now());
 	const recorder = openRecorder(options, services, state);
 	stack.defer(() => recorder.close());
+	// In a large mesh some member always has news, and little of it concerns a storage node or a relay.
+	const wake = (): void => tasks.changed(core.hasQuietRoles() ? routinePauseMs(roster(), core.shortEpochMs()) : 0);
 	let decidedAt = core.decidedAt();
 	const settled = (): void => {
-		if (core.decidedAt() !== decidedAt) tasks.changed(core.hasQuietRoles() ? QUIET_WAKE_MS : 0);
+		if (core.decidedAt() !== decidedAt) wake();
 		decidedAt = core.decidedAt();
 	};
 	const { loop, enqueue } = guardedLoop(services, {
@@ -87,7 +87,7 @@ export async function openBase(
 	const hub = new EventHub(clock, log, metrics, (work) => core.itemOf(work));
 	const alarms = new NodeAlarms(hub);
 	const tasks = stack.use(new Tasks({ clock, log, alarms }));
-	hub.subscribe(() => tasks.changed());
+	hub.subscribe(wake);
 	const settings = new LiveConfig(config);
 	// Every reload counts as a change.
 	settings.follow([], () => () => tasks.changed());

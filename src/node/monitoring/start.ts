@@ -17,9 +17,6 @@ import { startPlanning } from './verdict/planning/start.ts';
 import { isRetested } from './verdict/retested.ts';
 import { type Observers, situations } from './verdict/situations.ts';
 
-/** A pass costs time for every member. Most members of a large mesh have nothing to report and notify nobody. */
-const BYSTANDER_PAUSE_MS = 5_000;
-
 export interface Monitors extends Observers {
 	readonly alerts: Pick<Alerts, 'report'>;
 	/** What a receiver is told about. Undefined while this node must not notify. */
@@ -50,7 +47,6 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 	const notify = tasks.guard('alerts', () => alerts.notify());
 
 	const notifies = (): boolean => alerts.notified().length > 0;
-	const isBystander = (): boolean => core.hasQuietRoles() && !notifies() && node.alarms.list().length === 0;
 
 	const pass = (): void => {
 		// A pass that throws must not leave an old "safe" behind. It also stops the heartbeat, which the operator notices.
@@ -69,15 +65,14 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 		});
 		status = {
 			...mesh,
-			...verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh) }, isBystander()),
+			...verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh) }),
 		};
 		notify();
 	};
-	// A quiet member hears of changes late, which must not delay a notification.
+	// A quiet member is woken late. Only a notification must not wait for that.
 	const isWaiting = (): boolean =>
-		(core.hasQuietRoles() && notifies()) || verdicts.isWaiting || alerts.isWaiting() || state().storeStalledMs > 0;
-	const passPauseMs = (): number => (isBystander() ? BYSTANDER_PAUSE_MS : limits.alertTickMs);
-	tasks.onChange('verdict', passPauseMs, pass, isWaiting);
+		(core.hasQuietRoles() ? notifies() : verdicts.isWaiting) || alerts.isWaiting() || state().storeStalledMs > 0;
+	tasks.onChange('verdict', limits.alertTickMs, pass, isWaiting);
 
 	const ownStall = () =>
 		status?.incidents.find(({ code, subject }) => code === 'store-stalled' && subject === core.nameOf(self));

@@ -11,7 +11,7 @@ import { isLargeMesh } from '../../../domain/neighbours.ts';
 import type { Tasks } from '../runtime/tasks.ts';
 import type { SharedValues, ValueType } from './shared-values.ts';
 
-export type Topic = 'inventory' | 'miners' | 'history' | 'blocks';
+export type Topic = 'inventory' | 'miners' | `miners/${number}` | 'history' | 'blocks';
 
 const NOTICES: ValueType<Readonly<Record<string, string>>> = {
 	name: 'notices',
@@ -53,6 +53,10 @@ export class Notices {
 		this.#own[topic] = version;
 		this.#hasNews = true;
 		this.#tasks.changed();
+	}
+
+	retract(topic: Topic): void {
+		delete this.#own[topic];
 	}
 
 	/**

@@ -73,7 +73,7 @@ export class Tasks implements Disposable {
 	 */
 	changed(gapMs = 0): void {
 		const { clock } = this.#ports;
-		const waitMs = Math.max(0, this.#wokeMs + gapMs - clock.now());
+		const waitMs = Math.max(0, this.#wokeMs + Math.min(gapMs, limits.refreshMs) - clock.now());
 		if (waitMs === 0) {
 			this.#wokeMs = clock.now();
 			this.#nextChange.resolve();

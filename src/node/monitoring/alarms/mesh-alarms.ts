@@ -8,6 +8,7 @@ import type { Roster, RosterPeer } from '../../../domain/roster.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { PROFILE } from '../observations/members/profile.ts';
 import type { SetupOf } from '../observations/members/setup.ts';
 import { Absence, isolated, type Liveness, memberDown } from './absence.ts';
 import type { Delays } from './delays.ts';
@@ -18,8 +19,6 @@ import { Recurrence } from './recurrence.ts';
 
 /** Minimum interval between two statements that differ only in an alarm's figures. */
 const INCIDENT_UPDATE_MS = 30_000;
-/** The texts of unchanged alarms are reused for this long. They also depend on the members' names and setups. */
-const TEXTS_MS = 5_000;
 
 const reportSchema = z.object({
 	/** The node started recently, so its checks may not have raised every alarm again. */
@@ -110,7 +109,8 @@ export class MeshAlarms {
 	readonly #recurrence = new Recurrence();
 	#own: readonly Incident[] = [];
 	#impending: readonly Incident[] = [];
-	#described: { readonly inputs: readonly unknown[]; readonly untilMs: number } = { inputs: [], untilMs: 0 };
+	/** All that the texts of `#own` and `#impending` depend on. */
+	#described: readonly unknown[] = [];
 	#published = { key: '', atMs: 0 };
 
 	constructor(options: MeshAlarmsOptions) {
@@ -133,11 +133,11 @@ export class MeshAlarms {
 			[...ids].flatMap((id) => members.get(id) ?? []).map((peer) => memberDown(peer, self, roster, away));
 		const observed = observation.alarms.filter(({ code }) => ALARMS[code].source !== 'verdict');
 		const cutOff = isolated(self, absences, roster, delays.downMs);
-		const inputs = [observed, cutOff.length, roster, [...absences.keys()], [...down], impending];
-		if (clock.now() >= this.#described.untilMs || !isDeepStrictEqual(inputs, this.#described.inputs)) {
+		const inputs = [observed, cutOff.length, roster, [...absences.keys()], [...down], impending, values.list(PROFILE)];
+		if (!isDeepStrictEqual(inputs, this.#described)) {
 			this.#impending = describe(outages(impending));
 			this.#own = mergeIncidents(keepStarts(describe([...observed, ...cutOff, ...outages(down)]), this.#own));
-			this.#described = { inputs, untilMs: clock.now() + TEXTS_MS };
+			this.#described = inputs;
 		}
 		const uptimeMs = clock.now() - this.#startedMs;
 		const missed = [...absences].flatMap(([id, ms]) => (ms >= delays.downMs / 2 ? id : []));

@@ -1,44 +1,42 @@
 /** A judgment costs time for every miner and member. So it is reused for a while, unless the incidents or the roster change. */
 import type { Needs } from '../../base/node-base.ts';
+import { routinePauseMs } from '../../base/runtime/pace.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
-import { calmPauseMs } from '../observations/calm-pause.ts';
 import type { Judge, Judgment } from './judge.ts';
-
-/** While something is wrong, a verdict is reused for this long, or for a quarter of an epoch if that is less. */
-const VERDICT_MAX_MS = 2_000;
 
 type Observe = (mesh: MeshStatus) => Parameters<Judge['judge']>[0];
 
 export class PacedJudge {
-	/** True if the judgment can be outdated, or time alone can change it. */
-	isWaiting = true;
 	readonly #judge: Judge;
-	readonly #node: Needs<'clock' | 'core' | 'roster'>;
+	readonly #node: Needs<'clock' | 'core' | 'roster' | 'tasks'>;
 	readonly #observe: Observe;
 	#last: { readonly judgment: Judgment; readonly key: string; readonly untilMs: number } | undefined;
+	#settledMs = 0;
 
-	constructor(judge: Judge, node: Needs<'clock' | 'core' | 'roster'>, observe: Observe) {
+	constructor(judge: Judge, node: Needs<'clock' | 'core' | 'roster' | 'tasks'>, observe: Observe) {
 		this.#judge = judge;
 		this.#node = node;
 		this.#observe = observe;
 	}
 
-	/** No notification waits for the judgment of a bystander. */
-	judge(mesh: MeshStatus, isBystander: boolean): Judgment {
-		const { clock, core, roster } = this.#node;
+	/** True while the short delays after a change run. Later ones can wait for the next pass. */
+	get isWaiting(): boolean {
+		return this.#node.clock.now() < this.#settledMs;
+	}
+
+	judge(mesh: MeshStatus): Judgment {
+		const { clock, core, roster, tasks } = this.#node;
 		const { incidents, impending, starting, delays } = mesh;
 		const open = [...incidents, ...impending].map(({ id, severity, silenced }) => [id, severity, silenced?.kind]);
-		const key = [roster().version, ...open].join();
-		this.isWaiting = true;
-		if (key === this.#last?.key && clock.now() < this.#last.untilMs) return this.#last.judgment;
+		const key = [roster().version, impending.length, starting.size, ...open].join();
+		const pauseMs = routinePauseMs(roster(), core.shortEpochMs());
+		if (key !== this.#last?.key) this.#settledMs = clock.now() + delays.downMs + delays.settleMs;
+		else if (clock.now() < this.#last.untilMs) {
+			// Whatever caused this pass is judged after the pause.
+			tasks.changed(pauseMs);
+			return this.#last.judgment;
+		}
 		const judgment = this.#judge.judge(this.#observe(mesh), delays);
-		const isUnsettled = judgment.verdicts.some(({ state, cause }) => state !== 'safe' && cause !== 'no-sectors');
-		this.isWaiting = isUnsettled || open.length + starting.size > 0;
-		const epochMs = core.shortEpochMs();
-		const pauseMs =
-			this.isWaiting && !isBystander
-				? Math.min(epochMs / 4, VERDICT_MAX_MS)
-				: calmPauseMs(judgment.verdicts.length, epochMs);
 		this.#last = { judgment, key, untilMs: clock.now() + pauseMs };
 		return judgment;
 	}

@@ -7,7 +7,7 @@ import { limits } from '../../../../domain/limits.ts';
 import type { Config } from '../../../base/config/config.ts';
 import type { SharedValues } from '../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import { calmPauseMs } from '../calm-pause.ts';
+import { routinePauseMs } from '../../../base/runtime/pace.ts';
 import { EVIDENCE, type Outcome } from './evidence.ts';
 import type { Problem, Step, StepResult, StepSource } from './step.ts';
 
@@ -26,7 +26,7 @@ const REHEARSAL_BACKOFF = 4;
 /** Outcomes in the evidence for one miner, so that it fits one statement. */
 const REHEARSAL_OUTCOMES = 400;
 
-export interface RunnerPorts extends Needs<'clock' | 'log' | 'alarms' | 'tasks'> {
+export interface RunnerPorts extends Needs<'clock' | 'log' | 'alarms' | 'tasks' | 'roster'> {
 	readonly core: Pick<CoreReader, 'shortEpochMs' | 'longEpochMs'>;
 	readonly values: Pick<SharedValues, 'publish' | 'retract'>;
 	/** The miners that this node serves. */
@@ -65,7 +65,7 @@ export class RehearsalRunner {
 	readonly #sources: readonly StepSource[];
 	readonly #steps = new Map<string, Progress>();
 	#raised = new Map<string, Problem>();
-	/** Every step has passed, and none waits for its start. */
+	/** Every step has a confirmed result, and none waits for its start. */
 	#isCalm = false;
 	readonly #published = new Map<ActorId, Published>();
 
@@ -76,9 +76,9 @@ export class RehearsalRunner {
 	}
 
 	start(): void {
-		const { tasks, core } = this.#ports;
+		const { tasks, core, roster } = this.#ports;
 		const pauseMs = (): number => {
-			const calmMs = this.#isCalm ? calmPauseMs(this.#ports.miners().length, core.shortEpochMs()) : 0;
+			const calmMs = this.#isCalm ? routinePauseMs(roster(), core.shortEpochMs()) : 0;
 			return Math.max(calmMs, REHEARSAL_TICK_MIN_MS, Math.min(core.shortEpochMs() / 4, REHEARSAL_TICK_MAX_MS));
 		};
 		tasks.every('rehearsal', pauseMs, () => this.tick());
@@ -91,7 +91,8 @@ export class RehearsalRunner {
 			.filter(([, progress]) => progress.running === undefined && this.#dueMs(progress) <= now)
 			.sort(([, a], [, b]) => (a.last?.endedMs ?? -1) - (b.last?.endedMs ?? -1));
 		const room = Math.min(Math.ceil(this.#steps.size / REHEARSAL_SPREAD) + 1, MAX_STARTS);
-		this.#isCalm = due.length <= room && this.#steps.values().every(({ passed, failures }) => passed && !failures);
+		this.#isCalm =
+			due.length <= room && this.#steps.values().every(({ passed, failures }) => passed === (failures === undefined));
 		for (const [key, progress] of due.slice(0, room))
 			void this.#ports.tasks.run(`rehearsal/${key}`, () => this.#attempt(progress));
 		this.#raiseAlarms();

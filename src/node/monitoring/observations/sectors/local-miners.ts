@@ -77,7 +77,7 @@ export class LocalMiners {
 	}
 
 	/** What can change a verdict or a notification. Sealing changes the other counts all the time. */
-	essentials(): unknown {
+	essentials(): ReadonlyMap<ActorId, unknown> {
 		const brief = (alarms: readonly ReportedAlarm[]): unknown =>
 			alarms.map(({ code, subject, facts }) => [
 				code,
@@ -86,11 +86,13 @@ export class LocalMiners {
 				facts.powerBytes,
 				'recovering' in facts && facts.recovering,
 			]);
-		const reports = [...this.#watches.keys()].flatMap((miner) => this.report(miner) ?? []);
-		return [
-			brief(this.fullNodeAlarms()),
-			reports.map(({ summary, alarms }) => [brief(alarms), holdersOf(summary), Object.keys(summary.lostWith)]),
+		const shared = brief(this.fullNodeAlarms());
+		const of = ({ summary, alarms }: MinerReport): unknown => [
+			brief(alarms),
+			holdersOf(summary),
+			Object.keys(summary.lostWith),
 		];
+		return new Map(this.#watches.entries().map(([miner, { report }]) => [miner, [shared, report && of(report)]]));
 	}
 
 	fullNodeAlarms(): readonly ReportedAlarm[] {

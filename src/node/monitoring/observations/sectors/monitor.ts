@@ -1,5 +1,6 @@
 /** Gives every node the miners' summaries, alarms and metrics, from its own full node or else from a chain node. */
 
+import { isDeepStrictEqual } from 'node:util';
 import { minerAddress } from '../../../../codec/address.ts';
 import { ALARMS, CODES, type Facts } from '../../../../domain/alarms.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
@@ -161,7 +162,7 @@ export class HealthMonitor implements Health, Stores {
 			this.#reports.set(miner, { ...report, version: isPending ? undefined : version });
 			this.local?.noteUsed(miner, report.summary.epoch);
 			this.#setGauges(report.summary.miner, report.summary);
-			if (report.alarms.length > 0 || before?.alarms.length !== 0) this.raiseAlarms();
+			if (!isDeepStrictEqual(report.alarms, before?.alarms)) this.raiseAlarms();
 		}
 		if (failure) throw failure;
 	}

@@ -108,13 +108,21 @@ export function startHealth(
 		if (core.hasQuietRoles()) poll('miners', () => health.pollPatiently(signal));
 		else for (const miner of members.miners()) poll(minerAddress(miner), () => health.poll(miner, signal));
 	});
-	if (local !== undefined) {
-		const announce = (): void =>
-			node.notices.announce('miners', isLargeMesh(node.roster().peers) && local.essentials());
-		tasks.onChange('health/notice', limits.operationsPollMs, announce);
-	}
+	if (local !== undefined) announceReports(node, local);
 	healthRoutes(node, health);
 	return { health, scanned: tasks.guard('health/scans', (miner, holdings) => sectors?.scanned(miner, holdings)) };
+}
+
+/** Only the quiet members of a large mesh follow these notices. Those of release 0.7 follow `miners`. */
+function announceReports({ tasks, notices, roster }: Needs<'tasks' | 'notices' | 'roster'>, local: LocalMiners): void {
+	let announced: readonly ActorId[] = [];
+	tasks.onChange('health/notice', limits.operationsPollMs, () => {
+		const essentials = isLargeMesh(roster().peers) ? local.essentials() : new Map<ActorId, unknown>();
+		for (const miner of announced) if (!essentials.has(miner)) notices.retract(`miners/${miner}`);
+		for (const [miner, state] of essentials) notices.announce(`miners/${miner}`, state);
+		notices.announce('miners', [...essentials]);
+		announced = [...essentials.keys()];
+	});
 }
 
 function minerMembers(
@@ -149,7 +157,11 @@ function minerMembers(
 		reportVersion: (miner) => {
 			// A summary changes in every epoch. Only the many quiet members of a large mesh do without those details.
 			if (!core.hasQuietRoles()) return undefined;
-			const versions = chainNodes(miner).map(({ id }) => notices.versionOf(id, 'miners', REFRESH_EPOCHS, core.self));
+			const versions = chainNodes(miner).map(
+				({ id }) =>
+					notices.versionOf(id, `miners/${miner}`, REFRESH_EPOCHS, core.self) ??
+					notices.versionOf(id, 'miners', REFRESH_EPOCHS, core.self),
+			);
 			// Chain nodes that agree have the same version, so the loss of one changes nothing.
 			return versions.includes(undefined) ? undefined : [...new Set(versions)].join();
 		},
