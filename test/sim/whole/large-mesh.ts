@@ -4,6 +4,8 @@ import { tagProof } from '../../support/fakes/tag-verifier.ts';
 import { commROf, WINNING_TYPE } from './fakes/disk.ts';
 import { type Layout, type MachineLayout, range } from './layout.ts';
 import type { Machine } from './machine.ts';
+import { LATER } from './old-trouble.ts';
+import { markFaulty } from './sectors.ts';
 import type { World } from './world.ts';
 
 const FIRST_MINER = 1000;
@@ -49,6 +51,26 @@ export function largeLayout(machineCount: number, minerCount: number, epochMs = 
 		epochMs,
 		proveMs: epochMs / 2,
 	};
+}
+
+const OLD_SERVER = 'old-server';
+const OLD_SECTORS = range(2, 3_000);
+
+/** Adds a server with the only copy of some sectors of every miner. */
+export function withOldServer({ machines, miners, ...rest }: Layout): Layout {
+	const disks = { '/mnt/old': Object.fromEntries(miners.map(({ id }) => [id, OLD_SECTORS])) };
+	return {
+		...rest,
+		machines: [...machines, { name: OLD_SERVER, site: 'east', roles: ['storage'], disks }],
+		miners: miners.map((miner) => ({ ...miner, deadlines: { ...miner.deadlines, [LATER]: OLD_SECTORS } })),
+	};
+}
+
+/** That server dies, and its sectors become faulty. The mesh has notified both when this returns. */
+export async function loseServer(world: World): Promise<void> {
+	world.machine(OLD_SERVER).kill();
+	for (const { id } of world.layout.miners) markFaulty(world, id, OLD_SECTORS);
+	await world.epochs(20);
 }
 
 export const named = ({ machines }: World, kind: string): Machine[] =>
