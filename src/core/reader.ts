@@ -135,6 +135,11 @@ export class CoreReader {
 		return membership.selfHasRole(this.#state, role, miner);
 	}
 
+	/** 0 while the event loop keeps up. Each late tick adds one, up to `limits.healthMost`. */
+	overload(): number {
+		return this.#state.liveness.health;
+	}
+
 	/** True if this node only stores sectors or relays, in a large mesh. */
 	hasQuietRoles(): boolean {
 		return membership.hasQuietRoles(this.#state, this.self);

@@ -19,7 +19,7 @@ import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import type { CloneWatch } from './connections/clone-watch.ts';
-import { watchUpgrades } from './connections/connection-guard.ts';
+import { timeUpgrades, watchUpgrades } from './connections/connection-guard.ts';
 import type { Guests } from './connections/guests.ts';
 import { encrypterOf, type HandshakeKeys } from './connections/handshake-keys.ts';
 import type { Membership } from './connections/membership.ts';
@@ -127,7 +127,6 @@ export async function createNode(
 			maxConnections: limits.connections,
 			maxIncomingPendingConnections: PENDING_CONNECTIONS,
 			inboundConnectionThreshold: CONNECTIONS_PER_SECOND_PER_HOST,
-			inboundUpgradeTimeout: limits.handshakeMs,
 			connectionCloseTimeout: limits.closeMs,
 			// `Dialer` reconnects instead, because libp2p gives up after five attempts.
 			reconnectRetries: 0,
@@ -138,6 +137,7 @@ export async function createNode(
 			watch: ({ upgrader, peerStore, peerId, privateKey, logger, registrar }) => {
 				keys.attach({ upgrader, peerId, privateKey, logger });
 				guests.confine(registrar);
+				timeUpgrades(upgrader);
 				watchUpgrades(upgrader, { metrics, clones, hosts, keys });
 				boundPeerStore(peerStore, peerId, membership);
 				return {};

@@ -18,7 +18,7 @@ import {
 	rotate,
 	wakeAtNextTick,
 } from '../runtime/index.ts';
-import { isLarge, isNeighbour, noteSignOfLife, startRollCall } from './roll-call.ts';
+import { isLarge, isNeighbour, noteSignOfLife, recordPauseMs, slowPauseMs, startRollCall } from './roll-call.ts';
 import { hasRole, selfHasRole } from './roster.ts';
 import { type FailureDetector, type Peer, peerOf, type Uses } from './state.ts';
 
@@ -91,12 +91,13 @@ export function connectedPeers(state: Uses<'peers'>): readonly NodeId[] {
 	return state.peers.entries().flatMap(([id, { connected }]) => (connected ? [id] : []));
 }
 
-export function onConnected(state: Uses<'roster' | 'peers'>, id: NodeId): void {
+export function onConnected(state: Uses<'roster' | 'peers' | 'liveness'>, id: NodeId): void {
 	if (!state.roster.byId.has(id)) return;
 	const peer = peerOf(state, id);
 	// Nobody received the records published while this node had no connections. After a crash, they release its old
 	// leases.
 	if (connectedPeers(state).length === 0) markRecordChanged(state);
+	state.liveness.resets.delete(id);
 	peer.connected = true;
 	peer.suspect = false;
 	state.dirty = true;
@@ -117,7 +118,7 @@ export function onDisconnected(
 	startRollCall(state, [id]);
 	peer.suspect = true;
 	state.liveness.suspicion = true;
-	state.liveness.resets.set(id, state.now + RESET_REPORT_MS);
+	state.liveness.resets.set(id, state.now + recordPauseMs(state) + RESET_REPORT_MS);
 	markRecordChanged(state);
 	if (cause === 'reset') logDecision(state, 'suspect', 'connection-reset', { peer: id });
 }
@@ -185,8 +186,9 @@ export function probeSilent(state: Uses<'roster' | 'peers' | 'liveness'>, peersH
 	if (!peersHoldLeases && !state.liveness.suspicion) return;
 	state.liveness.suspicion = false;
 	const overdue: (readonly [NodeId, Peer])[] = [];
-	// A slow node reads the answers late, and its handshakes would slow down the others.
-	const patienceMs = state.liveness.health * limits.leaseMs;
+	// A slow node reads the answers late, and its handshakes would slow down the others. A slow peer answers late.
+	const patienceMs = (peer: Peer): number =>
+		Math.max(state.liveness.health * limits.leaseMs, slowPauseMs(peer.record?.envelope.body.health ?? 0));
 	let running = 0;
 	for (const [id, peer] of state.peers) {
 		state.liveness.suspicion ||= peer.suspect || peer.dueAt !== null;
@@ -194,7 +196,7 @@ export function probeSilent(state: Uses<'roster' | 'peers' | 'liveness'>, peersH
 		if (peer.record === null || peer.dead || peer.probing) continue;
 		const near = leaseTimeoutMs(state, peer) - limits.probeMs;
 		if (peer.suspect || (holdsLease(peer) && isSilentFor(state, peer, near))) probe(state, id, peer);
-		else if (peer.dueAt !== null && isReached(state, peer.dueAt + patienceMs)) overdue.push([id, peer]);
+		else if (peer.dueAt !== null && isReached(state, peer.dueAt + patienceMs(peer))) overdue.push([id, peer]);
 	}
 	for (const [id, peer] of overdue.slice(0, Math.max(0, OVERDUE_PROBES - running))) probe(state, id, peer, []);
 }

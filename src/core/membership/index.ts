@@ -34,7 +34,7 @@ export { observePeerEpoch } from './mesh-epoch.ts';
 export { creditPeer, distrustPeer, isDistrusted, updatePeer } from './peers.ts';
 export { preference, ranking } from './ranking.ts';
 export { membershipReaders } from './restore.ts';
-export { acknowledge, hasQuietRoles, isLarge, isNeighbour } from './roll-call.ts';
+export { acknowledge, hasQuietRoles, isLarge, isNeighbour, recordPauseMs } from './roll-call.ts';
 export {
 	adoptRoster,
 	hasRole,

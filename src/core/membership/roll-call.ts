@@ -19,6 +19,8 @@ const ANSWER_MS = limits.beaconMs + 10_000;
 /** The first answers are spread over this time, so that they do not delay a takeover. */
 const SPREAD_MS = 5_000;
 const ROLL_CALL_MS = 2 * limits.beaconMs;
+/** A quiet member does not report a lost rack one by one. */
+const QUIET_PAUSE_MS = 1_000;
 
 export function isLarge(state: Uses<'roster'>): boolean {
 	return isLargeMesh(state.roster.roster.peers);
@@ -30,6 +32,19 @@ export function isNeighbour(state: Uses<'roster'>, id: NodeId): boolean {
 
 export function hasQuietRoles({ roster }: Uses<'roster'>, id: NodeId): boolean {
 	return mayBeQuiet(roster.byId.get(id), roster.roster.peers);
+}
+
+/**
+ * The least time between two records. Every member verifies and relays each record, so reports and refutations would
+ * feed the overload that causes them. An overloaded quiet member therefore slows down to the usual heartbeat interval.
+ */
+export function recordPauseMs(state: Uses<'roster' | 'liveness'>): number {
+	if (!hasQuietRoles(state, state.config.self)) return limits.recordPauseMs;
+	return Math.max(QUIET_PAUSE_MS, slowPauseMs(state.liveness.health));
+}
+
+export function slowPauseMs(health: number): number {
+	return Math.floor((limits.beaconMs * health) / limits.healthMost);
 }
 
 /** This node has stored a result or a message. Its author needs only a few confirmations, so most quiet members wait. */

@@ -9,14 +9,14 @@ import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { AgedStatement, EventOf } from '../api.ts';
 import { newerExtensions } from '../extensions/index.ts';
-import { beginCatchUp, connectedPeers, isNewer, noteSyncCompleted } from '../membership/index.ts';
+import { beginCatchUp, connectedPeers, isNewer, noteSyncCompleted, scaleByHealth } from '../membership/index.ts';
 import { emit, isReached, jitter, wakeSync } from '../runtime/index.ts';
 import { buildDigest, hashOf, openChallenges } from './digest.ts';
 import { isQuiet, ownRecord } from './heartbeat.ts';
 import { buildPull, isEmptyPull, missingStatements, truncatePull } from './pull.ts';
 import type { Partner, SyncContext, Uses } from './state.ts';
 
-/** Timeout of a digest exchange or pull. */
+/** Timeout of a digest exchange or pull. It grows while this node is slow. */
 export const SYNC_TIMEOUT_MS = 15_000;
 /** The backoff after failed exchanges doubles `limits.syncMs` this often, to 80 s. The peer may only be busy. */
 const SYNC_DOUBLINGS = 3;
@@ -38,7 +38,7 @@ export function requestSync(state: Uses<'sync'>, peer: NodeId): void {
 export function driveSync(state: SyncContext): void {
 	const { sync } = state;
 	if (sync.active !== null) {
-		if (!isReached(state, sync.active.at + SYNC_TIMEOUT_MS)) return;
+		if (!isReached(state, sync.active.at + scaleByHealth(state, SYNC_TIMEOUT_MS))) return;
 		failExchange(state, sync.active.peer);
 	}
 	const isTime = isReached(state, sync.nextAt);
@@ -99,7 +99,7 @@ function beginExchange(state: SyncContext, peer: NodeId, theirs: Digest | null):
 		emit(state, { type: 'sync', peer, digest: buildDigest(state) });
 	}
 	// If there was nothing to pull, try the next peer at the next tick.
-	isReached(state, sync.active === null ? state.now + 1 : sync.active.at + SYNC_TIMEOUT_MS);
+	isReached(state, sync.active === null ? state.now + 1 : sync.active.at + scaleByHealth(state, SYNC_TIMEOUT_MS));
 }
 
 export function onSyncAnswered(state: SyncContext, { peer, digest }: EventOf<'sync-answered'>): void {

@@ -10,7 +10,7 @@ import type { ChallengeKey } from '../../domain/work.ts';
 import { byClose, type Partition, partitionsIn } from '../deadlines/index.ts';
 import { currentExtension } from '../extensions/index.ts';
 import { ownLease } from '../leases/index.ts';
-import { hasQuietRoles, isPeerPresent, isSynced, publish } from '../membership/index.ts';
+import { hasQuietRoles, isPeerPresent, isSynced, publish, recordPauseMs } from '../membership/index.ts';
 import { bestResult, ownObjections } from '../proofs/index.ts';
 import { isReached, longEpochMs, pseudorandom, type Runtime, type StatementOf } from '../runtime/index.ts';
 import { isReserve, ownEstimates, supportsProofType } from '../slots/index.ts';
@@ -31,8 +31,6 @@ const HAVE_FRAME_BYTES = 24;
 const RENEWALS_PER_SECOND = 100;
 const JITTER_PERCENT = 10;
 const ADDRESSES_KEY = `${ADDRESSES_VALUE}/`;
-/** The least time between two records of a quiet member, so that it does not report a lost rack one by one. */
-const QUIET_PAUSE_MS = 1_000;
 
 /** Repeats the record shortly after a claim, so that one lost message does not cause duplicate work. */
 export function repeatRecord(state: Uses<'heartbeat'>): void {
@@ -54,8 +52,7 @@ export function publishRecord(state: SyncContext): void {
 	if (isOutdated && (isSynced(state) || !hasQuietRoles(state, state.config.self))) state.recordChanged = true;
 	const repeat = heartbeat.repeatsAt[0] !== undefined && isReached(state, heartbeat.repeatsAt[0]);
 	if (!state.recordChanged && !repeat && !isRenewalDue(state)) return;
-	const pauseMs = hasQuietRoles(state, state.config.self) ? QUIET_PAUSE_MS : limits.recordPauseMs;
-	if (!isReached(state, heartbeat.sentAt + pauseMs)) return;
+	if (!isReached(state, heartbeat.sentAt + recordPauseMs(state))) return;
 	heartbeat.repeatsAt = heartbeat.repeatsAt.filter((at) => at > state.now);
 	state.recordChanged = false;
 	heartbeat.sentAt = state.now;

@@ -65,7 +65,7 @@ export async function openBase(
 	const recorder = openRecorder(options, services, state);
 	stack.defer(() => recorder.close());
 	// In a large mesh some member always has news, and little of it concerns a storage node or a relay.
-	const wake = (): void => tasks.changed(core.hasQuietRoles() ? routinePauseMs(roster(), core.shortEpochMs()) : 0);
+	const wake = (): void => tasks.changed(core.hasQuietRoles() ? routinePauseMs({ core, roster }) : 0);
 	let decidedAt = core.decidedAt();
 	const settled = (): void => {
 		if (core.decidedAt() !== decidedAt) wake();

@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { SOCKETS } from '../../adapters/chain/lotus-chain.ts';
 import { createLibp2pMesh } from '../../adapters/libp2p/create-mesh.ts';
+import { patientClock } from '../../adapters/libp2p/patient-clock.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { createLog, type NodeLog } from '../../adapters/observe/log.ts';
 import { monitorLoop } from '../../adapters/observe/loop-delay.ts';
@@ -95,7 +96,8 @@ async function openNetwork(
 	stack: AsyncDisposableStack,
 ): Promise<OpenedNetwork> {
 	const cloned = Promise.withResolvers<PosterError>();
-	const net = await createLibp2pMesh(telemetry, {
+	const components = { ...telemetry, clock: patientClock(telemetry.clock) };
+	const net = await createLibp2pMesh(components, {
 		privateKey: home.identity.toProtobuf(),
 		...meshKeyOf(home),
 		network: roster.network,

@@ -4,6 +4,7 @@
  */
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { overloadPauseMs } from '../base/runtime/pace.ts';
 import { isNotifiable } from './alarms/incident.ts';
 import { MeshAlarms } from './alarms/mesh-alarms.ts';
 import { type OwnState, observations } from './alarms/observe.ts';
@@ -72,7 +73,8 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 	// A quiet member is woken late. Only a notification must not wait for that.
 	const isWaiting = (): boolean =>
 		(core.hasQuietRoles() ? notifies() : verdicts.isWaiting) || alerts.isWaiting() || state().storeStalledMs > 0;
-	tasks.onChange('verdict', limits.alertTickMs, pass, isWaiting);
+	const passPauseMs = (): number => limits.alertTickMs + (notifies() ? 0 : overloadPauseMs(node));
+	tasks.onChange('verdict', passPauseMs, pass, isWaiting);
 
 	const ownStall = () =>
 		status?.incidents.find(({ code, subject }) => code === 'store-stalled' && subject === core.nameOf(self));

@@ -17,7 +17,7 @@ import {
 } from './machines-plan.ts';
 import { Mesh } from './mesh.ts';
 import type { Options } from './options.ts';
-import { signalAll, starve, suspend, untilWhole } from './overload.ts';
+import { starve, untilWhole } from './overload.ts';
 import { CHAIN_NODE, FIRST_PERIOD, MINER } from './plan.ts';
 import { prepare } from './prepare.ts';
 import { note } from './report.ts';
@@ -48,7 +48,7 @@ export function emptyReport({ machines }: Options) {
 export async function rehearseMachines(folder: string, options: Options, report: object, signal: AbortSignal) {
 	await using mesh = new Mesh(await createMachines(folder, await prepare(folder, options, signal), options), options);
 	await startAll(mesh);
-	Object.assign(report, { startedEpochs: await untilWhole(mesh) });
+	const resumedEpochs = await untilWhole(mesh);
 	await mesh.end([DEAD_SERVER], 'kill');
 	const traffic = new Traffic([...mesh.cluster.nodes.values()]);
 	if (options.machines > limits.fullMeshPeers) {
@@ -60,8 +60,6 @@ export async function rehearseMachines(folder: string, options: Options, report:
 
 	await starve(mesh);
 	const starvedEpochs = await untilWhole(mesh);
-	await suspend(mesh);
-	const resumedEpochs = await untilWhole(mesh);
 	Object.assign(report, { starvedEpochs, resumedEpochs, recoveredEpochs: Math.max(starvedEpochs, resumedEpochs) });
 
 	const { rack } = racksOf(options);
@@ -87,7 +85,7 @@ export async function rehearseMachines(folder: string, options: Options, report:
 
 /**
  * Every node has the whole roster, and only the address of the bootstrap node. A start takes seconds of CPU time, which
- * real machines do not share. So each node is suspended after its start, and all then join at once.
+ * real machines do not share. So each node is suspended after its start, and all resume at once, as after a power cut.
  */
 async function startAll(mesh: Mesh) {
 	const { cluster, options } = mesh;
@@ -107,7 +105,7 @@ async function startAll(mesh: Mesh) {
 		note(`${mesh.running.length} nodes are ready to join.`);
 	}
 	for (const name of storage) await lowerPriority(cluster.node(name).process.pid);
-	signalAll(mesh, 'SIGCONT');
+	for (const name of mesh.running) cluster.node(name).process.kill('SIGCONT');
 }
 
 /** Chain nodes and provers serve every storage node. On one shared machine, an equal share of the CPU would starve them. */

@@ -18,13 +18,13 @@ Proves one deadline of a mainnet-size miner with real node processes and the emb
                          and win the power back in the next proving period; needs cargo
   --fleet                40 miners in mixed modes on 400 shared paths: measure the idle full node calls and the
                          reports, then prove one partition each of several miners and kill a prover
-  --machines N           N nodes, a dead server and 4 miners with faulty sectors: measure the idle mesh, starve it,
-                         suspend it, kill the bootstrap node and a quarter of the machines, and prove a block and a
-                         deadline; needs \`ss\` and 200 MB of memory per machine
+  --machines N           N nodes, a dead server and 4 miners with faulty sectors: resume all nodes at once, measure the
+                         idle mesh, starve it, kill the bootstrap node and a quarter of the machines, and prove a block
+                         and a deadline; needs \`ss\` and 200 MB of memory per machine
   --miners N             with --fleet: miners (default 40)
   --paths N              with --fleet: storage paths, on up to four nodes (default 400)
   --idle-seconds N       with --fleet: duration of the four idle epochs; with --machines: of the measurement
-                         and of each overload (default 120)
+                         and of the starvation (default 120)
   --params DIR           folder for the test parameters; existing ones are reused (default: a temporary folder)
   --sectors N            sectors that are indexed but not due (default 1300000); with --fleet, all (default 6500000)
   --partitions N         partitions in the deadline (default 4, 1 with --snark real, 8 with --fleet)

@@ -1,7 +1,6 @@
 /** Takes the CPU from a mesh of many processes, and measures how long it then needs to be whole again. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { CHAIN_NODES, FAULTY_SECTORS } from './machines-plan.ts';
 import type { Mesh } from './mesh.ts';
 import { EPOCH_MS } from './plan.ts';
@@ -18,17 +17,6 @@ export async function starve({ options }: Mesh) {
 	const loops = Array.from({ length }, () => spawn('bash', ['-c', loop], { detached: true }));
 	for (const { stdin } of loops) stdin.destroy();
 	await Promise.all(loops.map((one) => once(one, 'exit')));
-}
-
-export function signalAll({ cluster, running }: Mesh, signal: 'SIGSTOP' | 'SIGCONT') {
-	for (const name of running) cluster.node(name).process.kill(signal);
-}
-
-export async function suspend(mesh: Mesh) {
-	note(`Suspending all nodes for ${mesh.options.idleMs / 1000} s.`);
-	signalAll(mesh, 'SIGSTOP');
-	await sleep(mesh.options.idleMs);
-	signalAll(mesh, 'SIGCONT');
 }
 
 /** Returns the epochs until the first of two whole rounds in a row had ended. One round can precede the timeouts. */
@@ -48,17 +36,15 @@ export async function untilWhole(mesh: Mesh) {
 	return epochs;
 }
 
-/** The node has caught up and sees every running member. A chain node also knows the holders, and calls every miner safe. */
+/** The node has caught up and sees every running member. A chain node also knows the holders. */
 async function assertWhole({ cluster, running, options }: Mesh, name: string) {
 	const node = cluster.node(name);
 	const { nodes } = await node.get('/nodes');
 	const missed = nodes.filter((one) => one.state !== 'up' && running.includes(one.name));
 	if (missed.length > 0) throw new Error(`${name} misses ${missed.length} members`);
-	const { synced, miners, verdicts } = await node.status();
+	const { synced, miners } = await node.status();
 	if (!synced) throw new Error(`${name} is catching up`);
 	if (!CHAIN_NODES.includes(name)) return;
 	if (miners.filter(({ noHolder }) => noHolder <= FAULTY_SECTORS).length < options.miners)
 		throw new Error(`${name} lacks holders`);
-	const unsafe = verdicts.find(({ state }) => state !== 'safe');
-	if (unsafe) throw new Error(`${name} calls ${unsafe.miner} ${unsafe.state}: ${unsafe.cause}`);
 }

@@ -1,8 +1,10 @@
 /** Feeds failed handshakes, which libp2p only logs, to the metrics, the handshake limiter, clone detection and the record of refused keys. */
 
 import type { MultiaddrConnection, Upgrader } from '@libp2p/interface';
+import { limits } from '../../../domain/limits.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { HandshakeLimiter } from '../limits/handshake-limiter.ts';
+import { patientTimeout } from '../patient-clock.ts';
 import { peerOf } from './addresses.ts';
 import type { CloneWatch } from './clone-watch.ts';
 import { type HandshakeKeys, isKeyRefusal } from './handshake-keys.ts';
@@ -18,6 +20,14 @@ const REASONS: Readonly<Record<string, string | undefined>> = {
 	InvalidPeerIdError: 'own-identity',
 	[INTERCEPTED]: undefined,
 };
+
+/** Replaces libp2p's timeout of an inbound handshake. */
+export function timeUpgrades(upgrader: Upgrader): void {
+	upgrader.createInboundAbortSignal = (stop) => {
+		const late = patientTimeout(limits.handshakeMs);
+		return Object.assign(AbortSignal.any([late, stop]), { clear: late[Symbol.dispose] });
+	};
+}
 
 export function watchUpgrades(
 	upgrader: Upgrader,

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection, DialOptions, Libp2p } from '@libp2p/interface';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import { limits } from '../../../domain/limits.ts';
+import { socketClock } from '../patient-clock.ts';
 
 /** An address's lead over the next one. Sixteen addresses start within the time of a probe. */
 const LEAD_MS = 50;
@@ -45,12 +46,12 @@ async function dialOne(node: Libp2p, address: Multiaddr, over: AbortSignal, acce
 	// The socket keeps this signal, so it must never abort after a success.
 	const attempt = new AbortController();
 	const abort = (): void => attempt.abort();
-	let timer = setTimeout(abort, limits.dialAddressMs);
+	let cancel = socketClock.after(limits.dialAddressMs, abort);
 	over.addEventListener('abort', abort);
 	const onProgress = ({ type }: { readonly type: string }): void => {
 		if (type !== 'upgrader:encrypt-outbound-connection') return;
-		clearTimeout(timer);
-		timer = setTimeout(abort, limits.handshakeMs);
+		cancel();
+		cancel = socketClock.after(limits.handshakeMs, abort);
 		accepted();
 	};
 	// Only the dial queue resolves `/dnsaddr`.
@@ -60,7 +61,7 @@ async function dialOne(node: Libp2p, address: Multiaddr, over: AbortSignal, acce
 	} catch (cause) {
 		throw attempt.signal.aborted ? new Error('no answer in time', { cause }) : cause;
 	} finally {
-		clearTimeout(timer);
+		cancel();
 		over.removeEventListener('abort', abort);
 	}
 }

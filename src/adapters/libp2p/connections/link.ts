@@ -1,6 +1,7 @@
 /**
  * Watches one connection to a member. Any received data is a sign of life, so only a silent connection is pinged.
  * Time is counted in ticks. A stall of this node's event loop is one tick, and is not blamed on the peer.
+ * A peer that has answered slowly gets more time, because a reset costs an overloaded mesh a roll call and a handshake.
  */
 import type { Connection } from '@libp2p/interface';
 import { PosterError } from '../../../domain/errors.ts';
@@ -14,6 +15,10 @@ export const TICK_MS = 500;
 const UNUSED_PING_MS = 30_000;
 /** In this time the first request of a new connection arrives, and the last response leaves the socket. */
 const IDLE_MS = 2_000;
+/** A slow answer adds this multiple of its time to the timeout, up to `MAX_GRACE_MS`. The grace halves every 35 s. */
+const GRACE_FACTOR = 4;
+const MAX_GRACE_MS = 30_000;
+const GRACE_DECAY = 0.99;
 
 export class Link {
 	readonly connection: Connection;
@@ -26,11 +31,14 @@ export class Link {
 	#idleMs = 0;
 	/** Undefined unless the peer has been silent since a ping. */
 	#unansweredMs: number | undefined;
+	#graceMs = 0;
 
 	constructor(connection: Connection) {
 		this.connection = connection;
 		this.peer = nodeId(connection.remotePeer.toString());
 		const muxer = muxerOf(connection);
+		// The handshake has taken several round trips.
+		this.#allow(Date.now() - connection.timeline.open);
 		muxer.maConn.addEventListener('message', () => {
 			this.wasHeard = true;
 			this.#silentMs = 0;
@@ -56,16 +64,18 @@ export class Link {
 		const { connection } = this;
 		this.#idleMs = this.#hasRequest() ? 0 : this.#idleMs + TICK_MS;
 		this.#silentMs += TICK_MS;
+		this.#graceMs *= GRACE_DECAY;
 		const intervalMs = isOnDemand && connection.streams.length === 0 ? UNUSED_PING_MS : limits.pingIntervalMs;
 		if (this.#unansweredMs !== undefined) {
 			this.#unansweredMs += TICK_MS;
-			if (this.#unansweredMs >= limits.pingTimeoutMs)
+			if (this.#unansweredMs >= limits.pingTimeoutMs + Math.floor(this.#graceMs / TICK_MS) * TICK_MS)
 				connection.abort(new PosterError('stream-reset', 'the peer did not answer a ping'));
 		} else if (this.#silentMs >= intervalMs) {
 			this.#unansweredMs = 0;
 			// A ping fails only on a connection that is closing.
 			muxerOf(connection)
 				.ping()
+				.then((roundTripMs) => this.#allow(GRACE_FACTOR * roundTripMs))
 				.catch(() => undefined);
 		}
 	}
@@ -74,6 +84,10 @@ export class Link {
 	async close(goodbyeMs: number = limits.pingTimeoutMs): Promise<void> {
 		this.isClosing = true;
 		await closeConnection(this.connection, goodbyeMs);
+	}
+
+	#allow(graceMs: number): void {
+		this.#graceMs = Math.min(MAX_GRACE_MS, Math.max(this.#graceMs, graceMs));
 	}
 
 	#hasRequest(): boolean {

@@ -13,6 +13,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import type { Violations } from '../limits/violations.ts';
+import { patientTimeout } from '../patient-clock.ts';
 import { FrameReader, isViolation, writeFrame } from '../streams/frames.ts';
 import { type CloneWatch, INSTANCE_BYTES, PROOF_BYTES } from './clone-watch.ts';
 import { decodePeerAnswer, encodePeerAnswer, type KnownPeer } from './peer-answer.ts';
@@ -90,7 +91,7 @@ export class PeerExchange {
 
 	async #ask(connection: Connection): Promise<void> {
 		const { clones, learned } = this.#components;
-		const signal = AbortSignal.timeout(limits.peerExchangeMs);
+		using signal = patientTimeout(limits.peerExchangeMs);
 		const bytes = await call(connection, PEERS_PROTOCOL, clones.instance, limits.peerExchangeBytes, signal);
 		if (bytes === undefined) throw new PosterError('stream-reset', 'no answer');
 		const answer = decodePeerAnswer(bytes);
@@ -103,7 +104,7 @@ export class PeerExchange {
 
 	/** Reads the requester's instance id and sends the result of `answer`, if any. */
 	async #serve(protocol: string, stream: Stream, connection: Connection, answer: Answer): Promise<void> {
-		const signal = AbortSignal.timeout(limits.requestReadMs);
+		using signal = patientTimeout(limits.requestReadMs);
 		const peer = nodeId(connection.remotePeer.toString());
 		try {
 			if (!this.#components.violations.spend(peer, protocol, 'costly')) {

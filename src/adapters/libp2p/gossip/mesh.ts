@@ -28,6 +28,7 @@ import { localHostOf } from '../connections/socket.ts';
 import type { Violations } from '../limits/violations.ts';
 import type { YamuxGuard } from '../limits/yamux-guard.ts';
 import { isUsable, receivedGoAway } from '../limits/yamux-guard.ts';
+import { patientTimeout } from '../patient-clock.ts';
 import { joinTopics, type TopicNames } from './gossip.ts';
 
 /** Connections per member, allowing for simultaneous dials and dead connections that have not timed out. */
@@ -162,7 +163,7 @@ export class Libp2pMesh implements Mesh {
 
 	async probe(peer: NodeId, timeoutMs: number): Promise<boolean> {
 		const { dialer } = this.#components;
-		const signal = AbortSignal.timeout(timeoutMs);
+		using signal = patientTimeout(timeoutMs);
 		const answers = await Promise.all(this.#linksTo(peer).map(({ connection }) => ping(connection, signal)));
 		if (answers.includes(true)) return true;
 		if (dialer.linkOf(peer) === 'neighbour') return false;
@@ -257,7 +258,7 @@ export class Libp2pMesh implements Mesh {
 		this.#links.set(peer, new Set([...this.#linksTo(peer), link]));
 		this.#usedHosts.add(localHostOf(connection));
 		if (!this.#isOnDemand(link) || (this.#maySubstitute(link) && this.#links.size <= this.#minGossipPeers()))
-			this.#greet(link);
+			void this.#greet(link);
 		this.#closeAboveLimit();
 		if (!isFirst) return;
 		dialer.connected(peer, connection.remoteAddr);
@@ -330,7 +331,7 @@ export class Libp2pMesh implements Mesh {
 		if (!this.#isOnDemand(first) && !open.some(({ isGossiping }) => isGossiping)) {
 			// gossipsub opens one stream per peer and does not reopen it after a failure or when its connection closes.
 			metrics.count('poster_gossip_repairs_total');
-			this.#greet(first);
+			void this.#greet(first);
 		}
 		// Only one side closes a duplicate, or each might close another one.
 		if (second === undefined || first.peer < this.self) return;
@@ -344,7 +345,7 @@ export class Libp2pMesh implements Mesh {
 		const own = this.#usable().filter((link) => this.#maySubstitute(link));
 		if (missing > 0) {
 			const connected = own.filter(({ isGossiping }) => !isGossiping).slice(0, missing);
-			for (const link of connected) this.#greet(link);
+			for (const link of connected) void this.#greet(link);
 			this.#components.dialer.dialSubstitutes(missing - connected.length);
 		} else if (surplus > this.#missing().length) {
 			// Without this margin, nodes that lack neighbours would keep closing and replacing each other's substitutes.
@@ -353,9 +354,11 @@ export class Libp2pMesh implements Mesh {
 	}
 
 	/** After identify, libp2p offers the connection to gossipsub and the DHT. The peer's gossipsub then follows. */
-	#greet({ connection }: Link): void {
-		this.#components.exchange.ask(connection);
-		this.#components.identify.identify(connection).catch((error: unknown) => {
+	async #greet({ connection }: Link): Promise<void> {
+		const { exchange, identify } = this.#components;
+		exchange.ask(connection);
+		using signal = patientTimeout(limits.handshakeMs);
+		await identify.identify(connection, { signal }).catch((error: unknown) => {
 			this.#components.log.debug({ peer: connection.remotePeer.toString(), error }, 'identify failed');
 		});
 	}

@@ -8,6 +8,7 @@ import { assert, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
+import { collectWindowUpdates } from '../connections/window-updates.ts';
 import type { Violations } from './violations.ts';
 import type { FrameCounts } from './yamux-frames.ts';
 import { YamuxFrames } from './yamux-frames.ts';
@@ -94,6 +95,7 @@ export class YamuxGuard {
 		const muxer = factory.createStreamMuxer(connection);
 		this.#boundBuffer(connection, muxer);
 		closeGracefully(connection, muxer);
+		collectWindowUpdates(muxer);
 		return muxer;
 	}
 

@@ -39,7 +39,10 @@ export class Notices {
 			'notices',
 			() => pauseMs,
 			() => {
-				pauseMs = this.#hasNews && isLargeMesh(core.members()) ? LARGE_MESH_PAUSE_MS : limits.operationsPollMs;
+				pauseMs =
+					this.#hasNews && isLargeMesh(core.members())
+						? LARGE_MESH_PAUSE_MS * (1 + core.overload())
+						: limits.operationsPollMs;
 				if (this.#hasNews) values.publish(NOTICES, '', this.#own);
 				this.#hasNews = false;
 			},

@@ -1,13 +1,25 @@
 /**
- * The pace of routine work: judging the same incidents again, scheduling rehearsals, and a quiet member's reading of the
- * mesh's news. Each round takes time for every miner and member, so the pause between two rounds grows with both.
- * An open alarm does not shorten it.
+ * The pace of routine work: reports, verdicts, rehearsals, and a quiet member's reading of the mesh's news. It depends on
+ * the size of the mesh and on this node's load. An open alarm does not change it.
  */
+import type { CoreReader } from '../../../core/reader.ts';
 import type { Roster } from '../../../domain/roster.ts';
 
 const MS_PER_MINER = 400;
 const MS_PER_MEMBER = 150;
 
-export function routinePauseMs({ miners, peers }: Pick<Roster, 'miners' | 'peers'>, epochMs: number): number {
-	return Math.min(epochMs / 2, miners.length * MS_PER_MINER + peers.length * MS_PER_MEMBER);
+export interface Paced {
+	readonly core: Pick<CoreReader, 'shortEpochMs' | 'overload'>;
+	readonly roster: () => Pick<Roster, 'miners' | 'peers'>;
+}
+
+/** A round takes time for every miner and member, so the pause between two rounds grows with both. */
+export function routinePauseMs({ core, roster }: Paced): number {
+	const { miners, peers } = roster();
+	return Math.min(core.shortEpochMs() / 2, miners.length * MS_PER_MINER + peers.length * MS_PER_MEMBER);
+}
+
+/** An overloaded node adds this to its pauses, which leaves the CPU to proofs and blocks. It is at most two epochs. */
+export function overloadPauseMs(node: Paced): number {
+	return (routinePauseMs(node) * node.core.overload()) / 2;
 }

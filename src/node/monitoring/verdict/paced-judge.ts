@@ -25,11 +25,11 @@ export class PacedJudge {
 	}
 
 	judge(mesh: MeshStatus): Judgment {
-		const { clock, core, roster, tasks } = this.#node;
+		const { clock, roster, tasks } = this.#node;
 		const { incidents, impending, starting, delays } = mesh;
 		const open = [...incidents, ...impending].map(({ id, severity, silenced }) => [id, severity, silenced?.kind]);
 		const key = [roster().version, impending.length, starting.size, ...open].join();
-		const pauseMs = routinePauseMs(roster(), core.shortEpochMs());
+		const pauseMs = routinePauseMs(this.#node);
 		if (key !== this.#last?.key) this.#settledMs = clock.now() + delays.downMs + delays.settleMs;
 		else if (clock.now() < this.#last.untilMs) {
 			// Whatever caused this pass is judged after the pause.

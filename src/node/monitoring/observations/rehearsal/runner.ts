@@ -7,7 +7,7 @@ import { limits } from '../../../../domain/limits.ts';
 import type { Config } from '../../../base/config/config.ts';
 import type { SharedValues } from '../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import { routinePauseMs } from '../../../base/runtime/pace.ts';
+import { overloadPauseMs, routinePauseMs } from '../../../base/runtime/pace.ts';
 import { EVIDENCE, type Outcome } from './evidence.ts';
 import type { Problem, Step, StepResult, StepSource } from './step.ts';
 
@@ -27,7 +27,7 @@ const REHEARSAL_BACKOFF = 4;
 const REHEARSAL_OUTCOMES = 400;
 
 export interface RunnerPorts extends Needs<'clock' | 'log' | 'alarms' | 'tasks' | 'roster'> {
-	readonly core: Pick<CoreReader, 'shortEpochMs' | 'longEpochMs'>;
+	readonly core: Pick<CoreReader, 'shortEpochMs' | 'longEpochMs' | 'overload'>;
 	readonly values: Pick<SharedValues, 'publish' | 'retract'>;
 	/** The miners that this node serves. */
 	readonly miners: () => readonly ActorId[];
@@ -76,12 +76,16 @@ export class RehearsalRunner {
 	}
 
 	start(): void {
-		const { tasks, core, roster } = this.#ports;
+		const { tasks, core } = this.#ports;
 		const pauseMs = (): number => {
-			const calmMs = this.#isCalm ? routinePauseMs(roster(), core.shortEpochMs()) : 0;
+			const calmMs = this.#isCalm ? routinePauseMs(this.#ports) : 0;
 			return Math.max(calmMs, REHEARSAL_TICK_MIN_MS, Math.min(core.shortEpochMs() / 4, REHEARSAL_TICK_MAX_MS));
 		};
-		tasks.every('rehearsal', pauseMs, () => this.tick());
+		tasks.every(
+			'rehearsal',
+			() => pauseMs() + overloadPauseMs(this.#ports),
+			() => this.tick(),
+		);
 	}
 
 	tick(): void {

@@ -11,6 +11,7 @@ import { minerIds } from '../../../../domain/roster.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { Holdings } from '../../../../ports/vanilla.ts';
 import type { Needs } from '../../../base/node-base.ts';
+import { overloadPauseMs } from '../../../base/runtime/pace.ts';
 import type { ChainFollower } from '../../../proving/chain/follower.ts';
 import { DamageStore } from '../../../proving/storage/damage-store.ts';
 import { SectorHealth } from '../../../proving/storage/local-sectors.ts';
@@ -96,7 +97,8 @@ export function startHealth(
 		});
 	// The first polls come quickly, because the epoch duration and the peers are not yet known.
 	let rampMs: number = limits.healthPollMinMs / RAMP;
-	const pauseMs = (): number => Math.max(limits.healthPollMinMs, Math.min(rampMs, core.shortEpochMs()));
+	const pauseMs = (): number =>
+		Math.max(limits.healthPollMinMs, Math.min(rampMs, core.shortEpochMs())) + overloadPauseMs(node);
 	tasks.every('health', pauseMs, (signal) => {
 		rampMs = Math.min(rampMs * RAMP, limits.healthPollMaxMs);
 		poll('alarms', () => health.raiseAlarms());
