@@ -1,7 +1,7 @@
 /**
  * `npm run bench -- machines [--machines N] [--miners N]`: whole nodes in virtual time, with 30 s epochs. It counts the
- * messages of an idle mesh, and compares them with those of 12 machines. The large mesh then proves a block, loses its
- * bootstrap node and a rack, and proves a deadline.
+ * messages of an idle mesh, and compares them with those of 12 machines. The large mesh is counted again with a dead
+ * server and faulty sectors. It then proves a block, loses its bootstrap node and a rack, and proves a deadline.
  *
  * A message is a statement that arrives for the first time, a request in either direction, or a new connection.
  * Gossipsub's duplicates and the pings are not simulated. `npm run rehearsal -- --machines 48` measures those.
@@ -11,9 +11,11 @@ import {
 	connectionsOf,
 	countMessages,
 	largeLayout,
+	loseServer,
 	proveBlock,
 	proveDeadline,
 	rackOf,
+	withOldServer,
 } from '../../sim/whole/large-mesh.ts';
 import { World } from '../../sim/whole/world.ts';
 
@@ -35,7 +37,13 @@ async function measureIdle(world: World) {
 	await world.epochs(SETTLE_EPOCHS);
 	await world.untilHealthy(10);
 	note(`${world.machines.length} members say "safe" in epoch ${world.chain.height}.`);
+	return await countIdle(world);
+}
+
+/** The CPU time is the mean of all members. It leaves out libp2p, the store and the workers. */
+async function countIdle(world: World) {
 	const { fired } = world.time;
+	const before = process.threadCpuUsage();
 	const counts = await countMessages(world, IDLE_EPOCHS);
 	for (const [role, kinds] of Object.entries(counts))
 		note(
@@ -49,6 +57,7 @@ async function measureIdle(world: World) {
 		prover: round(counts.prover.all),
 		chain: round(counts.chain.all),
 		timers,
+		cpuMs: round(process.threadCpuUsage(before).user / 1000 / IDLE_EPOCHS / world.running.length),
 	};
 }
 
@@ -58,23 +67,27 @@ async function measureSmall() {
 }
 
 async function runLarge() {
-	using world = await World.start(largeLayout(machines, miners));
+	using world = await World.start(withOldServer(largeLayout(machines, miners)));
 	const large = await measureIdle(world);
-	const maxConnections = Math.max(...world.machines.map((machine) => connectionsOf(world, machine).size));
+	await loseServer(world);
+	const troubled = await countIdle(world);
+	const old = world.notifications.length;
+	const maxConnections = Math.max(...world.running.map((machine) => connectionsOf(world, machine).size));
 	const blockMs = await proveBlock(world);
 	// A power cut closes no socket.
 	for (const machine of [world.machines[0], ...rackOf(world)]) machine.freeze();
 	const cutMs = world.time.now;
-	await world.until('the lost rack is notified', () => world.notifications.length > 0, 20);
+	await world.until('the lost rack is notified', () => world.notifications.length > old, 20);
 	const notifiedSeconds = (world.time.now - cutMs) / 1000;
 	const missed = (await proveDeadline(world)).length;
 	for (const { text } of world.notifications) note(text);
-	return { large, maxConnections, blockMs, notifiedSeconds, notifications: world.notifications.length, missed };
+	return { large, troubled, maxConnections, blockMs, notifiedSeconds, notifications: world.notifications.length - old, missed };
 }
 
 const small = await measureSmall();
 const result = await runLarge();
 const ok = result.missed === 0 && result.notifications === 1;
+const troubleRatio = Number((result.troubled.storage / result.large.storage).toFixed(2));
 const storageRatio = Number((result.large.storage / small.storage).toFixed(2));
-console.log(JSON.stringify({ ok, machines, miners, storageRatio, small, ...result }));
+console.log(JSON.stringify({ ok, machines, miners, storageRatio, troubleRatio, small, ...result }));
 process.exit(ok ? 0 : 1);

@@ -5,16 +5,16 @@ import { test } from 'node:test';
 import { patientClock, patientTimeout } from '../../../../src/adapters/libp2p/patient-clock.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
-test('a timer is punctual while the loop keeps up, and can be cancelled at any time', async () => {
+test('a timer is punctual while the loop keeps up, and can be cancelled at any time', () => {
 	for (const ms of [2, 100, 1_234, 60_001]) {
 		const clock = new ManualClock();
 		const fired = [];
 		patientClock(clock).after(ms, () => fired.push('kept'));
 		const cancel = patientClock(clock).after(ms, () => fired.push('cancelled'));
-		await clock.advance(ms - 1);
+		while (clock.now() < ms - 1) clock.advance(1);
 		assert.deepEqual(fired, []);
 		cancel();
-		await clock.advance(1);
+		clock.advance(1);
 		assert.deepEqual(fired, ['kept']);
 	}
 });

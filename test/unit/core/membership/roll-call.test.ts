@@ -72,3 +72,29 @@ test('an overloaded node starts one exchange for all the statements that precede
 	const effects = OTHERS.flatMap((name) => beat(name));
 	assert.equal(effects.filter(({ type }) => type === 'sync').length, 1);
 });
+
+/** Each tick comes two seconds late. */
+function overloaded(bench: CoreBench, seconds: number, beforeTick = () => []) {
+	return Array.from({ length: seconds / 2 }, () => {
+		bench.now += 2_000;
+		return [...beforeTick(), ...bench.give({ type: 'tick' })];
+	}).flat();
+}
+
+test('an overloaded storage node sends no more than its usual heartbeats, however often it is suspected', () => {
+	const { bench, beat } = largeMesh();
+	overloaded(bench, 20);
+	const accusers = [...OTHERS];
+	const effects = overloaded(bench, 60, () => beat(accusers.pop(), 'self'));
+	assert.equal(published(effects, 'rec').length, 2);
+});
+
+test('an overloaded storage node still reports a lost peer, but not one that is back', () => {
+	const { bench, beat } = largeMesh();
+	overloaded(bench, 40);
+	beat('s9', 'self');
+	for (const name of ['s1', 's2']) bench.give({ type: 'disconnected', peer: bench.id(name), cause: 'reset' });
+	bench.give({ type: 'connected', peer: bench.id('s2') });
+	const [next] = published(overloaded(bench, 30), 'rec');
+	assert.deepEqual(next.body.suspects, [bench.id('s1')]);
+});

@@ -262,10 +262,12 @@ class Circle {
 
 	/** Advances time until each member has exchanged digests once. */
 	round(): void {
-		this.#now += limits.syncMs;
-		for (const one of this.listeners) {
-			one.bench.now = this.#now;
-			this.#carry(one, one.give({ type: 'tick' }));
+		for (let passedMs = 0; passedMs < limits.syncMs; passedMs += limits.lateTickMs) {
+			this.#now += limits.lateTickMs;
+			for (const one of this.listeners) {
+				one.bench.now = this.#now;
+				this.#carry(one, one.give({ type: 'tick' }));
+			}
 		}
 	}
 

@@ -85,7 +85,8 @@ export class MemberDirectory {
 		const { clock, queries } = this.#ports;
 		const sent = clock.wallMs();
 		const theirs = await queries.ask(id, WALL_CLOCK, null, { timeoutMs: limits.reportAnswerMs }).catch(expected);
-		if (theirs instanceof Error) return null;
+		// An overloaded node accepts a late answer, whose delay would look like an offset.
+		if (theirs instanceof Error || clock.wallMs() - sent > limits.reportAnswerMs) return null;
 		const offsetMs = Math.round(theirs - (sent + clock.wallMs()) / 2);
 		setBounded(this.#offsetsMs, id, offsetMs, limits.rosterPeers);
 		return offsetMs;
