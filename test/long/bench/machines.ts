@@ -81,7 +81,15 @@ async function runLarge() {
 	const notifiedSeconds = (world.time.now - cutMs) / 1000;
 	const missed = (await proveDeadline(world)).length;
 	for (const { text } of world.notifications) note(text);
-	return { large, troubled, maxConnections, blockMs, notifiedSeconds, notifications: world.notifications.length - old, missed };
+	return {
+		large,
+		troubled,
+		maxConnections,
+		blockMs,
+		notifiedSeconds,
+		notifications: world.notifications.length - old,
+		missed,
+	};
 }
 
 const small = await measureSmall();

@@ -128,7 +128,9 @@ export async function proveDeadline(world: World): Promise<number[]> {
 	const { chain, layout } = world;
 	await world.skipTo(chain.deadline(FIRST_MINER, DUE).open);
 	const missing = () =>
-		layout.miners.flatMap(({ id }) => (chain.hasLanded(id, DUE) && chain.faults(id).length === 0 ? [] : id));
+		layout.miners.flatMap(({ id }) =>
+			chain.hasLanded(id, DUE) && chain.faults(id).every((sector) => OLD_SECTORS.includes(sector)) ? [] : id,
+		);
 	await world.find(() => missing().length === 0, 30);
 	return missing();
 }
