@@ -283,24 +283,6 @@ test('a process that is slow for 2 s keeps its connections, a hung one is droppe
 	});
 });
 
-test('a peer that has answered slowly keeps its connection through a longer stall', async () => {
-	await withNodes(1, async (node) => {
-		await node.start();
-		const id = await idOf(2);
-		await withProcess(['2', LOOPBACK, node.id], async (addresses, signal) => {
-			node.mesh.setMembers([{ id, addresses }]);
-			await until('connected', () => node.mesh.peers().includes(id));
-			for (const stallMs of [limits.pingTimeoutMs - 1_000, limits.pingIntervalMs + limits.pingTimeoutMs + 500]) {
-				await until('an answer', () => node.mesh.probe(id, 2_000));
-				signal('SIGSTOP');
-				assert.equal(await node.mesh.probe(id, stallMs), false);
-				signal('SIGCONT');
-			}
-			assert.deepEqual(node.disconnected, []);
-		});
-	});
-});
-
 test('a port in use is a clear error', async () => {
 	await withNodes(1, async (node) => {
 		assert.ok(node);

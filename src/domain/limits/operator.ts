@@ -224,7 +224,7 @@ export const operatorLimits = {
 	// Network.
 	/**
 	 * A silent connection is pinged, and dropped if it stays silent. A hung peer is detected within 8.5 s, and a 5 s
-	 * stall is tolerated. A peer that was slow before gets up to 30 s more.
+	 * stall is tolerated. In a large mesh, a slow peer gets up to 30 s more.
 	 */
 	pingIntervalMs: 2_500,
 	pingTimeoutMs: 5_500,

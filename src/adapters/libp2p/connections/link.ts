@@ -1,7 +1,7 @@
 /**
  * Watches one connection to a member. Any received data is a sign of life, so only a silent connection is pinged.
  * Time is counted in ticks. A stall of this node's event loop is one tick, and is not blamed on the peer.
- * A peer that has answered slowly gets more time, because a reset costs an overloaded mesh a roll call and a handshake.
+ * In a large mesh a reset starts a roll call, which adds to an overload. So there a slow peer gets more time.
  */
 import type { Connection } from '@libp2p/interface';
 import { PosterError } from '../../../domain/errors.ts';
@@ -60,11 +60,11 @@ export class Link {
 	}
 
 	/** Call every `TICK_MS`. Aborts the connection if the peer hangs. */
-	tick(isOnDemand: boolean): void {
+	tick(isOnDemand: boolean, isMeshLarge: boolean): void {
 		const { connection } = this;
 		this.#idleMs = this.#hasRequest() ? 0 : this.#idleMs + TICK_MS;
 		this.#silentMs += TICK_MS;
-		this.#graceMs *= GRACE_DECAY;
+		this.#graceMs *= isMeshLarge ? GRACE_DECAY : 0;
 		const intervalMs = isOnDemand && connection.streams.length === 0 ? UNUSED_PING_MS : limits.pingIntervalMs;
 		if (this.#unansweredMs !== undefined) {
 			this.#unansweredMs += TICK_MS;

@@ -283,7 +283,8 @@ export class Libp2pMesh implements Mesh {
 	}
 
 	#tick(): void {
-		for (const open of this.#links.values()) for (const link of open) link.tick(this.#isOnDemand(link));
+		const isLarge = this.#components.membership.size >= limits.fullMeshPeers;
+		for (const open of this.#links.values()) for (const link of open) link.tick(this.#isOnDemand(link), isLarge);
 		this.#closeAboveLimit();
 	}
 

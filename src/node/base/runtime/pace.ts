@@ -4,12 +4,13 @@
  */
 import type { CoreReader } from '../../../core/reader.ts';
 import type { Roster } from '../../../domain/roster.ts';
+import type { Needs } from '../node-base.ts';
 
 const MS_PER_MINER = 400;
 const MS_PER_MEMBER = 150;
 
-export interface Paced {
-	readonly core: Pick<CoreReader, 'shortEpochMs' | 'overload'>;
+interface Paced {
+	readonly core: Pick<CoreReader, 'shortEpochMs'>;
 	readonly roster: () => Pick<Roster, 'miners' | 'peers'>;
 }
 
@@ -19,7 +20,7 @@ export function routinePauseMs({ core, roster }: Paced): number {
 	return Math.min(core.shortEpochMs() / 2, miners.length * MS_PER_MINER + peers.length * MS_PER_MEMBER);
 }
 
-/** An overloaded node adds this to its pauses, which leaves the CPU to proofs and blocks. It is at most two epochs. */
-export function overloadPauseMs(node: Paced): number {
-	return (routinePauseMs(node) * node.core.overload()) / 2;
+/** An overloaded quiet member adds up to two epochs to the pauses of its reports and verdicts. */
+export function overloadPauseMs(node: Needs<'core' | 'roster'>): number {
+	return node.core.hasQuietRoles() ? (routinePauseMs(node) * node.core.overload()) / 2 : 0;
 }

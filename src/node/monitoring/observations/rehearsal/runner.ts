@@ -7,7 +7,7 @@ import { limits } from '../../../../domain/limits.ts';
 import type { Config } from '../../../base/config/config.ts';
 import type { SharedValues } from '../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import { overloadPauseMs, routinePauseMs } from '../../../base/runtime/pace.ts';
+import { routinePauseMs } from '../../../base/runtime/pace.ts';
 import { EVIDENCE, type Outcome } from './evidence.ts';
 import type { Problem, Step, StepResult, StepSource } from './step.ts';
 
@@ -78,12 +78,12 @@ export class RehearsalRunner {
 	start(): void {
 		const { tasks, core } = this.#ports;
 		const pauseMs = (): number => {
-			const calmMs = this.#isCalm ? routinePauseMs(this.#ports) : 0;
-			return Math.max(calmMs, REHEARSAL_TICK_MIN_MS, Math.min(core.shortEpochMs() / 4, REHEARSAL_TICK_MAX_MS));
+			const routineMs = this.#isCalm || core.overload() > 0 ? routinePauseMs(this.#ports) : 0;
+			return Math.max(routineMs, REHEARSAL_TICK_MIN_MS, Math.min(core.shortEpochMs() / 4, REHEARSAL_TICK_MAX_MS));
 		};
 		tasks.every(
 			'rehearsal',
-			() => pauseMs() + overloadPauseMs(this.#ports),
+			pauseMs,
 			() => this.tick(),
 		);
 	}
