@@ -217,13 +217,15 @@ export class WinningRequests {
 
 	/** The warm provers, fastest first. */
 	async #offers({ proofType, miner }: WinningChallenge, signal: AbortSignal): Promise<readonly Offer[]> {
-		const { self, provers, prover, log } = this.#parts;
+		const { self, provers, prover, clock, log } = this.#parts;
+		// The timeout of a stream grows under overload, but the time for a block does not.
+		const limit = { signal, timeoutMs: WINNING_OFFER_MS };
 		const asked = provers(miner).slice(0, WINNING_OFFERS);
 		const answers = asked.map(async (peer): Promise<Offer[]> => {
 			try {
 				if (peer === self) return prover === undefined ? [] : [{ peer, usualMs: prover.offer(proofType) }];
 				const ask = { kind: 'offer', proofType, miner } as const;
-				const answer = await this.#ask(peer, ask, ask, signal, WINNING_OFFER_MS);
+				const answer = await withTimeout(clock, limit, (until) => this.#ask(peer, ask, ask, until), 'winning-timeout');
 				return [{ peer, usualMs: decodeOfferAnswer(answer) }];
 			} catch (error) {
 				if (!isPosterError(error)) throw error;
@@ -281,12 +283,11 @@ export class WinningRequests {
 		ask: WinningRequest,
 		older: WinningRequest | undefined,
 		signal: AbortSignal,
-		timeoutMs: number = limits.winningMs,
 	): Promise<Uint8Array> {
 		const fallback = older && {
 			fallback: { protocol: WINNING_PROTOCOL_1, request: () => encodeWinningRequest(older) },
 		};
-		const options = { signal, timeoutMs, maxResponseBytes: limits.winningBytes, ...fallback };
+		const options = { signal, timeoutMs: limits.winningMs, maxResponseBytes: limits.winningBytes, ...fallback };
 		return this.#parts.streams.call(peer, WINNING_PROTOCOL, encodeWinningRequest(ask), options);
 	}
 }
