@@ -1,7 +1,7 @@
 /** Optimizing these crates takes minutes and saves the tests seconds. The built-in prover is not among them. */
 const CRATES = [
 	...['storage-proofs-core', 'storage-proofs-porep', 'storage-proofs-post', 'storage-proofs-update'],
-	...['bellperson', 'filecoin-proofs', 'filecoin-proofs-api', 'proofs-core', 'test-setup', 'poster-native'],
+	...['bellperson', 'filecoin-proofs', 'proofs-core', 'test-setup', 'poster-native'],
 	...['cl3', 'opencl3', 'fil-rustacuda', 'rust-gpu-tools', 'ec-gpu-gen'],
 ];
 

@@ -5,7 +5,8 @@ use std::panic::{catch_unwind, AssertUnwindSafe};
 
 use crate::CoreError;
 
-/// The pinned versions of the crates that affect proofs.
+/// The pinned versions of the crates that affect proofs. filecoin-proofs-api is not linked, but tests compare our
+/// configurations with its own.
 pub const CRATES: [(&str, &str); 7] = [
     ("bellperson", "0.27.0"),
     ("blstrs", "0.7.1"),

@@ -3,12 +3,12 @@
 use std::path::Path;
 
 use anyhow::{bail, Context};
-use filecoin_proofs_api::seal::{add_piece, seal_pre_commit_phase1, seal_pre_commit_phase2};
-use filecoin_proofs_api::update::empty_sector_update_encode_into;
-use filecoin_proofs_api::{
-    RegisteredSealProof, RegisteredUpdateProof, SectorId, UnpaddedBytesAmount,
+use filecoin_proofs::{
+    add_piece, encode_into, seal_pre_commit_phase1, seal_pre_commit_phase2, PoRepConfig,
+    SectorShapeBase, SectorUpdateConfig, UnpaddedBytesAmount,
 };
 use frames::{SectorSize, Word};
+use storage_proofs_core::api_version::ApiVersion;
 
 use crate::tree::prover_id;
 use crate::{guarded, CoreError};
@@ -52,19 +52,20 @@ pub struct UpdateRequest<'a> {
 /// Seals a sector (V1_1) and returns comm_r. The cache still holds layers and all trees.
 pub fn seal_sector(request: &SealRequest<'_>) -> Result<Word, CoreError> {
     guarded(|| {
-        let phase1 = seal_pre_commit_phase1(
-            seal_proof(request.size)?,
+        let config = porep_config(request.size)?;
+        let phase1 = seal_pre_commit_phase1::<_, _, _, SectorShapeBase>(
+            &config,
             request.cache,
             // A sector without pieces contains only zeros.
             Path::new("/dev/zero"),
             request.replica,
             prover_id(request.miner),
-            SectorId::from(request.sector),
+            request.sector.into(),
             request.ticket,
             &[],
         )
         .context("precommit phase 1")?;
-        let phase2 = seal_pre_commit_phase2(phase1, request.cache, request.replica)
+        let phase2 = seal_pre_commit_phase2(&config, phase1, request.cache, request.replica)
             .context("precommit phase 2")?;
         Ok(phase2.comm_r)
     })
@@ -73,6 +74,7 @@ pub fn seal_sector(request: &SealRequest<'_>) -> Result<Word, CoreError> {
 /// Encodes data into a sealed sector ("Snap") and returns the new comm_r.
 pub fn update_sector(request: &UpdateRequest<'_>) -> Result<Word, CoreError> {
     guarded(|| {
+        let config = SectorUpdateConfig::from_porep_config(&porep_config(request.size)?);
         let mut staged = std::fs::File::options()
             .create(true)
             .truncate(true)
@@ -80,15 +82,14 @@ pub fn update_sector(request: &UpdateRequest<'_>) -> Result<Word, CoreError> {
             .write(true)
             .open(request.staged)?;
         let (piece, _) = add_piece(
-            seal_proof(request.size)?,
             request.data,
             &mut staged,
             UnpaddedBytesAmount(request.data.len() as u64),
             &[],
         )
         .context("staging the data")?;
-        let encoded = empty_sector_update_encode_into(
-            update_proof(request.size)?,
+        let encoded = encode_into::<SectorShapeBase>(
+            &config,
             request.replica,
             request.cache,
             request.sealed,
@@ -101,18 +102,45 @@ pub fn update_sector(request: &UpdateRequest<'_>) -> Result<Word, CoreError> {
     })
 }
 
-fn seal_proof(size: SectorSize) -> anyhow::Result<RegisteredSealProof> {
-    match size {
-        SectorSize::KiB2 => Ok(RegisteredSealProof::StackedDrg2KiBV1_1),
-        SectorSize::MiB8 => Ok(RegisteredSealProof::StackedDrg8MiBV1_1),
+fn porep_config(size: SectorSize) -> anyhow::Result<PoRepConfig> {
+    // The id starts with the number of the `RegisteredSealProof`.
+    let mut id = [0; 32];
+    id[0] = match size {
+        SectorSize::KiB2 => 5,
+        SectorSize::MiB8 => 6,
         _ => bail!("only 2KiB and 8MiB sectors can be sealed"),
-    }
+    };
+    Ok(PoRepConfig::new_groth16(
+        size.bytes(),
+        id,
+        ApiVersion::V1_1_0,
+    ))
 }
 
-fn update_proof(size: SectorSize) -> anyhow::Result<RegisteredUpdateProof> {
-    match size {
-        SectorSize::KiB2 => Ok(RegisteredUpdateProof::StackedDrg2KiBV1),
-        SectorSize::MiB8 => Ok(RegisteredUpdateProof::StackedDrg8MiBV1),
-        _ => bail!("only 2KiB and 8MiB sectors can be updated"),
+#[cfg(test)]
+mod tests {
+    use filecoin_proofs_api::{RegisteredSealProof::*, RegisteredUpdateProof as Update};
+
+    use super::*;
+
+    #[test]
+    fn configurations_are_those_of_filecoin_proofs_api() {
+        let of_update = |config| format!("{:?}", SectorUpdateConfig::from_porep_config(&config));
+        for (size, seal, update) in [
+            (
+                SectorSize::KiB2,
+                StackedDrg2KiBV1_1,
+                Update::StackedDrg2KiBV1,
+            ),
+            (
+                SectorSize::MiB8,
+                StackedDrg8MiBV1_1,
+                Update::StackedDrg8MiBV1,
+            ),
+        ] {
+            let config = porep_config(size).unwrap();
+            assert_eq!(format!("{config:?}"), format!("{:?}", seal.as_v1_config()));
+            assert_eq!(of_update(config), of_update(update.as_v1_config()));
+        }
     }
 }

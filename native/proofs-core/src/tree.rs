@@ -1,9 +1,9 @@
 //! Maps a proof type to the configuration and tree types of rust-fil-proofs.
 
 use filecoin_proofs::parameters::{window_post_setup_params, winning_post_setup_params};
-use filecoin_proofs::types::PoStConfig;
-use filecoin_proofs_api::RegisteredPoStProof;
-use frames::{PostKind, ProofType, SectorSize};
+use filecoin_proofs::types::{PoStConfig, PoStType};
+use frames::{PostKind, ProofType};
+use storage_proofs_core::api_version::ApiVersion;
 use storage_proofs_post::fallback::{PublicParams, SetupParams};
 
 /// Calls a function that is generic over the tree, with the tree of a sector size.
@@ -20,25 +20,19 @@ macro_rules! with_tree {
 }
 pub(crate) use with_tree;
 
-/// The rust-fil-proofs enum value. Its WindowPoSt V1_2 is the chain's V1_1.
-pub(crate) fn registered(proof_type: ProofType) -> RegisteredPoStProof {
-    use RegisteredPoStProof::*;
-    match (proof_type.kind, proof_type.size) {
-        (PostKind::Winning, SectorSize::KiB2) => StackedDrgWinning2KiBV1,
-        (PostKind::Winning, SectorSize::MiB8) => StackedDrgWinning8MiBV1,
-        (PostKind::Winning, SectorSize::MiB512) => StackedDrgWinning512MiBV1,
-        (PostKind::Winning, SectorSize::GiB32) => StackedDrgWinning32GiBV1,
-        (PostKind::Winning, SectorSize::GiB64) => StackedDrgWinning64GiBV1,
-        (PostKind::Window, SectorSize::KiB2) => StackedDrgWindow2KiBV1_2,
-        (PostKind::Window, SectorSize::MiB8) => StackedDrgWindow8MiBV1_2,
-        (PostKind::Window, SectorSize::MiB512) => StackedDrgWindow512MiBV1_2,
-        (PostKind::Window, SectorSize::GiB32) => StackedDrgWindow32GiBV1_2,
-        (PostKind::Window, SectorSize::GiB64) => StackedDrgWindow64GiBV1_2,
-    }
-}
-
 pub(crate) fn post_config(proof_type: ProofType) -> PoStConfig {
-    registered(proof_type).as_v1_config()
+    let (typ, api_version) = match proof_type.kind {
+        PostKind::Winning => (PoStType::Winning, ApiVersion::V1_0_0),
+        PostKind::Window => (PoStType::Window, ApiVersion::V1_2_0),
+    };
+    PoStConfig {
+        sector_size: proof_type.size.bytes().into(),
+        challenge_count: proof_type.challenges(),
+        sector_count: proof_type.sectors_max(),
+        typ,
+        priority: true,
+        api_version,
+    }
 }
 
 /// The circuit's dimensions. WinningPoSt is laid out as 66 sectors with one challenge each.
@@ -78,7 +72,27 @@ pub(crate) fn prover_id(miner: u64) -> [u8; 32] {
 
 #[cfg(test)]
 mod tests {
+    use filecoin_proofs_api::RegisteredPoStProof;
+    use frames::SectorSize;
+
     use super::*;
+
+    /// The rust-fil-proofs enum value. Its WindowPoSt V1_2 is the chain's V1_1.
+    fn registered(proof_type: ProofType) -> RegisteredPoStProof {
+        use RegisteredPoStProof::*;
+        match (proof_type.kind, proof_type.size) {
+            (PostKind::Winning, SectorSize::KiB2) => StackedDrgWinning2KiBV1,
+            (PostKind::Winning, SectorSize::MiB8) => StackedDrgWinning8MiBV1,
+            (PostKind::Winning, SectorSize::MiB512) => StackedDrgWinning512MiBV1,
+            (PostKind::Winning, SectorSize::GiB32) => StackedDrgWinning32GiBV1,
+            (PostKind::Winning, SectorSize::GiB64) => StackedDrgWinning64GiBV1,
+            (PostKind::Window, SectorSize::KiB2) => StackedDrgWindow2KiBV1_2,
+            (PostKind::Window, SectorSize::MiB8) => StackedDrgWindow8MiBV1_2,
+            (PostKind::Window, SectorSize::MiB512) => StackedDrgWindow512MiBV1_2,
+            (PostKind::Window, SectorSize::GiB32) => StackedDrgWindow32GiBV1_2,
+            (PostKind::Window, SectorSize::GiB64) => StackedDrgWindow64GiBV1_2,
+        }
+    }
 
     #[test]
     fn prover_ids_are_leb128() {
@@ -93,13 +107,13 @@ mod tests {
     }
 
     #[test]
-    fn constants_agree_with_the_library() {
+    fn configurations_are_those_of_filecoin_proofs_api() {
         for number in (0..5).chain(10..15) {
             let proof_type = ProofType::from_number(number).unwrap();
-            let config = post_config(proof_type);
-            assert_eq!(u64::from(config.sector_size), proof_type.size.bytes());
-            assert_eq!(config.challenge_count, proof_type.challenges());
-            assert_eq!(config.sector_count, proof_type.sectors_max());
+            assert_eq!(
+                format!("{:?}", post_config(proof_type)),
+                format!("{:?}", registered(proof_type).as_v1_config())
+            );
         }
     }
 }
