@@ -1,15 +1,12 @@
 /** Builds the Rust worker if it is missing (`--cuda` or `--opencl`: the one for GPUs), with progress, and prints its path as the last line. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { type BuildProgress, binaryVariable, defaultCacheDir, ensureNative } from '../src/adapters/native/build.ts';
+import { binaryVariable, defaultCacheDir, ensureNative } from '../src/adapters/native/build.ts';
+import { progressText } from '../src/cli/demo/progress-text.ts';
+import { openLine } from '../src/cli/progress-line.ts';
 
-function show({ done, total, leftMs }: BuildProgress): void {
-	const left = leftMs === undefined ? '' : `, about ${Math.ceil(leftMs / 1000)} s left`;
-	const line = `native worker: ${done} of at most ${total} crates${left}`;
-	if (process.stderr.isTTY) process.stderr.write(`\r${line}   `);
-	else if (done % 25 === 0) process.stderr.write(`${line}\n`);
-}
-
+const line = openLine(process.stderr);
+const what = 'native worker';
 const { values } = parseArgs({ options: { cuda: { type: 'boolean' }, opencl: { type: 'boolean' } } });
 const gpu = (['cuda', 'opencl'] as const).find((name) => values[name]);
 const path = await ensureNative({
@@ -17,6 +14,6 @@ const path = await ensureNative({
 	cacheDir: defaultCacheDir(process.env),
 	gpu,
 	binary: process.env[binaryVariable(gpu)],
-	onProgress: show,
-});
+	onProgress: (progress) => line.show(what, progressText({ what, ...progress }), progress.share),
+}).finally(() => line.done());
 process.stdout.write(`${path}\n`);

@@ -10,15 +10,8 @@ import { homedir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { hasCode, PosterError } from '../../domain/errors.ts';
+import { BuildEstimate, type BuildProgress, type CargoMessage } from './build-progress.ts';
 import { isNvccRecent, NVCC_FLAGS, nvccFlags } from './cuda-flags.ts';
-
-export interface BuildProgress {
-	/** Crates compiled so far and in all. */
-	readonly done: number;
-	readonly total: number;
-	/** Estimated time left. Undefined until a few crates are compiled. */
-	readonly leftMs: number | undefined;
-}
 
 export type GpuBackend = 'cuda' | 'opencl';
 
@@ -47,8 +40,8 @@ export interface NativeBuildOptions {
 	readonly signal?: AbortSignal | undefined;
 }
 
-/** Compiled crates before the time left is guessed. */
-const CRATES_TO_JUDGE_BY = 5;
+/** How often progress is reported while no crate finishes. Each report is a line in the log of a node. */
+const PROGRESS_MS = 5000;
 
 /** Per-user cache folder, as the XDG base directory specification says. */
 export function defaultCacheDir(env: NodeJS.ProcessEnv): string {
@@ -158,9 +151,10 @@ async function cargoBuild(target: string, flags: string | undefined, options: Na
 	const end = (): void => killGroup(cargo);
 	signal?.addEventListener('abort', end, { once: true });
 	const startedMs = performance.now();
-	const crates = new Set<string>();
-	/** Crates that were not cached. */
-	let compiled = 0;
+	const elapsedMs = (): number => performance.now() - startedMs;
+	const estimate = new BuildEstimate(total);
+	const report = (): void => onProgress?.(estimate.report(elapsedMs()));
+	const timer = setInterval(report, PROGRESS_MS);
 	let errors = '';
 	cargo.stderr.on('data', (chunk: Buffer) => {
 		errors = (errors + chunk.toString()).slice(-8000);
@@ -171,13 +165,7 @@ async function cargoBuild(target: string, flags: string | undefined, options: Na
 	});
 	const lines = createInterface({ input: cargo.stdout });
 	lines.on('line', (line) => {
-		const message = JSON.parse(line) as { reason: string; package_id?: string; fresh?: boolean };
-		if (message.reason !== 'compiler-artifact' || message.package_id === undefined) return;
-		if (!crates.has(message.package_id) && message.fresh === false) compiled++;
-		crates.add(message.package_id);
-		const perCrateMs = (performance.now() - startedMs) / compiled;
-		const left = compiled < CRATES_TO_JUDGE_BY ? undefined : perCrateMs * Math.max(0, total - crates.size);
-		onProgress?.({ done: crates.size, total, leftMs: left });
+		if (estimate.record(JSON.parse(line) as CargoMessage, elapsedMs())) report();
 	});
 	const code = await exit
 		.catch((cause: unknown) => {
@@ -186,7 +174,10 @@ async function cargoBuild(target: string, flags: string | undefined, options: Na
 				advice: 'Install Rust 1.89 or newer and a C compiler, or set POSTER_NATIVE to a ready poster-native binary.',
 			});
 		})
-		.finally(() => signal?.removeEventListener('abort', end));
+		.finally(() => {
+			clearInterval(timer);
+			signal?.removeEventListener('abort', end);
+		});
 	signal?.throwIfAborted();
 	if (code !== 0) {
 		throw new PosterError('native-build', `cargo build of the native worker failed (exit ${code}):\n${errors}`, {

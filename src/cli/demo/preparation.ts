@@ -45,7 +45,7 @@ export async function prepareNative(onProgress: OnProgress, signal?: AbortSignal
 		sources: NATIVE_SOURCES,
 		cacheDir,
 		binary,
-		onProgress: ({ done, total, leftMs }) => onProgress({ what: 'native worker', share: done / total, leftMs }),
+		onProgress: ({ share, leftMs }) => onProgress({ what: 'native worker', share, leftMs }),
 		signal,
 	});
 }

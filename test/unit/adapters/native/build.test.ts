@@ -19,7 +19,7 @@ async function endless(t: TestContext, name: string): Promise<EndlessProgram & {
 	return { ...program, root };
 }
 
-test('aborting a build kills cargo and its compilers', async (t) => {
+test('a silent build reports progress, and aborting it kills cargo and its compilers', async (t) => {
 	const { root, bin, pids } = await endless(t, 'cargo');
 	await writeFile(join(root, 'Cargo.lock'), '');
 	const path = process.env['PATH'];
@@ -29,11 +29,16 @@ test('aborting a build kills cargo and its compilers', async (t) => {
 	});
 	const ending = new AbortController();
 	const reason = new Error('told');
-	const build = ensureNative({ sources: root, cacheDir: join(root, 'cache'), signal: ending.signal });
+	t.mock.timers.enable({ apis: ['setInterval'] });
+	const onProgress = t.mock.fn();
+	const build = ensureNative({ sources: root, cacheDir: join(root, 'cache'), signal: ending.signal, onProgress });
 	const ended = assert.rejects(build, reason);
 	await until('cargo and its compiler run', async () => (await pids()).length === 2);
+	t.mock.timers.tick(5000);
 	ending.abort(reason);
 	await ended;
+	t.mock.timers.tick(5000);
+	assert.equal(onProgress.mock.callCount(), 1);
 	await until('nothing is left', async () => (await alive(await pids())).length === 0);
 });
 
