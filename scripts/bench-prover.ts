@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { run, TARGET } from './cargo.ts';
 
 // All default members: for one package alone, cargo would choose other features and build rust-fil-proofs again.
-const build = ['build', '--quiet', '--release', '--locked', '--features', 'post-prover/bench'];
+const build = ['build', '--quiet', '--release', '--locked'];
 const isMsm = process.argv[2] === 'msm';
 const example = { msm: 'bench_msm', 'gpu-host': 'bench_gpu_host' }[process.argv[2] ?? ''] ?? 'bench_prover';
 const gnark = join(TARGET, 'gnark-msm');

@@ -1,5 +1,5 @@
 /**
- * Runs the Rust tests, with a scalar model in place of the IFMA instructions. It first checks the release binary for
+ * Runs the Rust tests on the crates of the worker's own build. It first checks the release binary for
  * intrinsics that were not inlined. It also checks that tests and the binary enable the same crate features, because a
  * difference makes cargo build all dependent crates twice. Arguments go to the tests: `--ignored` runs the long ones.
  */
@@ -30,21 +30,11 @@ function calledIntrinsics(binary: string): readonly string[] {
 const called = calledIntrinsics(await releaseWorker());
 assert.deepEqual(called, [], 'vector code lacks its target feature: look for a closure or a missing #[inline(always)]');
 
-const ofTests = features(['--edges', 'normal,build,dev', '--features', 'post-prover/bench']);
+const ofTests = features(['--edges', 'normal,build,dev']);
 const others = [...features(['--package', 'poster-native', '--edges', 'normal,build'])].filter(
 	(line) => !ofTests.has(line),
 );
 assert.deepEqual(others, [], 'tests build these with other features than the binary: name them in native/Cargo.toml');
 
 // `--tests` leaves out the examples, which Clippy checks.
-run(
-	'cargo',
-	'test',
-	'--release',
-	'--locked',
-	'--tests',
-	'--features',
-	'poster-native/ifma-model',
-	'--',
-	...process.argv.slice(2),
-);
+run('cargo', 'test', '--release', '--locked', '--tests', '--', ...process.argv.slice(2));

@@ -68,7 +68,7 @@ export interface BuiltInWorker {
 	readonly identity: { readonly version: string; readonly device: string } | undefined;
 	readonly memory: MemoryMode | undefined;
 	readonly gpu: GpuInfo | undefined;
-	/** `ifma`, `avx2` or `blst`. Undefined on a GPU, and for a worker before release 0.6. */
+	/** `ifma`, `avx512`, `avx2` or `blst`. Undefined on a GPU, and for a worker before release 0.6. */
 	readonly arithmetic: string | undefined;
 	readonly deaths: number;
 }

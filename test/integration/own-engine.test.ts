@@ -70,7 +70,7 @@ test('auto starts with the own engine, falls back with an alarm, and returns aft
 	for (let trial = 1; trial < attempts; trial++) assert.equal((await prove({ isTrial: true })).engine, 'own');
 	const [{ engine, arithmetic }] = engines.rows(worker, [WINDOW_2KIB]);
 	assert.deepEqual([failures.at(-1), engine], [null, 'own']);
-	assert.match(arithmetic, /^(ifma|avx2|blst)$/);
+	assert.match(arithmetic, /^(ifma|avx512|avx2|blst)$/);
 });
 
 test('a self-test that cannot run reports the reason', async (t) => {

@@ -4,10 +4,10 @@ use blstrs::Scalar;
 
 use crate::buffer::Pod;
 use crate::fft::{self, Fft};
-use crate::fma::{self, FmaG1, FmaG2, FmaScalars};
+use crate::fma::{avx2, avx512};
 use crate::group::{Affine, G1, G2};
-use crate::ifma::{self, IfmaG1, IfmaG2, IfmaScalars};
-use crate::lanes::{Kernel, Lanes};
+use crate::ifma;
+use crate::lanes::{Kernel, Lanes, LANES_MAX};
 use crate::plain::{PlainG1, PlainG2, PlainScalars};
 
 /// The instruction set for field arithmetic. It determines the Montgomery form of the points.
@@ -16,23 +16,35 @@ pub enum Arithmetic {
     /// blst, on any CPU.
     Plain,
     /// Eight lanes with AVX2 and FMA. Points have blst's form.
-    Fma,
+    Avx2,
+    /// The same code with the sixteen lanes of AVX-512.
+    Avx512,
     /// Eight lanes with AVX-512 IFMA.
     Ifma,
+    /// The code of `Ifma` with a slow model of its instructions. Only tests ask for it.
+    IfmaModel,
 }
 
 impl Arithmetic {
-    /// The fastest that this CPU supports. The model of IFMA is slow, so a test must ask for it.
+    /// The fastest that this CPU supports.
     pub fn detect() -> Self {
-        Self::available()
-            .filter(|&arithmetic| arithmetic != Self::Ifma || !cfg!(feature = "ifma-model"))
-            .last()
-            .expect("blst runs on any CPU")
+        Self::available().last().expect("blst runs on any CPU")
     }
 
     /// Those that this CPU supports, from the slowest to the fastest.
     pub fn available() -> impl Iterator<Item = Self> {
-        let all = [Self::Plain, Self::Fma, Self::Ifma];
+        Self::testable().filter(|&arithmetic| arithmetic != Self::IfmaModel)
+    }
+
+    /// The available ones, and then the model of IFMA.
+    pub fn testable() -> impl Iterator<Item = Self> {
+        let all = [
+            Self::Plain,
+            Self::Avx2,
+            Self::Avx512,
+            Self::Ifma,
+            Self::IfmaModel,
+        ];
         all.into_iter()
             .filter(|arithmetic| arithmetic.is_available())
     }
@@ -41,29 +53,38 @@ impl Arithmetic {
     pub fn name(self) -> &'static str {
         match self {
             Self::Plain => "blst",
-            Self::Fma => "avx2",
+            Self::Avx2 => "avx2",
+            Self::Avx512 => "avx512",
             Self::Ifma => "ifma",
+            Self::IfmaModel => "ifma-model",
         }
     }
 
     fn is_available(self) -> bool {
         match self {
             Self::Plain => true,
-            Self::Fma => fma::is_available(),
-            Self::Ifma => ifma::is_available(),
+            Self::Avx2 => avx2::is_available(),
+            Self::Avx512 => avx512::is_available(),
+            Self::Ifma => ifma::hardware::is_available(),
+            Self::IfmaModel => ifma::model::is_available(),
         }
+    }
+
+    /// Whether points have the Montgomery factor of IFMA instead of blst's.
+    pub(crate) fn has_ifma_form(self) -> bool {
+        matches!(self, Self::Ifma | Self::IfmaModel)
     }
 
     /// Converts a point from blst's form to the form of this arithmetic.
     pub(crate) fn import<P: Affine>(self, point: &mut P) {
-        if self == Self::Ifma {
+        if self.has_ifma_form() {
             point.elements().iter_mut().for_each(ifma::import);
         }
     }
 
     /// The reverse of [`Arithmetic::import`].
     pub(crate) fn export<P: Affine>(self, point: &mut P) {
-        if self == Self::Ifma {
+        if self.has_ifma_form() {
             point.elements().iter_mut().for_each(ifma::export);
         }
     }
@@ -75,8 +96,10 @@ impl Arithmetic {
         unsafe {
             match self {
                 Self::Plain => kernel.run::<P::Plain>(),
-                Self::Fma => kernel.run::<P::Fma>(),
+                Self::Avx2 => kernel.run::<P::Avx2>(),
+                Self::Avx512 => kernel.run::<P::Avx512>(),
                 Self::Ifma => kernel.run::<P::Ifma>(),
+                Self::IfmaModel => kernel.run::<P::IfmaModel>(),
             }
         }
     }
@@ -88,8 +111,13 @@ impl Arithmetic {
         unsafe {
             match self {
                 Self::Plain => fft::transform::<PlainScalars>(values, kind, advance),
-                Self::Fma => fft::transform::<FmaScalars>(values, kind, advance),
-                Self::Ifma => fft::transform::<IfmaScalars>(values, kind, advance),
+                Self::Avx2 => fft::transform::<avx2::Scalars>(values, kind, advance),
+                Self::Avx512 if values.len() < LANES_MAX * LANES_MAX => {
+                    Self::Plain.fft(values, kind, advance)
+                }
+                Self::Avx512 => fft::transform::<avx512::Scalars>(values, kind, advance),
+                Self::Ifma => fft::transform::<ifma::hardware::Scalars>(values, kind, advance),
+                Self::IfmaModel => fft::transform::<ifma::model::Scalars>(values, kind, advance),
             }
         }
     }
@@ -98,20 +126,26 @@ impl Arithmetic {
 /// A group with its implementation for each arithmetic.
 pub(crate) trait Curve: Affine + Pod {
     type Plain: Lanes<Point = Self>;
-    type Fma: Lanes<Point = Self>;
+    type Avx2: Lanes<Point = Self>;
+    type Avx512: Lanes<Point = Self>;
     type Ifma: Lanes<Point = Self>;
+    type IfmaModel: Lanes<Point = Self>;
 }
 
 impl Curve for G1 {
     type Plain = PlainG1;
-    type Fma = FmaG1;
-    type Ifma = IfmaG1;
+    type Avx2 = avx2::G1;
+    type Avx512 = avx512::G1;
+    type Ifma = ifma::hardware::G1;
+    type IfmaModel = ifma::model::G1;
 }
 
 impl Curve for G2 {
     type Plain = PlainG2;
-    type Fma = FmaG2;
-    type Ifma = IfmaG2;
+    type Avx2 = avx2::G2;
+    type Avx512 = avx512::G2;
+    type Ifma = ifma::hardware::G2;
+    type IfmaModel = ifma::model::G2;
 }
 
 #[cfg(test)]
@@ -133,7 +167,7 @@ mod tests {
             Ok(())
         };
         kind.run(&mut expected, evaluate).unwrap();
-        for arithmetic in Arithmetic::available() {
+        for arithmetic in Arithmetic::testable() {
             let mut values = input.to_vec();
             arithmetic.fft(&mut values, kind, &|_| {});
             // Equality compares words, so a result that is not fully reduced fails.

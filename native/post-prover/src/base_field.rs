@@ -45,9 +45,9 @@ fn subtract_modulus(element: &mut [u64; 6]) {
     }
 }
 
-/// Inverts eight elements with one inversion. Returns `None` if one is zero.
+/// Inverts the elements with one inversion. Returns `None` if one is zero.
 #[cfg(target_arch = "x86_64")]
-pub(crate) fn invert_eight(elements: &[blst_fp; 8]) -> Option<[blst_fp; 8]> {
+pub(crate) fn invert_all<const N: usize>(elements: &[blst_fp; N]) -> Option<[blst_fp; N]> {
     let times = |a: &blst_fp, b: &blst_fp| {
         let mut product = blst_fp::default();
         // SAFETY: valid pointers.

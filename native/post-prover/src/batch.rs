@@ -3,21 +3,13 @@
 use crate::base_field::reduce_fully;
 use crate::buffer::prefetch;
 use crate::group::Affine;
-use crate::lanes::Lanes;
+use crate::lanes::{Addition, Lanes};
 
 /// Additions per inversion. A larger batch amortizes the inversion better but needs more cache.
 pub(crate) const BATCH: usize = 1024;
 
 /// How far ahead points are prefetched.
 const PREFETCH_GROUPS: usize = 6;
-
-/// `target += source`, or `-= source`. Targets of one batch are distinct, and no source is one of them.
-#[derive(Clone, Copy)]
-pub(crate) struct Addition<P> {
-    pub(crate) target: *mut P,
-    pub(crate) source: *const P,
-    pub(crate) negative: bool,
-}
 
 /// Scratch memory for one thread's batches. Two spare points fill unused lanes.
 pub(crate) struct Batch<L: Lanes> {
@@ -90,9 +82,8 @@ impl<L: Lanes> Batch<L> {
                 prefetch(addition.target);
                 prefetch(addition.source);
             }
-            let (targets, sources, _) = gather::<L>(group);
             let difference = &mut self.differences[i];
-            L::difference(difference, &targets[..L::COUNT], &sources[..L::COUNT]);
+            L::difference(difference, group);
             L::multiply(products.add(i + 1), products.add(i), difference);
         }
         let Some(mut inverse) = L::invert(&*products.add(groups)) else {
@@ -100,13 +91,11 @@ impl<L: Lanes> Batch<L> {
             return false;
         };
         for (i, group) in self.additions.chunks_exact(L::COUNT).enumerate().rev() {
-            let (targets, sources, negative) = gather::<L>(group);
-            let (targets, sources) = (&targets[..L::COUNT], &sources[..L::COUNT]);
             // This prefix product is no longer needed, so the difference's inverse overwrites it.
             let (product, difference) = (products.add(i), &self.differences[i]);
             L::multiply(product, &raw const inverse, product);
             L::multiply(&raw mut inverse, &raw const inverse, difference);
-            L::add(targets, sources, negative, difference, &*product);
+            L::add(group, difference, &*product);
         }
         true
     }
@@ -153,22 +142,6 @@ unsafe fn has_equal_x<P: Affine>(addition: &Addition<P>) -> bool {
         point.elements().iter_mut().for_each(reduce_fully);
     }
     points[0].x() == points[1].x()
-}
-
-/// The pointers of one group of lanes, and a bit mask of the negated sources.
-#[inline(always)]
-fn gather<L: Lanes>(
-    group: &[Addition<L::Point>],
-) -> ([*mut L::Point; 8], [*const L::Point; 8], u8) {
-    let mut targets = [std::ptr::null_mut(); 8];
-    let mut sources = [std::ptr::null(); 8];
-    let mut negative = 0;
-    for (lane, addition) in group.iter().enumerate() {
-        targets[lane] = addition.target;
-        sources[lane] = addition.source;
-        negative |= u8::from(addition.negative) << lane;
-    }
-    (targets, sources, negative)
 }
 
 #[cfg(test)]
@@ -233,13 +206,13 @@ mod tests {
 
     fn agree<P: Curve>() {
         let mut rng = ChaCha20Rng::seed_from_u64(1);
-        for count in (1..20).chain([BATCH; 30]) {
+        for count in (1..36).chain([BATCH; 30]) {
             let pair = || (extreme::<P>(&mut rng), extreme::<P>(&mut rng), rng.gen());
             let pairs: Vec<_> = std::iter::repeat_with(pair)
                 .filter(|(a, b, _)| a.x() != b.x())
                 .take(count)
                 .collect();
-            for arithmetic in Arithmetic::available().skip(1) {
+            for arithmetic in Arithmetic::testable().skip(1) {
                 // The words must be extreme in the form of this arithmetic.
                 let mut pairs = pairs.clone();
                 for (target, source, _) in &mut pairs {
@@ -260,7 +233,7 @@ mod tests {
             (0..factor).for_each(|_| P::add_point(&mut sum, &generator));
             P::to_affine(&sum).unwrap()
         };
-        for arithmetic in Arithmetic::available().filter(|&each| each != Arithmetic::Plain) {
+        for arithmetic in Arithmetic::testable().filter(|&each| each != Arithmetic::Plain) {
             let pairs = vec![(times(2), times(2), false), (times(2), times(5), true)];
             let mut expected = [times(4), times(3)];
             expected[1].negate();

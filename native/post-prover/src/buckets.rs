@@ -4,10 +4,10 @@ use std::any::Any;
 use std::collections::HashMap;
 
 use crate::base_field::reduce_fully;
-use crate::batch::{Addition, Batch, BATCH};
+use crate::batch::{Batch, BATCH};
 use crate::buffer::Buffer;
 use crate::group::Affine;
-use crate::lanes::Lanes;
+use crate::lanes::{Addition, Lanes};
 
 /// Most terms that may wait for a busy bucket. Repeated values arrive by the hundred within one batch, and each bucket that
 /// overflows costs an inversion. Without a bound, the list could grow as long as the circuit.

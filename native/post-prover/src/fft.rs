@@ -1,4 +1,4 @@
-//! FFTs over the scalar field, with eight lanes.
+//! FFTs over the scalar field, in the lanes of an arithmetic.
 //!
 //! An FFT makes a few passes over the values. A pass loads one tile at a time into limbs, computes several layers in the cache, and
 //! stores the tile. All butterflies of a block share one twiddle factor, so a tile needs few of them and no large table exists.
@@ -9,10 +9,11 @@ use ff::{Field, PrimeField};
 use rayon::prelude::*;
 
 use crate::buffer::prefetch;
-use crate::lanes::{ScalarLanes, LAYERS_MAX};
+use crate::lanes::{ScalarLanes, LANES_MAX, LAYERS_MAX};
 use crate::shared::SharedSlice;
 
-const LANES: usize = 8;
+/// Values on each side of a square that [`reverse_order`] swaps.
+const SIDE: usize = 8;
 /// Values that one task scales.
 const TASK: usize = 1 << 12;
 /// The most tiles that share the twiddle factors of one task.
@@ -54,7 +55,7 @@ impl Fft {
     }
 }
 
-/// Transforms at least 64 values in place. `advance` receives finished work, in elements times layers.
+/// Transforms at least `V::COUNT`² values in place. `advance` receives finished work, in elements times layers.
 ///
 /// # Safety
 /// The CPU must support `V`.
@@ -64,7 +65,7 @@ pub(crate) unsafe fn transform<V: ScalarLanes>(
     advance: &(dyn Fn(usize) + Sync),
 ) {
     let log = values.len().ilog2();
-    assert!(values.len() == 1 << log && values.len() >= LANES * LANES);
+    assert!(values.len() == 1 << log && values.len() >= V::COUNT * V::COUNT);
     let (root, shift, mut factor) = match kind.inverse {
         false => (root(log), kind.shift(), None),
         true => (
@@ -115,11 +116,11 @@ struct Pass<'a> {
 impl Pass<'_> {
     unsafe fn run<V: ScalarLanes>(&self, len: usize, advance: &(dyn Fn(usize) + Sync)) {
         let rows = 1 << self.layers;
-        let tiles = len / (LANES * rows);
+        let tiles = len / (V::COUNT * rows);
         let most = tiles / (8 * rayon::current_num_threads().next_power_of_two());
-        let per_task = most.min(self.columns / LANES).clamp(1, TASK_TILES);
+        let per_task = most.min(self.columns / V::COUNT).clamp(1, TASK_TILES);
         let extra = Scalar::from(1 << V::EXTRA_BITS);
-        let spread = |value: Scalar| load::<V>(&[value * extra; LANES]);
+        let spread = |value: Scalar| load::<V>(&[value * extra; LANES_MAX]);
         let of_first_block: Vec<V> = (0..rows / 2)
             .map(|i| spread(self.twiddle(Scalar::ONE, i)))
             .collect();
@@ -128,15 +129,17 @@ impl Pass<'_> {
         let scratch = || (vec![of_first_block[0]; rows], vec![of_first_block[0]; rows]);
         let tasks = (0..tiles / per_task).into_par_iter();
         tasks.for_each_init(scratch, |(twiddles, tile), task| {
-            let first = task * per_task * LANES;
+            let first = task * per_task * V::COUNT;
             let (block, column) = (first / self.columns, first % self.columns);
             let of_block = |block: usize| self.twiddle(shift, block * rows / 2);
-            let (bases, stride) = match self.columns {
-                1 => (std::array::from_fn(|lane| of_block(block + lane)), rows),
-                _ => ([of_block(block); LANES], 1),
-            };
+            let mut bases = [of_block(block); LANES_MAX];
+            let mut stride = 1;
+            if self.columns == 1 {
+                (1..V::COUNT).for_each(|lane| bases[lane] = of_block(block + lane));
+                stride = rows;
+            }
             fill_twiddles(twiddles, load(&bases), &of_first_block);
-            for column in (column..).step_by(LANES).take(per_task) {
+            for column in (column..).step_by(V::COUNT).take(per_task) {
                 let start = block * rows * self.columns + column;
                 self.load_tile(tile, start, stride, factor.as_ref());
                 butterflies(tile, twiddles, 1);
@@ -145,7 +148,7 @@ impl Pass<'_> {
                     lanes.store(self.values.at(start + row * self.columns), stride);
                 }
             }
-            advance(per_task * LANES * rows * self.layers as usize);
+            advance(per_task * V::COUNT * rows * self.layers as usize);
         });
     }
 
@@ -166,11 +169,10 @@ impl Pass<'_> {
     ) {
         for (row, lanes) in tile.iter_mut().enumerate() {
             let (lanes, first) = (&raw mut *lanes, self.values.at(start + row * self.columns));
-            prefetch(
-                first
-                    .wrapping_add(PREFETCH_ROWS * self.columns)
-                    .cast::<[Scalar; LANES]>(),
-            );
+            for lane in (0..V::COUNT).step_by(8) {
+                let later = first.wrapping_add(PREFETCH_ROWS * self.columns + lane);
+                prefetch(later.cast::<[Scalar; 8]>());
+            }
             V::load(lanes, first, stride);
             if let Some(factor) = factor {
                 V::multiply(lanes, lanes, factor);
@@ -179,7 +181,7 @@ impl Pass<'_> {
     }
 }
 
-unsafe fn load<V: ScalarLanes>(values: &[Scalar; LANES]) -> V {
+unsafe fn load<V: ScalarLanes>(values: &[Scalar; LANES_MAX]) -> V {
     let mut lanes = std::mem::MaybeUninit::uninit();
     V::load(lanes.as_mut_ptr(), values.as_ptr(), 1);
     lanes.assume_init()
@@ -213,15 +215,15 @@ unsafe fn butterflies<V: ScalarLanes>(rows: &mut [V], twiddles: &[V], node: usiz
 
 /// Swaps each value with the one at the bit-reversed index. It swaps squares of 8 by 8 values, so that it uses whole cache lines.
 fn reverse_order(values: &mut [Scalar]) {
-    let (log, row) = (values.len().ilog2(), values.len() / LANES);
+    let (log, row) = (values.len().ilog2(), values.len() / SIDE);
     let reverse = |index: usize| index.reverse_bits() >> (usize::BITS - log);
     let shared = SharedSlice::new(values);
-    (0..row / LANES).into_par_iter().for_each(|square| {
-        let (corner, other) = (square * LANES, reverse(square * LANES));
+    (0..row / SIDE).into_par_iter().for_each(|square| {
+        let (corner, other) = (square * SIDE, reverse(square * SIDE));
         if corner > other {
             return;
         }
-        for offset in (0..LANES * LANES).map(|cell| cell / LANES * row + cell % LANES) {
+        for offset in (0..SIDE * SIDE).map(|cell| cell / SIDE * row + cell % SIDE) {
             let (index, reversed) = (corner + offset, other + reverse(offset));
             if corner < other || index < reversed {
                 // SAFETY: only this task touches the two squares.

@@ -16,10 +16,10 @@ use ff::{Field, PrimeField};
 use memmap2::MmapMut;
 use rayon::prelude::*;
 
-use crate::batch::{Addition, Batch, BATCH};
-use crate::fma::{self, FmaG1, FmaG2};
+use crate::batch::{Batch, BATCH};
+use crate::fma::avx2;
 use crate::group::{Affine, G1, G2};
-use crate::lanes::Lanes;
+use crate::lanes::{Addition, Lanes};
 use crate::plain::{PlainG1, PlainG2};
 
 const SCALAR_BITS: usize = Scalar::NUM_BITS as usize;
@@ -49,7 +49,7 @@ macro_rules! setup_point {
             fn add_each<'a>(targets: &mut [Self], sources: impl Iterator<Item = (&'a Self, bool)>) {
                 // SAFETY: the CPU supports the instructions.
                 unsafe {
-                    match fma::is_available() {
+                    match avx2::is_available() {
                         true => add_batched::<$fma>(targets, sources),
                         false => add_batched::<$plain>(targets, sources),
                     }
@@ -71,14 +71,14 @@ macro_rules! setup_point {
 setup_point!(
     G1,
     PlainG1,
-    FmaG1,
+    avx2::G1,
     blst_p1_generator,
     blst_p1_affine_serialize
 );
 setup_point!(
     G2,
     PlainG2,
-    FmaG2,
+    avx2::G2,
     blst_p2_generator,
     blst_p2_affine_serialize
 );

@@ -1,25 +1,19 @@
-//! Field arithmetic on eight elements side by side, with the floating-point multiplier of AVX2 and FMA.
+//! Field arithmetic on many elements side by side, with the floating-point multiplier of AVX2 or AVX-512.
 //!
 //! Points stay in blst's form. A stored coordinate is below 2p, and it is fully reduced but for a chance of 2^-40.
+//!
+//! Both widths compile the same four files, because a target feature cannot depend on a type parameter. The module of a width gives them:
+//!
+//! - `WIDTH`, the number of doubles in a vector, and the instructions under common names;
+//! - `with_features!`, which enables the instructions in a function, and `with_register!`, which names the registers for assembly;
+//! - `load_blocks` and `store_blocks`, which move one block of 128 bits for every second lane from `first` on.
+
+#![allow(clippy::duplicate_mod)]
 
 #[cfg(target_arch = "x86_64")]
-mod field;
+pub(crate) mod avx2;
 #[cfg(target_arch = "x86_64")]
-mod packing;
-#[cfg(target_arch = "x86_64")]
-mod points;
-#[cfg(target_arch = "x86_64")]
-mod scalars;
+pub(crate) mod avx512;
 
 #[cfg(not(target_arch = "x86_64"))]
-pub(crate) use crate::plain::{PlainG1 as FmaG1, PlainG2 as FmaG2, PlainScalars as FmaScalars};
-#[cfg(target_arch = "x86_64")]
-pub(crate) use {points::FmaG1, points::FmaG2, scalars::FmaScalars};
-
-/// Whether this processor has the instructions.
-pub(crate) fn is_available() -> bool {
-    #[cfg(target_arch = "x86_64")]
-    return is_x86_feature_detected!("avx2") && is_x86_feature_detected!("fma");
-    #[cfg(not(target_arch = "x86_64"))]
-    false
-}
+pub(crate) use crate::plain::{unavailable as avx2, unavailable as avx512};

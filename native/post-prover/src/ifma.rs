@@ -6,32 +6,18 @@
 //!
 //! Vector code must be inlined into a function that enables the instructions, or each intrinsic becomes a call. A closure is a function
 //! of its own, so this code uses loops. `npm test -- native` checks the binary.
+//!
+//! `hardware` and `model` compile the same four files, with the CPU's instructions and with a scalar model of them.
 
-#[cfg(target_arch = "x86_64")]
-mod eight;
+#![allow(clippy::duplicate_mod)]
+
 mod form;
 #[cfg(target_arch = "x86_64")]
-#[cfg_attr(feature = "ifma-model", path = "ifma/model.rs")]
-mod intrinsics;
+pub(crate) mod hardware;
 #[cfg(target_arch = "x86_64")]
-mod packing;
-#[cfg(target_arch = "x86_64")]
-mod points;
-#[cfg(target_arch = "x86_64")]
-mod scalars;
+pub(crate) mod model;
 
 pub(crate) use form::{export, import};
-#[cfg(target_arch = "x86_64")]
-pub(crate) use {points::IfmaG1, points::IfmaG2, scalars::IfmaScalars};
 
 #[cfg(not(target_arch = "x86_64"))]
-pub(crate) use crate::plain::{PlainG1 as IfmaG1, PlainG2 as IfmaG2, PlainScalars as IfmaScalars};
-
-/// Whether this processor has the instructions, or the build has their model.
-pub(crate) fn is_available() -> bool {
-    #[cfg(target_arch = "x86_64")]
-    return cfg!(feature = "ifma-model")
-        || is_x86_feature_detected!("avx512f") && is_x86_feature_detected!("avx512ifma");
-    #[cfg(not(target_arch = "x86_64"))]
-    false
-}
+pub(crate) use crate::plain::{unavailable as hardware, unavailable as model};

@@ -13,6 +13,22 @@ pub(crate) trait Kernel<P> {
     unsafe fn run<L: Lanes<Point = P>>(self) -> Self::Output;
 }
 
+/// `target += source`, or `-= source`. Targets of one batch are distinct, and no source is one of them.
+#[derive(Clone, Copy)]
+pub(crate) struct Addition<P> {
+    pub(crate) target: *mut P,
+    pub(crate) source: *const P,
+    pub(crate) negative: bool,
+}
+
+/// One bit for each lane whose source is subtracted.
+#[inline(always)]
+pub(crate) fn negative_lanes<P>(group: &[Addition<P>]) -> u16 {
+    group
+        .iter()
+        .rfold(0, |bits, addition| 2 * bits + u16::from(addition.negative))
+}
+
 /// Field arithmetic on `COUNT` elements at once. Results are written in place, because copying freshly written words
 /// stalls the CPU.
 ///
@@ -33,31 +49,22 @@ pub(crate) trait Lanes: 'static {
     /// Inverse of each lane; `None` if one is zero.
     unsafe fn invert(a: &Self::Value) -> Option<Self::Value>;
     /// Each source's x minus its target's x, or the norm of that difference.
-    unsafe fn difference(
-        out: &mut Self::Value,
-        targets: &[*mut Self::Point],
-        sources: &[*const Self::Point],
-    );
-    /// `target += source`, or `-= source` in the lanes whose bit is set, given the results of [`Lanes::difference`] and their
-    /// inverses.
-    unsafe fn add(
-        targets: &[*mut Self::Point],
-        sources: &[*const Self::Point],
-        negative: u8,
-        difference: &Self::Value,
-        inverse: &Self::Value,
-    );
+    unsafe fn difference(out: &mut Self::Value, group: &[Addition<Self::Point>]);
+    /// Does `COUNT` additions, given the results of [`Lanes::difference`] and their inverses.
+    unsafe fn add(group: &[Addition<Self::Point>], difference: &Self::Value, inverse: &Self::Value);
     /// From blst's form into this one.
     fn import(point: &mut Self::Point);
     /// From this form into blst's.
     fn export(point: &mut Self::Point);
 }
 
-/// Eight elements of the scalar field. A value that was loaded stays valid through [`LAYERS_MAX`] butterflies.
+/// `COUNT` elements of the scalar field. A value that was loaded stays valid through [`LAYERS_MAX`] butterflies.
 ///
 /// # Safety
-/// The caller must check that the CPU supports the implementation. Pointers must address eight scalars, `stride` apart.
+/// The caller must check that the CPU supports the implementation. Pointers must address `COUNT` scalars, `stride` apart.
 pub(crate) trait ScalarLanes: Copy + Send + Sync {
+    /// Elements side by side.
+    const COUNT: usize;
     /// The Montgomery factor exceeds that of blst by this many bits, so each product is too small by that power of two.
     const EXTRA_BITS: u32;
 
@@ -69,6 +76,9 @@ pub(crate) trait ScalarLanes: Copy + Send + Sync {
     /// `(x, y) = (x + w · y, x - w · y)`, for a twiddle factor that was loaded or is a product.
     unsafe fn butterfly(x: &mut Self, y: &mut Self, w: &Self);
 }
+
+/// The most lanes of any arithmetic.
+pub(crate) const LANES_MAX: usize = 16;
 
 /// The most FFT layers between a load and a store.
 pub(crate) const LAYERS_MAX: u32 = 8;

@@ -1,7 +1,7 @@
 //! A Groth16 prover for the WindowPoSt and WinningPoSt circuits.
 //!
 //! bellperson proves any circuit; this crate is specialized. Synthesis is written by hand, points are streamed from the parameter
-//! file, and MSMs add affine points with shared inversions. FFTs and MSMs use eight lanes on CPUs with AVX2 or AVX-512 IFMA.
+//! file, and MSMs add affine points with shared inversions. FFTs and MSMs use 8 or 16 lanes on CPUs with AVX2 or AVX-512.
 //! For matching randomisers the proof equals bellperson's bit for bit, which the tests check for every tree shape.
 
 mod arithmetic;

@@ -275,7 +275,7 @@ mod tests {
 
     /// Each term is the discrete logarithm of its base, and its scalar. Returns the number of merged terms.
     fn check(terms: &[(Scalar, Scalar)], windows: Windows, merge: bool) -> usize {
-        let counts = Arithmetic::available().map(|each| check_with(each, terms, windows, merge));
+        let counts = Arithmetic::testable().map(|each| check_with(each, terms, windows, merge));
         counts.min().unwrap()
     }
 

@@ -164,7 +164,7 @@ fn decode<P: Affine>(points: &mut [P], arithmetic: Arithmetic) -> Result<(), Pro
     let mut factor = blst_fp::default();
     // SAFETY: blst reads six words.
     unsafe { blst_fp_from_uint64(&mut factor, base_field::ONE.l.as_ptr()) };
-    if arithmetic == Arithmetic::Ifma {
+    if arithmetic.has_ifma_form() {
         ifma::import(&mut factor.l);
     }
     for point in points {

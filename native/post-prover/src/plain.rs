@@ -5,7 +5,17 @@ use blstrs::Scalar;
 
 use crate::base_field::ONE;
 use crate::group::{G1, G2};
-use crate::lanes::{Lanes, ScalarLanes};
+use crate::lanes::{negative_lanes, Addition, Lanes, ScalarLanes};
+
+/// Stands in for a vector arithmetic on other architectures.
+#[cfg(not(target_arch = "x86_64"))]
+pub(crate) mod unavailable {
+    pub(crate) use super::{PlainG1 as G1, PlainG2 as G2, PlainScalars as Scalars};
+
+    pub(crate) fn is_available() -> bool {
+        false
+    }
+}
 
 macro_rules! plain {
     ($(#[$doc:meta])* $name:ident, $point:ty, $affine:ident, $field:ident, $mul:ident, $sqr:ident, $sub:ident, $cneg:ident, $difference:ident, $divide:ident) => {
@@ -28,20 +38,20 @@ macro_rules! plain {
             }
 
             #[inline(always)]
-            unsafe fn difference(out: &mut blst_fp, targets: &[*mut $point], sources: &[*const $point]) {
-                let target = targets[0].cast::<$affine>();
-                let source = sources[0].cast::<$affine>();
+            unsafe fn difference(out: &mut blst_fp, group: &[Addition<$point>]) {
+                let target = group[0].target.cast::<$affine>();
+                let source = group[0].source.cast::<$affine>();
                 $difference(out, &(*source).x, &(*target).x);
             }
 
             #[inline(always)]
-            unsafe fn add(targets: &[*mut $point], sources: &[*const $point], negative: u8, _: &blst_fp, inverse: &blst_fp) {
-                let source = &*sources[0].cast::<$affine>();
-                let $affine { x, y } = &mut *targets[0].cast::<$affine>();
+            unsafe fn add(group: &[Addition<$point>], _: &blst_fp, inverse: &blst_fp) {
+                let source = &*group[0].source.cast::<$affine>();
+                let $affine { x, y } = &mut *group[0].target.cast::<$affine>();
                 let (mut slope, mut run) = ($field::default(), *x);
                 // blst allows the output to alias an input.
                 let slope = &raw mut slope;
-                $cneg(slope, &source.y, negative != 0);
+                $cneg(slope, &source.y, negative_lanes(group) != 0);
                 $sub(slope, slope, y);
                 $divide(slope, &source.x, x, inverse);
                 // x3 = slope^2 - x1 - x2
@@ -115,6 +125,7 @@ unsafe fn divide_fp2(value: *mut blst_fp2, a: &blst_fp2, b: &blst_fp2, norm_inve
 pub(crate) struct PlainScalars([blst_fr; 8]);
 
 impl ScalarLanes for PlainScalars {
+    const COUNT: usize = 8;
     const EXTRA_BITS: u32 = 0;
 
     unsafe fn load(out: *mut Self, first: *const Scalar, stride: usize) {

@@ -20,7 +20,7 @@ use crate::parameters::Parameters;
 use crate::params_file::{ParamsFile, Query};
 use crate::proof::{assemble, Proof, Randomisers};
 use crate::quotient::{quotient, FFTS};
-use crate::{Arithmetic, Assignment, Block, Circuit, Density, Options, Signed};
+use crate::{Assignment, Block, Circuit, Density, Options, Signed};
 
 /// The phases of a proof.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,7 +127,7 @@ impl Prover {
         before_step: &mut dyn FnMut(usize),
         on_activity: &(dyn Fn() + Sync),
     ) -> Result<Proof, ProveError> {
-        assert!(self.options().arithmetic != Arithmetic::Ifma && self.multiples_bytes() == 0);
+        assert!(!self.options().arithmetic.has_ifma_form() && self.multiples_bytes() == 0);
         let mut steps = 0;
         let before_step = &mut || {
             before_step(steps * 1000 / (FFTS + self.parameters.chunks.len()));

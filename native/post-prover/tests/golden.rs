@@ -83,7 +83,7 @@ fn every_arithmetic_makes_the_same_proof_also_with_padding_and_multiples() {
     let sample = window(3, 2, shape(1, false, false), 1);
     let path = sample.parameters();
     let expected = sample.stock(&mapped(path.clone()), comparable().s);
-    for arithmetic in Arithmetic::available() {
+    for arithmetic in Arithmetic::testable() {
         for multiples_bytes in [0, 2 * path.metadata().unwrap().len()] {
             let options = Options {
                 arithmetic,

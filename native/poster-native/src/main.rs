@@ -25,7 +25,7 @@ const USAGE: &str = "usage: poster-native COMMAND
 resident modes (frames on stdin and stdout, see docs/worker-protocol.md):
   vanilla --storage DIR... [--threads N]
   check [--threads N]
-  prove --params DIR [--test-params] [--threads N] [--engine auto|stock|own] [--arithmetic ifma|avx2|blst] [--gpu]
+  prove --params DIR [--test-params] [--threads N] [--engine auto|stock|own] [--arithmetic ifma|avx512|avx2|blst] [--gpu]
   verify --params DIR [--test-params] [--threads N]
 one-shot commands (JSON lines on stdout):
   scan --storage DIR... --miner N

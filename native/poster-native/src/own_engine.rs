@@ -47,7 +47,7 @@ pub fn arithmetic(arguments: &Arguments) -> Result<Arithmetic, Failure> {
     let Some(name) = arguments.get("arithmetic").map_err(Failure::arguments)? else {
         return Ok(Arithmetic::detect());
     };
-    let found = Arithmetic::available().find(|arithmetic| arithmetic.name() == name);
+    let found = Arithmetic::testable().find(|arithmetic| arithmetic.name() == name);
     found.ok_or_else(|| {
         let names = Vec::from_iter(Arithmetic::available().map(Arithmetic::name));
         Failure {

@@ -173,7 +173,7 @@ fn an_arithmetic_that_the_cpu_lacks_ends_the_worker() {
 }
 
 /// These faults of the IFMA model hit every product of one field, because they name the lowest limb of its modulus.
-#[cfg(all(feature = "ifma-model", target_arch = "x86_64"))]
+#[cfg(target_arch = "x86_64")]
 mod with_ifma {
     use super::*;
 
@@ -181,9 +181,9 @@ mod with_ifma {
     const WRONG_FFTS: u64 = 0xf_ffff_0000_0001;
 
     fn worker(setup: &Setup, fault: u64) -> Client {
-        let words = ["--engine", "auto", "--arithmetic", "ifma"];
+        let words = ["--engine", "auto", "--arithmetic", "ifma-model"];
         let prover = setup.prover(&words, &[("POSTER_IFMA_FAULT", &fault.to_string())]);
-        assert_eq!(prover.ready["arithmetic"], "ifma");
+        assert_eq!(prover.ready["arithmetic"], "ifma-model");
         prover
     }
 
@@ -204,7 +204,7 @@ mod with_ifma {
         let mut prover = worker(&setup, WRONG_MSMS);
         let alarm = alarm(&setup, &mut prover, ("fallback", json!(false))).to_string();
         assert!(
-            alarm.contains("the ifma arithmetic gave a wrong sum"),
+            alarm.contains("the ifma-model arithmetic gave a wrong sum"),
             "{alarm}"
         );
         prover.finish();

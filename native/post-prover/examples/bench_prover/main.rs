@@ -12,7 +12,8 @@
 //!
 //! `--once` suits large circuits. It makes one proof with bellperson, unless `--no-library` is given, and one streamed proof for each
 //! count in `--threads 2,64`. `--winning` does the same for the WinningPoSt circuit of 32 GiB, with a warm prover. Both verify the
-//! proofs and print JSON lines. With more threads than cores, they also measure the serial share.
+//! proofs and print JSON lines. With more threads than cores, they also measure the serial share. `--arithmetic avx512,avx2` adds a
+//! proof for each arithmetic after the first, and `ratioCpuByArithmetic` compares each with bellperson.
 
 #[path = "../../tests/common/mod.rs"]
 mod common;
@@ -61,6 +62,7 @@ struct Options {
     prepare: bool,
     library: bool,
     threads: Vec<usize>,
+    arithmetics: Vec<Arithmetic>,
     /// What a child process measures.
     child: Option<String>,
 }
@@ -80,6 +82,7 @@ impl Options {
             prepare: false,
             library: true,
             threads: vec![cores() as usize],
+            arithmetics: vec![Arithmetic::detect()],
             child: None,
         };
         let mut arguments = std::env::args().skip(1);
@@ -88,6 +91,9 @@ impl Options {
             match argument.as_str() {
                 "--sectors" => options.sectors = numbers(&value()),
                 "--threads" => options.threads = numbers(&value()),
+                "--arithmetic" => {
+                    options.arithmetics = value().split(',').map(arithmetic).collect()
+                }
                 "--once" => options.once = true,
                 "--winning" => (options.winning, options.shape) = (true, "32GiB".to_string()),
                 "--prepare" => options.prepare = true,
@@ -117,6 +123,11 @@ fn numbers(list: &str) -> Vec<usize> {
     list.split(',').map(|n| n.parse().unwrap()).collect()
 }
 
+fn arithmetic(name: &str) -> Arithmetic {
+    let found = Arithmetic::available().find(|each| each.name() == name);
+    found.unwrap_or_else(|| panic!("this CPU has no arithmetic {name}"))
+}
+
 fn sample(sectors: usize, options: &Options) -> Sample {
     let shape = match options.shape.as_str() {
         "2KiB" => shape(2, false, false),
@@ -135,8 +146,9 @@ fn sample(sectors: usize, options: &Options) -> Sample {
     Sample::window(circuit, sectors)
 }
 
-fn open(sample: &Sample, resident: bool, multiples_bytes: u64) -> Prover {
+fn open(sample: &Sample, options: &Options, resident: bool, multiples_bytes: u64) -> Prover {
     let options = post_prover::Options {
+        arithmetic: options.arithmetics[0],
         resident,
         multiples_bytes,
         ..Default::default()
@@ -199,9 +211,9 @@ fn compare(sample: &Sample, options: &Options) -> (serde_json::Value, String) {
     let padded = Sample::window(sample.circuit, sectors.div_ceil(10));
     let mut tenth = Vec::new();
     let path = sample.fast_parameters();
-    let arithmetic = Arithmetic::detect();
-    let prover = open(sample, true, options.multiples);
-    let streamer = open(sample, false, 0);
+    let arithmetic = options.arithmetics[0];
+    let prover = open(sample, options, true, options.multiples);
+    let streamer = open(sample, options, false, 0);
     let mut streaming = Vec::new();
     // The first proof makes the points resident.
     let unmerged = padded
@@ -240,7 +252,7 @@ fn compare(sample: &Sample, options: &Options) -> (serde_json::Value, String) {
         .then(|| in_flight(sample, &prover, repetitions.max(1)));
     let peak = |which| {
         options.memory.then(|| {
-            run_child(which, sectors, cores() as usize)
+            run_child(which, sectors, cores() as usize, arithmetic)
                 .as_u64()
                 .unwrap()
         })
@@ -355,10 +367,16 @@ fn both(sample: &Sample, prover: &Prover) {
 }
 
 /// Runs this program again with the same options, and returns what [`child`] reports.
-fn run_child(which: &str, sectors: usize, threads: usize) -> serde_json::Value {
+fn run_child(
+    which: &str,
+    sectors: usize,
+    threads: usize,
+    arithmetic: Arithmetic,
+) -> serde_json::Value {
     let output = Command::new(std::env::current_exe().unwrap())
         .args(std::env::args().skip(1))
         .args(["--child", which, "--sectors", &sectors.to_string()])
+        .args(["--arithmetic", arithmetic.name()])
         .env("RAYON_NUM_THREADS", threads.to_string())
         .env("EC_GPU_NUM_THREADS", threads.to_string())
         .stderr(Stdio::inherit())
@@ -375,7 +393,7 @@ fn child(which: &str, sample: &Sample, options: &Options) -> serde_json::Value {
         "timed-stock" => return once::stock(sample),
         "stock" => drop(once::stock(sample)),
         _ => {
-            let prover = open(sample, which != "streaming", 0);
+            let prover = open(sample, options, which != "streaming", 0);
             own_proof(sample, &prover);
             if which == "two" {
                 both(sample, &prover);

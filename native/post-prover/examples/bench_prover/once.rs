@@ -1,4 +1,4 @@
-//! `--once` and `--winning`: one proof by bellperson, and ours with each thread count. Every prover has a process of its own.
+//! `--once` and `--winning`: one proof by bellperson, and ours with each thread count and arithmetic. Every prover has a process of its own.
 
 use serde_json::{json, Value};
 
@@ -10,9 +10,9 @@ use crate::{concurrency, open, own_proof, peak_mb, run_child, warm, Options, PHA
 pub fn compare(sample: &Sample, options: &Options) -> bool {
     let path = sample.fast_parameters();
     let mut proofs = Vec::new();
-    let mut run = |which: &str, threads: usize| {
+    let mut run = |which: &str, threads: usize, arithmetic| {
         warm(&path);
-        let mut report = run_child(which, sample.circuit.blocks, threads);
+        let mut report = run_child(which, sample.circuit.blocks, threads, arithmetic);
         let proof = report.as_object_mut().unwrap().remove("proof").unwrap();
         proofs.push(serde_json::from_value::<Vec<u8>>(proof).unwrap());
         println!("{}", json!({ which: report }));
@@ -21,11 +21,15 @@ pub fn compare(sample: &Sample, options: &Options) -> bool {
     let runs: Vec<Value> = options
         .threads
         .iter()
-        .map(|&threads| run("timed", threads))
+        .map(|&threads| run("timed", threads, options.arithmetics[0]))
+        .collect();
+    let others: Vec<Value> = options.arithmetics[1..]
+        .iter()
+        .map(|&arithmetic| run("timed", options.threads[0], arithmetic))
         .collect();
     let stock = options
         .library
-        .then(|| run("timed-stock", options.threads[0]));
+        .then(|| run("timed-stock", options.threads[0], options.arithmetics[0]));
     let (own, most) = (&runs[0], &runs[runs.len() - 1]);
     let ratio =
         |a: &Value, b: &Value, key: &str| Some(rounded(a[key].as_f64()? / b[key].as_f64()?));
@@ -48,6 +52,14 @@ pub fn compare(sample: &Sample, options: &Options) -> bool {
         "own": own,
         "stock": stock,
     });
+    for (arithmetic, run) in options
+        .arithmetics
+        .iter()
+        .zip([own].into_iter().chain(&others))
+    {
+        summary["ratioCpuByArithmetic"][arithmetic.name()] =
+            json!(stock.as_ref().and_then(|stock| ratio(run, stock, "cpuMs")));
+    }
     if runs.len() > 1 {
         summary["mostThreads"] = most.clone();
         summary["threadsRatioCpu"] = json!(ratio(most, own, "cpuMs"));
@@ -68,7 +80,7 @@ pub fn stock(sample: &Sample) -> Value {
 /// The child process of our prover. As in a node, WindowPoSt streams its points, and WinningPoSt is resident and warm.
 pub fn own(sample: &Sample, options: &Options) -> Value {
     let watch = Stopwatch::start();
-    let prover = open(sample, sample.winning, options.multiples);
+    let prover = open(sample, options, sample.winning, options.multiples);
     let warm_up = sample.winning.then(|| {
         own_proof(sample, &prover);
         times(watch.stop())

@@ -1,24 +1,38 @@
 //! Moves base field elements between stored points and limbs.
 
-use std::arch::x86_64::*;
+use std::arch::x86_64::_mm_setr_epi8;
 
-use super::field::{biased, difference, splat, Eight, INTEGER};
-use crate::lanes::unroll;
+use super::field::{biased, difference, normalize, splat, Elements, INTEGER};
+use super::{self as v, WIDTH};
+use crate::lanes::{unroll, Addition};
 
-/// Loads the element with this index from each of eight points. The limbs range from 0 to 2^48 - 1.
 #[inline(always)]
-pub(super) unsafe fn load<P>(points: &[*const P], index: usize) -> Eight {
+pub(super) fn targets<P>(group: &[Addition<P>]) -> impl Fn(usize) -> *const P + Copy + '_ {
+    |lane| group[lane].target.cast_const()
+}
+
+#[inline(always)]
+pub(super) fn sources<P>(group: &[Addition<P>]) -> impl Fn(usize) -> *const P + Copy + '_ {
+    |lane| group[lane].source
+}
+
+/// Loads the element with this index from the point of each lane. The limbs range from 0 to 2^48 - 1.
+#[inline(always)]
+pub(super) unsafe fn load<P>(points: impl Fn(usize) -> *const P, index: usize) -> Elements {
     difference(&load_biased(points, index), &[[splat(INTEGER); 8]; 2])
 }
 
-/// The elements of `a` minus those of `b`.
+/// The elements of the sources minus those of the targets.
 #[inline(always)]
-pub(super) unsafe fn load_difference<P>(a: &[*const P], b: &[*const P], index: usize) -> Eight {
-    difference(&load_biased(a, index), &load_biased(b, index))
+pub(super) unsafe fn load_difference<P>(group: &[Addition<P>], index: usize) -> Elements {
+    difference(
+        &load_biased(sources(group), index),
+        &load_biased(targets(group), index),
+    )
 }
 
 #[inline(always)]
-unsafe fn load_biased<P>(points: &[*const P], index: usize) -> Eight {
+unsafe fn load_biased<P>(points: impl Fn(usize) -> *const P, index: usize) -> Elements {
     let spread = _mm_setr_epi8(0, 1, 2, 3, 4, 5, -1, -1, 6, 7, 8, 9, 10, 11, -1, -1);
     let spread_last = _mm_setr_epi8(4, 5, 6, 7, 8, 9, -1, -1, 10, 11, 12, 13, 14, 15, -1, -1);
     let mut out = [[splat(0.0); 8]; 2];
@@ -26,44 +40,61 @@ unsafe fn load_biased<P>(points: &[*const P], index: usize) -> Eight {
         unroll!(pair in [0 1 2 3] {
             // The last load starts early, so that it ends with the element.
             let offset = 48 * index + (12 * pair).min(32);
-            let spread = _mm256_broadcastsi128_si256(if pair < 3 { spread } else { spread_last });
-            let at = |lane: usize| points[4 * half + lane].byte_add(offset).cast();
-            let even = _mm256_shuffle_epi8(_mm256_loadu2_m128i(at(2), at(0)), spread);
-            let odd = _mm256_shuffle_epi8(_mm256_loadu2_m128i(at(3), at(1)), spread);
-            out[half][2 * pair] = biased(_mm256_unpacklo_epi64(even, odd));
-            out[half][2 * pair + 1] = biased(_mm256_unpackhi_epi64(even, odd));
+            let spread = v::splat_block(if pair < 3 { spread } else { spread_last });
+            let at = |lane: usize| points(WIDTH * half + lane).byte_add(offset).cast();
+            let even = v::shuffle_bytes(v::load_blocks(at, 0), spread);
+            let odd = v::shuffle_bytes(v::load_blocks(at, 1), spread);
+            out[half][2 * pair] = biased(v::unpack_low(even, odd));
+            out[half][2 * pair + 1] = biased(v::unpack_high(even, odd));
         });
     });
     out
 }
 
-/// The reverse of [`load`], for normalized elements.
+/// Normalizes and stores the elements. Returns what [`load`] would read.
 #[inline(always)]
-pub(super) unsafe fn store<P>(points: &[*mut P], index: usize, value: &Eight) {
+pub(super) unsafe fn store<P>(
+    points: impl Fn(usize) -> *const P,
+    index: usize,
+    value: &Elements,
+) -> Elements {
+    let words = normalize(value);
     let pack = _mm_setr_epi8(0, 1, 2, 3, 4, 5, 8, 9, 10, 11, 12, 13, -1, -1, -1, -1);
-    let pack = _mm256_broadcastsi128_si256(pack);
+    let pack = v::splat_block(pack);
     unroll!(half in [0 1] {
         unroll!(parity in [0 1] {
-            // Twelve bytes of two elements in each vector.
-            let mut pairs = [_mm256_setzero_si256(); 4];
+            // Twelve bytes of one element in each block.
+            let mut pairs = [v::splat_word(0); 4];
             unroll!(pair in [0 1 2 3] {
-                let low = _mm256_add_pd(value[half][2 * pair], splat(INTEGER));
-                let high = _mm256_add_pd(value[half][2 * pair + 1], splat(INTEGER));
+                let low = words[half][2 * pair];
+                let high = words[half][2 * pair + 1];
                 let both = match parity {
-                    0 => _mm256_unpacklo_pd(low, high),
-                    _ => _mm256_unpackhi_pd(low, high),
+                    0 => v::unpack_low(low, high),
+                    _ => v::unpack_high(low, high),
                 };
-                pairs[pair] = _mm256_shuffle_epi8(_mm256_castpd_si256(both), pack);
+                pairs[pair] = v::shuffle_bytes(both, pack);
             });
             let thirds = [
-                _mm256_or_si256(pairs[0], _mm256_bslli_epi128::<12>(pairs[1])),
-                _mm256_or_si256(_mm256_bsrli_epi128::<4>(pairs[1]), _mm256_bslli_epi128::<8>(pairs[2])),
-                _mm256_or_si256(_mm256_bsrli_epi128::<8>(pairs[2]), _mm256_bslli_epi128::<4>(pairs[3])),
+                v::or(pairs[0], v::bytes_left::<12>(pairs[1])),
+                v::or(v::bytes_right::<4>(pairs[1]), v::bytes_left::<8>(pairs[2])),
+                v::or(v::bytes_right::<8>(pairs[2]), v::bytes_left::<4>(pairs[3])),
             ];
             unroll!(third in [0 1 2] {
-                let at = |lane: usize| points[4 * half + lane].byte_add(48 * index + 16 * third).cast();
-                _mm256_storeu2_m128i(at(parity + 2), at(parity), thirds[third]);
+                let at = |lane: usize| points(WIDTH * half + lane).byte_add(48 * index + 16 * third).cast_mut().cast();
+                v::store_blocks(at, parity, thirds[third]);
             });
         });
     });
+    let mut stored = [[splat(0.0); 8]; 2];
+    for (limb, &word) in stored
+        .as_flattened_mut()
+        .iter_mut()
+        .zip(words.as_flattened())
+    {
+        *limb = v::sub(
+            biased(v::and(word, v::splat_word((1 << 48) - 1))),
+            splat(INTEGER),
+        );
+    }
+    stored
 }

@@ -127,31 +127,29 @@ pub(super) unsafe fn reduce<const N: usize>(a: &Eight<N>, count: usize) -> Eight
     reduced
 }
 
-/// The Montgomery product, which is below a · b / 2^(52 N) + modulus. It is too long to inline.
-#[cfg_attr(
-    not(feature = "ifma-model"),
-    target_feature(enable = "avx512f,avx512ifma")
-)]
-#[inline(never)]
-pub(super) unsafe fn product<const N: usize>(a: &Eight<N>, b: &Eight<N>) -> Eight<N> {
-    let zero = _mm512_setzero_si512();
-    let mut limbs = [zero; N];
-    unroll!(i in [0 1 2 3 4 5 6 7] {
-        if i < N {
-            for (limb, &a) in limbs.iter_mut().zip(&a.0) {
-                *limb = _mm512_madd52lo_epu64(*limb, a, b.0[i]);
+with_features!(
+    /// The Montgomery product, which is below a · b / 2^(52 N) + modulus. It is too long to inline.
+    #[inline(never)]
+    pub(super) unsafe fn product<const N: usize>(a: &Eight<N>, b: &Eight<N>) -> Eight<N> {
+        let zero = _mm512_setzero_si512();
+        let mut limbs = [zero; N];
+        unroll!(i in [0 1 2 3 4 5 6 7] {
+            if i < N {
+                for (limb, &a) in limbs.iter_mut().zip(&a.0) {
+                    *limb = _mm512_madd52lo_epu64(*limb, a, b.0[i]);
+                }
+                let quotient = _mm512_madd52lo_epu64(zero, limbs[0], _mm512_set1_epi64(Eight::<N>::INVERSE));
+                for (j, limb) in limbs.iter_mut().enumerate() {
+                    *limb = _mm512_madd52lo_epu64(*limb, Eight::<N>::multiple(1, j), quotient);
+                }
+                limbs[1] = _mm512_add_epi64(limbs[1], _mm512_srli_epi64::<52>(limbs[0]));
+                for j in 0..N {
+                    let lower = if j + 1 < N { limbs[j + 1] } else { zero };
+                    let high = _mm512_madd52hi_epu64(lower, a.0[j], b.0[i]);
+                    limbs[j] = _mm512_madd52hi_epu64(high, Eight::<N>::multiple(1, j), quotient);
+                }
             }
-            let quotient = _mm512_madd52lo_epu64(zero, limbs[0], _mm512_set1_epi64(Eight::<N>::INVERSE));
-            for (j, limb) in limbs.iter_mut().enumerate() {
-                *limb = _mm512_madd52lo_epu64(*limb, Eight::<N>::multiple(1, j), quotient);
-            }
-            limbs[1] = _mm512_add_epi64(limbs[1], _mm512_srli_epi64::<52>(limbs[0]));
-            for j in 0..N {
-                let lower = if j + 1 < N { limbs[j + 1] } else { zero };
-                let high = _mm512_madd52hi_epu64(lower, a.0[j], b.0[i]);
-                limbs[j] = _mm512_madd52hi_epu64(high, Eight::<N>::multiple(1, j), quotient);
-            }
-        }
-    });
-    carry(limbs)
-}
+        });
+        carry(limbs)
+    }
+);

@@ -17,41 +17,34 @@ const LIMBS: usize = 5;
 pub(crate) struct IfmaScalars(Eight<LIMBS>);
 
 impl ScalarLanes for IfmaScalars {
+    const COUNT: usize = 8;
     const EXTRA_BITS: u32 = (LIMBS * BITS - 256) as u32;
 
-    #[cfg_attr(
-        not(feature = "ifma-model"),
-        target_feature(enable = "avx512f,avx512ifma")
-    )]
-    unsafe fn load(out: *mut Self, first: *const Scalar, stride: usize) {
-        (*out).0 = load(&from_fn(|lane| first.add(lane * stride)), 0);
-    }
+    with_features!(
+        unsafe fn load(out: *mut Self, first: *const Scalar, stride: usize) {
+            (*out).0 = load(&from_fn(|lane| first.add(lane * stride)), 0);
+        }
+    );
 
-    #[cfg_attr(
-        not(feature = "ifma-model"),
-        target_feature(enable = "avx512f,avx512ifma")
-    )]
-    unsafe fn store(&self, first: *mut Scalar, stride: usize) {
-        let below_four = reduce(&reduce(&reduce(&self.0, 16), 8), 4);
-        let places = from_fn(|lane| first.add(lane * stride));
-        store(&places, 0, &reduce(&reduce(&below_four, 2), 1));
-    }
+    with_features!(
+        unsafe fn store(&self, first: *mut Scalar, stride: usize) {
+            let below_four = reduce(&reduce(&reduce(&self.0, 16), 8), 4);
+            let places = from_fn(|lane| first.add(lane * stride));
+            store(&places, 0, &reduce(&reduce(&below_four, 2), 1));
+        }
+    );
 
-    #[cfg_attr(
-        not(feature = "ifma-model"),
-        target_feature(enable = "avx512f,avx512ifma")
-    )]
-    unsafe fn multiply(out: *mut Self, a: *const Self, b: *const Self) {
-        (*out).0 = product(&(*a).0, &(*b).0);
-    }
+    with_features!(
+        unsafe fn multiply(out: *mut Self, a: *const Self, b: *const Self) {
+            (*out).0 = product(&(*a).0, &(*b).0);
+        }
+    );
 
-    #[cfg_attr(
-        not(feature = "ifma-model"),
-        target_feature(enable = "avx512f,avx512ifma")
-    )]
-    unsafe fn butterfly(x: &mut Self, y: &mut Self, w: &Self) {
-        let product = product(&y.0, &w.0);
-        y.0 = difference(&x.0, &product, 2);
-        x.0 = sum(&x.0, &product);
-    }
+    with_features!(
+        unsafe fn butterfly(x: &mut Self, y: &mut Self, w: &Self) {
+            let product = product(&y.0, &w.0);
+            y.0 = difference(&x.0, &product, 2);
+            x.0 = sum(&x.0, &product);
+        }
+    );
 }

@@ -219,9 +219,9 @@ export const proofs = z
 			trade:
 				'auto uses the own engine, and another one after a failure. A slot that has proven with stock so far keeps urgent jobs on stock until the own engine has made a valid proof; own does not wait for that. On a GPU the node tries each set of kernels and keeps the fastest. Every proof is verified.',
 		}),
-		arithmetic: z.enum(['auto', 'ifma', 'avx2', 'blst']).default('auto').register(optionDocs, {
+		arithmetic: z.enum(['auto', 'ifma', 'avx512', 'avx2', 'blst']).default('auto').register(optionDocs, {
 			what: 'Field arithmetic of the own engine on a CPU (docs/proving.md#cpu-arithmetic).',
-			unit: 'auto, ifma, avx2 or blst',
+			unit: 'auto, ifma, avx512, avx2 or blst',
 			trade:
 				'auto takes the fastest that the CPU supports. Name a slower one if `own-prover` blames the arithmetic. A worker does not start with one that its CPU lacks.',
 		}),

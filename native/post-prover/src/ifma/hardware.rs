@@ -1,0 +1,25 @@
+//! The IFMA arithmetic with the CPU's instructions.
+
+use std::arch::x86_64 as intrinsics;
+
+macro_rules! with_features {
+    ($function:item) => {
+        #[target_feature(enable = "avx512f,avx512ifma")]
+        $function
+    };
+}
+
+#[path = "eight.rs"]
+mod eight;
+#[path = "packing.rs"]
+mod packing;
+#[path = "points.rs"]
+mod points;
+#[path = "scalars.rs"]
+mod scalars;
+
+pub(crate) use {points::IfmaG1 as G1, points::IfmaG2 as G2, scalars::IfmaScalars as Scalars};
+
+pub(crate) fn is_available() -> bool {
+    is_x86_feature_detected!("avx512f") && is_x86_feature_detected!("avx512ifma")
+}
