@@ -13,8 +13,8 @@ import { fixesOf, whyNot } from './planning/problems.ts';
 export const PLAN_ALARM_EPOCHS = 6;
 const PLAN_ALARM_MS = 6_000;
 /**
- * How long the verdict reuses a plan while no member, incident or rehearsal changes. If all fits, this is per two
- * miners. At least one epoch.
+ * How long the verdict reuses a plan while no member, incident or rehearsal changes. Unless a misfit could raise
+ * the alarm, this is per two miners. At least one epoch.
  */
 const PLAN_REUSE_MS = 10_000;
 
@@ -87,7 +87,7 @@ export class PlanWatch {
 			const onReserve = new Set(
 				deadlines.flatMap(({ miner, reservePartitions }) => (reservePartitions > 0 ? miner : [])),
 			);
-			const reuseMs = PLAN_REUSE_MS * (misfits.size === 0 ? Math.max(1, miners.length / 2) : 1);
+			const reuseMs = PLAN_REUSE_MS * (deadlines.every(lacksOnlySectors) ? Math.max(1, miners.length / 2) : 1);
 			this.#planned = { key, untilMs: now + Math.max(reuseMs, situation.epochMs), misfits, onReserve };
 		}
 		return this.#planned.misfits;

@@ -81,11 +81,7 @@ export class RehearsalRunner {
 			const routineMs = this.#isCalm || core.overload() > 0 ? routinePauseMs(this.#ports) : 0;
 			return Math.max(routineMs, REHEARSAL_TICK_MIN_MS, Math.min(core.shortEpochMs() / 4, REHEARSAL_TICK_MAX_MS));
 		};
-		tasks.every(
-			'rehearsal',
-			pauseMs,
-			() => this.tick(),
-		);
+		tasks.every('rehearsal', pauseMs, () => this.tick());
 	}
 
 	tick(): void {
