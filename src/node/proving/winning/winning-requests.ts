@@ -34,7 +34,7 @@ import { generateVanilla, type LocalSectors } from './winning-server.ts';
 /** For a caller without a prover of its own, a request asks for offers this many times, a second apart. */
 const WINNING_OFFER_ROUNDS = 15;
 /** Timeout for a peer's offer to prove, which needs no I/O. */
-const WINNING_OFFER_MS = 2_000;
+export const WINNING_OFFER_MS = 2_000;
 /** Peers asked for an offer. That is plenty for choosing two. */
 const WINNING_OFFERS = 16;
 /** Storage nodes asked in parallel. The first valid response wins. */
@@ -278,12 +278,7 @@ export class WinningRequests {
 	}
 
 	/** `older` goes to a peer that has only version 1 of the protocol. */
-	#ask(
-		peer: NodeId,
-		ask: WinningRequest,
-		older: WinningRequest | undefined,
-		signal: AbortSignal,
-	): Promise<Uint8Array> {
+	#ask(peer: NodeId, ask: WinningRequest, older: WinningRequest | undefined, signal: AbortSignal): Promise<Uint8Array> {
 		const fallback = older && {
 			fallback: { protocol: WINNING_PROTOCOL_1, request: () => encodeWinningRequest(older) },
 		};

@@ -24,7 +24,7 @@ import { WINNING_MEASURE_MAX_MS, WINNING_MEASURE_MS } from '../../../../../src/n
 import { EpochBudget } from '../../../../../src/node/proving/winning/epoch-budget.ts';
 import { WindowPause } from '../../../../../src/node/proving/winning/window-pause.ts';
 import { WinningProver } from '../../../../../src/node/proving/winning/winning-prover.ts';
-import { WinningRequests } from '../../../../../src/node/proving/winning/winning-requests.ts';
+import { WINNING_OFFER_MS, WinningRequests } from '../../../../../src/node/proving/winning/winning-requests.ts';
 import { WinningServer } from '../../../../../src/node/proving/winning/winning-server.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
 import { fakeCommR, fakeProof, fakeVanilla } from '../../../../support/fakes/fake-proofs.ts';
@@ -193,7 +193,8 @@ test('a request succeeds despite faulty storage nodes and faulty, cold or missin
 
 test('a request finishes in time despite two silent storage nodes and two silent provers', async () => {
 	const soon = hurried(20);
-	const after: Clock['after'] = (ms, run) => (ms < limits.winningMs ? soon : systemClock).after(ms, run);
+	const isPatience = (ms: number) => ms < limits.winningMs && ms !== WINNING_OFFER_MS;
+	const after: Clock['after'] = (ms, run) => (isPatience(ms) ? soon : systemClock).after(ms, run);
 	const mesh = await setUp({ clock: { ...systemClock, after } });
 	const silent = (): Promise<never> => new Promise(() => undefined);
 	for (const name of ['mute', 'dumb']) mesh.answering(name, mesh.holders, silent);
@@ -205,6 +206,22 @@ test('a request finishes in time despite two silent storage nodes and two silent
 	await proveTwice(warm.prover);
 	mesh.serve('warm', { prover: warm.prover });
 	mesh.provers.push(nodeId('warm'));
+	assert.equal((await mesh.requests.prove(challenge, never)).prover, 'warm');
+});
+
+test('a prover that makes no offer is passed over after the time for offers', async () => {
+	const clock = new ManualClock();
+	const mesh = await setUp({ clock });
+	const warm = await proverOf();
+	await proveTwice(warm.prover);
+	mesh.serve('warm', { prover: warm.prover });
+	mesh.provers.push(nodeId('warm'));
+	mesh.holder('holds', [sector]);
+	mesh.answering('silent', mesh.provers, async () => {
+		await clock.nextTurn();
+		clock.advance(WINNING_OFFER_MS);
+		return new Promise(() => undefined);
+	});
 	assert.equal((await mesh.requests.prove(challenge, never)).prover, 'warm');
 });
 
