@@ -8,14 +8,17 @@ import { note } from './report.ts';
 
 /** On two cores, each of 48 nodes is left with less than 1 % of a core. */
 const LOOPS_PER_NODE = 4;
+/** Without this wait, the first loops would starve this process before it has released the others. */
+const LEAD_S = 5;
 
 export async function starve({ options }: Mesh) {
 	const [length, seconds] = [LOOPS_PER_NODE * options.machines, options.idleMs / 1000];
 	note(`Running ${length} busy loops for ${seconds} s.`);
-	// The loops wait until all have started. Each has its own session, as a node has, and ends even if this process is killed.
-	const loop = `read _; ((end = SECONDS + ${seconds})); while ((SECONDS < end)); do :; done`;
+	// Each loop has its own session, as a node has, and ends even if this process is killed.
+	const loop = `read end; sleep ${LEAD_S}; while ((EPOCHSECONDS < end)); do :; done`;
 	const loops = Array.from({ length }, () => spawn('bash', ['-c', loop], { detached: true }));
-	for (const { stdin } of loops) stdin.destroy();
+	const end = Math.ceil(Date.now() / 1000 + LEAD_S + seconds);
+	for (const { stdin } of loops) stdin.end(`${end}\n`);
 	await Promise.all(loops.map((one) => once(one, 'exit')));
 }
 
