@@ -85,7 +85,8 @@ test('the first guide lands a proof, and another one although its prover is kill
 
 	await writeFile(held, '');
 	await mineTo(86);
-	await type(kill);
+	// The proof may have begun before `tail`, so it reads the whole logs.
+	await type(kill.replace('-n0', '-n+1').replace('"post"', '"post".*"deadline":1,'));
 	await rm(held);
 	await land();
 	await shows(outcome, /landed.*landed.*f01000: safe.*\[member-down\]/s);

@@ -74,9 +74,9 @@ export class EventHub implements AlarmListener {
 	}
 }
 
-/** Whether a partition was taken over, proven, submitted or landed, or had skips. Excludes repeats after a restart. */
+/** Whether a partition was started, taken over, proven, submitted or landed, or had skips. Excludes repeats after a restart. */
 function isMilestone(name: Decision['name'], reason: string): boolean {
 	if (name === 'result-stored') return reason !== 'recovered';
 	if (name === 'push') return reason === 'signed';
-	return name === 'takeover' || name === 'skip' || name === 'included' || name === 'done';
+	return name === 'prove' || name === 'takeover' || name === 'skip' || name === 'included' || name === 'done';
 }

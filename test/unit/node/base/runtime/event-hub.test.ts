@@ -21,6 +21,7 @@ test('each milestone of a partition is logged once at info level, with its miner
 	};
 	const place = { kind: 'post', miner: 'f01000', deadline: 3, partition: 2 };
 	for (const [name, reason] of [
+		['prove', 'cpu-0'],
 		['takeover', 'holder-dead'],
 		['result-stored', 'first'],
 		['skip', 'latest-start-time'],
