@@ -4,11 +4,12 @@
  * start again, which keeps the overload going.
  */
 import type { Clock } from '../../ports/clock.ts';
-import { createClock } from '../observe/clock.ts';
 
 /** A timer runs in this many steps, unless they would be shorter than `STEP_MS`. A late step counts as one on time. */
 const STEPS = 20;
 const STEP_MS = 100;
+
+type Timers = Pick<Clock, 'after'>;
 
 export function patientClock(clock: Clock): Clock {
 	return {
@@ -16,6 +17,12 @@ export function patientClock(clock: Clock): Clock {
 		wallMs: () => clock.wallMs(),
 		sleep: (ms, signal) => clock.sleep(ms, signal),
 		nextTurn: () => clock.nextTurn(),
+		...patientTimers(clock),
+	};
+}
+
+function patientTimers(clock: Timers): Timers {
+	return {
 		after(ms, run) {
 			const stepMs = Math.max(STEP_MS, Math.ceil(ms / STEPS));
 			let cancel: () => void;
@@ -29,7 +36,12 @@ export function patientClock(clock: Clock): Clock {
 }
 
 /** For the timeouts of sockets, which always run in real time. */
-export const socketClock: Clock = patientClock(createClock());
+export const socketClock: Timers = patientTimers({
+	after(ms, run) {
+		const timer = setTimeout(run, ms);
+		return () => clearTimeout(timer);
+	},
+});
 
 /** Replaces `AbortSignal.timeout`. Disposing the signal stops its timer. */
 export function patientTimeout(ms: number): AbortSignal & Disposable {

@@ -4,7 +4,6 @@
  */
 import type { CoreReader } from '../../../core/reader.ts';
 import type { Roster } from '../../../domain/roster.ts';
-import type { Needs } from '../node-base.ts';
 
 const MS_PER_MINER = 400;
 const MS_PER_MEMBER = 150;
@@ -21,6 +20,8 @@ export function routinePauseMs({ core, roster }: Paced): number {
 }
 
 /** An overloaded quiet member adds up to two epochs to the pauses of its reports and verdicts. */
-export function overloadPauseMs(node: Needs<'core' | 'roster'>): number {
+export function overloadPauseMs(
+	node: Paced & { readonly core: Pick<CoreReader, 'hasQuietRoles' | 'overload'> },
+): number {
 	return node.core.hasQuietRoles() ? (routinePauseMs(node) * node.core.overload()) / 2 : 0;
 }
