@@ -47,10 +47,10 @@ const challenge: WinningChallenge = { proofType: 3, miner, randomness: hex32(`${
 const statement = { proofType: 3, miner, randomness: challenge.randomness, sectors: [sector] };
 const vanilla = fakeVanilla(challenge, sector);
 
-async function setUp({ perEpoch = 4, clock = systemClock } = {}) {
+async function setUp({ perEpoch = 4, clock = systemClock, streamClock = systemClock } = {}) {
 	const peers = new Map<NodeId, MemoryStreams>();
 	const me = nodeId('me');
-	const streams = new MemoryStreams(me, (peer) => peers.get(peer));
+	const streams = new MemoryStreams(me, (peer) => peers.get(peer), streamClock);
 	const log = memoryLog();
 	const budgetOf = (most: number) => new EpochBudget(systemClock, most, () => 600_000);
 	const holders: NodeId[] = [];
@@ -211,7 +211,8 @@ test('a request finishes in time despite two silent storage nodes and two silent
 
 test('a prover that makes no offer is passed over after the time for offers', async () => {
 	const clock = new ManualClock();
-	const mesh = await setUp({ clock });
+	// The streams of an overloaded node do not time out.
+	const mesh = await setUp({ clock, streamClock: new ManualClock() });
 	const warm = await proverOf();
 	await proveTwice(warm.prover);
 	mesh.serve('warm', { prover: warm.prover });
