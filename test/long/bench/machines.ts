@@ -95,7 +95,11 @@ async function runLarge() {
 const small = await measureSmall();
 const result = await runLarge();
 const ok = result.missed === 0 && result.notifications === 1;
-const troubleRatio = Number((result.troubled.storage / result.large.storage).toFixed(2));
-const storageRatio = Number((result.large.storage / small.storage).toFixed(2));
-console.log(JSON.stringify({ ok, machines, miners, storageRatio, troubleRatio, small, ...result }));
+const ratio = (part: number, whole: number): number => Number((part / whole).toFixed(2));
+const ratios = {
+	storageRatio: ratio(result.large.storage, small.storage),
+	troubleRatio: ratio(result.troubled.storage, result.large.storage),
+	troubleCpuRatio: ratio(result.troubled.cpuMs, result.large.cpuMs),
+};
+console.log(JSON.stringify({ ok, machines, miners, ...ratios, small, ...result }));
 process.exit(ok ? 0 : 1);
