@@ -109,7 +109,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		modes: { of: () => ({ mode: 'active' }), rows: () => [] },
 	};
 	const monitors = startMonitoring(node, sources, () => ({ isChainLost: false, storeStalledMs: 0 }));
-	await startInventory(node, members, [], () => [], { list: () => [] });
+	await startInventory(node, members, [], () => [], { list: () => [] }, new AbortController().signal);
 	await startStatus(node, { ...node, ...monitors, loop: { stalledMs: () => 0 }, proofTimes: { all: () => [] } });
 	const blocks = startBlocks(node, members, {}, undefined);
 	const claims = startClaims(node, monitors, {});
