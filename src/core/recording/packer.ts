@@ -11,6 +11,8 @@ const STATEMENT_FIELDS = JSON.stringify(['envelope', 'raw']);
 const PLAIN_ASCII = /^[ -~]*$/;
 const encoder = new TextEncoder();
 
+type PlainObject = Readonly<Record<string, unknown>>;
+
 /** A node in the trie of field orders, which caches the sorted field list. */
 interface Shape {
 	readonly next: Map<string, Shape>;
@@ -71,9 +73,30 @@ export class Packer {
 		}
 	}
 
+	/** Writes the same bytes as `put`. Yields after each entry of the outermost maps. */
+	*putInSteps(value: unknown): Generator<void> {
+		if (isPlainObject(value)) {
+			for (const field of this.#openObject(value)) yield* this.putInSteps(value[field]);
+		} else if (value instanceof SortedMap) {
+			this.#count(TAG.map, value.size);
+			yield* this.putEntries(value);
+		} else {
+			this.put(value);
+		}
+	}
+
+	/** Writes the keys and values without a header. Yields after each entry. */
+	*putEntries(entries: Iterable<readonly [unknown, unknown]>): Generator<void> {
+		for (const [key, member] of entries) {
+			this.put(key);
+			this.put(member);
+			yield;
+		}
+	}
+
 	#compound(value: object): void {
-		if (Object.getPrototypeOf(value) === Object.prototype) {
-			this.#object(value as Readonly<Record<string, unknown>>);
+		if (isPlainObject(value)) {
+			for (const field of this.#openObject(value)) this.put(value[field]);
 		} else if (Array.isArray(value)) {
 			this.#count(TAG.list, value.length);
 			for (const member of value) this.put(member);
@@ -91,12 +114,13 @@ export class Packer {
 		}
 	}
 
-	#object(value: Readonly<Record<string, unknown>>): void {
+	/** Returns the fields whose values must follow. */
+	#openObject(value: PlainObject): readonly string[] {
 		let shape = this.#shapes;
 		for (const field in value) shape = shape.next.get(field) ?? extendShape(shape, field);
 		if (shape.name === STATEMENT_FIELDS && value['raw'] instanceof Uint8Array) {
 			this.#raw(TAG.statement, value['raw']);
-			return;
+			return [];
 		}
 		const known = this.#objects.get(shape.name);
 		if (known === undefined) {
@@ -106,7 +130,7 @@ export class Packer {
 		} else {
 			this.#count(TAG.knownObject, known);
 		}
-		for (const field of shape.fields) this.put(value[field]);
+		return shape.fields;
 	}
 
 	#text(value: string): void {
@@ -143,13 +167,12 @@ export class Packer {
 	}
 
 	/** Writes alternating gap and run lengths. */
-	#bitfield({ runs }: Bitfield): void {
-		this.#count(TAG.bitfield, runs.length);
-		let end = 0;
-		for (const run of runs) {
-			this.#varint(run.start - end);
-			this.#varint(run.end - run.start);
-			end = run.end;
+	#bitfield({ bounds, runCount }: Bitfield): void {
+		this.#count(TAG.bitfield, runCount);
+		let previous = 0;
+		for (const bound of bounds) {
+			this.#varint(bound - previous);
+			previous = bound;
 		}
 	}
 
@@ -198,6 +221,10 @@ export class Packer {
 		larger.set(this.#bytes.subarray(0, this.#length));
 		this.#bytes = larger;
 	}
+}
+
+function isPlainObject(value: unknown): value is PlainObject {
+	return typeof value === 'object' && value !== null && Object.getPrototypeOf(value) === Object.prototype;
 }
 
 /** Negative unless the character is a lower-case hex digit. */

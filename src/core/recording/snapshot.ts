@@ -19,7 +19,7 @@ export function decodeSnapshot(bytes: Uint8Array): State {
 
 /**
  * Writes the state without pending effects. No step may run until it finishes. It yields after each entry of the
- * top-level maps, so that thousands of partitions do not block the event loop.
+ * outermost maps, so that thousands of partitions or millions of sectors do not block the event loop.
  */
 export function* putSnapshot(packer: Packer, state: State): Generator<void> {
 	const fields = Object.entries({ ...state, out: { persist: [], after: [] } });
@@ -27,16 +27,8 @@ export function* putSnapshot(packer: Packer, state: State): Generator<void> {
 	for (const [field, value] of fields) {
 		packer.put(field);
 		packer.put(value instanceof SortedMap ? value.size : null);
-		if (value instanceof SortedMap) {
-			for (const [key, member] of value) {
-				packer.put(key);
-				packer.put(member);
-				yield;
-			}
-		} else {
-			packer.put(value);
-			yield;
-		}
+		yield* value instanceof SortedMap ? packer.putEntries(value) : packer.putInSteps(value);
+		yield;
 	}
 }
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { sealEnvelope } from '../../../../src/codec/envelope.ts';
-import { Packer, Unpacker } from '../../../../src/core/recording/index.ts';
+import { Packer, putSnapshot, Unpacker } from '../../../../src/core/recording/index.ts';
 import { SortedMap } from '../../../../src/core/runtime/index.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { isPosterError } from '../../../../src/domain/errors.ts';
@@ -79,6 +79,24 @@ function shown(_name: string, value: unknown): unknown {
 
 test('equal data have equal bytes, whatever the order in which fields were set', () => {
 	fc.assert(fc.property(anyValue, (value) => assert.deepEqual(packed(turned(value)), packed(value))));
+});
+
+test('writing in steps gives the same bytes as writing at once', () => {
+	fc.assert(
+		fc.property(anyValue, (value) => {
+			const packer = new Packer();
+			for (const _ of packer.putInSteps(value));
+			assert.deepEqual(packer.take(), packed(value));
+		}),
+	);
+});
+
+test("a snapshot can pause between the miners of a storage node's holdings", () => {
+	const scattered = Bitfield.of(Array.from({ length: 1000 }, (_, i) => 4 * i));
+	const own = mapOf(Array.from({ length: 40 }, (_, i) => [1000 + i, scattered]));
+	const packer = new Packer();
+	const steps = Array.from(putSnapshot(packer, { holdings: { own } }), () => packer.take().length);
+	assert.equal(Math.round(Math.max(...steps) / packed(scattered).length), 1);
 });
 
 test('a statement is stored as its raw bytes, and its envelope is decoded from them', () => {
