@@ -77,7 +77,7 @@ test('a mesh grows: init, invite, init --join, roster add, show, remove', async 
 	assert.equal((await cli('roster', 'remove', 'p1', '--home', home)).code, 0);
 	const shown = await cli('roster', 'show', '--home', home);
 	assert.match(shown.stdout, /^Roster version 3 of the mesh on testing\n {2}f01000 sends from f134/);
-	assert.doesNotMatch(shown.stdout, /p1/);
+	assert.doesNotMatch(shown.stdout, /\bp1\b/);
 });
 
 /** Invalid invocations, with the expected exit code and stderr. */

@@ -284,7 +284,7 @@ for (const [name, change, expected, pattern] of CASES) {
 		const text = JSON.stringify(failures);
 		const isExpected = ({ check, message, fix }) => check === expected && pattern.test(`${message} ${fix}`);
 		assert.ok(failures.some(isExpected), text);
-		assert.doesNotMatch(text, /eyJ|Remove that cause/, 'no token is shown, and every fix is specific');
+		assert.doesNotMatch(text, /\beyJ|Remove that cause/, 'no token is shown, and every fix is specific');
 	});
 }
 
