@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SharedValues } from '../../../src/node/base/messaging/shared-values.ts';
+import { MemoryNode } from '../../support/fakes/memory-mesh.ts';
 import { allOf } from '../whole/faults/fault.ts';
 import { connectionsOf, DUE, largeLayout, named, proveBlock, proveDeadline, rackOf } from '../whole/large-mesh.ts';
 import type { Machine } from '../whole/machine.ts';
@@ -102,6 +103,18 @@ test('a partly connected mesh', async (t) => {
 		await repair();
 		await assertDown([world.machines[0], ...rackOf(world), holder], [asker]);
 		assert.ok((await proveBlock(world)) < 5 * SECOND_MS);
+	});
+
+	await t.test('does not connect every member to one whose handshakes time out', async ({ mock }) => {
+		const slow = world.machine('storage-4');
+		await slow.stop();
+		const dials = mock.method(MemoryNode.prototype, 'canDial', function () {
+			return this.clock.sleep(10 * SECOND_MS).then(() => false);
+		});
+		await slow.start();
+		await seconds(30);
+		assert.ok(dials.mock.calls.some((call) => call.arguments[0] === slow.id));
+		assert.ok(connectionsOf(world, slow).size < world.running.length - 1);
 	});
 
 	await t.test('connects every member to one that can only dial out, and to one of release 0.6', async ({ mock }) => {

@@ -28,8 +28,11 @@ const DIAL_BACK: Query<readonly string[], boolean> = {
 	request: list(text, limits.peerAddresses),
 	response: z.boolean(),
 };
-/** Long enough for silent addresses to fail. A slow handshake fails later, so overload is not taken for a firewall. */
-const DIAL_BACK_MS = limits.dialAddressMs + 2_000;
+/**
+ * A dial through a firewall fails within this time. A later failure is a slow handshake. If that counted, the slowest
+ * members would connect to all others. The request's timeout cannot enforce this, because it grows with the load.
+ */
+const BLOCKED_WITHIN_MS = limits.dialAddressMs + 2_000;
 /** The pause before a member is asked again that could not dial back, or did not answer. */
 const ASK_AGAIN_MS = 120_000;
 
@@ -85,10 +88,11 @@ export function publishAddresses({
 			({ id }) => (askAtMs.get(id) ?? 0) <= clock.now(),
 		)?.id;
 		if (peer === undefined) return;
-		const answer = await queries.ask(peer, DIAL_BACK, addresses, { signal, timeoutMs: DIAL_BACK_MS }).catch(expected);
+		const askedMs = clock.now();
+		const answer = await queries.ask(peer, DIAL_BACK, addresses, { signal }).catch(expected);
 		askAtMs.set(peer, answer === true ? Number.POSITIVE_INFINITY : clock.now() + ASK_AGAIN_MS);
 		if (answer === true) failed.delete(peer);
-		if (answer === false) failed.add(peer);
+		if (answer === false && clock.now() - askedMs <= BLOCKED_WITHIN_MS) failed.add(peer);
 		tasks.changed();
 	});
 }
