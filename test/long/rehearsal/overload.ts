@@ -16,7 +16,7 @@ export async function starve({ options }: Mesh) {
 	note(`Running ${length} busy loops for ${seconds} s.`);
 	// Each loop has its own session, as a node has, and ends even if this process is killed.
 	const loop = `read end; sleep ${LEAD_S}; while ((EPOCHSECONDS < end)); do :; done`;
-	const loops = Array.from({ length }, () => spawn('bash', ['-c', loop], { detached: true }));
+	const loops = Array.from({ length }, () => spawn('bash', ['--norc', '-c', loop], { detached: true }));
 	const end = Math.ceil(Date.now() / 1000 + LEAD_S + seconds);
 	for (const { stdin } of loops) stdin.end(`${end}\n`);
 	await Promise.all(loops.map((one) => once(one, 'exit')));
