@@ -1,8 +1,10 @@
 /** A partly connected mesh of real nodes on loopback. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
+import { pipeline } from 'node:stream';
 import { test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { limits } from '../../src/domain/limits.ts';
 import type { MeshMember } from '../../src/ports/mesh.ts';
 import { createNode, idOf, stopAll, type TestNode, withNodes } from '../support/libp2p-nodes.ts';
@@ -124,6 +126,25 @@ test('a dial does not wait for a silent address, and advice names the address th
 			advised.map((address) => `${address}/p2p/${server.id}`),
 			server.mesh.addresses(),
 		);
+	});
+});
+
+test('a request gives up on a stalled peer, and the next one uses the same handshake', async (t) => {
+	// The kernel of an overloaded machine accepts a connection long before the node reads it.
+	const accepted: Socket[] = [];
+	const backlog = createServer((socket) => accepted.push(socket.on('error', () => undefined))).listen(0, '127.0.0.1');
+	t.after(() => backlog.close());
+	await once(backlog, 'listening');
+	await withNodes(2, async (client, server) => {
+		await startOnDemand(client, server);
+		const address = `/ip4/127.0.0.1/tcp/${(backlog.address() as AddressInfo).port}`;
+		client.mesh.setMembers([{ ...member(server), addresses: [address] }]);
+		await assert.rejects(call(client, server), { code: 'stream-not-connected' });
+		await sleep(1_000);
+		const port = Number(server.mesh.addresses()[0].split('/')[4]);
+		pipeline(accepted[0], connect(port, '127.0.0.1'), accepted[0], () => undefined);
+		assert.deepEqual([...(await call(client, server))], [1]);
+		assert.equal(accepted.length, 1);
 	});
 });
 

@@ -144,7 +144,7 @@ export async function createNode(
 			},
 			identify: guarded<IdentifyComponents, Identify>(
 				// Identify starts gossip and the DHT, which an on-demand connection does not need.
-				identify({ ...IDENTIFY_STREAMS, runOnConnectionOpen: false }),
+				identify({ ...IDENTIFY_STREAMS, runOnConnectionOpen: false, timeout: limits.slowPeerMs }),
 				boundBytes(watch, spending('ping-bytes')),
 			),
 			identifyPush: guarded(identifyPush(IDENTIFY_STREAMS), boundPush(...bounds)),

@@ -4,8 +4,13 @@ import { KIB } from './units.ts';
 export const networkLimits = {
 	/** Connections per node: hundreds of peers, with two each after simultaneous dials. */
 	connections: 1024,
-	/** Handshake timeout. It is libp2p's default. A busy node that gives up early must repeat the work. */
+	/** Timeout of an inbound handshake, and of a request's wait for its connection. It is libp2p's default. */
 	handshakeMs: 10_000,
+	/**
+	 * Timeout of an outbound handshake, identify, a peer exchange and the close of an idle connection. A node that gives
+	 * up on these makes a slow peer repeat the work.
+	 */
+	slowPeerMs: 30_000,
 	/** Timeout for a graceful close, so that a stalled peer cannot delay shutdown. */
 	closeMs: 1_000,
 	/** How long to wait for the peer to close the socket after GoAway. */
@@ -22,9 +27,8 @@ export const networkLimits = {
 	/** Addresses kept per peer, and the length of each. */
 	peerAddresses: 16,
 	multiaddrChars: 256,
-	/** Size and timeout of a peer exchange response: 1,024 members with about ten addresses each. */
+	/** Size of a peer exchange response: 1,024 members with about ten addresses each. */
 	peerExchangeBytes: 512 * KIB,
-	peerExchangeMs: 5_000,
 	/** Streams per protocol, direction and connection. */
 	streamsPerProtocol: 32,
 	/** Concurrent outbound requests, per peer and in total. */

@@ -51,7 +51,7 @@ async function dialOne(node: Libp2p, address: Multiaddr, over: AbortSignal, acce
 	const onProgress = ({ type }: { readonly type: string }): void => {
 		if (type !== 'upgrader:encrypt-outbound-connection') return;
 		cancel();
-		cancel = socketClock.after(limits.handshakeMs, abort);
+		cancel = socketClock.after(limits.slowPeerMs, abort);
 		accepted();
 	};
 	// Only the dial queue resolves `/dnsaddr`.

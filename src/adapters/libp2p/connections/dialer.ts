@@ -16,6 +16,7 @@ import type { Log } from '../../../ports/log.ts';
 import type { MeshMember } from '../../../ports/mesh.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import { isUsable } from '../limits/yamux-guard.ts';
+import { patientTimeout } from '../patient-clock.ts';
 import type { AddressBook } from './address-book.ts';
 import { bestFirst, hostOf, isHostOnly, parseAddress, peerOf, signedFirst, withoutPeer } from './addresses.ts';
 import { dialFirst } from './dial-first.ts';
@@ -109,14 +110,17 @@ export class Dialer {
 		return this.#targets.get(id)?.member?.link ?? 'neighbour';
 	}
 
-	/** Returns a connection to the member, and dials if there is none. */
+	/** Returns a connection to the member, and dials if there is none. A slow dial goes on after this has rejected. */
 	async connect(id: NodeId, signal: AbortSignal): Promise<Connection> {
 		const target = this.#targets.get(id);
 		if (!this.#running || target === undefined || this.#components.membership.refusal(id) !== undefined) {
 			throw new PosterError('mesh-refused', 'the peer is not a member or is banned, or this node is not running');
 		}
 		signal.throwIfAborted();
-		return this.#connectionTo(id) ?? (await raceSignal(this.#share(target, true), signal));
+		const open = this.#connectionTo(id);
+		if (open !== undefined) return open;
+		using late = patientTimeout(limits.handshakeMs);
+		return await raceSignal(this.#share(target, true), AbortSignal.any([signal, late]));
 	}
 
 	/** Makes a new connection, at these addresses only. */

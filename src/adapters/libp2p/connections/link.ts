@@ -25,6 +25,7 @@ export class Link {
 	readonly peer: NodeId;
 	/** True once this node closes the connection on purpose. */
 	isClosing = false;
+	isIdentifying = false;
 	/** False if the peer has sent nothing since the handshake. It may have given up on that. */
 	wasHeard = false;
 	#silentMs = 0;
@@ -81,7 +82,7 @@ export class Link {
 	}
 
 	/** Both ends report the cause `closed`, unless the peer stalls for longer than `goodbyeMs`. */
-	async close(goodbyeMs: number = limits.pingTimeoutMs): Promise<void> {
+	async close(goodbyeMs: number = limits.slowPeerMs): Promise<void> {
 		this.isClosing = true;
 		await closeConnection(this.connection, goodbyeMs);
 	}

@@ -91,7 +91,7 @@ export class PeerExchange {
 
 	async #ask(connection: Connection): Promise<void> {
 		const { clones, learned } = this.#components;
-		using signal = patientTimeout(limits.peerExchangeMs);
+		using signal = patientTimeout(limits.slowPeerMs);
 		const bytes = await call(connection, PEERS_PROTOCOL, clones.instance, limits.peerExchangeBytes, signal);
 		if (bytes === undefined) throw new PosterError('stream-reset', 'no answer');
 		const answer = decodePeerAnswer(bytes);

@@ -355,13 +355,17 @@ export class Libp2pMesh implements Mesh {
 	}
 
 	/** After identify, libp2p offers the connection to gossipsub and the DHT. The peer's gossipsub then follows. */
-	async #greet({ connection }: Link): Promise<void> {
+	async #greet(link: Link): Promise<void> {
+		if (link.isIdentifying) return;
+		link.isIdentifying = true;
+		const { connection, peer } = link;
 		const { exchange, identify } = this.#components;
 		exchange.ask(connection);
-		using signal = patientTimeout(limits.handshakeMs);
+		using signal = patientTimeout(limits.slowPeerMs);
 		await identify.identify(connection, { signal }).catch((error: unknown) => {
-			this.#components.log.debug({ peer: connection.remotePeer.toString(), error }, 'identify failed');
+			this.#components.log.debug({ peer, error }, 'identify failed');
 		});
+		link.isIdentifying = false;
 	}
 }
 
