@@ -149,14 +149,18 @@ function nextStep({ home, roles }: InitOptions, config: Config | undefined): str
 	return mustFetch ? `poster-node params fetch${homeFlag(root)} && ` : '';
 }
 
-function minersOf({ findings, flags: { sender = [], wallet, attach } }: Survey): RosterMiner[] {
+/** Throws `usage` without a miner, or if the senders do not match the miners. */
+export function minersOf(
+	{ findings, flags: { sender = [], wallet, attach } }: Survey,
+	command = 'init',
+): RosterMiner[] {
 	const miner = findings.get('miners') ?? [];
 	if (miner.length === 0) {
 		throw usageError(
-			['init found no miner', ...findings.notes].join('\n  '),
+			[`${command} found no miner`, ...findings.notes].join('\n  '),
 			attach === 'curio'
 				? 'Run `curio config get base > base.toml` and pass --from base.toml, or pass --miner.'
-				: 'Pass --miner, set MINER_API_INFO, or pass --from with a config, a storage path or a list. Example: poster-node init --miner f01000',
+				: `Pass --miner, set MINER_API_INFO, or pass --from with a config, a storage path or a list. Example: poster-node ${command} --miner f01000`,
 		);
 	}
 	if (miner.length !== sender.length && (sender.length > 0 || wallet !== undefined)) {

@@ -55,14 +55,7 @@ export function addHomeCommands(root: Command): void {
 				.choices(['lotus', 'curio', 'damocles'])
 				.conflicts(['sender', 'wallet', 'join']),
 		)
-		.option(
-			'--from <paths...>',
-			'Lotus, Curio or Damocles repo or config, storage path, or list of miners; - is stdin (repeatable)',
-			pathList,
-		)
 		.option('--discover', 'discover the other values even with both --miner and --sender')
-		.option('--network <name>', "network name (default: the full node's, or mainnet)", networkText)
-		.option('--miner <id>', 'miner to prove for, such as f01000 (repeatable)', minerIds)
 		.option(
 			'--sender <address>',
 			'f1 or f3 address that submits the proofs (one per miner; default: send nothing)',
@@ -78,15 +71,28 @@ export function addHomeCommands(root: Command): void {
 		.option('--invite <file or string>', 'invitation from `roster invite`')
 		.addHelpText('after', START_HELP)
 		.action(async (options) => (await import('../commands/start.ts')).start(options));
-	[init, start].forEach(addMachineFlags);
+	[addDiscoveryFlags(init), addMachineFlags(start)].forEach(addMemberFlags);
 	const config = root.command('config').description("show this node's settings");
 	showCommand(config, 'print the effective settings and where each one comes from, without secrets')
 		.option('--config <file>', "config file (default: the running node's, or config.toml in the home)", pathText)
 		.action(async (options) => (await import('../commands/config.ts')).configShow(options));
 }
 
-function addMachineFlags(target: Command): void {
+/** The flags that say where a miner's setup is. Add a command's own flags first, because these open a help group. */
+export function addDiscoveryFlags(target: Command): Command {
 	target
+		.option(
+			'--from <paths...>',
+			'Lotus, Curio or Damocles repo or config, storage path, or list of miners; - is stdin (repeatable)',
+			pathList,
+		)
+		.option('--network <name>', "network name (default: the full node's, or mainnet)", networkText)
+		.option('--miner <id>', 'miner to prove for, such as f01000 (repeatable)', minerIds);
+	return addMachineFlags(target);
+}
+
+function addMachineFlags(target: Command): Command {
+	return target
 		.optionsGroup('Machine flags:')
 		.option('--conf-dir <dir>', "directory with a shared config.toml, which this node's config overrides", pathText)
 		.option('--storage <dir>', 'directory that contains sealed/ and cache/ (repeatable)', pathList)
@@ -98,21 +104,30 @@ function addMachineFlags(target: Command): void {
 			listFlag(checkedApiInfo, splitApiInfos),
 		)
 		.option('--token-file <file>', "file with the full node's token", pathText)
+		.option('--sector-size <size>', 'sector size to fetch parameters for (repeatable)', sectorSizes)
+		.option('--params <dir>', 'directory of the proof parameters', pathText)
+		.option('--test-parameters <dir>', 'directory with test parameters, for a private network', pathText)
+		.option('--epoch <duration>', 'epoch duration of a private network (default: measured)', durationMs);
+}
+
+/** The machine flags that only a member of a mesh needs. */
+function addMemberFlags(target: Command): void {
+	target
 		.option(
 			'--wallet <file>',
 			'key file or directory of key files, or "node" to sign in the full node (repeatable; default: node)',
 			listFlag(parseWallet, (text) => parseList(text, ',')),
 		)
-		.option('--sector-size <size>', 'sector size to fetch parameters for (repeatable)', sectorSizes)
-		.option('--params <dir>', 'directory of the proof parameters', pathText)
-		.option('--test-parameters <dir>', 'directory with test parameters, for a private network', pathText)
 		.option(
 			'--listen <address>',
 			'multiaddr, host:port or port to listen on (repeatable; default: port 4101)',
 			listenAddresses,
 		)
-		.option('--announce <address>', 'address that peers should dial, for a node behind NAT (repeatable)', peerAddresses)
-		.option('--epoch <duration>', 'epoch duration of a private network (default: measured)', durationMs);
+		.option(
+			'--announce <address>',
+			'address that peers should dial, for a node behind NAT (repeatable)',
+			peerAddresses,
+		);
 }
 
 function checkedApiInfo(text: string): string {

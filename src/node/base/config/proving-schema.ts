@@ -127,6 +127,13 @@ export const prover = z
 					'Decides whether the slots keep the parameters in memory or stream them, and whether spare and reserve slots fit. The node refuses to start if its slots do not fit even when streaming (docs/proving.md).',
 				example: '"128 GiB"',
 			}),
+		memory_mode: z.enum(['auto', 'low']).optional().register(optionDocs, {
+			what: 'Memory mode of the built-in slots (docs/proving.md#memory). `init` writes low beside a miner.',
+			unit: 'auto or low (default: auto, the fastest mode that fits)',
+			trade:
+				'low locks no parameters in memory, and has no fallback to rust-fil-proofs. With engine = "stock" it saves nothing.',
+			example: '"low"',
+		}),
 		external: z.array(external).max(limits.externalProvers).default([]).register(optionDocs, {
 			what: 'External provers (docs/development/worker-protocol.md). Set slots = 0 to use only these.',
 			unit: '[{ bin = path, args = [strings], env = { NAME = "value" }, protocol = "frames" or "damocles", concurrency = parallel proofs, weight = priority (built-in slots have 1), ready_timeout_ms = ms, cpus, nice, proof_types, miners }]',

@@ -192,9 +192,11 @@ export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMo
 	const physical = physicalBytes(workload, machine);
 	// Resident parameters may be locked in memory, so they must fit beside Lotus or a sealing process.
 	const free = Math.min(physical, machine.freeBytes ?? physical);
-	// A GPU's spare slot gains more than resident parameters do.
-	if (neededBytes(workload, 'resident') + spareBytes(workload) <= OPTIONAL_SHARE * free) return 'resident';
-	if (neededBytes(workload, 'streaming') <= physical) return 'streaming';
+	if (workload.config.prover?.memoryMode !== 'low') {
+		// A GPU's spare slot gains more than resident parameters do.
+		if (neededBytes(workload, 'resident') + spareBytes(workload) <= OPTIONAL_SHARE * free) return 'resident';
+		if (neededBytes(workload, 'streaming') <= physical) return 'streaming';
+	}
 	const needed = neededBytes(workload, 'low');
 	if (needed <= available) return workload.config.proofs.engine === 'stock' ? 'streaming' : 'low';
 	const own = ownSlots(workload);

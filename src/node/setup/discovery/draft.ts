@@ -13,6 +13,7 @@ import { type Machine, thisMachine } from '../../proving/workers/resources.ts';
 import { freeListenAddress } from './free-port.ts';
 import { fitGpus } from './gpu-fit.ts';
 import { RESERVE_SLOT } from './gpus.ts';
+import { guestLayer, guestNote } from './guest.ts';
 import { chainSection, compact, flagLayer, walletNotes } from './machine-flags.ts';
 import { STORAGE_ADVICE } from './sources.ts';
 import type { Survey } from './survey.ts';
@@ -34,6 +35,8 @@ export interface DraftOptions {
 	readonly miners: readonly RosterMiner[];
 	/** Values that apply unless this machine says otherwise. */
 	readonly defaults?: Table;
+	/** Whether a prover gets the guest profile. */
+	readonly isGuest?: boolean;
 	/** @default this machine */
 	readonly machine?: Machine;
 	/** @default '/proc' */
@@ -50,7 +53,7 @@ export interface Draft {
 /** Rejects `usage` if a role lacks its means, and otherwise like `loadConfig`. */
 export async function draftConfig(
 	survey: Survey,
-	{ file, roles, miners, defaults = {}, machine, proc = '/proc' }: DraftOptions,
+	{ file, roles, miners, defaults = {}, isGuest = false, machine, proc = '/proc' }: DraftOptions,
 ): Promise<Draft> {
 	const { flags, shared, env, findings } = survey;
 	if (findings.get('storage') === undefined && (roles?.includes('storage') ?? true))
@@ -68,6 +71,10 @@ export async function draftConfig(
 		} else if (!isTable(layer[role] ?? shared[role])) {
 			throw new PosterError('usage', `this machine is not set up for its ${role} role`, { advice: NEEDS[role] });
 		}
+	}
+	if (isGuest && isTable(layer['prover'] ?? shared['prover'])) {
+		Object.assign(layer, overlay(guestLayer(survey), compact({ prover: given['prover'] })));
+		notes.push(guestNote(survey));
 	}
 	const paths = isTable(layer['storage']) ? (findings.get('storage')?.paths ?? []) : [];
 	const present = await pathsWithReplicas(paths);

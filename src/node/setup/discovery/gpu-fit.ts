@@ -17,7 +17,11 @@ const isGpu = ({ kind }: Table): boolean => kind === 'gpu';
 /** Returns the sections that replace those of `layer`. `config` is that layer, resolved. */
 export async function fitGpus(
 	{ flags, env, gpuError }: Survey,
-	{ layer: { prover }, config, proc }: { readonly layer: Table; readonly config: Config; readonly proc: string },
+	{
+		layer: { prover, native },
+		config,
+		proc,
+	}: { readonly layer: Table; readonly config: Config; readonly proc: string },
 	notes: string[],
 ): Promise<Table> {
 	if (!isTable(prover)) return {};
@@ -63,7 +67,7 @@ export async function fitGpus(
 		notes.push('The GPU worker is not built yet, and a service cannot build it. `poster-node doctor` builds it.');
 	return {
 		prover: { ...prover, slots: await shareLocks(kept, cards, proc, notes) },
-		...(backend !== config.native.gpuBackend && { native: { gpu_backend: backend } }),
+		...(backend !== config.native.gpuBackend && { native: { ...(isTable(native) && native), gpu_backend: backend } }),
 	};
 }
 
