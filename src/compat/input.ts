@@ -3,6 +3,9 @@ import { z } from 'zod';
 import { PosterError } from '../domain/errors.ts';
 import { actorId, sectorNumber } from '../domain/ids.ts';
 
+/** The most that a listener reads of a request before it knows that the caller has permission. */
+export const UNCHECKED_REQUEST_BYTES = 4 * 1024;
+
 export const minerField = z.int().min(0).transform(actorId);
 export const sectorField = z.int().min(0).transform(sectorNumber);
 

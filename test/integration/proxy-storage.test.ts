@@ -8,12 +8,13 @@ import { after, test } from 'node:test';
 import { NativeChecker } from '../../src/adapters/native/checker.ts';
 import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
 import { serveHttp } from '../../src/compat/http.ts';
+import { UNCHECKED_REQUEST_BYTES } from '../../src/compat/input.ts';
 import { curioToken, minerVerifier, secretVerifier } from '../../src/compat/lotus/auth.ts';
 import { RpcClient } from '../../src/compat/rpc-client.ts';
 import { vanillaCheck } from '../../src/compat/storage/check-vanilla.ts';
 import { PROXY_PATIENCE_MS } from '../../src/compat/storage/first-proof.ts';
 import { PROXY_LIST_MS, ProxySource } from '../../src/compat/storage/proxy-source.ts';
-import { REMOTE_REQUEST_BYTES, vanillaRoute } from '../../src/compat/storage/vanilla-route.ts';
+import { vanillaRoute } from '../../src/compat/storage/vanilla-route.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { VanillaServer } from '../../src/node/proving/storage/vanilla-server.ts';
 import { FakeVanillaSource } from '../support/fakes/fake-vanilla.ts';
@@ -172,7 +173,7 @@ test('the route returns the recorded bytes and refuses bad callers and requests'
 		[{ ...good, Miner: 5 }, /does not serve f05/],
 		[{ ...good, ProofType: 99 }, /not supported/],
 		['{', /request-invalid/],
-		[' '.repeat(REMOTE_REQUEST_BYTES + 1), /exceeds/],
+		[' '.repeat(UNCHECKED_REQUEST_BYTES + 1), /exceeds/],
 	]) {
 		const response = await send(ADMIN_TOKEN, body);
 		assert.equal(response.status, 500);

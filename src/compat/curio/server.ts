@@ -1,6 +1,6 @@
 /** Acts as Curio's cuzk daemon. It serves `Prove` over gRPC, which is the only method that Curio calls. */
-import { subscribe } from 'node:diagnostics_channel';
-import type { ServerHttp2Stream } from 'node:http2';
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import type { Http2Session, ServerHttp2Stream } from 'node:http2';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import * as grpc from '@grpc/grpc-js';
@@ -24,15 +24,7 @@ export interface CurioServer extends AsyncDisposable {
 }
 
 const WINDOW_BYTES = 4 * 1024 * 1024;
-
-// With HTTP/2's default window of 64 KiB, a partition needs about a thousand round trips. The gRPC library has no server
-// option for it. This is the only HTTP/2 server in the process.
-subscribe('http2.server.stream.start', (message) => {
-	const { session } = (message as { readonly stream: ServerHttp2Stream }).stream;
-	if (session === undefined || session.state.effectiveLocalWindowSize === WINDOW_BYTES) return;
-	session.setLocalWindowSize(WINDOW_BYTES);
-	session.settings({ initialWindowSize: WINDOW_BYTES });
-});
+const STREAM_START = 'http2.server.stream.start';
 
 /** Disposing the server lets its calls finish briefly, then cancels them. Rejects `port-in-use` or `config-invalid`. */
 export async function startCurioServer(
@@ -41,12 +33,13 @@ export async function startCurioServer(
 ): Promise<CurioServer> {
 	// The library would write plain text into the JSON log.
 	grpc.setLogVerbosity(grpc.logVerbosity.NONE);
+	const isAllowed = allowList(allow);
 	const server = new grpc.Server({
 		'grpc.max_receive_message_length': CURIO_MESSAGE_BYTES,
 		'grpc.max_concurrent_streams': limits.curioWindowCalls + limits.winningRequests,
 		'grpc.keepalive_time_ms': CURIO_KEEPALIVE_MS,
 		'grpc.enable_channelz': 0,
-		interceptors: [onlyFrom(allowList(allow))],
+		interceptors: [onlyFrom(isAllowed)],
 	});
 	const prove = curioProver(ports);
 	const handle: grpc.handleUnaryCall<Buffer, ProveResult> = (call, respond) => {
@@ -71,6 +64,14 @@ export async function startCurioServer(
 			else reject(listenError('curio.listen', listen, error));
 		});
 	});
+	const onStream = (message: unknown): void => {
+		const { stream } = message as { readonly stream: ServerHttp2Stream };
+		if (stream.session?.socket.localPort !== port) return;
+		if (isAllowed(stream.session.socket.remoteAddress)) widenWindow(stream.session);
+		// After a refusal, the library would leave the stream open and keep what has arrived on it.
+		else stream.once('finish', () => stream.resume().close());
+	};
+	subscribe(STREAM_START, onStream);
 	const address = hostPort(parseListen(listen).host, port);
 	ports.log.info({ address }, 'listening for Curio');
 	const close = async (): Promise<void> => {
@@ -78,8 +79,19 @@ export async function startCurioServer(
 		calls.add(new Promise((resolve) => server.tryShutdown(resolve)));
 		await calls.finish(createClock());
 		server.forceShutdown();
+		unsubscribe(STREAM_START, onStream);
 	};
 	return { address, [Symbol.asyncDispose]: close };
+}
+
+/**
+ * With HTTP/2's default window of 64 KiB, a partition needs about a thousand round trips. The gRPC library has no server
+ * option for it.
+ */
+function widenWindow(session: Http2Session): void {
+	if (session.state.effectiveLocalWindowSize === WINDOW_BYTES) return;
+	session.setLocalWindowSize(WINDOW_BYTES);
+	session.settings({ initialWindowSize: WINDOW_BYTES });
 }
 
 /** V8 collects rarely on an idle node, so the buffers of one partition would remain when the next one arrives. */

@@ -7,7 +7,7 @@ import { parseJson } from '../../codec/json-read.ts';
 import { limits } from '../../domain/limits.ts';
 import { safeText } from '../../text/safe-text.ts';
 import type { Reply } from '../http.ts';
-import { readAll } from '../input.ts';
+import { readAll, UNCHECKED_REQUEST_BYTES } from '../input.ts';
 import { errorText } from '../ports.ts';
 
 /** Keyed by name, without `Filecoin.`. */
@@ -27,10 +27,11 @@ export async function answerRpc(
 	permissions: readonly string[],
 	methods: Methods,
 	signal: AbortSignal,
+	maxBytes: number = permissions.includes('admin') ? limits.compatMessageBytes : UNCHECKED_REQUEST_BYTES,
 ): Promise<Reply> {
-	const body = await readAll(request, limits.compatMessageBytes);
+	const body = await readAll(request, maxBytes);
 	if (body === undefined) {
-		return failure(500, null, PARSE_ERROR, `request bigger than maximum ${limits.compatMessageBytes} allowed`);
+		return failure(500, null, PARSE_ERROR, `request bigger than maximum ${maxBytes} allowed`);
 	}
 	const json = parseJson(body.toString());
 	if (json === undefined) return failure(500, null, PARSE_ERROR, 'Parse error');

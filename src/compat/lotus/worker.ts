@@ -7,7 +7,7 @@ import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import type { Listener } from '../../ports/http.ts';
 import { type Handler, NOT_FOUND, serveHttp } from '../http.ts';
-import { parseRequest } from '../input.ts';
+import { parseRequest, UNCHECKED_REQUEST_BYTES } from '../input.ts';
 import { hostPort } from '../listen.ts';
 import { type CompatPorts, errorText, poll } from '../ports.ts';
 import { RpcClient, type RpcTarget } from '../rpc-client.ts';
@@ -82,7 +82,8 @@ function handlerOf(workers: readonly Worker[]): Handler {
 		const [, path, session] = match;
 		const worker = workers.find((candidate) => path === undefined || candidate.path === path);
 		// The miner still checks a worker that an earlier config registered. Its token must not reach another miner.
-		if (worker === undefined) return answerRpc(request, ['admin'], { Session: () => CLOSED_SESSION }, signal);
+		if (worker === undefined)
+			return answerRpc(request, ['admin'], { Session: () => CLOSED_SESSION }, signal, UNCHECKED_REQUEST_BYTES);
 		const { registration, methods } = worker;
 		const permissions = await permissionsOf(request, [minerVerifier(registration.rpc)], signal);
 		if (permissions === undefined) return { status: 401, bytes: new Uint8Array() };

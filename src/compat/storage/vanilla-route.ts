@@ -6,12 +6,9 @@ import type { CommittedSector } from '../../codec/manifest.ts';
 import type { SectorChallenge } from '../../codec/vanilla.ts';
 import { type ActorId, hex32 } from '../../domain/ids.ts';
 import { type Handler, NOT_FOUND, type Reply } from '../http.ts';
-import { invalidRequest, minerField, parseRequest, readAll } from '../input.ts';
+import { invalidRequest, minerField, parseRequest, readAll, UNCHECKED_REQUEST_BYTES } from '../input.ts';
 import { permissionsOf, type VerifyToken } from '../lotus/auth.ts';
 import { challengedSector, challengeShape } from '../lotus/wire.ts';
-
-/** Maximum size of a `/remote/vanilla/single` request. A WinningPoSt request takes 1 kB. */
-export const REMOTE_REQUEST_BYTES = 16 * 1024;
 
 export interface VanillaRouteOptions {
 	/** Goes through the node's read queue, so that the route shares the disks with the mesh's own reads. */
@@ -34,8 +31,9 @@ export function vanillaRoute({ read, verifiers, miners }: VanillaRouteOptions): 
 	return async (request, signal) => {
 		if (request.method !== 'POST' || request.url !== '/remote/vanilla/single') return NOT_FOUND;
 		if (request.headers.authorization === undefined) return UNAUTHORIZED;
-		const body = await readAll(request, REMOTE_REQUEST_BYTES);
-		if (body === undefined) throw invalidRequest(`the request exceeds ${REMOTE_REQUEST_BYTES} bytes`);
+		// The body names the miner that checks the token. The largest one, for a WinningPoSt, takes 1 kB.
+		const body = await readAll(request, UNCHECKED_REQUEST_BYTES);
+		if (body === undefined) throw invalidRequest(`the request exceeds ${UNCHECKED_REQUEST_BYTES} bytes`);
 		const { Miner: miner, Sector, ProofType: proofType } = parseRequest(PARAMS, parseJson(body.toString()));
 		const { sector, challenges } = Sector;
 		const { count, leaves } = challengeShape(proofType);
