@@ -4,7 +4,8 @@
  */
 
 import { setTimeout } from 'node:timers/promises';
-import { PosterError } from '../domain/errors.ts';
+import { isPosterError, PosterError } from '../domain/errors.ts';
+import { limits } from '../domain/limits.ts';
 import { type Roster, rosterFormat } from '../domain/roster.ts';
 import { type Home, openHome } from '../node/entry/home.ts';
 import {
@@ -26,6 +27,7 @@ import type { Identity } from '../ports/identity.ts';
 import { type ControlClient, findControl } from './control-client.ts';
 import type { SigningOptions } from './operator.ts';
 import { printResult } from './output.ts';
+import { inTurn } from './roster-turn.ts';
 
 /** How long a roster command waits for the running members to take its edit, and how often it looks. */
 const ROSTER_CONFIRM_MS = 5_000;
@@ -39,23 +41,34 @@ export interface Known {
 }
 
 export interface Edit {
-	/** Returns the next version. The edit can still be refused afterwards. */
+	/** Returns the next version, which can still be refused. It runs again if another roster arrives meanwhile. */
 	readonly evolve: (roster: Roster, context: Known & { readonly operator: Identity }) => Roster | Promise<Roster>;
 	/** Completes "Roster version 7: …". */
 	readonly what: string;
-	/** Runs after every check has passed and before any node gets the roster. */
+	/** Runs once, after every check has passed and before any node gets the roster. An edit without effect skips it. */
 	readonly prepare?: (next: SignedRoster, context: Known & { readonly operator: Identity }) => Promise<void>;
 }
 
 /** A delivered edit, with the result that the command prints. */
 export interface Edited extends Pick<Known, 'home' | 'node'> {
 	readonly roster: Roster;
-	readonly json: { readonly version: number; readonly hash: string; readonly spread: boolean };
+	readonly json: {
+		readonly version: number;
+		readonly hash: string;
+		readonly spread: boolean;
+		readonly changed: boolean;
+	};
 	readonly text: string;
 }
 
 /** Release 0.5 is the first that reads roster format 2. */
 const FORMAT_2_MINOR = 5;
+
+const ABSENT_ENTRIES: Readonly<Record<string, string>> = {
+	'roster-unknown-peer': 'member',
+	'roster-unknown-miner': 'miner',
+	'roster-unknown-operator': 'operator',
+};
 
 /** Delivers an edit and prints the result. */
 export async function changeRoster(options: SigningOptions, evolve: Edit['evolve'], what: string): Promise<void> {
@@ -63,24 +76,60 @@ export async function changeRoster(options: SigningOptions, evolve: Edit['evolve
 	printResult(options.json, json, () => text);
 }
 
-export async function editRoster(options: SigningOptions, { evolve, what, prepare }: Edit): Promise<Edited> {
-	const mesh = await known(options.home);
+export async function editRoster(options: SigningOptions, edit: Edit): Promise<Edited> {
+	const { next, ...mesh } = await inTurn(options.home, () => deliver(options, edit));
 	const { home, newest, node } = mesh;
-	await requireCaughtUp(home.paths);
-	const context = { ...mesh, operator: await readSigningKey(home, newest.roster, options.operatorKey) };
-	const roster = await evolve(newest.roster, context);
-	requireSignerIsMember(newest.roster, roster, home.identity.id);
-	const next = signRoster(roster, context.operator, newest);
-	if (rosterFormat(roster) > rosterFormat(newest.roster)) await requireUpgradedMembers(mesh);
-	await prepare?.(next, context);
-	// A running node saves the roster itself. A second writer could overwrite a newer one.
-	if (node === undefined) await saveEdit(home, newest, next);
-	else await node.post('/roster', next.bytes);
+	const { roster, hash } = next;
 	const { version } = roster;
+	const json = { version, hash, spread: node !== undefined, changed: next !== newest };
+	const result = { home, node, roster, json };
+	if (!json.changed)
+		return { ...result, text: `Nothing was changed. Roster version ${version} already has this edit.` };
 	const moves = roster.network !== newest.roster.network;
 	const spread = node !== undefined && moves ? 'Peers receive it after this node restarts.' : await confirm(mesh, next);
-	const json = { version, hash: next.hash, spread: node !== undefined };
-	return { home, node, roster, json, text: `Roster version ${version}: ${what}.\n${spread}` };
+	return { ...result, text: `Roster version ${version}: ${edit.what}.\n${spread}` };
+}
+
+/** `next` is `newest` itself if the edit changes nothing. */
+interface Delivered extends Known {
+	readonly next: SignedRoster;
+}
+
+/** The node signs a roster for each machine that joins. An edit that such a roster overtakes starts again from it. */
+async function deliver(options: SigningOptions, { evolve, prepare }: Edit): Promise<Delivered> {
+	for (let tries = 1; ; tries++) {
+		const mesh = await known(options.home);
+		const { home, newest, node } = mesh;
+		await requireCaughtUp(home.paths);
+		const context = { ...mesh, operator: await readSigningKey(home, newest.roster, options.operatorKey) };
+		const roster = await evolve(newest.roster, context);
+		requireSignerIsMember(newest.roster, roster, home.identity.id);
+		const next = signRoster(roster, context.operator, newest);
+		if (editsOf(newest, next).length === 0) return { ...mesh, next: newest };
+		if (rosterFormat(roster) > rosterFormat(newest.roster)) await requireUpgradedMembers(mesh);
+		if (tries === 1) await prepare?.(next, context);
+		try {
+			// A running node saves the roster itself. A second writer could overwrite a newer one.
+			if (node === undefined) await saveEdit(home, newest, next);
+			else await node.post('/roster', next.bytes);
+			return { ...mesh, next };
+		} catch (error) {
+			if (!isPosterError(error, 'roster-older') || tries >= limits.rosterPeers) throw error;
+		}
+	}
+}
+
+/** Lets a removal be repeated. A name that this machine has never removed stays an error, because it may be mistyped. */
+export function removal(name: string, remove: Edit['evolve']): Edit['evolve'] {
+	return async (roster, context) => {
+		try {
+			return await remove(roster, context);
+		} catch (error) {
+			const kind = error instanceof PosterError && ABSENT_ENTRIES[error.code];
+			if (kind && (await openEditJournal(context.home.paths)).hasRemoved(kind, name)) return roster;
+			throw error;
+		}
+	};
 }
 
 async function saveEdit(home: Home, before: SignedRoster, after: SignedRoster): Promise<void> {
@@ -111,7 +160,8 @@ async function confirm({ home, newest, node }: Known, next: SignedRoster): Promi
 			);
 		}
 		const waiting = differing.filter((name) => awaited.includes(name));
-		if (waiting.length === 0) return text;
+		// `differing` says nothing about this edit once a later one has built on it.
+		if (waiting.length === 0 || live.roster.version > next.roster.version) return text;
 		if (performance.now() >= endMs) return `${text} Not confirmed yet by: ${waiting.join(', ')}.`;
 	}
 }

@@ -17,6 +17,7 @@ import { shellCommand } from '../../text/shell.ts';
 import { usageError } from '../exit.ts';
 import { printJson, printRemark, printResult, printText } from '../output.ts';
 import { type Known, known } from '../roster-edit.ts';
+import { inTurn } from '../roster-turn.ts';
 
 export interface InviteOptions extends Partial<Invitation['member']> {
 	readonly home: string;
@@ -31,7 +32,11 @@ const NEEDS_KEY =
 	'The inviting node needs a current operator.key in its home. Run this on such a machine, or create one here: poster-node roster operator add NAME --operator-key FILE';
 const ROLE_FLAGS: Readonly<Record<string, string>> = { chain: ' --full-node API_INFO', storage: ' --storage DIR' };
 
-export async function rosterInvite(options: InviteOptions): Promise<void> {
+export function rosterInvite(options: InviteOptions): Promise<void> {
+	return inTurn(options.home, () => invite(options));
+}
+
+async function invite(options: InviteOptions): Promise<void> {
 	const { home, out, address = [], json, ...terms } = options;
 	const mesh = await known(home);
 	const own = (await mesh.node?.get('/status'))?.addresses ?? [];
@@ -90,12 +95,12 @@ async function inviteMember(
 	// Only the ticket goes to stdout, so that a script can capture it.
 	if (out === undefined) printText(ticket);
 	const flags = roles.map((role) => ROLE_FLAGS[role] ?? '').join('');
-	const invite = out === undefined ? 'INVITATION' : shellCommand([basename(out)]);
+	const argument = out === undefined ? 'INVITATION' : shellCommand([basename(out)]);
 	(out === undefined ? printRemark : printText)(
 		[
 			`${out ?? '\nThis invitation'} admits one machine as ${name} (${roles.join(', ')}) until ${expiresAt}. Keep it secret.`,
 			`${node === undefined ? 'Start this node' : 'Keep this node running'}, and run this on the new machine:`,
-			`  poster-node ${addresses.length > 0 ? 'init --join' : 'start --bootstrap HOST:PORT --invite'} ${invite}${flags}`,
+			`  poster-node ${addresses.length > 0 ? 'init --join' : 'start --bootstrap HOST:PORT --invite'} ${argument}${flags}`,
 		].join('\n'),
 	);
 }

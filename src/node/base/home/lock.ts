@@ -9,6 +9,9 @@ import { hasCode, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { fileError, readSmallFile, unlessMissing, writeTempFile } from './files.ts';
 
+/** A lock that can be neither taken nor read this often is a dangling link. */
+const PLACE_TRIES = 16;
+
 const LockContent = z.object({ pid: z.int().positive(), started: z.string() });
 export type LockHolder = z.infer<typeof LockContent>;
 
@@ -42,16 +45,24 @@ export async function takeLock(path: string, inUse: (holder: LockHolder) => Post
 
 /** The running process that holds the lock, if any. */
 export async function lockHolder(path: string): Promise<LockHolder | undefined> {
-	const content = await readSmallFile(path, limits.keyFileBytes);
+	return holderIn(await readSmallFile(path, limits.keyFileBytes));
+}
+
+async function holderIn(content: Buffer | undefined): Promise<LockHolder | undefined> {
 	// A file truncated by a power loss counts as unlocked.
 	const holder = content && LockContent.safeParse(parseJson(content.toString('utf8'))).data;
 	return holder !== undefined && (await isAlive(holder)) ? holder : undefined;
 }
 
 async function place(temporary: string, path: string, inUse: (holder: LockHolder) => PosterError): Promise<void> {
-	if (await linked(temporary, path)) return;
-	const holder = await lockHolder(path);
-	if (holder !== undefined) throw inUse(holder);
+	for (let tries = 0; tries < PLACE_TRIES; tries++) {
+		if (await linked(temporary, path)) return;
+		const content = await readSmallFile(path, limits.keyFileBytes);
+		const holder = await holderIn(content);
+		if (holder !== undefined) throw inUse(holder);
+		// A holder that has just ended has released the lock, and another process may have taken it.
+		if (content !== undefined && (await readSmallFile(path, limits.keyFileBytes))?.equals(content)) break;
+	}
 	// The lock is stale. Replace it atomically.
 	await rename(temporary, path);
 }
@@ -87,7 +98,11 @@ async function isAlive(holder: LockHolder): Promise<boolean> {
 /** On Linux, the boot id and the process start tick, which are unique across reboots. Empty on other systems. */
 async function processStart(pid: number): Promise<string> {
 	if (process.platform !== 'linux') return '';
-	const stat = await unlessMissing(readFile(`/proc/${pid}/stat`, 'utf8'), '/proc');
+	const stat = await readFile(`/proc/${pid}/stat`, 'utf8').catch((error: unknown) => {
+		// ESRCH means that the process ended during the read.
+		if (!hasCode(error, 'ENOENT') && !hasCode(error, 'ESRCH')) throw fileError('/proc', error);
+		return undefined;
+	});
 	const boot = await unlessMissing(readFile('/proc/sys/kernel/random/boot_id', 'utf8'), '/proc');
 	// Field 22 of proc_pid_stat(5). Count from the end of the command name, which may contain spaces and parentheses.
 	const ticks = stat?.slice(stat.lastIndexOf(')') + 2).split(' ')[19];

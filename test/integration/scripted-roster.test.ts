@@ -1,0 +1,68 @@
+/** Roster commands as a script runs them: many at once, and each more than once. */
+import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { Ed25519Identity } from '../../src/adapters/identity/ed25519.ts';
+import { joinMesh } from '../../src/cli/commands/join.ts';
+import { editRoster } from '../../src/cli/roster-edit.ts';
+import { withChangedPeer } from '../../src/node/base/membership/roster-changes.ts';
+import { NOTHING_TO_DISCOVER, residentCli } from '../support/cli.ts';
+import { configured, found, succeeds } from '../support/founder.ts';
+import { nodeProcess } from '../support/node-process.ts';
+
+Object.assign(process.env, NOTHING_TO_DISCOVER);
+const root = await mkdtemp(join(tmpdir(), 'poster-scripted-'));
+after(() => rm(root, { recursive: true, force: true }));
+const NAMES = ['a', 'b', 'c', 'd', 'e'];
+
+async function founded(folder: string) {
+	const home = join(root, folder);
+	await found(home, '--name', 'op');
+	await configured(home);
+	const words = (line: string) => ['roster', ...line.split(' '), '--home', home, '--json'];
+	return { home, words, roster: async (line: string) => JSON.parse(await succeeds(...words(line))) };
+}
+
+const add = (name: string) => `add --id ${Ed25519Identity.generate().id} --name ${name} --roles prover`;
+
+test('parallel edits of a stopped node are all kept', async () => {
+	const { roster } = await founded('stopped');
+	await Promise.all(NAMES.map((name) => roster(add(name))));
+	await Promise.all(NAMES.map((name) => roster(`set ${name} --slots 7`)));
+	assert.equal((await roster('show')).peers.filter(({ slots }) => slots === 7).length, NAMES.length);
+});
+
+test('a running node keeps parallel invitations, joins and edits', async (t) => {
+	const { home, roster } = await founded('running');
+	await nodeProcess(t, home).started;
+	const invite = async (name: string) => (await roster(`invite --name ${name} --roles bootstrap`)).invite;
+	const joinAs = (name: string, ticket: string) => joinMesh({ home: join(root, name) }, ticket, t.signal);
+	const tickets = await Promise.all(NAMES.map(invite));
+	await Promise.all(NAMES.flatMap((name, i) => [joinAs(name, tickets[i]), roster(add(`${name}2`))]));
+	assert.equal((await roster('show')).peers.length, 1 + 2 * NAMES.length);
+
+	const late = await invite('late');
+	const evolve = (before) => withChangedPeer(before, 'a', { site: 'oslo' });
+	await editRoster({ home }, { what: 'a join overtakes it', evolve, prepare: () => joinAs('late', late) });
+	const { peers } = await roster('show');
+	assert.ok(peers.some(({ name }) => name === 'late') && peers.some(({ site }) => site === 'oslo'));
+});
+
+test('a repeated edit succeeds and makes no version, but a wrong name still fails', async (t) => {
+	const { home, roster, words } = await founded('repeated');
+	const twice = async (...lines: string[]) => {
+		for (const line of lines) {
+			const { version, hash, changed } = await roster(line);
+			assert.partialDeepStrictEqual(await roster(line), { version, hash, changed: false }, line);
+			assert.deepEqual([changed, (await roster('show')).hash], [true, hash], line);
+		}
+	};
+	await twice(add('a'), 'set a --roles storage,chain', 'remove a', 'network renamed');
+	await nodeProcess(t, home).started;
+	await twice('miner add f02000 --mode watch');
+	for (const line of ['remove b', 'miner remove f03000', 'miner add f02000 --mode shadow'])
+		assert.equal((await residentCli(...words(line))).code, 3, line);
+	await twice('miner remove f02000', `operator add spare --out ${root}/spare.key`, 'operator remove spare');
+});
