@@ -69,7 +69,7 @@ export async function rosterAdd(options: RosterAddOptions): Promise<void> {
 
 export async function rosterSet(options: SigningOptions & PeerChange, idOrName: string): Promise<void> {
 	const { home: _, json: __, operatorKey: ___, ...peerChange } = options;
-	const names = Object.keys(peerChange);
+	const names = Object.keys(peerChange).map((key) => key.replace(/^add/, '').toLowerCase());
 	if (names.length === 0) {
 		throw usageError('no option to change was given', `Example: poster-node roster set ${idOrName} --slots 2`);
 	}

@@ -53,6 +53,8 @@ export function addRosterCommands(root: Command): void {
 		.addOption(peer.slots())
 		.addOption(peer.roles())
 		.addOption(peer.miners())
+		.addOption(new Option('--add-roles <list>', 'roles to add to its own').argParser(roleList).conflicts('roles'))
+		.addOption(new Option('--add-miners <list>', 'miners to add to its own').argParser(minerIds).conflicts('miners'))
 		.action(async (idOrName, options) => (await import('../commands/roster.ts')).rosterSet(options, idOrName));
 	signingCommand(roster, 'remove <peer>', 'remove a member, by name or peer id').action(async (peer, options) =>
 		(await import('../commands/roster.ts')).rosterRemove(options, peer),

@@ -8,7 +8,11 @@ import { limits } from '../../../domain/limits.ts';
 import { ROLES, type Roster, type RosterMiner, type RosterPeer } from '../../../domain/roster.ts';
 
 /** The id cannot change, because it is the member's public key. */
-export type PeerChange = Partial<Omit<RosterPeer, 'id'>>;
+export interface PeerChange extends Partial<Omit<RosterPeer, 'id'>> {
+	/** Additions do not undo each other, so several pieces of advice can be followed in any order. */
+	readonly addRoles?: RosterPeer['roles'];
+	readonly addMiners?: RosterPeer['miners'];
+}
 
 /** Throws `roster-duplicate`, `roster-bad` or `roster-unknown-miner`. */
 export function withPeer(roster: Roster, peer: RosterPeer): Roster {
@@ -37,7 +41,11 @@ export function hasPeer(roster: Roster, peer: RosterPeer): boolean {
 /** Throws `roster-unknown-peer`, `roster-duplicate` or `roster-unknown-miner`. */
 export function withChangedPeer(roster: Roster, idOrName: string, change: PeerChange): Roster {
 	const before = requirePeer(roster, idOrName);
-	const after = ordered(roster, { ...before, ...change });
+	const { addRoles = [], addMiners = [], ...values } = change;
+	for (const miner of addMiners) requireMiner(roster, miner);
+	// An empty list already means all miners.
+	const miners = before.miners.length === 0 ? [] : [...before.miners, ...addMiners];
+	const after = ordered(roster, { ...before, roles: [...before.roles, ...addRoles], miners, ...values });
 	const taken = roster.peers.find(({ id, name }) => id !== before.id && name === after.name);
 	if (taken !== undefined) {
 		throw new PosterError('roster-duplicate', `${taken.name} (${taken.id}) is already in the roster`, {
@@ -51,7 +59,7 @@ export function withChangedPeer(roster: Roster, idOrName: string, change: PeerCh
 
 /** Throws `roster-unknown-peer`. */
 export function withSubmitter(roster: Roster, idOrName: string): Roster {
-	return withChangedPeer(roster, idOrName, { roles: [...requirePeer(roster, idOrName).roles, 'submitter'] });
+	return withChangedPeer(roster, idOrName, { addRoles: ['submitter'] });
 }
 
 /** Throws `roster-unknown-peer`. */
