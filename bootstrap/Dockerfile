@@ -13,7 +13,8 @@ COPY src src
 COPY --from=native /target/release/poster-native /usr/local/bin/poster-native
 ENV POSTER_NATIVE=/usr/local/bin/poster-native
 USER node
-# Healthy means that the node answers, in the home of compose.yaml or in the default one. A first start may download for hours.
+# Asks /healthz of the node in the home of compose.yaml or in the default one. A first start may download for hours.
 HEALTHCHECK --interval=60s --timeout=30s --start-period=6h \
-	CMD node /app/src/cli/main.ts status --home /home/poster >/dev/null 2>&1 || node /app/src/cli/main.ts status >/dev/null
+	CMD (cat /home/poster/control.json || cat ~/.poster-node/control.json) 2>/dev/null | \
+	node -e "fetch(JSON.parse(fs.readFileSync(0)).url + '/healthz').then(({ ok }) => process.exit(ok ? 0 : 1))"
 ENTRYPOINT ["node", "/app/src/cli/main.ts"]

@@ -23,7 +23,7 @@ import { connectionsOf } from './connections.ts';
 import { exportFunds, exportMargins, latestFunds } from './miner-metrics.ts';
 import { ScrapedAlerts } from './scraped-alerts.ts';
 import { openPosts, ViewMetrics } from './view-metrics.ts';
-import { noItems, statusReport } from './views.ts';
+import { isWorking, noItems, statusReport } from './views.ts';
 
 export interface StatusParts
 	extends Pick<Monitors, 'members' | 'health' | 'history' | 'alerts' | 'notifiable' | 'modes'> {
@@ -105,6 +105,11 @@ export async function startStatus(
 		scraped.export(metrics);
 		return context.text(await metrics.text());
 	});
+	publicRoutes.get('/healthz', (context) =>
+		isWorking(core.view(noItems), { chain: follower?.status ?? 'none', storeStalledMs: loop.stalledMs() })
+			? context.text('ok\n')
+			: context.text('unhealthy\n', 503),
+	);
 	const { address } = config.metrics;
 	if (address !== undefined)
 		await keepListening(node, 'metrics-listener', () => node.http.listen(publicRoutes, 'metrics.address', address));

@@ -49,6 +49,12 @@ export function statusReport(view: View, facts: NodeFacts, rosterVersion: number
 	};
 }
 
+/** Whether this node can do its work. Faults of other members, of miners and of storage paths do not count. */
+export function isWorking(view: View, { chain, storeStalledMs }: Pick<NodeFacts, 'chain' | 'storeStalledMs'>): boolean {
+	const hasLostAllSlots = view.slots.length === 0 && view.slotsOut.length > 0;
+	return view.synced && membership(view).inRoster && chain !== 'lost' && storeStalledMs === 0 && !hasLostAllSlots;
+}
+
 function membership(view: View): Pick<StatusReport, 'inRoster' | 'chainNodes' | 'members' | 'connected' | 'reachable'> {
 	const others = view.peers.filter(({ node }) => node !== view.self);
 	return {

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, readFile, rm, stat } from 'node:fs/promises';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdir, mkdtemp, readFile, rm, stat } from 'node:fs/promises';
 import { request } from 'node:http';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
 import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
 import { CONTROL_IDLE_MS } from '../../../../../src/compat/listener.ts';
@@ -79,7 +81,27 @@ test('responses advertise the keep-alive timeout', async (t) => {
 	assert.deepEqual([response.status, response.headers.get('keep-alive')], [200, `timeout=${CONTROL_IDLE_MS / 1_000}`]);
 });
 
-test('only /metrics works without the token', async (t) => {
+test("the image's health check passes only for a node that runs and works", async () => {
+	const dockerfile = await readFile(join(import.meta.dirname, '../../../../../bootstrap/Dockerfile'), 'utf8');
+	const [, command] = /^\tCMD (.*)$/m.exec(dockerfile.replaceAll('| \\\n', '|'));
+	const env = { HOME: root, PATH: `${dirname(process.execPath)}:${process.env.PATH}` };
+	const check = async () => (await once(spawn('sh', ['-c', command], { env, stdio: 'ignore' }), 'exit'))[0];
+	await mkdir(join(root, '.poster-node'));
+	const slotsOut = [{ slot: 'gpu0', reason: 'the card is gone' }];
+	for (const [change, code] of [
+		[{ slotsOut }, 0],
+		[{ slotsOut, slots: [] }, 1],
+		[{ synced: false }, 1],
+		[{ peers: [] }, 1],
+	] as const) {
+		const source = new FakeControlSource(view([], change), roster, operator);
+		const server = await serveFakeControl(source, join(root, '.poster-node/control.json'));
+		assert.equal(await check().finally(server.close), code, JSON.stringify(change));
+	}
+	assert.equal(await check(), 1);
+});
+
+test('only /metrics and /healthz work without the token', async (t) => {
 	const { url, source } = await running(t);
 	for (const path of [
 		'/claims',
