@@ -38,6 +38,7 @@ const columns: readonly Column<PlannedDeadline>[] = [
 		align: 'left',
 		cell: (row) => {
 			if (!row.fits) return { text: `no: ${whyNot(row)}`, style: 'red' };
+			if (row.neededMs === null) return { text: 'storage only', style: 'green' };
 			return row.reservePartitions > 0
 				? { text: 'with the reserve', style: 'yellow' }
 				: { text: 'yes', style: 'green' };
@@ -62,6 +63,9 @@ export function renderPlan(report: PlanAnswer, scope: Scope = {}): string {
 	const summary = tightest === undefined ? [] : summaryLines({ ...report, deadlines }, tightest);
 	const parts = [...summary, ...onRequest];
 	if (parts.length === 0) parts.push('No deadline has a partition to prove.');
+	const independent = inScope(verdicts ?? [], scope).filter((verdict) => verdict.independent);
+	if (independent.length > 0)
+		parts.push(`The power of ${namesOf(independent)} does not depend on the provers of the mesh.`);
 	const text = [...parts, ...verdictLines(verdicts, scope)];
 	if (brief) return [...text, '', ...firstRows('Tightest deadlines', columns, byMargin), DETAIL_HINT].join('\n');
 	const due = deadlines.filter(({ partitions }) => partitions > 0);
@@ -90,9 +94,12 @@ function summaryLines(
 	);
 	if (failing.some(({ miner }) => miner !== tightest.miner)) lines.push(`They belong to ${namesOf(failing)}.`);
 	const spare = `${duration(tightest.spareMs ?? 0)} to spare before the ${limits.marginEpochs}-epoch safety margin`;
-	lines.push(
-		`Tightest: deadline ${tightest.deadline} of ${tightest.miner}, ${tightest.fits ? spare : whyNot(tightest)}.`,
-	);
+	if (tightest.fits && tightest.spareMs === null)
+		lines.push('Without a prover, the plan covers only the sectors and their disks.');
+	else
+		lines.push(
+			`Tightest: deadline ${tightest.deadline} of ${tightest.miner}, ${tightest.fits ? spare : whyNot(tightest)}.`,
+		);
 	const saved = due.filter(({ fits, reservePartitions }) => fits && reservePartitions > 0).length;
 	if (saved > 0) lines.push(`A reserve slot, the last resort, is needed for ${countOf(saved, 'deadline')}.`);
 	lines.push(...fixesOf(failing));
@@ -118,7 +125,7 @@ export function renderMaintenance(report: MaintenanceAnswer): string {
 		const { endedBy } = interval;
 		lines.push(
 			endedBy === null
-				? 'The other members cover its work, as long as they stay up.'
+				? 'No deadline needs it, as long as the other members stay up.'
 				: `Then deadline ${endedBy.deadline} of ${endedBy.miner} needs it.`,
 		);
 	}

@@ -19,7 +19,7 @@ const CHAIN: Readonly<Record<StatusReport['chain'], string>> = {
 
 const MODES: Readonly<Record<MinerMode['mode'], string>> = {
 	watch: ', so the mesh proves only on request',
-	shadow: ', so the mesh proves but sends nothing',
+	shadow: ', so the mesh sends nothing',
 	standby: ', so the mesh sends only the proofs that are missing near the close',
 	active: '',
 };

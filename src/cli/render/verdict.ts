@@ -55,7 +55,10 @@ function merged(group: readonly Verdict[]): Verdict {
 function safeSummary(group: readonly Verdict[]): string {
 	const [first, ...others] = group.filter(({ miner, reason }) => reason.includes(miner));
 	const more = others.length === 0 ? '' : ` Add --all for the reason of ${namesOf(others)}.`;
-	return `The mesh can prove them.${first === undefined ? '' : ` ${first.miner}: ${first.reason}`}${more}`;
+	const ability = group.some(({ independent }) => independent)
+		? 'The mesh does not check the miner software of those that prove without it.'
+		: 'The mesh can prove them.';
+	return `${ability}${first === undefined ? '' : ` ${first.miner}: ${first.reason}`}${more}`;
 }
 
 export function verdictLine(verdict: Verdict): string {

@@ -19,9 +19,6 @@ import { walletsOf } from './served-miners.ts';
 
 /** A miner misses every deadline unless each of these roles is effective on some node. */
 const REQUIRED_ROLES = ['chain', 'storage', 'prover', 'submitter'] as const;
-/** Without a sender, an outside system follows the chain and submits. It may also read the sectors. */
-const ROLES_WITHOUT_SENDER = ['prover'] as const;
-const ROLES_IN_WATCH_MODE = ['chain', 'prover'] as const;
 
 export interface OwnRoles {
 	/** Effective roles: configured on this node and granted by the roster. */
@@ -44,14 +41,32 @@ export interface Enabled {
 	readonly roles: readonly string[];
 	/** The miners that it can sign for. */
 	readonly submits: readonly number[];
+	/** `miners` is null if the adapter takes requests for all of the node's miners. */
+	readonly adapters?: readonly { readonly miners: readonly number[] | null }[] | undefined;
 }
 
 /** Why a member cannot do a role, and the fix. */
 export type RoleFault = Diagnosis;
 
-export function requiredRoles(entry: RosterMiner, isWatched: boolean): readonly Role[] {
-	if (isWatched) return ROLES_IN_WATCH_MODE;
-	return hasSender(entry) ? REQUIRED_ROLES : ROLES_WITHOUT_SENDER;
+/**
+ * In watch mode or without a sender, the miner software submits, and may also read the sectors. It needs a prover only if
+ * it requests its proofs from the mesh (see `takesRequests`).
+ */
+export function requiredRoles(entry: RosterMiner, isWatched: boolean, isRequested = true): readonly Role[] {
+	if (!isWatched && hasSender(entry)) return REQUIRED_ROLES;
+	const proving: readonly Role[] = isRequested ? ['prover'] : [];
+	return isWatched ? ['chain', ...proving] : proving;
+}
+
+/** True if a member has an adapter for the miner. A mesh without a chain node has no other use. */
+export function takesRequests<Peer extends RosterPeer>(
+	peers: readonly Peer[],
+	miner: ActorId,
+	adaptersOf: (peer: Peer) => Enabled['adapters'],
+): boolean {
+	const hasAdapter = (peer: Peer): boolean =>
+		isAssigned(peer, miner) && (adaptersOf(peer) ?? []).some(({ miners }) => miners?.includes(miner) ?? true);
+	return peers.some(hasAdapter) || grantedPeers(peers, 'chain', miner).length === 0;
 }
 
 /** The members to which the roster gives the role for the miner. A prover also needs a slot. */
@@ -72,10 +87,12 @@ export function missingRoles(
 	watched: readonly ActorId[] = [],
 ): Map<string, Facts<'role-missing'>> {
 	const submits = minerIds(roster).filter((miner) => walletsOf(config.submitter, miner).length > 0);
-	const enabled = new Map([[self, { roles: configuredRoles(config), submits }], ...running]);
+	const adapters = config.lotusWorker || config.damoclesWorker || config.curio ? [{ miners: null }] : [];
+	const enabled = new Map<NodeId, Enabled>([[self, { roles: configuredRoles(config), submits, adapters }], ...running]);
 	const missing = new Map<string, Facts<'role-missing'>>();
 	for (const { miner, sender } of roster.miners) {
-		for (const role of requiredRoles({ miner, sender }, watched.includes(miner))) {
+		const isRequested = takesRequests(roster.peers, miner, ({ id }) => enabled.get(id)?.adapters);
+		for (const role of requiredRoles({ miner, sender }, watched.includes(miner), isRequested)) {
 			const enables = ({ id }: RosterPeer): boolean | undefined => {
 				const own = enabled.get(id);
 				return own && (role === 'submitter' ? own.submits.includes(miner) : own.roles.includes(role));

@@ -20,6 +20,8 @@ export interface Verdict {
 	readonly evidenceAgeMs: number | null;
 	/** Set if no chain node follows the miner. `safe` then means only that the mesh can serve a request. */
 	readonly requestsOnly?: true;
+	/** Set if the miner software proves without the mesh. `safe` then says nothing about any prover. */
+	readonly independent?: true;
 	/** Set if the miner is safe, but Curio must request its proofs and has sent no request yet. */
 	readonly awaitsRequest?: true;
 	/** The headline of a critical incident that concerns a safe miner, but not its next deadline. */

@@ -7,12 +7,13 @@ import { COMPONENTS, type Dependencies } from '../../../domain/path.ts';
 import { brokenBy, hostsOf, isAftermath, isFaulty, stoppedRoles } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
-import { hasConfig } from '../observations/callers/programs/setup.ts';
 import type { Verdict } from './api.ts';
 import { allOf, type Check, doubtsIn } from './path/checks.ts';
 import { type Doubt, type Evidence, type Unknown, unknown } from './path/evidence.ts';
-import { type Caller, MinerPath, WINNING } from './path/miner-path.ts';
+import { MinerPath, WINNING } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed, type Situation } from './path/situation.ts';
+import { safeReason } from './safe-reason.ts';
+import { costsOnlyShadow } from './shadow-faults.ts';
 import { stakesOf } from './stakes.ts';
 import { canProveAlone, deadCallerFaults, mayBeProvenElsewhere, wholePath } from './whole-path.ts';
 
@@ -49,7 +50,6 @@ type ById = ReadonlyMap<string, Incident>;
 const KNOWN_DOUBTS: readonly Doubt[] = ['rehearsal-off', 'earlier-release', 'no-adapter', 'no-sectors'];
 const UNCONFIRMED = unknown('unconfirmed', 'A check has failed.', 'Run `poster-node alerts`.');
 const NO_STAKES = { powerBytes: null, epochsLeft: null, leftMs: null };
-const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
 
 const isMemberFault = (incident: Incident): boolean => stoppedRoles(incident) !== undefined;
 /** Proving goes on, so it has no power or time of its own. */
@@ -104,7 +104,9 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		return costly.length === 0 ? NO_STAKES : stakesOf(path, epoch, costly, lost);
 	};
 	const dangers = [...new Set([...threats, ...doubts.flatMap((one) => one.incidents ?? [])])];
-	const doubt = isSplit ? splitDoubt(path, threats) : (doubts[0] ?? standing.planDoubt);
+	const doubt = isSplit
+		? splitDoubt(path, threats)
+		: (doubts[0] ?? (path.isIndependent() ? undefined : standing.planDoubt));
 	const evidence = doubt ?? (whole.state === 'failed' ? UNCONFIRMED : whole);
 	const verdict: Verdict = {
 		miner: path.address,
@@ -113,6 +115,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		...rescueOf(path, causes, stopping, standing),
 		evidenceAgeMs: whole.state === 'passed' && doubts.length === 0 ? Math.round(whole.ageMs) : null,
 		...(isUnfollowed(situation, miner) && { requestsOnly: true }),
+		...(path.isIndependent() && { independent: true }),
 		causes: causes.map(({ id }) => id),
 		warnings: incidents.filter((incident) => !causes.includes(incident)).map(({ id }) => id),
 	};
@@ -164,6 +167,7 @@ function rescueOf(
 		!isAftermath(one) &&
 		(hasAdapter(one) || stopping.includes(one) || one.graceEpochs !== undefined);
 	if (isSubmitting(situation, miner) || !causes.some(isCallers) || !canProveAlone(path, fitsWithReserve)) return {};
+	if (path.incidents.some((one) => one.component === 'plan' && costsOnlyShadow(path, one))) return {};
 	const hasSender = situation.hasSender(miner);
 	// Without a sender of its own, the mesh would meet the same shortfall. Only a shortfall has an error code.
 	const isShortfall = ({ component, error }: Incident): boolean => component === 'caller-sender' && error !== undefined;
@@ -175,21 +179,29 @@ function conclusion(
 	path: MinerPath,
 	root: Incident | undefined,
 	evidence: Evidence,
-	{ fitsWithReserve }: Standing,
+	standing: Standing,
 ): Pick<Verdict, 'state' | 'cause' | 'reason' | 'advice' | 'awaitsRequest'> {
 	if (root !== undefined)
 		return { state: 'at-risk', cause: root.code, reason: `${groupHeadline(root, path.incidents)}.`, advice: root.fix };
 	if (evidence.state === 'unknown')
 		return { state: 'unknown', cause: evidence.doubt, reason: evidence.reason, advice: evidence.advice };
-	const callers = path.callers().filter(({ needsWindow }) => needsWindow);
-	const caller = callers.find(({ isUntested }) => isUntested) ?? callers[0];
-	const lost = path.incidents.filter(isFaulty).map(({ detail }) => ` ${detail}`);
-	const reason = `${abilityText(path)}${callerText(path, caller)}${fitsWithReserve ? ON_RESERVE : ''}${lost.join('')}`;
-	return { state: 'safe', cause: null, reason, advice: null, ...(caller?.isUntested && { awaitsRequest: true }) };
+	return {
+		state: 'safe',
+		cause: null,
+		advice: null,
+		...safeReason(path, canProve(path, standing), standing.fitsWithReserve),
+	};
+}
+
+/** A safe verdict implies this, unless the miner proves without the mesh. */
+function canProve(path: MinerPath, { planDoubt, fitsWithReserve }: Standing): boolean {
+	return !path.isIndependent() || (planDoubt === undefined && canProveAlone(path, fitsWithReserve));
 }
 
 /** Nothing harms a miner without live sectors, and the mesh's sender and its own proofs matter only while it sends. */
-function canHarm({ situation, miner, summary }: MinerPath, incident: Incident): boolean {
+function canHarm(path: MinerPath, incident: Incident): boolean {
+	if (costsOnlyShadow(path, incident)) return false;
+	const { situation, miner, summary } = path;
 	// A late deadline costs power, whoever sends its proof.
 	const isForSender = traitsOf(incident).isForSender && incident.code !== 'deadline-at-risk';
 	// A mesh that sends needs no adapter to take WindowPoSt requests.
@@ -209,7 +221,7 @@ function faultsOf(path: MinerPath, whole: Check, all: ById): readonly Incident[]
 		.filter((one) => canHarm(path, one))
 		.sort((a, b) => urgencyOf(b) - urgencyOf(a));
 	const roots = threats.map((incident) => all.get(incident.causedBy ?? '') ?? incident);
-	return [...new Set([...roots, ...threats])];
+	return [...new Set([...roots.filter((root) => !costsOnlyShadow(path, root)), ...threats])];
 }
 
 /**
@@ -222,7 +234,7 @@ function isUnseen(path: MinerPath, incident: Incident, whole: Check): boolean {
 	if (incident !== root && !['sectors', 'plan', 'read', 'path'].includes(incident.component ?? '')) return false;
 	const { component, node } = root;
 	if (isChainNodeLinkFault(path, root, whole) || mayHaveHiddenCopy(path, root)) return true;
-	if (!path.isReadByCaller() || node === undefined) return false;
+	if (!(path.isReadByCaller() || path.isIndependent()) || node === undefined) return false;
 	const hasRole = path.members('storage').some(({ name }) => hostsOf(root).includes(name));
 	return component === 'reader' || (!hasRole && (component === 'sectors' || component === 'path'));
 }
@@ -278,23 +290,4 @@ function urgencyOf(incident: Incident): number {
 
 function stopsAll(incident: Incident): boolean {
 	return brokenBy(incident) !== null && !isMemberFault(incident);
-}
-
-/** Says what the mesh cannot check about the other system before a deadline. */
-function callerText({ situation, miner }: MinerPath, caller: Caller | undefined): string {
-	if (caller === undefined) return isSubmitting(situation, miner) ? '' : ' Your miner software must send the proofs.';
-	const { name } = caller.program;
-	if (caller.isUntested) return ` ${name} has sent no request since the adapter started, so its setup is untested.`;
-	const unread = hasConfig(caller.setup) ? '' : ' Its settings are unknown.';
-	return ` ${name} must request and send the proofs, which only a deadline can test.${unread}`;
-}
-
-function abilityText(path: MinerPath): string {
-	const { situation, miner, summary } = path;
-	const sectors = summary?.faulty ? 'every sector that is not faulty' : 'every sector';
-	if (isSubmitting(situation, miner)) return `The mesh can prove ${sectors} and send the proofs.`;
-	if (isUnfollowed(situation, miner))
-		return 'The mesh can prove on request. Without a chain node it cannot see the deadlines or the power.';
-	if (path.members('storage').length === 0) return 'The mesh can prove on request, but reads no sectors itself.';
-	return `The mesh can prove ${sectors}.`;
 }

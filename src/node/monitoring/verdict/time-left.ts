@@ -167,6 +167,8 @@ function unproven({ deadlines, provingPeriod }: MinerSummary, epoch: number): re
 
 /** The time that all the miner's provers need for the deadline. Other miners' deadlines that close sooner come first. */
 function workEpochs(path: MinerPath, { proofType }: MinerSummary, deadline: DeadlineSummary, epoch: number): number {
+	// The speed of the miner software's own prover is unknown.
+	if (path.isIndependent()) return 0;
 	const { summaries, epochMs, gatherMs } = path.situation;
 	const provers = path.members('prover');
 	const rivals = summaries

@@ -13,27 +13,40 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 	const { situation, miner } = path;
 	const role = (name: Role): Check =>
 		anyOf(path.members(name).map((member) => allOf(...path.parts(member, name)))) ?? missing(path, name);
-	const proving: Checks = [
-		anyProver(path, countsReserves, true) ?? missing(path, 'prover'),
-		winning(path),
-		...callers(path),
-		callerReads(path),
-		callerPays(path),
-	];
+	const isIndependent = path.isIndependent();
+	const needed: Checks = isIndependent
+		? [checkedStorage(path)]
+		: [anyProver(path, countsReserves, true) ?? missing(path, 'prover'), winning(path)];
+	const proving: Checks = [...needed, ...callers(path), callerReads(path), callerPays(path)];
 	const storage = path.members('storage');
 	if (isUnfollowed(situation, miner)) {
 		const nodes = storage.flatMap((member) => path.parts(member, 'storage'));
 		return [...proving, ...[failedBy(path.faults('path')), ...nodes].map((check) => unlessCopied(path, check))];
 	}
 	const chain = role('chain');
-	if (!path.needsChain() && chain.state === 'failed') {
-		const reason = `The mesh cannot see the chain for ${path.address}. It still answers requests.`;
+	if ((isIndependent || !path.needsChain()) && chain.state === 'failed') {
+		const effect = isIndependent ? 'It would not notice a late proof.' : 'It still answers requests.';
+		const reason = `The mesh cannot see the chain for ${path.address}. ${effect}`;
 		return [{ ...unknown('state-unread', reason, chain.incidents[0]?.fix), incidents: chain.incidents }, ...proving];
 	}
 	const own: Checks = [sectors(path), chain, ...proving];
 	// Without a storage node no sector counts as at risk, because another system may read them.
 	const stored = storage.length > 0 ? undefined : missing(path, 'storage');
 	return isSubmitting(situation, miner) ? [...own, withMissingKeys(path, role('submitter')), stored] : own;
+}
+
+/** Passes if the storage nodes that work can check every sector. */
+function checkedStorage(path: MinerPath): Check {
+	const nodes = path
+		.members('storage')
+		.map((member) => ({
+			member,
+			check: allOf(...path.parts(member, 'storage'), failedBy(path.faults('read', member))),
+		}));
+	const lost = path.sectorsLostWith(nodes.flatMap(({ member, check }) => (check.state === 'passed' ? [] : member)));
+	const [first = missing(path, 'storage'), ...rest] = nodes.map(({ check }) => check);
+	const check = lost === 0 ? (anyOf([first, ...rest]) as Check) : allOf(first, ...rest);
+	return check.state === 'failed' ? { ...check, sectors: lost } : check;
 }
 
 /** A submitter without the key gives up its role. That fault counts once no other submitter is left. */
@@ -60,6 +73,7 @@ export function deadCallerFaults(path: MinerPath): readonly Incident[] {
 
 /** True if the members that do not respond have all that the miner needs. They may be proving it behind a split. */
 export function mayBeProvenElsewhere(path: MinerPath): boolean {
+	if (path.isIndependent()) return false;
 	const { noHolder = 0, live = 0 } = path.summary ?? {};
 	// Each side holds only a part of the sectors.
 	if (noHolder > 0 && noHolder < live) return false;
@@ -73,7 +87,7 @@ export function mayBeProvenElsewhere(path: MinerPath): boolean {
 /** True if the mesh makes a proof only when another system asks for it. */
 export function provesOnRequest(path: MinerPath): boolean {
 	const { situation, miner } = path;
-	if (isSubmitting(situation, miner)) return false;
+	if (isSubmitting(situation, miner) || path.isOnlyWatched()) return false;
 	return situation.modeOf(miner) !== 'shadow' || isUnfollowed(situation, miner) || path.members('storage').length === 0;
 }
 
@@ -204,11 +218,15 @@ function callers(path: MinerPath): readonly Check[] {
 	if (faults.length > 0) checks.push(failedBy(faults) as Check);
 	if (!provesOnRequest(path) || all.some(({ needsWindow }) => needsWindow)) return checks;
 	const [older] = unlisted;
+	const canShadow = path.isIndependent() && path.members('storage').length > 0;
+	const shadow = canShadow
+		? ` If your miner software proves by itself, run \`poster-node mode ${address} shadow\`.`
+		: '';
 	const reason = `No member takes WindowPoSt requests for ${address}, so the mesh proves no deadline for it.`;
 	return [
 		...checks,
 		older === undefined
-			? unknown('no-adapter', reason, 'Connect lotus-miner, Curio or Damocles as docs/attach.md describes.')
+			? unknown('no-adapter', reason, `Connect lotus-miner, Curio or Damocles as docs/attach.md describes.${shadow}`)
 			: unknown(
 					'earlier-release',
 					`${older.name} has not listed its adapters.`,

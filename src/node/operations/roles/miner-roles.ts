@@ -5,7 +5,7 @@ import { expected, PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds, type Role } from '../../../domain/roster.ts';
-import { grantedPeers, notGranted, type RoleFault, requiredRoles } from '../../base/config/roles.ts';
+import { grantedPeers, notGranted, type RoleFault, requiredRoles, takesRequests } from '../../base/config/roles.ts';
 import { serve, withBody } from '../../base/control/routes.ts';
 import { u53 } from '../../base/messaging/bounds.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -50,7 +50,12 @@ export function serveMinerRoles(parts: Parts, members: Pick<MemberDirectory, 'li
 async function roleRows(parts: Parts, members: readonly Member[], miner: ActorId): Promise<readonly RoleRow[]> {
 	const roster = parts.roster();
 	const isWatched = parts.core.watchedMiners().includes(miner);
-	const roles = roster.miners.flatMap((entry) => (entry.miner === miner ? requiredRoles(entry, isWatched) : []));
+	// A prover that the miner does not need is checked too, because it is meant to make shadow proofs.
+	const hasProver = grantedPeers(members, 'prover', miner).length > 0;
+	const proves = hasProver || takesRequests(members, miner, ({ profile }) => profile?.adapters);
+	const roles = roster.miners.flatMap((entry) =>
+		entry.miner === miner ? requiredRoles(entry, isWatched, proves) : [],
+	);
 	const answers = new Map<NodeId, RoleCheck | Error>();
 	const behind = (): readonly NodeId[] =>
 		parts.core

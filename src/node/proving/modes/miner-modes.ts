@@ -3,7 +3,8 @@ import { z } from 'zod';
 import { minerAddress } from '../../../codec/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { MinerMode } from '../../../domain/mode.ts';
-import { hasSender, type Roster, type RosterMiner } from '../../../domain/roster.ts';
+import { hasSender, type Role, type Roster, type RosterMiner } from '../../../domain/roster.ts';
+import { grantedPeers } from '../../base/config/roles.ts';
 import type { OperatorCommand, OperatorCommands } from '../../base/messaging/operator-commands.ts';
 
 const borrowed = z.string().optional();
@@ -68,8 +69,13 @@ export class MinerModes {
 		return hasSender(entry) || setting.mode === 'watch' ? setting : { mode: 'shadow' };
 	}
 
-	minersIn(mode: MinerMode['mode'], { miners }: Roster): readonly ActorId[] {
-		return miners.filter((entry) => this.of(entry).mode === mode).map(({ miner }) => miner);
+	/** A followed miner with neither a sender nor a prover is only watched, so that no sector is read for a shadow proof. */
+	minersIn(mode: MinerMode['mode'], { miners, peers }: Roster): readonly ActorId[] {
+		const modeOf = (entry: RosterMiner): MinerMode['mode'] => {
+			const has = (role: Role): boolean => grantedPeers(peers, role, entry.miner).length > 0;
+			return !hasSender(entry) && has('chain') && !has('prover') ? 'watch' : this.of(entry).mode;
+		};
+		return miners.filter((entry) => modeOf(entry) === mode).map(({ miner }) => miner);
 	}
 
 	rows({ miners }: Roster): readonly ModeRow[] {

@@ -32,7 +32,7 @@ export function watchRoles(
 			if (state !== 'down' && profile !== null)
 				enabled.set(id, { ...profile, submits: [...profile.submits, ...fresh] });
 		}
-		enabled.set(core.self, { roles: core.config.roles, submits: wallet?.miners() ?? [] });
+		enabled.set(core.self, { ...enabled.get(core.self), roles: core.config.roles, submits: wallet?.miners() ?? [] });
 		const roles = missingRoles(settings.current, roster(), core.self, enabled, core.watchedMiners());
 		alarms.replace(
 			'role-missing',

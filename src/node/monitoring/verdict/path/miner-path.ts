@@ -15,7 +15,7 @@ import type { MinerSummary } from '../../observations/sectors/api.ts';
 import { holdersOf, sectorsLostWith } from '../../observations/sectors/holders.ts';
 import { allOf, anyOf, type Check, failedBy } from './checks.ts';
 import { fromHeartbeat, fromRehearsal, type OwedStep, unknown, unrehearsed } from './evidence.ts';
-import { isSubmitting, type Situation } from './situation.ts';
+import { isSubmitting, isUnfollowed, type Situation } from './situation.ts';
 
 /** The slot that makes WinningPoSt. */
 export const WINNING = 'winning';
@@ -56,6 +56,7 @@ export class MinerPath {
 	readonly #members = new Map<Role, readonly Member[]>();
 	#holders: readonly Member[] | undefined;
 	#callers: readonly Caller[] | undefined;
+	#isIndependent: boolean | undefined;
 
 	constructor(situation: Situation, miner: ActorId) {
 		this.situation = situation;
@@ -182,8 +183,26 @@ export class MinerPath {
 		return this.#callers;
 	}
 
-	/** False if another system follows the chain and requests the proofs. */
+	/** True if the miner software proves and sends without the mesh, which only watches or makes shadow proofs. */
+	isIndependent(): boolean {
+		const { situation, miner } = this;
+		const mayHaveAdapter = (member: Member): boolean => isAssigned(member, miner) && !member.profile?.adapters;
+		this.#isIndependent ??=
+			!isSubmitting(situation, miner) &&
+			!isUnfollowed(situation, miner) &&
+			this.callers().length === 0 &&
+			(this.members('prover').length === 0 || !situation.members.some(mayHaveAdapter));
+		return this.#isIndependent;
+	}
+
+	/** True if the mesh has no prover for the miner, and needs none. */
+	isOnlyWatched(): boolean {
+		return this.isIndependent() && this.members('prover').length === 0;
+	}
+
+	/** False if another system follows the chain, and requests the proofs or is the only one to make them. */
 	needsChain(): boolean {
+		if (this.isOnlyWatched()) return false;
 		return this.situation.modeOf(this.miner) !== 'watch' && !this.callers().some(({ needsWindow }) => needsWindow);
 	}
 

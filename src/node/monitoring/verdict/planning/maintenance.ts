@@ -74,11 +74,15 @@ export async function maintenance(
 	const without = await collect(clock, forecast(situation, windows, member));
 	// A slow deadline may be the result of a backlog, so the member must help with the ones before it too.
 	const backlog = backlogOf(without);
+	const independent = new Set(situation.miners.filter((miner) => new PlannedPath(situation, miner).isIndependent()));
 	const needs = (await collect(clock, forecast(situation, windows)))
 		.map(({ window, endMs }, i) => ({
 			window,
-			endMs,
-			problems: problemsWithout(member, without[i] as Forecast, backlog.has(i)),
+			// A miner that proves without the mesh needs only its disks, and may read them until the close.
+			endMs: independent.has(window.miner) ? null : endMs,
+			problems: problemsWithout(member, without[i] as Forecast, backlog.has(i)).filter(
+				(problem) => !independent.has(window.miner) || PROBLEMS[problem].role === 'storage',
+			),
 		}))
 		.filter(({ problems }) => problems.length > 0)
 		.sort((a, b) => a.window.neededFrom - b.window.neededFrom);

@@ -71,8 +71,10 @@ export function plan(whole: Situation, { lose, addBytes, miner }: PlanRequest): 
 	const forecasts = forecast(situation, relevant, lost)
 		.filter(({ window }) => next.has(window))
 		.toArray();
+	const watched = new Set(situation.miners.filter((id) => new PlannedPath(situation, id).isOnlyWatched()));
 	const deadlines = forecasts.map(
-		({ window, proving, endMs, spareMs, lostSectors, slowStorage, problems }): PlannedDeadline => {
+		({ window, proving, endMs, spareMs, lostSectors, slowStorage, problems: all }): PlannedDeadline => {
+			const problems = watched.has(window.miner) ? all.filter((problem) => problem !== 'no-prover') : all;
 			const { open, close, partitions } = window;
 			return {
 				miner: minerAddress(window.miner),

@@ -56,7 +56,9 @@ test('watch mode needs no sender, and outlasts the addition of one', () => {
 		known: Promise.resolve(),
 	});
 	assert.equal(modes.of({ miner: MINER, sender: 'f1a' }).mode, 'watch');
-	assert.deepEqual(modes.minersIn('watch', { miners: [withoutSender(MINER), withoutSender(2000)] }), [MINER]);
+	assert.deepEqual(modes.minersIn('watch', { miners: [withoutSender(MINER), withoutSender(2000)], peers: [] }), [
+		MINER,
+	]);
 });
 
 test('a view has no mode until the settings are known', async () => {

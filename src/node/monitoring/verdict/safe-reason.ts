@@ -1,0 +1,42 @@
+/** Words a safe verdict: what the mesh has shown, and what it does not check. */
+import { isFaulty } from '../alarms/faults.ts';
+import { hasConfig } from '../observations/callers/programs/setup.ts';
+import type { Verdict } from './api.ts';
+import type { Caller, MinerPath } from './path/miner-path.ts';
+import { isSubmitting, isUnfollowed } from './path/situation.ts';
+
+const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
+const UNCHECKED =
+	' Your miner software must make and send the proofs. The mesh does not check its process, prover or settings, so their failure shows only as a late proof.';
+
+export function safeReason(
+	path: MinerPath,
+	canProve: boolean,
+	isOnReserve: boolean,
+): Pick<Verdict, 'reason' | 'awaitsRequest'> {
+	const callers = path.callers().filter(({ needsWindow }) => needsWindow);
+	const caller = callers.find(({ isUntested }) => isUntested) ?? callers[0];
+	const lost = path.incidents.filter(isFaulty).map(({ detail }) => ` ${detail}`);
+	const reason = `${abilityText(path, canProve)}${callerText(path, caller)}${isOnReserve ? ON_RESERVE : ''}${lost.join('')}`;
+	return { reason, ...(caller?.isUntested && { awaitsRequest: true }) };
+}
+
+/** Says what the mesh cannot check about the other system before a deadline. */
+function callerText({ situation, miner }: MinerPath, caller: Caller | undefined): string {
+	if (caller === undefined) return isSubmitting(situation, miner) ? '' : UNCHECKED;
+	const { name } = caller.program;
+	if (caller.isUntested) return ` ${name} has sent no request since the adapter started, so its setup is untested.`;
+	const unread = hasConfig(caller.setup) ? '' : ' Its settings are unknown.';
+	return ` ${name} must request and send the proofs, which only a deadline can test.${unread}`;
+}
+
+function abilityText(path: MinerPath, canProve: boolean): string {
+	const { situation, miner, summary } = path;
+	const sectors = summary?.faulty ? 'every sector that is not faulty' : 'every sector';
+	if (!canProve) return `The mesh finds a usable copy of ${sectors}.`;
+	if (isSubmitting(situation, miner)) return `The mesh can prove ${sectors} and send the proofs.`;
+	if (isUnfollowed(situation, miner))
+		return 'The mesh can prove on request. Without a chain node it cannot see the deadlines or the power.';
+	if (path.members('storage').length === 0) return 'The mesh can prove on request, but reads no sectors itself.';
+	return `The mesh can prove ${sectors}.`;
+}

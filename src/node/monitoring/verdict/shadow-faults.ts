@@ -1,0 +1,24 @@
+/** Finds the faults that cost only shadow proofs. */
+import type { Component } from '../../../domain/path.ts';
+import type { Role } from '../../../domain/roster.ts';
+import { brokenBy, hostsOf } from '../alarms/faults.ts';
+import type { Incident } from '../alarms/incident.ts';
+import type { MinerPath } from './path/miner-path.ts';
+
+const PROVING: readonly (Component | null)[] = ['params', 'verifier', 'slot', 'spool', 'capacity'];
+const WATCHING: readonly Role[] = ['chain', 'storage'];
+
+/** True if the miner proves without the mesh, and the fault touches neither its disks nor the mesh's view of it. */
+export function costsOnlyShadow(path: MinerPath, incident: Incident): boolean {
+	if (!path.isIndependent()) return false;
+	const { component, nodes } = incident;
+	const isAmong = (role: Role, names: readonly string[]): boolean =>
+		path.members(role).some(({ name }) => names.includes(name));
+	if (brokenBy(incident) === 'member') return !WATCHING.some((role) => isAmong(role, hostsOf(incident)));
+	if (component === 'roles') return WATCHING.every((role) => path.members(role).length > 0);
+	// A chain node that also proves reports its broken connection as a link.
+	if (component === 'link') return !isAmong('chain', nodes);
+	// A storage path that is too slow delays the miner software too.
+	if (component === 'plan') return incident.path === undefined;
+	return PROVING.includes(component);
+}

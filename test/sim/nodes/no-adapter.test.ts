@@ -1,0 +1,109 @@
+/** A mesh without an adapter or a sender runs beside a miner that proves by itself. The test plays that miner. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { MachineLayout, Mode } from '../whole/layout.ts';
+import type { World } from '../whole/world.ts';
+import { epochsOf, pushPost } from './deadline-steps.ts';
+import { expectAmong, expectNext, expectNone, inject, PROVER, startHealthy, statesOf, storage } from './monitored.ts';
+
+const WATCHER: MachineLayout = { ...storage('one'), roles: ['chain', 'storage'], receivers: ['ops'] };
+const CHAIN: MachineLayout = { name: 'chain', roles: ['chain'], receivers: ['ops'] };
+
+const beside = (machines: readonly MachineLayout[], mode: Mode = 'shadow'): Promise<World> =>
+	startHealthy(machines, {
+		startEpoch: epochsOf(1).challenge - 20,
+		miners: [{ id: 1000, mode, deadlines: { 1: [1, 2], 2: [3, 4] } }],
+	});
+
+const pages = ({ notifications }: World): string[] =>
+	notifications.flatMap(({ severity, text }) => (severity === 'critical' ? text : []));
+
+async function run(world: World, command: string): Promise<string> {
+	const { code, stdout, stderr } = await world.machines[0].cli(...command.split(' '));
+	assert.equal(code, 0, stdout + stderr);
+	return stdout;
+}
+
+/** The storage check looks for real folders, which a simulated disk lacks. */
+async function assertDoctorPasses(world: World): Promise<void> {
+	const { checks } = JSON.parse((await world.running.at(-1).cli('doctor', '--json')).stdout);
+	assert.deepEqual(
+		checks.filter(({ check, status }) => status === 'fail' && check !== 'storage'),
+		[],
+	);
+}
+
+async function landFirstDeadline(world: World): Promise<void> {
+	await world.runTo(epochsOf(1).open + 10);
+	await pushPost(world, 1000, 1);
+	await world.runTo(epochsOf(1).close + 10);
+}
+
+async function missSecondDeadline(world: World): Promise<void> {
+	await world.runTo(epochsOf(2).close - 15);
+	assert.equal(pages(world).length, 1);
+	assert.match(pages(world)[0], /about to be missed.*has not landed partition 0.*Check that it runs/s);
+	assert.doesNotMatch(pages(world)[0], /mode f01000 active/);
+	assert.partialDeepStrictEqual((await world.verdicts())[0], { state: 'at-risk', cause: 'deadline-at-risk' });
+}
+
+for (const mode of ['shadow', 'watch'] as const) {
+	test(`without a prover, ${mode} mode is quiet until a proof does not land`, async () => {
+		using world = await beside([WATCHER], mode);
+		assert.match(await run(world, 'status'), /f01000: safe\. .*does not check/);
+		assert.doesNotMatch(await run(world, 'plan'), /no prover|not fit|to spare/);
+		assert.doesNotMatch(await run(world, 'maintenance one --minutes 1'), /no prover|no chain/);
+		assert.doesNotMatch(await run(world, 'roster miner show f01000'), /MISSING/);
+		await assertDoctorPasses(world);
+		await landFirstDeadline(world);
+		assert.deepEqual([world.notifications, await world.troubles()], [[], []]);
+		await missSecondDeadline(world);
+		await world.runTo(epochsOf(2).close);
+		await expectAmong(world, 'critical deadline-missed');
+	});
+}
+
+for (const [fault, code, state] of [
+	['disk-unmounted /s1/1000', 'storage-unavailable', 'at-risk'],
+	['sector-overwritten /s1/1000 f01000', 'sectors-at-risk', 'at-risk'],
+	['storage-killed s1', 'member-down', 'at-risk'],
+	['reader-out-of-memory s1', 'storage-unavailable', 'unknown'],
+	['full-node-killed lotus-1', 'chain-lost', 'unknown'],
+]) {
+	test(`without a prover, ${fault} pages once`, async () => {
+		using world = await beside([CHAIN, storage('s1')]);
+		await inject(world, fault);
+		await expectNext(world, `critical ${code}`);
+		await expectNone(world);
+		assert.deepEqual(await statesOf(world), [state]);
+	});
+}
+
+for (const fault of ['prover-killed', 'params-damaged', 'prover-too-slow']) {
+	test(`a shadow prover with the fault ${fault} warns, and hides no late proof`, async () => {
+		using world = await beside([WATCHER, PROVER]);
+		await world.until('a shadow prover', async () => /can prove/.test((await world.verdicts())[0].reason));
+		await inject(world, `${fault} prover`);
+		await landFirstDeadline(world);
+		assert.deepEqual([pages(world), await statesOf(world)], [[], ['safe']]);
+		assert.ok(world.notifications.length > 0);
+		assert.doesNotMatch(await run(world, 'status'), /The mesh can prove/);
+		assert.match(await run(world, 'maintenance prover --minutes 600'), /can be down from now on/);
+		await assertDoctorPasses(world);
+		await missSecondDeadline(world);
+	});
+}
+
+test('the plan of a broken shadow prover does not fit, and says that no power depends on it', async () => {
+	using world = await beside([WATCHER, PROVER]);
+	await inject(world, 'spool-full prover');
+	await expectNext(world, 'warning spool-unusable');
+	assert.match(await run(world, 'plan'), /will not fit.*f01000 does not depend on the provers.*f01000: safe/s);
+});
+
+test('a watcher that gets an adapter needs a prover', async () => {
+	using world = await beside([WATCHER]);
+	world.machines[0].editConfig((config) => Object.assign(config, { curio: { listen: '127.0.0.1:9820' } }));
+	await world.machines[0].restart();
+	assert.match((await expectNext(world, 'critical role-missing')).text, /no prover node/);
+});
