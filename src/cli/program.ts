@@ -8,6 +8,7 @@ import { printJson, printText } from './output.ts';
 import { addBackupCommands } from './program/backup.ts';
 import { addBenchCommands } from './program/bench.ts';
 import { addDevnetCommands } from './program/devnet.ts';
+import { addEvaluateCommand } from './program/evaluate.ts';
 import { addExtProverCommands } from './program/ext-prover.ts';
 import { addHealthCommands } from './program/health.ts';
 import { addHomeCommands } from './program/home.ts';
@@ -21,7 +22,15 @@ import { addTroubleshootingCommands } from './program/troubleshooting.ts';
 
 /** The headings of `--help` in order, each with the functions that declare its commands. */
 const HELP_GROUPS = [
-	['Set up:', addHomeCommands, addServiceCommand, addRosterCommands, addParamsCommands, addBenchCommands],
+	[
+		'Set up:',
+		addEvaluateCommand,
+		addHomeCommands,
+		addServiceCommand,
+		addRosterCommands,
+		addParamsCommands,
+		addBenchCommands,
+	],
 	['Watch the mesh:', addMonitoringCommands, addReportCommands],
 	['Check and recover sectors:', addHealthCommands],
 	['Plan and make changes:', addMaintenanceCommands, addModeCommand, addBackupCommands],

@@ -4,7 +4,7 @@
  */
 import type { TipSetKey } from '../domain/chain.ts';
 import { type AttoFil, attoFil, type CidText, type Hex32, hex32 } from '../domain/ids.ts';
-import type { Gas, Message, SignedMessage } from '../domain/message.ts';
+import type { Gas, IncludedMessage, Message, SignedMessage } from '../domain/message.ts';
 import { normalizeAddress } from './address.ts';
 import { normalizeCid } from './cid.ts';
 import { toHex } from './hex.ts';
@@ -101,6 +101,17 @@ export function includedGasFromJson(value: unknown, path = 'messages'): readonly
 			feeCap: tokensFromJson(GasFeeCap, `${name}.GasFeeCap`),
 			premium: tokensFromJson(GasPremium, `${name}.GasPremium`),
 		};
+	});
+}
+
+/** Reads only the calls of one method of one actor in an answer of ChainGetMessagesInTipset. */
+export function includedCallsFromJson(value: unknown, to: string, method: number): readonly IncludedMessage[] {
+	return readList(value, 'messages').flatMap((entry, i) => {
+		const path = `messages[${i}]`;
+		const { Cid, Message } = readObject(entry, path);
+		const { To, Method, Params } = readObject(Message, `${path}.Message`);
+		if (Method !== method || String(To).replace(/^t/, 'f') !== to) return [];
+		return { cid: cidFromJson(Cid, `${path}.Cid`), params: readBytes(Params, `${path}.Message.Params`) };
 	});
 }
 

@@ -1,6 +1,6 @@
 /** Chain messages and the calls of the miner actor that this project sends. */
 import type { Bitfield } from './bitfield.ts';
-import type { AttoFil, DeadlineIndex, Epoch, Hex32, PartitionIndex } from './ids.ts';
+import type { AttoFil, CidText, DeadlineIndex, Epoch, Hex32, PartitionIndex } from './ids.ts';
 import type { PoStProofType } from './proof.ts';
 
 /** An unsigned message, addresses in text form. */
@@ -22,6 +22,11 @@ export interface SignedMessage {
 	/** 1 secp256k1, 2 BLS. */
 	readonly signatureType: 1 | 2;
 	readonly signature: Uint8Array;
+}
+
+/** A message in a tipset. */
+export interface IncludedMessage extends Pick<Message, 'params'> {
+	readonly cid: CidText;
 }
 
 /** The proof of one partition. The wallet encodes the SubmitWindowedPoSt parameters from it. */

@@ -16,6 +16,7 @@ import {
 } from '../../codec/json-read.ts';
 import * as lotus from '../../codec/lotus-json.ts';
 import * as state from '../../codec/lotus-json-state.ts';
+import { minerMethod } from '../../codec/miner-params.ts';
 import { bitfieldToJson } from '../../codec/rle-plus.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type {
@@ -35,7 +36,7 @@ import { assert, expected, isPosterError, PosterError } from '../../domain/error
 import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32, SectorNumber } from '../../domain/ids.ts';
 import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Gas, Message, SignedMessage } from '../../domain/message.ts';
+import type { Gas, IncludedMessage, Message, SignedMessage } from '../../domain/message.ts';
 import { canonicalNetwork } from '../../domain/network.ts';
 import type { FullNodeProgram } from '../../domain/setup.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -409,6 +410,13 @@ export class LotusChain implements StateSource {
 
 	includedGas(at: TipSetKey): Promise<readonly Gas[]> {
 		return this.#readOptional('ChainGetMessagesInTipset', [key(at)], lotus.includedGasFromJson);
+	}
+
+	/** The tipset's SubmitWindowedPoSt messages to the miner, including those that failed. */
+	includedProofs(miner: ActorId, at: TipSetKey): Promise<readonly IncludedMessage[]> {
+		return this.#call('ChainGetMessagesInTipset', [key(at)], (result) =>
+			lotus.includedCallsFromJson(result, minerAddress(miner), minerMethod.submitWindowedPoSt),
+		);
 	}
 
 	async pending(senders: readonly string[]): Promise<readonly SignedMessage[]> {

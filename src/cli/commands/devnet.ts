@@ -110,16 +110,22 @@ function announce(
 		keyFile: join(dir, `key-f0${miner}`),
 	}));
 	const tokenFile = join(dir, 'token-sign');
-	const initWith = (flags: readonly string[]): string =>
+	const commandLine = (command: string, token: string, flags: readonly string[]): string =>
 		shellCommand([
-			...['poster-node', 'init', '--full-node', url, '--token-file', tokenFile, '--epoch', `${epochMs}ms`],
+			...['poster-node', command, '--full-node', url, '--token-file', token, '--epoch', `${epochMs}ms`],
 			...(genesis === undefined ? ['--storage', storagePath(dir)] : []),
 			...['--test-parameters', testParameters, ...flags],
 		]);
-	const init = initWith(miners.slice(0, 1).flatMap(({ miner, sender }) => ['--miner', miner, '--sender', sender]));
-	const attach = initWith([...miners.flatMap(({ miner }) => ['--miner', miner]), '--attach', 'curio']);
+	const init = commandLine(
+		'init',
+		tokenFile,
+		miners.slice(0, 1).flatMap(({ miner, sender }) => ['--miner', miner, '--sender', sender]),
+	);
+	const allMiners = miners.flatMap(({ miner }) => ['--miner', miner]);
+	const attach = commandLine('init', tokenFile, [...allMiners, '--attach', 'curio']);
+	const evaluate = commandLine('evaluate', join(dir, 'token-read'), allMiners);
 	if (json) {
-		printJson({ event: 'started', url, urls, tokenFile, dir, testParameters, faucet, miners, init, attach });
+		printJson({ event: 'started', url, urls, tokenFile, dir, testParameters, faucet, miners, init, attach, evaluate });
 		return;
 	}
 	printText(`Embedded chain at ${url}, token in ${tokenFile}.`);
@@ -131,6 +137,7 @@ function announce(
 		const window = duration(REAL_POLICY.challengeWindow * epochMs);
 		printText(`Deadline 0 opens in ${first}. Each deadline lasts ${window} and takes the next two sectors, if any.`);
 	}
+	printText(`\nEvaluate the miner:\n  ${evaluate}`);
 	printText(`\nCreate an attached node that watches:\n  ${attach}`);
 	printText(`\nOr create a node that sends the proofs at once:\n  ${init}`);
 }

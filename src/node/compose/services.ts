@@ -66,7 +66,11 @@ export interface Services extends Host, Telemetry, OpenedWorkers, OpenedFullNode
 }
 
 /** Registers each resource with `stack`, so that it is closed if a later step fails. The signal aborts slow steps. */
-export async function openServices(options: StartOptions, stack: AsyncDisposableStack): Promise<Services> {
+export async function openServices(
+	options: StartOptions,
+	stack: AsyncDisposableStack,
+	logFile: number = STDERR,
+): Promise<Services> {
 	const { home, config } = options;
 	const clock = createClock();
 	const lock = await lockHome(home.paths.lock);
@@ -74,7 +78,7 @@ export async function openServices(options: StartOptions, stack: AsyncDisposable
 	// Reload under the lock, because a process that just exited may have saved a newer roster.
 	const { roster } = await loadRoster(home);
 	const name = roster.peers.find(({ id }) => id === home.identity.id)?.name ?? home.identity.id.slice(-8);
-	const log = createLog({ level: config.logLevel, base: { node: name }, destination: STDERR });
+	const log = createLog({ level: config.logLevel, base: { node: name }, destination: logFile });
 	stack.defer(() => log.flush());
 	const telemetry = { clock, log, metrics: createMetrics() };
 	const store = await openNodeStore(home.paths.store, home.identity.id, log);

@@ -184,7 +184,7 @@ export async function runNode(
 	return { addresses: net.mesh.addresses(), controlUrl: control.url, ended: shutdown.ended };
 }
 
-function startLoop({ clock, log, quarantine, stack, loop, enqueue, aside }: Node): void {
+export function startLoop({ clock, log, quarantine, stack, loop, enqueue, aside }: Node): void {
 	// Release the leases while the loop and the network still run.
 	stack.defer(() => {
 		enqueue({ type: 'stopping' });
@@ -203,7 +203,7 @@ function startLoop({ clock, log, quarantine, stack, loop, enqueue, aside }: Node
 }
 
 /** Every prover needs to know which proofs are shadow proofs, and which are not wanted. An unknown mode is neither. */
-function followModes({ roster, keeper, enqueue }: Node, modes: MinerModes): void {
+export function followModes({ roster, keeper, enqueue }: Node, modes: MinerModes): void {
 	const update = (): void => {
 		const [miners, watched] = [modes.minersIn('shadow', roster()), modes.minersIn('watch', roster())];
 		enqueue({ type: 'shadow-miners', miners, watched });

@@ -24,7 +24,7 @@ export function startCompute(
 	>,
 	health: HealthMonitor,
 	chain: { readonly client: Chain; readonly partitions: DuePartitions } | undefined,
-): void {
+): ComputeRuns {
 	const { roster, core, enqueue, queries } = node;
 	const runs = new ComputeRuns({
 		...node,
@@ -35,7 +35,7 @@ export function startCompute(
 	});
 	node.stack.defer(() => runs.stop());
 	computeRoutes(node.control, runs);
-	if (chain === undefined) return;
+	if (chain === undefined) return runs;
 	const prepare = (request: DryRunRequest): Promise<DryRun> =>
 		makeDryRun(chain.client, chain.partitions, servedMinerIds(roster(), core.self), request);
 	const service = serveDryRuns(node.streams, {
@@ -52,6 +52,7 @@ export function startCompute(
 		return request.announce ? service.start(request, peer) : prepare(request);
 	});
 	queries.handle(CANCEL_DRY_RUN, service.cancel);
+	return runs;
 }
 
 export function computeRoutes(control: ControlServer, runs: Pick<ComputeRuns, 'start' | 'state' | 'cancel'>) {

@@ -1,0 +1,143 @@
+/** `evaluate` tests poster-node on the operator's own miners, with a node in a temporary home. */
+import { randomBytes } from 'node:crypto';
+import { rmSync } from 'node:fs';
+import { writeFile } from 'node:fs/promises';
+import { raceSignal } from 'race-signal';
+import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
+import { PosterError } from '../../domain/errors.ts';
+import { minerIds, ROLES, type Roster } from '../../domain/roster.ts';
+import { checkNetwork } from '../../node/entry/config.ts';
+import { STEPS, type StepResult } from '../../node/entry/evaluation.ts';
+import { createHome, type Home, homePaths, programVersion } from '../../node/entry/home.ts';
+import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roster.ts';
+import {
+	type Draft,
+	draftConfig,
+	MAX_SLOTS,
+	type SurveyFlags,
+	surveyChain,
+	surveyMachine,
+	surveyMiner,
+} from '../../node/entry/setup.ts';
+import { safeJson } from '../../text/safe-text.ts';
+import { EXIT, usageError } from '../exit.ts';
+import { nativeWorker } from '../native-worker.ts';
+import { hostName } from '../new-home.ts';
+import { printResult } from '../output.ts';
+import { openLine } from '../progress-line.ts';
+import { type Choice, choicesOf, renderChoices } from '../render/choices.ts';
+import { type Evaluation, nextCommand, renderEvaluation, resultLine } from '../render/evaluation.ts';
+import { openScratch } from '../scratch.ts';
+import { watchTransfer } from '../transfer-watch.ts';
+import { minersOf } from './init.ts';
+
+export interface EvaluateOptions extends SurveyFlags {
+	readonly json?: boolean;
+}
+
+interface Setup extends Draft {
+	readonly roster: Roster;
+	readonly chosen: readonly Choice[];
+}
+
+/** The temporary node does not use these choices of `init`. */
+const UNUSED = ['senders', 'roles', 'wallet', 'listen'];
+
+export async function evaluate(options: EvaluateOptions): Promise<void> {
+	const signal = interruption();
+	const { path } = await openScratch('poster-evaluate-');
+	// An exit handler also covers a second Ctrl-C and a closed terminal.
+	process.once('exit', () => rmSync(path, { recursive: true, force: true, maxRetries: 3 }));
+	const setup = await raceSignal(findSetup(options, homePaths(path).config), signal);
+	const steps = await runOn(await createWatchingHome(path, setup.roster), setup, signal);
+	const ok = !signal.aborted && steps.every(({ status }) => status !== 'failed');
+	const { roster, chosen, notes } = setup;
+	const next = nextCommand(options, ok, steps);
+	const result = { ok, version: programVersion(), network: roster.network, chosen, notes, steps, next };
+	const shared: Evaluation = JSON.parse(safeJson(JSON.stringify(result)));
+	printResult(options.json, shared, () => renderEvaluation(shared));
+	if (!ok) process.exitCode = EXIT.failed;
+}
+
+/** The first signal ends the steps, and the second one the process. */
+function interruption(): AbortSignal {
+	const stop = new AbortController();
+	for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) {
+		process.on(name, () => {
+			if (stop.signal.aborted) process.exit(EXIT.failed);
+			stop.abort(new PosterError('node-stopped', 'interrupted'));
+		});
+	}
+	return stop.signal;
+}
+
+async function findSetup(options: EvaluateOptions, file: string): Promise<Setup> {
+	const survey = await surveyMachine(options, process.env, file);
+	const { findings } = survey;
+	await surveyMiner(survey);
+	if (findings.get('fullNodes') === undefined) {
+		throw usageError(
+			['evaluate found no full node', ...findings.notes].join('\n  '),
+			'Run it as the user of your miner software, or pass --full-node with the output of `lotus auth api-info --perm read`.',
+		);
+	}
+	await surveyChain(survey);
+	const miners = minersOf(survey, 'evaluate').toSorted((a, b) => a.miner - b.miner);
+	const draft = await draftConfig(survey, { file, roles: undefined, miners, isGuest: true });
+	const roster = { network: findings.get('network') ?? 'mainnet', version: 1, miners, peers: [] };
+	checkNetwork(draft.config, roster.network);
+	const chosen = choicesOf(roster, draft.config, findings).filter(({ setting }) => !UNUSED.includes(setting));
+	return { ...draft, roster, chosen };
+}
+
+/** In watch mode a node proves only what it is asked for. The config stays in memory, so no token reaches the disk. */
+async function createWatchingHome(root: string, roster: Roster): Promise<Home> {
+	const [identity, operator] = [Ed25519Identity.generate(), Ed25519Identity.generate()];
+	const home = await createHome(root, { identity, meshKey: randomBytes(32), operator: { key: operator } });
+	const self = {
+		id: identity.id,
+		name: hostName(),
+		site: 'main',
+		weight: 1,
+		slots: MAX_SLOTS,
+		roles: ROLES,
+		miners: [],
+	};
+	await startInWatchMode(home.paths, operator, minerIds(roster));
+	await saveRoster(home, signRoster({ ...roster, peers: [self] }, operator));
+	return home;
+}
+
+/** After an interrupt, returns the answers so far. */
+async function runOn(home: Home, setup: Setup, signal: AbortSignal): Promise<Evaluation['steps']> {
+	const line = openLine(process.stderr);
+	line.note(`Evaluating this setup. Press Ctrl-C to stop.\n${renderChoices(setup.chosen, setup.notes)}`);
+	// If memory runs out, the kernel kills this process and its workers before the miner's programs.
+	await writeFile('/proc/self/oom_score_adj', '1000').catch(() => undefined);
+	const steps: Evaluation['steps'][number][] = [];
+	const add = (result: StepResult): void => void steps.push({ ...result, afterMs: Math.round(performance.now()) });
+	try {
+		if (setup.config.native.worker === undefined) await nativeWorker(signal);
+		const { runEvaluation } = await import('../../node/entry/start.ts');
+		await runEvaluation({
+			...{ home, config: setup.config, bootstrap: [], version: programVersion(), signal },
+			onDownload: watchTransfer(line),
+			progress: (text, share) => line.show(String(steps.length), text, share),
+			report: (result) => {
+				if (signal.aborted) return;
+				add(result);
+				line.note(resultLine(result));
+			},
+		});
+	} catch (error) {
+		if (!signal.aborted) throw error;
+		for (const step of STEPS) {
+			const done = steps.filter((one) => one.step === step);
+			if (done.length === setup.roster.miners.length || done[0]?.miner === null) continue;
+			add({ step, miner: null, status: 'not-run', text: 'interrupted', advice: 'Run the command again.' });
+		}
+	} finally {
+		line.done();
+	}
+	return steps;
+}

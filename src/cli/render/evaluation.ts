@@ -1,0 +1,115 @@
+/** The final screen of `evaluate`, and the command that comes next. */
+import { styleText } from 'node:util';
+import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
+import { minerAddress } from '../../codec/address.ts';
+import { STEPS, type StepName, type StepResult } from '../../node/entry/evaluation.ts';
+import type { SurveyFlags } from '../../node/entry/setup.ts';
+import { minersText } from '../../text/lists.ts';
+import { shellCommand } from '../../text/shell.ts';
+
+export interface Evaluation {
+	/** No step failed, and the run was not interrupted. */
+	readonly ok: boolean;
+	/** `afterMs` counts from the start of the command. */
+	readonly steps: readonly (StepResult & { readonly afterMs: number })[];
+	readonly next: string;
+}
+
+const QUESTIONS: Readonly<Record<StepName, string>> = {
+	sectors: 'Is every live sector found?',
+	read: "Do one deadline's sectors read correctly?",
+	'landed-proof': 'Does a recent proof of your present system verify here?',
+	'own-proof': 'Does our proof of a real partition verify?',
+};
+const STATUSES = {
+	passed: { label: 'passed ', color: 'green' },
+	'not-run': { label: 'not run', color: 'yellow' },
+	failed: { label: 'FAILED ', color: 'red' },
+} as const;
+const INDENT = ' '.repeat(11);
+/** Above this, the miners that passed a step share one line. */
+const MINERS_SHOWN = 3;
+/** For one step and status. */
+const LINES_SHOWN = 8;
+/** Stands for an address that contains a secret. */
+const API_INFO = 'API_INFO';
+
+export function renderEvaluation({ ok, steps, next }: Evaluation): string {
+	const answers = STEPS.flatMap((step) => [
+		QUESTIONS[step],
+		...Object.keys(STATUSES).flatMap((status) =>
+			groupLines(steps.filter((one) => one.step === step && one.status === status)),
+		),
+	]);
+	const purpose = canWatch(ok, steps)
+		? 'create a node that only watches (docs/watch.md)'
+		: 'follow the advice, and repeat';
+	const hint = next.includes(API_INFO) ? [`Replace ${API_INFO} with the value that you passed.`] : [];
+	return ['', ...answers, '', `Nothing was sent or changed. Next, ${purpose}:`, `  ${next}`, ...hint].join('\n');
+}
+
+export function resultLine({ status, miner, text }: StepResult): string {
+	const { label, color } = STATUSES[status];
+	return `  ${styleText(color, label)}  ${miner === null ? '' : `${miner}: `}${text}`;
+}
+
+/** The results of one step that have the same status. */
+function groupLines(results: readonly StepResult[]): string[] {
+	const [first] = results;
+	if (first === undefined) return [];
+	const isSummed = results.length > MINERS_SHOWN && first.status === 'passed';
+	const all = isSummed
+		? [summed(first, results)]
+		: [...Map.groupBy(results, ({ text, details }) => `${text} ${details}`).values()].map(together);
+	const lines = all.flatMap((one) => [resultLine(one), ...(one.details ?? []).map((line) => INDENT + line)]);
+	const more = lines.length - LINES_SHOWN;
+	return [
+		...(more > 1 ? [...lines.slice(0, LINES_SHOWN), `${INDENT}… and ${more} more lines, which --json has`] : lines),
+		...new Set(results.flatMap(({ advice }) => (advice === undefined ? [] : INDENT + advice))),
+	];
+}
+
+function summed(first: StepResult, results: readonly StepResult[]): StepResult {
+	const details = results.flatMap(({ miner, details: lines = [] }) => lines.map((line) => `${miner}: ${line}`));
+	return { ...first, miner: null, text: `${results.length} miners`, details };
+}
+
+function together(equal: readonly StepResult[]): StepResult {
+	return { ...(equal[0] as StepResult), miner: minersText(equal.flatMap(({ miner }) => miner ?? [])) || null };
+}
+
+/** Watching needs the sectors, but no proof. */
+function canWatch(ok: boolean, steps: readonly StepResult[]): boolean {
+	return ok && steps.some(({ step, status }) => step === 'read' && status === 'passed');
+}
+
+/** Repeats the flags of this run, without a token or an API key. */
+export function nextCommand(flags: SurveyFlags, ok: boolean, steps: readonly StepResult[]): string {
+	const { gpus, slots, epoch } = flags;
+	const setup = {
+		from: flags.from,
+		'conf-dir': flags.confDir,
+		network: flags.network,
+		miner: flags.miner?.map(minerAddress).join(),
+		'full-node': flags.fullNode?.map(withoutSecret),
+		'token-file': flags.tokenFile,
+		storage: flags.storage,
+		'sector-size': flags.sectorSize,
+		params: flags.params,
+		'test-parameters': flags.testParameters,
+		epoch: epoch && `${epoch}ms`,
+	};
+	const cards = typeof gpus === 'object' ? (gpus.length === 0 ? 'none' : `device=${gpus.join()}`) : gpus;
+	const [command, own] = canWatch(ok, steps)
+		? ['init', { roles: 'chain,storage' }]
+		: ['evaluate', { gpus: cards, slots }];
+	const words = Object.entries({ ...own, ...setup }).flatMap(([name, values]) =>
+		[values ?? []].flat().flatMap((value) => [`--${name}`, String(value)]),
+	);
+	return shellCommand(['poster-node', command, ...words]);
+}
+
+function withoutSecret(apiInfo: string): string {
+	const { href, label, token } = parseApiInfo(apiInfo);
+	return token === undefined && href === label ? href : API_INFO;
+}

@@ -1,0 +1,111 @@
+/**
+ * Wires the temporary node of `evaluate`. It has the proving path and the features behind `check`, `compute` and `plan`.
+ * It has no listener, wallet, adapter, receiver or background check, whatever the config says.
+ */
+import { open } from 'node:fs/promises';
+import { join } from 'node:path';
+import { raceSignal } from 'race-signal';
+import { createClock } from '../../adapters/observe/clock.ts';
+import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
+import type { ActorId } from '../../domain/ids.ts';
+import { isolateMounts } from '../../mounts/index.ts';
+import type { Holdings } from '../../ports/vanilla.ts';
+import { type Config, parseConfig } from '../base/config/config.ts';
+import type { StartOptions } from '../base/config/start-options.ts';
+import { History } from '../monitoring/observations/history/history.ts';
+import { MemberDirectory } from '../monitoring/observations/members/members.ts';
+import { startInventory } from '../monitoring/observations/members/start.ts';
+import { startHealth } from '../monitoring/observations/sectors/start.ts';
+import { situations } from '../monitoring/verdict/situations.ts';
+import { startCompute } from '../operations/compute/start.ts';
+import { MinerModes } from '../proving/modes/miner-modes.ts';
+import type { ParamsStep } from '../proving/params/params.ts';
+import { watchHoldings } from '../proving/storage/start.ts';
+import { provideKeys } from '../setup/evaluation/keys.ts';
+import type { EvaluationParts } from '../setup/evaluation/parts.ts';
+import type { StepResult } from '../setup/evaluation/result.ts';
+import { runSteps } from '../setup/evaluation/steps.ts';
+import { buildChain } from './build-chain.ts';
+import { buildProving } from './build-proving.ts';
+import { openBase } from './open-base.ts';
+import { openServices } from './services.ts';
+import { followModes, startLoop } from './start-node.ts';
+
+export interface EvaluationOptions extends StartOptions, Pick<EvaluationParts, 'progress'> {
+	readonly onDownload: (step: ParamsStep) => void;
+	readonly report: (result: StepResult) => void;
+}
+
+type TemporaryNode = Omit<EvaluationParts, 'progress' | 'proverError' | 'downloadError'>;
+
+/** The home's miners must be in watch mode. Rejects if the node cannot start or fails, and with the signal's reason. */
+export async function runEvaluation(options: EvaluationOptions): Promise<void> {
+	const { home, config, progress, signal, onDownload: onStep } = options;
+	const folder = join(home.paths.root, 'params');
+	const { params, downloadError } = await provideKeys(createClock(), config, { folder, onStep, signal });
+	const evaluateWith = async (prover: Config['prover'], proverError?: PosterError): Promise<void> => {
+		await using stack = new AsyncDisposableStack();
+		const node = await openNode({ ...options, config: confined({ ...config, prover }, params) }, stack);
+		await raceSignal(runSteps({ ...node, config, progress, proverError, downloadError }, options.report), node.signal);
+	};
+	await evaluateWith(config.prover).catch((error: unknown) => {
+		// A node refuses to start with a prover that lacks its means. The other steps need none.
+		if (!isPosterError(error, 'prover-no-params', 'prover-memory')) throw error;
+		return evaluateWith(undefined, error);
+	});
+}
+
+function confined({ epochMs, chain, storage, prover, native, proofs }: Config, params: string): Config {
+	const defaults = parseConfig('', '');
+	return {
+		...defaults,
+		...{ epochMs, chain, storage, prover, native },
+		proofs: { ...proofs, params, engine: 'own' },
+		network: { ...defaults.network, listen: [], dht: false },
+		precheck: { sectorsPerMinute: 0 },
+	};
+}
+
+async function openNode(options: StartOptions, stack: AsyncDisposableStack): Promise<TemporaryNode> {
+	const failure = new AbortController();
+	const fatal = (error: unknown): void => failure.abort(error);
+	const signal = AbortSignal.any([options.signal, failure.signal]);
+	stack.use(isolateMounts());
+	const logFile = stack.use(await open(join(options.home.paths.root, 'log'), 'a'));
+	const opened = await openServices(options, stack, logFile.fd);
+	// The real partition gives the slot's time, so the start-up benchmark would only cost a second proof.
+	const sample = (): Promise<never> => Promise.reject(new PosterError('prover-cancelled', 'evaluate proves no sample'));
+	const services = { ...opened, workers: { ...opened.workers, sample } };
+	const node = await openBase(options, services, stack, { run: (effect) => proving.effects.run(effect), fatal });
+	const modes = new MinerModes(node.operator);
+	const chain = buildChain(node, modes);
+	assert(chain !== undefined && node.chain !== undefined, 'evaluate has a full node');
+	const proving = await buildProving(node, chain);
+	const { storage } = proving;
+	startLoop(node);
+	proving.start();
+	followModes(node, modes);
+	const members = new MemberDirectory(node);
+	const { health, scanned } = startHealth(node, { directory: members, chain, storage });
+	const runs = startCompute(node, health, chain);
+	node.keeper.apply();
+	const ignore = (): 'ignore' => 'ignore';
+	await node.mesh.start({ gossip: ignore, connected: ignore, disconnected: ignore });
+	const scans = new Map<ActorId, Holdings>();
+	const holdings =
+		storage &&
+		watchHoldings(node, storage.source, node.net.directory, (...scan) => {
+			scanned(...scan);
+			scans.set(...scan);
+		});
+	for (const part of [holdings, chain.follower]) {
+		part?.start(fatal);
+		stack.defer(() => part?.stop());
+	}
+	await startInventory(node, members, node.workers.slots, proving.engines, { list: () => [] }, signal);
+	const observe = situations(node, { members, health, modes, history: new History(node.store, node.clock) });
+	// The tasks end before the components that they use.
+	stack.use(node.tasks);
+	const features = { health, runs, scans, situation: () => observe([]), rescan: () => holdings?.rescan() };
+	return { ...node, ...features, chain: node.chain, signal };
+}

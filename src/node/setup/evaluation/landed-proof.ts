@@ -1,0 +1,121 @@
+/** Finds a recent WindowPoSt of a miner on the chain, and verifies it from the chain's data alone. */
+import { decodeSubmitWindowedPoSt, type SubmitWindowedPoStParams } from '../../../codec/miner-params.ts';
+import { Bitfield } from '../../../domain/bitfield.ts';
+import type { TipSet, TipSetKey } from '../../../domain/chain.ts';
+import { type ActorId, type CidText, type Epoch, epoch } from '../../../domain/ids.ts';
+import type { IncludedMessage } from '../../../domain/message.ts';
+import { PROOF_BYTES } from '../../../domain/proof.ts';
+import type { Chain } from '../../../ports/chain.ts';
+import type { Verdict, Verifier } from '../../../ports/verifier.ts';
+import { countOf } from '../../../text/format.ts';
+import { sectorsToProve } from '../../proving/chain/due-partitions.ts';
+import { unionOf } from '../../proving/chain/recovery-batch.ts';
+import { notRun, type Outcome } from './result.ts';
+
+export interface ProofChain extends Chain {
+	includedProofs(miner: ActorId, at: TipSetKey): Promise<readonly IncludedMessage[]>;
+}
+
+interface LandedProof {
+	readonly cid: CidText;
+	readonly post: SubmitWindowedPoStParams;
+	readonly challenge: Epoch;
+	/** The tipset with the receipt. Its parents include the message, and show the state that the message met. */
+	readonly executed: TipSet;
+}
+
+/** Rejects with the errors of the chain and the verifier. */
+export async function checkLandedProof(chain: ProofChain, verifier: Verifier, miner: ActorId): Promise<Outcome> {
+	const landed = await findProof(chain, miner);
+	if (landed === undefined) {
+		return notRun(
+			'found no proof on the chain in the last proving period',
+			"Run the command again after the miner's next proof has landed.",
+		);
+	}
+	const { ok, detail, sectors } = await verifyProof(chain, verifier, miner, landed);
+	const { cid, post, executed } = landed;
+	const facts = { message: cid, deadline: post.deadline, epoch: executed.height, sectors };
+	const subject = `the proof of ${countOf(sectors, 'sector')} of deadline ${post.deadline} from epoch ${executed.height}`;
+	if (ok) return { status: 'passed', text: `${subject} verifies`, facts };
+	return {
+		status: 'failed',
+		text: `${subject} does not verify`,
+		details: [`Message ${cid}`, ...(detail === undefined ? [] : [detail])],
+		advice:
+			'Either that proof is invalid and can be disputed, or poster-node disagrees with the network. Do not let poster-node prove for this miner, and report this with the output of --json.',
+		facts,
+	};
+}
+
+/** Searches the latest deadline first, because a full node may have pruned older state. */
+async function findProof(chain: ProofChain, miner: ActorId): Promise<LandedProof | undefined> {
+	const head = await chain.head();
+	const info = await chain.provingDeadline(miner, head.key);
+	const { challengeWindow, periodDeadlines } = info;
+	// After a null round at a deadline's end, the full node reports that deadline's next occurrence.
+	const ahead = Math.ceil((info.open - head.height) / challengeWindow);
+	for (let back = ahead; back <= ahead + periodDeadlines; back++) {
+		const open = info.open - back * challengeWindow;
+		const last = Math.min(open + challengeWindow - 1, head.height);
+		if (last <= 0) break;
+		const deadline = (((info.index - back) % periodDeadlines) + periodDeadlines) % periodDeadlines;
+		const executed = await firstTipSet(chain, head, [Math.max(0, open), last], async ({ key }) =>
+			Boolean((await chain.deadlines(miner, key))[deadline]?.postSubmissions.size),
+		);
+		if (executed === undefined) continue;
+		for (const { cid, params } of await chain.includedProofs(miner, executed.parents)) {
+			// Anyone can send a message to the miner, so only the receipt shows which proof counts.
+			if ((await chain.searchMessage(cid, executed.key, challengeWindow))?.exitCode !== 0) continue;
+			return { cid, post: decodeSubmitWindowedPoSt(params), challenge: epoch(open - info.challengeLookback), executed };
+		}
+	}
+	return undefined;
+}
+
+/** Bisects for a condition that is false at the first height, and stays true once it holds. */
+async function firstTipSet(
+	chain: Chain,
+	head: TipSet,
+	[first, last]: readonly [number, number],
+	holds: (tipSet: TipSet) => Promise<boolean>,
+): Promise<TipSet | undefined> {
+	let found = await chain.tipSetByHeight(epoch(last), head.key);
+	if (!(await holds(found))) return undefined;
+	for (let before = first; found.height - before > 1; ) {
+		const middle = Math.floor((before + found.height) / 2);
+		const tipSet = await chain.tipSetByHeight(epoch(middle), head.key);
+		if (await holds(tipSet)) found = tipSet;
+		else before = middle;
+	}
+	return found;
+}
+
+/**
+ * A message can cover several partitions. Their sectors are sorted together, and each SNARK covers the next partition's
+ * worth of them (builtin-actors `verify_windowed_post`, rust-fil-proofs `verify_window_post`).
+ */
+async function verifyProof(
+	chain: Chain,
+	verifier: Verifier,
+	miner: ActorId,
+	{ post, challenge, executed: { parents: at } }: LandedProof,
+): Promise<Verdict & { readonly sectors: number }> {
+	const { windowPoStProofType: proofType, partitionSectors } = await chain.minerInfo(miner, at);
+	const due = (await chain.partitions(miner, post.deadline, at)).map(sectorsToProve);
+	const proven = unionOf(post.partitions.map(({ index, skipped }) => due[index]?.subtract(skipped) ?? Bitfield.empty));
+	const all = (await chain.sectors(miner, proven, at)).toSorted((a, b) => a.number - b.number);
+	const randomness = await chain.postRandomness(miner, challenge, at);
+	const bytes = Buffer.concat(post.proofs.map((proof) => proof.bytes));
+	const snarks = Math.max(1, Math.ceil(all.length / partitionSectors));
+	let verdict: Verdict = {
+		ok: bytes.length === snarks * PROOF_BYTES,
+		detail: `The proof has ${bytes.length} bytes instead of ${snarks * PROOF_BYTES}.`,
+	};
+	for (let i = 0; verdict.ok && i < snarks; i++) {
+		const sectors = all.slice(i * partitionSectors, (i + 1) * partitionSectors);
+		const snark = bytes.subarray(i * PROOF_BYTES, (i + 1) * PROOF_BYTES);
+		verdict = await verifier.verifyPost({ proofType, miner, randomness, sectors }, snark);
+	}
+	return { ...verdict, sectors: all.length };
+}

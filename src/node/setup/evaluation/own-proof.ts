@@ -1,0 +1,129 @@
+/** The last step of `evaluate`: prove one real partition as `compute` does, and ask `plan` what its time means. */
+import { assert, PosterError } from '../../../domain/errors.ts';
+import { actorId, deadlineIndex, partitionIndex } from '../../../domain/ids.ts';
+import { bytesText, countOf, duration } from '../../../text/format.ts';
+import type { ControlEvent } from '../../base/runtime/event-hub.ts';
+import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
+import type { CheckReport } from '../../monitoring/observations/sectors/reports.ts';
+import { type PlannedDeadline, plan } from '../../monitoring/verdict/planning/plan.ts';
+import { whyNot } from '../../monitoring/verdict/planning/problems.ts';
+import type { ComputePartition } from '../../operations/control/api.ts';
+import { memoryShortage } from '../../proving/workers/shortages.ts';
+import { type EvaluationParts, POLL_MS } from './parts.ts';
+import { notRun, type Outcome } from './result.ts';
+
+/** A plan knows a proof's time from the node's next heartbeat. */
+const ESTIMATE_MS = 60_000;
+const MIB = 2 ** 20;
+const PROVER_ADVICE =
+	'Check the parameters with `poster-node params verify --dir DIR`, the free space in TMPDIR, and the kernel log for a lack of memory.';
+
+export const MEMORY_ADVICE = 'Free that memory, or run the command on a larger machine that mounts the sectors.';
+
+/** `read` must have a good sector. Rejects if the proof fails. */
+export async function proveOnePartition(
+	parts: EvaluationParts,
+	summary: MinerSummary,
+	read: CheckReport,
+): Promise<Outcome> {
+	const workload = { ...parts, members: 1, proofTypes: [summary.proofType] };
+	const shortage = memoryShortage(workload, await parts.workers.usableMemory());
+	if (shortage !== undefined) return notRun(shortage.reason, MEMORY_ADVICE);
+	const broken = parts.core.view(() => false).alarms.find((alarm) => alarm.code === 'slot-out-of-service')?.facts;
+	if (broken !== undefined) return notRun(broken.reason, broken.advice ?? PROVER_ADVICE);
+	const { deadline } = read;
+	const { row, made } = await compute(parts, summary, read);
+	const [sectors, ms] = [row.sectors - row.skipped.length, row.stepMs.prove ?? 0];
+	const peakBytes = typeof made['peakRssMb'] === 'number' ? made['peakRssMb'] * MIB : null;
+	const device = String(made['device']);
+	const fullest = await fullestDeadline(parts, summary);
+	return {
+		status: 'passed',
+		text: `our proof of ${countOf(sectors, 'sector')} of deadline ${deadline} verifies`,
+		details: [
+			`It took ${duration(ms)} on ${device === 'cpu' ? 'the CPU' : device}${peakBytes === null ? '' : `, and ${bytesText(peakBytes)} of memory`}.`,
+			capacityText(fullest),
+		],
+		facts: {
+			...{ deadline, partition: row.partition, sectors, ms, peakBytes, device },
+			fullestPartitions: fullest?.partitions ?? null,
+			neededMs: fullest?.neededMs ?? null,
+			fits: fullest === undefined ? null : fullest.spareMs >= 0,
+		},
+	};
+}
+
+/** A node would retry a failed proof until the run expires. Here the first failure is the answer. */
+async function compute(
+	{ clock, hub, runs, progress, signal }: EvaluationParts,
+	{ miner, minerId }: MinerSummary,
+	read: CheckReport,
+): Promise<{ row: ComputePartition; made: ControlEvent['facts'] }> {
+	let made: ControlEvent['facts'] = {};
+	let failure: string | undefined;
+	using stack = new DisposableStack();
+	stack.defer(
+		hub.subscribe((event) => {
+			if (event.type === 'proof-made') made = event.facts;
+			failure ??= failureIn(event);
+		}),
+	);
+	const [deadline, partition] = [deadlineIndex(read.deadline), partitionIndex(fullestPartition(read))];
+	const id = await runs.start({ miner: actorId(minerId), deadline, partition, submit: false });
+	stack.defer(() => runs.cancel(id));
+	for (;;) {
+		const run = runs.state(id);
+		assert(run !== undefined, 'the node keeps its only run');
+		const [row] = run.partitions;
+		if (failure === undefined && row?.proof) return { row, made };
+		if (run.state !== 'running') failure ??= run.error ?? 'the partition has no sectors to prove any more';
+		if (failure !== undefined) throw new PosterError('prover-failed', failure, { advice: PROVER_ADVICE });
+		const percent = row?.phase === 'prove' ? Math.floor(row.permille / 10) : 0;
+		const title = `Proving ${miner} deadline ${deadline} partition ${partition}`;
+		progress(`${title}: ${percent} % after ${duration(run.wallMs)}`, percent / 100);
+		await clock.sleep(POLL_MS, signal);
+	}
+}
+
+function failureIn({ type, facts }: ControlEvent): string | undefined {
+	if (type === 'proof-failed') return String(facts['message']);
+	if (type === 'alarm' && facts['code'] === 'bad-result') return 'our proof does not verify';
+	if (type === 'release' && facts['reason'] === 'failed') return `the attempt failed with ${facts['cause']}`;
+	return undefined;
+}
+
+function fullestPartition({ sectors }: CheckReport): number {
+	const good = sectors.filter(({ status }) => status === 'good');
+	const [fullest] = [...Map.groupBy(good, ({ partition }) => partition)].sort(([, a], [, b]) => b.length - a.length);
+	assert(fullest !== undefined, 'the deadline has a good sector');
+	return fullest[0];
+}
+
+type TimedDeadline = PlannedDeadline & Readonly<Record<'neededMs' | 'spareMs', number>>;
+
+/** Plans as if this machine proved every partition of this miner, and of no other. */
+async function fullestDeadline(
+	{ clock, health, situation, signal }: EvaluationParts,
+	{ minerId }: MinerSummary,
+): Promise<TimedDeadline | undefined> {
+	const miner = actorId(minerId);
+	const alone = { miners: [miner], summaries: [await health.refresh(miner)], modeOf: () => 'active' as const };
+	for (const endMs = clock.now() + ESTIMATE_MS; clock.now() < endMs; await clock.sleep(POLL_MS, signal)) {
+		const [fullest] = plan({ ...situation(), ...alone }, {})
+			.deadlines.filter((row): row is TimedDeadline => row.neededMs !== null && row.spareMs !== null)
+			.sort((a, b) => b.partitions - a.partitions || a.spareMs - b.spareMs);
+		if (fullest !== undefined) return fullest;
+	}
+	return undefined;
+}
+
+function capacityText(fullest: TimedDeadline | undefined): string {
+	if (fullest === undefined) return 'That time includes a failed attempt, so it gives no estimate for a deadline.';
+	const { partitions, neededMs, spareMs, slowStorage } = fullest;
+	const need = `${countOf(partitions, 'partition')} in ${duration(neededMs)}, of ${duration(neededMs + spareMs)} allowed`;
+	if (spareMs >= 0) return `This machine would manage the fullest deadline: ${need}.`;
+	const remedy = slowStorage
+		? `The storage is too slow: ${whyNot({ ...fullest, problems: ['slow-storage'] })}.`
+		: 'It needs further provers, or a GPU: try --gpus.';
+	return `This machine alone would NOT manage the fullest deadline: ${need}. ${remedy}`;
+}
