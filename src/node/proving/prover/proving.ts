@@ -46,7 +46,7 @@ interface Made {
 }
 
 const HUNG = 'prover-hung';
-const SLOT_FAULTS: ReadonlySet<string> = new Set(['prover-failed', 'prover-crashed', HUNG]);
+export const SLOT_FAULTS: ReadonlySet<string> = new Set(['prover-failed', 'prover-crashed', HUNG]);
 /** The worker's codes for missing or damaged parameter files. */
 const BAD_FILES: ReadonlySet<unknown> = new Set(['no-params', 'bad-params', 'no-key', 'key-refused']);
 
@@ -138,6 +138,12 @@ export class Proving {
 			const { ms: proveMs, pausedMs } = stopwatch;
 			this.#running.delete(name);
 			times.set(work.id, 'prove', proveMs);
+			progressed.emit('proof-made', {
+				work: work.id,
+				slot: name,
+				device: made.device,
+				peakRssMb: made.peakRssMb ?? null,
+			});
 			// Timings are not representative after an engine fallback or a pause.
 			const isTimed = made.alarm === undefined && pausedMs === 0 && isRepresentative({ ...made, ms: proveMs });
 			const done = isTimed ? { ms: proveMs, ...made } : undefined;
