@@ -50,7 +50,7 @@ export function fixesOf(misfits: readonly Pick<Misfit, 'problems'>[]): readonly 
 export function tightestFirst<
 	Row extends { readonly partitions: number; readonly fits: boolean; readonly spareMs: number | null },
 >(deadlines: readonly Row[]): Row[] {
-	const spareOf = ({ spareMs }: Row): number => spareMs ?? -Number.MAX_VALUE;
+	const spareOf = ({ spareMs, fits }: Row): number => spareMs ?? (fits ? Number.MAX_VALUE : -Number.MAX_VALUE);
 	return deadlines
 		.filter(({ partitions }) => partitions > 0)
 		.sort((a, b) => Number(a.fits) - Number(b.fits) || spareOf(a) - spareOf(b));
