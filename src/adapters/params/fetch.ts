@@ -13,6 +13,8 @@ const PARAMS_TRIES = 5;
 const PARAMS_PROGRESS_BYTES = 1024 * 1024;
 const PARAMS_RETRY_MS = 1_000;
 const PARAMS_RETRY_MAX_MS = 30_000;
+/** A source with less than this share of the estimated size cannot show that a longer partial download is wrong. */
+const PLAUSIBLE_SHARE = 0.9;
 
 export interface FetchStep {
 	readonly what: 'resuming' | 'fetching' | 'retrying' | 'next-source';
@@ -139,6 +141,12 @@ class Transfer {
 	async #download(signal: AbortSignal): Promise<void> {
 		const { onStep } = this.#options;
 		const { total, offset, chunks } = await this.#source.open(this.#file, this.#part.bytes, signal);
+		if (total < Math.min(this.#part.bytes, this.#file.bytes * PLAUSIBLE_SHARE)) {
+			throw new PosterError(
+				'params-source-lacks',
+				`the source has only ${total} bytes, probably an error page or an incomplete file`,
+			);
+		}
 		if (this.#part.bytes > total) this.#part.check();
 		/** A source that ignores the requested range resends bytes that we already have. */
 		let skip = this.#part.bytes - offset;

@@ -162,6 +162,17 @@ test('a source that sends too little or too much is abandoned', async (t) => {
 	await arrived(fetching);
 });
 
+test('an error page or a short file with status 200 does not erase a partial download', async (t) => {
+	const page = await server(t, { bytes: Buffer.from('<html>Try again later</html>'), ignoresRange: true });
+	const short = await server(t, { bytes: made.bytes.subarray(0, 400_000), ignoresRange: true });
+	const honest = await server(t);
+	const fetching = await run();
+	await writeFile(`${fetching.path}.part`, made.bytes.subarray(0, 500_000));
+	await fetching.fetch(page.source, short.source, honest.source);
+	await arrived(fetching);
+	assert.deepEqual(honest.server.ranges, ['bytes=500000-']);
+});
+
 test('a response with the wrong range is not written', async (t) => {
 	const { source } = await server(t, { contentRange: `bytes 0-9/${made.bytes.length}` });
 	const honest = await server(t);
