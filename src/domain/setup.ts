@@ -68,6 +68,11 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool = 'lotus-miner',
 			? `${cli} mpool nonce-fix --addr ${target} --auto`
 			: `${send} --from ${target} --nonce ${next} ${target} 0`;
 	const lists = pathLists.map((name) => PATH_LISTS[name]).join(' and ');
+	const paths = `The paths are listed in ${lists || 'the [storage] section'}.`;
+	const proxy =
+		tool === 'damocles-manager' || pathLists.includes('proxy')
+			? ''
+			: ' Or read them through your miner software: set storage.proxy and restart the node (docs/adapters.md#sectors).';
 	return {
 		sync: `\`${cli} sync status\` shows whether the full node is in sync.`,
 		peers: `\`${cli} ${peers}\` lists the full node's peers.`,
@@ -82,7 +87,8 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool = 'lotus-miner',
 		import: `\`${wallet} export ${target}\` prints the key on the machine that has it, and \`${wallet} import\` adds it.`,
 		control: `\`${CONTROL_COMMANDS[tool](miner)} --really-do-it ${target}\` adds it, and keeps the others.`,
 		attach: ATTACH_STEPS[tool](shellCommand([target ?? ''])),
-		paths: `The paths are listed in ${lists || 'the [storage] section'}.`,
+		paths,
+		unseen: `${paths} If the sectors are on another machine, your miner software may still prove them. To check them, run a storage node there.${proxy}`,
 	};
 }
 

@@ -2,9 +2,19 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MachineLayout, Mode } from '../whole/layout.ts';
-import type { World } from '../whole/world.ts';
+import { World } from '../whole/world.ts';
 import { epochsOf, pushPost } from './deadline-steps.ts';
-import { expectAmong, expectNext, expectNone, inject, PROVER, startHealthy, statesOf, storage } from './monitored.ts';
+import {
+	expectAmong,
+	expectNext,
+	expectNone,
+	inject,
+	layoutOf,
+	PROVER,
+	startHealthy,
+	statesOf,
+	storage,
+} from './monitored.ts';
 
 const WATCHER: MachineLayout = { ...storage('one'), roles: ['chain', 'storage'], receivers: ['ops'] };
 const CHAIN: MachineLayout = { name: 'chain', roles: ['chain'], receivers: ['ops'] };
@@ -106,4 +116,11 @@ test('a watcher that gets an adapter needs a prover', async () => {
 	world.machines[0].editConfig((config) => Object.assign(config, { curio: { listen: '127.0.0.1:9820' } }));
 	await world.machines[0].restart();
 	assert.match((await expectNext(world, 'critical role-missing')).text, /no prover node/);
+});
+
+test('the page for sectors that no node has seen covers those on another machine', async () => {
+	const miners = [{ id: 1000, mode: 'shadow' as const, deadlines: { 5: [1, 2, 3, 4, 5, 6, 7, 8] } }];
+	using world = await World.start(layoutOf([WATCHER], { miners }));
+	const { fix, text } = await expectNext(world, 'critical sectors-at-risk');
+	assert.match(fix, /another machine.*run a storage node there.*storage\.proxy.*restart/);
 });

@@ -12,6 +12,7 @@ import type { InTurn } from '../members/members.ts';
 import type { DeadlineSectors, Health, MinerState } from './api.ts';
 import type { WatchPorts } from './miner-watch.ts';
 import { isCut, liveSectors } from './precheck-cursors.ts';
+import { readPauseEpochs } from './read-pause.ts';
 import { PRECHECKS } from './wire.ts';
 
 /** With spare rate, a deadline is pre-checked again after this many epochs per sector. */
@@ -39,6 +40,8 @@ export interface PrecheckOptions {
 	readonly isFollowing: () => boolean;
 	/** See `MinerWatch.doubtEpoch`. */
 	readonly doubtEpoch: (miner: ActorId) => number;
+	/** The epochs from a challenge until the miner software reads. Undefined if only the mesh proves. */
+	readonly startEpochs: (miner: ActorId) => number | undefined;
 	readonly inTurn: InTurn;
 }
 
@@ -108,6 +111,7 @@ export class Precheck {
 	/**
 	 * First the deadlines that lack a whole pass within the lead time, nearest first. Then the next deadline, if it has
 	 * at most `share` sectors. Then near deadlines and unfinished passes, and then the least recently checked deadlines.
+	 * While the miner software reads, only such a small next deadline is due.
 	 */
 	#due(state: MinerState, minAge: number, share: number, passEpochs: number): readonly Due[] {
 		const cursors = this.#ports.cursors.of(state.miner);
@@ -115,13 +119,17 @@ export class Precheck {
 		const coming = state.deadlines
 			.filter((deadline) => liveSectors(deadline) > 0 && deadline.challenge > epoch)
 			.sort((a, b) => a.challenge - b.challenge);
+		const startEpochs = this.#options.startEpochs(state.miner);
+		const isPaused = startEpochs !== undefined && readPauseEpochs(state, startEpochs) > 0;
 		return coming.flatMap((deadline, position) => {
 			const [sectors, left] = [liveSectors(deadline), deadline.challenge - epoch];
+			const isSmallNext = position === 0 && sectors <= share;
+			if (isPaused && !isSmallNext) return [];
 			const pass = cursors.get(deadline.index)?.pass;
 			const age = pass?.whole ? epoch - pass.at : Number.POSITIVE_INFINITY;
 			const isDoubted = position < DOUBTED_DEADLINES && (pass?.at ?? 0) < this.#options.doubtEpoch(state.miner);
 			if (isDoubted || (left <= lead && age + left > lead)) return [{ state, deadline, rank: left }];
-			if (position === 0 && sectors <= share && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: lead }];
+			if (isSmallNext && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: lead }];
 			if (left <= NEAR_EPOCHS && left > passEpochs && age >= REPEAT_EPOCHS)
 				return [{ state, deadline, rank: lead + 1 }];
 			if (age < Math.max(minAge, sectors * PRECHECK_EPOCHS_PER_SECTOR)) return [];

@@ -8,6 +8,7 @@ import type { DeadlineSummary, MinerState, MinerSummary, SectorProblem } from '.
 import { type Copies, type Copy, copyAt, type Place } from './copies.ts';
 import type { Risk } from './coverage.ts';
 import type { Faults } from './fault-watch.ts';
+import { PAUSE_SHARE } from './read-pause.ts';
 import { placeText, rangesText } from './text.ts';
 import type { UnindexedRisk } from './unindexed.ts';
 
@@ -171,10 +172,12 @@ function terminationText({ faulty, termination }: Faults): string {
 export function precheckAlarms({
 	summary: { miner, live, precheck, provingPeriod },
 	epochMs,
+	mode,
 }: Situation): ReportedAlarm[] {
 	if (!precheck?.behind) return [];
 	const { checked, behind, epochs } = precheck;
-	const rate = Math.ceil((live * MINUTE_MS) / (provingPeriod * epochMs));
+	const usableMs = provingPeriod * epochMs * (['active', 'unknown'].includes(mode) ? 1 : 1 - PAUSE_SHARE);
+	const rate = Math.ceil((live * MINUTE_MS) / usableMs);
 	const facts = {
 		reason: `Pre-checks reached ${checked} of ${countOf(live, 'live sector')} of ${miner} in the last ${coarseDuration(epochs * epochMs)}. Damage to the others is found later, or only by their proof.`,
 		advice: `Raise precheck.sectors_per_minute on the chain nodes and run \`poster-node reload\` there: ${miner} alone needs more than ${rate}. If the rate is high enough, look for a slow path with \`poster-node sectors --miner ${miner}\`.`,
@@ -214,7 +217,7 @@ function unseenFix(situation: Situation): Fix {
 	}
 	const { node, path } = explainUnseen(situation);
 	const add = node === null ? 'Add' : `Start ${node} or restore its mount${path === null ? '' : ` ${path}`}, or add`;
-	return { advice: `${add} the sectors' directory to a storage node's paths.`, step: 'paths' };
+	return { advice: `${add} the sectors' directory to a storage node's paths.`, step: 'unseen' };
 }
 
 /** Names no miner, so that one fix covers all miners of the path. */

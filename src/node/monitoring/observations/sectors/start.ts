@@ -87,6 +87,11 @@ export function startHealth(
 			sectorsPerMinute: () => settings.current.precheck.sectorsPerMinute,
 			isFollowing: () => core.hasRole('chain') && local.fullNode.isHealthy,
 			doubtEpoch: (miner) => local.doubtEpoch(miner),
+			startEpochs: (miner) => {
+				if (['active', 'unknown'].includes(members.mode(miner))) return undefined;
+				const { program, setup } = callerOf(directory.list(), setupsIn(node.values), miner);
+				return setup.startEpochs ?? program.startEpochs;
+			},
 			inTurn: (key, ids) => directory.inTurn(key, ids),
 		});
 	/** A poll is skipped while it is still running, so a hung disk or full node delays only its own poll. */

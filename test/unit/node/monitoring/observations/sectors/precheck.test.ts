@@ -22,11 +22,12 @@ function sharedCursors() {
 }
 
 /** Each deadline has 600 sectors, so a miner needs 20 a minute. Time passes only in the pre-check's pauses. */
-function setup(ids = [MINER]) {
+function setup(ids = [MINER], startEpochs?: number) {
 	const layout = range(0, 48).map((i) => [0, 300].map((at) => partition(range(600 * i + at, 600 * i + at + 300))));
 	const [cursorsOf, holders] = [sharedCursors(), []];
 	const miners = localMiners({ ...layout }, [], cursorsOf('reader'));
 	const checked = new Map(ids.map((miner) => [miner, new Set<number>()]));
+	const readEpochs: number[] = [];
 	const faults = { isChainDown: false };
 	const sleep = async (ms: number) => {
 		miners.inputs.height += Math.ceil(ms / EPOCH_MS) - 1;
@@ -49,19 +50,22 @@ function setup(ids = [MINER]) {
 					state: (miner) => ({ ...miners.report().state, miner }),
 					check: async (miner, sectors) => {
 						if (faults.isChainDown) throw new PosterError('chain-timeout', 'test');
+						readEpochs.push(miners.inputs.height);
 						for (const sector of sectors) checked.get(miner).add(sector);
 					},
 				},
 				sectorsPerMinute: () => sectorsPerMinute,
 				doubtEpoch: () => -1,
+				startEpochs: () => startEpochs,
 				isFollowing: () => miners.inputs.height < end,
 				inTurn: (_key, all) => all,
 			},
 		);
-		for (await precheck.run(); miners.inputs.height < end; await precheck.run()) await sleep(60 * EPOCH_MS);
+		for (await precheck.run(); miners.inputs.height < end; await precheck.run())
+			await sleep((startEpochs ? 1 : 60) * EPOCH_MS);
 		return miners.report().alarms;
 	};
-	return { miners, holders, checked, faults, run };
+	return { miners, holders, checked, faults, readEpochs, run };
 }
 
 /** At these rates a batch takes 6 s, which the test stretches to an epoch: a fifth of the rate. */
@@ -79,6 +83,17 @@ test('a pre-check that cannot keep up continues where it stopped, across restart
 	assert.match(alarm.facts.advice, /needs more than 20\./);
 	assert.deepEqual(await run('chain-2', FAST, 2 * PERIOD + 900), []);
 	assert.equal(miners.report().summary.precheck.checked, live);
+});
+
+test('pre-checks avoid the reads of Curio, and reach every sector even if no proof lands', async () => {
+	const { miners, checked, readEpochs, run } = setup([MINER], 20);
+	assert.deepEqual(await run('chain', FAST, PERIOD), []);
+	assert.equal(checked.get(MINER).size, miners.report().summary.live);
+	assert.deepEqual(
+		readEpochs.filter((epoch) => epoch % 60 < 20),
+		[],
+		'Curio reads when a deadline opens',
+	);
 });
 
 test('miners with the same deadlines share a rate that is too low', async () => {
@@ -129,7 +144,10 @@ test('pre-checks take the nearest deadline first, keep to the rate, and run on o
 		};
 		const inTurn = (_key, ids) => ids.toSorted();
 		const options = { health, sectorsPerMinute: () => rate, isFollowing: () => true, doubtEpoch: () => -1, inTurn };
-		return new Precheck({ queries, members, clock, cursors: cursorsOf(self), signal }, options);
+		return new Precheck(
+			{ queries, members, clock, cursors: cursorsOf(self), signal },
+			{ ...options, startEpochs: () => undefined },
+		);
 	};
 	await on('a', 'b', 0).run();
 	const leader = on('a', 'b', 60);
