@@ -69,7 +69,7 @@ test('without a chain node, a storage fault is critical, and a risk only if no c
 test('a miner of Damocles is at risk without a storage node', async () => {
 	using world = await startHealthy([ADAPTER, storage('s1')], attached('damocles', 'shadow'));
 	await inject(world, 'storage-role-removed s1');
-	assert.match((await expectNext(world, 'critical role-missing')).text, /roster set s1 --roles \S*storage/);
+	assert.match((await expectNext(world, 'critical role-missing')).text, /roster set s1 --add-roles storage/);
 	assert.deepEqual(await statesOf(world), ['at-risk']);
 });
 

@@ -122,12 +122,12 @@ export function notGranted(role: Role, miner: ActorId, ready: RosterPeer | undef
 	if (ready === undefined) {
 		return {
 			reason,
-			advice: `Add a ${role} node for it with \`poster-node roster invite --name ${role}-${minerAddress(miner)} --roles ${role}\`.`,
+			advice: `Add a ${role} node for it with \`poster-node roster invite --name ${role}-${minerAddress(miner)} --roles ${role === 'submitter' ? 'chain,submitter' : role}\`.`,
 		};
 	}
 	const flags = [
-		!ready.roles.includes(role) && `--roles ${[...ready.roles, role].join()}`,
-		!isAssigned(ready, miner) && `--miners ${[...ready.miners, miner].map((id) => minerAddress(id)).join()}`,
+		!ready.roles.includes(role) && `--add-roles ${role}`,
+		!isAssigned(ready, miner) && `--add-miners ${minerAddress(miner)}`,
 		role === 'prover' && ready.slots === 0 && '--slots 1',
 	];
 	const command = `poster-node roster set ${ready.name} ${flags.filter(Boolean).join(' ')}`;
@@ -137,7 +137,7 @@ export function notGranted(role: Role, miner: ActorId, ready: RosterPeer | undef
 function notConfigured(role: Role, miner: ActorId, granted: readonly RosterPeer[]): RoleFault {
 	return {
 		reason: `no ${role} node of the roster has that role for ${minerAddress(miner)} in its running config`,
-		advice: `Add a [${role}] section in config.toml on ${anyOf(granted)}, and restart that node.`,
+		advice: `Add a [${role}] section in config.toml on ${anyOf(granted)}, as in bootstrap/all-in-one.toml, and restart that node.`,
 	};
 }
 

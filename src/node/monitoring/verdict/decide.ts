@@ -275,7 +275,7 @@ function splitDoubt({ address }: MinerPath, [root]: readonly Incident[]): Unknow
 function ownDoubt({ inRoster, synced }: Standing): Unknown | undefined {
 	if (!inRoster) {
 		const reason = 'This node is not in the roster, so the other members ignore it.';
-		return unknown('not-synced', reason, 'Ask a member, or add this node with `poster-node roster invite`.');
+		return unknown('not-synced', reason, 'Ask a member. `poster-node doctor` prints the command that adds this node.');
 	}
 	const advice = 'If this lasts, run `poster-node doctor`.';
 	return synced ? undefined : unknown('not-synced', 'This node is still syncing with the other members.', advice);

@@ -37,12 +37,10 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 
 /** Passes if the storage nodes that work can check every sector. */
 function checkedStorage(path: MinerPath): Check {
-	const nodes = path
-		.members('storage')
-		.map((member) => ({
-			member,
-			check: allOf(...path.parts(member, 'storage'), failedBy(path.faults('read', member))),
-		}));
+	const nodes = path.members('storage').map((member) => ({
+		member,
+		check: allOf(...path.parts(member, 'storage'), failedBy(path.faults('read', member))),
+	}));
 	const lost = path.sectorsLostWith(nodes.flatMap(({ member, check }) => (check.state === 'passed' ? [] : member)));
 	const [first = missing(path, 'storage'), ...rest] = nodes.map(({ check }) => check);
 	const check = lost === 0 ? (anyOf([first, ...rest]) as Check) : allOf(first, ...rest);

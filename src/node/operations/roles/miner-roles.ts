@@ -37,7 +37,7 @@ export function serveMinerRoles(parts: Parts, members: Pick<MemberDirectory, 'li
 		'POST /roster/miner': withBody(Body, async ({ miner }): Promise<MinerRolesReport> => {
 			if (!minerIds(roster()).includes(miner)) {
 				throw new PosterError('roster-unknown-miner', `the roster has no miner ${minerAddress(miner)}`, {
-					advice: 'Add it with `poster-node roster miner add`.',
+					advice: `Add it with \`poster-node roster miner add ${minerAddress(miner)}\`.`,
 				});
 			}
 			const { items } = core.view((item, epochsLeft) => item.miner === miner && epochsLeft > 0);

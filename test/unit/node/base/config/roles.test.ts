@@ -69,7 +69,7 @@ test('the fix for a role that is configured but not granted is a whole command',
 	const advice = (peer, subject) => missingRoles(allInOne, roster([1000], peer), self).get(subject).advice;
 	assert.match(
 		advice({ roles: ['chain'], slots: 0 }, 'f01000/prover'),
-		/`poster-node roster set n --roles chain,prover --slots 1`/,
+		/`poster-node roster set n --add-roles prover --slots 1`/,
 	);
-	assert.match(advice({ miners: [1001] }, 'f01000/chain'), /`poster-node roster set n --miners f01001,f01000`/);
+	assert.match(advice({ miners: [1001] }, 'f01000/chain'), /`poster-node roster set n --add-miners f01000`/);
 });
