@@ -45,6 +45,7 @@ export async function borrowSenders(options: BorrowOptions): Promise<void> {
 	);
 	const warnings = warningsOf(loans);
 	for (const warning of warnings) printRemark(`Warning for ${warning}`);
+	const powers = [...new Set(loans.flatMap(({ member, power }) => (power ? safeText(`${member}: ${power}`) : [])))];
 	const edited = loans.length > 0 ? await enterLoans(options, rows, loans) : undefined;
 	const now = await chosenMiners(node, options.miner);
 	const ready = now.flatMap(({ miner, sender }) => (sender === null ? [] : miner)).join();
@@ -52,6 +53,7 @@ export async function borrowSenders(options: BorrowOptions): Promise<void> {
 		...loans.map(
 			({ miner, sender, member, reason }) => `${minerAddress(miner)} borrows ${sender} on ${member}. ${reason}`,
 		),
+		...powers,
 		...(edited ? [edited.text] : []),
 		`No mode has changed. To send the proofs, run \`poster-node mode ${ready} active${homeFlag(options.home)}\`.`,
 		wayBackAdvice(ready, homeFlag(options.home)),
@@ -60,7 +62,7 @@ export async function borrowSenders(options: BorrowOptions): Promise<void> {
 	if (left.length === 0)
 		return printResult(
 			options.json,
-			{ ...edited?.json, changed: edited !== undefined, miners: now, warnings },
+			{ ...edited?.json, changed: edited !== undefined, miners: now, warnings, powers },
 			() => text,
 		);
 	if (ready !== '' && !options.json) printText(text);

@@ -138,11 +138,11 @@ const submitter = z
 				trade:
 					'The node never signs a more expensive message, so a low limit can miss a deadline when the base fee is high.',
 			}),
-		wallets: z.array(wallet).min(1).max(1024).default(['node']).register(optionDocs, {
+		wallets: z.array(wallet).max(1024).default(['node']).register(optionDocs, {
 			what: 'Where the keys of the senders are. The node submits for every miner of the roster whose key it finds.',
 			unit: '"node", paths of Lotus key files, or directories of *.key files',
 			trade:
-				'"node" signs in the full node and needs a token with sign permission. A key file (mode 0600) signs locally and needs a token with write permission. A new key in the full node or in a directory needs no reload.',
+				'"node" signs in the full node and needs a token with sign permission. A key file (mode 0600) signs locally and needs a token with write permission. A new key in the full node or in a directory needs no reload. With an empty list the node signs nothing, and a read token suffices.',
 			example: '["/etc/poster-node/keys"]',
 		}),
 		miners: z.array(signedMiner).max(1024).default([]).register(optionDocs, {

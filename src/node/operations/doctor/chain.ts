@@ -17,6 +17,7 @@ import { adviceOf, type Setup } from '../../../domain/setup.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import { duration } from '../../../text/format.ts';
 import { configuredEpochMs } from '../../base/config/config.ts';
+import { minerPower, signingPower } from '../../base/config/powers.ts';
 import { servedMiners, walletsOf } from '../../base/config/served-miners.ts';
 import { toolOf } from '../../monitoring/observations/members/setup.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
@@ -89,11 +90,25 @@ export class ChainChecks implements AsyncDisposable {
 		const permission = requiredPermission(this.#node.config);
 		// The sender check covers the key in a single full node.
 		const senders = this.#reachable.length > 1 ? await this.#sendersInFullNode() : [];
-		const checks = this.#reachable.flatMap(({ chain }) => [...chain.checks(permission, senders)]);
-		yield* await this.#each(checks, async ([url, check]) => {
-			const error = await check().catch(expected);
-			return error ? this.#failure(error, url) : ok(`${url} grants ${permission}`);
+		const checks = this.#reachable.flatMap(({ chain }) =>
+			[...chain.checks(permission, senders)].map(([url, check]) => ({ chain, url, check })),
+		);
+		yield* await this.#each(checks, async ({ chain, url, check }) => {
+			try {
+				await check();
+				const granted = await chain.permissions();
+				// The answer shows which program this is.
+				await chain.version();
+				// A strong token endangers no proof, so it must not fail `doctor --strict`.
+				return ok(
+					signingPower({ label: url, program: chain.program, granted }, permission) ?? `${url} grants ${permission}`,
+				);
+			} catch (error) {
+				return this.#failure(error, url);
+			}
 		});
+		const power = minerPower(this.#node.config);
+		if (power !== undefined) yield ok(power);
 	}
 
 	async *miners(): Findings {

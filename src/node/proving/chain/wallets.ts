@@ -34,7 +34,7 @@ type KeyState = 'in-file' | 'in-full-node' | 'missing' | 'lost';
 
 /** The token permission that a node needs. In Lotus, MpoolPush needs write and WalletSignMessage needs sign (`api/api_full.go`). */
 export function requiredPermission({ submitter }: Config): 'read' | 'write' | 'sign' {
-	if (submitter === undefined) return 'read';
+	if (walletsOf(submitter).length === 0) return 'read';
 	return walletsOf(submitter).includes(IN_FULL_NODE) ? 'sign' : 'write';
 }
 

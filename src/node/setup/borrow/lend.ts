@@ -1,28 +1,28 @@
 /** Makes a running chain node sign with its full node's wallet. */
 import { networkInterfaces } from 'node:os';
-import { dirname, join, relative } from 'node:path';
+import { dirname, relative } from 'node:path';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { isUnreachable } from '../../../adapters/chain/errors.ts';
-import { LotusChain, type LotusChainComponents } from '../../../adapters/chain/lotus-chain.ts';
+import { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
 import type { EndpointOptions } from '../../../adapters/chain/rpc-endpoint.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { tokenCommand } from '../../../domain/setup.ts';
 import { mapAtOnce } from '../../../ports/semaphore.ts';
+import { signingPower } from '../../base/config/powers.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';
-import type { Needs } from '../../base/node-base.ts';
 import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
 import { endpointOptions } from '../../proving/chain/open-full-node.ts';
 import { IN_FULL_NODE } from '../../proving/chain/wallets.ts';
 import { localFullNodes } from '../discovery/sources.ts';
 import { addWallet } from '../senders/submitter-config.ts';
 import { chooseKey, keysOf } from './choose-key.ts';
+import type { Loan, LoanParts } from './loan.ts';
 
-export interface LendParts extends LotusChainComponents, Needs<'home' | 'settings' | 'roster'> {
+export interface LendParts extends LoanParts {
 	readonly chain: LotusChain | undefined;
-	readonly reloader: { settings(): { readonly file: string }; reload(cause: 'command'): Promise<unknown> };
 	/** The addresses that lotus-miner keeps for other messages than proofs. */
 	readonly reserved: (miner: ActorId) => readonly string[];
 }
@@ -32,6 +32,8 @@ export interface Choice {
 	/** Null if no key is usable. */
 	readonly sender: string | null;
 	readonly reason: string;
+	/** What the lender's token permits, and for how long. Absent before release 0.9. */
+	readonly power?: string | undefined;
 }
 
 type Access = EndpointOptions & { readonly tokenFile?: string | undefined };
@@ -39,6 +41,7 @@ type Access = EndpointOptions & { readonly tokenFile?: string | undefined };
 /** The config changes only if some miner gets a key. `token` is for the first full node. */
 export async function lendKeys(
 	parts: LendParts,
+	loan: Loan,
 	miners: readonly ActorId[],
 	taken: Set<string>,
 	token: string | undefined,
@@ -47,7 +50,7 @@ export async function lendKeys(
 	const connect = (...endpoints: EndpointOptions[]): LotusChain =>
 		trials.adopt(new LotusChain(parts, { endpoints, network: parts.roster().network }), (trial) => trial.close());
 	const endpoints = await Promise.all(fullNodesOf(parts.settings.current).map(endpointOptions));
-	const stronger = await strongerAccess(parts, endpoints[0] as EndpointOptions, token, connect);
+	const { stronger, granted } = await strongerAccess(parts, endpoints[0] as EndpointOptions, token, connect);
 	const chain = stronger ? connect(stronger) : connect(...endpoints);
 	const head = await chain.head();
 	const found = await mapAtOnce(miners, limits.minersPerCommand, async (miner) => ({
@@ -67,29 +70,43 @@ export async function lendKeys(
 			if (choice.sender !== null) taken.add(choice.sender);
 			return { miner, ...choice };
 		});
-	if (choices.some(({ sender }) => sender !== null)) await enableWallet(parts, miners, stronger);
-	return choices;
+	const keys = choices.flatMap(({ sender }) => sender ?? []);
+	if (keys.length === 0) return choices;
+	const addedWallet = !walletsOf(parts.settings.current.submitter).includes(IN_FULL_NODE);
+	const tokenFile = await enableWallet(parts, loan, miners, stronger);
+	const term = (await loan.record({ keys, tokenFile, addedWallet }))
+		? 'The token goes back with the last borrowed key, if the earlier token is enough for the senders that remain.'
+		: 'The node had this token before, and keeps it.';
+	const { label } = parseApiInfo(endpoints[0]?.url ?? '');
+	const power = [signingPower({ label, program: parts.chain?.program, granted }, 'sign') ?? [], term].flat().join(' ');
+	return choices.map((choice) => ({ ...choice, power }));
 }
 
-/** Undefined if the token in use can sign, or if that full node is down. Rejects `chain-permission` if no token can. */
+/**
+ * `stronger` is absent if the token in use can sign, or if that full node is down. `granted` belongs to the token that will
+ * sign. Rejects `chain-permission` if no token can.
+ */
 async function strongerAccess(
 	{ chain }: LendParts,
 	current: EndpointOptions,
 	token: string | undefined,
 	connect: (endpoint: EndpointOptions) => LotusChain,
-): Promise<Access | undefined> {
+): Promise<{ stronger?: Access; granted: readonly string[] }> {
 	const { url } = current;
+	let granted: readonly string[] = [];
 	const maySign = async (access: Access): Promise<boolean> => {
-		const granted = await connect(access).permissions().catch(expected);
-		return isPosterError(granted) ? access === current && isUnreachable(granted) : granted.includes('sign');
+		const answer = await connect(access).permissions().catch(expected);
+		if (isPosterError(answer)) return access === current && isUnreachable(answer);
+		granted = answer;
+		return granted.includes('sign');
 	};
-	if (await maySign(current)) return undefined;
-	if (token !== undefined && (await maySign({ url, token }))) return { url, token };
+	if (await maySign(current)) return { granted };
+	if (token !== undefined && (await maySign({ url, token }))) return { stronger: { url, token }, granted };
 	// Never send one full node's token to another.
 	for (const local of (await localFullNodes(process.env)).filter((one) => serverOf(one.url) === serverOf(url))) {
 		const read = await endpointOptions(local).catch(expected);
 		const found = !isPosterError(read) && (read.token ?? parseApiInfo(local.url).token);
-		if (found && (await maySign({ url, token: found }))) return { ...local, url, token: found };
+		if (found && (await maySign({ url, token: found }))) return { stronger: { ...local, url, token: found }, granted };
 	}
 	throw new PosterError('chain-permission', `No token for ${parseApiInfo(url).label} has sign permission`, {
 		advice: `Repeat the command with --token-file FILE. \`${tokenCommand(chain?.program, 'sign')}\` on that full node prints the token.`,
@@ -103,21 +120,20 @@ function serverOf(url: string): string {
 	return `${['localhost', '0.0.0.0', ...own].includes(hostname) ? '' : hostname}:${port}`;
 }
 
+/** Returns the token file that it wrote into the config. */
 async function enableWallet(
-	{ home, settings, reloader }: LendParts,
+	{ settings, reloader }: LendParts,
+	loan: Loan,
 	miners: readonly ActorId[],
 	access: Access | undefined,
-): Promise<void> {
+): Promise<string | undefined> {
 	const isEnabled = () => miners.every((miner) => walletsOf(settings.current.submitter, miner).includes(IN_FULL_NODE));
 	const { file } = reloader.settings();
-	const saved = join(home.paths.root, 'chain-token-sign');
-	if (access && !access.tokenFile) await writeFileAtomic(saved, `${access.token}\n`, 0o600);
-	const undo = await addWallet(file, IN_FULL_NODE, access && (access.tokenFile ?? relative(dirname(file), saved)));
-	await reloader.reload('command').catch(async (error: unknown) => {
-		await undo?.();
-		throw error;
-	});
-	if (isEnabled() && (undo || !access)) return;
+	if (access && !access.tokenFile) await writeFileAtomic(loan.savedToken, `${access.token}\n`, 0o600);
+	const tokenFile = access && (access.tokenFile ?? relative(dirname(file), loan.savedToken));
+	const undo = await addWallet(file, IN_FULL_NODE, tokenFile);
+	await loan.reload(undo);
+	if (isEnabled() && (undo || !access)) return tokenFile;
 	throw new PosterError('wallet-not-allowed', `The node cannot add the full node's wallet to ${file}`, {
 		advice:
 			'Add "node" to submitter.wallets, remove submitter.miners, and name a token that can sign in chain.token_file. Then repeat the command.',

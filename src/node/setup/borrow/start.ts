@@ -12,6 +12,7 @@ import type { Needs } from '../../base/node-base.ts';
 import { PROFILE } from '../../monitoring/observations/members/profile.ts';
 import { setups } from '../../monitoring/observations/members/setup.ts';
 import { type Choice, type LendParts, lendKeys } from './lend.ts';
+import { Loan } from './loan.ts';
 import { risksOfLoan, type Signer } from './risks.ts';
 
 const Body = z.object({ miners: list(u53, limits.rosterMiners), token: z.string().optional() });
@@ -22,7 +23,10 @@ const BORROW: Query<z.infer<typeof Request>, readonly Choice[]> = {
 	// No role is enough, so the caller needs an operator key.
 	callers: { roles: [], miner: ({ miners }) => miners[0] ?? 0 },
 	request: Request,
-	response: list(z.object({ miner: u53, sender: text.nullable(), reason: shownText }), limits.rosterMiners),
+	response: list(
+		z.object({ miner: u53, sender: text.nullable(), reason: shownText, power: shownText.optional() }),
+		limits.rosterMiners,
+	),
 };
 
 /** A chain node's answer for a miner. */
@@ -36,9 +40,12 @@ type Parts = LendParts & Needs<'core' | 'queries' | 'control' | 'values' | 'vers
 
 export function startBorrow(node: Parts) {
 	if (node.chain !== undefined) {
+		const loan = new Loan(node);
 		node.queries.handle(BORROW, ({ miners, taken, token }) => {
 			const senders = node.roster().miners.map(({ sender }) => sender);
-			return lendKeys(node, miners.map(actorId), new Set([...taken, ...senders]), token && parseToken(token));
+			return loan.inTurn(() =>
+				lendKeys(node, loan, miners.map(actorId), new Set([...taken, ...senders]), token && parseToken(token)),
+			);
 		});
 	}
 	return serve(node.control, {

@@ -1,7 +1,7 @@
-/** Adds a wallet to a node's config, and keeps the operator's text. */
+/** Edits the wallets and the token file in a node's config, and keeps the operator's text. */
 import { statSync } from 'node:fs';
 import { realpath, stat } from 'node:fs/promises';
-import { expected } from '../../../domain/errors.ts';
+import { expected, isPosterError } from '../../../domain/errors.ts';
 import { type Config, resolveConfig } from '../../base/config/config.ts';
 import { parseLayer } from '../../base/config/layers.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
@@ -9,6 +9,9 @@ import { writeFileAtomic } from '../../base/home/files.ts';
 import { IN_FULL_NODE } from '../../proving/chain/wallets.ts';
 import { MAX_FEE } from '../discovery/draft.ts';
 import { readText } from '../discovery/foreign-file.ts';
+
+/** Comments out the token file that a borrowed one replaces. */
+const REPLACED = '# before --borrow: ';
 
 /** The directories in which the submitter looks for the key of any miner. */
 export function keyFolders({ submitter }: Config): readonly string[] {
@@ -25,26 +28,47 @@ export async function addWallet(
 	wallet: string,
 	tokenFile?: string,
 ): Promise<(() => Promise<void>) | undefined> {
+	const undo = await editConfig(
+		file,
+		(text, config) => withWallet(tokenFile ? withTokenFile(text, tokenFile) : text, config, wallet),
+		({ submitter }) => submitter?.miners.length === 0 && submitter.wallets.includes(wallet),
+	).catch(expected);
+	return isPosterError(undo) ? undefined : undo;
+}
+
+/** Returns the function that undoes the edit, or undefined if `accepts` refuses the result. Rejects like `loadConfig`. */
+export async function editConfig(
+	file: string,
+	change: (text: string, config: Config) => string,
+	accepts: (next: Config) => boolean | Promise<boolean>,
+): Promise<(() => Promise<void>) | undefined> {
 	const resolve = (text: string): Promise<Config> => resolveConfig(parseLayer(text, file), file);
 	const write = async (text: string) => writeFileAtomic(await realpath(file), text, (await stat(file)).mode & 0o777);
-	try {
-		const before = (await readText(file)) ?? '';
-		const text = withWallet(tokenFile ? withTokenFile(before, tokenFile) : before, await resolve(before), wallet);
-		const { submitter } = await resolve(text);
-		if (submitter?.miners.length !== 0 || !submitter.wallets.includes(wallet)) return undefined;
-		await write(text);
-		return () => write(before);
-	} catch (error) {
-		expected(error);
-		return undefined;
-	}
+	const before = (await readText(file)) ?? '';
+	const text = change(before, await resolve(before));
+	if (!(await accepts(await resolve(text)))) return undefined;
+	await write(text);
+	return () => write(before);
+}
+
+/** Undoes `withTokenFile`, unless the operator has named another file since. The last replaced line is the oldest. */
+export function withoutTokenFile(text: string, path: string): string {
+	const rest = text.replace(`\ntoken_file = ${JSON.stringify(path)}`, '');
+	return rest === text ? text : rest.replace(new RegExp(`^(.*)${REPLACED}`, 's'), '$1');
+}
+
+export function withoutFullNodeWallet(text: string): string {
+	return text.replace(/^([ \t]*(?:submitter\.)?wallets\s*=\s*\[[^\]]*?)"node"(?:\s*, ?)?/m, '$1');
 }
 
 function withTokenFile(text: string, path: string): string {
 	const line = `token_file = ${JSON.stringify(path)}`;
 	const section = /^([ \t]*\[chain\].*)((?:\r?\n(?![ \t]*\[).*)*)/m;
 	if (!section.test(text)) return `${text.trimEnd()}\n\n[chain]\n${line}\n`;
-	return text.replace(section, (_, head, body) => `${head}\n${line}${body.replace(/^[ \t]*token_file\s*=/m, '# $&')}`);
+	return text.replace(
+		section,
+		(_, head, body) => `${head}\n${line}${body.replace(/^[ \t]*token_file\s*=/m, `${REPLACED}$&`)}`,
+	);
 }
 
 function withWallet(text: string, { submitter }: Config, wallet: string): string {
