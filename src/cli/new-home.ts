@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import type { Role, Roster } from '../domain/roster.ts';
 import { saveConfig } from '../node/entry/config.ts';
-import type { Draft, Survey, SurveyFlags } from '../node/entry/setup.ts';
+import { type Draft, type Survey, type SurveyFlags, tokenNotes } from '../node/entry/setup.ts';
 import { type Choice, choicesOf } from './render/choices.ts';
 
 export interface NewHomeOptions extends SurveyFlags {
@@ -43,7 +43,7 @@ export async function writeConfig(
 		};
 	}
 	await saveConfig(file, draft.layer);
-	return { chosen, notes: [...draft.notes] };
+	return { chosen, notes: [...draft.notes, ...(await tokenNotes(draft.config))] };
 }
 
 /** The host name, reduced to a valid member name. */

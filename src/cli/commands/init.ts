@@ -18,6 +18,7 @@ import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roste
 import {
 	attachmentFor,
 	draftConfig,
+	isBesideMiner,
 	MAX_SLOTS,
 	type Survey,
 	surveyChain,
@@ -58,7 +59,16 @@ async function createMesh(options: InitOptions): Promise<void> {
 	const attachment = attach && (await attachmentFor(attach, survey, root));
 	const miners = minersOf(survey);
 	const network = survey.findings.get('network') ?? 'mainnet';
-	const draft = await draftConfig(survey, { file, roles: options.roles, miners, defaults: attachment?.sections ?? {} });
+	const isGuest =
+		attach === undefined && !miners.some(hasSender) && !('prover' in survey.shared) && isBesideMiner(survey);
+	const draft = await draftConfig(survey, {
+		file,
+		roles: options.roles,
+		miners,
+		isGuest,
+		defaults: attachment?.sections ?? {},
+	});
+	if (isGuest && (options.gpus ?? options.slots) === undefined) survey.findings.drop('prover');
 	checkNetwork(draft.config, network);
 	const config = hasOwnConfig(file) ? undefined : draft.config;
 	const [identity, operator] = [Ed25519Identity.generate(), Ed25519Identity.generate()];
@@ -76,7 +86,12 @@ async function createMesh(options: InitOptions): Promise<void> {
 	if (attach !== undefined) {
 		chosen.push({ setting: 'attached to', value: attach, source: null });
 		if (watches) chosen.push({ setting: 'mode', value: 'watch', source: null });
-		notes.push(...blindSpots(attach, roles));
+		notes.push(...blindSpots(attach, roles, draft.config));
+	}
+	if (config?.prover !== undefined && options.params === undefined && mustFetch(config)) {
+		notes.push(
+			`Proof parameters are missing in ${config.proofs.params}. Before you download them, look for FIL_PROOFS_PARAMETER_CACHE in the unit of your miner software. To use that directory, set proofs.params in ${file}, as --params does.`,
+		);
 	}
 	if (!discover && config !== undefined) {
 		notes.push(
@@ -114,7 +129,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 }
 
 /** What an attached mesh with these roles cannot see or do. */
-function blindSpots(attach: Caller, roles: readonly Role[]): string[] {
+function blindSpots(attach: Caller, roles: readonly Role[], { storage }: Config): string[] {
 	const [hasChain, hasStorage] = [roles.includes('chain'), roles.includes('storage')];
 	const noSectors =
 		attach === 'damocles'
@@ -125,7 +140,7 @@ function blindSpots(attach: Caller, roles: readonly Role[]): string[] {
 			? []
 			: 'Without a full node, the mesh answers requests but sees no deadline, power or landed proof. To add one, see docs/adapters.md#without-a-full-node.',
 		hasStorage ? [] : `${noSectors}, see docs/adapters.md#sectors.`,
-		hasChain && hasStorage
+		hasChain && hasStorage && storage?.proxy === undefined
 			? 'Sectors on other machines count as at risk until a node can read them. See docs/adapters.md#sectors.'
 			: [],
 	].flat();
@@ -145,8 +160,11 @@ function nextStep({ home, roles }: InitOptions, config: Config | undefined): str
 	const { root, config: file } = homePaths(home);
 	if (config === undefined || roles?.join() === 'bootstrap') return '';
 	if (configuredRoles(config).length === 0) return `configure this machine's roles in ${file}, then run: `;
-	const mustFetch = config.proofs.testParameters === undefined && missingParameters(config).length > 0;
-	return mustFetch ? `poster-node params fetch${homeFlag(root)} && ` : '';
+	return mustFetch(config) ? `poster-node params fetch${homeFlag(root)} && ` : '';
+}
+
+function mustFetch(config: Config): boolean {
+	return config.proofs.testParameters === undefined && missingParameters(config).length > 0;
 }
 
 /** Throws `usage` without a miner, or if the senders do not match the miners. */

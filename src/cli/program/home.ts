@@ -97,7 +97,7 @@ function addMachineFlags(target: Command): Command {
 		.option('--conf-dir <dir>', "directory with a shared config.toml, which this node's config overrides", pathText)
 		.option('--storage <dir>', 'directory that contains sealed/ and cache/ (repeatable)', pathList)
 		.option('--gpus <devices>', 'GPUs to prove on: all, none, 0,1 or device=2', flag(parseGpus))
-		.option('--slots <count>', 'CPU proving slots (default: 1 without a GPU)', count(1, 64))
+		.option('--slots <count>', 'CPU proving slots (default: 1 without a GPU)', count(0, 64))
 		.option(
 			'--full-node <api info>',
 			'URL of a full node, or the output of `lotus auth api-info` (repeatable)',

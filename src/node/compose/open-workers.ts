@@ -1,7 +1,7 @@
 /** Starts a node's workers, checks the machine's resources, and finds the proof types that it can prove and verify. */
 import { join } from 'node:path';
 import { raceSignal } from 'race-signal';
-import { expected } from '../../domain/errors.ts';
+import { expected, isPosterError } from '../../domain/errors.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Log } from '../../ports/log.ts';
@@ -17,7 +17,7 @@ import {
 import { reserveSlotNames } from '../proving/workers/builtin-provers.ts';
 import { CARDS_FILE } from '../proving/workers/card-numbers.ts';
 import { gpuCommand, nativeCommand, verifies } from '../proving/workers/native-command.ts';
-import { hasRoomForReserve, withoutReserve } from '../proving/workers/reserve-memory.ts';
+import { hasRoomForReserve, withIdleGpus, withoutReserve } from '../proving/workers/reserve-memory.ts';
 import { checkCores, checkResources, gpuNeeds, slotsInMemory, thisMachine } from '../proving/workers/resources.ts';
 import { startWorkers, type Workers } from '../proving/workers/workers.ts';
 import { openProxy } from './open-proxy.ts';
@@ -66,9 +66,10 @@ export async function openWorkers(
 	const winningTypes = config.winning && (await raceSignal(readWinningTypes(config, workers.verifier, log), signal));
 	const configured = { config, members: peers.length, ...keys, winning: winningTypes?.provable ?? [] };
 	if (!isBesideNode) await raceSignal(workers.startProvers(gpuNeeds(configured)), signal);
-	const dropped = hasRoomForReserve(configured, machine) ? [] : reserveSlotNames(config);
+	const working = isPosterError(commands.gpuCommand) ? withIdleGpus(configured) : configured;
+	const dropped = hasRoomForReserve(working, machine) ? [] : reserveSlotNames(config);
 	if (dropped.length > 0) log.warn({}, 'not enough memory for the reserve slot: a failed GPU has no stand-in here');
-	const wanted = dropped.length === 0 ? configured : withoutReserve(configured);
+	const wanted = dropped.length === 0 ? working : withoutReserve(working);
 	const kept = workers.slots.filter(({ name }) => !dropped.includes(name));
 	workers.setMemoryMode(checkResources(wanted, machine));
 	const slots = slotsInMemory(kept, wanted, machine);

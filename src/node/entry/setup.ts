@@ -3,7 +3,9 @@
 export { attachmentFor } from '../setup/discovery/attach.ts';
 export { type Draft, draftConfig } from '../setup/discovery/draft.ts';
 export type { Facts, Findings } from '../setup/discovery/findings.ts';
+export { isBesideMiner } from '../setup/discovery/guest.ts';
 export { type Survey, type SurveyFlags, surveyChain, surveyMachine, surveyMiner } from '../setup/discovery/survey.ts';
+export { tokenNotes } from '../setup/discovery/token-notes.ts';
 export { readInviteArgument } from '../setup/join/invite-argument.ts';
 export { MAX_SLOTS } from '../setup/join/messages.ts';
 export { redeem, type Welcome } from '../setup/join/redeem.ts';

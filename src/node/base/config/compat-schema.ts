@@ -16,6 +16,17 @@ const endpoint = z
 	);
 const endpoints = z.array(endpoint).max(64);
 const ENDPOINTS = 'API info strings, or "$NAME" for an environment variable';
+const minerEndpoints = z
+	.array(
+		z.union([endpoint, z.strictObject({ url: apiInfo.trim(), token_file: path })], {
+			error: 'expected an API info string, or { url = URL, token_file = path }',
+		}),
+	)
+	.max(64);
+const MINER_ENDPOINTS = `{ url = URL, token_file = path }, ${ENDPOINTS}`;
+
+/** An entry of these lists in a `Config`. `loadConfig` puts the token of `tokenFile` into `url`. */
+export type EndpointEntry = string | { readonly url: string; readonly tokenFile: string };
 
 export const listenAddress = z.string().superRefine((text, context) => {
 	try {
@@ -46,9 +57,9 @@ export const foreignStorage = {
 		trade: 'A running node picks up new stores. The stores must be mounted at the same paths as on the manager.',
 		example: '"~/.damocles-manager/sector-manager.cfg"',
 	}),
-	proxy: endpoints.optional().register(optionDocs, {
+	proxy: minerEndpoints.optional().register(optionDocs, {
 		what: 'lotus-miner or Curio nodes whose sectors this node serves without mounting them.',
-		unit: ENDPOINTS,
+		unit: MINER_ENDPOINTS,
 		trade: 'Needs an admin token. These sectors are unreadable while that node is down. Local paths are read first.',
 		example: '["$MINER_API_INFO"]',
 	}),
@@ -62,9 +73,9 @@ export const foreignStorage = {
 
 const lotusWorker = z
 	.strictObject({
-		api_info: endpoints.min(1).default(['$MINER_API_INFO']).register(optionDocs, {
+		api_info: minerEndpoints.min(1).default(['$MINER_API_INFO']).register(optionDocs, {
 			what: 'The lotus-miner nodes to register with.',
-			unit: ENDPOINTS,
+			unit: MINER_ENDPOINTS,
 			trade: 'Use the output of `lotus-miner auth api-info --perm admin`. Each miner must be in the roster.',
 		}),
 		repos: z.array(path).max(64).optional().register(optionDocs, {

@@ -10,12 +10,13 @@ import { decodeText } from '../../../input/values.ts';
 import { mounts } from '../../../mounts/index.ts';
 import { registerSecret } from '../../../text/safe-text.ts';
 import { readSecretFile } from '../home/files.ts';
-import { ENV_REFERENCE } from './compat-schema.ts';
+import { ENV_REFERENCE, type EndpointEntry } from './compat-schema.ts';
 import { readToken } from './token-file.ts';
 
 /** Throws `config-invalid`. An address that is listed twice counts once. */
-export function rpcTargets(option: string, entries: readonly string[]): RpcTarget[] {
-	const targets = entries.map((entry) => {
+export function rpcTargets(option: string, entries: readonly EndpointEntry[]): RpcTarget[] {
+	const targets = entries.map((given) => {
+		const entry = typeof given === 'string' ? given : given.url;
 		const name = ENV_REFERENCE.exec(entry)?.[1];
 		const text = name === undefined ? entry : process.env[name];
 		if (text === undefined || text === '') throw invalid(option, `${name} is not set in the node's environment`);
@@ -29,7 +30,7 @@ export function rpcTargets(option: string, entries: readonly string[]): RpcTarge
 }
 
 /** Like `rpcTargets`, for servers that need a token. */
-export function minerTargets(option: string, entries: readonly string[], fallbackToken?: string): RpcTarget[] {
+export function minerTargets(option: string, entries: readonly EndpointEntry[], fallbackToken?: string): RpcTarget[] {
 	return rpcTargets(option, entries).map(({ href, label, token = fallbackToken }) => {
 		if (token === undefined) throw invalid(option, `${label} has no token`);
 		registerSecret(token);

@@ -2,11 +2,13 @@
 
 import { dirname, resolve } from 'node:path';
 import type { z } from 'zod';
+import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { damoclesPaths, lotusPaths } from '../../../compat/storage/store-paths.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isPublicNetwork } from '../../../domain/network.ts';
 import { mounts } from '../../../mounts/index.ts';
+import type { EndpointEntry } from './compat-schema.ts';
 import { endpointsFromEnv, fromEnv } from './environment.ts';
 import { PUBLIC_GATEWAYS } from './fields.ts';
 import { defaultMessage, explainIssues, redact } from './issues.ts';
@@ -16,6 +18,7 @@ import { type Origin, originsOf } from './origins.ts';
 import { parsePath } from './paths.ts';
 import { configSchema } from './schema.ts';
 import { walletsOf } from './served-miners.ts';
+import { readToken } from './token-file.ts';
 
 /** Config errors to print. The rest are only counted. */
 const CONFIG_ISSUES = 10;
@@ -68,8 +71,28 @@ async function resolveLayers(layer: Table, file: string, overrides: Table): Prom
 	const config = validate(overlay(table, overrides), file, layers.map((one) => one.file).join(' on top of '));
 	await checkFiles(config, file);
 	const origins = originsOf(config, layers.with(0, { file: resolve(file), table: layer }), overrides, process.env);
-	const storage = config.storage && { ...config.storage, paths: await storagePaths(config.storage) };
-	return { config: { ...config, ...(storage && { storage }) }, origins };
+	const storage = config.storage && {
+		...config.storage,
+		paths: await storagePaths(config.storage),
+		...(config.storage.proxy && { proxy: await withTokens('storage.proxy', config.storage.proxy, file) }),
+	};
+	const lotusWorker = config.lotusWorker && {
+		...config.lotusWorker,
+		apiInfo: await withTokens('lotus_worker.api_info', config.lotusWorker.apiInfo, file),
+	};
+	return { config: { ...config, ...(storage && { storage }), ...(lotusWorker && { lotusWorker }) }, origins };
+}
+
+/** Reads the token files, so that a reload sees a new token as a changed entry. */
+function withTokens(option: string, entries: readonly EndpointEntry[], file: string): Promise<EndpointEntry[]> {
+	return Promise.all(
+		entries.map(async (entry) => {
+			if (typeof entry === 'string') return entry;
+			await checkReadable(`${option}.token_file`, entry.tokenFile, file);
+			const token = await readToken(entry.tokenFile, 'lotus-miner auth create-token --perm admin');
+			return { ...entry, url: `${token}:${parseApiInfo(entry.url, 'v0').href}` };
+		}),
+	);
 }
 
 /** Adds the paths that the files of Lotus and Damocles list now. Rejects `config-path`. */

@@ -71,7 +71,9 @@ export function unwrap(schema: unknown, value?: unknown): unknown {
 		const list = schema.options.find((option) => option instanceof z.ZodArray);
 		const isNumber = typeof value === 'number' || (typeof value === 'string' && /^\s*\d+\s*$/.test(value));
 		const number = list && isNumber ? schema.options.find((option) => option instanceof z.ZodNumber) : undefined;
-		return number ?? list ?? schema;
+		const table =
+			typeof value === 'object' ? schema.options.find((option) => option instanceof z.ZodObject) : undefined;
+		return number ?? list ?? table ?? schema;
 	}
 	if (schema instanceof z.ZodOptional || schema instanceof z.ZodDefault || schema instanceof z.ZodPrefault) {
 		return unwrap(schema.unwrap(), value);

@@ -43,6 +43,8 @@ export class Redaction {
 		if (/^(gpuW|w)orker$/.test(name) && Array.isArray(value))
 			return value.map((word, index) => (index === 0 ? word : this.#opaque(word)));
 		if (Array.isArray(value)) return value.map((item) => this.option(name, item));
+		if (isTable(value) && ENDPOINTS.includes(name))
+			return { url: this.option(name, value['url']), tokenFile: this.option('tokenFile', value['tokenFile']) };
 		if (isTable(value))
 			return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, this.option(key, item)]));
 		if (typeof value !== 'string') return value;

@@ -1,5 +1,6 @@
 /** The options that a reload applies. `LiveConfig` applies only these, and docs/config.md marks them. */
 import { isDeepStrictEqual } from 'node:util';
+import type { EndpointEntry } from './compat-schema.ts';
 import { rpcTargets } from './compat-targets.ts';
 import type { Config } from './config.ts';
 
@@ -14,7 +15,7 @@ const HAS_LOCAL_PATHS: Condition = {
 	holds: (...[current, wanted]) => [current, wanted].every(({ storage }) => Boolean(storage?.paths.length)),
 };
 
-function onlyTokens(entriesOf: (config: Config) => readonly string[] | undefined): Condition {
+function onlyTokens(entriesOf: (config: Config) => readonly EndpointEntry[] | undefined): Condition {
 	const servers = (config: Config, key: string): unknown =>
 		entriesOf(config) && rpcTargets(key, entriesOf(config) ?? []).map(({ href }) => href);
 	return {

@@ -9,7 +9,7 @@ import { readSecretFile } from '../home/files.ts';
 const TOKEN_BYTES = 4096;
 
 /** Rejects `chain-token`, `key-mode`, `file-io`. */
-export async function readToken(path: string): Promise<string> {
+export async function readToken(path: string, command = 'lotus auth create-token'): Promise<string> {
 	const bytes = await readSecretFile(path, TOKEN_BYTES, mounts);
 	try {
 		return parseToken(decodeText(bytes ?? new Uint8Array()));
@@ -17,7 +17,7 @@ export async function readToken(path: string): Promise<string> {
 		if (!isPosterError(error, 'bad-value')) throw error;
 		const problem = bytes === undefined ? 'does not exist' : 'must contain exactly one token';
 		throw new PosterError('chain-token', `${path} ${problem}`, {
-			advice: 'Save the output of `lotus auth create-token` in this file.',
+			advice: `Save the output of \`${command}\` in this file.`,
 			meta: { path },
 		});
 	}

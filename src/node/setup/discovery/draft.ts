@@ -80,11 +80,21 @@ export async function draftConfig(
 	const present = await pathsWithReplicas(paths);
 	const absent = paths.filter((path) => !present.includes(path));
 	if (absent.length > 0) notes.push(`These storage paths have no sealed/ directory: ${absent.join(', ')}`);
-	Object.assign(layer, await fitGpus(survey, { layer, config: await resolveConfig(layer, file), proc }, notes));
+	const { sections, needsReserve } = await fitGpus(
+		survey,
+		{ layer, config: await resolveConfig(layer, file), proc },
+		notes,
+	);
+	Object.assign(layer, sections);
 	const config = await resolveConfig(layer, file);
 	notes.push(...limitNotes(survey, config, miners));
 	const { prover } = layer;
-	if (!isTable(prover) || !Array.isArray(prover['slots']) || fitsReserve(config, machine ?? (await thisMachine())))
+	if (
+		needsReserve ||
+		!isTable(prover) ||
+		!Array.isArray(prover['slots']) ||
+		fitsReserve(config, machine ?? (await thisMachine()))
+	)
 		return { layer, config, notes };
 	notes.push('This machine has too little memory for a reserve CPU slot, so it has no stand-in for a failed GPU.');
 	layer['prover'] = { ...prover, slots: prover['slots'].filter((slot) => !isTable(slot) || !slot['reserve']) };
@@ -129,9 +139,15 @@ async function foundLayer(
 	notes: string[],
 ): Promise<Table> {
 	const chain = chainSection(findings.get('fullNodes'));
-	const storage = findings.get('storage')?.section;
+	const [local, proxy] = [findings.get('storage')?.section, findings.get('proxies')];
+	const storage = proxy === undefined ? local : { ...local, proxy };
+	if (proxy !== undefined) {
+		notes.push(
+			'lotus-miner has sectors outside the storage paths of this machine. They are read through Lotus, with storage.proxy (docs/adapters.md#proxy-storage).',
+		);
+	}
 	const { slots = [], external: wanted = [] } = findings.get('prover') ?? {};
-	const external = storage === undefined || roles?.includes('storage') === false ? [] : wanted;
+	const external = local === undefined || roles?.includes('storage') === false ? [] : wanted;
 	if (external.length < wanted.length)
 		notes.push('A Damocles ext-prover needs --storage, so a built-in slot replaces it.');
 	const submits = chain !== undefined && miners.some(hasSender);

@@ -26,6 +26,8 @@ export interface Facts {
 	readonly minerApis: readonly Endpoint[];
 	/** The [storage] section, and the directories that it names today. */
 	readonly storage: { readonly section: Table; readonly paths: readonly string[] };
+	/** The API info of each lotus-miner that has sectors outside these directories. */
+	readonly proxies: readonly string[];
 	readonly prover: { readonly slots: readonly Table[]; readonly external: readonly Table[] };
 	readonly params: string;
 	readonly maxFee: string;

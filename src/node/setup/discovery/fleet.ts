@@ -1,6 +1,7 @@
 /** Reads the paths that an operator names for `init` or `roster miner import`. Their miners and storage paths add up. */
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { PosterError } from '../../../domain/errors.ts';
 import { parseFil } from '../../../input/values.ts';
 import { readCurioLayers } from './curio.ts';
@@ -9,6 +10,16 @@ import type { ForeignFile } from './foreign-file.ts';
 import { compact } from './machine-flags.ts';
 import { askMiner, listSectorMiners } from './probes.ts';
 import { readPath, STDIN } from './read-path.ts';
+
+/** The facts that do not add up. */
+const SINGLE_FACTS = [
+	['prover', 'provers'],
+	['fullNodes', 'full nodes'],
+	['params', 'parameters'],
+] as const;
+
+const byOrigin = (a: Source, b: Source): number => a.origin.localeCompare(b.origin, 'en');
+const has = (source: Source, key: keyof Facts): boolean => [source[key] ?? []].flat().length > 0;
 
 export interface FleetOptions {
 	readonly env: NodeJS.ProcessEnv;
@@ -32,12 +43,19 @@ export async function addFleet(
 		sources.push(...found);
 		if (layer !== undefined) layers.push(layer);
 	}
+	// The order of the paths must not decide. Only the miners keep it, because --sender follows them.
+	const ranked = sources.toSorted(byOrigin);
 	if (layers.length > 0) sources.push(readCurioLayers(layers, findings));
 	if (needsMiners) await completeMiners(sources, findings);
-	findings.add(...combined(sources), ...sources);
-	const taken = findings.origin('prover');
-	for (const { origin } of sources.filter((source) => source.prover !== undefined && source.origin !== taken))
-		findings.notes.push(`The provers of ${origin} are not taken, because those of ${taken} come first.`);
+	ranked.push(...sources.slice(ranked.length));
+	findings.add(...combined(ranked, sources), ...ranked);
+	for (const [key, what] of SINGLE_FACTS) {
+		const others = ranked.filter((source) => has(source, key) && !isDeepStrictEqual(source[key], findings.get(key)));
+		for (const { origin } of others)
+			findings.notes.push(
+				`The ${what} of ${origin} are not taken, because those of ${findings.origin(key)} come first.`,
+			);
+	}
 	return sources;
 }
 
@@ -71,19 +89,19 @@ async function completeMiners(sources: Source[], findings: Findings): Promise<vo
 }
 
 /** One source for each fact that adds up, so that each names its own origins. */
-function combined(sources: readonly Source[]): Source[] {
+function combined(sources: readonly Source[], asTyped: readonly Source[]): Source[] {
 	const combine = <K extends keyof Facts>(
 		key: K,
 		merge: (values: Facts[K][]) => Facts[K],
 		from = sources,
 	): Source[] => {
-		const having = from.filter((source) => [source[key] ?? []].flat().length > 0);
+		const having = from.filter((source) => has(source, key));
 		const origin = [...new Set(having.map((source) => source.origin))].join(', ');
 		return having.length === 0 ? [] : [{ origin, [key]: merge(having.map((source) => source[key] as Facts[K])) }];
 	};
 	const repos = sources.filter(({ kind }) => kind === 'lotus-miner');
 	return [
-		...combine('miners', union),
+		...combine('miners', union, asTyped),
 		...combine('sectorSizes', union),
 		...combine('storage', combineStorage),
 		...combine('minerApis', union, repos),

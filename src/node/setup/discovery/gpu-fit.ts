@@ -7,23 +7,30 @@ import type { Config } from '../../base/config/config.ts';
 import { isTable, type Table } from '../../base/config/normalize.ts';
 import { gpuBytesNeeded } from '../../proving/workers/resources.ts';
 import { shareLocks } from './gpu-sharing.ts';
-import { readCards } from './gpus.ts';
-import type { Survey } from './survey.ts';
+import { RESERVE_SLOT, readCards } from './gpus.ts';
+import { NVIDIA_SMI, type Survey } from './survey.ts';
 
 const MANUAL = 'docs/gpus.md#building-the-worker';
 
 const isGpu = ({ kind }: Table): boolean => kind === 'gpu';
 
-/** Returns the sections that replace those of `layer`. `config` is that layer, resolved. */
+interface Fit {
+	/** They replace those of the layer. */
+	readonly sections?: Table;
+	/** True if only the reserve slot can prove until a GPU works. */
+	readonly needsReserve?: boolean;
+}
+
+/** `config` is `layer`, resolved. */
 export async function fitGpus(
-	{ flags, env, gpuError }: Survey,
+	{ flags, env, findings, gpuError }: Survey,
 	{
 		layer: { prover, native },
 		config,
 		proc,
 	}: { readonly layer: Table; readonly config: Config; readonly proc: string },
 	notes: string[],
-): Promise<Table> {
+): Promise<Fit> {
 	if (!isTable(prover)) return {};
 	const slots = [prover['slots']].flat().filter(isTable);
 	const gpus = slots.filter(isGpu);
@@ -40,8 +47,9 @@ export async function fitGpus(
 		typeof worker === 'string'
 			? undefined
 			: `this installation has no GPU worker, and ${worker.obstacle}. Install an archive made with \`npm run release -- --gpu ${backend}\`, or build the worker`;
-	// The operator who names devices may add the worker to the config afterwards.
-	const isNamed = Array.isArray(flags.gpus);
+	// The operator who asks for GPUs may install the worker afterwards. `all` does not ask for a card that is too small.
+	const stays = (reason: string | undefined): boolean =>
+		findings.origin('prover') !== NVIDIA_SMI && (flags.gpus !== 'all' || reason === noWorker);
 	const unfit = Map.groupBy(
 		gpus,
 		({ device }) =>
@@ -55,20 +63,26 @@ export async function fitGpus(
 		const names = `GPU ${group.map(({ device }) => Number(device)).join(', ')}`;
 		const entries = group.map(({ device }) => `{ kind = "gpu", device = ${Number(device)} }`).join(', ');
 		notes.push(
-			isNamed
+			stays(reason)
 				? `${names} cannot prove yet: ${reason} (${MANUAL}).`
 				: `Left out ${names}: ${reason}. Then put ${entries} into prover.slots, and make any CPU slot there { reserve = true } (${MANUAL}).`,
 		);
 	}
-	const dropped = isNamed ? [] : [...unfit.values()].flat();
+	const dropped = [...unfit].flatMap(([reason, group]) => (stays(reason) ? [] : group));
 	const kept = slots.filter((slot) => !dropped.includes(slot));
-	if (!kept.some(isGpu)) return { prover: { ...prover, slots: cpuSlots(slots, config) } };
+	if (!kept.some(isGpu)) return { sections: { prover: { ...prover, slots: cpuSlots(slots) } } };
+	const needsReserve =
+		noWorker !== undefined && !config.prover?.external.length && kept.every((slot) => isGpu(slot) || slot['reserve']);
+	if (needsReserve)
+		notes.push('Until you install the GPU worker and restart the node, a reserve slot proves on the CPU.');
+	if (needsReserve && kept.every(isGpu)) kept.push(RESERVE_SLOT);
 	if (worker === 'buildable')
 		notes.push('The GPU worker is not built yet, and a service cannot build it. `poster-node doctor` builds it.');
-	return {
+	const sections = {
 		prover: { ...prover, slots: await shareLocks(kept, cards, proc, notes) },
 		...(backend !== config.native.gpuBackend && { native: { ...(isTable(native) && native), gpu_backend: backend } }),
 	};
+	return { sections, needsReserve };
 }
 
 /** An archive may bring only the OpenCL worker. */
@@ -84,10 +98,8 @@ function tooSmall(card: Card | undefined, { proofs }: Config): string | undefine
 	return `the ${card.name} has ${mib(card.totalBytes)} of memory, and a proof needs ${mib(needed)}. Install a larger card`;
 }
 
-/** Without GPUs, a CPU slot proves unless something else does. It keeps the first GPU's limits, such as `miners`. */
-function cpuSlots(slots: readonly Table[], { prover }: Config): Table[] | 0 {
+/** Without GPUs, a CPU slot proves. */
+function cpuSlots(slots: readonly Table[]): Table[] {
 	const others = slots.filter((slot) => !isGpu(slot) && !slot['reserve']);
-	if (others.length > 0) return others;
-	const { device: _device, lock_dir: _lock, ...options } = slots[0] ?? {};
-	return prover?.external.length ? 0 : [{ ...options, kind: 'cpu' }];
+	return others.length > 0 ? others : [{ kind: 'cpu' }];
 }

@@ -1,18 +1,15 @@
 /** Finds the Lotus, Curio and Damocles processes that may use a card, and shares their lock (bellperson `gpu/locks.rs`). */
 import { execFile } from 'node:child_process';
 import { constants } from 'node:fs';
-import { access, readdir, readFile, stat } from 'node:fs/promises';
+import { access, stat } from 'node:fs/promises';
 import { isAbsolute, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import type { Card } from '../../../adapters/native/cards.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { isVisible } from './gpus.ts';
+import { minerProcesses } from './programs.ts';
 
-/** Linux keeps 15 characters of a program's name. */
-const SEALERS = /^(lotus-miner|lotus-worker|curio|damocles-worker|damocles-manage)/;
-/** Other variables may hold secrets. */
-const VARIABLES = /^(TMPDIR|CUDA_VISIBLE_DEVICES|BELLMAN_NO_GPU|BELLPERSON_GPUS_PER_LOCK)=(.*)$/s;
 /** Only a SupraSeal build contains this log line (bellperson `groth16/prover/supraseal.rs`). */
 const SUPRASEAL = 'with SupraSeal is being used';
 /** A reboot may remove these folders, and a slot is out of service without its `lock_dir`. */
@@ -71,19 +68,9 @@ function usersOf(card: Card, sealers: readonly Sealer[]): Sealer[] {
 /** nvidia-smi does not list an idle sealer, and `proc` may hide that of another user. */
 async function findSealers(cards: readonly Card[], proc: string): Promise<Sealer[]> {
 	const programs = new Map(cards.flatMap(({ users }) => users.map(({ pid, program }) => [pid, program] as const)));
-	const pids = (await readdir(proc).catch(() => [])).map(Number).filter(Number.isInteger);
 	const sealers: Sealer[] = [];
-	for (const pid of new Set([...programs.keys(), ...pids])) {
-		const folder = join(proc, String(pid));
-		const read = (name: string): Promise<string | undefined> =>
-			readFile(join(folder, name), 'utf8').catch(() => undefined);
-		const program = [programs.get(pid), (await read('comm'))?.trim()].find((name) => SEALERS.test(name ?? ''));
-		if (program === undefined) continue;
-		const matches = (await read('environ'))?.split('\0').map((line) => VARIABLES.exec(line));
-		const env =
-			matches && Object.fromEntries(matches.flatMap((match) => (match ? [[String(match[1]), match[2]] as const] : [])));
-		sealers.push({ pid, program, env: env ?? {}, ...(await lockOf(program, folder, env)) });
-	}
+	for (const { pid, program, env } of await minerProcesses(proc, programs))
+		sealers.push({ pid, program, env: env ?? {}, ...(await lockOf(program, join(proc, String(pid)), env)) });
 	return sealers;
 }
 

@@ -1,8 +1,20 @@
 /** The guest profile leaves the memory, CPU time and cards of a machine to the miner's own programs. */
+
+import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+import { isLoopback } from '../../../compat/listen.ts';
 import type { Table } from '../../base/config/normalize.ts';
+import { toml } from '../../base/config/template.ts';
+import { hasMinerRepo } from './sources.ts';
 import type { Survey } from './survey.ts';
 
 const LOWEST_PRIORITY = 19;
+
+/** A program may be stopped just now, or hidden from this user. So its repo and its API count too. */
+export function isBesideMiner({ processes = [], findings, env }: Survey): boolean {
+	const hosts = findings.get('minerApis')?.map(({ url }) => new URL(parseApiInfo(url).href).hostname) ?? [];
+	const hasLocalApi = hosts.some((host) => isLoopback(host.replace(/^\[|\]$/g, '')));
+	return processes.length > 0 || hasLocalApi || findings.get('repos') !== undefined || hasMinerRepo(env);
+}
 
 /** The flags override this layer. An external prover is left out, because it may use any card and any amount of memory. */
 export function guestLayer({ shared }: Survey): Table {
@@ -12,7 +24,9 @@ export function guestLayer({ shared }: Survey): Table {
 	};
 }
 
-export function guestNote({ flags: { gpus = [] } }: Survey): string {
+export function guestNote({ flags: { gpus = [] }, findings }: Survey): string {
+	const { slots = [], external = [] } = findings.get('prover') ?? {};
+	const unused = [...slots.map(toml), ...external.map(({ bin }) => String(bin))].join(', ');
 	const cards = gpus.length === 0 ? 'no GPU unless you pass --gpus' : 'only the GPUs of --gpus';
-	return `Beside the miner's own programs, the prover uses the low memory mode, the lowest priority and ${cards}. To give a node more, edit prover.memory_mode, native.nice and prover.slots in its config.toml (docs/proving.md#beside-a-miner).`;
+	return `Beside the miner's own programs, the prover uses the low memory mode, the lowest priority and ${cards}. To give a node more, edit prover.memory_mode, native.nice and prover.slots in its config.toml (docs/proving.md#beside-a-miner).${unused && ` Left out from ${findings.origin('prover')}: ${unused}`}`;
 }

@@ -65,9 +65,10 @@ function configNotes(findings: Findings, config: Config | undefined): string[] {
 		);
 	}
 	const registered = config?.lotusWorker?.apiInfo;
-	const hrefs = rpcTargets('lotus_worker.api_info', registered?.filter((entry) => !entry.startsWith('$')) ?? []).map(
-		({ href }) => href,
-	);
+	const hrefs = rpcTargets(
+		'lotus_worker.api_info',
+		registered?.filter((entry) => typeof entry !== 'string' || !entry.startsWith('$')) ?? [],
+	).map(({ href }) => href);
 	const apis = (findings.get('minerApis') ?? []).map(({ url }) => parseApiInfo(url, 'v0'));
 	const others = apis.filter(({ href }) => !hrefs.includes(href)).map(({ label }) => label);
 	if (registered !== undefined && others.length > 0)

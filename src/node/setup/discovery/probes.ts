@@ -4,7 +4,7 @@ import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { isUnreachable } from '../../../adapters/chain/errors.ts';
 import { SOCKETS } from '../../../adapters/chain/lotus-chain.ts';
 import { permissionsOf } from '../../../adapters/chain/permissions.ts';
-import { RpcEndpoint } from '../../../adapters/chain/rpc-endpoint.ts';
+import { programOf, RpcEndpoint } from '../../../adapters/chain/rpc-endpoint.ts';
 import { existingPaths, probeStorage } from '../../../adapters/native/probe-storage.ts';
 import { createClock } from '../../../adapters/observe/clock.ts';
 import { createMetrics } from '../../../adapters/observe/metrics.ts';
@@ -17,6 +17,7 @@ import { limits } from '../../../domain/limits.ts';
 import { canonicalNetwork } from '../../../domain/network.ts';
 import { SECTOR_SIZES, type SectorSizeName } from '../../../domain/parameters.ts';
 import { parseMiner, parseSectorSize, parseSize } from '../../../input/values.ts';
+import type { TokenFacts } from '../../base/config/powers.ts';
 import { readToken } from '../../base/config/token-file.ts';
 import type { Endpoint, Findings, Source } from './findings.ts';
 
@@ -77,6 +78,15 @@ export async function readOnlyEndpoints(endpoints: readonly Endpoint[]): Promise
 		}),
 	);
 	return readOnly.flat();
+}
+
+/** Rejects with `chain-…`. */
+export async function askToken(endpoint: Endpoint): Promise<TokenFacts> {
+	const [rpc, { signal }] = [await open(endpoint, 'v1'), new AbortController()];
+	const granted = await permissionsOf(rpc, 'sign', signal);
+	if (granted.includes('sign'))
+		await rpc.call({ method: 'Version', params: [], read: programOf }, signal).catch(expected);
+	return { label: parseApiInfo(endpoint.url).label, program: rpc.program, granted };
 }
 
 async function sectorSize(call: Call, miner: string, network: string): Promise<SectorSizeName> {

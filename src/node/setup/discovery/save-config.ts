@@ -9,28 +9,40 @@ import { writeFileAtomic } from '../../base/home/files.ts';
 const MODE = 0o600;
 
 /** Moves each token into a file of its own, which the node reloads when the token is replaced. */
-export async function saveConfig(file: string, { chain, ...others }: Table): Promise<void> {
-	const { storage } = others;
-	const miner = isTable(storage) ? storage['lotus_miner'] : undefined;
-	const layer: Table = {
-		...others,
-		chain: isTable(chain) ? await extractTokens(chain, dirname(file), 'chain-token') : chain,
-		...(isTable(storage) &&
-			isTable(miner) && {
-				storage: { ...storage, lotus_miner: await extractTokens(miner, dirname(file), 'miner-token', 'v0') },
-			}),
+export async function saveConfig(file: string, layer: Table): Promise<void> {
+	const { chain, storage, lotus_worker: worker } = layer;
+	const tokens = new Map<string, string>();
+	const extract = (entry: Table, name: string, version?: 'v0'): Table => {
+		if (typeof entry['url'] !== 'string') return entry;
+		const { href, token } = parseApiInfo(entry['url'], version);
+		if (token === undefined || entry['token_file'] !== undefined) return { ...entry, url: href };
+		tokens.set(name, token);
+		return { ...entry, url: href, token_file: name };
 	};
-	await writeFileAtomic(file, configText(layer), MODE);
+	// Several options can name one lotus-miner, whose token is then renewed in one file.
+	const miners = new Set<string>();
+	const ofMiner = (given: unknown): unknown => {
+		if (Array.isArray(given)) return given.map((url: unknown) => ofMiner({ url }));
+		if (!isTable(given)) return given;
+		const { href } = parseApiInfo(String(given['url']), 'v0');
+		return extract(given, numbered('miner-token', [...miners.add(href)].indexOf(href)), 'v0');
+	};
+	const [first, ...fallback] = (isTable(chain) ? [chain, chain['fallback']] : [])
+		.flat()
+		.filter(isTable)
+		.map((entry, index) => extract(entry, numbered('chain-token', index)));
+	const text = configText({
+		...layer,
+		...(first && { chain: { ...first, ...(fallback.length > 0 && { fallback }) } }),
+		...(isTable(worker) && { lotus_worker: { ...worker, api_info: ofMiner(worker['api_info']) } }),
+		...(isTable(storage) && {
+			storage: { ...storage, lotus_miner: ofMiner(storage['lotus_miner']), proxy: ofMiner(storage['proxy']) },
+		}),
+	});
+	for (const [name, token] of tokens) await writeFileAtomic(join(dirname(file), name), `${token}\n`, MODE);
+	await writeFileAtomic(file, text, MODE);
 }
 
-async function extractTokens(section: Table, folder: string, name: string, version?: 'v0'): Promise<Table> {
-	const { url, fallback } = section;
-	if (typeof url !== 'string') return section;
-	const { href, token } = parseApiInfo(url, version);
-	const isInline = token !== undefined && section['token_file'] === undefined;
-	if (isInline) await writeFileAtomic(join(folder, name), `${token}\n`, MODE);
-	const others =
-		Array.isArray(fallback) &&
-		(await Promise.all(fallback.map((entry, index) => extractTokens(entry, folder, `${name}-${index + 2}`))));
-	return { ...section, url: href, ...(isInline && { token_file: name }), ...(others && { fallback: others }) };
+function numbered(name: string, index: number): string {
+	return index === 0 ? name : `${name}-${index + 1}`;
 }

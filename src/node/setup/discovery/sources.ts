@@ -1,4 +1,5 @@
 /** Collects what the given files, the environment and the usual repos say about this machine. */
+import { existsSync } from 'node:fs';
 import { minerAddress } from '../../../codec/address.ts';
 import type { Caller } from '../../../compat/adapter-list.ts';
 import type { Role } from '../../../domain/roster.ts';
@@ -31,9 +32,17 @@ export interface SourceFlags {
 	readonly join?: string;
 }
 
+function repoPath([usual, ...variables]: readonly [string, ...string[]], env: NodeJS.ProcessEnv): string {
+	return variables.map((name) => fromEnv(env, name, expandPath)).find(Boolean) ?? expandPath(usual);
+}
+
+export function hasMinerRepo(env: NodeJS.ProcessEnv): boolean {
+	return Object.values(MINER_REPOS).some((repos) => repos.some((names) => existsSync(repoPath(names, env))));
+}
+
 /** The full nodes of FULLNODE_API_INFO and of the Lotus daemon's repo. */
 export async function localFullNodes(env: NodeJS.ProcessEnv): Promise<readonly Endpoint[]> {
-	const [findings, repo] = [new Findings(), fromEnv(env, DAEMON_REPO[1], expandPath) ?? expandPath(DAEMON_REPO[0])];
+	const [findings, repo] = [new Findings(), repoPath(DAEMON_REPO, env)];
 	const { sources = [] } = (await findings.optional(repo, () => readPath(repo, findings, env))) ?? {};
 	return [...(endpointsFromEnv(env, 'FULLNODE_API_INFO') ?? []), ...sources.flatMap(({ fullNodes = [] }) => fullNodes)];
 }
@@ -74,10 +83,10 @@ export async function addSources(
 		...(findings.get('fullNodes') === undefined ? [DAEMON_REPO] : []),
 		...(hasMiner ? [] : systems.flatMap((name) => [...MINER_REPOS[name]])),
 	];
-	for (const [usual, ...variables] of repos) {
-		const repo = variables.map((name) => fromEnv(env, name, expandPath)).find(Boolean) ?? expandPath(usual);
+	for (const names of repos) {
+		const repo = repoPath(names, env);
 		const read = async (): Promise<readonly Source[]> => (await readPath(repo, findings, env)).sources;
-		const sources = await (usual === DAEMON_REPO[0] ? findings.optional(repo, read) : findings.storageFile(repo, read));
+		const sources = await (names === DAEMON_REPO ? findings.optional(repo, read) : findings.storageFile(repo, read));
 		findings.add(...(sources ?? []));
 	}
 }

@@ -10,13 +10,17 @@ import { Findings, type Source } from './findings.ts';
 import { gpuSlots, listGpus } from './gpus.ts';
 import { flagLayer, type MachineFlags } from './machine-flags.ts';
 import { askFullNode, askMiner, listSectorMiners, readSectorFiles, SECTOR_FILES } from './probes.ts';
+import { type MinerProcess, minerProcesses, parameterSources } from './programs.ts';
+import { findRemoteStores } from './remote-stores.ts';
 import { addSources, type SourceFlags } from './sources.ts';
 
 export const COMMAND_LINE = 'the command line';
+export const NVIDIA_SMI = 'nvidia-smi';
 
 export interface SurveyFlags extends MachineFlags, SourceFlags {
 	/** If false, only the flags count. */
 	readonly discover?: boolean;
+	readonly invite?: string;
 	readonly network?: string;
 	readonly miner?: readonly ActorId[];
 	readonly sender?: readonly string[];
@@ -28,12 +32,21 @@ export interface Survey {
 	readonly findings: Findings;
 	/** The config that --conf-dir names, or an empty table. */
 	readonly shared: Table;
+	readonly processes?: readonly MinerProcess[];
 	/** Why nvidia-smi may have listed too few GPUs. */
 	readonly gpuError?: string | undefined;
 }
 
-/** Precedence: flags, the shared config, --from, the environment, the usual repos. `file` is the config to be written. */
-export async function surveyMachine(flags: SurveyFlags, env: NodeJS.ProcessEnv, file: string): Promise<Survey> {
+/**
+ * Precedence: flags, the shared config, --from, the environment, the usual repos, the running programs.
+ * `file` is the config to be written, and `proc` the proc filesystem.
+ */
+export async function surveyMachine(
+	flags: SurveyFlags,
+	env: NodeJS.ProcessEnv,
+	file: string,
+	proc = '/proc',
+): Promise<Survey> {
 	const { network, miner: miners, sectorSize: sectorSizes, params, storage: paths } = flags;
 	const findings = new Findings();
 	const given = await flagLayer(flags, [], env);
@@ -47,11 +60,13 @@ export async function surveyMachine(flags: SurveyFlags, env: NodeJS.ProcessEnv, 
 	if (flags.confDir !== undefined) findings.add(sharedSource(shared, String(given['extends'])));
 	if (flags.discover === false) return { flags, env, findings, shared };
 	await addSources(findings, flags, env);
-	if (findings.get('prover') !== undefined) return { flags, env, findings, shared };
+	const processes = await minerProcesses(proc);
+	findings.add(...(await parameterSources(processes)));
+	if (findings.get('prover') !== undefined) return { flags, env, findings, shared, processes };
 	const { devices, error: gpuError } = await listGpus(env);
 	if (devices.length > 0)
-		findings.add({ origin: 'nvidia-smi', prover: { slots: await gpuSlots(devices, env), external: [] } });
-	return { flags, env, findings, shared, gpuError };
+		findings.add({ origin: NVIDIA_SMI, prover: { slots: await gpuSlots(devices, env), external: [] } });
+	return { flags, env, findings, shared, processes, gpuError };
 }
 
 /** A shared file can be incomplete, so only its valid sections count here. The finished config is checked as a whole. */
@@ -74,8 +89,16 @@ function sharedSource(shared: Table, origin: string): Source {
 	};
 }
 
-/** Asks lotus-miner, if the miner or the storage paths are still unknown. */
-export async function surveyMiner({ findings }: Survey): Promise<void> {
+/** Asks lotus-miner for the miner and its storage. */
+export async function surveyMiner({ findings, flags, shared }: Survey): Promise<void> {
+	await completeFromMiner(findings);
+	// One proxy serves the whole mesh, and each further one would lock Lotus's index once a minute.
+	const isFirstNode = (flags.join ?? flags.invite) === undefined;
+	if (isFirstNode && !('storage' in shared) && (flags.roles?.includes('storage') ?? true))
+		await findRemoteStores(findings);
+}
+
+async function completeFromMiner(findings: Findings): Promise<void> {
 	const [api] = findings.get('minerApis') ?? [];
 	const needsPaths = findings.get('storage') === undefined;
 	if (api === undefined || (findings.get('miners') !== undefined && !needsPaths)) return;

@@ -50,8 +50,9 @@ writeFileSync(DAMOCLES, '[sealing]\nallowed_miners = [1000]\n[[processors.window
 // biome-ignore format: a table
 for (const [name, machine, slots, note] of [
 	['no worker and no toolkit', { env: {}, cards: [A, B] }, [CPU], /Left out GPU 0, 1: .*nvcc is not in PATH.*--gpu cuda.*device = 1/],
-	['--gpus all --slots 0 without a worker', { env: {}, flags: { gpus: 'all', slots: 0 } }, [CPU], /Left out GPU 0/],
-	['a Damocles processor without a worker', { env: {}, flags: { from: [DAMOCLES] } }, [{ ...CPU, cpus: '0' }], /Left out GPU 0/],
+	['--gpus all --slots 0 without a worker', { env: {}, flags: { gpus: 'all', slots: 0 } }, [gpu(0), RESERVE], /GPU 0 cannot prove yet/],
+	['--gpus all with a small card and no worker', { env: {}, cards: [SMALL, A], flags: { gpus: 'all' } }, [gpu(1), RESERVE], /Left out GPU 0/],
+	['a Damocles processor without a worker', { env: {}, flags: { from: [DAMOCLES] } }, [{ ...gpu(0), cpus: '0' }, RESERVE], /GPU 0 cannot prove yet/],
 	['a named device without a worker', { env: {}, flags: { gpus: [0] } }, [gpu(0), RESERVE], /GPU 0 cannot prove yet/],
 	['a toolkit without Rust', { env: {}, tools: { nvcc: 'sm_90' } }, [CPU], /cargo is not in PATH/],
 	['an old toolkit', { env: {}, tools: { nvcc: 'sm_86', cargo: '' } }, [CPU], /CUDA 11.8/],
