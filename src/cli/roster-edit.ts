@@ -21,12 +21,15 @@ import {
 	saveRoster,
 	signRoster,
 	supersedes,
+	undoCommands,
 	verifyRoster,
 } from '../node/entry/roster.ts';
 import type { Identity } from '../ports/identity.ts';
+import { shellCommand } from '../text/shell.ts';
 import { type ControlClient, findControl } from './control-client.ts';
+import { homeFlag } from './home-flag.ts';
 import type { SigningOptions } from './operator.ts';
-import { printResult } from './output.ts';
+import { printRemark, printResult } from './output.ts';
 import { inTurn } from './roster-turn.ts';
 
 /** How long a roster command waits for the running members to take its edit, and how often it looks. */
@@ -57,6 +60,9 @@ export interface Edited extends Pick<Known, 'home' | 'node'> {
 		readonly hash: string;
 		readonly spread: boolean;
 		readonly changed: boolean;
+		readonly warnings: readonly string[];
+		/** The commands that undo the edit, in order. */
+		readonly undo: readonly string[];
 	};
 	readonly text: string;
 }
@@ -77,11 +83,17 @@ export async function changeRoster(options: SigningOptions, evolve: Edit['evolve
 }
 
 export async function editRoster(options: SigningOptions, edit: Edit): Promise<Edited> {
-	const { next, ...mesh } = await inTurn(options.home, () => deliver(options, edit));
+	const { next, warnings, ...mesh } = await inTurn(options.home, () => deliver(options, edit));
 	const { home, newest, node } = mesh;
 	const { roster, hash } = next;
 	const { version } = roster;
-	const json = { version, hash, spread: node !== undefined, changed: next !== newest };
+	const key = options.operatorKey === undefined ? [] : ['--operator-key', options.operatorKey];
+	const undo = undoCommands(newest, next).map(
+		(words) => `poster-node roster ${shellCommand([...words, ...key])}${homeFlag(home.paths.root)}`,
+	);
+	for (const warning of warnings) printRemark(`Warning: ${warning}`);
+	if (warnings.length > 0) printRemark(`To undo this edit, run \`${undo.join('`, then `')}\`.`);
+	const json = { version, hash, spread: node !== undefined, changed: next !== newest, warnings, undo };
 	const result = { home, node, roster, json };
 	if (!json.changed)
 		return { ...result, text: `Nothing was changed. Roster version ${version} already has this edit.` };
@@ -93,10 +105,13 @@ export async function editRoster(options: SigningOptions, edit: Edit): Promise<E
 /** `next` is `newest` itself if the edit changes nothing. */
 interface Delivered extends Known {
 	readonly next: SignedRoster;
+	readonly warnings: readonly string[];
 }
 
 /** The node signs a roster for each machine that joins. An edit that such a roster overtakes starts again from it. */
 async function deliver(options: SigningOptions, { evolve, prepare }: Edit): Promise<Delivered> {
+	const { checkEdit } = await import('./roster-check.ts');
+	let warnings: readonly string[] = [];
 	for (let tries = 1; ; tries++) {
 		const mesh = await known(options.home);
 		const { home, newest, node } = mesh;
@@ -105,14 +120,19 @@ async function deliver(options: SigningOptions, { evolve, prepare }: Edit): Prom
 		const roster = await evolve(newest.roster, context);
 		requireSignerIsMember(newest.roster, roster, home.identity.id);
 		const next = signRoster(roster, context.operator, newest);
-		if (editsOf(newest, next).length === 0) return { ...mesh, next: newest };
+		if (editsOf(newest, next).length === 0) return { ...mesh, next: newest, warnings: [] };
 		if (rosterFormat(roster) > rosterFormat(newest.roster)) await requireUpgradedMembers(mesh);
-		if (tries === 1) await prepare?.(next, context);
+		// These steps take time, in which the next join would overtake the edit again.
+		if (tries === 1) {
+			warnings = await checkEdit({ home, node, before: newest.roster, after: roster });
+			await prepare?.(next, context);
+		}
 		try {
 			// A running node saves the roster itself. A second writer could overwrite a newer one.
 			if (node === undefined) await saveEdit(home, newest, next);
-			else await node.post('/roster', next.bytes);
-			return { ...mesh, next };
+			// A node that has finished its start meanwhile would not read the file again.
+			await (node ?? (await findControl(options.home)))?.post('/roster', next.bytes);
+			return { ...mesh, next, warnings };
 		} catch (error) {
 			if (!isPosterError(error, 'roster-older') || tries >= limits.rosterPeers) throw error;
 		}

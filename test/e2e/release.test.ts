@@ -324,8 +324,8 @@ test('the interface of every release', async (t) => {
 		await stopBy(() => onHome('stop'));
 		record('(any error)', JSON.parse((await cli('status', '--home', root, '--json')).stdout));
 		await run('replay', recorder);
-		await onHome('roster network', 'renamed');
 		await run('init', '--home', join(folder, 'new'), '--miner', 'f01000', '--sender', SENDER);
+		await run('roster network', 'renamed', '--home', join(folder, 'new'));
 		const fullNode = ['--full-node', cluster.chain.started.url, '--test-parameters', join(folder, 'test-params')];
 		await run('init', '--home', join(folder, 'attached'), '--attach', 'curio', ...miner, ...fullNode);
 		await run('version');

@@ -5,7 +5,7 @@ import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { type MinerMode, sendsNothing } from '../../domain/mode.ts';
 import { hasSender, isGranted, type Roster, type RosterMiner, withoutSender } from '../../domain/roster.ts';
-import { grantedPeers, notGranted, requiredRoles } from '../../node/entry/config.ts';
+import { grantedPeers, notGranted, requiredRoles, takesRequests } from '../../node/entry/config.ts';
 import type { MinerRolesReport, RoleRow } from '../../node/entry/reports.ts';
 import { type ModeRow, withMiner, withoutMiner, withSender } from '../../node/entry/roster.ts';
 import { safeText } from '../../text/safe-text.ts';
@@ -120,9 +120,7 @@ async function printEdit(
 	const lines = [text, textOf(state, miner)];
 	if (oldSender !== undefined && state.roles.some(({ role, ready }) => role === 'submitter' && ready.length === 0)) {
 		const address = minerAddress(miner);
-		lines.push(
-			`No member can submit for ${address} now. To go back, run \`poster-node roster miner sender ${address} ${oldSender}\`.`,
-		);
+		lines.push(`No member can submit for ${address} now. To go back, run \`${json.undo.join()}\`.`);
 	}
 	printResult(options.json, { ...json, ...jsonOf(state, miner) }, () => lines.join('\n'));
 }
@@ -138,9 +136,10 @@ async function askMode(node: ControlClient, miner: ActorId): Promise<ModeRow | n
 }
 
 function rolesInRoster({ miners, peers }: Roster, miner: ActorId): readonly RoleRow[] {
+	const isRequested = grantedPeers(peers, 'prover', miner).length > 0 || takesRequests(peers, miner, () => []);
 	return miners
 		.filter((entry) => entry.miner === miner)
-		.flatMap((entry) => requiredRoles(entry, false))
+		.flatMap((entry) => requiredRoles(entry, false, isRequested))
 		.map((role) => {
 			const ready = grantedPeers(peers, role, miner).map(({ name }) => name);
 			return { role, ready, faults: ready.length > 0 ? [] : [{ member: null, ...notGranted(role, miner, undefined) }] };

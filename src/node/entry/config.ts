@@ -18,7 +18,7 @@ export { isTable, type Table } from '../base/config/normalize.ts';
 export { flagOf, type Origin, optionsOf, overridesOf, overrideText } from '../base/config/origins.ts';
 export { Redaction } from '../base/config/redaction.ts';
 export { PATH_KEYS } from '../base/config/reloadable.ts';
-export { grantedPeers, notGranted, ownRoles, requiredRoles } from '../base/config/roles.ts';
+export { grantedPeers, notGranted, ownRoles, requiredRoles, takesRequests } from '../base/config/roles.ts';
 export { listSettings, type Setting, type SettingsReport } from '../base/config/settings.ts';
 export type { ConfigSource, StartOptions } from '../base/config/start-options.ts';
 export { optionLine } from '../base/config/template.ts';

@@ -11,7 +11,7 @@ export {
 export { requireCaughtUp } from '../base/home/restored.ts';
 export { openEditJournal } from '../base/membership/edit-journal.ts';
 export { type Invite, requireInviteTarget, writeInvite } from '../base/membership/invite.ts';
-export { editsOf, lostEdits } from '../base/membership/lost-edits.ts';
+export { editsOf, lostEdits, undoCommands } from '../base/membership/lost-edits.ts';
 export {
 	hasPeer,
 	inOneVersion,

@@ -1,4 +1,4 @@
-/** Finds the edits that a concurrent roster has undone, and the commands that repeat them. */
+/** Finds the edits that a concurrent roster has undone, and the commands that repeat or undo an edit. */
 import { minerAddress } from '../../../codec/address.ts';
 import { shortRosterHash } from '../../../codec/roster.ts';
 import { assert } from '../../../domain/errors.ts';
@@ -68,6 +68,23 @@ export function lostEdits(
 	});
 }
 
+/** The arguments of the `roster` commands that lead back to `before`. A removed or rotated key cannot return. */
+export function undoCommands(before: SignedRoster, after: SignedRoster): readonly (readonly string[])[] {
+	const [old, now] = [entriesOf(before), entriesOf(after)];
+	return [...differences(before, after)].flatMap(([entry, fields]) => {
+		const [was, remove] = [old.get(entry), now.get(entry)?.remove];
+		if (was === undefined) return remove ? [remove] : [];
+		if (entry === 'mesh-key' || entry.startsWith('operator/')) return [];
+		if (remove === undefined || was.set === undefined) return [was.add];
+		// No command takes a sender away.
+		return was.fields['sender'] === was.fields['id'] ? [remove, was.add] : [was.set(pick(was, fields))];
+	});
+}
+
+function pick({ fields }: Entry, names: readonly string[]): Fields {
+	return Object.fromEntries(Object.entries(fields).filter(([name]) => names.includes(name)));
+}
+
 /** The entries that were edited on purpose between the two rosters. A concurrent roster has none. */
 export function editedEntries(current: SignedRoster, next: SignedRoster): readonly string[] {
 	const changed = differences(current, next);
@@ -103,8 +120,7 @@ function describe(
 	if (ours.remove !== undefined && theirs === undefined && fields.includes('id')) {
 		return { what: `the addition of ${ours.title}`, advice: repeat(ours.add) };
 	}
-	const lost = Object.fromEntries(Object.entries(ours.fields).filter(([field]) => fields.includes(field)));
-	return { what: `the change of ${ours.title}`, advice: repeat(ours.set?.(lost) ?? ours.add) };
+	return { what: `the change of ${ours.title}`, advice: repeat(ours.set?.(pick(ours, fields)) ?? ours.add) };
 }
 
 /** The names of the fields that differ, by entry. */

@@ -1,10 +1,10 @@
 /** Holds the current roster. A newer one is verified and saved before it takes effect. */
 import type { EventOf } from '../../../core/api.ts';
-import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { Roster } from '../../../domain/roster.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Home } from '../home/home.ts';
-import { type SignedRoster, saveRoster, supersedes, verifyRoster } from './roster-file.ts';
+import { loadRoster, type SignedRoster, saveRoster, supersedes, verifyRoster } from './roster-file.ts';
 
 export interface RosterKeeperOptions {
 	readonly home: Home;
@@ -52,6 +52,12 @@ export class RosterKeeper {
 			if (!isPosterError(error)) throw error;
 			this.#options.log.warn({ code: error.code, error }, 'cannot accept a roster from a peer');
 		}
+	}
+
+	/** Takes an edit that a command saved in the home while this node was starting. */
+	async takeSaved(): Promise<void> {
+		const saved = await loadRoster(this.#options.home).catch(expected);
+		if (!(saved instanceof Error)) await this.offer(saved.bytes);
 	}
 
 	/**

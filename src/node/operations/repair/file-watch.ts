@@ -123,7 +123,7 @@ export class FileWatch {
 			.filter((miner) => this.#withoutCopies(miner, heldIn((this.#scans.get(miner) as Holdings).pages)).size > 0);
 		const facts = {
 			reason: `${node} has sectors that no storage node has, but the roster does not give it the storage role.`,
-			advice: `Add the role with \`poster-node roster set ${node} --roles\`. If the mesh does not need these sectors, remove [storage] on ${node} and restart it.`,
+			advice: `Add the role with \`poster-node roster set ${node} --add-roles storage --add-miners ${harmed.map(minerAddress).join()}\`. If the mesh does not need these sectors, remove [storage] on ${node} and restart it.`,
 			node,
 		};
 		return harmed.length === 0

@@ -52,7 +52,11 @@ export async function openFullNode(
 	const signing = { chain, verifier, log: ports.log };
 	const wallet = await Wallets.open(config.submitter ?? NO_WALLETS, roster, home.identity.id, signing);
 	const hasOtherRoles = config.storage !== undefined || config.prover !== undefined;
-	const fatalCodes = mustStart ? [] : ['chain-network', ...(hasOtherRoles ? [] : ['chain-permission'])];
+	// The roster may be what names the wrong network, and only a running node can fetch the correction from a member.
+	const isAlone = roster.peers.every(({ id }) => id === home.identity.id);
+	const fatalCodes = mustStart
+		? []
+		: [...(isAlone ? ['chain-network'] : []), ...(hasOtherRoles ? [] : ['chain-permission'])];
 	const met = checkFullNodes(chain, requiredPermission(config) === 'sign', ports.log, fatalCodes);
 	return { chain, wallet, blockDelaySeconds: await raceSignal(met, signal) };
 }

@@ -85,7 +85,7 @@ test('a fallback on the wrong network is never used, even when all others are do
 	await assert.rejects(chain.version(), { code: 'chain-network' });
 	await assert.rejects(
 		chain.version(),
-		(error) => isPosterError(error, 'chain-network') && /`poster-node roster network mainnet`/.test(error.advice ?? ''),
+		(error) => isPosterError(error, 'chain-network') && /^Check chain\.url[^`]*$/.test(error.advice ?? ''),
 		'it says how a mesh that was founded under a wrong name gets the right one',
 	);
 	assert.deepEqual(fallback.asked(), ['StateNetworkName', 'StateNetworkName']);

@@ -117,6 +117,8 @@ function nodeRow(member: Member): NodeRow {
 		roles: effectiveRoles(member),
 		grantedRoles: member.roles,
 		configuredRoles: profile && ROLES.filter((role) => profile.roles.includes(role)),
+		submits: profile?.submits,
+		adapters: profile?.adapters?.map(({ miners }) => ({ miners })),
 		version: profile?.version ?? null,
 		cpu: profile?.cpu ?? null,
 		memoryBytes: profile?.memoryBytes ?? null,

@@ -14,6 +14,9 @@ export interface NodeRow {
 	readonly roles: readonly Role[];
 	readonly grantedRoles: readonly Role[];
 	readonly configuredRoles: readonly Role[] | null;
+	/** The miners that it can sign for, and those that each of its adapters serves. Absent if unknown. */
+	readonly submits?: readonly number[] | undefined;
+	readonly adapters?: readonly { readonly miners: readonly number[] | null }[] | undefined;
 	readonly version: string | null;
 	readonly cpu: { readonly model: string; readonly cores: number } | null;
 	readonly memoryBytes: number | null;

@@ -1,0 +1,147 @@
+/** The check of every roster edit: what the mesh has before it and would lack after it. */
+import { minerAddress } from '../codec/address.ts';
+import { expected, PosterError } from '../domain/errors.ts';
+import type { ActorId } from '../domain/ids.ts';
+import { canonicalNetwork } from '../domain/network.ts';
+import {
+	hasSender,
+	isAssigned,
+	isGranted,
+	minerIds,
+	type Role,
+	type Roster,
+	type RosterMiner,
+	type RosterPeer,
+} from '../domain/roster.ts';
+import { checkNetwork, grantedPeers, loadConfig, requiredRoles, takesRequests } from '../node/entry/config.ts';
+import type { Home } from '../node/entry/home.ts';
+import type { NodeRow } from '../node/entry/reports.ts';
+import { countOf } from '../text/format.ts';
+import { minersText } from '../text/lists.ts';
+import { type ControlClient, unlessOlder } from './control-client.ts';
+
+interface Change {
+	readonly home: Home;
+	readonly node: ControlClient | undefined;
+	readonly before: Roster;
+	readonly after: Roster;
+}
+
+/** Returns the warnings. Rejects `chain-network` or `config-test-parameters` for a network that this machine contradicts. */
+export async function checkEdit(change: Change): Promise<readonly string[]> {
+	const removed = minerIds(change.before).filter((miner) => !minerIds(change.after).includes(miner));
+	return [
+		...(await networkWarnings(change)),
+		...(removed.length > 0 ? [`the mesh no longer proves or watches ${named(removed)}.`] : []),
+		...(await roleWarnings(change)),
+		...(await sectorWarnings(change)),
+		...(await receiverWarnings(change)),
+	];
+}
+
+async function networkWarnings({ home, node, before, after: { network } }: Change): Promise<readonly string[]> {
+	if (network === before.network) return [];
+	const { connectFullNode, fullNodesOf } = await import('../node/entry/miners.ts');
+	const loaded = await loadConfig(home.paths.config).catch(expected);
+	const config = loaded instanceof Error ? undefined : loaded;
+	const asked = await (config?.chain && connectFullNode(fullNodesOf(config)).catch(expected));
+	// A node can have its full node from a flag. It follows only one that is on the roster's network.
+	const followed = (await node?.get('/status'))?.chain === 'following' ? canonicalNetwork(before.network) : undefined;
+	const found = asked === undefined || asked instanceof Error ? followed : asked.network;
+	if (found !== undefined && found !== canonicalNetwork(network)) {
+		throw new PosterError('chain-network', `the full node of this machine is on ${found}, not on ${network}`, {
+			advice: `Nothing was changed. If the miners are on ${network}, first set chain.url in ${home.paths.config} to a full node of that network.`,
+		});
+	}
+	if (config !== undefined) checkNetwork(config, network);
+	if (found !== undefined) return [];
+	return [`no full node confirmed the name ${network}. The mesh ignores every full node that reports another one.`];
+}
+
+/** Without a running node, each member is assumed to be up and to match the roster. */
+async function roleWarnings({ node, before, after }: Change): Promise<readonly string[]> {
+	const report = await node?.get('/nodes').catch(unlessOlder);
+	const modes = await node?.get('/modes').catch(unlessOlder);
+	const rows = new Map(report?.nodes.map((row) => [row.id, row]));
+	const adaptersOf = ({ id }: RosterPeer): NodeRow['adapters'] => rows.get(id)?.adapters;
+	const canDo = (peer: RosterPeer, role: Role, { miner, sender }: RosterMiner): boolean => {
+		const { configuredRoles, submits } = rows.get(peer.id) ?? {};
+		// A member looks for a key only when the roster gives it that sender.
+		const hasLooked =
+			before.miners.some((old) => old.miner === miner && old.sender === sender) &&
+			before.peers.some((old) => old.id === peer.id && isGranted(old, role, miner));
+		if (role === 'submitter' && hasLooked && submits?.includes(miner) === false) return false;
+		return configuredRoles?.includes(role) ?? true;
+	};
+	const lacks = ({ peers }: Roster, entry: RosterMiner): readonly string[] => {
+		const { miner } = entry;
+		const had = (role: Role): boolean => grantedPeers(before.peers, role, miner).length > 0;
+		const mode = modes?.miners.find((row) => row.miner === minerAddress(miner))?.mode;
+		const isWatched = mode === 'watch' || (!hasSender(entry) && had('chain'));
+		const isRequested = report === undefined ? had('prover') : takesRequests(before.peers, miner, adaptersOf);
+		const withAdapter = (all: readonly RosterPeer[]): readonly RosterPeer[] =>
+			all.filter(
+				(peer) => isAssigned(peer, miner) && adaptersOf(peer)?.some(({ miners }) => miners?.includes(miner) ?? true),
+			);
+		const lack = (what: string, able: readonly RosterPeer[]): readonly string[] => {
+			if (able.length === 0) return [what];
+			return able.every(({ id }) => rows.get(id)?.state === 'down') ? [`running ${what}`] : [];
+		};
+		return [
+			...requiredRoles(entry, isWatched, isRequested).flatMap((role) =>
+				lack(
+					`${role} node`,
+					grantedPeers(peers, role, miner).filter((peer) => canDo(peer, role, entry)),
+				),
+			),
+			...(withAdapter(before.peers).length > 0 ? lack('adapter', withAdapter(peers)) : []),
+		];
+	};
+	const added = after.miners.flatMap((entry) => {
+		const old = before.miners.flatMap((one) => (one.miner === entry.miner ? lacks(before, one) : []));
+		const isOld = (what: string): boolean => old.some((one) => what === one || what === `running ${one}`);
+		return lacks(after, entry).flatMap((what) => (isOld(what) ? [] : { what, miner: entry.miner }));
+	});
+	return [...Map.groupBy(added, ({ what }) => what)].map(
+		([what, group]) => `the mesh has no ${what} for ${named(group.map(({ miner }) => miner))}.`,
+	);
+}
+
+async function sectorWarnings({ node, before, after }: Change): Promise<readonly string[]> {
+	const warnings: string[] = [];
+	for (const peer of before.peers) {
+		const kept = after.peers.find(({ id }) => id === peer.id);
+		const dropped = minerIds(after).filter(
+			(miner) => isGranted(peer, 'storage', miner) && !(kept && isGranted(kept, 'storage', miner)),
+		);
+		if (dropped.length === 0) continue;
+		const report = await node?.post('/miners', {}).catch(expected);
+		const summaries = report instanceof Error ? [] : (report?.miners ?? []);
+		const held = new Map(summaries.map(({ minerId, lostWith }) => [minerId, lostWith[peer.name] ?? 0]));
+		const count = dropped.reduce((sum, miner) => sum + (held.get(miner) ?? 0), 0);
+		const [harmed, unknown] = [dropped.filter((miner) => held.get(miner)), dropped.filter((miner) => !held.has(miner))];
+		if (count > 0) {
+			warnings.push(
+				`only ${peer.name} holds ${countOf(count, 'sector')} of ${named(harmed)}, which the mesh can no longer read.`,
+			);
+		}
+		if (unknown.length > 0) {
+			warnings.push(
+				`${peer.name} may hold the only copy of sectors of ${named(unknown)}. This node cannot check that now.`,
+			);
+		}
+	}
+	return warnings;
+}
+
+async function receiverWarnings({ node, before, after }: Change): Promise<readonly string[]> {
+	const gone = before.peers.flatMap(({ id, name }) => (after.peers.some((peer) => peer.id === id) ? [] : name));
+	if (gone.length === 0) return [];
+	const { notifiers = [] } = (await node?.get('/alerts').catch(unlessOlder)) ?? {};
+	const isLast = notifiers.length > 0 && notifiers.every((name) => gone.includes(name));
+	return isLast ? ['the mesh has no member with [alerts], so it notifies nobody.'] : [];
+}
+
+function named(miners: readonly ActorId[]): string {
+	return minersText(miners.map(minerAddress));
+}
