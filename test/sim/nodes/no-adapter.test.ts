@@ -5,11 +5,13 @@ import type { MachineLayout, Mode } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf, pushPost } from './deadline-steps.ts';
 import {
+	complete,
 	expectAmong,
 	expectNext,
 	expectNone,
 	inject,
 	layoutOf,
+	minersOf,
 	PROVER,
 	startHealthy,
 	statesOf,
@@ -111,6 +113,23 @@ test('the plan of a broken shadow prover does not fit, and says that no power de
 	assert.match(await run(world, 'plan'), /will not fit.*f01000 does not depend on the provers.*f01000: safe/s);
 });
 
+test('a watcher that gets a prover makes shadow proofs, and offers them for a late deadline', async () => {
+	using world = await beside([WATCHER]);
+	world.machines[0].editConfig((config) => Object.assign(config, { prover: { slots: 1 } }));
+	await run(world, 'roster set one --add-roles prover --slots 1');
+	await world.machines[0].restart();
+	await world.runTo(epochsOf(1).close - 22);
+	assert.match((await expectNext(world, 'critical deadline-at-risk')).text, /mode f01000 active/);
+});
+
+test('a broken prover pages for the active miner alone', async () => {
+	const miners = minersOf(1000, 1001).map((one) => (one.id === 1000 ? { ...one, mode: 'shadow' as const } : one));
+	using world = await startHealthy([complete('one', [1000, 1001])], { miners });
+	await inject(world, 'spool-full one');
+	assert.doesNotMatch((await expectNext(world, 'critical spool-unusable')).text, /f01000.* at risk/);
+	assert.deepEqual([await statesOf(world), await statesOf(world, 'f01001')], [['safe'], ['at-risk']]);
+});
+
 test('a watcher that gets an adapter needs a prover', async () => {
 	using world = await beside([WATCHER]);
 	world.machines[0].editConfig((config) => Object.assign(config, { curio: { listen: '127.0.0.1:9820' } }));
@@ -121,6 +140,6 @@ test('a watcher that gets an adapter needs a prover', async () => {
 test('the page for sectors that no node has seen covers those on another machine', async () => {
 	const miners = [{ id: 1000, mode: 'shadow' as const, deadlines: { 5: [1, 2, 3, 4, 5, 6, 7, 8] } }];
 	using world = await World.start(layoutOf([WATCHER], { miners }));
-	const { fix, text } = await expectNext(world, 'critical sectors-at-risk');
+	const { fix } = await expectNext(world, 'critical sectors-at-risk');
 	assert.match(fix, /another machine.*run a storage node there.*storage\.proxy.*restart/);
 });

@@ -167,7 +167,9 @@ function rescueOf(
 		!isAftermath(one) &&
 		(hasAdapter(one) || stopping.includes(one) || one.graceEpochs !== undefined);
 	if (isSubmitting(situation, miner) || !causes.some(isCallers) || !canProveAlone(path, fitsWithReserve)) return {};
-	if (path.incidents.some((one) => one.component === 'plan' && costsOnlyShadow(path, one))) return {};
+	// A mesh that is too slow for the requests or its shadow proofs is also too slow on its own.
+	const misfits = path.incidents.filter(({ component }) => component === 'plan');
+	if (misfits.some((one) => stopping.includes(one) || costsOnlyShadow(path, one))) return {};
 	const hasSender = situation.hasSender(miner);
 	// Without a sender of its own, the mesh would meet the same shortfall. Only a shortfall has an error code.
 	const isShortfall = ({ component, error }: Incident): boolean => component === 'caller-sender' && error !== undefined;
