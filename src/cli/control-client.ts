@@ -1,4 +1,5 @@
 /** Client for a running node's control API. It reads the address and token from control.json in the home. */
+
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import { parseJson } from '../codec/json-read.ts';
@@ -7,6 +8,7 @@ import { limits } from '../domain/limits.ts';
 import { ControlErrorBody, ControlFile, homePaths, lockHolder, readSecretFile } from '../node/entry/home.ts';
 import type { ControlEvent } from '../node/entry/reports.ts';
 import type { Routes } from '../node/entry/routes.ts';
+import { shellCommand } from '../text/shell.ts';
 
 /** The longest time for a streamed response of the control API, such as the history for a backup. */
 const CONTROL_STREAM_MS = 600_000;
@@ -204,7 +206,7 @@ async function* jsonLines<T>(body: AsyncIterable<Uint8Array>, prefix: string): A
 function notRunning(home: string, cause?: unknown): PosterError {
 	return new PosterError('node-not-running', `no running node found in ${homePaths(home).root}`, {
 		cause,
-		advice: `Start it with \`poster-node start --home ${homePaths(home).root}\`, or pass another --home.`,
+		advice: `Start it with \`poster-node start --home ${shellCommand([homePaths(home).root])}\`, or pass another --home.`,
 		meta: { home, silence: 'stopped' },
 	});
 }

@@ -172,7 +172,7 @@ function remarkOnRoles({ name, roles, slots }: RosterPeer, config: Config): void
 	const ungranted = configured.filter((role) => !roles.includes(role));
 	const ownSlots = config.prover?.slots.filter(({ reserve }) => !reserve).length ?? 0;
 	const fixes = [
-		...(ungranted.length > 0 ? [`--roles ${[...roles, ...ungranted].join()}`] : []),
+		...(ungranted.length > 0 ? [`--add-roles ${ungranted.join()}`] : []),
 		...(ownSlots > slots ? [`--slots ${ownSlots}`] : []),
 	];
 	if (fixes.length > 0) {

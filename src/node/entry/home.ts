@@ -19,6 +19,7 @@ export {
 	defaultHome,
 	type Home,
 	type HomePaths,
+	homeFlag,
 	homePaths,
 	isHome,
 	openHome,

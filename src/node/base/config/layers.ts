@@ -22,7 +22,7 @@ export async function readLayer(file: string): Promise<Table> {
 	const bytes = await readSmallFile(file, limits.configFileBytes, mounts);
 	if (bytes !== undefined) return parseLayer(decodeText(bytes), file);
 	throw new PosterError('config-missing', `${file} does not exist`, {
-		advice: `Pass --config, or copy an example from ${EXAMPLES} (its README.md describes them).`,
+		advice: `Pass --config, or build the file from the examples in ${EXAMPLES} (they hold only the roles). A backup also has the file: see docs/backup.md#restore-one-file.`,
 		meta: { file },
 	});
 }

@@ -1,9 +1,11 @@
 /** File helpers: bounded reads, permission checks for secrets, and atomic writes. */
+
 import { randomBytes } from 'node:crypto';
 import { access, constants, mkdir, open, rename, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { hasCode, PosterError } from '../../../domain/errors.ts';
 import { CALLS, type Calls, type FileInfo } from '../../../mounts/calls.ts';
+import { shellCommand } from '../../../text/shell.ts';
 
 const OTHERS = 0o077;
 
@@ -44,7 +46,7 @@ export async function readSecretFile(path: string, maxBytes: number, disk: Disk 
 			'key-mode',
 			`${path} is accessible to other users (mode ${(info.mode & 0o777).toString(8)})`,
 			{
-				advice: `Make sure that nobody has copied it, then run: chmod 600 ${path}`,
+				advice: `Make sure that nobody has copied it, then run \`chmod 600 ${shellCommand([path])}\`.`,
 				meta: { path },
 			},
 		);

@@ -1,4 +1,5 @@
 /** A node's home directory holds its keys, roster, config and store. Copying a home clones the node's identity. */
+import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { Ed25519Identity, publicKeyOf } from '../../../adapters/identity/ed25519.ts';
@@ -7,8 +8,10 @@ import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { decodeText } from '../../../input/values.ts';
+import { shellCommand } from '../../../text/shell.ts';
 import { readSecretFile, readSmallFile, writeFileAtomic } from './files.ts';
 import { decodeMeshKey, saveMeshKey } from './mesh-key.ts';
+import { identityAdvice, sharedFileAdvice } from './repair-advice.ts';
 
 export interface HomePaths {
 	readonly root: string;
@@ -70,6 +73,11 @@ const PUBLIC = 0o644;
 
 export function defaultHome(): string {
 	return join(homedir(), '.poster-node');
+}
+
+/** The --home flag of a printed command, or nothing for the default home. */
+export function homeFlag(root: string): string {
+	return root === defaultHome() ? '' : ` --home ${shellCommand([root])}`;
 }
 
 export function homePaths(folder: string): HomePaths {
@@ -144,8 +152,12 @@ export async function createHome(root: string, keys: HomeKeys): Promise<Home> {
 export async function openHome(root: string): Promise<Home> {
 	const paths = homePaths(root);
 	if (!(await isHome(root))) {
+		const flag = homeFlag(paths.root);
 		throw new PosterError('home-missing', `${paths.root} is not initialized: identity.key is missing`, {
-			advice: 'Run `poster-node init`, or join a mesh with `poster-node start --invite INVITATION`.',
+			// `init` refuses a directory that has a roster.
+			advice: existsSync(paths.roster)
+				? identityAdvice(paths.identityKey)
+				: `Run \`poster-node init${flag}\`, or join a mesh with \`poster-node start${flag} --invite INVITATION\`.`,
 			meta: { home: paths.root },
 		});
 	}
@@ -153,6 +165,7 @@ export async function openHome(root: string): Promise<Home> {
 	const meshKey = decodeMeshKey(
 		required(paths.meshKey, await readSecretFile(paths.meshKey, limits.keyFileBytes)),
 		paths.meshKey,
+		sharedFileAdvice(paths.meshKey),
 	);
 	return { paths, identity, operatorId: await readOperatorId(paths), ...meshKey };
 }
@@ -161,7 +174,7 @@ async function readOperatorId(paths: HomePaths): Promise<NodeId> {
 	const bytes = required(paths.operatorId, await readSmallFile(paths.operatorId, limits.keyFileBytes));
 	const id = decodeText(bytes).trim();
 	if (publicKeyOf(id) === undefined)
-		throw badKey(paths.operatorId, 'it does not contain an Ed25519 peer id', OPERATOR_ADVICE);
+		throw badKey(paths.operatorId, 'it does not contain an Ed25519 peer id', sharedFileAdvice(paths.operatorId));
 	return nodeId(id);
 }
 
@@ -170,7 +183,7 @@ export async function readKey(path: string): Promise<Ed25519Identity> {
 	try {
 		return Ed25519Identity.fromProtobuf(Buffer.from(text, 'base64'));
 	} catch (error) {
-		if (isPosterError(error, 'key-bad')) throw badKey(path, error.message, IDENTITY_ADVICE, error);
+		if (isPosterError(error, 'key-bad')) throw badKey(path, error.message, identityAdvice(path), error);
 		throw error;
 	}
 }
@@ -182,14 +195,10 @@ export function keyText(key: Ed25519Identity): string {
 function required(path: string, bytes: Buffer | undefined): Buffer {
 	if (bytes !== undefined) return bytes;
 	throw new PosterError('key-missing', `${path} does not exist`, {
-		advice: 'Restore it from a backup, or create a new home with `poster-node init --join FILE`.',
+		advice: sharedFileAdvice(path),
 		meta: { path },
 	});
 }
-
-const OPERATOR_ADVICE = 'Restore the file from a backup, or copy it from another node. It is the same on all nodes.';
-
-const IDENTITY_ADVICE = 'Restore the file from a backup. A new identity needs a new entry in the roster.';
 
 function badKey(path: string, why: string, advice: string, cause?: unknown): PosterError {
 	return new PosterError('key-bad', `${path} is not a usable key: ${why}`, { cause, advice, meta: { path } });

@@ -20,11 +20,11 @@ export function encodeMeshKey({ meshKey, keyGeneration }: MeshKey): string {
 }
 
 /** Throws `key-bad`, which names the file but never its content. */
-export function decodeMeshKey(content: Uint8Array, path: string): MeshKey {
+export function decodeMeshKey(content: Uint8Array, path: string, advice = 'Copy the file again.'): MeshKey {
 	const key = parse(decodeText(content));
 	if (key !== undefined) return key;
 	throw new PosterError('key-bad', `${path} is not a valid mesh key`, {
-		advice: `Copy it from another node. It must start with three lines: /key/swarm/psk/1.0.0/, /base16/ and ${2 * MESH_KEY_BYTES} hex digits.`,
+		advice: `${advice} The key must start with three lines: /key/swarm/psk/1.0.0/, /base16/ and ${2 * MESH_KEY_BYTES} hex digits.`,
 		meta: { path },
 	});
 }

@@ -8,7 +8,7 @@ import { type Home, keyText, readKey } from './home.ts';
 import { isOperatorKey, operatorKeys, removedKeys } from './operator-keys.ts';
 
 const OTHER_KEY =
-	'Run the command on the machine that has operator.key, give a spare key with --operator-key FILE, or restore the file from a backup.';
+	'Run the command on the machine that has operator.key, or give a spare key with --operator-key FILE. docs/backup.md#restore-one-file shows how to take the file from a backup.';
 
 /** Rejects `key-missing`, `key-mode`, and `key-bad` unless the file holds a current operator key of this mesh. */
 export async function readSigningKey(

@@ -24,7 +24,10 @@ export function withPeer(roster: Roster, peer: RosterPeer): Roster {
 	const taken = roster.peers.find(({ id, name }) => id === peer.id || name === peer.name);
 	if (taken !== undefined) {
 		throw new PosterError('roster-duplicate', `${taken.name} (${taken.id}) is already in the roster`, {
-			advice: `Choose another --name, or change that peer: poster-node roster set ${taken.name} …`,
+			advice:
+				taken.id === peer.id
+					? `To change it, give the new values to \`poster-node roster set ${taken.name}\`.`
+					: `Choose another --name. If this machine replaces ${taken.name}, run \`poster-node roster remove ${taken.name}\` first.`,
 			meta: { name: taken.name },
 		});
 	}
@@ -100,12 +103,22 @@ export function withSender(roster: Roster, { miner, sender }: RosterMiner): Rost
  */
 export function withoutMiner(roster: Roster, miner: ActorId): Roster {
 	requireMiner(roster, miner);
-	const bound = roster.peers.filter(({ miners }) => miners.includes(miner)).map(({ name }) => name);
+	const bound = roster.peers.filter(({ miners }) => miners.includes(miner));
 	if (bound.length > 0) {
-		throw new PosterError('roster-miner-used', `${minerAddress(miner)} is still assigned to ${bound.join(', ')}`, {
-			advice: 'Give these peers other miners first: poster-node roster set NAME --miners LIST',
-			meta: { miner },
+		const steps = bound.map(({ name, miners }) => {
+			const others = miners.flatMap((id) => (id === miner ? [] : minerAddress(id))).join();
+			return others
+				? `Run \`poster-node roster set ${name} --miners ${others}\`.`
+				: `${name} has no other miner: run \`poster-node roster remove ${name}\`, or give it other --miners.`;
 		});
+		throw new PosterError(
+			'roster-miner-used',
+			`${minerAddress(miner)} is still assigned to ${bound.map(({ name }) => name).join(', ')}`,
+			{
+				advice: `${steps.join(' ')} Then repeat this command.`,
+				meta: { miner },
+			},
+		);
 	}
 	return {
 		...roster,

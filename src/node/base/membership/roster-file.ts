@@ -2,6 +2,8 @@
  * Signs, verifies, loads and saves the roster. Only the operator can admit a node, so every roster is verified before
  * use.
  */
+
+import { basename } from 'node:path';
 import { type DecodedRoster, decodeRoster, sealRoster, shortRosterHash } from '../../../codec/roster.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { Hex32, NodeId } from '../../../domain/ids.ts';
@@ -11,6 +13,8 @@ import type { Identity } from '../../../ports/identity.ts';
 import { readSmallFile, writeFileAtomic } from '../home/files.ts';
 import type { Home } from '../home/home.ts';
 import { areKeyChangesSigned, operatorKeys } from '../home/operator-keys.ts';
+import { sharedFileAdvice } from '../home/repair-advice.ts';
+import { restoredFile } from '../home/restored.ts';
 
 /** A roster whose signatures were checked. `bytes` is the file. */
 export interface SignedRoster extends Pick<DecodedRoster, 'roster' | 'ancestors'> {
@@ -88,13 +92,19 @@ export function removesSignerOf(one: SignedRoster, other: SignedRoster): boolean
 /** The roster in the home. Rejects `roster-missing`, `roster-bad`, `roster-signature`. */
 export async function loadRoster(home: Home): Promise<SignedRoster> {
 	const bytes = await readSmallFile(home.paths.roster, limits.rosterBytes);
+	// The mark keeps an edit from building on the backup's older roster.
+	const advice = sharedFileAdvice(home.paths.roster, basename(restoredFile(home.paths)));
 	if (bytes === undefined) {
 		throw new PosterError('roster-missing', `${home.paths.roster} does not exist`, {
-			advice: 'Ask the operator for a new invitation, or restore the file from a backup.',
+			advice,
 			meta: { path: home.paths.roster },
 		});
 	}
-	return verifyRoster(bytes, home.operatorId, home.identity, home.paths.roster);
+	try {
+		return verifyRoster(bytes, home.operatorId, home.identity, home.paths.roster);
+	} catch (error) {
+		throw isPosterError(error, 'roster-bad') ? rosterError(error.cause, home.paths.roster, advice) : error;
+	}
 }
 
 export function saveRoster(home: Home, signed: SignedRoster): Promise<void> {
@@ -115,7 +125,7 @@ function decoded(bytes: Uint8Array, source: string): DecodedRoster {
 	try {
 		return decodeRoster(bytes);
 	} catch (error) {
-		throw rosterError(error, source, 'Restore it from a backup, or ask the operator for a new invitation.');
+		throw rosterError(error, source, 'Copy it again. If a newer release wrote it, upgrade poster-node.');
 	}
 }
 

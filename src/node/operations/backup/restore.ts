@@ -1,4 +1,5 @@
 /** Creates a home from a backup. */
+
 import { readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { openStore } from '../../../adapters/level/store.ts';
@@ -6,6 +7,7 @@ import { PosterError } from '../../../domain/errors.ts';
 import { nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Write } from '../../../ports/store.ts';
+import { shellCommand } from '../../../text/shell.ts';
 import { fileError, makeFolder, unlessMissing, writeFileAtomic } from '../../base/home/files.ts';
 import { homePaths, openHome } from '../../base/home/home.ts';
 import { restoredFile } from '../../base/home/restored.ts';
@@ -59,7 +61,7 @@ async function requireOwner(root: string): Promise<void> {
 	const owner = (await unlessMissing(stat(root), root))?.uid ?? 0;
 	if (process.getuid?.() !== 0 || owner === 0) return;
 	throw new PosterError('home-owner', `${root} belongs to user ${owner}, who could not read files that root restores`, {
-		advice: `Nothing was changed. Give that user a copy with \`install -o ${owner} -m 600 FILE ${root}\`, and restore the copy with \`sudo -u '#${owner}'\`.`,
+		advice: `Nothing was changed. Give that user a copy with \`install -o ${owner} -m 600 FILE ${shellCommand([root])}\`, and restore the copy with \`sudo -u '#${owner}'\`.`,
 		meta: { home: root },
 	});
 }

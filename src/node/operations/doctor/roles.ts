@@ -18,10 +18,7 @@ export function* checkRoles({ home, config, roster, isStopped }: ExaminedNode, r
 	const refused = inactiveRoles.filter((role) => !(awaitsSender && role === 'submitter'));
 	yield refused.length === 0
 		? ok(`${name} serves as ${roles.join(', ') || 'a relay'}`)
-		: fail(
-				`the roster does not grant ${refused.join(', ')} to ${name}`,
-				set(`--roles ${[...granted, ...refused].join()}`),
-			);
+		: fail(`the roster does not grant ${refused.join(', ')} to ${name}`, set(`--add-roles ${refused.join()}`));
 	if (awaitsSender) {
 		yield warn(
 			`${name} does not submit yet, because no miner has a sender`,
@@ -35,13 +32,13 @@ export function* checkRoles({ home, config, roster, isStopped }: ExaminedNode, r
 		);
 	}
 	const configured = config.prover?.slots.filter(({ reserve }) => !reserve).length ?? 0;
-	if (roles.includes('prover') && configured > slots) {
+	if (configured > slots) {
 		yield warn(`the roster allows only ${slots} of ${configured} slots`, set(`--slots ${configured}`));
 	}
 	for (const miner of unnamedMiners(config.submitter?.miners ?? [], roster)) {
 		yield fail(
 			`submitter.miners lists ${minerAddress(miner)}, but the roster does not`,
-			'Correct the config, or run `poster-node roster miner add`.',
+			`Correct the config, or run \`poster-node roster miner add ${minerAddress(miner)}\`.`,
 		);
 	}
 	// A running node reports these as alarms.

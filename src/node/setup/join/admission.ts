@@ -1,6 +1,8 @@
 /** The host's side of a join: it checks the invitation and signs a roster with the new member. */
+
 import type { z } from 'zod';
 import type { GuestHandler } from '../../../adapters/libp2p/connections/guests.ts';
+import { minerAddress } from '../../../codec/address.ts';
 import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
@@ -83,15 +85,31 @@ async function admit(
 }
 
 function requireOpen({ member, state, expiresWallMs }: Invitation, nowWallMs: number): void {
+	const invite = inviteCommand(member);
+	const advice = `On the operator's machine, create a new one with ${invite}.`;
 	if (state === 'used') {
 		throw new PosterError('invite-used', `the invitation for ${member.name} was already used`, {
-			advice: `If no working machine of yours used it, run \`poster-node roster remove ${member.name}\`. ${REINVITE}`,
+			advice: `If no working machine of yours used it, run \`poster-node roster remove ${member.name}\` and ${invite} on the operator's machine. Otherwise invite this machine under another name.`,
 		});
 	}
 	if (state === 'revoked') {
 		throw new PosterError('invite-revoked', `the invitation for ${member.name} was revoked or replaced`, {
-			advice: REINVITE,
+			advice,
 		});
 	}
-	requireUnexpired(expiresWallMs, nowWallMs);
+	requireUnexpired(expiresWallMs, nowWallMs, advice);
+}
+
+/** A new invitation with fewer terms would admit the machine for all miners. */
+function inviteCommand({ name, roles, site, weight, slots, miners }: Invitation['member']): string {
+	const terms = {
+		name,
+		roles: roles.join(),
+		site,
+		weight,
+		slots,
+		miners: miners.map(minerAddress).join() || undefined,
+	};
+	const flags = Object.entries(terms).flatMap(([flag, value]) => (value === undefined ? [] : `--${flag} ${value}`));
+	return `\`poster-node roster invite ${flags.join(' ')}\``;
 }

@@ -67,9 +67,9 @@ export function outdatedError(detail = ''): PosterError {
 	});
 }
 
-export function requireUnexpired(expiresWallMs: number, nowWallMs: number): void {
+export function requireUnexpired(expiresWallMs: number, nowWallMs: number, advice = REINVITE): void {
 	if (nowWallMs < expiresWallMs) return;
 	throw new PosterError('invite-expired', `the invitation expired at ${new Date(expiresWallMs).toISOString()}`, {
-		advice: REINVITE,
+		advice,
 	});
 }
