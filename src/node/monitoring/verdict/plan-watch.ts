@@ -3,8 +3,10 @@
 import { minerAddress } from '../../../codec/address.ts';
 import type { Facts } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { parseMiner } from '../../../input/values.ts';
 import { countOf } from '../../../text/format.ts';
 import { type Unknown, unknown } from './path/evidence.ts';
+import { MinerPath } from './path/miner-path.ts';
 import type { Situation } from './path/situation.ts';
 import { type PlannedDeadline, plan } from './planning/plan.ts';
 import { fixesOf, whyNot } from './planning/problems.ts';
@@ -114,17 +116,30 @@ function lacksOnlySectors({ problems }: PlannedDeadline): boolean {
 	return problems.every((problem) => problem === 'sectors-lost');
 }
 
-function factsOf(
-	{ epoch, summaries }: Situation,
-	miner: string,
-	misfits: readonly PlannedDeadline[],
-): Facts<'plan-does-not-fit'> {
+/** A mesh that is too slow must not keep the deadlines from a program that has a prover of its own. */
+function detachAdvice(situation: Situation, miner: string, misfits: readonly PlannedDeadline[]): readonly string[] {
+	if (!misfits.some(({ problems }) => problems.includes('too-slow'))) return [];
+	const callers = new MinerPath(situation, parseMiner(miner)).callers();
+	return callers.flatMap(({ needsWindow, provesItself, program, adapters }) => {
+		const nodes = adapters.map(({ member }) => member.name).join(', ');
+		return needsWindow && provesItself
+			? `Until then, detach the mesh if the prover of ${program.name} is on and faster: set lotus_worker.window = false on ${nodes}, and restart the node.`
+			: [];
+	});
+}
+
+function factsOf(situation: Situation, miner: string, misfits: readonly PlannedDeadline[]): Facts<'plan-does-not-fit'> {
+	const { epoch, summaries } = situation;
 	const first = misfits[0] as PlannedDeadline;
 	const { deadlines = [], sectorSize = 0 } = summaries.find((summary) => summary.miner === miner) ?? {};
 	const sectors = misfits.map(({ deadline }) => deadlines[deadline]?.active ?? 0);
 	return {
 		reason: `${countOf(misfits.length, 'deadline')} of ${miner} will not fit. Deadline ${first.deadline}: ${whyNot(first)}`,
-		advice: ['Run `poster-node plan` for the figures.', ...fixesOf(misfits)].join(' '),
+		advice: [
+			'Run `poster-node plan` for the figures.',
+			...fixesOf(misfits),
+			...detachAdvice(situation, miner, misfits),
+		].join(' '),
 		miner,
 		...(first.slowStorage && { node: first.slowStorage.node, path: first.slowStorage.path }),
 		deadline: first.deadline,

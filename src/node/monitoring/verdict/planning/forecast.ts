@@ -122,7 +122,12 @@ export function forecast(situation: Situation, windows: readonly Window[], lost?
 		const doubtfulSectors = absent.length > 1 ? sharedSectors(summary) : 0;
 		const lostSectors = partitions === 0 ? 0 : summary.atRisk + sectorsLostWith(summary, absent);
 		const isProvingLate = proofs > 0 && (proving.endMs ?? 0) > limitMs;
-		const isReadingLate = reading !== undefined && readEndMs > Math.max(limitMs, proving.endMs ?? 0);
+		// If one proof alone takes too long, faster storage would not help.
+		const fitsOneProof = window.startMs + proving.proofMs <= limitMs;
+		const isReadingLate =
+			reading !== undefined &&
+			readEndMs > Math.max(limitMs, proving.endMs ?? 0) &&
+			(fitsOneProof || !isProvingLate || reading.endMs > limitMs);
 		const problems: Problem[] = [];
 		if (endMs === null) problems.push('no-prover');
 		if (isProvingLate) problems.push('too-slow');
