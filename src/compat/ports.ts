@@ -19,8 +19,8 @@ export interface CompatPorts {
 	readonly http: Pick<Http, 'post' | 'listen'>;
 	readonly tasks: { every(name: string, pauseMs: () => number, task: () => Promise<void>, until: AbortSignal): void };
 	readonly adapters: AdapterList;
-	/** True if lotus-miner has neither its built-in prover nor another worker for this proof. */
-	readonly lacksFallback?: (miner: ActorId, kind: 'window' | 'winning') => boolean;
+	/** A sentence that says why lotus-miner cannot make this proof without the mesh, if that is known. */
+	readonly whyNoFallback?: (miner: ActorId, kind: 'window' | 'winning') => string | undefined;
 }
 
 const PROGRAMS = { lotus: 'lotus-miner', curio: 'Curio', damocles: 'damocles-manager' } as const;
@@ -54,7 +54,10 @@ export function poll(
 		if (!lacksProver) pauseMs = limits.compatRetryMs;
 		const isSilent = isPosterError(error, 'adapter-unreachable') && error.meta['isAnswering'] !== true;
 		const what = isSilent ? `${PROGRAMS[adapter.caller]} does not answer` : 'The adapter takes no requests';
-		if (!lacksProver || clock.now() - startedMs >= COMPAT_START_MS)
+		// A first proof takes minutes, and the caller proves by itself meanwhile.
+		const isUntested = lacksProver && error.meta['isUntested'] === true;
+		if (isUntested) adapters.report(adapter);
+		else if (!lacksProver || clock.now() - startedMs >= COMPAT_START_MS)
 			adapters.report(adapter, {
 				reason: `${what}: ${message.replace(/\.$/, '')}.${isSilent ? '' : effect()}`,
 				...(isSilent && { title: what, graceEpochs: limits.restartEpochs }),

@@ -10,6 +10,8 @@ export type ProofRequest = {
 	readonly miner: ActorId;
 	/** The service masks byte 31. */
 	readonly randomness: Hex32;
+	/** The caller has another prover. So a WindowPoSt call fails when no slot is offered, or when the mesh stalls. */
+	readonly hasFallback?: boolean;
 } & (
 	| {
 			/** At most one partition, in any order. Repeated sectors count once. The mesh's storage nodes read them. */
@@ -33,6 +35,14 @@ export interface WindowProof {
  * the request goes on. Each change is reported, and a result may come without either.
  */
 export type WindowProgress = 'gathered' | 'stalled';
+
+/**
+ * What the mesh has for a caller with a fallback. `offered`: some slot's latest proof verified in time, and the slowest
+ * of those took `proofEpochs`. Otherwise the slots in service have failed, have not proved yet, or do not exist.
+ */
+export type Offer =
+	| { readonly state: 'offered'; readonly proofEpochs: number }
+	| { readonly state: 'withdrawn' | 'untested' | 'absent' };
 
 /**
  * Equal requests share one proof, which is cancelled when the last caller aborts. Methods reject with the signal's
@@ -60,6 +70,7 @@ export interface ProofService {
 	 * those of any miner. It is 0 while this node stops, and cheap enough to poll every second.
 	 */
 	slots(kind: 'window' | 'winning', miner?: ActorId, proofType?: PoStProofType): number;
+	offer(kind: 'window' | 'winning', miner: ActorId, proofType: PoStProofType): Offer;
 	/** False if requests for this miner must supply vanilla proofs, or a source of them. */
 	hasStorage(miner: ActorId): boolean;
 	/** Whether reachable storage nodes list all of the sectors. Otherwise a request may wait minutes for one. */

@@ -25,6 +25,7 @@ export function compatPorts() {
 			proveWindow: prove,
 			proveWinning: prove,
 			slots: (kind, _miner, proofType = 0) => ([0, 10].includes(proofType) ? slots[kind] : 0),
+			offer: () => ({ state: 'offered', proofEpochs: 1 }),
 			hasStorage: () => true,
 			holds: () => true,
 			miners: () => [MINER],

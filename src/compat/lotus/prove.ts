@@ -23,7 +23,7 @@ export interface ProveContext extends Pick<CompatPorts, 'service' | 'log'> {
 	/** The miner that issued the caller's token. */
 	readonly miner: ActorId | undefined;
 	readonly reader: RemoteReader;
-	readonly registration: Pick<Registration, 'yieldDeadline'>;
+	readonly registration: Pick<Registration, 'yieldDeadline' | 'onFailure' | 'hasFallback' | 'session'>;
 }
 
 const RANDOMNESS = z
@@ -41,7 +41,10 @@ const WINNING = z.tuple([z.int(), minerField, SECTORS, RANDOMNESS]);
 export async function generateWindow(context: ProveContext, params: unknown, signal: AbortSignal): Promise<object> {
 	const [proofType, miner, sectors, , randomness] = parseRequest(WINDOW, params);
 	checkRequest(context, 'window', { proofType, miner }, sectors.length);
-	const { proof, skipped } = await proveWindow(context, { proofType, miner, randomness }, sectors, signal);
+	const { session } = context.registration;
+	const proving = proveWindow(context, { proofType, miner, randomness }, sectors, signal);
+	proving.catch((error: unknown) => context.registration.onFailure(session, randomness, error));
+	const { proof, skipped } = await proving;
 	if (proof !== null && skipped.length === 0) return { PoStProofs: encodeProof(proofType, proof), Skipped: null };
 	// An error would hide the list. Lotus repeats the call without these sectors.
 	return {
@@ -58,7 +61,7 @@ async function proveWindow(
 	signal: AbortSignal,
 ): Promise<WindowProof> {
 	const { service, reader, registration, log } = context;
-	const request = { source: 'lotus', ...challenge } as const;
+	const request = { source: 'lotus', hasFallback: registration.hasFallback, ...challenge } as const;
 	const result = service.hasStorage(challenge.miner)
 		? await proveOrRead(context, challenge, sectors, signal)
 		: { proof: null, skipped: sectors.map(({ number }) => number) };
@@ -92,7 +95,7 @@ async function proveWindow(
  * cancels a request that is still stalled, which would otherwise wait minutes for a storage node.
  */
 async function proveOrRead(
-	{ service, reader }: ProveContext,
+	{ service, reader, registration: { hasFallback } }: ProveContext,
 	challenge: SectorChallenge,
 	sectors: readonly ManifestSector[],
 	signal: AbortSignal,
@@ -113,7 +116,7 @@ async function proveOrRead(
 		await stall.promise;
 		return failures.length === 0 ? { vanilla: proofs } : proving;
 	});
-	const proving = service.proveWindow({ source: 'lotus', ...challenge, sectors }, until, onProgress);
+	const proving = service.proveWindow({ source: 'lotus', hasFallback, ...challenge, sectors }, until, onProgress);
 	try {
 		return await Promise.race([proving, read.catch(() => proving)]);
 	} finally {

@@ -21,6 +21,7 @@ export const LOTUS_LATE_MS = 14_000;
 export const LOTUS_SILENCE_MS = 35_000;
 /** Lotus removes a worker that reports this session. */
 export const CLOSED_SESSION = '00000000-0000-0000-0000-000000000000';
+const PROOFS = { window: 'WindowPoSt', winning: 'WinningPoSt' } as const;
 const MINER_ADDRESS = z.string().regex(/^[ft]0\d{1,15}$/);
 
 export class Registration {
@@ -44,6 +45,8 @@ export class Registration {
 	#checkedMs = Number.NEGATIVE_INFINITY;
 	#isConnecting = false;
 	#onLeft: (() => void) | undefined;
+	/** The last call that the mesh gave back. */
+	#handedBack: { readonly session: string; readonly randomness: string } | undefined;
 	#yielded: { readonly randomness: string; readonly reason: PosterError; readonly untilMs: number } | undefined;
 
 	constructor(ports: CompatPorts, rpc: RpcClient, kind: WorkerKind) {
@@ -53,8 +56,13 @@ export class Registration {
 		this.adapter = ports.adapters.add('lotus', `lotus-${kind}/${new URL(rpc.label).host}`, [kind]);
 	}
 
-	get lacksFallback(): boolean {
-		return this.miner !== undefined && this.#ports.lacksFallback?.(this.miner, this.kind) === true;
+	get whyNoFallback(): string | undefined {
+		return this.miner === undefined ? undefined : this.#ports.whyNoFallback?.(this.miner, this.kind);
+	}
+
+	/** Lotus has its built-in prover by default, so this is also true while its setup is unknown. */
+	get hasFallback(): boolean {
+		return this.whyNoFallback === undefined;
 	}
 
 	/** Answers the miner's check of a session. */
@@ -85,13 +93,31 @@ export class Registration {
 
 	/** Leaves a deadline to Lotus's own prover and throws the reason. Returns if it has none, or has had its time. */
 	yieldDeadline(randomness: string, reason: PosterError): void {
-		if (this.lacksFallback) return;
+		if (!this.hasFallback) return;
 		const now = this.#ports.clock.now();
 		if (this.#yielded?.randomness !== randomness)
 			this.#yielded = { randomness, reason, untilMs: now + limits.lotusYieldMs };
 		if (now >= this.#yielded.untilMs) return;
 		this.session = CLOSED_SESSION;
 		throw reason;
+	}
+
+	/**
+	 * Ends the session if the mesh has given a call back. A valid proof brings the worker back, but it stays away after a
+	 * stall or a deadline's second failure. Each failed call makes Lotus discard all its proofs for the deadline
+	 * (storage/wdpost/wdpost_run.go:482).
+	 */
+	onFailure(session: string, randomness: string, error: unknown): void {
+		if (!isPosterError(error) || session === CLOSED_SESSION) return;
+		const { yieldMs } = error.meta;
+		if (typeof yieldMs !== 'number') return;
+		const isSecond = this.#handedBack?.randomness === randomness && this.#handedBack.session !== session;
+		if (error.code === 'request-timeout' || isSecond) {
+			const reason = new PosterError('request-no-prover', error.message, { advice: error.advice });
+			this.#yielded = { randomness, reason, untilMs: this.#ports.clock.now() + yieldMs };
+		}
+		this.#handedBack = { session, randomness };
+		this.session = CLOSED_SESSION;
 	}
 
 	/** Keeps Lotus from removing the worker during a proof. */
@@ -120,9 +146,27 @@ export class Registration {
 			this.session = CLOSED_SESSION;
 			throw this.#whyIdle(miner);
 		}
+		if (this.hasFallback) this.#requireOffer(miner);
 		const isForgotten = now - this.#heartbeatMs >= LOTUS_SILENCE_MS;
 		// Without its built-in prover, Lotus waits for a disabled worker. Only a new registration ends that wait.
 		if (isClosed || isForgotten || this.#missedCheck) await this.#connect(urlOf, slots, signal);
+	}
+
+	/** Any enabled worker switches Lotus's own prover off (storage/sealer/manager_post.go:21,82). */
+	#requireOffer(miner: ActorId): void {
+		const type = this.#proofType;
+		const state = type === undefined ? 'absent' : this.#ports.service.offer(this.kind, miner, type).state;
+		if (state === 'offered') return;
+		this.session = CLOSED_SESSION;
+		throw new PosterError(
+			'request-no-prover',
+			`no slot's latest ${PROOFS[this.kind]} for f0${miner} verified in time`,
+			{
+				meta: { isUntested: state === 'untested' },
+				advice:
+					'Run `poster-node alerts` for the cause, and `poster-node nodes` for the proof times. The slots test themselves, and a valid proof in time brings the worker back.',
+			},
+		);
 	}
 
 	/** A new miner session means a restart, which forgets all workers. */
@@ -176,8 +220,7 @@ export class Registration {
 					'Add it with `poster-node roster miner add`, and check the miners of this node in `poster-node roster show`.',
 			});
 		}
-		const proof = this.kind === 'window' ? 'WindowPoSt' : 'WinningPoSt';
-		return new PosterError('request-no-prover', `no ${proof} prover is in service for f0${miner}`, {
+		return new PosterError('request-no-prover', `no ${PROOFS[this.kind]} prover is in service for f0${miner}`, {
 			advice: `Start a prover${this.kind === 'window' ? '' : ' with [winning] that is fast enough for a block'} for its sector size, and check that this node has the verifying key (\`poster-node params fetch\`).`,
 		});
 	}

@@ -59,9 +59,7 @@ export async function startLotusWorker(ports: CompatPorts, options: LotusWorkerO
 			const host = (isWildcard ? rpc.localAddress : undefined) ?? listener.host;
 			return `http://${options.announce ?? hostPort(host, listener.port)}${path}/${session}/rpc/v0`;
 		};
-		const setting = `DisableBuiltin${registration.kind === 'window' ? 'Window' : 'Winning'}PoSt`;
-		const effect = (): string =>
-			registration.lacksFallback ? ` ${setting} is set, so lotus-miner cannot prove without the mesh.` : '';
+		const effect = (): string => (registration.hasFallback ? '' : ` ${registration.whyNoFallback}`);
 		poll(ports, adapter, () => registration.update(urlOf, signal), signal, effect);
 	}
 	const close = async (): Promise<void> => {

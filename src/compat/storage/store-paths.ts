@@ -89,7 +89,7 @@ async function readPaths(
 }
 
 /** A parser's own message quotes the file, which may contain tokens. */
-function problemOf(error: unknown, name: string): string {
+export function problemOf(error: unknown, name: string): string {
 	const { syscall, code } = error as NodeJS.ErrnoException;
 	if (syscall !== undefined) return `cannot be read (${code})`;
 	const issue = error instanceof z.ZodError ? error.issues[0] : undefined;

@@ -16,11 +16,14 @@ import { SpoolFolder } from '../proving/gather/spool-folder.ts';
 import type { LocalVanilla } from '../proving/gather/work-gather.ts';
 import { startEngineTrials } from '../proving/prover/engine-trials.ts';
 import { type EngineRow, Engines } from '../proving/prover/engines.ts';
+import { JudgedSlot, type JudgedSlotPorts } from '../proving/prover/judged-slot.ts';
 import { SlotBenchmark } from '../proving/prover/measure.ts';
 import type { PausedMs } from '../proving/prover/proof-stopwatch.ts';
 import { Proving } from '../proving/prover/proving.ts';
 import { takesSamples } from '../proving/prover/slot-filters.ts';
+import { SlotResults } from '../proving/prover/slot-results.ts';
 import type { RequestService } from '../proving/requests/request-service.ts';
+import { RequestSlots } from '../proving/requests/request-slots.ts';
 import { openRequests } from '../proving/requests/start.ts';
 import { type Storage, startStorage } from '../proving/storage/start.ts';
 import { serveVanilla } from '../proving/storage/vanilla-server.ts';
@@ -50,12 +53,20 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 	const { clock, log, streams, core, times, stack, workers, manifestStore, inbound, keeper, enqueue, fatal } = node;
 	const { identity } = node.home;
 	const storage = workers.source && startStorage(node, workers.source, manifestStore);
-	const requests = await openRequests(node, storage?.vanilla);
+	const results = await SlotResults.load(node);
+	const judge = { clock, tasks: node.tasks, verifier: workers.verifier, results };
+	const requestSlots = new RequestSlots(core, node.values, results);
+	const needsTest = requestSlots.needsTest.bind(requestSlots);
+	const requests = await openRequests(node, requestSlots, storage?.vanilla);
 	const { gatherer, questions } = await buildGathering(node, requests.vanilla);
 	const engines = await Engines.load({ ...node, ...workers, setting: node.config.proofs.engine });
-	const { proving, pause, measuring, startSlots } = buildSlots(node, engines, gatherer);
-	const winningSlot = workers.winning && new ObservedSlot(engines.manage(workers.winning));
-	const winning = await openWinning({ ...node, workers: { ...workers, winning: winningSlot } }, storage, pause);
+	const { proving, pause, measuring, startSlots } = buildSlots(node, engines, judge, gatherer);
+	const winningSlot = workers.winning && new ObservedSlot(new JudgedSlot(engines.manage(workers.winning), judge));
+	const winning = await openWinning(
+		{ ...node, needsTest, workers: { ...workers, winning: winningSlot } },
+		storage,
+		pause,
+	);
 	const manifests = new ManifestExchange({ streams, manifestStore, log }, { enqueue });
 	const prober = new Prober(node, enqueue);
 	const sync = new SyncExchange(
@@ -104,7 +115,7 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 		return service;
 	};
 	const startIdleWork: ProvingPath['startIdleWork'] = (health) => {
-		const slots = startEngineTrials({ ...node, health, measuring });
+		const slots = startEngineTrials({ ...node, health, measuring, needsTest });
 		return { gatherer, measuring, winningSlot, slots };
 	};
 	return { effects, storage, start, engines: () => engineRows(node, engines), startIdleWork };
@@ -141,13 +152,15 @@ async function buildGathering(node: Node, local: LocalVanilla): Promise<Pick<Eff
 function buildSlots(
 	node: Node,
 	engines: Engines,
+	judge: JudgedSlotPorts,
 	gatherer: Gatherer | undefined,
 ): { proving: Proving; pause: WindowPause; measuring: SlotBenchmark; startSlots: () => void } {
 	const { clock, log, metrics, core, hub, times, enqueue, manifestStore, workers, proofTimes } = node;
 	const pause: WindowPause = new WindowPause(clock, workers.slots, (slots) => proving.onPaused(slots));
 	const pausedMs: PausedMs = (slot) => pause.pausedMs(slot);
+	const judged = workers.slots.map((slot) => new JudgedSlot(engines.manage(slot), { ...judge, pausedMs }));
 	const measuring = new SlotBenchmark(
-		{ ...workers, slots: workers.slots.map((slot) => engines.manage(slot)), clock, log, metrics },
+		{ ...workers, slots: judged, clock, log, metrics },
 		{
 			proofTypes: node.proofTypes,
 			known: core.timedProofTypes(),

@@ -14,7 +14,7 @@ import { assert } from '../../domain/errors.ts';
 import type { ProofService } from '../../ports/proof-service.ts';
 import { minerTargets, rpcTargets } from '../base/config/compat-targets.ts';
 import { followCurioSecret, liveTargets, lotusWorkerMiners } from '../base/config/live-targets.ts';
-import { lacksFallback, setupsIn } from '../monitoring/observations/callers/programs/setup.ts';
+import { setupsIn, whyNoFallback } from '../monitoring/observations/callers/programs/setup.ts';
 import type { Storage } from '../proving/storage/start.ts';
 import type { Node } from './open-base.ts';
 import { followProxy } from './open-proxy.ts';
@@ -35,7 +35,7 @@ export async function openAdapters(
 		http,
 		tasks,
 		adapters,
-		lacksFallback: (miner, kind) => lacksFallback(setupsIn(node.values)('lotus', miner), kind),
+		whyNoFallback: (miner, kind) => whyNoFallback(setupsIn(node.values)('lotus', miner), kind),
 	};
 	followProxy(settings, workers.source);
 	const curioSecret = await followCurioSecret(settings);

@@ -44,6 +44,13 @@ test('a miner that came to no harm was not at risk, unless the harm comes later 
 	assert.deepEqual(rulesOf({ verdicts, savedByCaller: ['f01001'] }), []);
 });
 
+test('a fault of the mesh must cost no power of a lotus-miner that has its own prover', () => {
+	const layout = { caller: 'lotus', miners: [{ id: 1000, mode: 'watch' }] };
+	const rules = (kind, more = {}) => rulesOf({}, { ...planOf(kind), layout: { ...layout, ...more } });
+	assert.deepEqual(rules('params-damaged'), ['worseThanAlone']);
+	assert.deepEqual([rules('disk-unmounted'), rules('params-damaged', { hasNoBuiltin: true })], [[], []]);
+});
+
 test('a fault that passes in time must cost no power, however well it was reported', () => {
 	const plan = { ...planOf('mount-stale'), repair: 'by itself', passEpoch: 60 };
 	assert.deepEqual([rulesOf({}, plan), rulesOf({ lostPower: [] }, plan)], [['needlessLoss'], []]);

@@ -4,7 +4,7 @@
  */
 import type { Verdict } from '../../../src/node/monitoring/verdict/api.ts';
 import type { FaultKind } from './faults/fault.ts';
-import { FAULTS } from './faults/index.ts';
+import { FAULTS, isOnlyInMesh } from './faults/index.ts';
 import { OLD_TROUBLES } from './old-trouble.ts';
 import { OLD_EPOCHS, type Plan, type PlannedFault, VERDICT_EPOCHS } from './plan.ts';
 import type { Notification } from './receivers.ts';
@@ -18,6 +18,7 @@ export const RULES = [
 	'falseResolved',
 	'falseTimeLeft',
 	'needlessLoss',
+	'worseThanAlone',
 ] as const;
 
 export interface Finding {
@@ -133,7 +134,16 @@ export function judgeHarm(plan: Plan, harm: Harm): Finding[] {
 		plan.repair === 'by itself'
 			? [judgeRecovery]
 			: [judgeVerdicts, judgeNotice, judgeResolves, judgeTimeLeft, judgeCount];
-	return judges.flatMap((judge) => judge(plan, harm));
+	return [...judges, judgeAttaching].flatMap((judge) => judge(plan, harm));
+}
+
+/** A lotus-miner with its own prover lands every deadline alone, so no fault of the mesh may cost it one. */
+function judgeAttaching({ layout, faults }: Plan, { lostPower }: Harm): Finding[] {
+	if (layout.caller !== 'lotus' || layout.hasNoBuiltin) return [];
+	if (!faults.every(({ kind, place }) => isOnlyInMesh(layout, kind, place))) return [];
+	return layout.miners
+		.filter(({ id, mode = 'active' }) => mode !== 'active' && lostPower.includes(`f0${id}`))
+		.map(({ id }) => ({ rule: 'worseThanAlone', detail: `f0${id} lost power that lotus-miner alone would have kept` }));
 }
 
 function judgeRecovery({ passEpoch }: Plan, { lostPower, close }: Harm): Finding[] {

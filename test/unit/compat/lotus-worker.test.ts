@@ -8,6 +8,7 @@ import {
 } from '../../../src/compat/lotus/registration.ts';
 import { startLotusWorker } from '../../../src/compat/lotus/worker.ts';
 import { COMPAT_START_MS } from '../../../src/compat/ports.ts';
+import { PosterError } from '../../../src/domain/errors.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
 import { post } from '../../support/fakes/json-server.ts';
@@ -84,7 +85,12 @@ test('recorded proofs and skips are encoded as Lotus encodes them', async (t) =>
 	]) {
 		const replayed = replay(exchange);
 		const call = await ports.nextCall();
-		if (exchange !== missing) assert.deepEqual(call.request, { source: 'lotus', ...statementOf(exchange) });
+		if (exchange !== missing)
+			assert.deepEqual(call.request, {
+				source: 'lotus',
+				...(exchange === WINDOW && { hasFallback: true }),
+				...statementOf(exchange),
+			});
 		call.resolve(result);
 		await replayed;
 	}
@@ -218,6 +224,21 @@ test('without slots the worker takes no new call, finishes the open ones, leaves
 	ports.slots.window = 1;
 	await tick();
 	assert.deepEqual([miner.worker('window').enabled, ports.alarms.size], [true, 0]);
+});
+
+test('a mesh that passes its samples and fails its calls takes a deadline from Lotus only twice', async (t) => {
+	const { miner, ports, tick, prove } = await setUp(t);
+	for (const returns of [true, false]) {
+		const failed = [assert.rejects(prove()), assert.rejects(prove())];
+		const calls = [await ports.nextCall(), await ports.nextCall()];
+		for (const call of calls) call.reject(new PosterError('request-no-prover', 'test', { meta: { yieldMs: 60_000 } }));
+		await Promise.all(failed);
+		await miner.heartbeat();
+		await tick();
+		assert.equal(miner.worker('window') !== undefined, returns);
+	}
+	await tick(60_000);
+	assert.ok(miner.worker('window'));
 });
 
 test('a closing worker serves blocks until Lotus has seen it leave, and delivers its last answers', async (t) => {

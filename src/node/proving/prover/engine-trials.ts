@@ -1,4 +1,4 @@
-/** Runs the trials of engines in the idle time of the configured slots. */
+/** Runs the trials of engines and the self-tests of withdrawn slots in the idle time of the configured slots. */
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -10,14 +10,18 @@ import { IdleSlot, type IdleSlotParts } from './idle-slot.ts';
 interface TrialParts extends IdleSlotParts, Needs<'config' | 'tasks'> {
 	readonly workers: Pick<Workers, 'sample' | 'slots'>;
 	readonly proofTypes: readonly PoStProofType[];
+	readonly needsTest: (slot: string, proofType: PoStProofType) => boolean;
 }
 
-/** Returns the slots, which the rehearsal also uses. The trials run even if the rehearsal is turned off. */
+/** Returns the slots, which the rehearsal also uses. These proofs run even if the rehearsal is turned off. */
 export function startEngineTrials(parts: TrialParts): readonly IdleSlot[] {
 	const slots = idleSlots(parts);
 	const pauseMs = (): number => Math.min(parts.core.shortEpochMs(), limits.rehearsalPatienceMs);
 	parts.tasks.every('engine-trials', pauseMs, async (signal) => {
-		for (const slot of slots) await slot.tryEngine(signal);
+		for (const idle of slots) {
+			await idle.tryEngine(signal);
+			await idle.testItself(parts.needsTest(idle.slot.name, idle.proofType), signal);
+		}
 	});
 	return slots;
 }

@@ -1,4 +1,4 @@
-/** Uses a slot's idle time for sample proofs, which give way to real work. The rehearsal and the trials of engines need them. */
+/** Uses a slot's idle time for sample proofs, which give way to real work. The rehearsal, self-tests and trials need them. */
 
 import type { SlotFilter } from '../../../core/api.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
@@ -13,6 +13,7 @@ import { withTimeout } from '../../base/runtime/with-timeout.ts';
 import { dropJob } from './drop-job.ts';
 import type { SlotBenchmark } from './measure.ts';
 import type { ProofTimes } from './proof-times.ts';
+import { takesSamples } from './slot-filters.ts';
 
 /** A sample proof waits this long for a time without real work on its node. Then it needs only its own device. */
 const REHEARSAL_QUIET_EPOCHS = 120;
@@ -53,7 +54,8 @@ export class IdleSlot {
 	readonly slot: ConfiguredSlot;
 	readonly proofType: PoStProofType;
 	readonly #parts: IdleSlotParts;
-	#trialSinceMs: number | undefined;
+	/** Since when each kind of sample has been due. */
+	readonly #dueSinceMs = new Map<'trial' | 'self-test', number>();
 	#wasSilent = false;
 
 	constructor(parts: IdleSlotParts, slot: ConfiguredSlot, proofType: PoStProofType) {
@@ -70,23 +72,47 @@ export class IdleSlot {
 
 	/** Gives a sample to the engine whose trial is due, if the slot is idle. The slot judges the engine. */
 	async tryEngine(signal: AbortSignal): Promise<void> {
-		const { core, clock, log, measuring, workers } = this.#parts;
+		const { core, log, measuring } = this.#parts;
 		const { name: slot } = this.slot;
 		const isDue = measuring.hasTrial(slot, this.proofType) && core.slots().some(({ name }) => name === slot);
-		this.#trialSinceMs = isDue ? (this.#trialSinceMs ?? clock.now()) : undefined;
-		if (this.#trialSinceMs === undefined) return;
-		const isAlone = this.wantsIdleNode(this.#trialSinceMs);
-		if (!this.isIdle(isAlone)) return;
-		// Another engine may be much slower than the one whose times are known.
-		const attempt = { signal, timeoutMs: limits.measureMs };
+		const made = await this.#proveSample('trial', isDue, signal);
+		if (made instanceof PosterError) log.warn({ error: made, slot }, 'the trial of an engine failed');
+		else if (made?.engine === 'own') await this.followEngine(made);
+	}
+
+	/** Proves a sample if that is needed and the slot is idle. The slot records the result. */
+	async testItself(isNeeded: boolean, signal: AbortSignal): Promise<void> {
+		const { core, log, slotFilters } = this.#parts;
+		const { name: slot } = this.slot;
+		const isDue =
+			isNeeded &&
+			takesSamples(slotFilters, slot, this.proofType) &&
+			[...core.slots(), ...core.reserveSlots()].some(({ name }) => name === slot);
+		const made = await this.#proveSample('self-test', isDue, signal);
+		if (made instanceof PosterError) log.info({ error: made, slot }, 'the self-test of a withdrawn slot failed');
+	}
+
+	async #proveSample(
+		kind: 'trial' | 'self-test',
+		isDue: boolean,
+		signal: AbortSignal,
+	): Promise<ProofOutput | PosterError | undefined> {
+		const { clock, log, workers } = this.#parts;
+		if (!isDue) return void this.#dueSinceMs.delete(kind);
+		const sinceMs = this.#dueSinceMs.get(kind) ?? clock.now();
+		this.#dueSinceMs.set(kind, sinceMs);
+		const isAlone = this.wantsIdleNode(sinceMs);
+		if (!this.isIdle(isAlone)) return undefined;
 		const job = await workers.sample(this.proofType, signal).catch(expected);
-		if (job instanceof PosterError) return;
+		if (job instanceof PosterError) return undefined;
 		await using cleanup = new AsyncDisposableStack();
 		cleanup.defer(() => dropJob(job, log));
-		const made = await this.prove({ ...job, isTrial: true }, isAlone, attempt);
-		if (made === undefined || signal.aborted) return;
-		if (made instanceof PosterError) log.warn({ error: made, slot }, 'the trial of an engine failed');
-		else if (made.engine === 'own') await this.followEngine(made);
+		// The proof may be much slower than those whose times are known.
+		const made = await this.prove({ ...job, isTrial: kind === 'trial' }, isAlone, {
+			signal,
+			timeoutMs: limits.measureMs,
+		});
+		return signal.aborted ? undefined : made;
 	}
 
 	/** On a node that is never idle, the proof runs beside those of the other slots. */

@@ -7,7 +7,7 @@ import { callerTimes } from '../../../domain/limits/requests.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { ProofRequest, ProofService, WindowProgress, WindowProof } from '../../../ports/proof-service.ts';
+import type { Offer, ProofRequest, ProofService, WindowProgress, WindowProof } from '../../../ports/proof-service.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { WinningLog } from '../winning/request-log.ts';
 import type { WinningProof, WinningRequests } from '../winning/winning-requests.ts';
@@ -48,7 +48,7 @@ export class RequestService implements ProofService {
 		signal: AbortSignal,
 		onProgress?: (progress: WindowProgress) => void,
 	): Promise<WindowProof> {
-		const caller = { ...callerTimes(request.source), signal, onProgress };
+		const caller = { ...callerTimes(request.source), signal, onProgress, hasFallback: request.hasFallback };
 		return this.#run('window', request, signal, (parsed) => this.#parts.window.prove(parsed, caller));
 	}
 
@@ -75,6 +75,10 @@ export class RequestService implements ProofService {
 		const { slots, winning, verifiable } = this.#parts;
 		const types = verifiable.filter((type) => type === (proofType ?? type));
 		return this.#isDraining || (kind === 'winning' && winning === undefined) ? 0 : slots.count(kind, types, miner);
+	}
+
+	offer(kind: Kind, miner: ActorId, proofType: PoStProofType): Offer {
+		return this.#parts.slots.offer(kind, proofType, miner);
 	}
 
 	hasStorage(miner: ActorId): boolean {

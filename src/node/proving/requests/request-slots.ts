@@ -1,65 +1,138 @@
 /**
- * Counts the mesh's slots that take requests. Provers advertise theirs, because a heartbeat record shows neither the
- * WinningPoSt slot, nor slot filters, nor whether its author is newer than release 0.1.
+ * Decides which of the mesh's slots a caller gets. A caller with a prover of its own is offered a slot only while that
+ * slot's latest proof verified in time. For any other caller, every slot in service keeps trying.
+ *
+ * Provers advertise their slots, because a heartbeat record shows neither the WinningPoSt slot, nor slot filters, nor
+ * whether its author is newer than release 0.1.
  */
 import { z } from 'zod';
 import type { CoreReader } from '../../../core/reader.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
+import type { Offer } from '../../../ports/proof-service.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import type { SlotResults } from '../prover/slot-results.ts';
 
-/** The longest proof time at which a reserve slot is offered to callers: Lotus's 79 epochs, less 8 and the wait. */
-const RESERVE_REQUEST_MS = 2_100_000;
+type Kind = 'window' | 'winning';
 
-/** `miners` is null for every miner. */
-const slot = z.object({ proofTypes: z.array(z.int()).readonly(), miners: z.array(z.int()).readonly().nullable() });
-export type AdvertisedSlot = z.infer<typeof slot>;
+/** `epochs` is the duration of the latest proof, or null if the slot is withdrawn. */
+const Result = z.object({ proofType: z.int(), epochs: z.int().nullable() });
+type Result = z.infer<typeof Result>;
+
+const AdvertisedSlot = z.object({
+	proofTypes: z.array(z.int()).readonly(),
+	/** Null for every miner. */
+	miners: z.array(z.int()).readonly().nullable(),
+	/** Further types, for which the slot is too slow for a block. Releases before 0.9 must not count them. */
+	slowTypes: z.array(z.int()).readonly().exactOptional(),
+	/** An untested type has no entry. Absent before release 0.9. */
+	results: z.array(Result).readonly().exactOptional(),
+});
+type AdvertisedSlot = z.infer<typeof AdvertisedSlot>;
+
+export type WinningSlot = Required<Omit<AdvertisedSlot, 'results'>> & { readonly name: string };
 
 const SLOTS: ValueType<AdvertisedSlot[]> = {
 	name: 'request-slots',
-	schema: z.array(slot).max(limits.slots),
+	schema: z.array(AdvertisedSlot).max(limits.slots),
 	epochs: limits.retentionEpochs,
 	renew: true,
 };
+/** The subject of a node whose caller has a prover of its own. */
+const WANTED = 'wanted';
 
 export class RequestSlots {
 	readonly #core: CoreReader;
 	readonly #values: SharedValues;
+	readonly #results: SlotResults;
 
-	constructor(core: CoreReader, values: SharedValues) {
+	constructor(core: CoreReader, values: SharedValues, results: SlotResults) {
 		this.#core = core;
 		this.#values = values;
+		this.#results = results;
 	}
 
 	/** Publishes this node's slots in service if they have changed. */
-	advertise(winning: AdvertisedSlot | undefined): void {
+	advertise(winning: WinningSlot | undefined): void {
 		this.#values.publish(SLOTS, 'window', this.#windowSlots().slice(0, limits.slots));
-		this.#values.publish(SLOTS, 'winning', winning === undefined ? [] : [winning]);
+		this.#values.publish(SLOTS, 'winning', winning === undefined ? [] : [this.#winningSlot(winning)]);
 	}
 
-	/**
-	 * Reserve slots stand in while no other slot of this node is in service, for the types that they can prove within
-	 * the time of a request. Otherwise the caller is better off with its own prover.
-	 */
-	#windowSlots(): readonly AdvertisedSlot[] {
-		const slots = this.#core.slots();
-		if (slots.length > 0) return slots;
-		return this.#core.reserveSlots().flatMap(({ miners, times }) => {
-			const proofTypes = times.filter(({ p95Ms }) => p95Ms <= RESERVE_REQUEST_MS).map(({ proofType }) => proofType);
-			return proofTypes.length === 0 ? [] : { miners, proofTypes };
+	/** Asks the provers to test the slots that they do not offer. */
+	wantOffers(): void {
+		this.#values.publish(SLOTS, WANTED, []);
+	}
+
+	/** A slot that is not offered gets no request that could bring it back, so it must prove a sample. */
+	needsTest(slot: string, proofType: PoStProofType): boolean {
+		const isWanted = this.#values.list(SLOTS).some(({ subject }) => subject === WANTED);
+		return isWanted && this.#results.needsTest(slot, proofType);
+	}
+
+	/** Counts the slots in service that accept the miner and any of the proof types. */
+	count(kind: Kind, types: readonly PoStProofType[], miner?: ActorId): number {
+		return this.#provers(kind, miner).reduce(
+			(sum, { slots, allowed }) => sum + Math.min(slots.filter((slot) => takes(slot, types)).length, allowed),
+			0,
+		);
+	}
+
+	offer(kind: Kind, proofType: PoStProofType, miner: ActorId): Offer {
+		const latest = this.#provers(kind, miner)
+			.flatMap(({ slots }) => slots)
+			.flatMap((slot) => {
+				const result = slot.results?.find((one) => one.proofType === proofType);
+				if (result !== undefined) return [result.epochs];
+				// The slot of an earlier release counts as it did there, with an unknown time.
+				return takes(slot, [proofType]) ? [slot.results === undefined ? Infinity : undefined] : [];
+			});
+		const passed = latest.filter((epochs) => typeof epochs === 'number');
+		if (passed.length > 0) return { state: 'offered', proofEpochs: Math.max(...passed) };
+		return { state: latest.includes(null) ? 'withdrawn' : latest.length > 0 ? 'untested' : 'absent' };
+	}
+
+	/** Each reachable prover's slots for the miner, and how many of them the roster allows. */
+	#provers(kind: Kind, miner?: ActorId): readonly { slots: readonly AdvertisedSlot[]; allowed: number }[] {
+		const accepts = ({ miners }: AdvertisedSlot): boolean => miner === undefined || (miners?.includes(miner) ?? true);
+		const provers = this.#core.members('prover', miner).filter(({ isUp, isReachable }) => isUp && isReachable);
+		const quotas = new Map(provers.map(({ id, slots }) => [id, slots]));
+		return this.#values.list(SLOTS).flatMap(({ subject, author, value }) => {
+			const allowed = subject === kind ? (quotas.get(author) ?? 0) : 0;
+			return allowed === 0 ? [] : { slots: value.filter(accepts), allowed };
 		});
 	}
 
-	/** Counts the slots that accept the miner and any of the proof types. */
-	count(kind: 'window' | 'winning', types: readonly PoStProofType[], miner?: ActorId): number {
-		const accepts = ({ proofTypes, miners }: AdvertisedSlot): boolean =>
-			proofTypes.some((type) => types.includes(type)) && (miner === undefined || (miners?.includes(miner) ?? true));
-		const provers = this.#core.members('prover', miner).filter(({ isUp, isReachable }) => isUp && isReachable);
-		const allowed = new Map(provers.map(({ id, slots }) => [id, slots]));
-		return this.#values
-			.list(SLOTS)
-			.filter(({ subject }) => subject === kind)
-			.reduce((sum, { author, value }) => sum + Math.min(value.filter(accepts).length, allowed.get(author) ?? 0), 0);
+	/** A reserve slot only stands in for the other slots of this node. The core gives it no job that it would finish late. */
+	#windowSlots(): readonly AdvertisedSlot[] {
+		const slots = this.#core.slots();
+		const isUncovered = (type: PoStProofType): boolean =>
+			!slots.some(({ name }) => this.#results.hasPassed(name, type));
+		const reserves = this.#core.reserveSlots().flatMap(({ name, miners, proofTypes }) => {
+			const usable = proofTypes.filter(
+				(type) => (this.#results.latest(name, type)?.ms ?? Infinity) <= this.#results.requestMs(),
+			);
+			const results = this.#resultsOf(name, usable.filter(isUncovered));
+			return results.length === 0 ? [] : { miners, proofTypes: slots.length === 0 ? usable : [], results };
+		});
+		return [...slots.map((slot) => ({ ...slot, results: this.#resultsOf(slot.name, slot.proofTypes) })), ...reserves];
 	}
+
+	#winningSlot(slot: WinningSlot): AdvertisedSlot {
+		const slow = slot.slowTypes.map((proofType) => ({ proofType, epochs: null }));
+		return { ...slot, results: [...this.#resultsOf(slot.name, slot.proofTypes), ...slow] };
+	}
+
+	#resultsOf(slot: string, types: readonly PoStProofType[]): readonly Result[] {
+		return types.flatMap((proofType) => {
+			const latest = this.#results.latest(slot, proofType);
+			if (latest === undefined) return [];
+			const epochs = this.#results.hasPassed(slot, proofType) ? Math.ceil(latest.ms / this.#core.longEpochMs()) : null;
+			return { proofType, epochs };
+		});
+	}
+}
+
+function takes({ proofTypes, slowTypes = [] }: AdvertisedSlot, types: readonly PoStProofType[]): boolean {
+	return types.some((type) => proofTypes.includes(type) || slowTypes.includes(type));
 }

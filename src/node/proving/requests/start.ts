@@ -13,7 +13,7 @@ import type { Workers } from '../workers/workers.ts';
 import { answerPublisher } from './answered.ts';
 import { OwnRequests } from './own-requests.ts';
 import { RequestService } from './request-service.ts';
-import { RequestSlots } from './request-slots.ts';
+import type { RequestSlots } from './request-slots.ts';
 import { requestRoutes } from './routes.ts';
 import { WindowRequests } from './window-requests.ts';
 
@@ -44,13 +44,17 @@ export interface Requests {
 	readonly start: (winning: Winning | undefined) => RequestService;
 }
 
-export async function openRequests(node: RequestParts, storage: LocalVanilla | undefined): Promise<Requests> {
+export async function openRequests(
+	node: RequestParts,
+	slots: RequestSlots,
+	storage: LocalVanilla | undefined,
+): Promise<Requests> {
 	const { config, core, roster, tasks, hub, stack } = node;
 	const keys = verifies(config) ? await node.workers.verifier.keys() : [];
-	const slots = new RequestSlots(core, node.values);
 	const window = new WindowRequests({
 		...node,
 		hasProver: ({ miner, proofType }) => slots.count('window', [proofType], miner) > 0,
+		offer: ({ miner, proofType }) => slots.offer('window', proofType, miner),
 		onAnswered: tasks.guard('requests/answered', answerPublisher(node.values)),
 	});
 	const own = new OwnRequests({ ...node, window });
@@ -78,9 +82,8 @@ export async function openRequests(node: RequestParts, storage: LocalVanilla | u
 			hasStorage: (miner) => core.members('storage', miner).some(({ self }) => !self || storage !== undefined),
 			holds: (miner, sectors) => unlisted(miner, Bitfield.of(sectors)).size === 0,
 		});
-		tasks.onChange('request-slots', limits.requestCheckMs, () =>
-			slots.advertise(winning && { proofTypes: winning.provable(), miners: config.winning?.miners ?? null }),
-		);
+		tasks.onChange('request-slots', limits.requestCheckMs, () => slots.advertise(winning?.slot()));
+		if (config.lotusWorker !== undefined) slots.wantOffers();
 		const check = tasks.guard('requests', () => window.check());
 		tasks.onChange('requests/timer', limits.requestCheckMs, check, () => window.hasOpen());
 		stack.defer(() => window.close());

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import type { MemberView } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
-import type { PoStProofType } from '../../../domain/proof.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import { makeFolder } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { WinningTypes } from '../params/proof-keys.ts';
 import type { ProofTimes } from '../prover/proof-times.ts';
+import type { RequestSlots, WinningSlot } from '../requests/request-slots.ts';
 import type { Storage } from '../storage/start.ts';
 import type { Workers } from '../workers/workers.ts';
 import { EpochBudget } from './epoch-budget.ts';
@@ -22,8 +22,8 @@ export const WINNING_UNKNOWN_EPOCH_MS = 2_500;
 
 export interface Winning {
 	readonly requests: WinningRequests;
-	/** The types that this node can prove at once, and fast enough for a block. */
-	readonly provable: () => readonly PoStProofType[];
+	/** This node's slot, with the types that it can prove at once. */
+	readonly slot: () => WinningSlot | undefined;
 	readonly serve: (fatal: (error: unknown) => void) => void;
 }
 
@@ -34,6 +34,7 @@ export interface WinningParts
 	readonly workers: Workers;
 	readonly winningTypes: WinningTypes | undefined;
 	readonly proofTimes: ProofTimes;
+	readonly needsTest: RequestSlots['needsTest'];
 }
 
 /** Undefined without [winning]. `storage` is undefined without the storage role. */
@@ -65,6 +66,7 @@ export async function openWinning(
 						sample: workers.sample,
 						pause,
 						proofTimes,
+						needsTest: node.needsTest,
 						clock,
 						log,
 						alarms,
@@ -106,7 +108,15 @@ export async function openWinning(
 		if (local !== undefined || prover !== undefined) server.serveOn(streams);
 		prover?.start(fatal);
 	};
-	return { requests, provable: () => prover?.fastTypes() ?? [], serve };
+	const slot = (): WinningSlot | undefined =>
+		prover &&
+		workers.winning && {
+			name: workers.winning.name,
+			miners: miners ?? null,
+			proofTypes: prover.fastTypes(),
+			slowTypes: prover.slowTypes(),
+		};
+	return { requests, slot, serve };
 }
 
 /** This node, then the members that are connected or can be dialled. Those in `preferred` come first, even if they look absent. */

@@ -35,6 +35,8 @@ export interface WinningProverPorts extends Needs<'clock' | 'log' | 'alarms'> {
 	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
 	readonly pause: WindowPause;
 	readonly proofTimes: ProofTimes;
+	/** Whether the slot is withdrawn, and should prove a sample. */
+	readonly needsTest?: (slot: string, proofType: PoStProofType) => boolean;
 }
 
 export interface WinningProverOptions {
@@ -91,9 +93,14 @@ export class WinningProver {
 		await this.#warming;
 	}
 
-	/** The types to advertise. A slow prover still makes offers, because some callers have no prover of their own. */
+	/** The types that are warm, and fast enough for a block. */
 	fastTypes(): readonly PoStProofType[] {
 		return this.#options.proofTypes.filter((type) => this.#isOffered(type) && this.#speed.fits(type));
+	}
+
+	/** A slow prover still makes offers, because some callers have no prover of their own. */
+	slowTypes(): readonly PoStProofType[] {
+		return this.#options.proofTypes.filter((type) => this.#isOffered(type) && !this.#speed.fits(type));
 	}
 
 	/** Returns the expected proof time in milliseconds. Throws `winning-no-params`, `winning-cold` or `winning-busy`. */
@@ -256,7 +263,8 @@ export class WinningProver {
 	}
 
 	#isDue(proofType: PoStProofType): boolean {
-		const isWanted = this.#ports.slot.wanted?.has(proofType) === true;
+		const { slot, needsTest } = this.#ports;
+		const isWanted = slot.wanted?.has(proofType) === true || needsTest?.(slot.name, proofType) === true;
 		return isWanted || !this.#isWarm(proofType) || this.#speed.isDue(proofType) || this.#hasTrial(proofType);
 	}
 

@@ -38,6 +38,8 @@ export class LotusMiner extends Caller {
 	maximizesCap = true;
 	/** `DisableWindowPoSt`, which a take-over sets. Only a start reads it (node/builder_miner.go:99). */
 	disablesWindowPost = this.attached.length === 0;
+	/** The paths of its storage-only workers, which its own prover does not read (storage/sealer/manager.go:103). */
+	#workerStores: readonly string[] = [];
 	#hasScheduler = false;
 	/** By opening. They are only in memory. */
 	readonly #cycles = new Map<number, Cycle>();
@@ -81,6 +83,13 @@ export class LotusMiner extends Caller {
 	/** `storage redeclare`, which by default also drops the entries without files (storage/paths/local.go:306-355). */
 	redeclare(stores: readonly Disk[] = this.stores): void {
 		for (const disk of stores) this.index.scan(this.miners[0].id, disk);
+	}
+
+	/** Gives these paths to lotus-workers, and keeps the others. */
+	moveToWorkers(paths: readonly string[], info = { CanSeal: false, CanStore: true }): void {
+		this.#workerStores = paths;
+		const local = this.stores.flatMap(({ path }) => (paths.includes(path) ? [] : [[path, path]]));
+		Object.assign(this.server.methods, { StorageLocal: () => Object.fromEntries(local), StorageInfo: (_id) => info });
 	}
 
 	/** It asks only the stores that its index names (storage/paths/local.go:600, remote.go:838). */
@@ -166,7 +175,11 @@ export class LotusMiner extends Caller {
 		if (worker === undefined) {
 			if (kind === 'window' && this.world.layout.hasNoBuiltin) throw new Error("can't find WindowPoSt post worker");
 			await this.clock.sleep(kind === 'window' ? this.world.layout.proveMs : OWN_BLOCK_MS);
-			const skipped = wanted.sectors.flatMap(({ number }) => (this.canRead(wanted.miner, number) ? [] : number));
+			const local = this.stores.filter(({ path }) => !this.#workerStores.includes(path));
+			const isLocal = (sector: number): boolean => local.some((disk) => this.looksIn(disk, wanted.miner, sector));
+			const skipped = wanted.sectors.flatMap(({ number }) =>
+				this.canRead(wanted.miner, number) && isLocal(number) ? [] : number,
+			);
 			this.provedAlone.add(wanted.miner);
 			return { proof: skipped.length > 0 ? null : tagProof(wanted), skipped };
 		}

@@ -1,4 +1,5 @@
 /** Every kind of fault. The seeds draw from them, and the drill picks some. */
+import type { Layout } from '../layout.ts';
 import { CALLER_FAULTS } from './callers.ts';
 import { CHAIN_FAULTS } from './chain.ts';
 import { DISK_FAULTS } from './disks.ts';
@@ -19,3 +20,10 @@ export const FAULTS: FaultKinds = {
 	...CALLER_FAULTS,
 	...ENGINE_FAULTS,
 };
+
+const MESH_FAULTS = { ...MACHINE_FAULTS, ...WORKER_FAULTS, ...NETWORK_FAULTS, ...ROSTER_FAULTS, ...ENGINE_FAULTS };
+
+/** True if the fault spares the caller, its disks and the chain. A pulled cable also takes a machine's disks away. */
+export function isOnlyInMesh({ machines }: Layout, kind: string, place: string): boolean {
+	return kind in MESH_FAULTS && !(kind === 'cable-pulled' && machines.some((one) => one.name === place && one.disks));
+}

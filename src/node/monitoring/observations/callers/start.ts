@@ -13,7 +13,7 @@ import type { SetupPorts } from './programs/setup.ts';
 
 /** `chain` is undefined without a full node. Returns `CallerWatch.explain`. */
 export function watchCallers(
-	node: Needs<'settings' | 'clock' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'>,
+	node: Needs<'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'>,
 	observers: Pick<CallerSources, 'members' | 'history'> & Pick<SetupPorts, 'health' | 'adapters'>,
 	chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined,
 ): CallerWatch['explain'] {

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { resolveConfig } from '../../../../../src/node/base/config/config.ts';
-import { RequestSlots } from '../../../../../src/node/proving/requests/request-slots.ts';
 import { defaultThreads } from '../../../../../src/node/proving/workers/builtin-provers.ts';
 import { startWorkers } from '../../../../../src/node/proving/workers/workers.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
@@ -36,17 +35,4 @@ test('a reserve slot runs in the low mode, unless that would override engine = "
 	};
 	assert.deepEqual(await modes('auto'), ['streaming', 'low']);
 	assert.deepEqual(await modes('stock'), ['streaming', 'streaming']);
-});
-
-test('callers are offered a reserve slot only in place of the other slots, and only if it is fast enough', () => {
-	const offered = (slots, ...minutes) => {
-		const times = minutes.map((count, i) => ({ proofType: 13 + i, p95Ms: count * 60_000 }));
-		const core = { slots: () => slots, reserveSlots: () => [{ miners: null, times }] };
-		const published = new Map();
-		new RequestSlots(core, { publish: (_, subject, value) => published.set(subject, value) }).advertise(undefined);
-		return published.get('window').map(({ proofTypes }) => proofTypes);
-	};
-	assert.deepEqual(offered([{ proofTypes: [13, 14] }], 20, 40), [[13, 14]]);
-	assert.deepEqual(offered([], 20, 40), [[13]]);
-	assert.deepEqual(offered([]), []);
 });

@@ -10,7 +10,7 @@ import { mounts } from '../../../../../mounts/index.ts';
 import { servedMinerIds } from '../../../../base/config/served-miners.ts';
 import { anyPayer, bySettings, funding, lowBalance, PROOF_GAS, proofCost, richest } from './payment.ts';
 import type { Account, Payment, PaymentFault, Program } from './program.ts';
-import { hasConfig, type ProgramSetup, publishSetup, type SetupPorts } from './setup.ts';
+import { hasConfig, type ProgramSetup, publishSetup, reportConfigError, type SetupPorts } from './setup.ts';
 
 /** Per unit of gas (config.go:345). */
 const DEFAULT_FEE_CAP = parseFil('5 nanoFIL');
@@ -106,23 +106,28 @@ const ConfigFile = z.object({
 });
 
 /** Other storage nodes may have an old copy of the file. A miner that it lacks may belong to another manager. */
-function shareSetups({ settings, tasks, values, roster, core, adapters }: SetupPorts): void {
+function shareSetups(ports: SetupPorts): void {
+	const { settings, tasks, values, roster, core, adapters } = ports;
 	if (settings.current.storage?.damoclesConfig === undefined) return;
+	/** The last reading holds while the file cannot be read. */
+	let config: z.infer<typeof ConfigFile> | undefined;
+	let unread: Pick<ProgramSetup, 'configError'> = {};
 	tasks.every('damocles-setup', limits.healthPollMaxMs, async () => {
-		const path = settings.current.storage?.damoclesConfig;
-		if (path === undefined || !adapters.list().some(({ caller }) => caller === 'damocles')) return;
-		const config = await readConfig(path).catch(() => undefined);
-		for (const miner of config === undefined ? [] : servedMinerIds(roster(), core.self)) {
+		let file = settings.current.storage?.damoclesConfig;
+		if (file === undefined || !adapters.list().some(({ caller }) => caller === 'damocles')) return;
+		try {
+			if ((await mounts.stat(file)).kind === 'directory') file = join(file, 'sector-manager.cfg');
+			const text = decodeText(await mounts.readFile(file));
+			config = ConfigFile.parse(lowerKeys(parseToml(text, { integersAsBigInt: 'asNeeded' })));
+			unread = {};
+		} catch (error) {
+			unread = { configError: reportConfigError(ports, file, error, unread.configError) };
+		}
+		for (const miner of servedMinerIds(roster(), core.self)) {
 			const entry = config?.miners.find(({ actor }) => actor === miner);
-			publishSetup(values, 'damocles', miner, entry === undefined ? {} : setupOf(entry.post));
+			publishSetup(values, 'damocles', miner, entry === undefined ? unread : setupOf(entry.post));
 		}
 	});
-}
-
-async function readConfig(path: string): Promise<z.infer<typeof ConfigFile>> {
-	const file = (await mounts.stat(path)).kind === 'directory' ? join(path, 'sector-manager.cfg') : path;
-	const text = decodeText(await mounts.readFile(file));
-	return ConfigFile.parse(lowerKeys(parseToml(text, { integersAsBigInt: 'asNeeded' })));
 }
 
 function setupOf(post: z.infer<typeof Post>): Partial<ProgramSetup> {

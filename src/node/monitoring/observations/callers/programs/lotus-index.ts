@@ -1,5 +1,6 @@
 /** Compares the sector index of a lotus-miner with the stores that the mesh reads. */
 
+import { z } from 'zod';
 import type { RpcClient } from '../../../../../compat/rpc-client.ts';
 import { RemoteIndex } from '../../../../../compat/storage/remote-index.ts';
 import { Bitfield } from '../../../../../domain/bitfield.ts';
@@ -17,13 +18,17 @@ const COMPARED = Bitfield.ofBounds([0, 2 ** 26]);
 /** The pause between two readings while the index is wrong. It lets the mesh's scan catch up with a move of Lotus's own. */
 const RECHECK_EPOCHS = 2;
 
+const StoreInfo = z.object({ CanSeal: z.boolean(), CanStore: z.boolean() });
+
 /** By store id. */
 type Stores = ReadonlyMap<string, Bitfield>;
 
 export class LotusIndex {
 	found: Pick<ProgramSetup, 'unindexed' | 'undeclared'> = { unindexed: Bitfield.empty };
-	/** The ids of the stores that lotus-miner reads itself. */
-	localStores: readonly string[] = [];
+	/** The ids of the stores that lotus-miner reads itself. Undefined until they are known. */
+	localStores: readonly string[] | undefined;
+	/** Its own prover would skip some sectors, because it reads only local stores (storage/sealer/manager.go:103). */
+	hasRemoteSectors = false;
 	readonly #ports: SetupPorts;
 	readonly #rpc: RpcClient;
 	#indexed: Stores = new Map();
@@ -66,10 +71,10 @@ export class LotusIndex {
 		}
 		const lost = this.lostStores(miner);
 		const index = new RemoteIndex(lost);
-		if (held.size > 0) await index.refresh(this.#rpc, signal, () => ownTurn(clock), miner);
+		await index.refresh(this.#rpc, signal, () => ownTurn(clock), miner);
 		this.#indexed = new Map([...index.stores].filter(([id]) => !lost.includes(id)));
 		// Lotus takes any entry of a local store, and tries no other copy (storage/paths/local.go:608).
-		const dead = lost.filter((id) => this.localStores.includes(id)).flatMap((id) => index.stores.get(id) ?? []);
+		const dead = lost.filter((id) => this.localStores?.includes(id)).flatMap((id) => index.stores.get(id) ?? []);
 		const misplaced = unionOf([await misplacedIn(clock, this.#indexed, stored), ...dead]).intersect(held);
 		const lacking = held
 			.subtract(unionOf([...index.pages(miner).values()]))
@@ -80,6 +85,24 @@ export class LotusIndex {
 			unindexed: Bitfield.ofBounds(lacking.bounds.slice(0, 2 * UNINDEXED_RUNS)),
 			undeclared: undeclared.slice(0, limits.riskAlarms),
 		};
+		await this.#findRemoteSectors(miner, signal);
+	}
+
+	/** A new sector soon leaves a store that is only for sealing. A read-only store has neither flag. */
+	async #findRemoteSectors(miner: ActorId, signal: AbortSignal): Promise<void> {
+		const { localStores } = this;
+		if (localStores === undefined) return;
+		const others = [...this.#indexed].filter(([id]) => !localStores.includes(id));
+		let local: Bitfield | undefined;
+		for (const [id, sectors] of others) {
+			const { CanSeal, CanStore } = await this.#rpc.call('StorageInfo', [id], StoreInfo, signal);
+			if (CanSeal && !CanStore) continue;
+			local ??= unionOf(localStores.flatMap((one) => this.#indexed.get(one) ?? []));
+			if (this.#hasDue(miner, sectors.subtract(local)) === false) continue;
+			this.hasRemoteSectors = true;
+			return;
+		}
+		this.hasRemoteSectors = false;
 	}
 
 	/** Undefined without a full node, which tells the sectors that are due. */

@@ -15,7 +15,7 @@ import { lotusWorkerMiners } from '../../../../base/config/live-targets.ts';
 import { fitStatement } from '../../../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
 import { LotusIndex } from './lotus-index.ts';
-import { type ProgramSetup, publishSetup, type SetupPorts, setupsIn } from './setup.ts';
+import { type ProgramSetup, publishSetup, reportConfigError, type SetupPorts, setupsIn } from './setup.ts';
 
 /**
  * `StorageList` is large, and `WorkerStats` calls every sealing worker. So the pause between two readings doubles up to
@@ -85,6 +85,7 @@ class SetupReader {
 	#process: { readonly session: string; readonly miner: ActorId; startedOff?: boolean } | undefined;
 	#repo: string | undefined;
 	#config: z.infer<typeof ConfigFile> | undefined;
+	#configError: string | undefined;
 	#addresses: Partial<ProgramSetup> = {};
 	/** The tasks of each enabled worker outside the mesh. */
 	#workers: readonly (readonly string[])[] | undefined;
@@ -127,13 +128,16 @@ class SetupReader {
 
 	#setup(): Partial<ProgramSetup> {
 		const config = this.#config;
+		const { hasRemoteSectors } = this.#index;
 		const fallback = (kind: 'window' | 'winning'): ProgramSetup['window'] => ({
-			hasBuiltin: config === undefined ? null : !config.proving[`disablebuiltin${kind}post`],
+			hasBuiltin: hasRemoteSectors ? false : config === undefined ? null : !config.proving[`disablebuiltin${kind}post`],
 			otherWorkers: this.#workers?.filter((tasks) => tasks.includes(TASK_TYPES[kind])).length ?? -1,
 		});
 		return {
 			window: fallback('window'),
 			winning: fallback('winning'),
+			...(hasRemoteSectors && { hasRemoteSectors }),
+			...(this.#configError !== undefined && { configError: this.#configError }),
 			...(config && { isOff: this.#process?.startedOff || config.subsystems.disablewindowpost }),
 			...(this.#process?.startedOff && { offSession: this.#process.session }),
 			maxFee: config?.fees.maxwindowpostgasfee?.toString() ?? null,
@@ -173,16 +177,26 @@ class SetupReader {
 		const files = storage?.lotusStorage ?? [];
 		const usual = process.env['LOTUS_MINER_PATH'] ?? join(homedir(), '.lotusminer');
 		const repos = [...(lotusWorker?.repos ?? []), ...files, ...files.map(dirname), usual];
+		let failure: { readonly file: string; readonly error: unknown } | undefined;
 		for (const repo of new Set([...repos.filter((one) => one === this.#repo), ...repos])) {
 			const read = async (name: string): Promise<string> => decodeText(await mounts.readFile(join(repo, name)));
+			const token = await read('token').catch((error: unknown) => {
+				// The other places are only guesses.
+				if (lotusWorker?.repos?.includes(repo)) failure ??= { file: join(repo, 'token'), error };
+			});
+			if (token === undefined || token.trim() !== this.#target.token) continue;
+			this.#repo = repo;
 			try {
-				if ((await read('token')).trim() !== this.#target.token) continue;
-				this.#repo = repo;
-				return ConfigFile.parse(lowerKeys(parseToml(await read('config.toml'), { integersAsBigInt: 'asNeeded' })));
-			} catch {
-				// This is no repo, or one that this node cannot read.
+				const config = ConfigFile.parse(
+					lowerKeys(parseToml(await read('config.toml'), { integersAsBigInt: 'asNeeded' })),
+				);
+				this.#configError = undefined;
+				return config;
+			} catch (error) {
+				failure = { file: join(repo, 'config.toml'), error };
 			}
 		}
+		this.#configError = failure && reportConfigError(this.#ports, failure.file, failure.error, this.#configError);
 		return undefined;
 	}
 }

@@ -3,7 +3,7 @@ import { filText, findShortfall, marketPrice, max, min, type Prices } from '../.
 import { limits } from '../../../../../domain/limits.ts';
 import { parseFil } from '../../../../../input/values.ts';
 import type { Account, Payment, PaymentFault, Program } from './program.ts';
-import { hasConfig } from './setup.ts';
+import { hasConfig, unreadText } from './setup.ts';
 
 export const PROOF_GAS = BigInt(limits.postGas);
 const ONE_PROOF = { what: 'one proof', gas: limits.postGas };
@@ -65,6 +65,9 @@ export function lowLimit(
 /** A fault that follows from the program's settings is only a warning while those are unknown. */
 export function bySettings({ name, revealing }: Program, { setup }: Payment, fault: PaymentFault): PaymentFault {
 	if (hasConfig(setup)) return fault;
-	const reason = `The settings of ${name} are unknown. With its defaults, ${fault.reason} ${revealing} on the adapter's node, and run \`poster-node reload\`.`;
+	const fix = setup.configError
+		? 'Repair that file.'
+		: `${revealing} on the adapter's node, and run \`poster-node reload\`.`;
+	const reason = `The settings of ${name} are unknown.${unreadText(setup)} With its defaults, ${fault.reason} ${fix}`;
 	return { ...fault, reason, severity: 'warning' };
 }

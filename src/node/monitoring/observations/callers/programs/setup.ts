@@ -1,7 +1,10 @@
 /** What an adapter's node has read about the program that proves a miner. It shares that with every member. */
+import { basename } from 'node:path';
 import { z } from 'zod';
 import type { AdapterList, Caller } from '../../../../../compat/adapter-list.ts';
+import { problemOf } from '../../../../../compat/storage/store-paths.ts';
 import { Bitfield } from '../../../../../domain/bitfield.ts';
+import { isPosterError } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import { bitfield } from '../../../../base/messaging/fields.ts';
@@ -12,7 +15,7 @@ import type { Health, Stores } from '../../sectors/api.ts';
 const attoFil = z.string().regex(/^\d+$/);
 
 const Fallback = z.object({
-	/** Null if no member can read the program's config. */
+	/** Its own prover is on, and can read every sector. Null if no member can read the program's config. */
 	hasBuiltin: z.boolean().nullable(),
 	/** Its enabled workers for this proof, apart from those of the mesh. -1 if unknown. */
 	otherWorkers: z.int(),
@@ -22,6 +25,10 @@ const Fallback = z.object({
 const ProgramSetup = z.object({
 	window: Fallback,
 	winning: Fallback,
+	/** Some sectors are stored only on other machines, where its own prover does not read. */
+	hasRemoteSectors: z.boolean().exactOptional(),
+	/** Why its config cannot be read. */
+	configError: z.string().exactOptional(),
 	/** Its WindowPoSt is switched off. */
 	isOff: z.boolean().exactOptional(),
 	/** The session of a process that started with it off. An edit of the config does not change that process. */
@@ -57,7 +64,7 @@ export const UNKNOWN_SETUP: ProgramSetup = {
 	unindexed: Bitfield.empty,
 };
 
-export type SetupPorts = Needs<'settings' | 'clock' | 'http' | 'roster' | 'core' | 'tasks' | 'values'> & {
+export type SetupPorts = Needs<'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values'> & {
 	readonly health: Pick<Health, 'summaries' | 'state'> & Stores;
 	readonly adapters: Pick<AdapterList, 'list'>;
 };
@@ -78,7 +85,12 @@ export function setupsIn(values: Pick<SharedValues, 'list'>): Setups {
 	return (kind, miner) => {
 		const all = values.list(valueType(kind)).filter(({ subject }) => subject === String(miner));
 		const newestFirst = all.sort((a, b) => b.epoch - a.epoch).map(({ value }) => value);
-		return newestFirst.find(hasConfig) ?? newestFirst[0] ?? UNKNOWN_SETUP;
+		return (
+			newestFirst.find(hasConfig) ??
+			newestFirst.find(({ configError }) => configError) ??
+			newestFirst[0] ??
+			UNKNOWN_SETUP
+		);
 	};
 }
 
@@ -86,7 +98,27 @@ export function hasConfig({ maximizesCap }: ProgramSetup): boolean {
 	return maximizesCap !== null;
 }
 
-/** True if the program's own prover is off, and it is not known to have another worker. */
+/** The cause of unknown settings as a sentence with a leading space, or nothing. */
+export function unreadText({ configError }: ProgramSetup): string {
+	return configError === undefined ? '' : ` ${configError}.`;
+}
+
+/** Describes the error without quoting the file, and logs it unless it is the one from `before`. */
+export function reportConfigError({ log, core }: SetupPorts, file: string, error: unknown, before?: string): string {
+	const problem = isPosterError(error) ? `cannot be used (${error.message})` : problemOf(error, basename(file));
+	const reason = `${file} on ${core.nameOf(core.self)} ${problem}`.slice(0, limits.errorChars);
+	if (reason !== before) log.warn({ reason }, 'the config of the miner software cannot be read');
+	return reason;
+}
+
+/** True if the program's own prover cannot do the work, and it is not known to have another worker. */
 export function lacksFallback(setup: ProgramSetup, kind: 'window' | 'winning'): boolean {
 	return setup[kind].hasBuiltin === false && setup[kind].otherWorkers <= 0;
+}
+
+export function whyNoFallback(setup: ProgramSetup, kind: 'window' | 'winning'): string | undefined {
+	if (!lacksFallback(setup, kind)) return undefined;
+	return setup.hasRemoteSectors
+		? 'lotus-miner cannot prove the sectors on its storage workers without the mesh, because its own prover reads only local paths.'
+		: `DisableBuiltin${kind === 'window' ? 'Window' : 'Winning'}PoSt is set, so lotus-miner cannot prove without the mesh.`;
 }

@@ -1,0 +1,106 @@
+/** Wraps a slot, and records whether each of its proofs verifies and how long it takes, whoever asked for it. */
+import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
+import type { Verifier } from '../../../ports/verifier.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { type PausedMs, ProofStopwatch } from './proof-stopwatch.ts';
+import { SLOT_FAULTS } from './proving.ts';
+import type { SlotResults } from './slot-results.ts';
+
+/** The worker's codes that blame the job. */
+const BAD_INPUT: ReadonlySet<unknown> = new Set([
+	...['bad-request', 'bad-randomness', 'bad-sector-list', 'bad-vanilla'],
+	...['spool', 'not-held-here', 'faults', 'queue-full'],
+]);
+/** A phase's pace predicts its end once this much of it is done, and the proof has taken twice as long as the last. */
+const PACE_PERMILLE = 100;
+
+export interface JudgedSlotPorts extends Needs<'clock' | 'tasks'> {
+	readonly verifier: Pick<Verifier, 'verifyPost'>;
+	readonly results: SlotResults;
+	readonly pausedMs?: PausedMs;
+}
+
+export class JudgedSlot implements ProverSlot {
+	readonly name: string;
+	readonly spareOf: string | undefined;
+	readonly program: object;
+	readonly #slot: ProverSlot;
+	readonly #ports: JudgedSlotPorts;
+
+	constructor(slot: ProverSlot, ports: JudgedSlotPorts) {
+		this.name = slot.name;
+		this.spareOf = slot.spareOf;
+		this.program = slot.program ?? slot;
+		this.#slot = slot;
+		this.#ports = ports;
+	}
+
+	get lockWait(): ProverSlot['lockWait'] {
+		return this.#slot.lockWait;
+	}
+
+	get activity(): string | undefined {
+		return this.#slot.activity;
+	}
+
+	get deaths(): number {
+		return this.#slot.deaths ?? 0;
+	}
+
+	hasTrial(proofType: PoStProofType): boolean {
+		return this.#slot.hasTrial?.(proofType) === true;
+	}
+
+	watch(changed: Parameters<ProverSlot['watch']>[0]): void {
+		this.#slot.watch(changed);
+	}
+
+	close(): Promise<void> {
+		return this.#slot.close();
+	}
+
+	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
+		// A trial says nothing about the engine in use.
+		if (job.isTrial === true) return this.#slot.prove(job, onPhase, signal);
+		const { clock, tasks, verifier, results, pausedMs } = this.#ports;
+		const { proofType } = job.statement;
+		const stopwatch = new ProofStopwatch(clock, this.name, pausedMs);
+		const record = (isValid: boolean, ms: number): void => results.record(this.name, proofType, { isValid, ms });
+		const usualMs = results.latest(this.name, proofType)?.ms ?? Infinity;
+		// A sample has low priority, and may wait for a sealing job.
+		const isLate = (ms: number): boolean => job.background !== true && ms > results.requestMs();
+		let phaseStartMs = 0;
+		const watched = (phase: ProofPhase): void => {
+			stopwatch.onPhase(phase);
+			const [{ state, permille = 0 }, { ms }] = [phase, stopwatch];
+			if (state === 'start') phaseStartMs = ms;
+			const hasPace = permille >= PACE_PERMILLE && ms > 2 * usualMs;
+			const endMs = hasPace ? phaseStartMs + ((ms - phaseStartMs) * 1000) / permille : ms;
+			// At the end of such a proof, the caller would have no time for its own.
+			if (isLate(endMs) && results.hasPassed(this.name, proofType)) record(false, ms);
+			onPhase(phase);
+		};
+		try {
+			const made = await this.#slot.prove(job, watched, signal);
+			const { ms } = stopwatch;
+			results.postponeTest(this.name, proofType);
+			tasks.guard('slot-results', async () => {
+				// Whoever waits for the proof gets the verifier first.
+				await clock.sleep(0, tasks.signal);
+				const verdict = await verifier.verifyPost(job.statement, made.proof).catch(expected);
+				record(!(verdict instanceof PosterError) && verdict.ok, ms);
+			})();
+			return made;
+		} catch (error) {
+			// A slot reports every abort as a cancel, also that of a hung proof.
+			if (isSlotFault(signal.aborted ? signal.reason : error) || isLate(stopwatch.ms)) record(false, stopwatch.ms);
+			throw error;
+		}
+	}
+}
+
+function isSlotFault(error: unknown): boolean {
+	return isPosterError(error) && SLOT_FAULTS.has(error.code) && !BAD_INPUT.has(error.meta['code']);
+}

@@ -1,0 +1,141 @@
+/** A lotus-miner lands beside a faulty mesh what it would land alone. Where it cannot, the mesh keeps trying and pages. */
+import assert from 'node:assert/strict';
+import { appendFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import type { LotusMiner } from '../whole/callers/lotus.ts';
+import type { Layout } from '../whole/layout.ts';
+import { CHALLENGE, DUE } from '../whole/plan.ts';
+import { World } from '../whole/world.ts';
+import { complete, expectAmong, inject, layoutOf, SECTORS } from './monitored.ts';
+
+const DISKS = { '/a': { 1000: [1, 2] }, '/b': { 1000: [3, 4] } };
+const NO_REHEARSAL = { rehearsal: { enabled: false } };
+
+function create(more: Partial<Layout> = {}, config = {}): Promise<World> {
+	const one = { ...complete('one'), roles: ['chain', 'storage', 'prover'], disks: DISKS, hasAdapter: true, config };
+	const miners = [{ id: 1000, mode: 'watch', deadlines: { [DUE]: SECTORS } }];
+	return World.create(layoutOf([one], { caller: 'lotus', miners, startEpoch: CHALLENGE - 10, epochMs: 5000, ...more }));
+}
+
+const lotusOf = (world: World): LotusMiner => world.callers[0] as LotusMiner;
+const isWorker = (world: World, kind = 'window'): boolean => lotusOf(world).server.worker(kind) !== undefined;
+const lands = (world: World, epochs = 80) => world.until('it lands', () => world.chain.hasLanded(1000, DUE), epochs);
+
+async function attach(world: World, kind = 'window'): Promise<void> {
+	await world.machine('one').start();
+	await world.until('the worker registers', () => isWorker(world, kind), 8);
+}
+
+test('the worker waits quietly for its first proof, but not again after a restart', async () => {
+	using world = await create({ proveMs: 100_000, startEpoch: 2800 });
+	const node = world.machine('one');
+	await node.start();
+	await world.until('the worker registers', () => isWorker(world), 25);
+	assert.deepEqual([node.hardware.proven.length, world.notifications], [1, []]);
+	node.kill();
+	await world.until('the worker is gone', () => !isWorker(world), 4);
+	await attach(world);
+});
+
+test('damaged parameters fail the call at once, and a self-test brings the worker back', async () => {
+	using world = await create({}, NO_REHEARSAL);
+	await attach(world);
+	const repair = await inject(world, 'params-damaged one');
+	await world.runTo(CHALLENGE + 2);
+	assert.ok(world.logs.some(({ message }) => message === 'a lotus-miner request failed'));
+	await lands(world);
+	await world.machine('one').restart();
+	assert.equal(await world.find(() => isWorker(world), 6), undefined);
+	await repair();
+	await world.until('the worker returns', () => isWorker(world), 10);
+});
+
+for (const kind of ['proofs-invalid', 'prover-hangs', 'spool-full', 'verifier-out-of-memory']) {
+	test(`Lotus lands its deadline if ${kind} strikes at the challenge`, async () => {
+		using world = await create();
+		await attach(world);
+		await world.runTo(CHALLENGE);
+		await inject(world, `${kind} one`);
+		await lands(world);
+	});
+}
+
+test('a slow prover leaves the deadline to Lotus, and its page blames no disk and advises detaching', async () => {
+	using world = await create({ epochMs: 2000, startEpoch: CHALLENGE - 125 });
+	world.machine('one').hardware.proveMs = 218_000;
+	await world.machine('one').start();
+	await lands(world, 205);
+	const pages = world.notifications.filter(({ severity }) => severity === 'critical').map(({ text }) => text);
+	assert.match(pages.join(), /too slow.*lotus_worker\.window = false on one/s);
+	assert.doesNotMatch(pages.join(), /f01000 active|sectors per second/);
+});
+
+test('after one invalid WinningPoSt, Lotus proves its blocks until a self-test passes', async () => {
+	using world = await create({ hasWinning: true, startEpoch: 2800 }, NO_REHEARSAL);
+	await attach(world, 'winning');
+	const repair = await inject(world, 'proofs-invalid one');
+	await world.time.during(lotusOf(world).mine(1000, 1));
+	await world.runTo(world.chain.height + 4);
+	assert.ok(await world.time.during(lotusOf(world).mine(1000, 1)));
+	await repair();
+	await world.until('the worker returns', () => isWorker(world, 'winning'), 20);
+});
+
+test('a prover that is too slow for a block stays a worker only where Lotus has no other', async () => {
+	using world = await create({ hasWinning: true, startEpoch: 2800 }, { winning: { max_proof_ms: 1000 } });
+	await attach(world);
+	assert.equal(await world.find(() => isWorker(world, 'winning'), 6), undefined);
+	writeFileSync(join(lotusOf(world).repo, 'config.toml'), '[Proving]\nDisableBuiltinWinningPoSt = true');
+	await world.until('the worker registers', () => isWorker(world, 'winning'), 6);
+});
+
+for (const hasNoBuiltin of [true, false]) {
+	test(`the mesh pages and keeps trying for a Lotus ${hasNoBuiltin ? 'without a prover' : 'with remote sectors'}`, async () => {
+		using world = await create({ hasNoBuiltin });
+		if (!hasNoBuiltin) lotusOf(world).moveToWorkers(['/b']);
+		await attach(world);
+		const repair = await inject(world, 'params-damaged one');
+		assert.equal(await world.find(() => !isWorker(world), 35), undefined);
+		assert.ok(world.notifications.some(({ severity }) => severity === 'critical'));
+		await repair();
+		await lands(world, 10);
+		assert.equal(world.chain.miner(1000).deadlines[DUE].partitions[0].faults.size, 0);
+	});
+}
+
+for (const [store, info, severity] of [
+	['a read-only store', { CanSeal: false, CanStore: false }, 'critical'],
+	['a sealing store', { CanSeal: true, CanStore: false }, 'warning'],
+] as const) {
+	test(`a lost adapter is ${severity} if a lotus-worker has sectors in ${store}`, async () => {
+		using world = await create({ startEpoch: 2800 });
+		lotusOf(world).moveToWorkers(['/b'], info);
+		await attach(world);
+		await world.untilHealthy();
+		await inject(world, 'lotus-token-changed f01000');
+		const { text } = await expectAmong(world, `${severity} adapter-disconnected`);
+		const said = text + (await world.troubles()).join();
+		assert.deepEqual([/falls back/.test(said), /only local paths/.test(said)], [info.CanSeal, !info.CanSeal]);
+	});
+}
+
+test('the verdict names the error in the config of lotus-miner, and does not quote the file', async () => {
+	using world = await create({ startEpoch: 2800 });
+	writeFileSync(join(lotusOf(world).repo, 'config.toml'), '[Subsystems]\nSealerApiInfo = "SECRET');
+	await attach(world);
+	await world.untilHealthy();
+	const [{ reason }] = await world.verdicts();
+	assert.match(reason, /config\.toml on one is not a valid config\.toml \(syntax error in line 2\)/);
+	const logged = world.logs.filter(({ message }) => message.includes('config of the miner software'));
+	assert.equal(logged.length, 1);
+	assert.doesNotMatch(JSON.stringify([reason, logged]), /SECRET/);
+});
+
+test('the verdict names the error in the config of Damocles too', async () => {
+	using world = await create({ caller: 'damocles', startEpoch: 2800 });
+	appendFileSync(join(world.folder, 'sector-manager.cfg'), '\n[[Miners]]\nActor = "one"');
+	await world.machine('one').start();
+	await world.untilHealthy();
+	assert.match((await world.verdicts())[0].reason, /sector-manager\.cfg on one .*miners\.1\.actor/);
+});
