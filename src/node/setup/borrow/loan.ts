@@ -129,10 +129,8 @@ export class Loan {
 		if (config.chain === undefined) return true;
 		const endpoints = [await endpointOptions(config.chain)];
 		const trial = new LotusChain(this.#parts, { endpoints, network: this.#parts.roster().network });
-		const granted = await trial
-			.permissions()
-			.catch(expected)
-			.finally(() => trial.close());
+		const granted = await trial.permissions().catch(expected);
+		await trial.close();
 		return !isPosterError(granted) && granted.includes(requiredPermission(config));
 	}
 
