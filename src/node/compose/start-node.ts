@@ -178,9 +178,11 @@ export async function runNode(
 	stack.use(node.tasks);
 	const control = await node.control.listen(node.config.control.address, node.home.paths.control);
 	stack.defer(() => control.close());
+	// A roster edit during the start could reach only the file.
+	await keeper.takeSaved();
 	shutdown.running();
 	onSignal = finishAndStop;
-	log.info({ id: core.self, addresses: net.mesh.addresses(), roles: core.config.roles }, 'started');
+	log.info({ id: core.self, addresses: net.mesh.addresses(), roles: core.config.roles }, 'the node has started');
 	return { addresses: net.mesh.addresses(), controlUrl: control.url, ended: shutdown.ended };
 }
 
