@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises';
 import { raceSignal } from 'race-signal';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import { PosterError } from '../../domain/errors.ts';
-import { minerIds, ROLES, type Roster } from '../../domain/roster.ts';
+import { minerIds, ROLES, type Role, type Roster } from '../../domain/roster.ts';
 import { checkNetwork } from '../../node/entry/config.ts';
 import { STEPS, type StepResult } from '../../node/entry/evaluation.ts';
 import { createHome, type Home, homePaths, programVersion } from '../../node/entry/home.ts';
@@ -83,7 +83,9 @@ async function findSetup(options: EvaluateOptions, file: string): Promise<Setup>
 	}
 	await surveyChain(survey);
 	const miners = minersOf(survey, 'evaluate').toSorted((a, b) => a.miner - b.miner);
-	const draft = await draftConfig(survey, { file, roles: undefined, miners, isGuest: true });
+	const hasStorage = (findings.get('storage') ?? findings.get('proxies')) !== undefined;
+	const roles: Role[] = hasStorage ? ['chain', 'storage', 'prover'] : ['chain', 'prover'];
+	const draft = await draftConfig(survey, { file, roles, miners, isGuest: true });
 	const roster = { network: findings.get('network') ?? 'mainnet', version: 1, miners, peers: [] };
 	checkNetwork(draft.config, roster.network);
 	const chosen = choicesOf(roster, draft.config, findings).filter(({ setting }) => !UNUSED.includes(setting));
@@ -122,7 +124,7 @@ async function runOn(home: Home, setup: Setup, signal: AbortSignal): Promise<Eva
 		await runEvaluation({
 			...{ home, config: setup.config, bootstrap: [], version: programVersion(), signal },
 			onDownload: watchTransfer(line),
-			progress: (text, share) => line.show(String(steps.length), text, share),
+			progress: (task, state, share) => line.show(task, `${task}: ${state}`, share),
 			report: (result) => {
 				if (signal.aborted) return;
 				add(result);
@@ -139,5 +141,5 @@ async function runOn(home: Home, setup: Setup, signal: AbortSignal): Promise<Eva
 	} finally {
 		line.done();
 	}
-	return steps;
+	return STEPS.flatMap((name) => steps.filter(({ step }) => step === name));
 }

@@ -37,6 +37,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 	recorder: ['the flight recorder', own('recorder'), '--minutes 1 --turns 1'],
 	dashboard: ['the dashboard', own('dashboard'), '--open-seconds 3'],
 	commands: ['the report commands', own('commands'), '--runs 1'],
+	evaluate: ['the first answer of evaluate, at 130,000 and 1.3 million sectors', own('evaluate'), '--sectors 10000 --partitions 1 --partition-sectors 8'],
 };
 
 const isShort = process.argv[2] === '--short';

@@ -4,12 +4,12 @@ import { actorId, deadlineIndex, partitionIndex } from '../../../domain/ids.ts';
 import { bytesText, countOf, duration } from '../../../text/format.ts';
 import type { ControlEvent } from '../../base/runtime/event-hub.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
-import type { CheckReport } from '../../monitoring/observations/sectors/reports.ts';
 import { type PlannedDeadline, plan } from '../../monitoring/verdict/planning/plan.ts';
 import { whyNot } from '../../monitoring/verdict/planning/problems.ts';
 import type { ComputePartition } from '../../operations/control/api.ts';
 import { memoryShortage } from '../../proving/workers/shortages.ts';
 import { type EvaluationParts, POLL_MS } from './parts.ts';
+import { awaitFreeDisks, type DeadlineRead } from './read.ts';
 import { notRun, type Outcome } from './result.ts';
 
 /** A plan knows a proof's time from the node's next heartbeat. */
@@ -24,8 +24,9 @@ export const MEMORY_ADVICE = 'Free that memory, or run the command on a larger m
 export async function proveOnePartition(
 	parts: EvaluationParts,
 	summary: MinerSummary,
-	read: CheckReport,
+	read: DeadlineRead,
 ): Promise<Outcome> {
+	await awaitFreeDisks(parts, [actorId(summary.minerId)]);
 	const workload = { ...parts, members: 1, proofTypes: [summary.proofType] };
 	const shortage = memoryShortage(workload, await parts.workers.usableMemory());
 	if (shortage !== undefined) return notRun(shortage.reason, MEMORY_ADVICE);
@@ -57,7 +58,7 @@ export async function proveOnePartition(
 async function compute(
 	{ clock, hub, runs, progress, signal }: EvaluationParts,
 	{ miner, minerId }: MinerSummary,
-	read: CheckReport,
+	read: DeadlineRead,
 ): Promise<{ row: ComputePartition; made: ControlEvent['facts'] }> {
 	let made: ControlEvent['facts'] = {};
 	let failure: string | undefined;
@@ -80,7 +81,7 @@ async function compute(
 		if (failure !== undefined) throw new PosterError('prover-failed', failure, { advice: PROVER_ADVICE });
 		const percent = row?.phase === 'prove' ? Math.floor(row.permille / 10) : 0;
 		const title = `Proving ${miner} deadline ${deadline} partition ${partition}`;
-		progress(`${title}: ${percent} % after ${duration(run.wallMs)}`, percent / 100);
+		progress(title, `${percent} % after ${duration(run.wallMs)}`, percent / 100);
 		await clock.sleep(POLL_MS, signal);
 	}
 }
@@ -92,7 +93,7 @@ function failureIn({ type, facts }: ControlEvent): string | undefined {
 	return undefined;
 }
 
-function fullestPartition({ sectors }: CheckReport): number {
+function fullestPartition({ sectors }: DeadlineRead): number {
 	const good = sectors.filter(({ status }) => status === 'good');
 	const [fullest] = [...Map.groupBy(good, ({ partition }) => partition)].sort(([, a], [, b]) => b.length - a.length);
 	assert(fullest !== undefined, 'the deadline has a good sector');

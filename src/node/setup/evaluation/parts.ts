@@ -26,6 +26,6 @@ export interface EvaluationParts extends Needs<'config' | 'clock' | 'core' | 'ro
 	/** Why the node runs without a prover. */
 	readonly proverError: PosterError | undefined;
 	/** `share` is from 0 to 1. */
-	readonly progress: (text: string, share: number) => void;
+	readonly progress: (task: string, state: string, share: number) => void;
 	readonly signal: AbortSignal;
 }

@@ -1,22 +1,20 @@
-/** The first two steps of `evaluate`: find a miner's live sectors, and read those of one deadline. */
-import { minerAddress } from '../../../codec/address.ts';
+/** The first step of `evaluate`: compare a miner's live sectors with the storage paths. */
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
 import { assert, PosterError } from '../../../domain/errors.ts';
-import { type ActorId, deadlineIndex } from '../../../domain/ids.ts';
+import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Holdings } from '../../../ports/vanilla.ts';
-import { countOf, duration } from '../../../text/format.ts';
+import { countOf } from '../../../text/format.ts';
 import { listText } from '../../../text/lists.ts';
 import type { MinerState } from '../../monitoring/observations/sectors/api.ts';
-import { type CheckReport, checkDeadline } from '../../monitoring/observations/sectors/reports.ts';
 import { type EvaluationParts, POLL_MS } from './parts.ts';
 import { allRanges, firstRanges, notRun, type Outcome } from './result.ts';
 
-const NO_SECTORS = notRun('every live sector is faulty, or there is none', 'Name another miner with --miner.');
+export const NO_SECTORS = notRun('every live sector is faulty, or there is none', 'Name another miner with --miner.');
 
 /** A sector that is already faulty fails no step, even if it is declared recovered. */
-const healthyIn = ({ live, faulty }: PartitionState): Bitfield => live.subtract(faulty);
+export const healthyIn = ({ live, faulty }: PartitionState): Bitfield => live.subtract(faulty);
 const joined = (sets: readonly Bitfield[]): Bitfield => Bitfield.of(sets.flatMap((set) => [...set]));
 
 /** Waits until every path is listed, or has had the time that a node allows. Rejects `vanilla-unavailable`. */
@@ -37,7 +35,7 @@ export async function awaitListing(parts: EvaluationParts, miners: readonly Acto
 		// A check asks the core which sectors this node has, and the core learns of a scan a moment later.
 		const isCurrent = scans.size === miners.length && core.ownSectorCount() === found;
 		if ((isCurrent && listing.length === 0) || share >= 1) return;
-		parts.progress(`Listing ${listText(listing, 'paths') || 'the storage paths'}: ${countOf(found, 'sector')}`, share);
+		parts.progress(`Listing ${listText(listing, 'paths') || 'the storage paths'}`, countOf(found, 'sector'), share);
 		if (listing.length > 0) parts.rescan();
 		await clock.sleep(POLL_MS, signal);
 	}
@@ -78,61 +76,7 @@ export async function findSectors(parts: EvaluationParts, miner: ActorId): Promi
 	return { status: 'failed', text, advice, ...shown };
 }
 
-/** Checks the next deadline that has sectors to prove. `onRead` gets the report. */
-export async function readSectors(
-	parts: EvaluationParts,
-	miner: ActorId,
-	onRead: (report: CheckReport) => void,
-): Promise<Outcome> {
-	const { clock, health, signal } = parts;
-	await health.refresh(miner);
-	const deadline = nextDeadline(stateOf(parts, miner));
-	if (deadline === undefined) return NO_SECTORS;
-	const title = `Reading deadline ${deadline} of ${minerAddress(miner)}`;
-	const startedMs = clock.now();
-	const report = await checkDeadline(health, {
-		miner,
-		deadline: deadlineIndex(deadline),
-		select: healthyIn,
-		progress: ({ checked, total }) => parts.progress(`${title}: ${checked} of ${total}`, checked / total),
-		signal,
-	});
-	onRead(report);
-	const ms = clock.now() - startedMs;
-	const { good, checked, sectors } = report;
-	const bad = Bitfield.of(sectors.filter(({ status }) => status === 'bad').map(({ sector }) => sector));
-	const shown = {
-		text: `read ${good} of ${countOf(checked, 'sector')} of deadline ${deadline} in ${duration(ms)}`,
-		details: problemLines(report),
-		facts: { deadline, checked, good, bad: allRanges(bad), ms },
-	};
-	if (bad.size === 0) return { status: 'passed', ...shown };
-	const advice =
-		'Check that this user can read those files. If they are damaged, your own prover will fail on them too: see docs/lost-sectors.md.';
-	return { status: 'failed', advice, ...shown };
-}
-
-function nextDeadline({ deadlines, head, current }: MinerState): number | undefined {
-	const nextChallenge = (challenge: number): number =>
-		challenge + (challenge > head.height ? 0 : current.provingPeriod);
-	return deadlines
-		.filter(({ partitions }) => partitions.some((sets) => healthyIn(sets).size > 0))
-		.sort((a, b) => nextChallenge(a.challenge) - nextChallenge(b.challenge))[0]?.index;
-}
-
-/** One line for each path and cause, with the error of its first sector. */
-function problemLines({ sectors }: CheckReport): string[] {
-	const problems = sectors.flatMap((sector) => sector.problems);
-	return [...Map.groupBy(problems, ({ path, cause }) => `${path} ${cause}`).values()].map((group) => {
-		const numbers = Bitfield.of(group.map(({ sector }) => sector));
-		const { path, cause, detail } = group[0] as (typeof group)[number];
-		const why = path === null && cause === 'missing' ? 'no storage path has the files' : detail;
-		const place = path === null || why.includes(path) ? '' : ` on ${path}`;
-		return `${numbers.size === 1 ? 'Sector' : 'Sectors'} ${firstRanges(numbers)}${place}: ${why}`;
-	});
-}
-
-function stateOf({ health }: EvaluationParts, miner: ActorId): MinerState {
+export function stateOf({ health }: EvaluationParts, miner: ActorId): MinerState {
 	const state = health.state(miner);
 	assert(state !== undefined, 'a refresh has read the miner');
 	return state;

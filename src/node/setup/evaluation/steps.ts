@@ -7,17 +7,18 @@ import type { PoStProofType } from '../../../domain/proof.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import { bytesText } from '../../../text/format.ts';
 import { shellCommand } from '../../../text/shell.ts';
-import type { CheckReport } from '../../monitoring/observations/sectors/reports.ts';
 import { checkLandedProof } from './landed-proof.ts';
 import { MEMORY_ADVICE, proveOnePartition } from './own-proof.ts';
 import type { EvaluationParts } from './parts.ts';
+import { awaitFreeDisks, type DeadlineRead, readSectors } from './read.ts';
 import { fromError, notRun, type Outcome, type StepName, type StepResult } from './result.ts';
-import { awaitListing, findSectors, readSectors } from './sectors.ts';
+import { awaitListing, findSectors } from './sectors.ts';
 
 const NO_STORAGE = notRun(
 	'this machine has no storage path',
 	'Pass --storage with each directory that contains sealed/ and cache/.',
 );
+const NOT_READ = notRun('no sector is readable', 'Follow the advice above first.');
 
 /** Rejects with the signal's reason. */
 export async function runSteps(parts: EvaluationParts, report: (result: StepResult) => void): Promise<void> {
@@ -26,32 +27,33 @@ export async function runSteps(parts: EvaluationParts, report: (result: StepResu
 		parts.signal.throwIfAborted();
 		return fromError('failed', expected(error));
 	};
-	// Miners share disks and a full node, so one runs at a time.
-	const runFor = async (some: readonly ActorId[], step: StepName, run: (miner: ActorId) => Promise<Outcome>) => {
-		for (const miner of some) {
-			parts.signal.throwIfAborted();
-			report({ step, miner: minerAddress(miner), ...(await run(miner).catch(failed)) });
-		}
-	};
-	const reads = new Map<ActorId, CheckReport>();
+	const run = async (step: StepName, miner: ActorId, outcome: Promise<Outcome>): Promise<void> =>
+		report({ step, miner: minerAddress(miner), ...(await outcome.catch(failed)) });
+
 	const obstacle = parts.config.storage === undefined ? NO_STORAGE : await awaitListing(parts, miners).catch(failed);
-	if (obstacle === undefined) {
-		await runFor(miners, 'sectors', (miner) => findSectors(parts, miner));
-		await runFor(miners, 'read', (miner) => readSectors(parts, miner, (read) => reads.set(miner, read)));
-	} else {
+	const stored = new Set(obstacle === undefined ? miners : []);
+	if (obstacle !== undefined) {
 		report({ step: 'sectors', miner: null, ...obstacle });
-		report({ step: 'read', miner: null, ...obstacle, status: 'not-run' });
+		report({ step: 'read', miner: null, ...NOT_READ });
 	}
-	await runFor(miners, 'landed-proof', (miner) => landedProof(parts, miner));
+	// Miners share disks and a full node, so one runs at a time. The reads may have to wait, so they come late.
+	for (const miner of stored) await run('sectors', miner, findSectors(parts, miner));
+	for (const miner of miners) await run('landed-proof', miner, landedProof(parts, miner));
+	const reads = new Map<ActorId, DeadlineRead>();
+	while (stored.size > 0) {
+		const miner = await awaitFreeDisks(parts, [...stored]);
+		stored.delete(miner);
+		const outcome = readSectors(parts, miner, (read) => reads.set(miner, read));
+		await run('read', miner, outcome);
+	}
 	const chosen = chooseMiner(parts, reads);
-	if (chosen === undefined) {
-		report({ step: 'own-proof', miner: null, ...notRun('no sector was read', 'Make the sectors readable first.') });
-	} else await runFor([chosen[0]], 'own-proof', () => ownProof(parts, ...chosen));
+	if (chosen === undefined) report({ step: 'own-proof', miner: null, ...NOT_READ });
+	else await run('own-proof', chosen[0], ownProof(parts, ...chosen));
 }
 
 async function landedProof(parts: EvaluationParts, miner: ActorId): Promise<Outcome> {
 	const { chain, workers, downloadError } = parts;
-	parts.progress(`Looking for a proof of ${minerAddress(miner)} on the chain`, 0);
+	parts.progress('Looking for a proof on the chain', minerAddress(miner), 0);
 	const { windowPoStProofType: type } = await chain.minerInfo(miner, (await chain.head()).key);
 	if (!(await workers.verifier.keys()).some(({ proofType }) => proofType === type))
 		return { ...lacksFiles(parts, type, 'verify'), details: downloadError?.message.trim().split(/\n\s*/) ?? [] };
@@ -67,16 +69,16 @@ async function landedProof(parts: EvaluationParts, miner: ActorId): Promise<Outc
 /** The largest miner with a readable sector. Those whose parameters this machine has come first. */
 function chooseMiner(
 	{ health, proofTypes }: EvaluationParts,
-	reads: ReadonlyMap<ActorId, CheckReport>,
-): readonly [ActorId, CheckReport] | undefined {
+	reads: ReadonlyMap<ActorId, DeadlineRead>,
+): readonly [ActorId, DeadlineRead] | undefined {
 	const rankOf = (miner: ActorId): number => {
 		const summary = health.local?.report(miner)?.summary;
 		return summary !== undefined && proofTypes.includes(summary.proofType) ? summary.live : 0;
 	};
-	return [...reads].filter(([, { good }]) => good > 0).sort(([a], [b]) => rankOf(b) - rankOf(a))[0];
+	return [...reads].sort(([a], [b]) => rankOf(b) - rankOf(a))[0];
 }
 
-async function ownProof(parts: EvaluationParts, miner: ActorId, read: CheckReport): Promise<Outcome> {
+async function ownProof(parts: EvaluationParts, miner: ActorId, read: DeadlineRead): Promise<Outcome> {
 	const { health, proverError, proofTypes } = parts;
 	if (proverError?.code === 'prover-memory') return notRun(proverError.message, MEMORY_ADVICE);
 	if (proverError !== undefined && proverError.code !== 'prover-no-params') return fromError('not-run', proverError);

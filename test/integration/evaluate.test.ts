@@ -1,0 +1,248 @@
+/** Runs `evaluate` as an operator would, on miners for which another system has sent proofs. */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { cp, mkdtemp, readdir, readFile, readlink, writeFile } from 'node:fs/promises';
+import { getPriority } from 'node:os';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
+import { provenSectors } from '../../src/cli/demo/preparation.ts';
+import { proveDirectly } from '../../src/cli/demo/prove-directly.ts';
+import { encodeSubmitWindowedPoSt } from '../../src/codec/miner-params.ts';
+import { Bitfield } from '../../src/domain/bitfield.ts';
+import { parameterFiles } from '../../src/domain/parameters.ts';
+import { CLI_MAIN, cliWith, NOTHING_TO_DISCOVER } from '../support/cli.ts';
+import { alive, descendants } from '../support/descendants.ts';
+import { FileServer } from '../support/fakes/file-server.ts';
+import { memoryMetrics } from '../support/memory-metrics.ts';
+import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
+import { silentLog } from '../support/silent-log.ts';
+import { systemClock } from '../support/system-clock.ts';
+import { until } from '../support/until.ts';
+
+const HELD_PROVER = join(import.meta.dirname, '../support/fakes/held-prover.ts');
+const [KEY, PARAMETERS] = parameterFiles([10], true);
+
+/**
+ * Lands one message for both partitions of f01000, which skips sector 1. A stranger's message fails in the same tipset.
+ * f01001 sends a SNARK of other sectors, which the chain accepts optimistically.
+ */
+async function landProofs(bench) {
+	const { chain } = bench.cluster;
+	const { challenge, open, close } = epochsOf(1);
+	await bench.mineTo(open + 9);
+	const ports = { clock: systemClock, log: silentLog, metrics: memoryMetrics() };
+	const client = new LotusChain(ports, { endpoints: [{ url: chain.started.url }] });
+	const { key } = await client.head();
+	const randomness = await client.postRandomness(1000, challenge, key);
+	const commit = { commitEpoch: challenge, commitRandomness: await client.commitRandomness(challenge, key) };
+	await client.close();
+	const { dir: storage, sectors: sealed } = bench.sealedOf(1000);
+	const snarks = [];
+	for (const numbers of [[0, 2], [3]]) {
+		const scratch = await mkdtemp(join(bench.folder, 'prover-'));
+		const sectors = provenSectors(sealed).filter(({ number }) => numbers.includes(number));
+		const prover = { ...bench, scratch, storage, log: silentLog, nice: 0 };
+		snarks.push(await proveDirectly(prover, { proofType: 10, miner: 1000, randomness, sectors }));
+	}
+	const send = (from, miner, skips, bytes) => {
+		const partitions = skips.map((skipped, index) => ({ index, skipped: Bitfield.of(skipped) }));
+		const post = { deadline: 1, partitions, proofs: [{ type: 10, bytes }], ...commit };
+		return chain.send(from, miner, 5, encodeSubmitWindowedPoSt(post));
+	};
+	const [first, second] = chain.started.miners.map(({ sender }) => sender);
+	const receipts = Promise.all([
+		send(chain.started.faucet, 1000, [[]], snarks[1]),
+		send(first, 1000, [[1], []], Buffer.concat(snarks)),
+		send(second, 1001, [[]], snarks[0]),
+	]);
+	await bench.waitFor('three messages', async () => (await chain.call('Filecoin.MpoolPending', [null]))?.length === 3);
+	await chain.call('Devnet.Mine', [2, 3]);
+	assert.deepEqual(
+		(await receipts).map(({ exitCode }) => exitCode === 0),
+		[false, true, true],
+	);
+	// A null round ends the deadline.
+	await bench.mineTo(close - 2);
+	await chain.call('Devnet.Mine', [2, 1]);
+}
+
+async function listeningSockets(pids) {
+	const tables = await Promise.all(
+		['tcp', 'tcp6'].map((name) => readFile(`/proc/net/${name}`, 'utf8').catch(() => '')),
+	);
+	const rows = tables
+		.join('')
+		.split('\n')
+		.map((row) => row.trim().split(/\s+/));
+	const listening = rows.filter((row) => row[3] === '0A').map((row) => `socket:[${row[9]}]`);
+	const open = [];
+	for (const pid of pids) {
+		for (const fd of await readdir(`/proc/${pid}/fd`).catch(() => []))
+			open.push(await readlink(`/proc/${pid}/fd/${fd}`).catch(() => ''));
+	}
+	return open.filter((file) => listening.includes(file));
+}
+
+test('evaluate', async (t) => {
+	const bench = await MeshBench.start(t, [
+		{ id: 1000, deadlines: { 1: [0, 1, 2, 3], 5: [4, 5] } },
+		{ id: 1001, deadlines: { 1: [0, 1] } },
+	]);
+	const { chain } = bench.cluster;
+	await landProofs(bench);
+	const token = (await readFile(join(chain.started.dir, 'token-read'), 'utf8')).trim();
+	const storage = await bench.storage('whole', { 1000: [0, 2, 3, 4, 5], 1001: [0, 1] });
+	const user = await mkdtemp(join(bench.folder, 'user-'));
+	const env = { HOME: user, TMPDIR: user, POSTER_NATIVE: bench.native };
+	const fullNode = ['--full-node', `${token}:${chain.started.url}`];
+	const keys = ['--test-parameters', bench.testParameters];
+	const healthy = ['--miner', 'f01000', '--storage', storage];
+	const sharedConfig = async (text) => {
+		const folder = await mkdtemp(join(bench.folder, 'conf-'));
+		await writeFile(join(folder, 'config.toml'), text);
+		return ['--conf-dir', folder];
+	};
+	const evaluate = async (flags, variables = {}) => {
+		const { code, stdout, stderr } = await cliWith(
+			{ ...env, ...variables },
+			'evaluate',
+			'--json',
+			...fullNode,
+			...flags,
+		);
+		assert.ok(!(stdout + stderr).includes(token));
+		assert.deepEqual(await readdir(user), []);
+		const report = JSON.parse(stdout);
+		assert.ok(report.steps, stdout);
+		assert.equal(code, report.ok ? 0 : 1);
+		return { ...report, statuses: report.steps.map(({ status }) => status).join() };
+	};
+
+	await bench.rule(t, 'passes a miner with an old fault, and its next command works', async () => {
+		const before = await readdir(storage, { recursive: true });
+		const { ok, statuses, steps, next } = await evaluate([...healthy, ...keys]);
+		assert.deepEqual([ok, statuses], [true, 'passed,passed,passed,passed']);
+		assert.partialDeepStrictEqual(
+			steps.map(({ facts }) => facts),
+			[
+				{ live: 6, found: 5, missing: '', faulty: '1' },
+				{ deadline: 5, good: 2 },
+				{ deadline: 1, sectors: 3 },
+				{ sectors: 2, device: 'cpu', fullestPartitions: 2, fits: true },
+			],
+		);
+		const { ms, neededMs, peakBytes } = steps[3].facts;
+		assert.ok(ms > 0 && neededMs >= 2 * ms && peakBytes > 1e6);
+		assert.deepEqual(await readdir(storage, { recursive: true }), before);
+		assert.ok(!(await chain.call('Filecoin.MpoolPending', [null]))?.length);
+		const words = next.replace('API_INFO', fullNode[1]).split(' ').slice(1);
+		const created = await cliWith(env, ...words, '--json', '--home', join(bench.folder, 'watching'));
+		assert.deepEqual(JSON.parse(created.stdout).roles, ['chain', 'storage']);
+	});
+
+	await bench.rule(
+		t,
+		'names lost and damaged sectors and an invalid proof, and proves one partition in all',
+		async () => {
+			const damaged = await bench.storage('damaged', { 1000: [0, 3, 4, 5], 1001: [0, 1] });
+			await writeFile(join(damaged, 'sealed/s-t01000-5'), Buffer.alloc(2048, 1));
+			const { ok, steps, next } = await evaluate(['--storage', damaged, ...keys]);
+			assert.deepEqual([ok, steps.length], [false, 7]);
+			assert.partialDeepStrictEqual(steps, [
+				{ step: 'sectors', miner: 'f01000', status: 'failed', facts: { missing: '2' } },
+				{ step: 'sectors', miner: 'f01001', status: 'passed' },
+				{ step: 'read', miner: 'f01000', status: 'failed', facts: { bad: '5' } },
+				{ step: 'read', miner: 'f01001', status: 'passed' },
+				{ step: 'landed-proof', miner: 'f01000', status: 'passed' },
+				{ step: 'landed-proof', miner: 'f01001', status: 'failed' },
+				{ step: 'own-proof', miner: 'f01000', status: 'passed', facts: { sectors: 1 } },
+			]);
+			assert.match(next, /^poster-node evaluate /);
+		},
+	);
+
+	await bench.rule(t, 'fails with damaged parameters', async () => {
+		const folder = join(bench.folder, 'damaged-params');
+		await cp(join(bench.testParameters, KEY.name), join(folder, KEY.name));
+		const bytes = await readFile(join(bench.testParameters, PARAMETERS.name));
+		await writeFile(join(folder, PARAMETERS.name), bytes.fill(0, 100_000, 104_096));
+		const { statuses } = await evaluate([...healthy, '--test-parameters', folder]);
+		assert.equal(statuses, 'passed,passed,passed,failed');
+	});
+
+	await bench.rule(t, 'does not run a proof that lacks the memory', async () => {
+		const small = await sharedConfig('[prover]\nslots = 1\nmemory_bytes = "1MiB"');
+		const { ok, statuses, steps } = await evaluate([...healthy, ...keys, ...small]);
+		assert.deepEqual([ok, statuses], [true, 'passed,passed,passed,not-run']);
+		assert.match(steps[3].text, /of memory/);
+	});
+
+	await bench.rule(t, 'downloads only the verifying key, and does not keep it', async () => {
+		const mirror = new FileServer(await readFile(join(import.meta.dirname, '../vectors/native/params', KEY.name)));
+		t.after(() => mirror.stop());
+		const { ok, statuses, steps } = await evaluate([...healthy, '--params', join(user, 'params')], {
+			IPFS_GATEWAY: await mirror.start(),
+			NODE_OPTIONS: `--import=${import.meta.resolve('../support/fakes/published-test-key.ts')}`,
+		});
+		assert.equal(mirror.paths.length, 1);
+		// The worker accepts only the published key, which the mirror lacks.
+		assert.deepEqual([ok, statuses, steps[2].details], [true, 'passed,passed,not-run,not-run', []]);
+		assert.ok(steps[3].advice.includes(`params fetch --for prove --size 2KiB --dir ${user}/params`));
+	});
+
+	await bench.rule(
+		t,
+		'waits for the own prover, proves as a guest, and leaves nothing behind after Ctrl-C',
+		async () => {
+			await bench.holdProofs();
+			await bench.mineTo(epochsOf(5).challenge + 2);
+			const worker = JSON.stringify([process.execPath, HELD_PROVER, bench.holdFile, bench.native]);
+			const held = await sharedConfig(`[native]\nworker = ${worker}\n[metrics]\naddress = "127.0.0.1:0"`);
+			const child = spawn(process.execPath, [CLI_MAIN, 'evaluate', ...fullNode, ...healthy, ...keys, ...held], {
+				env: { ...process.env, ...NOTHING_TO_DISCOVER, ...env },
+				detached: true,
+			});
+			t.after(() => child.kill('SIGKILL'));
+			let output = '';
+			for (const stream of [child.stdout, child.stderr]) {
+				stream.on('data', (text) => {
+					output += text;
+				});
+			}
+			const printed = async (pattern) => {
+				await until(String(pattern), () => pattern.test(output) || child.exitCode !== null, PATIENCE_MS);
+				assert.match(output, pattern);
+			};
+			await printed(/Leaving the disks to your own prover/);
+			assert.doesNotMatch(output, /Reading/);
+			await bench.mineTo(epochsOf(5).close - 20);
+			await printed(/Proving.* [1-9]\d %/);
+			const pids = [child.pid, ...(await descendants(child.pid))];
+			const commands = await Promise.all(pids.map((pid) => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '')));
+			assert.equal(getPriority(pids[commands.findIndex((line) => line.includes('\0prove\0'))]), 19);
+			assert.deepEqual(await listeningSockets(pids), []);
+			assert.notDeepEqual(await listeningSockets(bench.cluster.processes.running.map(({ pid }) => pid)), []);
+			process.kill(-child.pid, 'SIGINT');
+			assert.deepEqual(await once(child, 'close'), [1, null]);
+			assert.match(
+				output,
+				/found\?\n +passed.*Already faulty, and not counted: 1\n.*verify\?\n +not run +interrupted/s,
+			);
+			assert.deepEqual(await readdir(user), []);
+			await until('the workers have ended', async () => (await alive(pids)).length === 0, PATIENCE_MS);
+		},
+	);
+
+	await bench.rule(t, 'judged both proofs as their disputes do', async () => {
+		for (const [miner, lost] of [
+			[1000, 0],
+			[1001, 1],
+		]) {
+			const disputes = await bench.mineDuring('the dispute', chain.disputeAll(miner, 1), Infinity);
+			assert.partialDeepStrictEqual(disputes, { made: 1, lost });
+		}
+	});
+	bench.finish();
+});
