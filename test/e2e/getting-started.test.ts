@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -11,7 +11,7 @@ import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation
 import { shellCommand } from '../../src/text/shell.ts';
 import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { freePort } from '../support/free-port.ts';
-import { blocksOf, needOf } from '../support/guides.ts';
+import { applySnippet, blocksOf, needOf } from '../support/guides.ts';
 import { page } from '../support/pages.ts';
 import { until } from '../support/until.ts';
 
@@ -96,6 +96,28 @@ test('the first guide lands a proof, and another one although its prover is kill
 	await type(cleanUp);
 	assert.ok(!existsSync(join(home, '.poster-node')));
 	for (const line of install.join('').trim().split('\n')) assert.ok(needOf(line.replace(/ +#.*/, '')), line);
+});
+
+test('a node climbs from evaluate over watching and shadowing to standby, and lands a proof', async (t) => {
+	const { home, started, chain, type, shows, mineTo, land } = await startChain(t);
+	// No system proves here, so evaluate would wait for the reads of deadline 0.
+	await mineTo(33);
+	const [init] = /poster-node init .*/.exec(await type(started.evaluate));
+	await type(`${init.replace('token-read', 'token-sign')} --name chain-1 --listen 127.0.0.1:0`);
+	await type('poster-node params fetch\nposter-node start &', /is running/);
+	await shows('poster-node status', /f01000: safe/);
+
+	const shadow = page('watch').split('## Shadow')[1];
+	const config = join(home, '.poster-node/config.toml');
+	await writeFile(config, applySnippet(await readFile(config, 'utf8'), blocksOf(shadow, 'toml')[0]));
+	await type(blocksOf(shadow, 'sh')[0].replace(/sudo .*/, 'poster-node stop; wait; poster-node start &'), /is running/);
+	await shows('poster-node claims', /chain-1 +proven/);
+	assert.ok(!(await chain.call('Filecoin.MpoolPending', [[]]))?.length);
+
+	await type(blocksOf(page('devnet'), 'sh').join(''));
+	await mineTo(62);
+	await land();
+	assert.equal((await chain.stats()).acceptedPartitions, 1);
 });
 
 test('an attached node on the embedded chain gets a sender and lands a proof, without an RPC call', async (t) => {

@@ -138,6 +138,15 @@ test("the guides' commands work as written", async (t) => {
 		assert.match(await (await fetch(`http://${metrics}/metrics`)).text(), /^poster_/m);
 	});
 
+	await t.test('evaluate passes every step, and names the init command of the next guide', async () => {
+		const setup = started.evaluate.replace('poster-node evaluate', '');
+		const { steps, next: init } = JSON.parse((await run(next('evaluate'), `${setup} --json`)).stdout);
+		assert.equal(steps.map(({ status }) => status).join(), 'passed,passed,passed,passed');
+		const documented = next('init --roles chain,storage');
+		assert.ok(init.startsWith(documented));
+		await run(documented, `${init.slice(documented.length)} --home ~/watcher`);
+	});
+
 	await t.test('doctor passes', async () => {
 		await run(next('doctor'));
 		await run(next('doctor --report'));
@@ -187,10 +196,8 @@ test("the guides' commands work as written", async (t) => {
 		await run(next('roster miner sender'));
 		await run(next('stop'));
 		await firstNode.closed;
-		const restarted = await run(next('start'));
-		await run(next('roster network'));
-		await restarted.closed;
-		assert.match(restarted.stderr, /network-changed/);
+		await run(next('start'));
+		assert.match((await run(next('roster network'), '', 1)).stderr, /full node .* not on calibrationnet/);
 	});
 
 	assert.deepEqual([...waiting], []);
