@@ -1,6 +1,6 @@
 /** Words a safe verdict: what the mesh has shown, and what it does not check. */
 import { isFaulty } from '../alarms/faults.ts';
-import { hasConfig } from '../observations/callers/programs/setup.ts';
+import { hasConfig, unreadText } from '../observations/callers/programs/setup.ts';
 import type { Verdict } from './api.ts';
 import type { Caller, MinerPath } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed } from './path/situation.ts';
@@ -26,7 +26,7 @@ function callerText({ situation, miner }: MinerPath, caller: Caller | undefined)
 	if (caller === undefined) return isSubmitting(situation, miner) ? '' : UNCHECKED;
 	const { name } = caller.program;
 	if (caller.isUntested) return ` ${name} has sent no request since the adapter started, so its setup is untested.`;
-	const unread = hasConfig(caller.setup) ? '' : ' Its settings are unknown.';
+	const unread = hasConfig(caller.setup) ? '' : ` Its settings are unknown.${unreadText(caller.setup)}`;
 	return ` ${name} must request and send the proofs, which only a deadline can test.${unread}`;
 }
 
