@@ -97,7 +97,7 @@ const deadUrl = `http://127.0.0.1:${await freePort()}/rpc/v1`;
 // biome-ignore format: one row per case
 const CASES = [
 	['a misspelt option', { prover: { slot: 1 } }, 'config', /slot/],
-	['a role that the roster does not grant', { roles: ROLES.slice(0, 3) }, 'roles', /roster set one --roles chain,storage,prover,submitter/],
+	['a role that the roster does not grant', { roles: ROLES.slice(0, 3) }, 'roles', /roster set one --add-roles submitter/],
 	['a mesh without a prover', { prover: null }, 'roles', /Add a \[prover\] section/],
 	['a signed miner that the roster lacks', { submitter: { miners: [{ miner: 'f07', wallet: 'node' }] } }, 'roles', /f07.*roster miner add/],
 	['a full node that is down', { chain: { url: deadUrl } }, 'full-node', /127\.0\.0\.1/],

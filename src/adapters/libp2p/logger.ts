@@ -16,7 +16,7 @@ function scopedLogger(log: Log, component: string): Logger {
 		enabled: false,
 		trace: (): void => undefined,
 		error: (formatter: unknown, ...args: unknown[]): void => {
-			log.debug({ component, detail: printf(formatter, args) }, 'libp2p error');
+			log.debug({ component, detail: printf(formatter, args) }, 'libp2p reported an error');
 		},
 		newScope: (name: string): Logger => scopedLogger(log, `${component}:${name}`),
 	});

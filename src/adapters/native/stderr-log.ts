@@ -25,8 +25,8 @@ export function logStderr(stderr: Readable, log: Log, clock: Clock): void {
 			dropped = 0;
 		}
 		if (lines++ >= NATIVE_STDERR_LINES) dropped++;
-		else if (TROUBLE.test(line)) log.warn({ line }, 'native worker stderr');
-		else log.info({ line }, 'native worker stderr');
+		else if (TROUBLE.test(line)) log.warn({ line }, 'a native worker printed a line');
+		else log.info({ line }, 'a native worker printed a line');
 	}
 
 	stderr.setEncoding('utf8');

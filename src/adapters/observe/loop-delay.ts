@@ -38,7 +38,7 @@ export function monitorLoop(clock: Clock, metrics: Metrics, log: Log): LoopMonit
 		histogram.reset();
 		metrics.gauge('poster_loop_delay_p99_seconds', delays.p99Ms / 1000);
 		metrics.gauge('poster_loop_delay_max_seconds', delays.maxMs / 1000);
-		if (delays.maxMs > LOOP_BLOCK_MS) log.warn(delays, 'event loop was blocked');
+		if (delays.maxMs > LOOP_BLOCK_MS) log.warn(delays, 'the event loop was blocked; the machine may be overloaded');
 		cancel = clock.after(LOOP_REPORT_MS, report);
 	};
 	let cancel = clock.after(LOOP_REPORT_MS, report);

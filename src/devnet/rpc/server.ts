@@ -126,7 +126,7 @@ export class RpcServer {
 			const type = answer === NOT_FOUND ? 'text/plain' : 'application/json';
 			response.writeHead(answer.status, answer.body === '' ? {} : { 'Content-Type': type }).end(answer.body);
 		} catch (error) {
-			this.#parts.log.debug({ error }, 'request aborted');
+			this.#parts.log.debug({ error }, 'a client aborted its request');
 			response.destroy();
 		}
 	}

@@ -52,7 +52,7 @@ export class RpcSocket {
 			for (const { stop } of this.#channels.values()) stop();
 			this.#channels.clear();
 		});
-		socket.on('error', (error) => ports.log.debug({ error }, 'WebSocket error'));
+		socket.on('error', (error) => ports.log.debug({ error }, 'a WebSocket connection failed'));
 	}
 
 	async #receive(text: string): Promise<void> {

@@ -141,7 +141,7 @@ export class Effects {
 		} catch (error) {
 			// Gossip is best effort. Sync delivers the statement later.
 			if (!isPosterError(error)) throw error;
-			log.warn({ code: error.code, kind: envelope.kind }, 'a statement could not be gossiped');
+			log.warn({ code: error.code, kind: envelope.kind }, 'cannot publish an update to the other members');
 		}
 	}
 

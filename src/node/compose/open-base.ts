@@ -84,7 +84,13 @@ export async function openBase(
 		{ network: first.roster.network, quarantined: (hash) => quarantine.has(hash), enqueue },
 		first.roster,
 	);
-	const hub = new EventHub(clock, log, metrics, (work) => core.itemOf(work));
+	const hub = new EventHub(
+		clock,
+		log,
+		metrics,
+		(work) => core.itemOf(work),
+		(id) => core.nameOf(id),
+	);
 	const alarms = new NodeAlarms(hub);
 	const tasks = stack.use(new Tasks({ clock, log, alarms }));
 	hub.subscribe(wake);

@@ -32,6 +32,11 @@ async function assertProves(world: World): Promise<void> {
 	await world.untilHealthy();
 	await world.skipTo(epochsOf(DEADLINE).challenge);
 	await untilLanded(world, [1000, 1001], DEADLINE);
+	const landed = await world.until('the log tells it', () =>
+		world.logs.find(({ facts }) => facts.decision === 'included' && facts.miner === 'f01000'),
+	);
+	assert.equal(landed.message, `f01000 deadline 20 partition 0: the proof landed at epoch ${landed.facts.height}`);
+	for (const { message } of world.logs) assert.doesNotMatch(message, /undefined|NaN|^\S+( \S+)?$/);
 }
 
 test('an edit warns of what the mesh would lack, and its undo restores the mesh', async (t) => {

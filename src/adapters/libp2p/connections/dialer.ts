@@ -313,7 +313,7 @@ export class Dialer {
 			failures: target.failures,
 			error: error instanceof AggregateError ? (error.errors[0] ?? 'no address is known') : error,
 		};
-		this.#components.log.debug(facts, 'dial failed');
+		this.#components.log.debug(facts, 'cannot connect to a peer');
 		if (target.failures === WARN_AFTER) this.#components.log.warn(facts, 'peer cannot be reached, still retrying');
 	}
 

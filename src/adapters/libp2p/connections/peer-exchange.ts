@@ -82,7 +82,7 @@ export class PeerExchange {
 	ask(connection: Connection): void {
 		this.#ask(connection).catch((error: unknown) => {
 			const peer = nodeId(connection.remotePeer.toString());
-			this.#components.log.debug({ peer, error }, 'peer exchange failed');
+			this.#components.log.debug({ peer, error }, 'cannot exchange addresses with a peer');
 			if (isViolation(error) && connection.status === 'open') {
 				this.#components.violations.garbage(peer, PEERS_PROTOCOL, error.code);
 			}

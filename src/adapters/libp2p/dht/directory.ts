@@ -87,7 +87,9 @@ export class DhtDirectory implements Directory {
 		for (const [text, held] of this.#holdings) {
 			if (held.miner !== miner || wanted.has(held.block)) continue;
 			this.#holdings.delete(text);
-			dht.cancelReprovide(held.cid).catch((error: unknown) => log.debug({ error }, 'provider record not cancelled'));
+			dht
+				.cancelReprovide(held.cid)
+				.catch((error: unknown) => log.debug({ error }, 'cannot withdraw a record from the DHT'));
 		}
 		for (const block of wanted) {
 			const text = `${miner}/${block}`;
@@ -165,7 +167,7 @@ export class DhtDirectory implements Directory {
 			}
 		} catch (error) {
 			this.#components.metrics.count('poster_directory_failures_total', { operation: 'provide', reason: 'failed' });
-			this.#components.log.debug({ error }, 'provide failed, trying again');
+			this.#components.log.debug({ error }, 'cannot publish a record in the DHT; trying again');
 		} finally {
 			this.#busy = false;
 		}

@@ -262,7 +262,10 @@ export class Libp2pMesh implements Mesh {
 		this.#closeAboveLimit();
 		if (!isFirst) return;
 		dialer.connected(peer, connection.remoteAddr);
-		log[this.#isOnDemand(link) ? 'debug' : 'info']({ peer, address: String(connection.remoteAddr) }, 'peer connected');
+		log[this.#isOnDemand(link) ? 'debug' : 'info'](
+			{ peer, address: String(connection.remoteAddr) },
+			'a peer connected',
+		);
 		this.#handlers?.connected(peer);
 	}
 
@@ -277,7 +280,7 @@ export class Libp2pMesh implements Mesh {
 		const orderly = link.isClosing || receivedGoAway(connection) || (!link.wasHeard && !isNeighbour);
 		const cause: DisconnectCause = orderly ? 'closed' : 'reset';
 		this.#components.metrics.count('poster_mesh_disconnects_total', { cause });
-		this.#components.log[orderly && this.#isOnDemand(link) ? 'debug' : 'info']({ peer, cause }, 'peer disconnected');
+		this.#components.log[orderly && this.#isOnDemand(link) ? 'debug' : 'info']({ peer, cause }, 'a peer disconnected');
 		this.#components.dialer.disconnected(peer);
 		this.#handlers?.disconnected(peer, cause);
 	}
@@ -363,7 +366,7 @@ export class Libp2pMesh implements Mesh {
 		exchange.ask(connection);
 		using signal = patientTimeout(limits.slowPeerMs);
 		await identify.identify(connection, { signal }).catch((error: unknown) => {
-			this.#components.log.debug({ peer, error }, 'identify failed');
+			this.#components.log.debug({ peer, error }, 'a peer did not list its protocols');
 		});
 		link.isIdentifying = false;
 	}

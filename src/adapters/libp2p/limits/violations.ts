@@ -50,7 +50,7 @@ export class Violations {
 		const { membership, metrics, log } = this.#components;
 		if (membership.refusal(peer) !== undefined) return;
 		const lastsMs = membership.ban(peer, reason);
-		log.warn({ peer, reason, lastsMs }, 'peer banned');
+		log.warn({ peer, reason, lastsMs }, 'this node banned a peer for a while');
 		metrics.count('poster_mesh_bans_total', { reason });
 		metrics.gauge('poster_mesh_banned', membership.bans().length);
 		this.#drop(peer);

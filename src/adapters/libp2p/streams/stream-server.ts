@@ -177,7 +177,7 @@ export class StreamServer {
 		const cause: unknown = abort.signal.aborted ? abort.signal.reason : error;
 		const reason = cause instanceof PosterError ? cause.code : 'handler-failed';
 		metrics.count('poster_stream_failures_total', { side: 'server', reason });
-		log.debug({ peer, protocol: stream.protocol, reason, error: cause }, 'stream reset');
+		log.debug({ peer, protocol: stream.protocol, reason, error: cause }, 'a stream from a peer was reset');
 		// A broken connection truncates its streams, which is not a violation.
 		if (isViolation(cause) && connection.status === 'open') violations.garbage(peer, stream.protocol, cause.code);
 		stream.abort(cause instanceof Error ? cause : new Error('stream failed', { cause }));

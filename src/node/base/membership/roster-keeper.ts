@@ -88,7 +88,10 @@ export class RosterKeeper {
 			moved(movedError(before, candidate.roster));
 			return candidate;
 		}
-		log.info({ version: candidate.roster.version, peers: candidate.roster.peers.length }, 'new roster');
+		log.info(
+			{ version: candidate.roster.version, peers: candidate.roster.peers.length },
+			`roster version ${candidate.roster.version} is in force`,
+		);
 		this.apply();
 		enqueue({ type: 'roster', roster: candidate.roster, hash: candidate.hash });
 		return candidate;

@@ -204,7 +204,10 @@ export class Recorder {
 		this.#resumeAt = this.#ports.clock.now() + RECORDER_RETRY_MS;
 		const code = error instanceof Error && 'code' in error ? String(error.code) : 'internal';
 		this.#ports.metrics.count('poster_recorder_failed_total', { code });
-		this.#ports.log.warn({ error, code, pauseMs: RECORDER_RETRY_MS }, 'flight recorder paused');
+		this.#ports.log.warn(
+			{ error, code, pauseMs: RECORDER_RETRY_MS },
+			'the flight recorder cannot write and has paused',
+		);
 		// The segment has already failed, so a close error adds nothing.
 		segment.file.then((file) => file.close()).catch(() => undefined);
 	}

@@ -32,7 +32,7 @@ export class Shutdown {
 	/** Shuts down because of a fatal error. */
 	fail(error: unknown): void {
 		if (this.#requested.signal.aborted) return;
-		this.#log.error({ error }, 'fatal error, shutting down');
+		this.#log.error({ error }, 'the node stops because of an error');
 		this.#begin(error ?? new Error('unknown failure'));
 	}
 

@@ -209,7 +209,8 @@ export class Alerts {
 		const { kind, label } = channel.receiver;
 		const error = await channel.receiver.send(notifications.map((one) => withVerdicts(one, latest())));
 		metrics.count('poster_alert_requests_total', { kind, outcome: error === null ? 'ok' : 'failed' });
-		if (error !== null && error !== channel.row.error) log.warn({ receiver: label, reason: error }, 'cannot notify');
+		if (error !== null && error !== channel.row.error)
+			log.warn({ receiver: label, reason: error }, 'cannot deliver a notification to a receiver');
 		channel.failures = error === null ? 0 : channel.failures + 1;
 		channel.row = { ...channel.row, error, ...(error === null && { deliveredWallMs: clock.wallMs() }) };
 		return error;

@@ -43,7 +43,7 @@ export class Journal {
 	#report(what: 'began' | 'ended', { incident, isCritical, sectors, cause }: Entry): void {
 		const { id, code, miners = [], nodes, sinceWallMs } = incident;
 		const summary = headline(incident);
-		this.#ports.log.info({ incident: code, summary }, `incident ${what}`);
+		this.#ports.log.info({ incident: code, summary }, `an incident ${what}: ${summary}`);
 		this.#ports.hub.emit(`incident-${what}`, {
 			id,
 			code,

@@ -52,7 +52,7 @@ export function startStop(
 	};
 	stopRoutes(control, stop, () => {
 		const open = { proofs: core.load().busySlots, requests: service.openCalls() };
-		if (drainedAt === undefined) log.info(open, 'draining');
+		if (drainedAt === undefined) log.info(open, 'the node is draining: it finishes its work and then stops');
 		drainedAt ??= clock.now();
 		begin();
 		return open;

@@ -100,5 +100,5 @@ async function publish({ core, clock, enqueue, log }: Node, decision: Omit<GiveU
 		}
 		await new Promise<void>((resolve) => clock.after(limits.recordPauseMs, resolve));
 	}
-	log.info({ miner, sectors: sectors.size, undo }, 'published a give-up decision');
+	log.info({ miner, sectors: sectors.size, undo }, `the operator ${undo ? 'took back' : 'gave up'} sectors`);
 }

@@ -186,7 +186,7 @@ export class Submitter {
 			if (!isPosterError(error)) throw error;
 			// The mpool refused the message, or the reply was lost. The next attempt looks for it in the mpool first.
 			if (assignsNonce && (isUnreachable(error) || error.code === 'chain-rpc')) return this.#prepareFailed(work, error);
-			this.#ports.log.error({ error, code: error.code, work }, 'signing failed');
+			this.#ports.log.error({ error, code: error.code, work }, 'cannot sign a message');
 			const cause = { reason: `Signing failed: ${error.message}`, advice: error.advice ?? '', ...stepOf(error) };
 			this.#options.enqueue({ type: 'sign-failed', work, nonce, code: error.code, cause });
 		}
@@ -199,7 +199,7 @@ export class Submitter {
 			this.#options.enqueue({ type: 'pushed', cid, code: null });
 		} catch (error) {
 			if (!isPosterError(error)) throw error;
-			this.#ports.log.warn({ error, code: error.code, cid }, 'MpoolPush failed');
+			this.#ports.log.warn({ error, code: error.code, cid }, 'cannot push a message to the mpool');
 			const refusal = isPosterError(error, 'chain-rpc', 'chain-outbid') ? { detail: error.message } : {};
 			this.#options.enqueue({ type: 'pushed', cid, code: error.code, ...refusal });
 		}

@@ -10,6 +10,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Directory } from '../../../ports/directory.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
+import { countOf } from '../../../text/format.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { pathAlarms } from './path-alarms.ts';
 
@@ -133,7 +134,7 @@ export class HoldingsWatch {
 		if (before !== undefined && added.size + removed.size === 0) return;
 		directory.provide(miner, await blocksOf(this.#ports.clock, pages));
 		const sectors = pages.values().reduce((sum, { size }) => sum + size, 0);
-		log.info({ miner, sectors }, 'sectors on this machine');
+		log.info({ miner, sectors }, `this machine holds ${countOf(sectors, 'sector')} of f0${miner}`);
 		if (removed.size > 0) {
 			const first = Iterator.from(removed).take(limits.sectorsNamed).toArray();
 			log.warn({ miner, gone: removed.size, first }, 'sectors are no longer on this machine');

@@ -135,7 +135,10 @@ export class WinningRequests {
 			const ms = clock.now() - startedMs;
 			Object.assign(steps, { prover: peer, proofMs: ms - (steps.readMs ?? 0) });
 			metrics.observe('poster_winning_seconds', ms / SECOND_MS);
-			log.info({ miner: challenge.miner, sector: challenge.sector.number, prover: peer, ms }, 'WinningPoSt computed');
+			log.info(
+				{ miner: challenge.miner, sector: challenge.sector.number, prover: peer, ms },
+				`f0${challenge.miner}: a WinningPoSt was computed`,
+			);
 			return { proof, prover: peer, ms };
 		} catch (error) {
 			const reason: unknown = signal.aborted ? signal.reason : error;

@@ -44,7 +44,7 @@ export function admission(parts: AdmissionParts): GuestHandler {
 				return encodeCbor({ operator: home.operatorId, roster: keeper.current.bytes, settings });
 			} catch (error) {
 				if (!isPosterError(error)) throw error;
-				log.warn({ peer: request.id, error }, 'join refused');
+				log.warn({ peer: request.id, error }, 'this node refused to admit a machine');
 				return encodeCbor({ code: error.code, message: error.message, advice: error.advice ?? REINVITE });
 			} finally {
 				release();
@@ -81,7 +81,7 @@ async function admit(
 	}
 	// After a crash at this point, the unique name in the roster keeps a second machine out.
 	await saveInvitation(home, { ...invitation, state: 'used', joined: { id, release } });
-	log.info({ peer: id, member: member.name, roles: member.roles }, 'member joined by invitation');
+	log.info({ peer: id, member: member.name, roles: member.roles }, `${member.name} joined the mesh by invitation`);
 }
 
 function requireOpen({ member, state, expiresWallMs }: Invitation, nowWallMs: number): void {

@@ -181,7 +181,7 @@ class Rotation {
 		const isShared = peers.length === 1 || [...this.#holders()].some((id) => id !== core.self);
 		const hasWaited = this.#startedWallMs <= meshKey.graceEndsMs && meshKey.graceEndsMs <= clock.wallMs();
 		if (!(isShared || hasWaited) || !(await this.#keyring.putInUse())) return;
-		log.info({ generation: meshKey.generation }, 'new mesh key in use');
+		log.info({ generation: meshKey.generation }, 'this node now uses the new mesh key');
 		this.apply();
 	}
 

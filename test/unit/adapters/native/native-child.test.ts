@@ -365,7 +365,7 @@ describe('a native child', { concurrency: 4 }, () => {
 		const { native, log } = child(t, 'chatty');
 		await native.request({ type: 'ask' }, NOTHING);
 		await native.close();
-		const lines = log.entries.filter((entry) => entry.message === 'native worker stderr');
+		const lines = log.entries.filter((entry) => entry.message === 'a native worker printed a line');
 		assert.equal(lines.length, NATIVE_STDERR_LINES);
 		assert.match((lines[0] as { facts: { line: string } }).facts.line, /^line 0 /);
 	});

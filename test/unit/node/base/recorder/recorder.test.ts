@@ -160,7 +160,7 @@ test('a disk error pauses recording without affecting steps', async () => {
 	await until('it is told', () => core.metrics.total('poster_recorder_failed_total', { code: 'ENOSPC' }) === 1);
 	assert.deepEqual(
 		core.log.entries.map(({ level, message }) => [level, message]),
-		[['warn', 'flight recorder paused']],
+		[['warn', 'the flight recorder cannot write and has paused']],
 	);
 	disk.failing = undefined;
 	await core.live(core.mesh.life(10));

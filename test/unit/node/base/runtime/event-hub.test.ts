@@ -30,7 +30,9 @@ test('each milestone of a partition is logged once at info level, with its miner
 		['done', 'confirmed'],
 	] as const) {
 		const facts = { decision: name, ...place, reason, work: item.id, peer: null };
-		assert.deepEqual(logged(name, reason), { level: 'info', message: 'decided', facts });
+		const { message, ...rest } = Object(logged(name, reason));
+		assert.deepEqual(rest, { level: 'info', facts });
+		assert.match(message, /^f01000 deadline 3 partition 2: /);
 	}
 	for (const [name, reason] of [
 		['result-stored', 'recovered'],
