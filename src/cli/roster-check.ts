@@ -15,7 +15,7 @@ import {
 } from '../domain/roster.ts';
 import { checkNetwork, grantedPeers, loadConfig, requiredRoles, takesRequests } from '../node/entry/config.ts';
 import type { Home } from '../node/entry/home.ts';
-import type { NodeRow } from '../node/entry/reports.ts';
+import type { NodeRow, NodesReport } from '../node/entry/reports.ts';
 import { countOf } from '../text/format.ts';
 import { minersText } from '../text/lists.ts';
 import { type ControlClient, unlessOlder } from './control-client.ts';
@@ -58,10 +58,24 @@ async function networkWarnings({ home, node, before, after: { network } }: Chang
 	return [`no full node confirmed the name ${network}. The mesh ignores every full node that reports another one.`];
 }
 
-/** Without a running node, each member is assumed to be up and to match the roster. */
-async function roleWarnings({ node, before, after }: Change): Promise<readonly string[]> {
-	const report = await node?.get('/nodes').catch(unlessOlder);
-	const modes = await node?.get('/modes').catch(unlessOlder);
+async function roleWarnings(change: Change): Promise<readonly string[]> {
+	const report = await change.node?.get('/nodes').catch(unlessOlder);
+	// Watch mode only takes needs away, so most edits need no second request.
+	if (newLacks(change, report, []).length === 0) return [];
+	const { miners = [] } = (await change.node?.get('/modes').catch(unlessOlder)) ?? {};
+	return newLacks(
+		change,
+		report,
+		miners.flatMap(({ miner, mode }) => (mode === 'watch' ? miner : [])),
+	);
+}
+
+/** Without a report, each member is assumed to be up and to match the roster. */
+function newLacks(
+	{ before, after }: Change,
+	report: NodesReport | undefined,
+	watched: readonly string[],
+): readonly string[] {
 	const rows = new Map(report?.nodes.map((row) => [row.id, row]));
 	const adaptersOf = ({ id }: RosterPeer): NodeRow['adapters'] => rows.get(id)?.adapters;
 	const canDo = (peer: RosterPeer, role: Role, { miner, sender }: RosterMiner): boolean => {
@@ -76,8 +90,7 @@ async function roleWarnings({ node, before, after }: Change): Promise<readonly s
 	const lacks = ({ peers }: Roster, entry: RosterMiner): readonly string[] => {
 		const { miner } = entry;
 		const had = (role: Role): boolean => grantedPeers(before.peers, role, miner).length > 0;
-		const mode = modes?.miners.find((row) => row.miner === minerAddress(miner))?.mode;
-		const isWatched = mode === 'watch' || (!hasSender(entry) && had('chain'));
+		const isWatched = watched.includes(minerAddress(miner)) || (!hasSender(entry) && had('chain'));
 		const isRequested = report === undefined ? had('prover') : takesRequests(before.peers, miner, adaptersOf);
 		const withAdapter = (all: readonly RosterPeer[]): readonly RosterPeer[] =>
 			all.filter(

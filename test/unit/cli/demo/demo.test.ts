@@ -21,11 +21,15 @@ test('every example of bootstrap/ is a valid config, changed or not', async () =
 });
 
 test('changes merge tables, replace values, and null removes', async () => {
-	const text = await exampleConfig('prover', { prover: { slots: 2 }, spool: null }, { network: { dht: false } });
-	const { prover, spool, network } = parse(text) as Record<string, Record<string, unknown>>;
+	const text = await exampleConfig(
+		'all-in-one',
+		{ prover: { slots: 2 }, storage: null },
+		{ submitter: { max_fee_fil: '1' } },
+	);
+	const { prover, storage, submitter } = parse(text) as Record<string, Record<string, unknown>>;
 	assert.equal(prover?.['slots'], 2);
-	assert.equal(spool, undefined);
-	assert.deepEqual({ ...network }, { listen: ['/ip4/0.0.0.0/tcp/4101'], bootstrap: [], dht: false });
+	assert.equal(storage, undefined);
+	assert.deepEqual({ ...submitter }, { max_fee_fil: '1', wallets: ['node'] });
 });
 
 test('an invalid genesis file gets a specific error', () => {

@@ -87,8 +87,8 @@ test('a missing or broken key file is named', async () => {
 		await rejects(openHome(paths.root), 'key-bad', new RegExp(paths[file]));
 	}
 	for (const [file, advice] of [
-		['identityKey', /new entry in the roster/],
-		['operatorId', /from another node/],
+		['identityKey', /backup.*join again/s],
+		['operatorId', /another member/],
 		['operatorKey', /spare key.*backup/],
 	] as const) {
 		const home = await makeHome();
