@@ -80,12 +80,12 @@ function newLacks(
 	const adaptersOf = ({ id }: RosterPeer): NodeRow['adapters'] => rows.get(id)?.adapters;
 	const canDo = (peer: RosterPeer, role: Role, { miner, sender }: RosterMiner): boolean => {
 		const { configuredRoles, submits } = rows.get(peer.id) ?? {};
-		// A member looks for a key only when the roster gives it that sender.
+		if (role !== 'submitter') return configuredRoles?.includes(role) ?? true;
+		// A member looks for a key only when the roster gives it that sender. This command may just have enabled its role.
 		const hasLooked =
 			before.miners.some((old) => old.miner === miner && old.sender === sender) &&
 			before.peers.some((old) => old.id === peer.id && isGranted(old, role, miner));
-		if (role === 'submitter' && hasLooked && submits?.includes(miner) === false) return false;
-		return configuredRoles?.includes(role) ?? true;
+		return !hasLooked || (submits?.includes(miner) ?? true);
 	};
 	const lacks = ({ peers }: Roster, entry: RosterMiner): readonly string[] => {
 		const { miner } = entry;

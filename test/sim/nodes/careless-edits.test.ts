@@ -95,6 +95,30 @@ test('the fixes of several alarms about one member do not undo each other', asyn
 	await assertProves(world);
 });
 
+test('an edit that is saved while the node starts reaches the mesh', async (t) => {
+	using world = await World.start(LAYOUT);
+	const [op, chain] = world.machines;
+	await op.stop();
+	const file = op.home.paths.roster;
+	const old = readFileSync(file);
+	const { version } = await json(op, 'roster set gpu --weight 2');
+	const edited = readFileSync(file);
+	writeFileSync(file, old);
+	// The node has read its roster when it first writes to the store.
+	const write = op.store.write.bind(op.store);
+	t.mock.method(
+		op.store,
+		'write',
+		(...args) => {
+			writeFileSync(file, edited);
+			return write(...args);
+		},
+		{ times: 1 },
+	);
+	await op.start();
+	await world.until('a member has it', async () => (await chain.get('/status')).rosterVersion === version, 10);
+});
+
 test('a wrong network is refused beside a full node, and can be undone from elsewhere', async () => {
 	using world = await World.start(LAYOUT);
 	const [op, chain] = world.machines;

@@ -125,7 +125,10 @@ export class Copies {
 		if (found.some((copy) => copy.problem === null || isLast(copy))) return found.sort((a, b) => isLast(a) - isLast(b));
 		const { node, path = null, detail = null } = this.unlisted.get(sector) ?? {};
 		if (node) return [...found, { node, path, id: null, problem: detail }];
-		return place === null ? found : [...found, { ...place, id: null, problem: FILES_GONE }];
+		if (place === null) return found;
+		const isStorage = this.inventories.some(({ member }) => member.name === place.node);
+		const problem = isStorage ? FILES_GONE : `${place.node} is no longer a storage node of this miner`;
+		return [...found, { ...place, id: null, problem }];
 	}
 
 	listed(sector: number): Copy[] {
