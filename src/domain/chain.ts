@@ -1,6 +1,15 @@
 /** Chain state as a full node reports it. Epochs come from the chain, never from the wall clock. */
 import type { Bitfield } from './bitfield.ts';
-import type { AttoFil, CidText, DeadlineIndex, Epoch, Hex32, SectorNumber } from './ids.ts';
+import {
+	type AttoFil,
+	type CidText,
+	type DeadlineIndex,
+	deadlineIndex,
+	type Epoch,
+	epoch,
+	type Hex32,
+	type SectorNumber,
+} from './ids.ts';
 import type { PoStProofType } from './proof.ts';
 
 /** Ordered block CIDs of a tipset. */
@@ -36,8 +45,28 @@ export interface DeadlineInfo {
 	readonly faultDeclarationCutoff: number;
 }
 
+/**
+ * The deadline that is open at `currentEpoch`, as the miner actor computes it. A full node reports the deadline that cron
+ * last recorded, and moves it to the next proving period if it has closed (Lotus `StateMinerProvingDeadline`). That
+ * happens after a null round at a deadline's last epoch, and for a miner without sectors.
+ */
+export function openDeadline(info: DeadlineInfo): DeadlineInfo {
+	const steps = Math.floor((info.currentEpoch - info.open) / info.challengeWindow);
+	const periods = Math.floor((info.index + steps) / info.periodDeadlines);
+	const shifted = (at: Epoch): Epoch => epoch(at + steps * info.challengeWindow);
+	return {
+		...info,
+		periodStart: epoch(info.periodStart + periods * info.provingPeriod),
+		index: deadlineIndex(info.index + steps - periods * info.periodDeadlines),
+		open: shifted(info.open),
+		close: shifted(info.close),
+		challenge: shifted(info.challenge),
+		faultCutoff: shifted(info.faultCutoff),
+	};
+}
+
 export interface DeadlineState {
-	/** Partitions proven in the deadline that is open now. Emptied at close. */
+	/** Partitions proven in the deadline that is open now. Emptied at close, or one tipset later after a null round. */
 	readonly postSubmissions: Bitfield;
 	readonly disputableProofCount: number;
 }

@@ -32,6 +32,7 @@ import type {
 	TipSet,
 	TipSetKey,
 } from '../../domain/chain.ts';
+import { openDeadline } from '../../domain/chain.ts';
 import { assert, expected, isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32, SectorNumber } from '../../domain/ids.ts';
 import { hex32 } from '../../domain/ids.ts';
@@ -279,7 +280,9 @@ export class LotusChain implements StateSource {
 	}
 
 	provingDeadline(miner: ActorId, at: TipSetKey): Promise<DeadlineInfo> {
-		return this.#call('StateMinerProvingDeadline', [minerAddress(miner), key(at)], state.deadlineInfoFromJson);
+		return this.#call('StateMinerProvingDeadline', [minerAddress(miner), key(at)], (result) =>
+			openDeadline(state.deadlineInfoFromJson(result)),
+		);
 	}
 
 	deadlines(miner: ActorId, at: TipSetKey): Promise<readonly DeadlineState[]> {

@@ -12,14 +12,20 @@ import type { DeadlineTimes, MinerState } from './api.ts';
 /** Deadlines and partitions that are read again per epoch, besides the open and just closed deadlines. */
 export const HEALTH_DEADLINES_PER_EPOCH = 6;
 const HEALTH_PARTITIONS_PER_EPOCH = 24;
-/** A tipset shows its parent's state, so cron's faults appear up to this many epochs after the close. */
-const SETTLE_EPOCHS = 2;
+
+interface Reading {
+	readonly at: TipSet;
+	/** The state includes the cron of this epoch. A tipset shows its parent's state, however many null rounds lie between. */
+	readonly cronEpoch: number;
+	readonly partitions: readonly PartitionState[];
+}
 
 export class MinerReader {
 	readonly #chain: Chain;
 	readonly #miner: ActorId;
-	readonly #read = new Map<number, { readonly at: TipSet; readonly partitions: readonly PartitionState[] }>();
+	readonly #read = new Map<number, Reading>();
 	#state: MinerState | undefined;
+	#cronEpoch = 0;
 
 	constructor(chain: Chain, miner: ActorId) {
 		this.#chain = chain;
@@ -42,14 +48,17 @@ export class MinerReader {
 			return { index, faultCutoff: open - current.faultDeclarationCutoff, challenge, open, close };
 		});
 		const inTurn = this.#inTurn(head);
+		if (head.height !== this.#state?.head.height)
+			this.#cronEpoch = Math.min(head.height - 1, this.#state?.head.height ?? head.height);
 		for (const { index, close } of times) {
 			const known = this.#read.get(index);
-			const hasClosed = known === undefined || known.at.height < close - provingPeriod + SETTLE_EPOCHS;
+			const hasClosed = known === undefined || known.cronEpoch <= close - provingPeriod;
 			if (isHead(known?.at) || !(fresh || hasClosed || index === current.index || inTurn.has(index))) continue;
 			const partitions = await chain.partitions(miner, deadlineIndex(index), head.key);
 			this.#read.delete(index);
 			this.#read.set(index, {
 				at: head,
+				cronEpoch: this.#cronEpoch,
 				partitions: known && isSamePartitions(known.partitions, partitions) ? known.partitions : partitions,
 			});
 		}
@@ -57,7 +66,8 @@ export class MinerReader {
 		const deadlines = times.map((time) => ({
 			...time,
 			partitions: this.#read.get(time.index)?.partitions ?? [],
-			proven: posts[time.index]?.postSubmissions ?? Bitfield.empty,
+			// A deadline that closed in a null round still lists its proofs.
+			proven: (time.index === current.index ? posts[time.index]?.postSubmissions : undefined) ?? Bitfield.empty,
 		}));
 		this.#state = { miner, head, info, current, deadlines };
 		return this.#state;
