@@ -247,7 +247,7 @@ function isHeld(key: KeyState | undefined): boolean {
 
 function notInRoster(miner: ActorId): PosterError {
 	return new PosterError('wallet-not-allowed', `the roster has no miner ${minerAddress(miner)}`, {
-		advice: 'Add the miner with `poster-node roster miner add`, or remove it from submitter.miners.',
+		advice: `Add the miner with \`poster-node roster miner add ${minerAddress(miner)}\`, or remove it from submitter.miners.`,
 		meta: { miner },
 	});
 }
