@@ -5,7 +5,7 @@
 #   docker compose -f bootstrap/compose.yaml up -d
 # Any other command: docker compose -f bootstrap/compose.yaml exec prover node /app/src/cli/main.ts status --home /home/poster
 # The parameters are mounted read-only, so fetch them on the host first, or remove `:ro` and let uid 1000 write there.
-# Put each role's example from this folder into its home as config.toml.
+# The examples in this folder add to the config.toml that init writes.
 #
 # Nodes advertise their listen addresses, so the containers use the host network. Each node needs its own port:
 #   homes/bootstrap/config.toml   [network] listen = ["/ip4/0.0.0.0/tcp/4101"]
