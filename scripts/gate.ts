@@ -7,8 +7,9 @@ const PROMETHEUS: Need = {
 	what: 'the Debian packages prometheus and prometheus-alertmanager',
 };
 const SYSTEMD: Need = {
-	probe: 'test -x /lib/systemd/systemd && findmnt -t cgroup2 && unshare --pid --mount --net --cgroup --fork true',
-	what: 'systemd, cgroup v2, and root with the right to create namespaces',
+	probe: `test -x /lib/systemd/systemd && findmnt -t cgroup2 && unshare --pid --mount --net --cgroup --fork true &&
+		which ansible-playbook ansible-lint ip sshd sudo`,
+	what: 'systemd, cgroup v2, root with the right to create namespaces, and the Debian packages ansible-core, ansible-lint, iproute2, openssh-server and sudo',
 };
 const ARM64: Need = {
 	probe: `command -v qemu-aarch64 && command -v aarch64-linux-gnu-gcc &&
@@ -23,6 +24,7 @@ const POCL: Need = {
 /** The longest stages come first, so that the last ones to end are short. */
 export const STAGES: Stages = {
 	worker: WORKER,
+	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD },
 	bench: { command: 'npm run bench -- --short' },
 	native: { command: 'node scripts/test-native.ts --ignored' },
 	whole: { command: 'npm run sim -- --whole --seeds 77' },
@@ -32,7 +34,6 @@ export const STAGES: Stages = {
 	mutants: { command: 'node test/long/mutants/run.ts' },
 	rehearsal: tests('test/long/rehearsal.check.ts'),
 	interop: { command: 'npm run interop -- --faults kill empty-mount --epochs-left 8' },
-	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD },
 	sim: { command: 'npm run sim -- --seeds 50 --jobs 2 --against 0.5' },
 	fees: { command: 'npm run sim -- --seeds 50 --jobs 2 --fees --recoveries' },
 	scenarios: { command: 'node --max-semi-space-size=32 test/sim/scenario-main.ts' },

@@ -12,6 +12,7 @@ const COMMITS = {
 	'0.5': 'f98e52d9',
 	'0.6': '694c9e8d',
 	'0.7': 'b9a77c9f',
+	'0.8': '4c7d66c1',
 };
 
 export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[version]) => ({
@@ -30,6 +31,12 @@ export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[v
 		this.extract(folder);
 		unpack(commit, folder, 'test/sim', 'test/support');
 		return join(folder, 'test/sim');
+	},
+	/** Returns the release's script that builds its archive. */
+	extractReleaseScript(folder: string): string {
+		this.extract(folder);
+		unpack(commit, folder, '.', ':!test');
+		return join(folder, 'scripts/release.ts');
 	},
 	/** Returns the release's cargo workspace. */
 	extractNative(folder: string): string {

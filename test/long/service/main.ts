@@ -1,10 +1,11 @@
 /**
  * Runs the static unit and generated units from the release archive, under a real systemd (machine.sh). Needs root.
+ * Then fleet.ts runs the Ansible playbook.
  *
  *     npm run gate -- service [--json] [--archive FILE] [--keep]
  */
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
+import { execFile, execFileSync } from 'node:child_process';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -13,6 +14,7 @@ import { shellCommand } from '../../../src/text/shell.ts';
 import { blocksOf } from '../../support/guides.ts';
 import { ensureParams } from '../../support/native-fixtures.ts';
 import { page } from '../../support/pages.ts';
+import { releasedSource } from '../../support/released-source.ts';
 import { until } from '../../support/until.ts';
 
 const { values } = parseArgs({
@@ -48,6 +50,7 @@ async function step(name: string, action: () => Promise<void>) {
 
 let devnet = { url: '', dir: '', init: '', tokenFile: '' };
 let landed = 0;
+let archive = '';
 
 async function chainCall(method: string, ...params: unknown[]) {
 	const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params });
@@ -91,9 +94,12 @@ async function enable(node) {
 	assert.ok(exposure <= MAX_EXPOSURE);
 }
 
+async function build(script: string, out: string) {
+	return (await run(process.execPath, script, '--out', out)).split('\n').at(-1);
+}
+
 async function setUp() {
-	const release = join(import.meta.dirname, '../../../scripts/release.ts');
-	const archive = values.archive ?? (await run(process.execPath, release, '--out', folder)).split('\n').at(-1);
+	archive = values.archive ?? (await build(join(import.meta.dirname, '../../../scripts/release.ts'), folder));
 	const parameters = await ensureParams();
 	await machine('start');
 	await sh(`tar -xzf ${quote(resolve(archive))} -C /opt
@@ -203,6 +209,14 @@ async function reboot() {
 	assert.equal(await sh('stat -c %U /run/spool'), 'prover');
 }
 
+async function rollOut() {
+	if (!values.keep) await machine('stop');
+	const source = join(folder, '0.8');
+	const old = await build(releasedSource('0.8').extractReleaseScript(source), source);
+	const words = ['--net', process.execPath, join(import.meta.dirname, 'fleet.ts'), old, archive];
+	landed += Number(execFileSync('unshare', words, { stdio: ['ignore', 'pipe', 'inherit'] }));
+}
+
 let ok = false;
 try {
 	await step('install the archive in a private machine', setUp);
@@ -213,6 +227,7 @@ try {
 	await step('an outdated unit gives advice and does not restart', outdateUnit);
 	await step('the generated unit fetches parameters and proves', proveWithGeneratedUnit);
 	await step('the nodes return after a reboot', reboot);
+	await step('build release 0.8 for the playbook', rollOut);
 	ok = true;
 } catch (error) {
 	console.error(error);

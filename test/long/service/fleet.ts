@@ -1,0 +1,247 @@
+/**
+ * Runs the Ansible playbook over SSH on three hosts, and prints the number of landed proofs. main.ts starts it.
+ *
+ *     unshare --net node test/long/service/fleet.ts OLD_ARCHIVE NEW_ARCHIVE
+ */
+import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { appendFileSync } from 'node:fs';
+import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
+import { ensureParams } from '../../support/native-fixtures.ts';
+import { until } from '../../support/until.ts';
+import { CONTROLLER, createBridge, Host, PATIENCE_MS, run } from './hosts.ts';
+
+const PLAYBOOK = resolve(import.meta.dirname, '../../../bootstrap/ansible/fleet.yaml');
+const EPOCH_MS = 30_000;
+const WEBHOOK_SECRET = 'f3c1a9d07be24c65';
+const ALERTS = `[alerts]\nwebhook = ["http://${CONTROLLER}:8080/${WEBHOOK_SECRET}"]\n`;
+
+const [oldArchive, newArchive] = process.argv.slice(2).map((path) => resolve(path));
+const folder = await mkdtemp(join(tmpdir(), 'poster-fleet-'));
+const [key, log] = [join(folder, 'key'), join(folder, 'ansible.log')];
+// Neither this order nor that of the names is the order of an upgrade.
+const hosts = ['disks', 'gpu', 'main'].map((name, index) => new Host(folder, name, 11 + index));
+const [disks, gpu, main] = hosts;
+const variables: Record<string, Record<string, unknown>> = {
+	disks: { poster_user: 'lotus', poster_home: '/srv/50% node', poster_roles: ['storage'], poster_storage: ['/mnt/a'] },
+	gpu: { poster_roles: ['prover'], poster_gpus: 'none', poster_settings: ALERTS },
+	main: { poster_user: 'lotus', poster_settings: ALERTS },
+};
+const pages: string[] = [];
+/** Every invitation starts with the second one. */
+const secrets = [WEBHOOK_SECRET, 'poster-invite.'];
+let devnet = { url: '', init: '', tokenFile: '' };
+let adminToken = '';
+let landed = 0;
+
+const wait = (what: string, holds: () => Promise<boolean>) => until(what, holds, PATIENCE_MS, 2000);
+const cli = async (words: string) => JSON.parse(await main.sh(`runuser -u lotus -- poster-node ${words} --json`));
+const pids = () => Promise.all(hosts.map((host) => host.pid()));
+
+async function chainCall(method: string, ...params: unknown[]) {
+	const body = JSON.stringify({ jsonrpc: '2.0', id: 1, method, params });
+	const headers = { authorization: `Bearer ${adminToken}` };
+	const answer = await (await fetch(devnet.url.replace(/^ws/, 'http'), { method: 'POST', headers, body })).json();
+	assert.equal(answer.error, undefined);
+	return answer.result;
+}
+
+/** The chain runs in real time, and skips ahead here. `epochs` count from the opening of the next deadline to land. */
+async function skipTo(epochs: number) {
+	const { PeriodStart, CurrentEpoch } = await chainCall('Filecoin.StateMinerProvingDeadline', 'f01000', []);
+	const epoch = ((PeriodStart + 2880) % 2880) + 60 * landed + epochs;
+	if (epoch > CurrentEpoch) await chainCall('Devnet.Mine', epoch - CurrentEpoch, 0);
+	await wait('the first node follows', async () => (await cli('status')).epoch >= epoch);
+}
+
+async function landDeadline() {
+	await skipTo(5);
+	await wait(`deadline ${landed} has landed`, async () => {
+		if ((await chainCall('Filecoin.MpoolPending', []))?.length > 0) await chainCall('Devnet.Mine', 2, 0);
+		return (await chainCall('Devnet.Stats')).acceptedPartitions > landed;
+	});
+	await skipTo(12);
+	assert.deepEqual(await chainCall('Filecoin.StateMinerFaults', 'f01000', []), [0]);
+	landed++;
+}
+
+/**
+ * With `hasDeadlines`, each host's turn starts in a deadline that needs it. The deadline lands only after the playbook
+ * has started to wait. Ansible is paused while the chain skips ahead.
+ */
+async function play(archive: string, { hasDeadlines = false, flags = [] as string[] } = {}) {
+	const entries = hosts.map(({ name, address }) => [name, { ansible_host: address, ...variables[name] }]);
+	const vars = {
+		poster_first: 'main',
+		poster_archive: archive,
+		ansible_user: 'deploy',
+		ansible_python_interpreter: '/usr/bin/python3',
+		ansible_ssh_common_args: `-F /dev/null -i ${key} -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null`,
+	};
+	const inventory = join(folder, 'inventory.json');
+	await writeFile(inventory, JSON.stringify({ poster: { vars, hosts: Object.fromEntries(entries) } }));
+	const before = await pids();
+	// Ansible refuses the non-blocking pipes of Node.
+	const words = ['-o', 'pipefail', '-c', 'ansible-playbook "$@" 2>&1 | cat', '-', '-vvv', '--diff', '-i', inventory];
+	const child = spawn('bash', [...words, ...flags, PLAYBOOK], { stdio: ['ignore', 'pipe', 'inherit'], detached: true });
+	const exited = once(child, 'exit');
+	const waited: string[] = [];
+	let output = '';
+	try {
+		for await (const line of createInterface(child.stdout)) {
+			output += `${line}\n`;
+			appendFileSync(log, `${line}\n`);
+			if (hasDeadlines && line.startsWith('PLAY [Update')) {
+				process.kill(-child.pid, 'SIGSTOP');
+				await skipTo(-15);
+				process.kill(-child.pid, 'SIGCONT');
+			}
+			const name = /RETRYING: \[(\w+).*Wait until no deadline/.exec(line)?.[1];
+			if (name === undefined || waited.includes(name)) continue;
+			waited.push(name);
+			const index = hosts.findIndex((host) => host.name === name);
+			assert.equal(await hosts[index].pid(), before[index], `${name} still runs`);
+			await landDeadline();
+		}
+	} catch (error) {
+		process.kill(-child.pid, 'SIGKILL');
+		throw error;
+	}
+	const [[code], after] = [await exited, await pids()];
+	for (const [index, host] of hosts.entries()) {
+		const home = `$(tr '\\0' '\\n' </proc/${after[index]}/cmdline | tail -1)`;
+		if (after[index] !== '0') secrets.push(JSON.parse(await host.sh(`cat "${home}/control.json"`)).token);
+		const shown = output + (await host.sh('journalctl --no-pager | tail -c 900000'));
+		for (const secret of secrets) assert.ok(!shown.includes(secret), `${secret} is in the output or the journal`);
+	}
+	const restarted = hosts.filter((_, index) => after[index] !== before[index]).map(({ name }) => name);
+	const changed = [...output.matchAll(/^(\w+) +: ok=\d+ +changed=[1-9]/gm)].map(([, name]) => name);
+	return { output, changed, waited, outcome: { ok: code === 0, restarted } };
+}
+
+async function lint() {
+	await run('sh', '-c', 'cd "$(dirname "$0")" && ansible-lint --offline --strict --profile production .', PLAYBOOK);
+}
+
+async function startFirstNode() {
+	await createBridge();
+	createServer((request, response) => {
+		void text(request).then((body) => response.end(() => pages.push(body)));
+	}).listen(8080, CONTROLLER);
+	await run('ssh-keygen', '-q', '-t', 'ed25519', '-N', '', '-f', key);
+	const parameters = await ensureParams();
+	for (const host of hosts) await host.boot(`${key}.pub`);
+	await main.sh(`tar -xzf '${oldArchive}' -C /opt
+		ln -sf /opt/poster-node-*/bin/poster-node /usr/local/bin/
+		install -D -m 644 -t /srv/test-params '${parameters}'/v28-*
+		install -d -o lotus /srv/devnet
+		systemd-run -u devnet -p User=lotus -p StandardOutput=file:/srv/devnet.json -p StandardError=journal \\
+			poster-node devnet --dir /srv/devnet --sectors 16 --epoch-ms ${EPOCH_MS} --host ${main.address} --json \\
+			--test-parameters /srv/test-params`);
+	const report = () => main.sh('systemctl is-active -q devnet; cat /srv/devnet.json');
+	await wait('the devnet runs', async () => (await report()) !== '');
+	devnet = JSON.parse(await report());
+	adminToken = await main.sh('cat /srv/devnet/token-admin');
+	const sectors = await main.sh('tar -cz -C /srv/devnet/sectors-1000 . | base64 -w 0');
+	for (const part of sectors.match(/.{1,60000}/g)) await disks.sh(`echo ${part} >>/srv/sectors`);
+	await disks.sh('mkdir /mnt/a; base64 -d /srv/sectors | tar -xz -C /mnt/a');
+	await cli(`${devnet.init.replace('poster-node ', '')} --name main --roles chain,submitter`);
+	await main.sh('SUDO_USER=lotus poster-node service --install; systemctl enable --now poster-node');
+}
+
+async function install() {
+	assert.deepEqual((await play(oldArchive)).outcome, { ok: true, restarted: ['disks', 'gpu', 'main'] });
+	if (landed === 0) await landDeadline();
+	for (const host of [disks, gpu]) assert.equal(await host.sh('find /home /srv /etc -name operator.key'), '');
+	await wait('the mesh has no incident', async () => (await cli('alerts')).incidents.length === 0);
+	pages.length = 0;
+	await cli('alerts test');
+	assert.notEqual(pages.length, 0, 'the shared settings are in use');
+}
+
+async function repeat(archive: string) {
+	const { hash } = await cli('roster show');
+	const { outcome, changed } = await play(archive);
+	assert.deepEqual({ ...outcome, changed }, { ok: true, restarted: [], changed: [] });
+	assert.equal((await cli('roster show')).hash, hash);
+}
+
+async function upgrade() {
+	pages.length = 0;
+	const { outcome, waited, output } = await play(newArchive, { hasDeadlines: true });
+	assert.deepEqual(outcome, { ok: true, restarted: ['disks', 'gpu', 'main'] });
+	assert.deepEqual(waited, ['main', 'gpu', 'disks']);
+	assert.equal(output.match(/^ +"status": 200,$/gm)?.length, 3, 'each node answers /healthz');
+	await landDeadline();
+	await repeat(newArchive);
+	assert.deepEqual(pages, []);
+}
+
+async function refuseSettings() {
+	await writeFile(join(folder, 'typo.json'), JSON.stringify({ poster_settings: ALERTS.replace('"]', ']') }));
+	const { outcome, changed, output } = await play(newArchive, { flags: ['-e', `@${folder}/typo.json`] });
+	assert.deepEqual({ ...outcome, changed }, { ok: false, restarted: [], changed: ['main'] });
+	assert.match(output, /keeps its previous settings.*shared\.toml/);
+	assert.deepEqual((await cli('reload')).applied, []);
+}
+
+/** The machine returns with a second role, whose token is one more secret. */
+async function reimage() {
+	const member = async () => (await cli('roster show')).peers.find(({ name }) => name === 'gpu');
+	await cli('roster set gpu --weight 3 --miners f01000');
+	const before = await member();
+	await gpu.erase();
+	await gpu.boot(`${key}.pub`);
+	await wait('it is down', async () => (await cli('nodes')).nodes.some(({ state }) => state === 'down'));
+	const token = await main.sh(`cat ${devnet.tokenFile}`);
+	secrets.push(token);
+	Object.assign(variables.gpu, { poster_roles: 'chain, prover', poster_full_node: `${token}:${devnet.url}` });
+	const { outcome } = await play(newArchive, { flags: ['--limit', 'gpu'] });
+	assert.deepEqual(outcome, { ok: true, restarted: ['gpu'] });
+	assert.deepEqual({ ...(await member()), id: before.id }, { ...before, roles: ['chain', 'prover'] });
+	await landDeadline();
+}
+
+/** The archive's program exits when it is to start a node. */
+async function failUpgrade() {
+	const broken = join(folder, 'broken.tar.gz');
+	const script = `cd "$0"; tar -xzf "$1"; sed -i '2i test "$1" != start || exit 3' poster-node-*/bin/poster-node
+		tar -c poster-node-* | gzip -1 >"$2"`;
+	await run('sh', '-ec', script, folder, newArchive, broken);
+	assert.deepEqual((await play(broken)).outcome, { ok: false, restarted: ['gpu'] });
+	assert.deepEqual((await play(newArchive)).outcome, { ok: true, restarted: ['gpu'] });
+	await landDeadline();
+}
+
+Object.assign(process.env, { ANSIBLE_HOME: join(folder, 'ansible'), ANSIBLE_PIPELINING: 'true', LC_ALL: 'C.UTF-8' });
+try {
+	for (const [name, action] of Object.entries({
+		'ansible-lint accepts the playbook': lint,
+		'start a first node of release 0.8 by hand': startFirstNode,
+		'the playbook installs two more': install,
+		'a second run changes nothing': () => repeat(oldArchive),
+		'an upgrade waits for each deadline, and pages nobody': upgrade,
+		'a typo in the settings stops at the first node, and is undone': refuseSettings,
+		'a reimaged machine rejoins': reimage,
+		'a broken archive stops at the first node, and the previous one repairs it': failUpgrade,
+	})) {
+		console.error(name);
+		await action();
+	}
+	console.log(landed);
+} catch (error) {
+	process.exitCode = 1;
+	console.error((await readFile(log, 'utf8').catch(() => '')).slice(-8000));
+	for (const host of hosts) console.error(await host.sh('journalctl -u poster-node -n 15 | cut -c-400').catch(String));
+	console.error(error);
+} finally {
+	for (const host of hosts) await host.erase();
+	await rm(folder, { recursive: true });
+	process.exit();
+}
