@@ -1,6 +1,7 @@
 /** What happens to a provider's sectors, on the chain and on the disks. */
 import { sealedCidOfCommR } from '../../../src/codec/cid.ts';
 import { faultSectors, terminateSectors } from '../../../src/devnet/actor/amend.ts';
+import { declareRecovered } from '../../../src/devnet/actor/partition.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import type { SimChain } from './chain.ts';
 import { commROf, type Disk } from './fakes/disk.ts';
@@ -31,6 +32,17 @@ export async function loseForGood(world: World, miner: number, sectors: readonly
 	markFaulty(world, miner, sectors);
 	await world.epochs(10);
 	deleteFiles(world, miner, sectors);
+}
+
+/** Declares the readable faulty sectors of a deadline with one partition, which the model callers do not do. */
+export function declareReadable(world: World, miner: number, index: number): void {
+	const deadline = world.chain.miner(miner).deadlines[index];
+	const readable = [...deadline.partitions[0].faults].filter((sector) =>
+		disksWith(world, miner, sector).some((disk) => !disk.failureOf(miner, sector)),
+	);
+	amendMiner(world, miner, ({ deadlines }) => ({
+		deadlines: deadlines.with(index, declareRecovered(deadline, 0, Bitfield.of(readable))),
+	}));
 }
 
 export function expire({ chain }: World, miner: number, sectors: readonly number[]): void {

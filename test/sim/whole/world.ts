@@ -115,6 +115,12 @@ export class World implements Disposable {
 		await this.epochs(1);
 	}
 
+	/** Like `skipTo`, but every wall clock moves with the chain. Timers and monotonic clocks do not see the skipped time. */
+	async warpTo(height: number): Promise<void> {
+		this.time.skippedMs += Math.max(0, height - this.chain.height) * this.layout.epochMs;
+		await this.skipTo(height);
+	}
+
 	/** Looks twice per epoch, and returns the first value that is truthy. Undefined if the time ends first. */
 	async find<T>(look: () => T | Promise<T>, epochs: number): Promise<T | undefined> {
 		for (const endMs = this.time.now + epochs * this.layout.epochMs; ; await this.epochs(0.5)) {

@@ -17,6 +17,8 @@ export class VirtualTime {
 	readonly heap = new Heap();
 	/** Timers that have fired. */
 	fired = 0;
+	/** Idle time that only the wall clocks have seen. */
+	skippedMs = 0;
 	#isRunning = false;
 
 	get now(): number {
@@ -89,7 +91,7 @@ export class ProcessClock implements Clock {
 	}
 
 	wallMs(): number {
-		return START_WALL_MS + this.#time.now + this.offsetMs;
+		return START_WALL_MS + this.#time.now + this.#time.skippedMs + this.offsetMs;
 	}
 
 	after(ms: number, run: () => void): () => void {
