@@ -65,7 +65,7 @@ async function landProofs(bench) {
 	);
 	// A null round ends the deadline.
 	await bench.mineTo(close - 2);
-	await chain.call('Devnet.Mine', [2, 1]);
+	await chain.call('Devnet.Mine', [1, 1]);
 }
 
 async function listeningSockets(pids) {

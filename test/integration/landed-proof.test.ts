@@ -37,7 +37,13 @@ async function judge(t, state, sent) {
 			height = wanted;
 			return tipSet();
 		},
-		StateMinerProvingDeadline: (_miner, _at) => ({ ...recordedResult('239'), Index: Deadline + 1, Open: open + 60 }),
+		StateMinerProvingDeadline: (_miner, _at) => ({
+			...recordedResult('239'),
+			CurrentEpoch: height,
+			Index: Deadline + 1,
+			Open: open + 60,
+			Close: open + 120,
+		}),
 		StateMinerDeadlines: (_miner, _at) =>
 			Array.from({ length: 48 }, (_, i) => (i === Deadline && height >= open + 7 ? posted : unposted)),
 		ChainGetMessagesInTipset: (_at) => [{ Cid: recordedResult('237').Message, Message: param.Message ?? param }],

@@ -53,13 +53,11 @@ async function findProof(chain: ProofChain, miner: ActorId): Promise<LandedProof
 	const head = await chain.head();
 	const info = await chain.provingDeadline(miner, head.key);
 	const { challengeWindow, periodDeadlines } = info;
-	// After a null round at a deadline's end, the full node reports that deadline's next occurrence.
-	const ahead = Math.ceil((info.open - head.height) / challengeWindow);
-	for (let back = ahead; back <= ahead + periodDeadlines; back++) {
+	for (let back = 0; back <= periodDeadlines; back++) {
 		const open = info.open - back * challengeWindow;
 		const last = Math.min(open + challengeWindow - 1, head.height);
 		if (last <= 0) break;
-		const deadline = (((info.index - back) % periodDeadlines) + periodDeadlines) % periodDeadlines;
+		const deadline = (info.index - back + periodDeadlines) % periodDeadlines;
 		const executed = await firstTipSet(chain, head, [Math.max(0, open), last], async ({ key }) =>
 			Boolean((await chain.deadlines(miner, key))[deadline]?.postSubmissions.size),
 		);
