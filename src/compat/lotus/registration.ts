@@ -216,8 +216,7 @@ export class Registration {
 		}
 		if (!this.#ports.service.miners().includes(miner)) {
 			return new PosterError('request-unknown-miner', `the roster does not assign f0${miner} to this node`, {
-				advice:
-					'Add it with `poster-node roster miner add`, and check the miners of this node in `poster-node roster show`.',
+				advice: `Add it with \`poster-node roster miner add f0${miner}\`, and check the miners of this node in \`poster-node roster show\`.`,
 			});
 		}
 		return new PosterError('request-no-prover', `no ${PROOFS[this.kind]} prover is in service for f0${miner}`, {

@@ -54,7 +54,7 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 	const { identity } = node.home;
 	const storage = workers.source && startStorage(node, workers.source, manifestStore);
 	const results = await SlotResults.load(node);
-	const judge = { clock, tasks: node.tasks, verifier: workers.verifier, results };
+	const judge = { clock, core, tasks: node.tasks, verifier: workers.verifier, results };
 	const requestSlots = new RequestSlots(core, node.values, results);
 	const needsTest = requestSlots.needsTest.bind(requestSlots);
 	const requests = await openRequests(node, requestSlots, storage?.vanilla);

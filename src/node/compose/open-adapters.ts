@@ -78,7 +78,7 @@ export async function openAdapters(
 		});
 		const listener = await serveHttp(http, 'remote_vanilla.listen', remoteVanilla.listen, route);
 		stack.defer(() => listener.close());
-		log.info({ host: listener.host, port: listener.port }, 'serving /remote/vanilla/single');
+		log.info({ host: listener.host, port: listener.port }, 'this node serves vanilla proofs at /remote/vanilla/single');
 	}
 	if (curio !== undefined) {
 		const adapter = adapters.add('curio', `curio/${curio.listen}`, winning ? ['window', 'winning'] : ['window']);

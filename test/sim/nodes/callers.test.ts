@@ -221,7 +221,7 @@ test('a partition that Curio has given up is named in time, and the printed stat
 	await world.skipTo(open - 2);
 	await world.until(
 		'the first proof',
-		() => world.logs.find(({ message }) => message === 'requested proof delivered'),
+		() => world.logs.find(({ message }) => message === 'a requested proof was delivered'),
 		10,
 	);
 	adapter.kill();

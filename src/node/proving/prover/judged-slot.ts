@@ -15,8 +15,10 @@ const BAD_INPUT: ReadonlySet<unknown> = new Set([
 ]);
 /** A phase's pace predicts its end once this much of it is done, and the proof has taken twice as long as the last. */
 const PACE_PERMILLE = 100;
+/** A cancelled proof had hung if it was silent for this long plus two proofs. A caller leaves a stalled mesh later. */
+const SILENT_EPOCHS = 8;
 
-export interface JudgedSlotPorts extends Needs<'clock' | 'tasks'> {
+export interface JudgedSlotPorts extends Needs<'clock' | 'core' | 'tasks'> {
 	readonly verifier: Pick<Verifier, 'verifyPost'>;
 	readonly results: SlotResults;
 	readonly pausedMs?: PausedMs;
@@ -64,17 +66,18 @@ export class JudgedSlot implements ProverSlot {
 	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
 		// A trial says nothing about the engine in use.
 		if (job.isTrial === true) return this.#slot.prove(job, onPhase, signal);
-		const { clock, tasks, verifier, results, pausedMs } = this.#ports;
+		const { clock, core, tasks, verifier, results, pausedMs } = this.#ports;
 		const { proofType } = job.statement;
 		const stopwatch = new ProofStopwatch(clock, this.name, pausedMs);
 		const record = (isValid: boolean, ms: number): void => results.record(this.name, proofType, { isValid, ms });
 		const usualMs = results.latest(this.name, proofType)?.ms ?? Infinity;
 		// A sample has low priority, and may wait for a sealing job.
 		const isLate = (ms: number): boolean => job.background !== true && ms > results.requestMs();
-		let phaseStartMs = 0;
+		let [phaseStartMs, reportedMs] = [0, 0];
 		const watched = (phase: ProofPhase): void => {
 			stopwatch.onPhase(phase);
 			const [{ state, permille = 0 }, { ms }] = [phase, stopwatch];
+			reportedMs = ms;
 			if (state === 'start') phaseStartMs = ms;
 			const hasPace = permille >= PACE_PERMILLE && ms > 2 * usualMs;
 			const endMs = hasPace ? phaseStartMs + ((ms - phaseStartMs) * 1000) / permille : ms;
@@ -94,8 +97,10 @@ export class JudgedSlot implements ProverSlot {
 			})();
 			return made;
 		} catch (error) {
+			const { ms } = stopwatch;
+			const wasSilent = job.background !== true && ms - reportedMs > 2 * usualMs + SILENT_EPOCHS * core.longEpochMs();
 			// A slot reports every abort as a cancel, also that of a hung proof.
-			if (isSlotFault(signal.aborted ? signal.reason : error) || isLate(stopwatch.ms)) record(false, stopwatch.ms);
+			if (isSlotFault(signal.aborted ? signal.reason : error) || wasSilent || isLate(ms)) record(false, ms);
 			throw error;
 		}
 	}

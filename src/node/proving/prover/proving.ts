@@ -83,7 +83,10 @@ export class Proving {
 				if (inService) out.delete(slot.name);
 				else out.set(slot.name, why === undefined ? undefined : outFor(slot.name, why));
 				const reason = out.get(slot.name)?.reason;
-				log[reason === undefined ? 'info' : 'warn']({ slot: slot.name, inService, reason }, 'a slot changed');
+				log[reason === undefined ? 'info' : 'warn'](
+					{ slot: slot.name, inService, reason },
+					`slot ${slot.name} is ${inService ? 'in' : 'out of'} service`,
+				);
 				report();
 			});
 		}

@@ -127,7 +127,7 @@ export class RequestService implements ProofService {
 			const result = await prove(this.#admit(kind, request, callerReads));
 			const { skipped = [] } = result;
 			outcome = skipped.length === 0 ? 'good' : 'skipped';
-			if (outcome === 'good') log.info({ ...facts, ms: clock.now() - startedMs }, 'requested proof delivered');
+			if (outcome === 'good') log.info({ ...facts, ms: clock.now() - startedMs }, 'a requested proof was delivered');
 			else
 				log.warn(
 					{ ...facts, skipped: skipped.length, first: skipped.slice(0, limits.sectorsNamed) },
@@ -138,7 +138,7 @@ export class RequestService implements ProofService {
 			if (signal.aborted) log.info(facts, 'the caller cancelled its request');
 			signal.throwIfAborted();
 			outcome = isPosterError(error) ? error.code : 'error';
-			log.warn({ ...facts, code: outcome, error }, 'requested proof failed');
+			log.warn({ ...facts, code: outcome, error }, 'a requested proof failed');
 			throw error;
 		} finally {
 			this.#callers[kind]--;

@@ -15,7 +15,7 @@ const MINUTE_MS = 60_000;
 const slotOf = (name) => ({ name, miners: null, proofTypes: [13] });
 const failure = (code, meta = {}) => new PosterError(code, 'test', { meta });
 
-async function prover({ store = new MemoryStore(), timedMs = undefined } = {}) {
+async function prover({ store = new MemoryStore(), timedMs } = {}) {
 	const clock = new ManualClock();
 	const core = {
 		config: { spareSlots: [{ slot: 'spare', spareOf: 'gpu' }] },
@@ -64,7 +64,9 @@ test("only a slot's own fault withdraws it, also after a restart, and callers wi
 		['withdrawn', { error: failure('prover-failed', { code: 'bad-params' }) }],
 		['withdrawn', { error: failure('prover-crashed') }],
 		['withdrawn', { abort: 'prover-hung' }],
-		['withdrawn', { abort: 'prover-cancelled', minutes: 36 }],
+		['withdrawn', { abort: 'prover-cancelled', minutes: 9 }],
+		['offered', { abort: 'prover-cancelled', minutes: 5 }],
+		['offered', { abort: 'prover-cancelled', minutes: 9, permille: 900 }],
 		['withdrawn', { abort: 'prover-cancelled', minutes: 5, permille: 100 }],
 		['offered', { abort: 'prover-cancelled', minutes: 5, permille: 200 }],
 		['offered', { abort: 'prover-cancelled', minutes: 40, job: { background: true } }],
