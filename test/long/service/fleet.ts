@@ -72,8 +72,8 @@ async function landDeadline() {
 }
 
 /**
- * With `hasDeadlines`, each host's turn starts in a deadline that needs it. The deadline lands only after the playbook
- * has started to wait. Ansible is paused while the chain skips ahead.
+ * With `hasDeadlines`, each host's turn starts too close to a challenge for a restart. The deadline lands only after the
+ * playbook has started to wait. Ansible is paused while the chain skips ahead.
  */
 async function play(archive: string, { hasDeadlines = false, flags = [] as string[] } = {}) {
 	const entries = hosts.map(({ name, address }) => [name, { ansible_host: address, ...variables[name] }]);
@@ -99,7 +99,7 @@ async function play(archive: string, { hasDeadlines = false, flags = [] as strin
 			appendFileSync(log, `${line}\n`);
 			if (hasDeadlines && line.startsWith('PLAY [Update')) {
 				process.kill(-child.pid, 'SIGSTOP');
-				await skipTo(-15);
+				await skipTo(-29);
 				process.kill(-child.pid, 'SIGCONT');
 			}
 			const name = /RETRYING: \[(\w+).*Wait until no deadline/.exec(line)?.[1];

@@ -10,7 +10,7 @@ import { program } from '../../../src/cli/program.ts';
 
 const repository = join(import.meta.dirname, '../../..');
 const pages = globSync('{*,docs/**/*,bootstrap/*,native/*}.md', { cwd: repository });
-const withCommands = [...pages, ...globSync('bootstrap/*', { cwd: repository })];
+const withCommands = [...pages, ...globSync('bootstrap/{*.*,Dockerfile}', { cwd: repository })];
 const read = (path: string): string => readFileSync(join(repository, path), 'utf8');
 /** Code blocks and inline code. */
 const codeOf = (text: string): readonly string[] => text.match(/^```[\s\S]*?^```|^ {4}\S.*$|`[^`\n]+`/gm) ?? [];
@@ -42,9 +42,16 @@ test('links point to existing files and headings', () => {
 });
 
 test('messages, comments and deployment files refer to existing pages and headings', () => {
-	const files = globSync(['{src,scripts,test}/**/*.{ts,pml}', 'native/*/{src,tests}/**/*.rs', 'bootstrap/*'], {
-		cwd: repository,
-	});
+	const files = globSync(
+		[
+			'{src,scripts,test}/**/*.{ts,pml}',
+			'native/*/{src,tests}/**/*.rs',
+			'bootstrap/{*.*,Dockerfile,ansible/**/*.yaml}',
+		],
+		{
+			cwd: repository,
+		},
+	);
 	const references = files.flatMap((file) =>
 		[...read(file).matchAll(/(?<![\w/])(docs\/[\w/-]+\.md)(?:#([\w-]+))?/g)].map(([, page = '', anchor]) => ({
 			file,
