@@ -13,6 +13,7 @@ import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Offer } from '../../../ports/proof-service.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
 import type { SlotResults } from '../prover/slot-results.ts';
+import type { WinningSlot } from '../winning/start.ts';
 
 type Kind = 'window' | 'winning';
 
@@ -30,8 +31,6 @@ const AdvertisedSlot = z.object({
 	results: z.array(Result).readonly().exactOptional(),
 });
 type AdvertisedSlot = z.infer<typeof AdvertisedSlot>;
-
-export type WinningSlot = Required<Omit<AdvertisedSlot, 'results'>> & { readonly name: string };
 
 const SLOTS: ValueType<AdvertisedSlot[]> = {
 	name: 'request-slots',

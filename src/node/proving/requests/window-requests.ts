@@ -163,11 +163,11 @@ export class WindowRequests {
 		if (!hasFallback(pending)) return undefined;
 		const [offer, epochMs] = [this.#parts.offer(pending), this.#parts.core.longEpochMs()];
 		if (offer.state === 'absent') return undefined;
-		const init = { advice: 'Run `poster-node alerts` for the cause.', meta: { yieldMs: YIELD_EPOCHS * epochMs } };
+		const [advice, meta] = ['Run `poster-node alerts` for the cause.', { yieldMs: YIELD_EPOCHS * epochMs }];
 		if (offer.state !== 'offered')
-			return new PosterError('request-no-prover', "no slot's latest proof verified in time", init);
+			return new PosterError('request-no-prover', "no slot's latest proof verified in time", { advice, meta });
 		if (stalledMs < (STALL_EPOCHS + 2 * offer.proofEpochs) * epochMs) return undefined;
-		return new PosterError('request-timeout', 'the provers made no progress with a request', init);
+		return new PosterError('request-timeout', 'the provers made no progress with a request', { advice, meta });
 	}
 
 	async #join(request: Omit<OpenRequest, 'supplied'> & ParsedRequest, caller: Caller): Promise<RequestOutcome> {

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import type { MemberView } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import { makeFolder } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { WinningTypes } from '../params/proof-keys.ts';
 import type { ProofTimes } from '../prover/proof-times.ts';
-import type { RequestSlots, WinningSlot } from '../requests/request-slots.ts';
 import type { Storage } from '../storage/start.ts';
 import type { Workers } from '../workers/workers.ts';
 import { EpochBudget } from './epoch-budget.ts';
@@ -19,6 +19,14 @@ import { type LocalSectors, WinningServer } from './winning-server.ts';
 
 /** The window of `per_epoch` while the epoch duration is unknown. Its default then stays within a peer's call quota. */
 export const WINNING_UNKNOWN_EPOCH_MS = 2_500;
+
+export interface WinningSlot {
+	readonly name: string;
+	readonly miners: readonly ActorId[] | null;
+	/** The types for which it is fast enough for a block, and the others. */
+	readonly proofTypes: readonly PoStProofType[];
+	readonly slowTypes: readonly PoStProofType[];
+}
 
 export interface Winning {
 	readonly requests: WinningRequests;
@@ -34,7 +42,7 @@ export interface WinningParts
 	readonly workers: Workers;
 	readonly winningTypes: WinningTypes | undefined;
 	readonly proofTimes: ProofTimes;
-	readonly needsTest: RequestSlots['needsTest'];
+	readonly needsTest: (slot: string, proofType: PoStProofType) => boolean;
 }
 
 /** Undefined without [winning]. `storage` is undefined without the storage role. */
