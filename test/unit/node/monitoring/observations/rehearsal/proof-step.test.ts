@@ -242,7 +242,13 @@ for (const isHung of [true, false]) {
 		const { clock, run, fakes, measuring } = await world();
 		const { prove } = fakes[0];
 		const reports = [];
-		fakes[0].prove = (job, onPhase, signal) => reports.push(onPhase) && prove(job, onPhase, signal);
+		fakes[0].prove = (job, onPhase, signal) => {
+			const watched = (phase) => {
+				onPhase(phase);
+				if (phase.phase === 'prove' && phase.state === 'start') reports.push(onPhase);
+			};
+			return prove(job, watched, signal);
+		};
 		fakes[0].hold();
 		const results = [];
 		for (const deadline of [0, 1]) {
