@@ -6,6 +6,7 @@ import type { Alarm } from '../../../domain/alarms.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Finding } from '../observations/callers/progress.ts';
+import { ONLY_LOST_SECTORS } from './miss-cost.ts';
 
 export const closingSoon: ItemFilter = ({ kind }, epochsLeft) =>
 	kind === 'post' && epochsLeft <= limits.atRiskEpochs && epochsLeft > -limits.atRiskEpochs;
@@ -21,8 +22,10 @@ export interface OwnStatus {
 	readonly alarms: readonly Alarm[];
 	/** Why a partition has no proof on chain, if another system sends it. */
 	readonly explainLate?: (work: WorkId) => Finding | undefined;
-	/** True while the miner is in standby mode, and the mesh's own message is not overdue. */
-	readonly standsBy?: (work: WorkId) => boolean;
+	/** True while the mesh has the proof, and its own message is not overdue. */
+	readonly isOnSchedule?: (item: ItemView) => boolean;
+	/** True if no sector of the partition has a usable copy. */
+	readonly isUnreadable?: (partition: Alarm['facts']) => boolean;
 }
 
 /** Returns the node's alarms together with the derived ones. */
@@ -38,21 +41,22 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 	if (isChainLost) return [...all, { code: 'chain-lost', subject: self, facts: { reason: chainError } }];
 	// The alarm lasts until `deadline-missed` replaces it, so that a miss never looks like a recovery.
 	const reported = new Set(alarms.filter(({ code }) => code === 'deadline-missed').map(({ subject }) => subject));
-	for (const { work, miner, deadline, partition, posted, result } of items) {
+	for (const item of items) {
+		const { work, miner, deadline, partition, posted, result } = item;
 		if (posted || reported.has(work)) continue;
 		const reason = result === null ? 'No proof exists yet.' : 'The proof has not landed.';
 		const { isStopped = false, ...late } = status.explainLate?.(work) ?? {};
-		const isCovered = result !== null && status.standsBy?.(work) === true;
+		const isCovered = status.isOnSchedule?.(item) === true;
 		if (isCovered && !isStopped) continue;
+		const place = { miner: minerAddress(miner), deadline, partition };
 		all.push({
 			code: 'deadline-at-risk',
 			subject: work,
 			facts: {
-				miner: minerAddress(miner),
-				deadline,
-				partition,
+				...place,
 				reason,
 				...late,
+				...(result === null && !isStopped && status.isUnreadable?.(place) && ONLY_LOST_SECTORS),
 				...(isCovered && { severity: 'warning' }),
 			},
 		});

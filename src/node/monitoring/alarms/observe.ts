@@ -2,7 +2,6 @@
 
 import type { ItemFilter } from '../../../core/api.ts';
 import { type Alarm, alarmOf } from '../../../domain/alarms.ts';
-import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
@@ -14,10 +13,9 @@ import { delaysFor } from './delays.ts';
 import { closingSoon, type OwnStatus, withDerivedAlarms } from './derived.ts';
 import { endingOf } from './faults.ts';
 import type { Observation } from './mesh-alarms.ts';
+import { MissCost } from './miss-cost.ts';
 import { Past } from './past.ts';
-
-/** The time that a message needs to land. */
-const SENDING_EPOCHS = 5;
+import { SendTimes } from './send-times.ts';
 
 export type OwnState = Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLate'> & {
 	readonly storeStalledMs: number;
@@ -30,11 +28,8 @@ export function observations(
 	state: () => OwnState,
 ): () => Omit<Observation, 'notifies' | 'relayed'> {
 	const past = new Past(core, () => health.summaries());
-	const standsBy = (work: WorkId): boolean => {
-		const item = core.partition(work)?.item;
-		const mode = item && core.chainView(item.miner)?.mode;
-		return mode?.mode === 'standby' && core.epoch() < (item?.close ?? 0) - mode.beforeCloseEpochs + SENDING_EPOCHS;
-	};
+	const sendTimes = new SendTimes(core);
+	const costs = new MissCost(core, () => health.summaries());
 	/** An event begins at the close of its deadline, and an outage of a full node at its last sign of life. */
 	const ageMsOf = (alarm: Alarm): number => {
 		const epochMs = core.longEpochMs();
@@ -54,9 +49,16 @@ export function observations(
 		const isLate: ItemFilter = (item, left) =>
 			closingSoon(item, left) || (item.kind === 'post' && left > 0 && explainLate?.(item.id)?.isStopped === true);
 		const view = nodeView(core, alarms, (item, left) => isLate(item, left) && core.isWatched(item.id));
-		const all = withDerivedAlarms({ ...view, ...state(), isStoreStalled, standsBy });
+		const all = withDerivedAlarms({
+			...view,
+			...state(),
+			isStoreStalled,
+			isOnSchedule: (item) => sendTimes.isOnSchedule(item),
+			isUnreadable: (facts) => costs.isUnreadable(facts),
+		});
+		const current = all.filter((alarm) => !past.hasAlarm(alarm)).map((alarm) => costs.addTo(dated(alarm)));
 		return {
-			alarms: [...all.filter((alarm) => !past.hasAlarm(alarm)).map(dated), ...members.list().flatMap(crashLoop)],
+			alarms: [...current, ...members.list().flatMap(crashLoop)],
 			peers: core.members(),
 			roster: roster(),
 			synced: view.synced,

@@ -161,7 +161,7 @@ const UNKNOWN = {
 } as const;
 
 function factsOf(
-	{ miner, deadline, partition, close }: HistoryRow,
+	{ miner, deadline, partition, close, sectors }: HistoryRow,
 	{ miners, peers }: Roster,
 ): Facts<'deadline-missed'> {
 	const id = minerIds({ miners }).find((each) => minerAddress(each) === miner);
@@ -170,5 +170,5 @@ function factsOf(
 			? `Find out in \`poster-node history\` why no other chain node took over. Chain nodes should share neither a machine nor their only full node.`
 			: 'Add a full node to [chain] fallback, or a second chain node.';
 	const reason = `No proof was on chain when the deadline closed at epoch ${close}. This node was stopped or had no working full node during that deadline.`;
-	return { miner, deadline, partition, close, reason, advice };
+	return { miner, deadline, partition, close, reason, advice, ...(sectors && { count: sectors }) };
 }

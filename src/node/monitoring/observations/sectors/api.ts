@@ -69,7 +69,7 @@ const Coverage = z.object({
 	oneHolder: count,
 	/** No usable copy, and due to be proven: not faulty, or recovering. Excludes `arriving`. */
 	atRisk: count,
-	/** No usable copy yet: new or updated, and not due for hours. Absent if there are none. */
+	/** No usable copy yet: new or updated, and not due soon. Absent if there are none. */
 	arriving: count.exactOptional(),
 	/** By node name: the sectors that only this node can serve. */
 	lostWith: z.record(text, count).refine(isSmall),
@@ -84,6 +84,8 @@ const DeadlineSummary = z.object({
 	/** Partitions that have sectors to prove. */
 	duePartitions: count,
 	provenPartitions: count,
+	/** The partitions in which no live sector has a usable copy. Absent if there are none. */
+	unreadablePartitions: z.array(count).max(limits.queryItems).exactOptional(),
 });
 export type DeadlineSummary = Readonly<z.infer<typeof DeadlineSummary>>;
 

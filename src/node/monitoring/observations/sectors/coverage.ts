@@ -8,7 +8,7 @@ import type { Clock } from '../../../../ports/clock.ts';
 import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
 import { ownTurn } from '../../../base/runtime/own-turn.ts';
 import { forEachRun, pageOf, pageRange } from '../../../proving/storage/pages.ts';
-import type { Coverage, MinerState, MinerSummary, PathSummary } from './api.ts';
+import type { Coverage, DeadlineSummary, MinerState, MinerSummary, PathSummary } from './api.ts';
 import { type Arrivals, AWAITED_SECTORS, type DueSector } from './arrivals.ts';
 import { type Copies, type Copy, copyAt, LAST_COPY, NONE, type Place, SEVERAL, storageKey } from './copies.ts';
 import { LOSS_SECTORS, type Loss } from './loss-records.ts';
@@ -23,7 +23,7 @@ export interface Risk {
 }
 
 export interface CoverageReport {
-	readonly deadlines: readonly Coverage[];
+	readonly deadlines: readonly (Coverage & Pick<DeadlineSummary, 'unreadablePartitions'>)[];
 	readonly paths: readonly PathSummary[];
 	readonly risks: readonly Risk[];
 	/** The sectors at risk whose last usable copy is gone or damaged. */
@@ -83,27 +83,25 @@ export async function measureCoverage(
 	const groups = new RiskGroups(copies);
 	/** The sectors whose files may be on their way. New sectors have high numbers, so the last ones are kept. */
 	const candidates: DueSector[] = [];
-	const pages = await forEachLive(
-		clock,
-		state,
-		copies,
-		(sector, deadline, node, storage, { faulty, recovering }, last) => {
-			const tally = tallies[deadline] as (typeof tallies)[number];
-			if (node !== NONE) {
-				arrivals.noteUsable(state, sector);
-				if (storage !== SEVERAL) tally.oneHolder++;
-				if (node !== SEVERAL) tally.sole[node - 1] = (tally.sole[node - 1] as number) + 1;
-				return;
-			}
-			tally.noHolder++;
-			// Without storage nodes, another system reads the sectors, or `role-missing` is raised.
-			if (inventories.length === 0 || (faulty.has(sector) && !recovering.has(sector))) return;
-			tally.due++;
-			if (last !== LAST_COPY.lost || !arrivals.isCandidate(sector)) groups.add({ sector, deadline }, last);
-			else if (candidates.push({ sector, deadline }) > AWAITED_SECTORS)
-				groups.add(candidates.shift() as DueSector, LAST_COPY.lost);
-		},
-	);
+	const unusable = new Map<PartitionState, number>();
+	const pages = await forEachLive(clock, state, copies, (sector, deadline, node, storage, partition, last) => {
+		const tally = tallies[deadline] as (typeof tallies)[number];
+		if (node !== NONE) {
+			arrivals.noteUsable(state, sector);
+			if (storage !== SEVERAL) tally.oneHolder++;
+			if (node !== SEVERAL) tally.sole[node - 1] = (tally.sole[node - 1] as number) + 1;
+			return;
+		}
+		tally.noHolder++;
+		// Without storage nodes, another system reads the sectors, or `role-missing` is raised.
+		if (inventories.length === 0) return;
+		unusable.set(partition, (unusable.get(partition) ?? 0) + 1);
+		if (partition.faulty.has(sector) && !partition.recovering.has(sector)) return;
+		tally.due++;
+		if (last !== LAST_COPY.lost || !arrivals.isCandidate(sector)) groups.add({ sector, deadline }, last);
+		else if (candidates.push({ sector, deadline }) > AWAITED_SECTORS)
+			groups.add(candidates.shift() as DueSector, LAST_COPY.lost);
+	});
 	const awaited = await arrivals.awaited(state, candidates);
 	const arriving: number[] = [];
 	for (const one of candidates) {
@@ -114,6 +112,7 @@ export async function measureCoverage(
 		...counts,
 		atRisk: due - (arriving[index] ?? 0),
 		...(arriving[index] !== undefined && { arriving: arriving[index] }),
+		...unreadableIn(state.deadlines[index]?.partitions ?? [], unusable),
 		lostWith: Object.fromEntries(
 			inventories.flatMap(({ member }, i) => (sole[i] ? [[member.name, sole[i]] as const] : [])),
 		),
@@ -124,6 +123,15 @@ export async function measureCoverage(
 		risks: [...groups.risks.values()],
 		losses: groups.losses(),
 	};
+}
+
+/** `unusable` counts each partition's live sectors without a usable copy. */
+function unreadableIn(
+	partitions: readonly PartitionState[],
+	unusable: ReadonlyMap<PartitionState, number>,
+): Pick<DeadlineSummary, 'unreadablePartitions'> {
+	const indexes = partitions.flatMap((one, index) => (unusable.get(one) === one.live.size ? index : []));
+	return indexes.length === 0 ? {} : { unreadablePartitions: indexes.slice(0, limits.queryItems) };
 }
 
 /** The paths that have sectors of the miner, and the broken ones that have nobody's and so may have its own. */
