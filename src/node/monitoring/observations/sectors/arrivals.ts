@@ -7,8 +7,8 @@ import type { Chain } from '../../../../ports/chain.ts';
 import type { MinerState } from './api.ts';
 import type { Copies } from './copies.ts';
 
-/** The wait for a sector's files ends this long before its deadline opens: three hours. */
-const ARRIVAL_LEAD_EPOCHS = 360;
+/** The time to raise and send an alarm, and to find the files after a repair. */
+const NOTICE_EPOCHS = 7;
 /** This many sectors of a miner can be awaited. Each costs about 900 bytes from the full node. */
 export const AWAITED_SECTORS = 1024;
 
@@ -47,7 +47,7 @@ export class Arrivals {
 			setBounded(this.#arrived, sector, replicaEpoch, AWAITED_SECTORS);
 	}
 
-	/** The candidates whose replica is new, has never been usable and is not due soon. */
+	/** The candidates whose replica is new, has never been usable and leaves the operator time to act. */
 	async awaited({ miner, head, deadlines }: MinerState, candidates: readonly DueSector[]): Promise<Bitfield> {
 		const numbers = Bitfield.of(candidates.map(({ sector }) => sector));
 		for (const sector of this.#replicaEpochs.keys()) if (!numbers.has(sector)) this.#replicaEpochs.delete(sector);
@@ -58,13 +58,16 @@ export class Arrivals {
 			this.#replicaEpochs.set(number, replicaEpoch);
 		const awaited: number[] = [];
 		for (const { sector, deadline } of candidates) {
-			const [open, replicaEpoch] = [deadlines[deadline]?.open ?? 0, this.#replicaEpochs.get(sector) ?? 0];
+			const { open = 0, challenge = 0 } = deadlines[deadline] ?? {};
+			const replicaEpoch = this.#replicaEpochs.get(sector) ?? 0;
+			// No prover reads a sector before the challenge.
+			const endEpoch = challenge - limits.actingEpochs - NOTICE_EPOCHS;
 			const isNew = replicaEpoch > Math.max(0, open - limits.newSectorEpochs);
 			// A file is listed, and so counts as usable, before its copy has finished.
 			const hasArrived = this.#arrived.get(sector) === replicaEpoch && !this.#copies.lastFailure(sector)?.arriving;
-			if (!isNew || hasArrived || head.height >= open - ARRIVAL_LEAD_EPOCHS) continue;
+			if (!isNew || hasArrived || head.height >= endEpoch) continue;
 			awaited.push(sector);
-			this.staleEpoch = Math.min(this.staleEpoch, open - ARRIVAL_LEAD_EPOCHS);
+			this.staleEpoch = Math.min(this.staleEpoch, endEpoch);
 		}
 		return Bitfield.of(awaited);
 	}

@@ -4,7 +4,6 @@ import { expected } from '../../../../domain/errors.ts';
 import { sectorNumber } from '../../../../domain/ids.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { MinerState } from './api.ts';
-import type { LossRecords } from './loss-records.ts';
 
 /** The size of the sample. For each sector, Lotus's `GetSectorExpiration` searches the miner's partitions. */
 const DATED_SECTORS = 10;
@@ -18,7 +17,7 @@ interface Termination {
 
 export interface Faults {
 	readonly faulty: Bitfield;
-	/** The latest loss. It is empty if every faulty sector is recovering, or was faulty before the miner's import. */
+	/** The latest loss. It is empty if every faulty sector is recovering. */
 	readonly latest: Bitfield;
 	/** The first one. Undefined if the full node does not report it. */
 	readonly termination: Termination | undefined;
@@ -26,7 +25,6 @@ export interface Faults {
 
 export class FaultWatch {
 	readonly #chain: Chain;
-	readonly #records: LossRecords;
 	#faulty = Bitfield.empty;
 	#undeclared = Bitfield.empty;
 	/** The sectors that last joined `#undeclared`. */
@@ -34,9 +32,8 @@ export class FaultWatch {
 	#termination: Termination | undefined;
 	#open: number | undefined;
 
-	constructor(chain: Chain, records: LossRecords) {
+	constructor(chain: Chain) {
 		this.#chain = chain;
-		this.#records = records;
 	}
 
 	/** `changed` says whether any partition has changed since the last call. */
@@ -48,7 +45,7 @@ export class FaultWatch {
 			if (!undeclared.isSubsetOf(this.#undeclared)) this.#added = undeclared.subtract(this.#undeclared);
 			this.#undeclared = undeclared;
 		}
-		const lost = this.#undeclared.subtract(this.#records.oldFaults(this.#faulty));
+		const lost = this.#undeclared;
 		const isRetry = this.#termination === undefined && this.#open !== state.current.open;
 		this.#open = state.current.open;
 		if (isRetry || !before.equals(this.#faulty)) {

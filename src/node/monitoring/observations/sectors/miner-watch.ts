@@ -88,7 +88,7 @@ export class MinerWatch {
 		this.#ports = ports;
 		this.#reader = new MinerReader(ports.chain, miner);
 		this.#records = new LossRecords(ports.values, ports.members.self, miner);
-		this.#faults = new FaultWatch(ports.chain, this.#records);
+		this.#faults = new FaultWatch(ports.chain);
 		this.#arrivals = new Arrivals(ports.chain, this.copies);
 	}
 

@@ -17,7 +17,7 @@ async function read(store, sectors: number[], failure?: string, more = {}) {
 	await checkOn([store], sectors);
 }
 
-test('faults from before the import and recovering ones are a warning, and any other loss is critical', async () => {
+test('recovering faults are a warning, and any other loss is critical, also on a node with an empty store', async () => {
 	const deadlines = { 30: [partition(ALL, [1])] };
 	const miners = localMiners(deadlines, [holder('s1', a, b)]);
 	const after = async (faults: number[], recovering: number[] = []) => {
@@ -25,13 +25,12 @@ test('faults from before the import and recovering ones are a warning, and any o
 		const [{ facts }] = await miners.pass(8);
 		return `${facts.severity ?? 'critical'} ${facts.sectors} ${facts.path}`;
 	};
-	assert.equal(await after([1]), 'warning 1 /a');
+	assert.equal(await after([1]), 'critical 1 /a');
 	miners.restart();
-	assert.equal(await after([1]), 'warning 1 /a');
-	miners.restart();
+	assert.equal(await after([1]), 'critical 1 /a');
 	assert.equal(await after([1, 2]), 'critical 2 and 1 more /a');
 	assert.equal(await after([1, 2, 3]), 'critical 3 and 2 more /b');
-	assert.equal(await after([1, 2, 3], [2, 3]), 'warning 1-3 /a');
+	assert.equal(await after([1, 2, 3], [1, 2, 3]), 'warning 1-3 /a');
 	assert.equal(await after([3], [3]), 'warning 3 /b');
 	miners.restart('another chain node');
 	assert.equal(await after([1]), 'critical 1 /a');
@@ -51,10 +50,10 @@ test('the date of the first termination is exact, an upper bound or unknown, and
 	}
 });
 
-test('only a new sector waits for its files, and only until its deadline is three hours off', async () => {
-	const miners = localMiners({ 8: [partition(ALL)] }, [holder('s1', a)]);
+test('only a new sector waits for its files, and only while the operator would have time to act', async () => {
+	const miners = localMiners({ 3: [partition(ALL)] }, [holder('s1', a)]);
 	miners.inputs.replicaEpochs = { 4: 1 };
-	assert.deepEqual(counts(await miners.pass(119)), { f01000: 1 });
+	assert.deepEqual(counts(await miners.pass(112)), { f01000: 1 });
 	assert.partialDeepStrictEqual(miners.report().summary, { atRisk: 1, noHolder: 2, arriving: 1 });
 	assert.deepEqual(counts(await miners.pass(1)), { f01000: 2 });
 });
