@@ -102,7 +102,7 @@ const ROWS = {
 	'full-node-unusable': row<Diagnosis & { methods?: string }>({ component: 'full-node', ends: 'repair', severity: 'warning', scope: 'node' }),
 	'full-nodes-disagree': row<Diagnosis>({ component: 'full-node', ends: 'repair', severity: 'warning', scope: 'node' }),
 	'chain-stalled': row<Diagnosis & { epoch: number; epochsBehind: number }>({ component: 'head', breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh', blames: 'subject', source: 'report' }),
-	'miner-unread': row<OfMiner>({ component: 'head', breaks: true, ends: 'repair', severity: 'critical', scope: 'node' }),
+	'miner-unread': row<OfMiner & { error?: string }>({ component: 'head', breaks: true, ends: 'repair', severity: 'critical', scope: 'node' }),
 	'announcement-differs': row<OfJob>({ component: 'head', ends: 'quiet', severity: 'warning', scope: 'mesh', blames: 'subject' }),
 	'sender-refused': row<Diagnosis & OfMiner & { sender: string }>({ component: 'submitter', breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh' }),
 	'submitter-fails': row<Diagnosis>({ component: 'submitter', breaks: true, ends: 'repair', severity: 'critical', scope: 'node' }),

@@ -211,15 +211,19 @@ for (const [fault, code] of [
 	['sender-empty f01000', 'sender-refused'],
 	[LOST_DISK, 'storage-unavailable'],
 ]) {
-	test(`a deadline that is missed after ${fault} gets its own notification and resolves nothing`, async () => {
+	test(`a deadline that is missed after ${fault} is listed, but is no news and resolves nothing`, async () => {
 		using world = await startHealthy([complete('disks')]);
 		const { challenge, close } = world.chain.deadline(1000, DUE);
 		await inject(world, fault);
 		await expectNext(world, `critical ${code}`);
 		await world.skipTo(challenge);
 		await expectNone(world, close - 2 - world.chain.height);
-		assert.match((await expectNext(world, 'critical deadline-missed')).text, /\nCaused by: /);
-		await expectNone(world, 20);
+		await expectNone(world, 30);
+		const { incidents } = await world.machine('disks').get('/alerts');
+		const [missed, faults] = ['deadline-missed', 'sectors-faulty'].map((one) =>
+			incidents.find(({ code }) => code === one),
+		);
+		assert.equal(missed.powerBytes, faults.powerBytes);
 	});
 }
 

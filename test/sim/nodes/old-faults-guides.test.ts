@@ -11,7 +11,7 @@ import { bannerOf } from '../../../src/node/operations/dashboard/banner.ts';
 import { World } from '../whole/world.ts';
 import { complete, layoutOf, statesOf } from './monitored.ts';
 
-test('old faulty sectors without files are named, and fail only `doctor --strict`', async () => {
+test('old faulty sectors without files page once, and after their ack fail only `doctor --strict`', async () => {
 	// `doctor` lists the real directory.
 	using disk = mkdtempDisposableSync(join(tmpdir(), 'poster-disk-'));
 	for (const name of ['sealed', 'cache']) mkdirSync(join(disk.path, name));
@@ -21,6 +21,14 @@ test('old faulty sectors without files are named, and fail only `doctor --strict
 	await world.epochs(3);
 	await node.start();
 	await world.epochs(30);
+	const [{ state, advice }] = await world.verdicts();
+	assert.equal(state, 'at-risk');
+	await node.cli(.../`poster-node (alerts ack .*?)`/.exec(advice)[1].split(' '));
+	await world.epochs(2);
+	assert.deepEqual(
+		world.notifications.map(({ severity, code }) => `${severity} ${code}`),
+		['critical sectors-faulty'],
+	);
 	assert.deepEqual(await statesOf(world), ['safe']);
 	const { verdicts, incidents } = await node.get('/alerts');
 	assert.match(bannerOf(verdicts, incidents).reason, /1 sector/);

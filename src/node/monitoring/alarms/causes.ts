@@ -10,7 +10,7 @@
 import { ALARMS } from '../../../domain/alarms.ts';
 import { COMPONENTS, type Component, type Dependencies } from '../../../domain/path.ts';
 import type { Delays } from './delays.ts';
-import { brokenBy, endingOf, hostsOf, membersAtFault, minersOf, overlap, pathsOf } from './faults.ts';
+import { brokenBy, endingOf, hostsOf, isFaulty, membersAtFault, minersOf, overlap, pathsOf } from './faults.ts';
 import type { Incident } from './incident.ts';
 
 type Relation = (effect: Incident, cause: Incident, delays: Delays) => boolean;
@@ -62,6 +62,8 @@ const isSameFault: Relation = (effect, cause, delays) => {
 		const isSamePart = effect.component !== null && sameMiner(effect, cause) && effect.deadline === cause.deadline;
 		return isSamePart && samePlace(effect, cause) && beganTogether(effect, cause, delays);
 	}
+	// After a restart, old and new losses seem to have begun together.
+	if (isFaulty(effect) && effect.severity !== cause.severity) return false;
 	// The mute of one member must not hide another.
 	if (cause.causedBy !== undefined || effect.silenced?.kind !== cause.silenced?.kind) return false;
 	if (cause.outage !== undefined) return effect.outage === cause.outage;

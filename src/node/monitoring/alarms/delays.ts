@@ -1,4 +1,5 @@
 /** How long alerting waits. The delays count epochs, so they are shorter on a fast network. */
+import { PROVING_PERIOD_EPOCHS } from '../../../domain/limits/units.ts';
 import { limits } from '../../../domain/limits.ts';
 
 /** Store writes must fail for this long to raise `store-stalled`. */
@@ -16,6 +17,8 @@ export interface Delays {
 	readonly collectMs: number;
 	/** Between two notifications of a critical incident that nobody has acknowledged. */
 	readonly repeatMs: number;
+	/** Lost power is critical for at most this long, and gets one reminder in this time. */
+	readonly dayMs: number;
 	/** Incidents that begin this close may belong to one fault. */
 	readonly togetherMs: number;
 	/** Before an absent member counts as down. */
@@ -38,6 +41,7 @@ export function delaysFor(chainEpochMs: number, memberDownMs: number | undefined
 		restartMs,
 		collectMs: limits.alertCollectEpochs * epochMs,
 		repeatMs: limits.alertRepeatEpochs * epochMs,
+		dayMs: PROVING_PERIOD_EPOCHS * epochMs,
 		togetherMs: TOGETHER_EPOCHS * epochMs,
 		downMs,
 		memberRestartMs: memberDownMs === undefined ? restartMs : downMs,

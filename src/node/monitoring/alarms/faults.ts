@@ -23,6 +23,11 @@ export function isFaulty(incident: Pick<Incident, 'code'>): boolean {
 	return endingOf(incident) === 'recovery';
 }
 
+/** True for a fault that can be the cause of a miss. A forecast of the miss is none. */
+export function canCauseLoss(incident: Incident): boolean {
+	return incident.component !== 'capacity' && (brokenBy(incident) !== null || incident.component === 'message');
+}
+
 /** The component that does not work at all, if there is one. */
 export function brokenBy(incident: Incident): Component | null {
 	return rowOf(incident)?.breaks ? incident.component : null;

@@ -32,6 +32,13 @@ export function alikeIn({ cause, consequences }: Group): readonly [Incident, ...
 	return alike.sort((a, b) => own(a).localeCompare(own(b)));
 }
 
+/** Of the faults that are like `lead`, the critical one with the least time left. */
+export function mostUrgent(lead: Incident, all: readonly Incident[]): Incident {
+	const leftOf = ({ severity, epochsLeft = Infinity }: Incident): number =>
+		severity === 'critical' ? epochsLeft : Infinity;
+	return all.reduce((best, one) => (one.code === lead.code && leftOf(one) < leftOf(best) ? one : best), lead);
+}
+
 /** One fix for all that are alike. */
 export function fixOf(group: Group): string {
 	const [{ code, fix, fleetFix = fix }, ...others] = alikeIn(group);

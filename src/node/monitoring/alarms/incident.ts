@@ -47,6 +47,8 @@ export const incidentFields = z.object({
 	recovering: z.number().optional(),
 	/** How often it has ended and soon begun again. Each node counts for itself. */
 	returns: z.number().optional(),
+	/** Set while it is listed only because it may return again. */
+	isPaused: z.boolean().optional(),
 	/** Incidents of one code that share this number are one event. */
 	outage: z.number().optional(),
 	/** Raw power. */

@@ -139,6 +139,10 @@ export class MeshAlarms {
 			this.#own = mergeIncidents(keepStarts(describe([...observed, ...cutOff, ...outages(down)]), this.#own));
 			this.#described = inputs;
 		}
+		// The clock may have been set back.
+		this.#own = this.#own.map((one) =>
+			one.sinceWallMs > clock.wallMs() ? { ...one, sinceWallMs: clock.wallMs() } : one,
+		);
 		const uptimeMs = clock.now() - this.#startedMs;
 		const missed = [...absences].flatMap(([id, ms]) => (ms >= delays.downMs / 2 ? id : []));
 		const absent = delays.downMs < limits.memberDownMs && { absent: missed };

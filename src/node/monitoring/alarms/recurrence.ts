@@ -23,6 +23,7 @@ const canReturn = (one: Incident): boolean => endingOf(one) === 'repair' || one.
 function inPause(incident: Incident, collectMs: number): Incident {
 	return {
 		...incident,
+		isPaused: true,
 		detail: `It works now, and the alarm ends after ${coarseDuration(collectMs)} without a return. ${incident.detail}`,
 	};
 }

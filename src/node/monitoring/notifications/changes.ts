@@ -2,12 +2,13 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Severity } from '../../../domain/alarms.ts';
 import { explain } from '../alarms/causes.ts';
-import { brokenBy, endingOf, isAftermath, isFaulty, isLoss, minersOf, overlap } from '../alarms/faults.ts';
-import { leadOf, sectorsOf, severityOf } from '../alarms/group.ts';
+import { canCauseLoss, endingOf, isAftermath, isFaulty, isLoss, minersOf, overlap } from '../alarms/faults.ts';
+import { leadOf, mostUrgent, sectorsOf, severityOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { restartMsOf, spareMs } from '../alarms/urgency.ts';
 import { type Announcement, Harms, hasTurnedCritical, unrecoveredIn } from './harm.ts';
+import { REMINDER_ID, reminderOf } from './loss-reminder.ts';
 import type { Notification } from './notification.ts';
 import { type ReceiptBody, wasSent } from './receipts.ts';
 
@@ -34,12 +35,32 @@ interface News {
 	readonly listed: Listed;
 	readonly old?: ReceiptBody;
 	readonly why?: Notification['why'];
+	/** The notification of a cause that is now repaired has announced these losses. */
+	readonly isLeftOver?: boolean;
 }
 
-function announcementOf({ incident: { id, severity }, joined = [], harm, sentWallMs = 0 }: ReceiptBody): Announcement {
-	return { id, joined, severity, harm, wallMs: sentWallMs };
+/**
+ * What has become of a notification that was sent.
+ *
+ * - `outdated`: it must be sent again.
+ * - `leaderless`: a message is due, but its own incident is gone or silenced. The rest is sent under its own name.
+ * - `dormant`: the operator has silenced it, or only a known loss is left. The receiver must stop repeating it.
+ * - `open`: it still says all that matters.
+ * - `ended`: a check has shown the repair.
+ * - `unconfirmed`: its incident is gone, but no check has passed yet.
+ */
+type State = 'outdated' | 'leaderless' | 'dormant' | 'open' | 'ended' | 'unconfirmed';
+
+function announcementOf({ incident, joined = [], harm, sentWallMs = 0 }: ReceiptBody): Announcement {
+	const { id, severity } = incident;
+	return { id, joined, severity, harm, wallMs: sentWallMs, isOfLoss: endingOf(incident) === 'event' };
 }
 
+const needsRepair = (one: Incident): boolean => !isAftermath(one) && !one.isPaused;
+/** True while a person can still save something. */
+const isThreat = (one: Incident): boolean => one.severity === 'critical' && needsRepair(one);
+const isLostPower = (one: Incident): boolean => isFaulty(one) && unrecoveredIn(one) > 0;
+const isKnownLoss = (one: Incident): boolean => isLostPower(one) && one.severity === 'warning';
 const isCritical = (incidents: readonly Incident[]): boolean => incidents.some((one) => one.severity === 'critical');
 const ledBy = (lead: Incident, all: readonly Incident[]): Listed => [lead, ...all.filter((one) => one !== lead)];
 
@@ -52,6 +73,7 @@ export class Changes {
 	readonly #minSeverity: Severity;
 	readonly #harms: Harms;
 	readonly #sent: ReadonlyMap<string, ReceiptBody>;
+	readonly #resolved: readonly ReceiptBody[];
 	readonly #news: News[] = [];
 	#awaiting: ReadonlySet<string> | undefined;
 
@@ -61,16 +83,20 @@ export class Changes {
 		this.#minSeverity = minSeverity;
 		this.#harms = new Harms(mesh.incidents);
 		const sent = new Map(receipts.filter(wasSent).map((receipt) => [receipt.incident.id, receipt]));
+		const reminder = sent.get(REMINDER_ID);
+		sent.delete(REMINDER_ID);
 		this.#sent = sent;
+		this.#resolved = receipts.filter(({ status }) => status === 'resolved');
 		const groups = this.#harms.assign([...sent.values()].map(announcementOf));
 		for (const [id, group] of groups) if (!sent.has(id)) this.#begin(id, group);
 		for (const [id, receipt] of sent) this.#follow(receipt, groups.get(id) ?? []);
+		this.#remind(reminder, groups);
 		// Releases before 0.8 also keep receipts of what they did not send.
-		for (const receipt of receipts.filter(({ status, incident }) => status === 'firing' && !sent.has(incident.id)))
+		for (const receipt of receipts.filter((one) => one.status === 'firing' && !wasSent(one)))
 			if (!this.#isListed(receipt)) this.#note({ ...receipt, status: 'resolved' }, mesh.delays.settleMs);
 		// Losses that are found together share one notification.
-		const keyOf = ({ listed: [lead] }: News): string =>
-			isLoss(lead) || isFaulty(lead) ? lead.code + lead.severity : lead.id;
+		const keyOf = ({ listed: [lead], isLeftOver }: News): string =>
+			isLeftOver ? 'left over' : isLoss(lead) || isFaulty(lead) ? lead.code + lead.severity : lead.id;
 		for (const all of Map.groupBy(this.#news, keyOf).values()) {
 			const [first, ...others] = all as [News, ...News[]];
 			this.#fire({ ...first, listed: [...first.listed, ...others.flatMap(({ listed }) => listed)] });
@@ -82,10 +108,20 @@ export class Changes {
 		const heard = group.filter(({ silenced }) => silenced?.kind !== 'mute');
 		const lead = heard.find((one) => one.id === id) ?? heard[0];
 		if (lead === undefined || !this.#isWanted(heard) || this.#isCollected(lead)) return;
-		this.#news.push({ listed: ledBy(lead, heard) });
+		const isLeftOver = heard.every((one) => this.#isLeftOver(one));
+		this.#news.push({ listed: ledBy(mostUrgent(lead, heard), heard), isLeftOver });
 	}
 
-	/** A fault that stops 40 miners misses a deadline every minute. After the first, those misses are slow growth. */
+	#isLeftOver(loss: Incident): boolean {
+		const hasLeft = ({ joined = [], harm, sentWallMs = 0 }: ReceiptBody): boolean =>
+			joined.includes(loss.id) &&
+			loss.sinceWallMs <= sentWallMs &&
+			this.#wallMs - sentWallMs < this.#mesh.delays.collectMs &&
+			(!isFaulty(loss) || this.#harms.hasFaults(harm, loss));
+		return isAftermath(loss) && this.#resolved.some(hasLeft);
+	}
+
+	/** A muted fault that stops 40 miners misses a deadline every minute. After the first, those misses are slow growth. */
 	#isCollected(lead: Incident): boolean {
 		const { collectMs, settleMs } = this.#mesh.delays;
 		const isRecent = ({ incident: { code, causedBy }, sentWallMs = 0 }: ReceiptBody): boolean =>
@@ -103,12 +139,37 @@ export class Changes {
 			this.firing.push({ ...old, incident, consequences: heard.filter((one) => one !== lead) });
 		}
 		const why = this.#isWanted(heard) ? this.#whyAgain(old, heard) : undefined;
-		const lasts = this.#isListed(old) || group.some((one) => one.code === code) || this.#hasCostPower(old, group);
-		if (why !== undefined && lead !== undefined) this.#news.push({ listed: ledBy(lead, heard), old, why });
-		else if (why !== undefined && (lasts || why !== 'reminder')) this.#release(old);
-		else if (lasts) this.#keep(old, group);
-		else if (this.#mesh.hasEnded(old.incident)) this.#resolve(old, group);
-		else if (why !== undefined) this.#release(old);
+		switch (this.#stateOf(old, group, lead, why)) {
+			case 'outdated':
+				this.#news.push({ listed: ledBy(lead as Incident, heard), old, why });
+				break;
+			case 'leaderless':
+				this.#note({ ...old, joined: [], harm: {} });
+				break;
+			case 'dormant':
+				this.#silence(old, group);
+				break;
+			case 'open':
+				this.#track(old, group);
+				break;
+			case 'ended':
+				this.#resolve(old, group);
+				break;
+			case 'unconfirmed':
+				break;
+		}
+	}
+
+	#stateOf(old: ReceiptBody, group: readonly Incident[], lead: Incident | undefined, why: Notification['why']): State {
+		if (why !== undefined && lead !== undefined) return 'outdated';
+		const lasts =
+			this.#isListed(old) || group.some(({ code }) => code === old.incident.code) || this.#hasCostPower(old, group);
+		if (!lasts && (why ?? 'reminder') === 'reminder' && this.#mesh.hasEnded(old.incident)) return 'ended';
+		if (why !== undefined) return 'leaderless';
+		if (!lasts) return 'unconfirmed';
+		const isSilenced = group.length > 0 && group.every(({ silenced }) => silenced);
+		const isAccepted = old.incident.severity === 'critical' && group.some(isKnownLoss) && !isCritical(group);
+		return isSilenced || isAccepted ? 'dormant' : 'open';
 	}
 
 	#whyAgain(old: ReceiptBody, heard: readonly Incident[]): Notification['why'] {
@@ -121,23 +182,45 @@ export class Changes {
 		const isDue = ageMs >= Math.min(growth < FAST_GROWTH ? delays.collectMs : delays.restartMs, spareMs(heard, delays));
 		if (growth > 1 && (isDue || old.quiet || told.severity === 'warning')) return 'grown';
 		const hasReturned = (own?.returns ?? 0) > (old.incident.returns ?? 0);
-		const isRepeated = isCritical(heard) && (ageMs >= delays.repeatMs || (hasReturned && isDue));
-		return old.quiet || isRepeated ? 'reminder' : undefined;
+		if (heard.some(isThreat))
+			return old.quiet || ageMs >= delays.repeatMs || (hasReturned && isDue) ? 'reminder' : undefined;
+		// The daily reminder covers lost power, and with it a cause that threatens no more.
+		return old.quiet && heard.some(needsRepair) && !heard.some(isAftermath) ? 'reminder' : undefined;
 	}
 
-	#fire({ listed: own, old, why }: News): void {
+	/** One warning a day lists the lost power of all miners. */
+	#remind(old: ReceiptBody | undefined, groups: ReadonlyMap<string, readonly Incident[]>): void {
+		const { incidents, delays, hasEnded } = this.#mesh;
+		const all = incidents.filter(isFaulty);
+		const heard = all.filter((one) => isLostPower(one) && !one.silenced);
+		const isDayOld = ({ sentWallMs = 0 }: ReceiptBody): boolean => this.#wallMs - sentWallMs >= delays.dayMs;
+		const isDue = (one: ReceiptBody): boolean =>
+			isDayOld(one) && heard.some((faults) => isKnownLoss(faults) && groups.get(one.incident.id)?.includes(faults));
+		if (old !== undefined && old.quiet === undefined) this.firing.push(old);
+		if (this.#minSeverity === 'warning' && (old === undefined || isDayOld(old)) && this.#sent.values().some(isDue)) {
+			const receipt = { status: 'firing', incident: reminderOf(heard), harm: {}, sentWallMs: this.#wallMs } as const;
+			this.list.push({ kind: 'fire', receipt, consequences: heard, delayMs: delays.settleMs });
+		} else if (old !== undefined && all.length === 0) {
+			if (hasEnded(old.incident)) this.#resolve(old, []);
+		} else if (old !== undefined && old.quiet === undefined && all.every(({ silenced }) => silenced))
+			this.#silence(old, all);
+	}
+
+	#fire({ listed: own, old, why, isLeftOver }: News): void {
 		// The notification will cover its miners' faulty sectors, so it names those that are news. A miss names them all.
 		const harm = this.#harms.of(own);
 		const news = isLoss(own[0]) ? this.#mesh.incidents : this.#news.flatMap((one) => one.listed);
-		const faults = news.filter((one) => isFaulty(one) && one.subject in harm);
+		const faults = news.filter((one) => isFaulty(one) && one.subject in harm && !isLeftOver);
 		const listed: Listed = [...own, ...faults.filter((one) => !own.includes(one))];
 		const [lead, ...consequences] = listed;
 		const { delays } = this.#mesh;
 		const sectors = sectorsOf(listed);
 		const { grownTo, updates } = why === 'grown' ? { grownTo: sectors, updates: (old?.updates ?? 0) + 1 } : (old ?? {});
+		const incident = incidentOf(listed, old);
+		const isCalm = isLeftOver || (why === 'reminder' && !listed.some(isThreat));
 		const receipt: ReceiptBody = {
 			status: 'firing',
-			incident: incidentOf(listed, old),
+			incident: isCalm ? { ...incident, severity: 'warning' } : incident,
 			joined: [...new Set([...listed.map(({ id }) => id), ...(old?.joined ?? [])])].filter(
 				(id) => id !== (old?.incident ?? lead).id,
 			),
@@ -151,14 +234,12 @@ export class Changes {
 		const isHeld = !isLoss(lead) && this.#mayWait(listed);
 		// An open deadline leaves no time to wait for a cause.
 		const delayMs = lead.component === 'deadline' ? delays.settleMs / 3 : delays.settleMs;
-		this.list.push({ kind: 'fire', receipt, consequences, cause, why, delayMs, isHeld });
+		if (isCalm && this.#minSeverity === 'critical') this.#note({ ...receipt, quiet: 'silenced' }, delayMs);
+		else this.list.push({ kind: 'fire', receipt, consequences, cause, why, delayMs, isHeld });
 	}
 
-	/** The fault behind a loss. A forecast of the loss is none. */
 	#causeOf(loss: Incident): Incident | undefined {
-		const isFault = (one: Incident): boolean =>
-			one.component !== 'capacity' && (brokenBy(one) !== null || one.component === 'message');
-		return isLoss(loss) ? this.#mesh.incidents.find((one) => one.id === loss.causedBy && isFault(one)) : undefined;
+		return isLoss(loss) ? this.#mesh.incidents.find((one) => one.id === loss.causedBy && canCauseLoss(one)) : undefined;
 	}
 
 	/** A restart disturbs much, so everything waits for its end if time allows. A warning may still turn critical. */
@@ -173,19 +254,12 @@ export class Changes {
 		return isRestarting && spareMs(listed, delays) > delays.settleMs;
 	}
 
-	/** The notification's own incident is gone, so what remains of it is sent under its own name. */
-	#release(old: ReceiptBody): void {
-		this.#note({ ...old, joined: [], harm: {} });
-	}
-
-	#keep(old: ReceiptBody, group: readonly Incident[]): void {
-		const silenced = group.every((one) => one.silenced) ? group[0]?.silenced : undefined;
-		if (silenced !== undefined && old.quiet === undefined) {
-			const receipt = { ...old, incident: { ...old.incident, silenced }, quiet: 'silenced' } as const;
-			this.list.push({ kind: 'silence', receipt, delayMs: 0 });
-		} else if (!old.leftFaults && !this.#isListed(old) && this.#mesh.hasEnded(old.incident))
-			this.#note({ ...old, leftFaults: true }, this.#mesh.delays.settleMs);
-		else this.#track(old, group);
+	#silence(old: ReceiptBody, group: readonly Incident[]): void {
+		const { silenced } = group[0] ?? {};
+		const detail = `Not repaired, but no more power is at risk. ${old.incident.detail}`;
+		const incident = { ...old.incident, ...(silenced ? { silenced } : { detail }) };
+		if (old.quiet) this.#track(old, group);
+		else this.list.push({ kind: 'silence', receipt: { ...old, incident, quiet: 'silenced' }, delayMs: 0 });
 	}
 
 	/** The receipt takes in new consequences at once. It forgets what is repaired, so that a relapse is news. */
@@ -194,18 +268,30 @@ export class Changes {
 		const ids = group.filter((one) => one.id !== incident.id && !isUnnamed(one, old)).map(({ id }) => id);
 		const harm = this.#harms.leftOf(old.harm, group);
 		const kept = isLoss(incident) ? [...new Set([...joined, ...ids])] : ids;
-		if (old.harm === undefined || ids.some((id) => !joined.includes(id)))
+		if (!old.leftFaults && !this.#isListed(old) && this.#mesh.hasEnded(incident))
+			this.#note({ ...old, leftFaults: true }, this.#mesh.delays.settleMs);
+		else if (old.harm === undefined || ids.some((id) => !joined.includes(id)))
 			this.#note({ ...old, harm: old.harm ?? harm, joined: kept });
 		else if (kept.length < joined.length || !isDeepStrictEqual(harm, old.harm))
 			this.#note({ ...old, harm, joined: kept }, this.#mesh.delays.togetherMs);
 	}
 
-	/** Consequences get the time to end with their cause. */
+	/** Consequences get the time to end with their cause. The receipt names those that are left. */
 	#resolve(old: ReceiptBody, consequences: readonly Incident[]): void {
 		const { settleMs, togetherMs } = this.#mesh.delays;
 		const { silenced: _silenced, ...incident } = old.incident;
 		const delayMs = consequences.every(isAftermath) ? settleMs : togetherMs;
-		this.list.push({ kind: 'resolve', receipt: { ...old, status: 'resolved', incident }, consequences, delayMs });
+		const left = {
+			joined: consequences.map(({ id }) => id),
+			harm: this.#harms.of(consequences),
+			sentWallMs: this.#wallMs,
+		};
+		this.list.push({
+			kind: 'resolve',
+			receipt: { ...old, ...left, status: 'resolved', incident },
+			consequences,
+			delayMs,
+		});
 	}
 
 	/** True if the incident has ended in a loss, which is no repair. */

@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import type { Severity } from '../../../domain/alarms.ts';
 import { isSmall } from '../../base/messaging/bounds.ts';
-import { isFaulty, isLoss } from '../alarms/faults.ts';
+import { canCauseLoss, isAftermath, isFaulty, isLoss } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 
 /** Stands for every sector of a miner, so that sealing is no growth. */
@@ -34,6 +34,8 @@ export interface Announcement {
 	/** Undefined if an earlier release made it. It then covers the harm that a later release first sees. */
 	readonly harm: Harm | undefined;
 	readonly wallMs: number;
+	/** It reports an event, and keeps naming its incidents when they are no longer listed. */
+	readonly isOfLoss?: boolean;
 }
 
 /** A plan can fail for one deadline and last for weeks, and a miss has already cost what it will. */
@@ -128,6 +130,16 @@ export class Harms {
 			const known = covering.find((one) => one.id === id || one.joined.includes(id));
 			return known ?? (raisedSeverity === 'critical' ? covering[0] : undefined);
 		};
+		/** A miss is no news if its cause was announced as stopping the miner, or if it takes only announced sectors. */
+		const foretellerOf = (miss: Incident, cause: Incident | undefined): Announcement | undefined => {
+			const [miner = ''] = miss.miners ?? [];
+			if (!isLoss(miss)) {
+				const faults = this.#incidents.find((one) => isFaulty(one) && one.subject === miner);
+				return faults && announcerOf(faults);
+			}
+			const told = cause !== undefined && canCauseLoss(cause) ? naming.get(cause.id) : undefined;
+			return told?.harm?.[miner]?.atRisk === ALL ? told : undefined;
+		};
 		const ownerOf = (incident: Incident): string => {
 			const { id, causedBy = '' } = incident;
 			const [named, cause] = [naming.get(id), byId.get(causedBy)];
@@ -136,7 +148,10 @@ export class Harms {
 				return announcerOf(incident)?.id ?? (isNewWithCause ? ownerOf(cause) : id);
 			}
 			// The same deadline can be missed again a day later.
-			if (isLoss(incident)) return named !== undefined && incident.sinceWallMs <= named.wallMs ? named.id : id;
+			const isNamed = named !== undefined && (!named.isOfLoss || incident.sinceWallMs <= named.wallMs);
+			const foreteller = incident.code === 'deadline-missed' && !isNamed ? foretellerOf(incident, cause) : undefined;
+			if (foreteller !== undefined) return foreteller.id;
+			if (isLoss(incident)) return isNamed ? named.id : id;
 			if (named !== undefined && (named.id === id || this.covers(named, [incident]))) return named.id;
 			return cause === undefined ? id : ownerOf(cause);
 		};
@@ -153,7 +168,7 @@ export class Harms {
 	}
 }
 
-/** An ack lowers the severity of faulty sectors, so only their number counts. */
+/** What is already lost counts only by its size. */
 export function hasTurnedCritical({ severity }: Announcement, group: readonly Incident[]): boolean {
-	return severity === 'warning' && group.some((one) => one.severity === 'critical' && !isFaulty(one));
+	return severity === 'warning' && group.some((one) => one.severity === 'critical' && !isAftermath(one));
 }

@@ -32,18 +32,18 @@ export interface Notification {
 
 /** Adds the verdicts of the affected miners, with the power and the time left of this fault. The fix covers them all. */
 export function withVerdicts(notification: Notification, { verdicts: all, stakesOf }: Judgment): Notification {
-	const { status, incident, consequences = [] } = notification;
+	const { status, incident, cause, consequences = [] } = notification;
 	if (status === 'resolved') return notification;
 	const group = [incident, ...consequences];
 	const isListed = (ids: readonly string[]): boolean => group.some(({ id }) => ids.includes(id));
 	const verdicts = all
 		.filter(({ causes, warnings }) => isListed([...causes, ...warnings]))
-		.map((one) => (isLoss(incident) ? one : { ...one, ...stakesOf(one.miner, group) }));
+		.map((one) => ({ ...one, ...stakesOf(one.miner, cause ? [cause, ...group] : group) }));
 	const endangered = verdicts.filter(({ causes }) => isListed(causes));
 	const known = (key: 'powerBytes' | 'epochsLeft', from: readonly (Verdict | Incident)[]): number[] =>
 		from.flatMap((one) => one[key] ?? []);
 	const total = known('powerBytes', endangered).reduce((sum, bytes) => sum + bytes, 0);
-	const powerBytes = total || Math.max(0, ...known('powerBytes', group));
+	const powerBytes = (isLoss(incident) && incident.powerBytes) || total || Math.max(0, ...known('powerBytes', group));
 	const epochsLeft = Math.min(...known('epochsLeft', endangered.length > 0 ? endangered : group));
 	const figures = { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
 	const repair = incident.title === undefined ? fixOf({ cause: incident, consequences }) : incident.fix;
@@ -75,26 +75,36 @@ export function notificationText(notification: Notification): string {
 
 /** The lines between the headline and the fix. */
 export function bodyLines({ incident, cause, consequences = [], why, grownTo, verdicts = [] }: Notification): string[] {
-	const { detail, silenced } = incident;
+	const { id, detail, silenced, severity, endangers } = incident;
+	const ack = `\`poster-node alerts ack ${id.slice(0, limits.incidentIdChars)}\` stops the reminders.`;
+	const willRepeat = severity === 'critical' && endangers?.length && !isAftermath(incident) && !silenced;
 	return [
 		silenced ? `Not repaired, but ${silenced.kind === 'ack' ? 'acknowledged' : 'muted'}.` : '',
 		why === 'grown' ? `This has grown${grownTo === undefined ? '' : ` to ${countOf(grownTo, 'sector')}`}.` : '',
-		why === 'reminder'
-			? `This is still open. \`poster-node alerts ack ${incident.id.slice(0, limits.incidentIdChars)}\` stops the reminders.`
-			: '',
+		why === 'reminder' ? `This is still open. ${ack}` : '',
 		detail,
+		...costLines(incident, consequences),
 		// Such a fault names no member, and others may not have it.
 		stoppedRoles(incident) && membersAtFault(incident).length === 0 ? `Reported by ${incident.nodes.join(', ')}.` : '',
 		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
 		...omittedLines([incident, ...consequences]),
 		...verdictLines(verdicts, [incident, ...consequences]),
+		willRepeat && why !== 'reminder' ? ack : '',
 		...consequenceLines('Also', unnamedIn(incident, consequences)),
 	].filter((line) => line !== '');
 }
 
+function costLines(lead: Incident, consequences: readonly Incident[]): string[] {
+	const misses = [lead, ...consequences].filter(({ code }) => code === 'deadline-missed');
+	const bytes = misses.reduce((sum, { powerBytes = 0 }) => sum + powerBytes, 0);
+	return misses[0] === lead && bytes > 0
+		? [`This has cost ${powerText(bytes)} of power until the sectors recover.`]
+		: [];
+}
+
 /** Leaves out the members that the title of `lead` already names. */
 export function unnamedIn(lead: Incident, consequences: readonly Incident[]): readonly Incident[] {
-	return consequences.filter(({ code }) => lead.title === undefined || code !== lead.code || isLoss(lead));
+	return consequences.filter(({ code }) => lead.title === undefined || code !== lead.code || isAftermath(lead));
 }
 
 function consequenceLines(label: string, consequences: readonly Incident[]): string[] {

@@ -19,7 +19,7 @@ const receiptSchema = z.object({
 	status: z.enum(['firing', 'resolved']),
 	incident: incidentSchema,
 	wallMs,
-	/** `silenced`: an ack or a mute came after the delivery. Releases before 0.8 write the others for what they did not send. */
+	/** `silenced`: an ack or a mute came after the delivery, or only known losses are left. Releases before 0.8 write the others for what they did not send. */
 	quiet: z.enum(['covered', 'unsent', 'silenced']).optional(),
 	/** The time of the last delivery, and the harm that it announced. */
 	sentWallMs: wallMs.optional(),
@@ -86,7 +86,7 @@ export class Receipts {
 		const all = [...others, { author: self, value: this.#own }]
 			.flatMap(({ author, value }) => value.map((receipt) => ({ ...receipt, author })))
 			.sort((a, b) => a.wallMs - b.wallMs || (a.author < b.author ? -1 : 1));
-		const newest = new Map(all.map((receipt) => [receipt.incident.id, receipt]));
+		const newest = new Map(all.map((receipt) => [receipt.incident.id, this.#backdated(receipt, nowWallMs)]));
 		this.#newest = newest;
 		// A resolve must stay for as long as a dead sender's receipt says that the incident is firing.
 		const firing = new Set(all.filter(({ status }) => status === 'firing').map(({ incident }) => incident.id));
@@ -117,6 +117,13 @@ export class Receipts {
 		const own = this.#own;
 		this.#own = [];
 		this.#save(own);
+	}
+
+	/** A clock that was ahead must delay no message. So a delivery is no later than this node's first sight of it. */
+	#backdated(receipt: Receipt, nowWallMs: number): Receipt {
+		const seen = this.#newest.get(receipt.incident.id);
+		const { sentWallMs = receipt.wallMs } = seen?.wallMs === receipt.wallMs ? seen : receipt;
+		return { ...receipt, sentWallMs: Math.min(sentWallMs, nowWallMs) };
 	}
 
 	/** Takes over the receipts of earlier runs. A node that has lost its store gets them back only with a sync. */

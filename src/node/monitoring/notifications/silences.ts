@@ -15,6 +15,7 @@ import { type Group, sectorsOf, severityOf } from '../alarms/group.ts';
 import { type Incident, incidentFields } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { type Announcement, Harms, harmSchema } from './harm.ts';
+import { KnownLosses } from './known-losses.ts';
 
 export const silenceSchema = z.object({
 	/** An ack has the id of its incident. */
@@ -39,6 +40,8 @@ export const silenceSchema = z.object({
 	/** The member on which it was typed. */
 	by: text,
 	untilWallMs: wallMs,
+	/** The duration that was asked for. Absent before release 0.9. */
+	forMs: wallMs.optional(),
 	/** The version. */
 	changedWallMs: wallMs,
 	/** The last expiry of any version. Until then, a member that was away could bring back an older one. */
@@ -68,6 +71,7 @@ interface Scope {
 export class Silences {
 	readonly #values: Pick<SharedValues, 'publish' | 'list'>;
 	readonly #clock: Clock;
+	readonly #losses: KnownLosses;
 	#known = new Map<string, Silence>();
 	/** Since when each silence has had no incident, or has covered more than is left. */
 	#sinceMs = new Map<string, number>();
@@ -75,11 +79,13 @@ export class Silences {
 	constructor(values: Pick<SharedValues, 'publish' | 'list'>, clock: Clock) {
 		this.#values = values;
 		this.#clock = clock;
+		this.#losses = new KnownLosses(values, clock);
 	}
 
 	/** Takes in what the members have published. */
 	sync(): void {
 		this.#merge(this.#values.list(SILENCES).flatMap(({ value }) => value));
+		this.#losses.sync();
 	}
 
 	/** Those that have not ended, the first to expire first. */
@@ -94,7 +100,7 @@ export class Silences {
 		return this.#scopes(mesh).flatMap(({ silence, isExceeded }) => (isExceeded ? [] : silence));
 	}
 
-	/** Marks the silenced incidents. An ack prevails over a mute, because the verdict depends on it. */
+	/** Marks the silenced incidents and the known losses. An ack prevails over a mute, because the verdict depends on it. */
 	apply(mesh: Mesh): readonly Incident[] {
 		const marks = new Map<string, NonNullable<Incident['silenced']>>();
 		for (const {
@@ -107,7 +113,7 @@ export class Silences {
 		}
 		return mesh.incidents.map(({ silenced: _silenced, ...incident }) => {
 			const silenced = marks.get(incident.id);
-			return silenced ? { ...incident, silenced } : incident;
+			return this.#losses.rate(silenced ? { ...incident, silenced } : incident);
 		});
 	}
 
@@ -138,7 +144,9 @@ export class Silences {
 	}
 
 	/** A silence stops covering what is repaired. An ack ends once its incidents have stayed away for `collectMs`. */
-	update(mesh: Mesh): void {
+	update(mesh: MeshStatus): void {
+		this.#losses.update(mesh);
+		this.#shorten(mesh);
 		const [now, harms, before] = [this.#clock.now(), new Harms(mesh.incidents), this.#sinceMs];
 		this.#sinceMs = new Map();
 		const hasLasted = (key: string, forMs: number): boolean => {
@@ -164,9 +172,18 @@ export class Silences {
 		}
 	}
 
+	/** A silence that was typed while a clock was ahead would last too long. */
+	#shorten({ delays }: Mesh): void {
+		for (const silence of this.list()) {
+			const untilWallMs = this.#clock.wallMs() + (silence.forMs ?? Infinity);
+			if (silence.untilWallMs > untilWallMs + delays.restartMs) this.#write({ ...silence, untilWallMs });
+		}
+	}
+
 	/** After a restart, a node dates old incidents from its start. */
 	#isBeginning({ id, causedBy, sinceWallMs }: Incident, { joined }: Announcement, { delays }: Mesh): boolean {
-		return !causedBy && !joined.includes(id) && this.#clock.wallMs() - sinceWallMs < delays.downMs + delays.togetherMs;
+		const ageMs = Math.abs(this.#clock.wallMs() - sinceWallMs);
+		return !causedBy && !joined.includes(id) && ageMs < delays.downMs + delays.togetherMs;
 	}
 
 	#scopes(mesh: Mesh): Scope[] {
@@ -188,12 +205,9 @@ export class Silences {
 		});
 	}
 
-	#add(
-		target: Pick<Silence, 'id' | 'kind' | 'node' | 'code' | 'incident' | 'covered'>,
-		{ forMs, ...terms }: Terms,
-	): Silence {
+	#add(target: Pick<Silence, 'id' | 'kind' | 'node' | 'code' | 'incident' | 'covered'>, terms: Terms): Silence {
 		const others = this.list().filter(({ id }) => id !== target.id);
-		const untilWallMs = this.#clock.wallMs() + forMs;
+		const untilWallMs = this.#clock.wallMs() + terms.forMs;
 		const silence = silenceSchema.parse({ ...target, ...terms, untilWallMs, changedWallMs: 0, keptWallMs: 0 });
 		if (fit([...others, silence]).length <= others.length) {
 			throw new PosterError('alerts-too-many', `the mesh already has ${others.length} acks and mutes`, {
@@ -218,7 +232,8 @@ export class Silences {
 	#merge(incoming: readonly Silence[]): void {
 		const now = this.#clock.wallMs();
 		// An earlier release passes a silence on without the fields that it does not know.
-		const isWhole = ({ covered }: Silence): number => Number(covered !== undefined);
+		const isWhole = ({ covered, forMs }: Silence): number =>
+			Number(covered !== undefined) + Number(forMs !== undefined);
 		const all = [...incoming, ...this.#known.values()]
 			.filter(({ keptWallMs }) => keptWallMs > now)
 			.sort((a, b) => a.changedWallMs - b.changedWallMs || b.untilWallMs - a.untilWallMs || isWhole(a) - isWhole(b));

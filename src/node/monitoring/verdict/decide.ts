@@ -4,7 +4,7 @@ import type { Severity } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { rescueAdvice } from '../../../domain/mode.ts';
 import { COMPONENTS, type Dependencies } from '../../../domain/path.ts';
-import { brokenBy, hostsOf, isAftermath, isFaulty, stoppedRoles } from '../alarms/faults.ts';
+import { brokenBy, hostsOf, isAftermath, stoppedRoles } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { Verdict } from './api.ts';
@@ -55,12 +55,10 @@ const isMemberFault = (incident: Incident): boolean => stoppedRoles(incident) !=
 /** Proving goes on, so it has no power or time of its own. */
 const sparesPower = (incident: Incident): boolean => incident.component === 'debt';
 
-/** Lost power is not at risk once the operator knows of it. After another system's miss, only a proof shows that it works. */
+/** A miss is no risk once the operator knows of it. After another system's miss, only a proof shows that it works. */
 function isAcceptedLoss({ situation, miner, summary }: MinerPath, incident: Incident): boolean {
 	if (!isAftermath(incident) || incident.silenced?.kind !== 'ack') return false;
-	return (
-		isFaulty(incident) || isSubmitting(situation, miner) || !!summary?.deadlines.some((one) => one.provenPartitions > 0)
-	);
+	return isSubmitting(situation, miner) || !!summary?.deadlines.some((one) => one.provenPartitions > 0);
 }
 
 const traitsOf = ({ component }: Incident): Dependencies => (component === null ? {} : COMPONENTS[component]);
@@ -78,7 +76,6 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
 	const threats = standing.inRoster ? seen : [];
 	const isSplit = threats.length > 0 && mayBeProvenElsewhere(path);
-	const causes = isSplit && !threats.some((one) => traitsOf(one).isOnChain) ? [] : threats;
 	const isStopped = threats.some(stopsAll);
 	// A fault that stops all proofs also stops some rehearsals, and their old evidence must not make other faults critical.
 	// Nor must sectors that this member cannot see, because another member may see them.
@@ -87,7 +84,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	// A chain node's connection is on the path only if an adapter uses it. A check then names its fault.
 	const blamed = checks.flatMap((check) => (check?.state === 'passed' ? [] : (check?.incidents ?? [])));
 	const severityOf = (incident: Incident): Severity | null => {
-		if (!canHarm(path, incident) || (isFaulty(incident) && isAcceptedLoss(path, incident))) return 'warning';
+		if (!canHarm(path, incident)) return 'warning';
 		if (incident.component === 'connection' && blamed.includes(incident)) return 'critical';
 		if (!isMemberFault(incident)) return incident.severity;
 		return uncovered.includes(incident) ? 'critical' : isTested ? 'warning' : null;
@@ -104,6 +101,15 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		return costly.length === 0 ? NO_STAKES : stakesOf(path, epoch, costly, lost);
 	};
 	const dangers = [...new Set([...threats, ...doubts.flatMap((one) => one.incidents ?? [])])];
+	const stakesOfFaults = (ids: readonly string[]): Stakes =>
+		stakesWith(dangers.filter((one) => ids.includes(one.id) || ids.includes(faultOf(one, byId).id)));
+	const urgent = mostUrgent(
+		threats.filter((one) => faultOf(one, byId) === one),
+		stopping,
+		stakesOfFaults,
+	);
+	const ordered = [...new Set([...(urgent ? [urgent] : []), ...threats])];
+	const causes = isSplit && !threats.some((one) => traitsOf(one).isOnChain) ? [] : ordered;
 	const doubt = isSplit
 		? splitDoubt(path, threats)
 		: (doubts[0] ?? (path.isIndependent() ? undefined : standing.planDoubt));
@@ -111,7 +117,8 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const verdict: Verdict = {
 		miner: path.address,
 		...conclusion(path, causes[0], evidence, standing),
-		...stakesWith(threats),
+		...stakesOfFaults(ordered.slice(0, 1).map(({ id }) => id)),
+		powerBytes: stakesWith(threats).powerBytes,
 		...rescueOf(path, causes, stopping, standing),
 		evidenceAgeMs: whole.state === 'passed' && doubts.length === 0 ? Math.round(whole.ageMs) : null,
 		...(isUnfollowed(situation, miner) && { requestsOnly: true }),
@@ -123,8 +130,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		verdict,
 		severities: new Map(incidents.map((incident) => [incident.id, severityOf(incident)])),
 		stopping: new Set(stopping.map(({ id }) => id)),
-		stakesOf: (ids) =>
-			stakesWith(dangers.filter(({ id, causedBy = id }) => ids.includes(id) || ids.includes(causedBy))),
+		stakesOf: stakesOfFaults,
 		hasStake: summary?.live !== 0,
 		blindness:
 			// Some lost sectors must not hide that the mesh knows nothing about the others.
@@ -139,7 +145,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 
 /** False if the incident costs only the sectors that cannot be read, or only blocks. */
 function costsProofs(path: MinerPath, incident: Incident, whole: Check): boolean {
-	const { component, subject, deadline = -1 } = incident;
+	const { component, subject } = incident;
 	if (isMemberFault(incident)) {
 		if (whole.state !== 'failed' || component === 'winning-adapter' || subject === WINNING) return false;
 		const isWhole = component === 'link' || (whole.sectors === Infinity && !isStorageFault(path, incident));
@@ -147,8 +153,7 @@ function costsProofs(path: MinerPath, incident: Incident, whole: Check): boolean
 	}
 	// The plan of a broken path only repeats that.
 	if (component === 'plan') return whole.state !== 'failed';
-	const { live = 1, noHolder = 0 } = path.summary?.deadlines[deadline] ?? {};
-	return stopsAll(incident) || component === 'message' || (component === 'deadline' && live > noHolder);
+	return stopsAll(incident) || component === 'message' || component === 'deadline';
 }
 
 /** The mesh can send what the other system will not, if nothing else is wrong. Only the operator changes a mode. */
@@ -222,7 +227,10 @@ function faultsOf(path: MinerPath, whole: Check, all: ById): readonly Incident[]
 	const threats = [...(whole.state === 'failed' ? whole.incidents : []), ...critical]
 		.filter((one) => canHarm(path, one))
 		.sort((a, b) => urgencyOf(b) - urgencyOf(a));
-	const roots = threats.map((incident) => all.get(incident.causedBy ?? '') ?? incident);
+	// The cause of a past loss is a threat only if it endangers more.
+	const roots = threats
+		.filter((one) => !isAftermath(one))
+		.map((incident) => all.get(incident.causedBy ?? '') ?? incident);
 	return [...new Set([...roots.filter((root) => !costsOnlyShadow(path, root)), ...threats])];
 }
 
@@ -281,6 +289,25 @@ function ownDoubt({ inRoster, synced }: Standing): Unknown | undefined {
 	}
 	const advice = 'If this lasts, run `poster-node doctor`.';
 	return synced ? undefined : unknown('not-synced', 'This node is still syncing with the other members.', advice);
+}
+
+/** The incident whose repair ends this one. A cause with the same code is only a similar fault elsewhere. */
+function faultOf(incident: Incident, all: ById): Incident {
+	const cause = all.get(incident.causedBy ?? '');
+	return cause === undefined || cause.code === incident.code ? incident : cause;
+}
+
+/** Among the new faults, one that stops whole proofs comes first, and then the one with the least time left. */
+function mostUrgent(
+	faults: readonly Incident[],
+	stopping: readonly Incident[],
+	stakes: Decision['stakesOf'],
+): Incident | undefined {
+	const fresh = faults.filter((one) => urgencyOf(one) > 1);
+	const stoppers = fresh.filter((one) => brokenBy(one) !== null && stopping.includes(one));
+	return (stoppers.length > 0 ? stoppers : fresh)
+		.map((fault) => ({ fault, left: stakes([fault.id]).epochsLeft ?? Number.MAX_VALUE }))
+		.sort((a, b) => a.left - b.left)[0]?.fault;
 }
 
 /** Lost sectors and fee debt can last for days, and must not hide a new fault. */

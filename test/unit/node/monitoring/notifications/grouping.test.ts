@@ -30,7 +30,7 @@ test('a lost disk is one notification while its sectors are skipped and become f
 		fixture.restart();
 	}
 	fixture.alarms.disks = [];
-	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable', 'critical sectors-faulty']);
+	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable', 'warning sectors-faulty']);
 	assert.match(notificationText(fixture.last[0]), /Still open: Sectors are faulty/);
 	fixture.alarms.b = [];
 	assert.deepEqual(await fixture.told(), ['resolved sectors-faulty']);

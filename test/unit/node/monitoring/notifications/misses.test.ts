@@ -6,15 +6,28 @@ import { AlertsFixture, alarm, faulty, ofDeadline } from './fixture.ts';
 const params = alarm('params-unusable', '/params/v28', { node: 'c' });
 const [atRisk, missed] = [ofDeadline('deadline-at-risk'), ofDeadline('deadline-missed')];
 
-test('a miss is notified with its cause, even if that is acknowledged', async () => {
+const mute = ({ alerts }) => alerts.silences.mute({ code: params.code }, { forMs: 1e9, by: 'a', reason: '' });
+
+test('a miss is no news if its cause was announced as stopping the miner, but one after the repair is', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.alarms = { c: [params], a: [atRisk] };
 	assert.deepEqual(await fixture.told(), ['critical params-unusable']);
-	const cause = fixture.shown().find(({ code }) => code === 'params-unusable');
-	fixture.alerts.silences.ack({ cause, consequences: [] }, fixture.shown(), { forMs: 1e9, by: 'a', reason: '' });
-	fixture.alarms.a = [missed];
+	fixture.alarms.a = [missed, faulty(4)];
+	assert.deepEqual(await fixture.told(), []);
+	fixture.alarms.c = [];
+	assert.deepEqual(await fixture.told(), ['resolved params-unusable', 'warning deadline-missed']);
+	fixture.alarms.a = [missed, ofDeadline('deadline-missed', 8), faulty(8)];
 	assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
-	assert.match(notificationText(fixture.last[0]), /\nCaused by: A parameter file is unusable/);
+});
+
+test('a miss that nothing has announced is notified with its cause and its cost', async () => {
+	const fixture = await AlertsFixture.settled();
+	mute(fixture);
+	fixture.alarms = { c: [params], a: [atRisk] };
+	assert.deepEqual(await fixture.told(), []);
+	fixture.alarms.a = [{ ...missed, facts: { ...missed.facts, powerBytes: 2 ** 37 } }];
+	assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
+	assert.match(notificationText(fixture.last[0]), /cost 128 GiB of power.*\nCaused by: A parameter file is unusable/);
 });
 
 test('a miss resolves nothing until the power has returned', async () => {
@@ -50,6 +63,7 @@ test('an outage that began after the close does not explain the miss', async () 
 	]) {
 		const fixture = await AlertsFixture.settled();
 		await fixture.run(60);
+		mute(fixture);
 		fixture.alarms.c = [params];
 		await fixture.told();
 		fixture.alarms.a = [{ ...missed, facts: { ...missed.facts, ageMs } }];
@@ -126,8 +140,9 @@ test('a lost block has no other incident as its cause, and an adapter for blocks
 	assert.equal(fixture.shown().at(-1).code, 'block-lost');
 });
 
-test('the misses of one fault are collected for half an hour, and each is named', async () => {
+test('the misses of a muted fault are collected for half an hour, and each is named', async () => {
 	const fixture = await AlertsFixture.settled();
+	mute(fixture);
 	fixture.alarms = { c: [params], a: [] };
 	await fixture.told();
 	const counts = [];

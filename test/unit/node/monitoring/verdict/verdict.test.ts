@@ -291,13 +291,14 @@ test('any other critical incident is a risk for the miners that it concerns, and
 });
 
 test('a few faulty sectors hide neither the cause nor the stakes of a fault that stops every proof', () => {
-	for (const code of ['infeasible', 'role-missing', 'sender-blocked', 'submission-stuck']) {
+	const times = { infeasible: 130, 'role-missing': 130, 'sender-blocked': 150, 'submission-stuck': 150 };
+	for (const [code, epochsLeft] of Object.entries(times)) {
 		const mesh = meshOf();
 		mesh.raise('chain', 'sectors-faulty', 'f01000', { powerBytes: 3, epochsLeft: 2000 });
 		mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, deadline: 0 });
 		assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'sectors-at-risk', powerBytes: 4, epochsLeft: 78 });
 		mesh.raise('chain', code, 'f01000');
-		assert.partialDeepStrictEqual(mesh.verdict(), { cause: code, powerBytes: POWER, epochsLeft: 78 });
+		assert.partialDeepStrictEqual(mesh.verdict(), { cause: code, powerBytes: POWER, epochsLeft });
 	}
 });
 
@@ -331,7 +332,7 @@ test('a silent Curio puts the next deadline at stake, and one that has never cal
 	assert.match(mesh.verdict().reason, /Curio has sent no request/);
 	mesh.raise('chain', 'sectors-at-risk', 'f01000', { powerBytes: 4, deadline: 0 });
 	mesh.raise('chain', 'requests-missing', 'f01000');
-	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'requests-missing', powerBytes: POWER, epochsLeft: 98 });
+	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'requests-missing', powerBytes: POWER, epochsLeft: 130 });
 });
 
 test('a watched miner is unknown, not at risk, while the mesh has no full node', () => {

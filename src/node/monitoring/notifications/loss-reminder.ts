@@ -1,0 +1,42 @@
+/** The incident that heads the daily reminder of lost power. Only receivers see it. */
+import { hash } from 'node:crypto';
+import { TEXTS } from '../../../domain/alarm-texts.ts';
+import { compareNames, countOf, powerText } from '../../../text/format.ts';
+import { minersText } from '../../../text/lists.ts';
+import { sectorsOf } from '../alarms/group.ts';
+import type { Incident } from '../alarms/incident.ts';
+
+export const REMINDER_ID: string = hash('sha256', 'sectors-faulty/all').slice(0, 16);
+
+/** Stands for the faulty sectors of these miners. */
+export function lostPowerOf(miners: string[]): Incident {
+	return {
+		id: REMINDER_ID,
+		code: 'sectors-faulty',
+		subject: 'all miners',
+		component: 'power',
+		severity: 'warning',
+		scope: 'mesh',
+		nodes: [],
+		miners,
+		summary: TEXTS['sectors-faulty'].title,
+		detail: '',
+		fix: '`poster-node alerts show --all` prints the fix for each miner. If the sectors are lost for good, `poster-node alerts ack sectors-faulty --for 30d` stops this reminder.',
+		sinceWallMs: 0,
+	};
+}
+
+export function reminderOf(faults: readonly Incident[]): Incident {
+	const miners = faults.map(({ subject }) => subject).sort(compareNames);
+	const count = sectorsOf(faults);
+	const powerBytes = faults.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
+	return {
+		...lostPowerOf(miners),
+		title: `Sectors are still faulty: ${minersText(miners)}`,
+		detail: `This is the daily reminder of ${countOf(count, 'faulty sector')} with ${powerText(powerBytes)} of power.`,
+		nodes: faults[0]?.nodes ?? [],
+		sinceWallMs: Math.min(...faults.map(({ sinceWallMs }) => sinceWallMs)),
+		count,
+		powerBytes,
+	};
+}
