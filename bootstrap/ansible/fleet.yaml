@@ -135,7 +135,7 @@
       ansible.builtin.command: "{{ fleet_cli | format('doctor') }}"
       register: fleet_after
       failed_when: >-
-        fleet_after.stdout == '' or
+        fleet_after.stdout is not search('"checks"') or
         (fleet_after.stdout | from_json).checks | selectattr('status', '==', 'fail') | map(attribute='check') |
         difference((fleet_before.stdout | from_json).checks | selectattr('status', '==', 'fail') | map(attribute='check')) != []
       until: fleet_after is success

@@ -28,7 +28,8 @@
         {{ fleet_first_cli | format('roster invite') }} --expires 1h
         --name {{ fleet_name | quote }} --roles {{ fleet_roles | join(',') | quote }}
         --site {{ poster_site | default(fleet_member.site | default('main')) | quote }}
-        --weight {{ fleet_member.weight | default(1) }} --miners {{ fleet_member.miners | default([]) | join(',') or 'all' }}
+        --weight {{ poster_weight | default(fleet_member.weight | default(1)) }}
+        --miners {{ [poster_miners | default(fleet_member.miners | default([]))] | flatten | join(',') | default('all', true) | quote }}
       delegate_to: "{{ poster_first }}"
       register: fleet_invitation
       changed_when: true
@@ -58,7 +59,12 @@
   rescue:
     - name: Show the error without the secrets
       ansible.builtin.fail:
-        msg: "{{ ansible_failed_result.stderr | default('The command did not run. Check the variables of this host.') }}"
+        msg: >-
+          {{ fleet_name }} has not joined.
+          {{ ansible_failed_result.stdout | default('') | regex_findall('^."error":.*') | join }}
+          {{ ansible_failed_result.stderr | default('Check the variables of this host.') }}
+          {{ 'Its roster entry was removed, so the next run takes the site, weight and miners from the inventory. It was '
+          ~ fleet_member | to_json if fleet_member != {} else '' }}
 
 - name: Show the notes of init
   ansible.builtin.debug:

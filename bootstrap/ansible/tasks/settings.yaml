@@ -55,4 +55,4 @@
 
     - name: Stop at the refused settings
       ansible.builtin.fail:
-        msg: "The node keeps its previous settings. {{ fleet_reload.stderr }}"
+        msg: "The node keeps its previous settings. {{ fleet_reload.stdout }}"

@@ -155,6 +155,12 @@ async function startFirstNode() {
 	await main.sh('SUDO_USER=lotus poster-node service --install; systemctl enable --now poster-node');
 }
 
+async function failJoin() {
+	const { outcome, output } = await play(oldArchive, { flags: ['--limit', 'gpu', '-e', 'poster_roles=chain'] });
+	assert.deepEqual(outcome, { ok: false, restarted: [] });
+	assert.match(output, /gpu has not joined.*--full-node/);
+}
+
 async function install() {
 	assert.deepEqual((await play(oldArchive)).outcome, { ok: true, restarted: ['disks', 'gpu', 'main'] });
 	if (landed === 0) await landDeadline();
@@ -219,11 +225,17 @@ async function failUpgrade() {
 	await landDeadline();
 }
 
-Object.assign(process.env, { ANSIBLE_HOME: join(folder, 'ansible'), ANSIBLE_PIPELINING: 'true', LC_ALL: 'C.UTF-8' });
+Object.assign(process.env, {
+	ANSIBLE_SSH_CONTROL_PATH_DIR: folder,
+	ANSIBLE_HOME: join(folder, 'ansible'),
+	ANSIBLE_PIPELINING: 'true',
+	LC_ALL: 'C.UTF-8',
+});
 try {
 	for (const [name, action] of Object.entries({
 		'ansible-lint accepts the playbook': lint,
 		'start a first node of release 0.8 by hand': startFirstNode,
+		'a failed join shows its advice': failJoin,
 		'the playbook installs two more': install,
 		'a second run changes nothing': () => repeat(oldArchive),
 		'an upgrade waits for each deadline, and pages nobody': upgrade,
