@@ -266,7 +266,7 @@ function addRoster({ flags, findings }: Survey, { network, miners }: Roster): vo
 function rosterSlots({ prover }: Config, roles: readonly Role[]): number {
 	if (!roles.includes('prover')) return 0;
 	const counts = [
-		...(prover?.slots ?? []).map(({ kind }) => (kind === 'gpu' ? 2 : 1)),
+		...(prover?.slots ?? []).filter(({ reserve }) => !reserve).map(({ kind }) => (kind === 'gpu' ? 2 : 1)),
 		...(prover?.external ?? []).map(({ concurrency }) => concurrency),
 	];
 	return Math.min(MAX_SLOTS, counts.reduce((sum, count) => sum + count, 0) || 1);
