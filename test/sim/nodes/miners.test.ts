@@ -65,7 +65,7 @@ test('miners, fees, full nodes and senders change without a restart', async (t) 
 	});
 	await t.test('a sender that no member can sign for comes with the command that goes back', async () => {
 		const { stdout } = await node.cli('roster', 'miner', 'sender', 'f01101', lent);
-		const back = ['roster', 'miner', 'sender', 'f01101', added];
+		const back = ['roster', 'miner', 'sender', 'f01101', added, '--home', node.home.paths.root];
 		assert.ok(stdout.includes(`To go back, run \`poster-node ${back.join(' ')}\``), stdout);
 		assert.doesNotMatch((await node.cli(...back)).stdout, /go back/);
 	});

@@ -195,7 +195,11 @@ function fixFor(situation: Situation, sectors: readonly number[], count: number)
 	if (copy === undefined) return unseenFix(situation);
 	const { node, path } = copy;
 	const inventory = copies.inventories.find(({ member }) => member.name === node);
-	if (inventory === undefined) return { advice: `Add the disks of ${node} to a storage node's paths.`, step: 'paths' };
+	if (inventory === undefined) {
+		const grant = `poster-node roster set ${node} --add-roles storage --add-miners ${situation.summary.miner}`;
+		const advice = `If the roster still lists ${node}, run \`${grant}\` on the operator's machine. Otherwise add the disks of ${node} to a storage node's paths.`;
+		return { advice, step: 'paths' };
+	}
 	if (inventory.outage !== null)
 		return { advice: `Start the node or its service on ${node}. If it is running, run \`poster-node doctor\` there.` };
 	const where = `${path ?? 'the storage'} on ${node}`;
