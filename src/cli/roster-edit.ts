@@ -70,12 +70,6 @@ export interface Edited extends Pick<Known, 'home' | 'node'> {
 /** Release 0.5 is the first that reads roster format 2. */
 const FORMAT_2_MINOR = 5;
 
-const ABSENT_ENTRIES: Readonly<Record<string, string>> = {
-	'roster-unknown-peer': 'member',
-	'roster-unknown-miner': 'miner',
-	'roster-unknown-operator': 'operator',
-};
-
 /** Delivers an edit and prints the result. */
 export async function changeRoster(options: SigningOptions, evolve: Edit['evolve'], what: string): Promise<void> {
 	const { json, text } = await editRoster(options, { evolve, what });
@@ -137,19 +131,6 @@ async function deliver(options: SigningOptions, { evolve, prepare }: Edit): Prom
 			if (!isPosterError(error, 'roster-older') || tries >= limits.rosterPeers) throw error;
 		}
 	}
-}
-
-/** Lets a removal be repeated. A name that this machine has never removed stays an error, because it may be mistyped. */
-export function removal(name: string, remove: Edit['evolve']): Edit['evolve'] {
-	return async (roster, context) => {
-		try {
-			return await remove(roster, context);
-		} catch (error) {
-			const kind = error instanceof PosterError && ABSENT_ENTRIES[error.code];
-			if (kind && (await openEditJournal(context.home.paths)).hasRemoved(kind, name)) return roster;
-			throw error;
-		}
-	};
 }
 
 async function saveEdit(home: Home, before: SignedRoster, after: SignedRoster): Promise<void> {

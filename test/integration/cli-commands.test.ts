@@ -106,7 +106,7 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 	[(home) => ['start', '--home', home, '--config', '/dev/zero'], 3, /not a regular file\n/],
 	[(home) => ['roster', 'network', '', '--home', home], 2, /Expected 1 to 64/],
 	[
-		(home) => ['roster', 'miner', 'add', 'f01000', '--home', home],
+		(home) => ['roster', 'miner', 'add', 'f01000', '--sender', SENDER, '--home', home],
 		3,
 		/f01000 is already in the roster\n.*miner sender/,
 	],

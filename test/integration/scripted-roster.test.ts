@@ -9,7 +9,7 @@ import { joinMesh } from '../../src/cli/commands/join.ts';
 import { editRoster } from '../../src/cli/roster-edit.ts';
 import { withChangedPeer } from '../../src/node/base/membership/roster-changes.ts';
 import { NOTHING_TO_DISCOVER, residentCli } from '../support/cli.ts';
-import { configured, found, succeeds } from '../support/founder.ts';
+import { configured, found, SENDER, succeeds } from '../support/founder.ts';
 import { nodeProcess } from '../support/node-process.ts';
 
 Object.assign(process.env, NOTHING_TO_DISCOVER);
@@ -50,19 +50,20 @@ test('a running node keeps parallel invitations, joins and edits', async (t) => 
 	assert.ok(peers.some(({ name }) => name === 'late') && peers.some(({ site }) => site === 'oslo'));
 });
 
-test('a repeated edit succeeds and makes no version, but a wrong name still fails', async (t) => {
-	const { home, roster, words } = await founded('repeated');
-	const twice = async (...lines: string[]) => {
-		for (const line of lines) {
-			const { version, hash, changed } = await roster(line);
-			assert.partialDeepStrictEqual(await roster(line), { version, hash, changed: false }, line);
-			assert.deepEqual([changed, (await roster('show')).hash], [true, hash], line);
-		}
-	};
-	await twice(add('a'), 'set a --roles storage,chain', 'remove a', 'network renamed');
-	await nodeProcess(t, home).started;
-	await twice('miner add f02000 --mode watch');
-	for (const line of ['remove b', 'miner remove f03000', 'miner add f02000 --mode shadow'])
-		assert.equal((await residentCli(...words(line))).code, 3, line);
-	await twice('miner remove f02000', `operator add spare --out ${root}/spare.key`, 'operator remove spare');
+test('a repeated edit makes no version, and keeps its released exit code', async () => {
+	const { roster, words } = await founded('repeated');
+	for (const [line, exit] of [
+		[add('a'), 3],
+		['set a --roles storage,chain', 0],
+		['remove a', 3],
+		['network renamed', 0],
+		['miner remove f01000', 3],
+		['miner add f02000', 3],
+		[`miner sender f02000 ${SENDER}`, 0],
+	] as const) {
+		const { hash, changed } = await roster(line);
+		const { code, stdout } = await residentCli(...words(line));
+		assert.deepEqual([changed, code, (await roster('show')).hash], [true, exit, hash], line);
+		if (exit === 0) assert.equal(JSON.parse(stdout).changed, false, line);
+	}
 });

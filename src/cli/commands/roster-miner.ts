@@ -14,7 +14,7 @@ import { usageError } from '../exit.ts';
 import type { SigningOptions } from '../operator.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 import { senderText } from '../render/roster.ts';
-import { changeRoster, type Edited, editRoster, type Known, removal, requireUpgradedMembers } from '../roster-edit.ts';
+import { changeRoster, type Edited, editRoster, type Known, requireUpgradedMembers } from '../roster-edit.ts';
 import { describeMode, setMode } from './mode.ts';
 
 interface AddOptions extends SigningOptions {
@@ -36,12 +36,7 @@ export async function rosterMinerAdd(options: AddOptions, miner: ActorId): Promi
 		throw usageError(`${mode} mode needs a sender`, 'Add --sender, or omit --mode.');
 	}
 	const edited = await editRoster(options, {
-		async evolve(roster) {
-			const isListed = roster.miners.some((entry) => entry.miner === miner && entry.sender === sender);
-			// A repeated command must not take back a mode that was set since.
-			const isSame = isListed && (!mode || mode === (await askMode(await connectControl(options.home), miner))?.mode);
-			return isSame ? roster : withMiner(roster, { miner, sender });
-		},
+		evolve: (roster) => withMiner(roster, { miner, sender }),
 		what: `added ${minerAddress(miner)}, which ${senderText({ miner, sender })}`,
 		// The mode goes first, so that no submitter has the miner without it.
 		async prepare() {
@@ -71,8 +66,7 @@ export async function rosterMinerSender(
 }
 
 export async function rosterMinerRemove(options: SigningOptions, miner: ActorId): Promise<void> {
-	const evolve = removal(minerAddress(miner), (roster) => withoutMiner(roster, miner));
-	await changeRoster(options, evolve, `removed ${minerAddress(miner)}`);
+	await changeRoster(options, (roster) => withoutMiner(roster, miner), `removed ${minerAddress(miner)}`);
 }
 
 export async function rosterMinerShow(options: CommonOptions, miner: ActorId): Promise<void> {

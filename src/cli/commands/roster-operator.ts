@@ -21,7 +21,7 @@ import { usageError } from '../exit.ts';
 import type { SigningOptions } from '../operator.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 import { type KeyRow, renderOperatorKeys } from '../render/roster.ts';
-import { editRoster, type Known, known, removal } from '../roster-edit.ts';
+import { editRoster, type Known, known } from '../roster-edit.ts';
 
 /** Settings that `roster operator remove` signs again at a time. Each takes a connection to the control API. */
 const SETTINGS_BATCH = 16;
@@ -51,15 +51,11 @@ export async function rosterOperatorAdd(options: AddOptions, name: string): Prom
 	const own = homePaths(options.home).operatorKey;
 	const file = options.id === undefined ? resolve(options.out ?? own) : null;
 	const created = Ed25519Identity.generate();
-	let id = options.id === undefined ? created.id : nodeId(options.id);
+	const id = options.id === undefined ? created.id : nodeId(options.id);
 	const { json, text } = await editRoster(options, {
 		what: `added the operator key ${name} (${id})`,
 		async evolve(roster, { home, operator }) {
-			const listed = operatorKeys(roster, home.operatorId).find((key) => key.name === name);
-			if (listed !== undefined && (file === null ? listed.id === id : await holds(file, listed.id))) {
-				id = listed.id;
-				return roster;
-			}
+			// A second try finds the file of the first.
 			if (file !== null && !(await holds(file, id))) await requireKeyTarget(home, file);
 			return withOperatorKey(roster, home.operatorId, { id, name }, operator);
 		},
@@ -78,17 +74,13 @@ export async function rosterOperatorAdd(options: AddOptions, name: string): Prom
 		file === own
 			? `Wrote ${file}. Commands on this machine now sign with it.`
 			: `Wrote ${file}. It controls the mesh, so keep it secret and off the mesh's machines.\nTo sign with it, add --operator-key FILE to a command.`;
-	printResult(options.json, { ...json, name, id, file }, () =>
-		file === null || !json.changed ? text : `${text}\n${note}`,
-	);
+	printResult(options.json, { ...json, name, id, file }, () => (file === null ? text : `${text}\n${note}`));
 }
 
 export async function rosterOperatorRemove(options: SigningOptions, idOrName: string): Promise<void> {
 	const { json, text } = await editRoster(options, {
 		what: `removed the operator key ${idOrName}`,
-		evolve: removal(idOrName, (roster, { home, operator }) =>
-			withoutOperatorKey(roster, home.operatorId, idOrName, operator),
-		),
+		evolve: (roster, { home, operator }) => withoutOperatorKey(roster, home.operatorId, idOrName, operator),
 		async prepare({ roster }, { node, operator }) {
 			const removed = removedKeys(roster).at(-1);
 			assert(removed !== undefined, 'the edit removes a key');

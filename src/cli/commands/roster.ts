@@ -3,7 +3,6 @@
 import { nodeId } from '../../domain/ids.ts';
 import type { RosterPeer } from '../../domain/roster.ts';
 import {
-	hasPeer,
 	isOutdated,
 	openInvitations,
 	type PeerChange,
@@ -16,7 +15,7 @@ import { usageError } from '../exit.ts';
 import type { SigningOptions } from '../operator.ts';
 import { type CommonOptions, printResult, printText } from '../output.ts';
 import { renderOperatorKeys, renderRoster } from '../render/roster.ts';
-import { changeRoster, known, removal } from '../roster-edit.ts';
+import { changeRoster, known } from '../roster-edit.ts';
 import { keyRows } from './roster-operator.ts';
 import { meshKeyLines, meshKeyStatus } from './rotate-key.ts';
 
@@ -60,11 +59,7 @@ export async function rosterShow(options: CommonOptions): Promise<void> {
 export async function rosterAdd(options: RosterAddOptions): Promise<void> {
 	const { id, name, site, weight, slots, roles, miners } = options;
 	const peer = { id: nodeId(id), name, site, weight, slots, roles, miners };
-	await changeRoster(
-		options,
-		(roster) => (hasPeer(roster, peer) ? roster : withPeer(roster, peer)),
-		`added ${name} (${id})`,
-	);
+	await changeRoster(options, (roster) => withPeer(roster, peer), `added ${name} (${id})`);
 }
 
 export async function rosterSet(options: SigningOptions & PeerChange, idOrName: string): Promise<void> {
@@ -81,8 +76,7 @@ export async function rosterSet(options: SigningOptions & PeerChange, idOrName: 
 }
 
 export async function rosterRemove(options: SigningOptions, idOrName: string): Promise<void> {
-	const evolve = removal(idOrName, (roster) => withoutPeer(roster, idOrName));
-	await changeRoster(options, evolve, `removed ${idOrName}`);
+	await changeRoster(options, (roster) => withoutPeer(roster, idOrName), `removed ${idOrName}`);
 	if (!options.json) printText('It still has the mesh key. To replace that key, run `poster-node roster rotate-key`.');
 }
 

@@ -13,7 +13,6 @@ export { openEditJournal } from '../base/membership/edit-journal.ts';
 export { type Invite, requireInviteTarget, writeInvite } from '../base/membership/invite.ts';
 export { editsOf, lostEdits, undoCommands } from '../base/membership/lost-edits.ts';
 export {
-	hasPeer,
 	inOneVersion,
 	type PeerChange,
 	requireMiner,

@@ -22,7 +22,6 @@ const Edit = z.object({
 		.transform(hex32),
 	entry: z.string(),
 	fields: z.array(z.string()).readonly(),
-	removed: z.string().exactOptional(),
 });
 const Loss = z.object({ entry: z.string(), what: z.string(), advice: z.string(), version: z.int(), wallMs: z.int() });
 const Content = z.object({ edits: z.array(Edit), losses: z.array(Loss) });
@@ -30,8 +29,6 @@ const Content = z.object({ edits: z.array(Edit), losses: z.array(Loss) });
 export interface EditJournal {
 	/** A loss ends when its entry is edited again, or after `limits.alarmMs`. */
 	losses(nowWallMs: number): readonly z.infer<typeof Loss>[];
-	/** `kind` is `member`, `miner` or `operator`. */
-	hasRemoved(kind: string, idOrName: string): boolean;
 	/** Call it before `after` is saved, so that a crash cannot hide a loss. Rejects `file-io`. */
 	replace(before: SignedRoster, after: SignedRoster, isOwn: boolean, nowWallMs: number): Promise<void>;
 }
@@ -45,10 +42,6 @@ export async function openEditJournal({ rosterEdits: path }: Pick<HomePaths, 'ro
 		content.losses.filter(({ wallMs }) => nowWallMs - wallMs < limits.alarmMs);
 	return {
 		losses,
-		hasRemoved: (kind, idOrName) =>
-			content.edits.some(
-				({ entry, removed }) => entry === `${kind}/${idOrName}` || (entry.startsWith(kind) && removed === idOrName),
-			),
 		async replace(before, after, isOwn, wallMs) {
 			if (!isOwn && content.edits.length + content.losses.length === 0) return;
 			// The rosters alone do not show that an edit of many entries, such as an import, was made from `before`.

@@ -14,8 +14,6 @@ export interface RosterEdit {
 	readonly hash: Hex32;
 	readonly entry: string;
 	readonly fields: readonly string[];
-	/** The entry's name, if the edit removed it. */
-	readonly removed?: string;
 }
 
 export interface LostEdit {
@@ -41,11 +39,7 @@ const ROTATE_AGAIN = 'Then run `poster-node roster rotate-key`, because that mem
 
 export function editsOf(before: SignedRoster, after: SignedRoster): readonly RosterEdit[] {
 	const { hash, roster } = after;
-	const [old, kept] = [entriesOf(before), entriesOf(after)];
-	return [...differences(before, after)].map(([entry, fields]) => {
-		const removed = !kept.has(entry) && old.get(entry)?.remove?.at(-1);
-		return { version: roster.version, hash, entry, fields, ...(removed && { removed }) };
-	});
+	return [...differences(before, after)].map(([entry, fields]) => ({ version: roster.version, hash, entry, fields }));
 }
 
 /** The entries that `edits` changed, and that lose those changes when `next` replaces `current`. */

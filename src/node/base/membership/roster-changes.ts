@@ -1,5 +1,4 @@
 /** Validated roster edits. Each returns the next version of the roster. */
-import { isDeepStrictEqual } from 'node:util';
 import { publicKeyOf } from '../../../adapters/identity/ed25519.ts';
 import { minerAddress } from '../../../codec/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
@@ -33,12 +32,6 @@ export function withPeer(roster: Roster, peer: RosterPeer): Roster {
 	}
 	const peers = [...roster.peers, ordered(roster, peer)].sort((a, b) => (a.id < b.id ? -1 : 1));
 	return { ...roster, version: roster.version + 1, peers };
-}
-
-/** True if the roster lists the member with exactly these values. Throws `roster-unknown-miner`. */
-export function hasPeer(roster: Roster, peer: RosterPeer): boolean {
-	const wanted = ordered(roster, peer);
-	return roster.peers.some((listed) => isDeepStrictEqual(listed, wanted));
 }
 
 /** Throws `roster-unknown-peer`, `roster-duplicate` or `roster-unknown-miner`. */
