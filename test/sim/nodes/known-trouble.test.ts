@@ -1,6 +1,7 @@
 /** Trouble that the operator knows of lasts for days, and must not keep paging. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { FAULTS } from '../whole/faults/index.ts';
 import { type Layout, range } from '../whole/layout.ts';
 import { commit, deleteFiles, loseForGood, markFaulty, store } from '../whole/sectors.ts';
 import { World } from '../whole/world.ts';
@@ -64,7 +65,7 @@ test('a held proof that then does not land pages before the close', async () => 
 	using world = await withDeadServer(provider({ due: [1, 30], per: 4 }), [2, 3, 6, 7]);
 	const { close } = world.chain.deadline(1000, 1);
 	await world.runTo(close - 13);
-	world.chain.fullNodes[0].answers.MpoolPush = { error: { code: 1, message: 'refused' } };
+	await FAULTS['base-fee-spike'].inject(world, 'chain');
 	await world.runTo(close - 5);
 	assert.ok(pages(world, close - 13).length > 0);
 	const { incidents } = await world.machine('chain-1').get('/alerts');
@@ -92,7 +93,7 @@ test('three sectors that are lost for good send one warning a day after their ac
 	assert.deepEqual(await states(world), ['safe', 'safe', 'safe']);
 	assert.deepEqual(
 		fired(world, from).map(({ text }) => text.split('\n')[0]),
-		['[warning] Sectors are still faulty: f01000, f01001, f01002'],
+		['[warning] Sectors are still faulty: f01000, f01001 and f01002'],
 	);
 	markFaulty(world, 1001, [4]);
 	const page = await world.until('a page about the growth', () => pages(world, from)[0], 15);

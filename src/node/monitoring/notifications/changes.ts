@@ -138,7 +138,7 @@ export class Changes {
 			const incident = lead === undefined ? old.incident : { ...incidentOf(ledBy(lead, heard), old), severity };
 			this.firing.push({ ...old, incident, consequences: heard.filter((one) => one !== lead) });
 		}
-		const why = this.#isWanted(heard) ? this.#whyAgain(old, heard) : undefined;
+		const why = this.#isWanted(heard) ? this.#whyAgain(old, heard, group) : undefined;
 		switch (this.#stateOf(old, group, lead, why)) {
 			case 'outdated':
 				this.#news.push({ listed: ledBy(lead as Incident, heard), old, why });
@@ -172,7 +172,7 @@ export class Changes {
 		return isSilenced || isAccepted ? 'dormant' : 'open';
 	}
 
-	#whyAgain(old: ReceiptBody, heard: readonly Incident[]): Notification['why'] {
+	#whyAgain(old: ReceiptBody, heard: readonly Incident[], group: readonly Incident[]): Notification['why'] {
 		const [told, { delays }] = [announcementOf(old), this.#mesh];
 		const own = heard.find(({ id }) => id === told.id);
 		const isBack = old.leftFaults && own !== undefined && own.sinceWallMs > told.wallMs;
@@ -185,7 +185,7 @@ export class Changes {
 		if (heard.some(isThreat))
 			return old.quiet || ageMs >= delays.repeatMs || (hasReturned && isDue) ? 'reminder' : undefined;
 		// The daily reminder covers lost power, and with it a cause that threatens no more.
-		return old.quiet && heard.some(needsRepair) && !heard.some(isAftermath) ? 'reminder' : undefined;
+		return old.quiet && heard.some(needsRepair) && !group.some(isAftermath) ? 'reminder' : undefined;
 	}
 
 	/** One warning a day lists the lost power of all miners. */

@@ -101,8 +101,11 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		return costly.length === 0 ? NO_STAKES : stakesOf(path, epoch, costly, lost);
 	};
 	const dangers = [...new Set([...threats, ...doubts.flatMap((one) => one.incidents ?? [])])];
-	const stakesOfFaults = (ids: readonly string[]): Stakes =>
-		stakesWith(dangers.filter((one) => ids.includes(one.id) || ids.includes(faultOf(one, byId).id)));
+	const stakesOfFaults = (ids: readonly string[]): Stakes => {
+		const own = dangers.filter((one) => ids.includes(one.id) || ids.includes(faultOf(one, byId).id));
+		// A miner's faulty sectors are one incident, which also counts the losses of other faults.
+		return stakesWith(own.every(isAftermath) ? own : own.filter((one) => !isAftermath(one)));
+	};
 	const urgent = mostUrgent(
 		threats.filter((one) => faultOf(one, byId) === one),
 		stopping,

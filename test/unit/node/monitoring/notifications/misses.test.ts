@@ -30,6 +30,16 @@ test('a miss that nothing has announced is notified with its cause and its cost'
 	assert.match(notificationText(fixture.last[0]), /cost 128 GiB of power.*\nCaused by: A parameter file is unusable/);
 });
 
+test('a miss is news if its cause has announced less than all proofs', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.rate = (one) => one;
+	fixture.alarms.c = [params];
+	await fixture.told();
+	fixture.alarms.a = [missed];
+	assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
+	assert.equal(fixture.last[0].cause.code, params.code);
+});
+
 test('a miss resolves nothing until the power has returned', async () => {
 	for (const kind of ['webhook', 'alertmanager']) {
 		for (const warning of [atRisk, alarm('infeasible', 'capacity'), ofDeadline('nothing-left-to-prove')]) {
