@@ -18,7 +18,7 @@ import { isSigner, landingEpochs, mayLand, rankForMessage, rankStep } from './tu
 const GAP_EPOCHS = 2;
 
 /**
- * If the sender's next message has waited too long, replaces one pending message, lowest nonce first. Each version has
+ * If the mesh's first message has waited too long, replaces one pending message, lowest nonce first. Each version has
  * a few epochs to land, fewer near the close.
  */
 export function replaceStuck(state: SubmissionContext, view: ChainView, sender: Sender): void {
@@ -38,7 +38,9 @@ export function replaceStuck(state: SubmissionContext, view: ChainView, sender: 
 		raiseAlarm(state, 'submission-stuck', stuckSubject(first), { miner: minerAddress(view.miner), ...facts });
 		updateAlarm(state, 'submission-stuck', stuckSubject(first), facts);
 	}
-	if (first.nonce !== view.sender.nonce) return;
+	// The mesh cannot take the nonces of a lender's messages, but its bid pays for them too: a block producer ranks a
+	// sender's messages together (Lotus `createMessageChains`). No bid helps behind a gap.
+	if (first.nonce !== view.sender.nonce && (!isBorrowed(view) || gap !== null)) return;
 	if (sender.busy !== null || view.epoch - sender.replaceFailedEpoch < limits.turnEpochs) return;
 	const isSlow = isQueueTooSlow(state, view, pending);
 	for (const message of pending.filter(({ nonce }) => mayUseNonce(state, view, nonce))) {
