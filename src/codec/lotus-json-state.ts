@@ -107,10 +107,9 @@ export function deadlineInfoToJson(info: DeadlineInfo): JsonObject {
 
 export function deadlinesFromJson(value: unknown, path = 'deadlines'): readonly DeadlineState[] {
 	return readList(value, path).map((deadline, i) => {
-		const { PostSubmissions, DisputableProofCount } = readObject(deadline, `${path}[${i}]`);
+		const { PostSubmissions } = readObject(deadline, `${path}[${i}]`);
 		return {
 			postSubmissions: fieldFromJson(PostSubmissions, `${path}[${i}].PostSubmissions`),
-			disputableProofCount: readInteger(DisputableProofCount, `${path}[${i}].DisputableProofCount`),
 		};
 	});
 }
@@ -119,12 +118,14 @@ export function partitionsFromJson(value: unknown, path = 'partitions'): readonl
 	return readList(value, path).map((partition, i) => {
 		const json = readObject(partition, `${path}[${i}]`);
 		const field = (name: string): Bitfield => fieldFromJson(json[name], `${path}[${i}].${name}`);
+		const [live, faulty] = [field('LiveSectors'), field('FaultySectors')];
+		// A proof needs neither all sectors nor the active ones.
 		return {
-			all: field('AllSectors'),
-			faulty: field('FaultySectors'),
+			all: 'AllSectors' in json ? field('AllSectors') : live,
+			faulty,
 			recovering: field('RecoveringSectors'),
-			live: field('LiveSectors'),
-			active: field('ActiveSectors'),
+			live,
+			active: 'ActiveSectors' in json ? field('ActiveSectors') : live.subtract(faulty),
 		};
 	});
 }
@@ -142,19 +143,18 @@ export function partitionToJson(partition: PartitionState): JsonObject {
 export function sectorsFromJson(value: unknown, path = 'sectors'): readonly SectorOnChain[] {
 	return readList(value, path).map((sector, i) => {
 		const json = readObject(sector, `${path}[${i}]`);
-		const { SectorNumber, SealProof, SealedCID, SectorKeyCID, Expiration } = json;
+		const { SectorNumber, SealedCID, SectorKeyCID, Expiration } = json;
 		const updated = SectorKeyCID !== null && SectorKeyCID !== undefined;
 		// An update sets PowerBaseEpoch (builtin-actors `update_existing_sector_info`), and so does an extension.
 		const since = updated ? 'PowerBaseEpoch' : 'Activation';
 		const sealedCid = cidFromJson(SealedCID, `${path}[${i}].SealedCID`);
 		return {
 			number: sectorNumber(readInteger(SectorNumber, `${path}[${i}].SectorNumber`)),
-			sealProof: readInteger(SealProof, `${path}[${i}].SealProof`),
 			sealedCid,
 			commR: at(`${path}[${i}].SealedCID`, 'the CID of a sealed sector', SealedCID, () => commROfSealedCid(sealedCid)),
 			updated,
-			replicaEpoch: readInteger(json[since], `${path}[${i}].${since}`),
-			expiration: readInteger(Expiration, `${path}[${i}].Expiration`),
+			replicaEpoch: optionalEpoch(json[since]),
+			expiration: optionalEpoch(Expiration),
 		};
 	});
 }
@@ -195,6 +195,11 @@ export function lookupFromJson(value: unknown, path = 'lookup'): MessageLookup {
 		tipSet: tipSetKeyFromJson(TipSet, `${path}.TipSet`),
 		height: epoch(readInteger(Height, `${path}.Height`)),
 	};
+}
+
+/** A proof does not need this epoch, so a full node that drops or changes the field must not cost a deadline. */
+function optionalEpoch(value: unknown): number {
+	return typeof value === 'number' && Number.isSafeInteger(value) ? Math.max(0, value) : 0;
 }
 
 function fieldFromJson(value: unknown, path: string): Bitfield {

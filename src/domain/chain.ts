@@ -68,7 +68,6 @@ export function openDeadline(info: DeadlineInfo): DeadlineInfo {
 export interface DeadlineState {
 	/** Partitions proven in the deadline that is open now. Emptied at close, or one tipset later after a null round. */
 	readonly postSubmissions: Bitfield;
-	readonly disputableProofCount: number;
 }
 
 export interface PartitionState {
@@ -88,12 +87,12 @@ export function isSamePartitions(a: readonly PartitionState[], b: readonly Parti
 
 export interface SectorOnChain {
 	readonly number: SectorNumber;
-	readonly sealProof: number;
 	readonly sealedCid: CidText;
 	readonly commR: Hex32;
 	readonly updated: boolean;
-	/** When the chain accepted the present replica, or later if an updated sector was extended. 0 for a genesis sector. */
+	/** When the chain accepted the present replica, or later if an updated sector was extended. 0 for a genesis sector, or if unknown. */
 	readonly replicaEpoch: number;
+	/** 0 if unknown. */
 	readonly expiration: number;
 }
 

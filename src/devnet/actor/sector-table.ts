@@ -2,16 +2,20 @@
 import type { SectorOnChain } from '../../domain/chain.ts';
 import { sectorNumber } from '../../domain/ids.ts';
 
+export interface SealedSector extends SectorOnChain {
+	readonly sealProof: number;
+}
+
 /** `count` consecutive sectors that differ from `first` only in their number. */
 export interface SectorRange {
-	readonly first: SectorOnChain;
+	readonly first: SealedSector;
 	readonly count: number;
 }
 
 /** Ascending and disjoint. */
 export type SectorTable = readonly SectorRange[];
 
-export function findSector(table: SectorTable, number: number): SectorOnChain | undefined {
+export function findSector(table: SectorTable, number: number): SealedSector | undefined {
 	let low = 0;
 	let high = table.length;
 	while (low < high) {

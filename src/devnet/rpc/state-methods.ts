@@ -7,10 +7,10 @@ import { cidToJson } from '../../codec/lotus-json.ts';
 import { deadlineInfoToJson, partitionToJson } from '../../codec/lotus-json-state.ts';
 import { bitfieldToJson } from '../../codec/rle-plus.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
-import type { SectorOnChain } from '../../domain/chain.ts';
 import { cidText } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { StateBlocks } from '../actor/blocks.ts';
+import type { SealedSector } from '../actor/sector-table.ts';
 import { findSector, type SectorTable } from '../actor/sector-table.ts';
 import {
 	activeSectors,
@@ -196,7 +196,7 @@ function baseInfo(node: FullNode, at: TipSetNode, text: string, epoch: number): 
 }
 
 /** Draws one active sector for WinningPoSt. */
-function winningSector(miner: Miner, beacon: Uint8Array, epoch: number): SectorOnChain {
+function winningSector(miner: Miner, beacon: Uint8Array, epoch: number): SealedSector {
 	const active = [...unionOf(allPartitions(miner).map(activeSectors))];
 	const entropy = encodeCbor(addressBytes(parseAddress(`f0${miner.id}`)));
 	const drawn = Buffer.from(hexToBytes(draw(drawTag.winningPost, digestOf(beacon), epoch, entropy)));
@@ -212,7 +212,7 @@ function allPartitions({ deadlines }: Miner): readonly Partition[] {
 	return deadlines.flatMap((deadline: Deadline) => deadline.partitions);
 }
 
-function sectorOf(sectors: SectorTable, number: number): SectorOnChain {
+function sectorOf(sectors: SectorTable, number: number): SealedSector {
 	const sector = findSector(sectors, number);
 	if (sector === undefined) throw new RpcError(`failed to load sectors: can't find sector ${number}`);
 	return sector;

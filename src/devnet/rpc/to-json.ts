@@ -3,10 +3,10 @@ import { writeBytes } from '../../codec/json-read.ts';
 import { cidToJson, messageToJson, signedMessageToJson, tipSetKeyToJson } from '../../codec/lotus-json.ts';
 import { messageCid, signedMessageCid } from '../../codec/message.ts';
 import { bitfieldToJson } from '../../codec/rle-plus.ts';
-import type { SectorOnChain } from '../../domain/chain.ts';
 import { attoFil } from '../../domain/ids.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import type { Receipt } from '../actor/apply.ts';
+import type { SealedSector } from '../actor/sector-table.ts';
 import type { Deadline, Miner } from '../actor/state.ts';
 import type { BlockHeader } from '../chain/block.ts';
 import type { BeaconEntry } from '../chain/randomness.ts';
@@ -81,7 +81,7 @@ export function deadlineToJson({ posted, closed }: Deadline): object {
 	};
 }
 
-export function sectorToJson(sector: SectorOnChain): object {
+export function sectorToJson(sector: SealedSector): object {
 	return {
 		SectorNumber: sector.number,
 		SealProof: sector.sealProof,

@@ -49,7 +49,6 @@ test('a submitted partition shows in the state of its deadline', () => {
 	assert.equal(deadlines.length, 48);
 	assert.deepEqual([...(deadlines[1]?.postSubmissions ?? [])], [0]);
 	assert.deepEqual([...(deadlines[0]?.postSubmissions ?? [])], []);
-	assert.equal(state.deadlinesFromJson(result('243'))[1]?.disputableProofCount, 1);
 });
 
 test('a replica dates from its activation, or from the update that replaced it', () => {
@@ -63,8 +62,8 @@ test('a replica dates from its activation, or from the update that replaced it',
 test('sectors, miner info, actors and lookups have their recorded values', () => {
 	const sectors = state.sectorsFromJson(result('016'));
 	assert.deepEqual(
-		sectors.map(({ number, sealProof, updated }) => [number, sealProof, updated]),
-		[0, 1, 2, 3, 4, 5].map((number) => [number, 5, false]),
+		sectors.map(({ number, updated }) => [number, updated]),
+		[0, 1, 2, 3, 4, 5].map((number) => [number, false]),
 	);
 	assert.deepEqual(state.sectorsFromJson(result('019')), []);
 	assert.deepEqual(state.minerInfoFromJson(result('026')), {
@@ -117,4 +116,17 @@ test('deeply nested JSON is rejected without a stack overflow', () => {
 	const deep: unknown = JSON.parse(`${'['.repeat(5_000)}${']'.repeat(5_000)}`);
 	assert.throws(() => state.tipSetFromJson(deep), badJson);
 	assert.throws(() => state.headChangesFromJson([{ Type: deep, Val: null }]), badJson);
+});
+
+test('a full node may leave out the fields that a proof does not need', () => {
+	const only = (list: unknown, ...names: string[]) =>
+		(list as object[]).map((one) => Object.fromEntries(names.map((name) => [name, one[name]])));
+	const inputs = (json: unknown) => only(state.sectorsFromJson(json), 'number', 'commR', 'updated');
+	assert.deepEqual(inputs(only(result('016'), 'SectorNumber', 'SealedCID')), inputs(result('016')));
+	assert.equal(state.deadlinesFromJson(only(result('243'), 'PostSubmissions')).length, 48);
+	const [partition] = state.partitionsFromJson([
+		{ LiveSectors: [0, 3], FaultySectors: [0, 1], RecoveringSectors: [0] },
+	]);
+	assert.deepEqual([partition.all.size, ...partition.active], [3, 1, 2]);
+	assert.throws(() => state.sectorsFromJson(only(result('016'), 'SectorNumber')), /SealedCID/);
 });

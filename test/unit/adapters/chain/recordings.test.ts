@@ -154,9 +154,8 @@ const methods: Record<string, Replayed> = {
 	StateMinerDeadlines: {
 		call: ([miner, key]) => chain.deadlines(id(miner), at(key)),
 		expect: (value) =>
-			(value as Json[]).map(({ PostSubmissions, DisputableProofCount }) => ({
+			(value as Json[]).map(({ PostSubmissions }) => ({
 				postSubmissions: bitfieldFromJson(PostSubmissions),
-				disputableProofCount: DisputableProofCount,
 			})),
 	},
 	StateMinerPartitions: {
@@ -181,7 +180,6 @@ const methods: Record<string, Replayed> = {
 				const digest = base32Tail(text);
 				return {
 					number: json['SectorNumber'],
-					sealProof: json['SealProof'],
 					sealedCid: text,
 					commR: digest,
 					updated: false,

@@ -93,7 +93,7 @@ test('Venus: deadlines, partitions and sectors are read', async () => {
 	const current = { currentEpoch: 531, periodStart: 154, index: 6, open: 514, close: 574, challenge: 494 };
 	assert.partialDeepStrictEqual(await replay(() => chain.provingDeadline(MINER, AT), '005'), current);
 	const deadlines = await replay(() => chain.deadlines(MINER, AT), '006');
-	assert.deepEqual([deadlines.length, deadlines[0].disputableProofCount, ...deadlines[6].postSubmissions], [48, 1, 0]);
+	assert.deepEqual([deadlines.length, ...deadlines[6].postSubmissions], [48, 0]);
 	const [{ all, faulty, recovering, active }] = await replay(
 		() => chain.partitions(MINER, deadlineIndex(1), AT),
 		'007',
@@ -104,7 +104,6 @@ test('Venus: deadlines, partitions and sectors are read', async () => {
 		await replay(() => chain.sectors(MINER, Bitfield.of([0, 1]), AT), '010'),
 		venus('010').response.result.map(({ SealedCID }, number) => ({
 			number,
-			sealProof: 5,
 			sealedCid: SealedCID['/'],
 			updated: false,
 		})),
