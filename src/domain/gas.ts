@@ -4,15 +4,17 @@
  */
 
 import { Bitfield } from './bitfield.ts';
-import type { SectorOnChain } from './chain.ts';
+import type { PartitionState, SectorOnChain } from './chain.ts';
 import { limits } from './limits.ts';
 
 /** Lotus sets a gas limit this far above the gas used. */
 const OVERESTIMATION = 1.25;
 const BLOCK_GAS_LIMIT = 10_000_000_000;
 const EPOCHS_PER_DAY = 2_880;
-/** Every proof decodes and writes the partition's bitfields. */
+/** Every proof decodes and writes the bitfields of all partitions in its tree node. */
 const RUN_GAS = 10_000;
+/** builtin-actors `DEADLINE_PARTITIONS_AMT_BITWIDTH` is 3. */
+const PARTITIONS_PER_NODE = 8;
 /** The actor loads sectors from a tree of width 32. */
 const LOAD = { leaf: 1_200_000, branch: 500_000, sector: 20_000 };
 const RETRACTION = { first: 1_000_000, sector: 35_000 };
@@ -29,6 +31,8 @@ export interface PartitionShape {
 	readonly expiryDays: number;
 	/** The same for the sectors that its next proof recovers, if they are known. */
 	readonly recoveryDays?: number;
+	/** Its `storedRuns`, if its neighbours are known. */
+	readonly runs?: number;
 }
 
 type Expiring = Pick<SectorOnChain, 'number' | 'expiration'>;
@@ -45,11 +49,13 @@ export interface ProofEffects {
 
 /** `sectors` are the partition's due sectors, including the skipped ones. */
 export function proofGas(sectors: Bitfield, shape: PartitionShape, effects: ProofEffects = {}): number {
-	const { size, expiryDays, recoveryDays = expiryDays } = shape;
+	const { size, expiryDays, recoveryDays = expiryDays, runs = 0 } = shape;
 	const { faults = 0, retracted = Bitfield.empty, recovered = Bitfield.empty } = effects;
 	const powerChange = (count: number, days: number): number =>
 		count === 0 ? 0 : POWER_CHANGE.first + POWER_CHANGE.day * Math.min(count, days) + POWER_CHANGE.sector * count;
-	let gas = RUN_GAS * sectors.runCount + powerChange(typeof faults === 'number' ? faults : faults.size, expiryDays);
+	let gas =
+		RUN_GAS * Math.max(runs, sectors.runCount) +
+		powerChange(typeof faults === 'number' ? faults : faults.size, expiryDays);
 	if (retracted.size > 0) gas += RETRACTION.first + RETRACTION.sector * retracted.size;
 	if (recovered.size > 0)
 		gas +=
@@ -63,6 +69,23 @@ export function proofGas(sectors: Bitfield, shape: PartitionShape, effects: Proo
 export function shapeOf(size: number, listed: readonly Expiring[], recovering: Bitfield): PartitionShape {
 	const recovered = listed.filter(({ number }) => recovering.has(number));
 	return { size, expiryDays: countDays(listed), recoveryDays: countDays(recovered) };
+}
+
+/** The runs of sector numbers that the actor rewrites with the deadline's partition `index`. */
+export function storedRuns(partitions: readonly PartitionState[], index: number): number {
+	const first = index - (index % PARTITIONS_PER_NODE);
+	return partitions.slice(first, first + PARTITIONS_PER_NODE).reduce((sum, one) => sum + runsOf(one), 0);
+}
+
+/** Funds are checked at every head, and an unchanged partition keeps its identity. */
+const countedRuns = new WeakMap<PartitionState, number>();
+
+function runsOf(partition: PartitionState): number {
+	const { all, live, faulty, recovering } = partition;
+	const runs =
+		countedRuns.get(partition) ?? all.runCount + all.subtract(live).runCount + faulty.runCount + recovering.runCount;
+	countedRuns.set(partition, runs);
+	return runs;
 }
 
 function countDays(sectors: readonly Expiring[]): number {

@@ -6,7 +6,7 @@ import type { Facts } from '../../../domain/alarms.ts';
 import type { PartitionState, TipSet } from '../../../domain/chain.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type Expense, filText, findShortfall, max, STAYS_FAULTY } from '../../../domain/fees.ts';
-import { type PartitionShape, proofGas } from '../../../domain/gas.ts';
+import { type PartitionShape, proofGas, storedRuns } from '../../../domain/gas.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Gas } from '../../../domain/message.ts';
@@ -129,10 +129,11 @@ export class FundsWatch {
 		const { health } = this.#ports;
 		const summary = health.summaries().find(({ minerId }) => minerId === miner);
 		const proofs = (health.state(miner)?.deadlines ?? []).flatMap((deadline) =>
-			deadline.partitions.flatMap((partition) => {
+			deadline.partitions.flatMap((partition, index) => {
 				if (partition.live.size === 0) return [];
 				const shape = this.#shapes.known(miner, partition) ?? { size: partition.all.size, expiryDays };
-				return nextProofOf(deadline, partition, shape, summary?.deadlines[deadline.index]?.atRisk ?? 0);
+				const runs = storedRuns(deadline.partitions, index);
+				return nextProofOf(deadline, partition, { ...shape, runs }, summary?.deadlines[deadline.index]?.atRisk ?? 0);
 			}),
 		);
 		return proofs.sort((a, b) => b.gas - a.gas);

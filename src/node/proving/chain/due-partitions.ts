@@ -6,7 +6,7 @@
 import type { Manifest } from '../../../codec/manifest.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState, SectorOnChain, TipSetKey } from '../../../domain/chain.ts';
-import { type PartitionShape, shapeOf } from '../../../domain/gas.ts';
+import { type PartitionShape, shapeOf, storedRuns } from '../../../domain/gas.ts';
 import {
 	type ActorId,
 	type DeadlineIndex,
@@ -48,6 +48,7 @@ interface Wanted {
 	readonly key: string;
 	readonly index: PartitionIndex;
 	readonly size: number;
+	readonly runs: number;
 	readonly recovering: Bitfield;
 	readonly toProve: Bitfield;
 }
@@ -141,6 +142,7 @@ export class DuePartitions {
 			key: `${miner}/${openEpoch}/${deadline}/${index}`,
 			index: partitionIndex(index),
 			size: state.all.size,
+			runs: storedRuns(partitions, index),
 			recovering: state.recovering,
 			toProve: select(state),
 		}));
@@ -158,7 +160,7 @@ export class DuePartitions {
 			const some = partitions.slice(from, from + CHAIN_PARTITIONS_PER_CALL);
 			const union = some.reduce((all, { toProve }) => all.union(toProve), Bitfield.empty);
 			const sectors = await this.#chain.sectors(miner, union, at);
-			for (const { key, index, size, toProve, recovering } of some) {
+			for (const { key, index, size, runs, toProve, recovering } of some) {
 				const own = sectors.filter(({ number }) => toProve.has(number));
 				const manifest = manifestOf(own);
 				const root = await this.#book.put(manifest);
@@ -168,7 +170,7 @@ export class DuePartitions {
 					recovering,
 					due: { partition: index, sectorCount: manifest.length, sectorRoot: root },
 					newSectors: newSectorsOf(own, openEpoch),
-					shape: shapeOf(size, own, recovering),
+					shape: { ...shapeOf(size, own, recovering), runs },
 				};
 				this.#known.set(key, known);
 				found.set(key, known);

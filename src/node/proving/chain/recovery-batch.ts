@@ -31,9 +31,14 @@ export function recoveringProofGas(
 	{ all, live, faulty, recovering }: Omit<PartitionState, 'active'>,
 	declared: Bitfield,
 	listed: readonly SectorOnChain[],
+	runs: number = 0,
 ): number {
 	const recovered = recovering.union(declared);
-	return proofGas(live.subtract(faulty).union(recovered), shapeOf(all.size, listed, recovered), { recovered });
+	return proofGas(
+		live.subtract(faulty).union(recovered),
+		{ ...shapeOf(all.size, listed, recovered), runs },
+		{ recovered },
+	);
 }
 
 /** Merges pairwise, because adding hundreds of scattered sets one by one takes quadratic time. */

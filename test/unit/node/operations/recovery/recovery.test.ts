@@ -213,7 +213,7 @@ test('after a lost disk, both funds alarms name what the real actor charges, fro
 		({ name }) => name === '74 of 2349 sectors, stride 1, 60 expiry days',
 	);
 	const { ports, world } = setup({});
-	const partitions = [{ all: sectors, live: sectors, faulty: Bitfield.empty }];
+	const partitions = [{ all: sectors, live: sectors, faulty: Bitfield.empty, recovering: Bitfield.empty }];
 	ports.health.state = () => ({ deadlines: [{ index: 0, partitions }] });
 	let reads = 0;
 	ports.chain.sectors = async () => {
@@ -254,4 +254,12 @@ test('a batch keeps to the limits on partitions, sectors and bytes', () => {
 	);
 	assert.equal(batch(10, 25_000).length, 5);
 	assert.ok(encodeDeclarations(batch(10, 25_000)).length <= RECOVERY_BYTES);
+});
+
+test('two miners with faults in the same deadline are both checked', async () => {
+	const { world, ports } = setup({ faulty: [20], bad: [20] });
+	ports.core.chainView = (miner) => ({ ...world.view, miner });
+	const automatic = new AutomaticRecovery(ports);
+	for (const miner of [MINER, MINER + 1]) await automatic.run(miner, 0, signal);
+	assert.deepEqual(world.checked, [20, 20]);
 });

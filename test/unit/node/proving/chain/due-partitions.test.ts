@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import type { PartitionState, SectorOnChain, TipSet, TipSetKey } from '../../../../../src/domain/chain.ts';
+import { proofGas } from '../../../../../src/domain/gas.ts';
 import { actorId, cidText, deadlineIndex, type Hex32, hex32, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { type EffectParts, Effects } from '../../../../../src/node/compose/effects.ts';
@@ -132,4 +133,35 @@ test('concurrent view reads do not drop partitions from a dry run', async () => 
 		due.map(({ partition: index }) => index),
 		states[HEAD]?.map((_, index) => index),
 	);
+});
+
+test('a sector that is terminated after the challenge leaves the job', async () => {
+	const { states, newProcess, read } = setup({ [HEAD]: [partition(0)] });
+	const partitions = newProcess();
+	await read(partitions, []);
+	states[HEAD] = [{ ...partition(0), live: Bitfield.of([1, 3]), active: Bitfield.of([1, 3]) }];
+	const due = await read(partitions, []);
+	assert.equal(due[0].sectorCount, 2);
+	assert.deepEqual(due, await read(newProcess(), []));
+});
+
+test('the predicted gas limit covers what proofs beside scattered partitions used on mainnet', async () => {
+	// Plain proofs of April 2023: the gas used, the partition, and the runs of each partition's live and terminated sectors.
+	for (const [used, index, liveRuns, terminatedRuns] of [
+		[40_744_857, 4, [375, 557, 221, 357, 168], []],
+		[29_638_203, 0, [225, 213, 303], []],
+		[58_146_013, 3, [1324, 1315, 0, 705], [0, 25, 767]],
+	] as const) {
+		const scattered = (from: number, length = 0) => Bitfield.of(Array.from({ length }, (_, i) => from + 2 * i));
+		const states = liveRuns.map((runs, i) => {
+			const live = scattered(10_000 * i, runs);
+			return { ...partition(0), live, active: live, all: live.union(scattered(10_000 * i + 5_000, terminatedRuns[i])) };
+		});
+		const { newProcess, read } = setup({ [HEAD]: states });
+		const partitions = newProcess();
+		const due = (await read(partitions, [])).filter((one) => one.partition === index);
+		const { shapes } = partitions.sectorSets({ miner: 1001, deadline: 0, openEpoch: OPEN } as DueQuery, due);
+		const ratio = proofGas(states[index].live, shapes[0]) / used;
+		assert.ok(ratio > 1.1 && ratio < 1.6, `${ratio} times ${used}`);
+	}
 });
