@@ -99,7 +99,7 @@ export interface ProofOutput {
 
 /**
  * A GPU or CPU slot that runs one job at a time. `prove` rejects with:
- * - `prover-crashed`: the worker died. meta.ownEngine is set if post-prover may be the cause.
+ * - `prover-crashed`: the worker died.
  * - `prover-failed`: the worker refused the job.
  * - `prover-cancelled`: within 1 s of an abort. If the abort reason is `prover-hung`, the worker has by then dropped
  * the job or exited, or the slot is out of service.

@@ -91,7 +91,7 @@ async function setUp() {
 	);
 	const prove = (item: WorkItem, slot: string): Promise<void> => {
 		const patience = { attempts: 0, spareMs: Number.MAX_SAFE_INTEGER };
-		return proving.prove({ type: 'prove', work: item, slot, skipped: Bitfield.empty, stock: false, ...patience });
+		return proving.prove({ type: 'prove', work: item, slot, skipped: Bitfield.empty, ...patience });
 	};
 	const failures = (): string[] =>
 		events.flatMap((event) => (event.type === 'prove-failed' ? [`${event.slot} ${event.code}`] : []));

@@ -114,7 +114,6 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 
 	async #prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
 		const answer = Promise.withResolvers<ProofOutput>();
-		const isOwnEngine = (): boolean => job.stock !== true && OWN_ENGINE_SETTINGS.has(native.hello['engine']);
 		/** Resolves if the worker stays alive after a cancel, because the job was not running. */
 		const idle = Promise.withResolvers<void>();
 		// It may reject before it is awaited.
@@ -129,7 +128,7 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 					else if (!booleanField(frame.header, 'exits')) idle.resolve();
 				},
 				lost: (cause) => {
-					const error = lost(cause, isOwnEngine());
+					const error = lost(cause);
 					answer.reject(error);
 					// The job failed before the cancel arrived, so the cancel gets no response.
 					if (isPosterError(error, 'prover-failed') && !isGpuFallback(error)) idle.resolve();
@@ -146,7 +145,7 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 			const request = await Promise.race([this.#dialect.request(job), onAbort.promise]);
 			if (request === undefined) throw cancelled(signal);
 			const header = { ...request.header, ...(this.memory !== undefined && { memory: this.memory }) };
-			native.send(header, request.body).catch((cause) => answer.reject(lost(cause, isOwnEngine())));
+			native.send(header, request.body).catch((cause) => answer.reject(lost(cause)));
 			const made = await Promise.race([answer.promise, onAbort.promise]);
 			if (made !== undefined) return made;
 			await this.#cancel(native, idle.promise, isPosterError(signal.reason, HUNG));
@@ -199,8 +198,6 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 
 /** Abort code for a hung proof. */
 const HUNG = 'prover-hung';
-/** Settings under which the own engine may run. */
-const OWN_ENGINE_SETTINGS: ReadonlySet<unknown> = new Set(['auto', 'own']);
 
 /** The frame protocol of docs/development/worker-protocol.md. Vanilla proofs are passed in a spool file. */
 const OWN_DIALECT: ProverDialect = {
@@ -282,7 +279,7 @@ export function cancelled(signal: AbortSignal): PosterError {
 }
 
 /** Maps the loss of a job to a slot error. Only a `failed` frame blames the job itself. */
-function lost(cause: PosterError, ownEngine: boolean): PosterError {
+function lost(cause: PosterError): PosterError {
 	// A deliberate exit was caused by another job.
 	const isDeliberate = cause.code === CANCELLED || cause.meta['exitCode'] === 0;
 	const init = { cause, advice: cause.advice };
@@ -292,5 +289,5 @@ function lost(cause: PosterError, ownEngine: boolean): PosterError {
 	if (isDeliberate) {
 		return new PosterError('prover-unavailable', 'the proving worker exited because of another job', init);
 	}
-	return new PosterError('prover-crashed', 'the proving worker died', { ...init, meta: { ownEngine } });
+	return new PosterError('prover-crashed', 'the proving worker died', init);
 }

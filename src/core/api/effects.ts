@@ -46,7 +46,7 @@ export type Effect =
 	 */
 	| { readonly type: 'ask-holder'; readonly work: WorkItem; readonly peer: NodeId; readonly sectors: Bitfield }
 	/**
-	 * Prove from the spool, with rust-fil-proofs if `stock` is set. Each of the earlier `attempts` doubles the hang
+	 * Prove from the spool. The slot chooses the engine. Each of the earlier `attempts` doubles the hang
 	 * timeout. After `spareMs` a retry would be too late, so leave the proof running. Answer: `proved` or `prove-failed`.
 	 */
 	| {
@@ -54,7 +54,6 @@ export type Effect =
 			readonly work: WorkItem;
 			readonly slot: string;
 			readonly skipped: Bitfield;
-			readonly stock: boolean;
 			readonly attempts: number;
 			readonly spareMs: number;
 			/** How long the proof may take before it, or one that waits behind it, is too late. */

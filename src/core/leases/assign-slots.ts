@@ -19,7 +19,7 @@ import {
 import { hasPriority, jobsByUrgency } from './capacity.ts';
 import { isLatestStart, type Load, neededMs, needsEverySlot } from './load.ts';
 import { preempt } from './preemption.ts';
-import { awaitsStockAttempt } from './quarantine.ts';
+import { keepsCrashing } from './quarantine.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
 
 /** Starts proofs in free slots, most urgent job first. */
@@ -36,14 +36,11 @@ export function assignSlots(state: LeasesContext, load: Load): void {
 		job.phase = 'prove';
 		job.progressAt = state.now;
 		occupySlot(state, job.work, slot);
-		// A reserve slot has neither the time nor the memory for the stock prover.
-		const stock = job.reserve === null && awaitsStockAttempt(state, partition);
 		emit(state, {
 			type: 'prove',
 			work: partition.item,
 			slot,
 			skipped: job.skipped,
-			stock,
 			attempts: attemptsBefore(state, partition),
 			spareMs: spareMs(
 				state,
@@ -58,13 +55,13 @@ export function assignSlots(state: LeasesContext, load: Load): void {
 }
 
 /**
- * How long the proof may take, so that it and the waiting partitions can still land. A partition that crashes only the
- * built-in prover need not leave time for the others, because rust-fil-proofs is its only chance.
+ * How long the proof may take, so that it and the waiting partitions can still land. A partition that keeps crashing
+ * need not leave time for the others, because a slower engine may be its only chance.
  */
 function allowedMs(state: LeasesContext, partition: Partition, load: Load): number {
 	const leftMs = timeLeftMs(state, partition) + (limits.marginEpochs - limits.lastEpochs) * shortEpochMs(state.clock);
 	const othersMs = neededMs(state, partition, load) - proofEstimate(state, partition.item.proofType).p99Ms;
-	return awaitsStockAttempt(state, partition) ? leftMs : leftMs - Math.max(0, othersMs);
+	return keepsCrashing(state, partition) ? leftMs : leftMs - Math.max(0, othersMs);
 }
 
 /** True if the free slots must be kept for more urgent jobs that are still gathering and cannot wait for this proof. */
@@ -87,7 +84,7 @@ function areSlotsReserved(state: LeasesContext, partition: Partition, load: Load
 
 /**
  * Picks the free slot in which the partition failed least, then a healthy, restricted and fast one. After a failure it
- * waits for an untried slot, unless the stock prover is next or the deadline needs every slot.
+ * waits for an untried slot, unless the deadline needs every slot.
  */
 export function pickSlot(state: LeasesContext, partition: Partition, load: Load): string | undefined {
 	const reserve = state.jobs.get(partition.item.id)?.reserve ?? null;
@@ -105,7 +102,7 @@ export function pickSlot(state: LeasesContext, partition: Partition, load: Load)
 	const best = eligible.find((name) => !state.slots.busy.has(name));
 	const [least] = eligible;
 	if (best === undefined || least === undefined || times(best) === 0 || times(least) > 0) return best;
-	return awaitsStockAttempt(state, partition) || needsEverySlot(state, partition, load) ? best : undefined;
+	return needsEverySlot(state, partition, load) ? best : undefined;
 }
 
 /** Local hangs plus long attempts by peers. Each one doubles the time before a proof counts as hung. */

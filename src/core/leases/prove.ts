@@ -139,11 +139,11 @@ function learnProofTime(state: Uses<'durations'>, { item: { proofType } }: Parti
 }
 
 export function onProveFailed(state: LeasesContext, event: EventOf<'prove-failed'>): void {
-	const { work, slot, code, ownEngine, device } = event;
+	const { work, slot, code, device } = event;
 	freeSlot(state, work, slot);
 	const job = state.jobs.get(work);
 	const partition = state.partitions.get(work);
-	if (code === CRASHED && partition !== undefined) noteCrash(state, partition, { slot, ownEngine: ownEngine === true });
+	if (code === CRASHED && partition !== undefined) noteCrash(state, partition, slot);
 	if (job?.phase === 'prove' && job.slot === slot) releaseJob(state, work, 'failed', code, device);
 }
 

@@ -18,22 +18,15 @@ const SLOT_NAME_CHARS = 128;
 /** One crash may be caused by the machine. Two point to the partition. */
 const CRASHES_TO_QUARANTINE = 2;
 
-/** After two crashes, rust-fil-proofs goes first until it crashes too, in case the built-in prover is at fault. */
-export function awaitsStockAttempt(state: Uses<'claims'>, partition: Partition): boolean {
-	const { crashes, stockCrashed } = claimOf(state, partition);
-	return crashes.length >= CRASHES_TO_QUARANTINE && !stockCrashed;
+export function keepsCrashing(state: Uses<'claims'>, partition: Partition): boolean {
+	return claimOf(state, partition).crashes.length >= CRASHES_TO_QUARANTINE;
 }
 
 /** Crashes are persisted, because the partition may bring down the whole node. */
-export function noteCrash(
-	state: Uses<'partitions' | 'results' | 'claims'>,
-	partition: Partition,
-	{ slot, ownEngine }: { slot: string; ownEngine: boolean },
-): void {
+export function noteCrash(state: Uses<'partitions' | 'results' | 'claims'>, partition: Partition, slot: string): void {
 	const { item } = partition;
 	const claim = claimOf(state, partition);
 	claim.crashes = [...claim.crashes, slot].slice(-limits.crashesKept);
-	claim.stockCrashed ||= !ownEngine;
 	put(state, keys.crashes(item.id), writeCrashes(claim));
 	reportCrashes(state, partition);
 }
@@ -42,7 +35,7 @@ export function reportCrashes(state: Uses<'partitions' | 'results' | 'claims'>, 
 	const { item } = partition;
 	const claim = claimOf(state, partition);
 	const results = resultsOf(state, partition);
-	if (claim.crashes.length < CRASHES_TO_QUARANTINE || results.best !== null || results.candidates.size > 0) return;
+	if (!keepsCrashing(state, partition) || results.best !== null || results.candidates.size > 0) return;
 	raisePartitionAlarm(state, 'crashing-partition', item.id, {
 		crashes: claim.crashes.length,
 		slots: new Set(claim.crashes).size,
@@ -50,12 +43,12 @@ export function reportCrashes(state: Uses<'partitions' | 'results' | 'claims'>, 
 }
 
 /**
- * True if the partition crashed the stock prover and every eligible slot. It is left to peers that have time for
+ * True if the partition crashed every eligible slot. It is left to peers that have time for
  * it. Otherwise it may use a slot that no other partition needs, and from the point of no return any slot.
  */
 export function isQuarantined(state: LeasesContext, partition: Partition, load: Load): boolean {
 	const { crashes } = claimOf(state, partition);
-	if (crashes.length < CRASHES_TO_QUARANTINE || awaitsStockAttempt(state, partition)) return false;
+	if (!keepsCrashing(state, partition)) return false;
 	if (eligibleSlots(state, partition).some((name) => !crashes.includes(name))) return false;
 	const mayTry = (id: NodeId): boolean =>
 		isPresent(state, id) && canProve(state, id, partition) && !hasReleased(state, id, partition);
@@ -65,18 +58,18 @@ export function isQuarantined(state: LeasesContext, partition: Partition, load: 
 
 export interface Crashes {
 	readonly crashes: readonly string[];
-	readonly stockCrashed: boolean;
 }
 
-function writeCrashes({ crashes, stockCrashed }: Crashes): Uint8Array {
-	return encodeCbor([stockCrashed, crashes]);
+/** Releases up to 0.8 need the flag. Without it set, they would move the partition to rust-fil-proofs. */
+function writeCrashes({ crashes }: Crashes): Uint8Array {
+	return encodeCbor([true, crashes]);
 }
 
 /** Throws `bad-cbor` if the value is damaged. */
 export function readCrashes(value: Uint8Array): Crashes {
-	const [stock, slots] = cborTuple(decodeCbor(value, limits.storeValueBytes, 'stored crashes'), 2, 'stored crashes');
+	const [, slots] = cborTuple(decodeCbor(value, limits.storeValueBytes, 'stored crashes'), 2, 'stored crashes');
 	const crashes = cborList(slots, limits.crashesKept, 'stored crashes').map((slot) =>
 		cborText(slot, SLOT_NAME_CHARS, 'stored slot'),
 	);
-	return { crashes, stockCrashed: stock === true };
+	return { crashes };
 }

@@ -43,8 +43,6 @@ export interface Claim {
 	failedIn: readonly string[];
 	/** The slot of each prover crash. */
 	crashes: readonly string[];
-	/** One of the crashes was in the stock prover, rust-fil-proofs. */
-	stockCrashed: boolean;
 	/** The sectors that the last incomplete gather lacked. */
 	missing: Bitfield | null;
 	/** Since when those sectors, or those of a peer's gather, have been missing without any of them arriving. */
@@ -191,7 +189,6 @@ function createClaim(): Claim {
 		inReserve: false,
 		failedIn: [],
 		crashes: [],
-		stockCrashed: false,
 		retryAt: Number.MIN_SAFE_INTEGER,
 		missing: null,
 		missingAt: null,

@@ -15,7 +15,7 @@
  *     w/work                 []: check after the close whether the partition was missed
  *     d/proof type           durations of local proofs, oldest first
  *     c/work                 [lease term]
- *     k/work                 [stock prover crashed, [slot, …]]: prover crashes
+ *     k/work                 [true, [slot, …]]: prover crashes
  */
 
 import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';

@@ -14,8 +14,8 @@ import { homeSteps } from '../../../src/node/monitoring/observations/rehearsal/h
 import { ParamsStep } from '../../../src/node/monitoring/observations/rehearsal/params-step.ts';
 import { SpoolStep } from '../../../src/node/monitoring/observations/rehearsal/spool-step.ts';
 import { NO_COMMITMENT } from '../../../src/node/monitoring/observations/rehearsal/stored-sectors.ts';
-import { lacksMemory } from '../../../src/node/monitoring/observations/rehearsal/worker-failure.ts';
 import { pathAlarms } from '../../../src/node/proving/storage/path-alarms.ts';
+import { lacksMemory } from '../../../src/node/proving/workers/lacks-memory.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { ensureNative, ensureParams, ensureSectors, nativeChild } from '../../support/native-fixtures.ts';
 import { silentLog as log } from '../../support/silent-log.ts';

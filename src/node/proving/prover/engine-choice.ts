@@ -73,6 +73,8 @@ const NO_STRIKES = { count: 0, reason: '' };
 export class EngineChoice {
 	readonly #engines: readonly Engine[];
 	readonly #former: FormerEngine | undefined;
+	/** The latest attempt failed for lack of memory. rust-fil-proofs needs the most, so it then ranks last. */
+	lacksMemory = false;
 
 	/** `names` are in the order of preference for a slot that knows nothing. */
 	constructor(
@@ -119,7 +121,8 @@ export class EngineChoice {
 	 */
 	get triedFallbackMs(): number | undefined {
 		const [best, ...others] = this.#ranked();
-		const isUsable = others.some(({ name, finding }) => name === 'stock' && finding.failure === null);
+		const isUsable =
+			!this.lacksMemory && others.some(({ name, finding }) => name === 'stock' && finding.failure === null);
 		return best?.finding.isVerified === false && isUsable && this.#former?.name === 'stock'
 			? this.#former.p95Ms
 			: undefined;
@@ -144,6 +147,7 @@ export class EngineChoice {
 	passed(name: EngineName, { sample, failed }: Pass, nowMs: number): void {
 		const engine = this.#engine(name);
 		const { finding } = engine;
+		this.lacksMemory = false;
 		finding.isVerified = true;
 		finding.failure = null;
 		finding.isWarm ||= sample?.isWarm === true;
@@ -194,6 +198,7 @@ export class EngineChoice {
 
 	#ranked(): readonly Engine[] {
 		const keyOf = ({ name, finding, strikes }: Engine): readonly number[] => [
+			Number(this.lacksMemory && name === 'stock'),
 			Math.floor(strikes.count / STRIKES_TO_YIELD),
 			Number(finding.failure !== null),
 			FALLBACKS.indexOf(name),

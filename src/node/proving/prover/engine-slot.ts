@@ -5,6 +5,7 @@ import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { BuiltInWorker, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
+import { lacksMemory } from '../workers/lacks-memory.ts';
 import { type EngineChoice, type EngineName, FALLBACKS, kernelsOf } from './engine-choice.ts';
 
 /** The state that the slots of one worker share for one proof type. */
@@ -108,6 +109,7 @@ export class EngineSlot implements ProverSlot {
 			const made = await this.#attempt(run, name).catch(expected);
 			if (!(made instanceof PosterError)) return this.#accept(run, name, made, isWarm);
 			chooser.warmDeaths = undefined;
+			if (!signal.aborted) chooser.choice.lacksMemory = lacksMemory(made);
 			const hasCrashed = made.code === 'prover-crashed';
 			if (hasCrashed) chooser.choice.struck(name, reasonOf(made));
 			else if (isPosterError(signal.reason, HUNG)) chooser.choice.struck(name, 'the proof hung');
@@ -122,6 +124,7 @@ export class EngineSlot implements ProverSlot {
 
 	/** Whether an engine should get a job at which others have failed. */
 	#mayFollow({ chooser, job, failed, startedMs }: Run, name: EngineName): boolean {
+		if (name === 'stock' && [...failed.values()].some(lacksMemory)) return false;
 		if (![...failed.values()].some(({ meta }) => meta['code'] === DEVICE_ERROR)) return true;
 		// rust-fil-proofs would run the same kernels. Untried ones must leave time for another slot, as the GPU may be dead.
 		const hasTime = this.#ports.clock.now() - startedMs < (job.spareMs ?? Number.POSITIVE_INFINITY);
@@ -189,14 +192,14 @@ function isStockLate({ leftMs = Number.POSITIVE_INFINITY }: ProofJob, { stockMs 
 
 /** Earlier failures only change the order. An engine that has failed has a better chance than one that is too slow. */
 function orderFor(job: ProofJob, chooser: Chooser): readonly EngineName[] {
-	const { stock, spareMs } = job;
+	const { spareMs } = job;
 	const { ranking, triedFallbackMs } = chooser.choice;
 	if (!ranking.includes('stock')) return ranking;
 	const others = ranking.filter((name) => name !== 'stock');
 	if (isStockLate(job, chooser)) return [...others, 'stock'];
 	// An untried engine may be as slow as its fallback.
 	const isUrgent = spareMs !== undefined && triedFallbackMs !== undefined && spareMs < triedFallbackMs;
-	return stock === true || isUrgent ? ['stock', ...others] : ranking;
+	return isUrgent ? ['stock', ...others] : ranking;
 }
 
 /** The engine in use repeats a failed sample to place the blame. A known failure is not worth a slow proof. */

@@ -9,7 +9,7 @@ const STOCK_TIMES = 6;
 const WORKER = { identity: { version: '0.7.0', device: 'cpu' }, memory: 'streaming', deaths: 0 } as BuiltInWorker;
 
 /** Restarts the node with built-in slots. Until the repair, each proof fails after a quarter of an epoch. */
-async function failProofs(world: World, name: string, errorOf: (isStock: boolean) => PosterError): Promise<Repair> {
+async function failProofs(world: World, name: string, errorOf: () => PosterError): Promise<Repair> {
 	const machine = world.machine(name);
 	const { hardware } = machine;
 	const open = hardware.workers.bind(hardware);
@@ -28,7 +28,7 @@ async function failProofs(world: World, name: string, errorOf: (isStock: boolean
 					onPhase({ phase: 'load', state: 'start', engine });
 					if (isFailing) {
 						await sleep(world.layout.epochMs / 4, signal);
-						throw errorOf(engine === 'stock');
+						throw errorOf();
 					}
 					if (job.stock) await sleep((STOCK_TIMES - 1) * hardware.proveMs, signal);
 					return { ...(await slot.prove(job, onPhase, signal)), engine };
@@ -43,8 +43,8 @@ async function failProofs(world: World, name: string, errorOf: (isStock: boolean
 	};
 }
 
-const killed = (isStock: boolean): PosterError =>
-	new PosterError('prover-crashed', 'the worker was ended by SIGKILL', { meta: { ownEngine: !isStock } });
+const killed = (): PosterError =>
+	new PosterError('prover-crashed', 'the worker was ended by SIGKILL', { meta: { signal: 'SIGKILL' } });
 
 export const ENGINE_FAULTS: FaultKinds = {
 	// Another program takes the memory, and the kernel kills the worker.

@@ -70,22 +70,6 @@ test('a proof reports its engine and any fallback alarm', async (t) => {
 	assert.equal(asked.alarm, 'given up, asked for stock: true', 'the worker hears that the library is to make it');
 });
 
-test('a crash is attributed to the own engine only if it may have been running', async (t) => {
-	for (const [engine, stock, ownEngine] of [
-		['auto', false, true],
-		['own', false, true],
-		['stock', false, false],
-		['auto', true, false],
-	] as const) {
-		const { slot } = slotOf(t, 'crash', engine);
-		await assert.rejects(slot.prove({ ...job, stock }, ignore, never), (error) => {
-			assert.ok(isPosterError(error, 'prover-crashed'));
-			assert.equal(error.meta['ownEngine'], ownEngine, `${engine} ${stock}`);
-			return true;
-		});
-	}
-});
-
 test('a killed prover is detected at once by its exit', async (t) => {
 	const clock = new ManualClock();
 	const { slot, child } = slotOf(t, 'mute', 'auto', clock);

@@ -70,8 +70,7 @@ test('a partition that crashed is not left to a peer that cannot prove everythin
 	on.give({ type: 'slots', slots: [] });
 	fillWindow(on);
 	on.second();
-	for (const claim of on.state.claims.values())
-		Object.assign(claim, { crashes: ['slot0', 'slot0'], stockCrashed: true });
+	for (const claim of on.state.claims.values()) Object.assign(claim, { crashes: ['slot0', 'slot0'] });
 	on.give({ type: 'slots', slots: ['slot0'] });
 	on.msUntil('claim', EPOCH_MS);
 	assert.ok(on.state.jobs.size > 0);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { encodeCbor } from '../../../../src/codec/cbor.ts';
 import type { ProofEstimate } from '../../../../src/codec/record.ts';
 import type { Effect, SlotFilter, SlotOut } from '../../../../src/core/api.ts';
 import type { Partition } from '../../../../src/core/deadlines/index.ts';
@@ -89,13 +90,13 @@ test('a free slot does not allow extra claims for a different slot', () => {
 });
 
 /** Gathers the partition and fails its proof with this code. */
-function fail(on: ClaimBench, item: WorkItem, code: string, ownEngine = false): string | null {
+function fail(on: ClaimBench, item: WorkItem, code: string): string | null {
 	const beacons = (): void => on.others.forEach((name) => void on.beacon(name));
 	const wait = on.state.jobs.has(item.id) ? 0 : on.msUntil('claim', 60_000, beacons);
 	if (wait === null) return null;
 	on.give({ type: 'gathered', work: item.id, peer: on.id('self'), ok: Bitfield.of([0, 1, 2, 3]), failed: [] });
 	const slot = on.state.jobs.get(item.id)?.slot ?? null;
-	if (slot !== null) on.give({ type: 'prove-failed', work: item.id, slot, code, ownEngine });
+	if (slot !== null) on.give({ type: 'prove-failed', work: item.id, slot, code });
 	return slot;
 }
 
@@ -109,17 +110,6 @@ function prove(on: ClaimBench, item: WorkItem, verdict: 'good' | 'bad' = 'good')
 	assert.ok(hash);
 	on.give({ type: 'verified', work: item.id, hash, verdict });
 	return slot;
-}
-
-/** True if the partition's next proof uses the stock engine. */
-function nextIsForStock(on: ClaimBench, item: WorkItem): boolean | null {
-	if (!on.state.jobs.has(item.id) && on.msUntil('claim', 60_000) === null) return null;
-	const sectors = Bitfield.of([0, 1, 2, 3]);
-	const effects = on.give({ type: 'gathered', work: item.id, peer: on.id('self'), ok: sectors, failed: [] });
-	const [proof] = effects.flatMap((effect) => (effect.type === 'prove' ? [effect] : []));
-	assert.ok(proof !== undefined);
-	on.give({ type: 'prove-failed', work: item.id, slot: proof.slot, code: 'prover-failed' });
-	return proof.stock;
 }
 
 /** The same node after a kill. */
@@ -276,36 +266,18 @@ test('two crashes in the only slot cause quarantine, and ordinary failures do no
 	for (let i = 0; i < 3; i++) assert.equal(fail(on, failing, 'prover-failed'), 'slot0');
 });
 
-test('after two crashes of the built-in prover, the stock engine is used and an alarm is raised', () => {
-	const on = withPeer();
-	const item = itemOf(0);
-	on.announce(item);
-	for (let i = 0; i < 2; i++) assert.equal(fail(on, item, 'prover-crashed', true), 'slot0');
-	assert.deepEqual([...on.state.alarms.keys()], [`crashing-partition/${item.id}`]);
-	assert.notEqual(whyNot(on, item), 'quarantined');
-	assert.equal(nextIsForStock(on, item), true);
-	assert.equal(fail(on, item, 'prover-crashed'), 'slot0');
-	assert.equal(whyNot(on, item), 'quarantined', 'the library dies of it as well');
-	const other = itemOf(1);
-	on.announce(other);
-	assert.equal(nextIsForStock(on, other), false, 'other items are proven as ever');
-});
-
 test('crash counts and their alarm survive a restart, and are deleted with the partition', () => {
 	const on = bench([]);
 	const item = itemOf(0);
 	on.announce(item);
-	for (let i = 0; i < 2; i++) fail(on, item, 'prover-crashed', true);
-	assert.deepEqual(
-		[restarted(on, item)]
-			.map(({ claims }) => claims.get(item.id))
-			.map((claim) => [claim?.crashes, claim?.stockCrashed]),
-		[[['slot0', 'slot0'], false]],
-	);
-	fail(on, item, 'prover-crashed');
+	for (let i = 0; i < 2; i++) fail(on, item, 'prover-crashed');
+	assert.deepEqual([...on.state.alarms.keys()], [`crashing-partition/${item.id}`]);
+	assert.deepEqual(restarted(on, item).claims.get(item.id)?.crashes, ['slot0', 'slot0']);
+	// As release 0.8 stored three crashes of the built-in prover.
+	on.disk.set(`k/${item.id}`, encodeCbor([false, ['slot0', 'slot0', 'slot0']]));
 	const state = restarted(on, item);
 	const work = state.partitions.get(item.id);
-	assert.ok(work !== undefined && state.claims.get(item.id)?.stockCrashed);
+	assert.ok(work !== undefined && state.claims.get(item.id)?.crashes.length === 3);
 	updateDeadlines(on.state, () => retire(on.state, [work], 'past-retention'));
 	const left = on.state.out.persist.flatMap(({ type, key }) => (type === 'del' ? [key] : []));
 	assert.ok(left.includes(`k/${item.id}`));

@@ -3,10 +3,11 @@ import { expected, PosterError } from '../../../../domain/errors.ts';
 import type { ProofOutput } from '../../../../ports/prover.ts';
 import type { PostStatement } from '../../../../ports/verifier.ts';
 import { withTimeout } from '../../../base/runtime/with-timeout.ts';
+import { lacksMemory } from '../../../proving/workers/lacks-memory.ts';
 import { isBadFile, type ParamsStep } from './params-step.ts';
 import type { StepParts } from './parts.ts';
 import type { Attempt, StepResult } from './step.ts';
-import { causeText, lacksMemory, workerProblem } from './worker-failure.ts';
+import { causeText, workerProblem } from './worker-failure.ts';
 
 export interface SlotProof {
 	readonly slot: string;

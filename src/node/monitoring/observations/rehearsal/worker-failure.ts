@@ -4,26 +4,13 @@ import { hasCode, isPosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Component } from '../../../../domain/path.ts';
 import { shellCommand } from '../../../../text/shell.ts';
+import { lacksMemory } from '../../../proving/workers/lacks-memory.ts';
 import { type LocalParts, ownProblem } from './parts.ts';
 import type { Problem } from './step.ts';
-
-/** The kernel's OOM killer sends SIGKILL, and Rust aborts when an allocation fails. */
-const MEMORY_SIGNALS: ReadonlySet<unknown> = new Set(['SIGKILL', 'SIGABRT']);
-const MEMORY_TEXT = /allocate memory|memory allocation|ENOMEM|threads cannot be started/i;
 
 /** The error and its causes, outermost first. */
 function chainOf(error: unknown): readonly Error[] {
 	return error instanceof Error ? [error, ...chainOf(error.cause)] : [];
-}
-
-export function lacksMemory(error: Error): boolean {
-	return chainOf(error).some(
-		(one) => MEMORY_TEXT.test(one.message) || ('signal' in one && MEMORY_SIGNALS.has(one.signal)) || isKilled(one),
-	);
-}
-
-function isKilled(error: Error): boolean {
-	return isPosterError(error) && MEMORY_SIGNALS.has(error.meta['signal']);
 }
 
 /** The messages of the error and its causes, without repeats. */

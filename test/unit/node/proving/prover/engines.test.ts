@@ -195,6 +195,28 @@ test('the second crash or hang in a row moves the work to the next engine', asyn
 	assert.match(alarm(), /hung/);
 });
 
+test('a lack of memory never moves the work to rust-fil-proofs, which needs more', async () => {
+	const cause = new PosterError('native-exited', 'ended by SIGKILL', { meta: { signal: 'SIGKILL' } });
+	const killed = new PosterError('prover-crashed', 'died', { cause });
+	const refused = new PosterError('prover-failed', 'Cannot allocate memory', { meta: { code: 'proof-failed' } });
+	for (const options of [{}, { arithmetic: 'avx2' }, GPU, { timed: STOCK_TIMED }]) {
+		for (const error of [killed, refused]) {
+			const { prove, does } = await world(options);
+			const healthy = { ...does };
+			Object.assign(does, { own: error, blst: error, bellperson: error, sppark: error });
+			for (let i = 0; i < 6; i++) assert.doesNotMatch(await prove(), /stock/);
+			Object.assign(does, healthy);
+			assert.doesNotMatch(await prove({ spareMs: 0 }), /stock|!/);
+		}
+	}
+});
+
+test("after two crashes blst's arithmetic is next, and rust-fil-proofs only after two more", async () => {
+	const { prove, does } = await world({ arithmetic: 'avx2' });
+	Object.assign(does, { own: crash, blst: crash });
+	for (const engine of ['own !', 'own !', 'blst !', 'blst !', 'stock']) assert.equal(await prove(), engine);
+});
+
 test('kernels that crash in their trial raise the alarm, and leave the estimates and real work alone', async () => {
 	const { prove, idle, does, alarms } = await world(GPU);
 	does.sppark = crash;
@@ -209,7 +231,7 @@ test('with low memory the fallback is the other set of kernels, or none', async 
 	const gpu = await world({ ...GPU, memory: 'low' });
 	await gpu.idle();
 	gpu.does.sppark = failed('proof-failed');
-	assert.deepEqual([await gpu.prove(), await gpu.prove({ stock: true })], ['sppark bellperson', 'bellperson']);
+	assert.deepEqual([await gpu.prove(), await gpu.prove()], ['sppark bellperson', 'bellperson']);
 	const cpu = await world({ memory: 'low' });
 	cpu.does.own = failed('proof-failed');
 	assert.deepEqual([await cpu.prove(), await cpu.prove(), cpu.alarm()], ['own !', 'own !', null]);
@@ -249,7 +271,7 @@ test('an engine that has failed gets the job if rust-fil-proofs would be too lat
 		does.own = failed('panic');
 		assert.deepEqual([await prove(), await prove({ leftMs: 20 * MINUTE })], ['own stock', 'stock']);
 		does.own = 1;
-		assert.equal(await prove({ leftMs: 5 * MINUTE, stock: true }), 'own');
+		assert.equal(await prove({ leftMs: 5 * MINUTE }), 'own');
 	}
 });
 
@@ -259,8 +281,10 @@ test('an engine that has failed gets the job if rust-fil-proofs fails or keeps c
 	await prove();
 	Object.assign(does, { own: 1, stock: crash });
 	assert.deepEqual([await prove(), await prove(), await prove()], ['stock !', 'stock !', 'own']);
-	does.stock = failed('proof-failed');
-	assert.equal(await prove({ stock: true }), 'stock own');
+	Object.assign(does, { own: failed('panic'), stock: 1 });
+	await prove();
+	Object.assign(does, { own: 1, stock: failed('proof-failed') });
+	assert.equal(await prove(), 'stock own');
 });
 
 test('a card whose memory was full keeps its best kernels', async () => {

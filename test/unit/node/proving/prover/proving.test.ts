@@ -107,7 +107,7 @@ test('a proof cancelled while waiting for its spool ends at once', async () => {
 		[{}, 'prover-cancelled'],
 		[{ hung: true }, 'prover-hung'],
 	] as const) {
-		const job = { work, slot: 'a', skipped: Bitfield.empty, stock: false, attempts: 0, spareMs: 0 } as const;
+		const job = { work, slot: 'a', skipped: Bitfield.empty, attempts: 0, spareMs: 0 } as const;
 		const ended = proving.prove({ type: 'prove', ...job });
 		proving.cancel({ type: 'prove-cancel', work: work.id, slot: 'a', ...hung });
 		await ended;
@@ -150,7 +150,7 @@ async function oneSlot(
 	/** Verifies the proof, as the core would. */
 	const prove = async (spareMs = Number.MAX_SAFE_INTEGER, attempts = 0): Promise<void> => {
 		const told = events.length;
-		const job = { work, slot: 'a', skipped: Bitfield.empty, stock: false } as const;
+		const job = { work, slot: 'a', skipped: Bitfield.empty } as const;
 		await proving.prove({ type: 'prove', ...job, attempts, spareMs });
 		const proved = events.slice(told).find((event) => event.type === 'proved');
 		if (proved === undefined) return;
@@ -304,7 +304,7 @@ test('a fast proof of a partly filled partition never lowers the estimates', asy
 			clock.advance(ms);
 			return { proof, phaseMs: {}, device: 'cpu', engine: 'own' };
 		};
-		await proving.prove({ type: 'prove', work, slot: 'a', skipped, stock: false, attempts: 0, spareMs: 0 });
+		await proving.prove({ type: 'prove', work, slot: 'a', skipped, attempts: 0, spareMs: 0 });
 		await proving.verify({ type: 'verify', work, hash: resultHash(proof, skipped), proof, skipped });
 		const timed = events.findLast((event) => event.type === 'proved')?.untimed !== true;
 		return { merged, timed, samples: proofTimes.whole('a', work.proofType)?.proofs };
