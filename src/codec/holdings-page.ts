@@ -47,12 +47,16 @@ function encodePage(offsets: Uint16Array): Uint8Array {
 }
 
 /** Returns those of the given sectors that the pages list, with one lookup per sector. */
-export function intersectPages(pageAt: (index: number) => Uint8Array | undefined, { bounds }: Bitfield): Bitfield {
+export function intersectPages(pages: ReadonlyMap<number, Uint8Array>, { bounds }: Bitfield): Bitfield {
 	const listed: number[] = [];
-	for (let i = 0; i < bounds.length; i += 2) {
-		for (let sector = bounds[i] as number; sector < (bounds[i + 1] as number); sector++) {
-			const page = pageAt(Math.floor(sector / PAGE_SECTORS));
-			if (page !== undefined && pageHas(page, sector % PAGE_SECTORS)) listed.push(sector, sector + 1);
+	let run = 0;
+	for (const [index, page] of [...pages].sort(([a], [b]) => a - b)) {
+		const [first, end] = [index * PAGE_SECTORS, (index + 1) * PAGE_SECTORS];
+		while (run < bounds.length && (bounds[run + 1] as number) <= first) run += 2;
+		for (let i = run; i < bounds.length && (bounds[i] as number) < end; i += 2) {
+			const until = Math.min(end, bounds[i + 1] as number);
+			for (let sector = Math.max(first, bounds[i] as number); sector < until; sector++)
+				if (pageHas(page, sector - first)) listed.push(sector, sector + 1);
 		}
 	}
 	return Bitfield.ofBounds(listed);

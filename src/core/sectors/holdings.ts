@@ -102,8 +102,9 @@ export function pagedHoldings(
 /** The rules look up the same manifest in every run, which would take tens of milliseconds with 100 members. */
 function cachedLookup(pages: Pages): SectorSet['intersect'] {
 	const results = new WeakMap<Bitfield, Bitfield>();
+	const data = new Map([...pages].map(([index, { body }]) => [index, body.data]));
 	return (sectors) => {
-		const listed = results.get(sectors) ?? intersectPages((index) => pages.get(index)?.body.data, sectors);
+		const listed = results.get(sectors) ?? intersectPages(data, sectors);
 		results.set(sectors, listed);
 		return listed;
 	};

@@ -13,7 +13,7 @@ test('pages list exactly the encoded sectors', () => {
 				Bitfield.empty,
 			);
 			const pages = encodePages(sectors, 3);
-			const listed = intersectPages((index) => pages?.get(index), Bitfield.ofBounds([base, base + 3 * PAGE_SECTORS]));
+			const listed = intersectPages(pages, Bitfield.ofBounds([0, Number.MAX_SAFE_INTEGER]));
 			assert.deepEqual(listed.bounds, sectors.bounds);
 		}),
 		{ seed: 1, numRuns: 30 },

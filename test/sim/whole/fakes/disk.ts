@@ -73,7 +73,6 @@ export class Disk {
 
 	/** Stores the sectors, whole or with damage. */
 	write(miner: number, sectors: readonly number[], damage?: Damage): void {
-		assert(Math.max(...sectors) < PAGE_SECTORS, 'a fake disk has one page of sectors');
 		const files = this.#files.get(miner) ?? new Map();
 		for (const sector of sectors) files.set(sector, damage);
 		this.#files.set(miner, files);
@@ -258,7 +257,15 @@ export const SECTOR_BYTES = proofShape(WINDOW_TYPE).sectorSize;
 /** `held` is by path. */
 function pagesOf(held: readonly Bitfield[]): Pick<Holdings, 'pages' | 'copies'> {
 	const all = held.reduce((union, some) => union.union(some), Bitfield.empty);
-	if (all.size === 0) return { pages: new Map(), copies: new Map() };
-	const runs = held.flatMap((some, path) => some.runs.flatMap(({ start, end }) => [start, end - 1, path]));
-	return { pages: new Map([[0, all]]), copies: new Map([[0, Uint16Array.from(runs)]]) };
+	const [pages, copies] = [new Map(), new Map()];
+	for (const page of new Set([...all].map((sector) => Math.floor(sector / PAGE_SECTORS)))) {
+		const first = page * PAGE_SECTORS;
+		const range = Bitfield.ofBounds([first, first + PAGE_SECTORS]);
+		const runs = held.flatMap((some, path) =>
+			some.intersect(range).runs.flatMap(({ start, end }) => [start - first, end - 1 - first, path]),
+		);
+		pages.set(page, all.intersect(range));
+		copies.set(page, Uint16Array.from(runs));
+	}
+	return { pages, copies };
 }
