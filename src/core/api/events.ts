@@ -75,7 +75,12 @@ export type Event =
 	| { readonly type: 'measure-failed'; readonly slot: string; readonly reason: string; readonly advice?: string }
 
 	/** A new head of the full node. It may skip null rounds, or be lower after a reorg. */
-	| { readonly type: 'head'; readonly epoch: Epoch }
+	| {
+			readonly type: 'head';
+			readonly epoch: Epoch;
+			/** Why the last read of these miners failed. */
+			readonly errors?: readonly { readonly miner: ActorId; readonly error: string }[];
+	  }
 	/** The full node is unreachable. Nothing is signed until the next view. */
 	| { readonly type: 'chain-lost' }
 	| { readonly type: 'chain-view'; readonly view: ChainView }
@@ -161,16 +166,12 @@ export type Event =
 			/** The duration includes a failed attempt or a pause for WinningPoSt, so it is not a valid sample. */
 			readonly untimed?: true;
 	  }
-	/**
-	 * Answer to `prove`. After `prove-cancel` the code is `prover-cancelled` or `prover-hung`. `ownEngine` means that the
-	 * built-in prover may have been running.
-	 */
+	/** Answer to `prove`. After `prove-cancel` the code is `prover-cancelled` or `prover-hung`. */
 	| {
 			readonly type: 'prove-failed';
 			readonly work: WorkId;
 			readonly slot: string;
 			readonly code: string;
-			readonly ownEngine?: boolean;
 			/** Why the GPU failed, if it did. The vanilla proofs are then still good. */
 			readonly device?: Omit<SlotOut, 'slot'>;
 	  }

@@ -16,10 +16,10 @@ export const UNREAD_HEADS = 10;
 /** Those heads must also span this time, because a full node that catches up sends them in a burst. */
 export const UNREAD_MS = 120_000;
 
-export function onHead(state: Uses<'roster' | 'chain'>, { epoch }: EventOf<'head'>): void {
+export function onHead(state: Uses<'roster' | 'chain'>, { epoch, errors }: EventOf<'head'>): void {
 	observeHead(state.clock, { epoch, at: state.now });
 	clearUnfollowedMiners(state);
-	checkUnreadMiners(state);
+	checkUnreadMiners(state, errors);
 	state.dirty = true;
 }
 
@@ -88,14 +88,18 @@ function rejectAbsent(
  * Raises an alarm if heads keep arriving while a miner's state or the mpool cannot be read. Until that is fixed, this
  * node signs nothing for the miner before the last epochs.
  */
-function checkUnreadMiners(state: Uses<'roster' | 'chain'>): void {
+function checkUnreadMiners(state: Uses<'roster' | 'chain'>, errors: EventOf<'head'>['errors']): void {
 	const { unread } = state.chain;
 	for (const { miner } of state.roster.roster.miners) {
 		if (!selfHasRole(state, 'chain', miner)) continue;
 		const { heads, since } = unread.get(miner) ?? { heads: 0, since: state.now };
 		unread.set(miner, { heads: heads + 1, since });
+		const error = errors?.find((one) => one.miner === miner)?.error;
 		if (heads >= UNREAD_HEADS && isReached(state, since + UNREAD_MS))
-			raiseAlarm(state, 'miner-unread', minerAddress(miner), { miner: minerAddress(miner) });
+			raiseAlarm(state, 'miner-unread', minerAddress(miner), {
+				miner: minerAddress(miner),
+				...(error !== undefined && { error }),
+			});
 	}
 }
 

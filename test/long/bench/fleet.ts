@@ -1,9 +1,10 @@
 /**
- * The full node calls and the CPU time of one node with all roles and 40 miners. This checkout and release 0.5 run at
+ * The full node calls, bytes and CPU time of one node with all roles and 40 miners. This checkout and release 0.8 run at
  * the same time, each on its own chain. The full node signs, which costs more calls than key files do.
  *
  * Options: --epochs N, --epoch-ms N, --miners N, --open (every miner has an unproven partition in an open deadline),
- * --alone (without release 0.5), --profile DIR (writes a CPU profile of this checkout).
+ * --heads N (per epoch), --pending N (messages in the mpool), --release VERSION,
+ * --alone (without the release), --profile DIR (writes a CPU profile of this checkout).
  */
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -21,11 +22,15 @@ import { releasedSource } from '../../support/released-source.ts';
 import { sharedFarm } from '../../support/sector-farm.ts';
 import { until } from '../../support/until.ts';
 import { ZERO_SECTORS } from '../../support/zero-sectors.ts';
+import { startBusyMpool } from './busy-mpool.ts';
 import { cpuMs, rounded } from './measure.ts';
 
 const { values } = parseArgs({
 	options: {
-		epochs: { type: 'string', default: '5' },
+		epochs: { type: 'string', default: '8' },
+		heads: { type: 'string', default: '4' },
+		pending: { type: 'string', default: '16000' },
+		release: { type: 'string', default: '0.8' },
 		'epoch-ms': { type: 'string', default: '30000' },
 		miners: { type: 'string', default: '40' },
 		open: { type: 'boolean', default: false },
@@ -66,6 +71,7 @@ async function start(name: string, ...main: readonly string[]) {
 	const cluster = await Cluster.start(root, { native, testParameters, genesis, network: NETWORK, epochMs, startEpoch });
 	stack.defer(() => cluster.close());
 	const { url, dir, miners } = cluster.chain.started;
+	const proxy = await startBusyMpool(url, Number(values.pending));
 	// The prover withholds its proofs, so the partitions stay due.
 	await mkdir(holdFile(root, name));
 	const args = [STAND_IN, '--params', testParameters, '--hold', holdFile(root, name)];
@@ -80,7 +86,7 @@ async function start(name: string, ...main: readonly string[]) {
 			proofs: { test_parameters: testParameters },
 			storage: { paths },
 			prover: { slots: 0, external: [{ bin: process.execPath, args, ready_timeout_ms: 600_000 }] },
-			chain: { url: url.replace(/^http/, 'ws'), token_file: join(dir, 'token-sign') },
+			chain: { url: proxy.url, token_file: join(dir, 'token-sign') },
 			submitter: { wallets: null, miners: miners.map(({ miner }) => ({ miner, wallet: 'node' })) },
 		},
 	});
@@ -90,7 +96,7 @@ async function start(name: string, ...main: readonly string[]) {
 	const metrics = async () => (await fetch(node.control.access('/metrics').url)).text();
 	const isRead = async () => (await metrics()).match(/^poster_miner_state_epoch\{/gm)?.length === count;
 	await until(`${name} has read all miners`, isRead, 600_000, 2000);
-	return { name, chain: cluster.chain, pid: node.process.pid, metrics };
+	return { name, chain: cluster.chain, pid: node.process.pid, metrics, proxy };
 }
 
 /** Answered and failed calls by method. */
@@ -101,14 +107,16 @@ function callsIn(metrics: string): Map<string, number> {
 	return calls;
 }
 
-async function measure({ name, chain, pid, metrics }: Awaited<ReturnType<typeof start>>) {
+async function measure({ name, chain, pid, metrics, proxy }: Awaited<ReturnType<typeof start>>) {
 	const [before, began] = [callsIn(await metrics()), performance.now()];
 	// Serving the metrics costs CPU time too.
-	const cpuBefore = cpuMs(pid);
-	for (let i = 1; i <= epochs; i++) {
-		await chain.call('Devnet.Mine', [1, 0]);
-		await sleep(began + i * epochMs - performance.now());
+	const [cpuBefore, bytesBefore, heads] = [cpuMs(pid), proxy.bytes(), Number(values.heads)];
+	for (let i = 1; i <= epochs * heads; i++) {
+		// A further block of an epoch replaces the head with one of the same height and parents.
+		await ((i - 1) % heads === 0 ? chain.call('Devnet.Mine', [1, 0]) : chain.call('Devnet.Reorg', [1, 1]));
+		await sleep(began + (i * epochMs) / heads - performance.now());
 	}
+	const bytesPerEpoch = (proxy.bytes() - bytesBefore) / epochs;
 	const cpuMsPerEpoch = (cpuMs(pid) - cpuBefore) / epochs;
 	const calls = [...callsIn(await metrics())]
 		.map(([method, times]) => [method, (times - (before.get(method) ?? 0)) / epochs] as const)
@@ -116,17 +124,25 @@ async function measure({ name, chain, pid, metrics }: Awaited<ReturnType<typeof 
 		.sort((a, b) => b[1] - a[1]);
 	const methods = Object.fromEntries(calls);
 	const callsPerEpoch = calls.reduce((sum, [, times]) => sum + times, 0);
-	const figures = rounded({ callsPerEpoch, executionsPerEpoch: methods.GasEstimateMessageGas ?? 0, cpuMsPerEpoch });
+	const figures = rounded({
+		callsPerEpoch,
+		bytesPerEpoch,
+		executionsPerEpoch: methods.GasEstimateMessageGas ?? 0,
+		cpuMsPerEpoch,
+	});
 	console.log(JSON.stringify({ node: name, ...figures, methods: rounded(methods) }));
-	return cpuMsPerEpoch;
+	return { cpuMsPerEpoch, bytesPerEpoch };
 }
 
 const profile = values.profile === undefined ? [] : ['--cpu-prof', `--cpu-prof-dir=${values.profile}`];
-const released = () => start('release-05', join(releasedSource('0.5').extract(join(folder, 'source')), 'cli/main.ts'));
+const released = () =>
+	start('release', join(releasedSource(values.release).extract(join(folder, 'source')), 'cli/main.ts'));
 const nodes = await Promise.all([start('checkout', ...profile, CLI_MAIN), ...(values.alone ? [] : [released()])]);
 // The first heads and the first rehearsal round are not typical.
 for (let i = 0; i < 8; i++) {
 	await Promise.all([sleep(WARM_UP_MS / 8), ...nodes.map(({ chain }) => chain.call('Devnet.Mine', [1, 0]))]);
 }
 const [own, old] = await Promise.all(nodes.map(measure));
-if (old !== undefined) console.log(JSON.stringify({ cpuRatio: Number((own / old).toFixed(2)) }));
+const ratio = (key: keyof typeof own): number => Number((own[key] / old[key]).toFixed(3));
+if (old !== undefined)
+	console.log(JSON.stringify({ cpuRatio: ratio('cpuMsPerEpoch'), bytesRatio: ratio('bytesPerEpoch') }));

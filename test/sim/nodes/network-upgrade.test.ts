@@ -39,4 +39,5 @@ test('a version whose state cannot be read is critical, and its warning stays', 
 	await world.epochs(30);
 	assert.deepEqual(statusesOf(world), ['firing']);
 	assert.ok(world.notifications.some(({ status, severity }) => status === 'firing' && severity === 'critical'));
+	assert.match(world.notifications.map(({ text }) => text).join(), /StateMinerProvingDeadline.*CurrentEpoch/);
 });

@@ -5,16 +5,20 @@
  */
 
 import { raceSignal } from 'race-signal';
+import { minerAddress } from '../../../codec/address.ts';
 import type { Event } from '../../../core/api.ts';
+import { setBounded } from '../../../domain/bounded-map.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId, MonoMs } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
 import { hasSender } from '../../../domain/roster.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
 import { type Followed, SenderTurns, type Turn } from './sender-turns.ts';
+import { SharedMpool } from './shared-mpool.ts';
 import { EMPTY_POOL, type PoolRead, readPool, type ViewReader } from './view-reader.ts';
 
 /** Miners whose state is read concurrently. */
@@ -50,12 +54,17 @@ export class ChainFollower {
 	readonly #options: FollowerOptions;
 	readonly #abort = new AbortController();
 	readonly #turns: SenderTurns;
+	readonly #mpool: SharedMpool;
+	/** Why the last attempt failed, by miner address or method. */
+	readonly #errors = new Map<string, string>();
 	#turn: (Turn & { readonly head: TipSet }) | undefined;
 	#latest: TipSet | undefined;
 	#lastContactAt: MonoMs;
 	#wake = Promise.withResolvers<void>();
 	/** The mpool read that all views of one head share. It resolves to null on failure. */
-	#poolRead: { readonly head: TipSet; readonly of: string; readonly pool: Promise<PoolRead | null> } | undefined;
+	#poolRead:
+		| { readonly head: TipSet; readonly of: string; readonly isIdle: boolean; readonly pool: Promise<PoolRead | null> }
+		| undefined;
 	/** Miners whose view is being read. */
 	readonly #reading = new Set<ActorId>();
 	/** The head of each miner's last view, or null if that read failed or is running. */
@@ -74,6 +83,7 @@ export class ChainFollower {
 		this.#ports = ports;
 		this.#options = options;
 		this.#turns = new SenderTurns(options.hasMessages ?? (() => false));
+		this.#mpool = new SharedMpool(ports.chain);
 		this.#lastContactAt = ports.clock.now();
 	}
 
@@ -118,6 +128,7 @@ export class ChainFollower {
 		this.#refreshes++;
 		this.#turns.wakeAll();
 		this.#turn = undefined;
+		this.#forgetPool();
 		this.#wake.resolve();
 	}
 
@@ -132,7 +143,11 @@ export class ChainFollower {
 		this.#latest = head;
 		this.#heads++;
 		this.#lastContactAt = this.#ports.clock.now();
-		this.#options.enqueue({ type: 'head', epoch: head.height });
+		const errors = this.#options.miners().flatMap(({ miner }) => {
+			const error = this.#errors.get(minerAddress(miner)) ?? this.#errors.get('MpoolPending');
+			return error === undefined ? [] : { miner, error };
+		});
+		this.#options.enqueue({ type: 'head', epoch: head.height, ...(errors.length > 0 && { errors }) });
 		this.#wake.resolve();
 	}
 
@@ -202,13 +217,17 @@ export class ChainFollower {
 		this.#startedAt.set(miner, this.#heads);
 		this.#lastRead.set(miner, null);
 		// An mpool failure does not block announcements. Only signing needs the mpool.
-		const pool = this.#readPool(head);
+		let pool = this.#readPool(head);
+		const wasIdle = this.#poolRead?.isIdle === true;
 		const refreshes = this.#refreshes;
 		const viewRead = await this.#attempt(`f0${miner}`, async () => {
 			const query = { miner, sender, head, pool, isResting: this.#turnAt(head).resting.has(sender) };
 			let view = await this.#options.views.read(query);
-			if (!this.#turns.note(view) && query.isResting)
-				view = await this.#options.views.read({ ...query, isResting: false });
+			if (!this.#turns.note(view) && (query.isResting || wasIdle)) {
+				// A view with work must not rest on an old balance or an old mpool.
+				if (wasIdle) pool = this.#readPool(head);
+				view = await this.#options.views.read({ ...query, pool, isResting: false });
+			}
 			this.#markReachable();
 			this.#options.enqueue({ type: 'chain-view', view });
 		});
@@ -218,40 +237,37 @@ export class ChainFollower {
 		this.#wake.resolve();
 	}
 
-	/** Reads the mpool once per head for all miners. */
+	/** Reads the market once per head for all miners, and again if the first of them gets work. */
 	#readPool(head: TipSet): Promise<PoolRead | null> {
-		const senders = [
-			...new Set(
-				this.#options
-					.miners()
-					.filter(hasSender)
-					.map(({ sender }) => sender),
-			),
-		];
-		if (!this.#options.readsPool || senders.length === 0) return Promise.resolve(EMPTY_POOL);
-		const of = senders.join();
-		if (this.#poolRead?.head !== head || this.#poolRead.of !== of) {
-			this.#poolRead = { head, of, pool: this.#pending(senders, head) };
+		const miners = this.#options.miners().filter(hasSender);
+		if (!this.#options.readsPool || miners.length === 0) return Promise.resolve(EMPTY_POOL);
+		const of = miners.map(({ miner, sender }) => `${miner}/${sender}`).join();
+		const busy = miners.filter((one) => this.#turns.isBusy(one)).map(({ sender }) => sender);
+		const isIdle = busy.length === 0;
+		if (this.#poolRead?.head !== head || this.#poolRead.of !== of || (this.#poolRead.isIdle && !isIdle)) {
+			this.#poolRead = { head, of, isIdle, pool: this.#pending(miners, [...new Set(busy)], head) };
 		}
 		return this.#poolRead.pool;
 	}
 
-	async #pending(senders: readonly string[], head: TipSet): Promise<PoolRead | null> {
+	#forgetPool(): void {
+		this.#poolRead = undefined;
+		this.#mpool.forget();
+	}
+
+	async #pending(miners: readonly Followed[], busy: readonly string[], head: TipSet): Promise<PoolRead | null> {
 		let pool: PoolRead | null = null;
-		const { busy } = this.#turnAt(head);
+		const senders = miners.map(({ sender }) => sender);
+		// Standby mode looks for the proofs that others send to a miner.
+		const addresses = [...senders, ...miners.map(({ miner }) => minerAddress(miner))];
 		await this.#attempt('MpoolPending', async () => {
-			pool = await readPool(
-				this.#ports.chain,
-				senders,
-				head,
-				senders.filter((sender) => busy.has(sender)),
-			);
+			pool = await readPool(this.#ports.chain, senders, head, busy, this.#mpool.read({ addresses, busy, head }));
 			const { marketError: error } = pool;
 			if (error !== undefined && error.code !== this.#marketCode)
 				this.#ports.log.warn({ code: error.code, error }, 'failed to read what other messages pay');
 			this.#marketCode = error?.code;
 		});
-		if (pool === null) this.#poolRead = undefined;
+		if (pool === null) this.#forgetPool();
 		return pool;
 	}
 
@@ -260,11 +276,13 @@ export class ChainFollower {
 		try {
 			// A hung full node must not block the release of leases at shutdown.
 			await raceSignal(run(), this.#abort.signal);
+			this.#errors.delete(what);
 			return true;
 		} catch (error) {
 			if (this.#abort.signal.aborted) return true;
 			if (!isPosterError(error)) throw error;
 			this.#ports.metrics.count('poster_chain_failed_total', { code: error.code });
+			setBounded(this.#errors, what, error.message.slice(0, limits.errorChars), 2 * limits.rosterMiners);
 			const isDisk = error.code.startsWith('store-');
 			const message = isDisk ? 'failed to store chain state' : 'failed to read from the full node';
 			this.#ports.log.warn({ what, code: error.code, error }, message);
@@ -292,7 +310,7 @@ export class ChainFollower {
 	/** `chain-lost` invalidates every miner's view, so all of them are read again even if the head has not changed. */
 	#invalidateViews(): void {
 		for (const id of this.#lastRead.keys()) this.#lastRead.set(id, null);
-		this.#poolRead = undefined;
+		this.#forgetPool();
 		this.#options.enqueue({ type: 'chain-lost' });
 	}
 }

@@ -26,10 +26,13 @@ export interface ViewQuery {
 	readonly pool: Promise<PoolRead | null>;
 }
 
-export interface PoolRead {
+export interface Queue {
 	readonly messages: readonly SignedMessage[];
 	/** MpoolGetNonce by sender, for the calls that succeeded. */
 	readonly nextNonces: ReadonlyMap<string, number>;
+}
+
+export interface PoolRead extends Queue {
 	readonly marketPremium?: AttoFil | undefined;
 	/** Why one of the two reads of the market failed. */
 	readonly marketError?: PosterError | undefined;
@@ -38,19 +41,26 @@ export interface PoolRead {
 export const EMPTY_POOL: PoolRead = { messages: [], nextNonces: new Map() };
 
 /** Reads nonces before messages, so a message that arrives between the reads counts as pending and never as landed. */
-export async function readPool(
-	chain: Chain,
-	senders: readonly string[],
-	head: TipSet,
-	busy = senders,
-): Promise<PoolRead> {
+export async function readQueue(chain: Chain, addresses: readonly string[], busy: readonly string[]): Promise<Queue> {
 	const nextNonces = new Map<string, number>();
 	const nonces = busy.map(async (sender) => {
 		const nonce = await nextNonceOf(chain, sender);
 		if (nonce !== null) nextNonces.set(sender, nonce);
 	});
-	const [messages, estimate, included] = await Promise.all([
-		Promise.all(nonces).then(() => chain.pending(senders)),
+	await Promise.all(nonces);
+	return { messages: await chain.pending(addresses), nextNonces };
+}
+
+/** Adds the head's market premium to the queue. */
+export async function readPool(
+	chain: Chain,
+	senders: readonly string[],
+	head: TipSet,
+	busy = senders,
+	queue: Promise<Queue> = readQueue(chain, senders, busy),
+): Promise<PoolRead> {
+	const [read, estimate, included] = await Promise.all([
+		queue,
 		chain.marketPremium(senders[0] ?? '', head.key).catch(expected),
 		// The head's messages matter only to a sender that has something to send.
 		busy.length === 0 ? [] : chain.includedGas(head.key).catch(expected),
@@ -61,7 +71,7 @@ export async function readPool(
 		head.parentBaseFee,
 	);
 	const marketError = [estimate, included].find((answer) => isPosterError(answer));
-	return { messages, nextNonces, marketPremium, marketError };
+	return { ...read, marketPremium, marketError };
 }
 
 export class ViewReader {

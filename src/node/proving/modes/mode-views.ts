@@ -14,7 +14,7 @@ export function withModes(views: Views, modes: MinerModes, pending: PendingPosts
 			// Only a submitter's view has a fee limit.
 			const pendingPosts =
 				before.mode === 'standby' && view.sender.maxFee !== undefined
-					? await pending.read(view, before.beforeCloseEpochs, query.head)
+					? await pending.read(view, before.beforeCloseEpochs, query.head, (await query.pool)?.messages)
 					: undefined;
 			// The mode may have changed during that read.
 			return { ...view, mode: modes.of(query), ...(pendingPosts && { pendingPosts }) };

@@ -1,6 +1,6 @@
 /** Finds the partitions for which another system's proof is on its way to the chain. Standby mode leaves those alone. */
 import { minerAddress } from '../../../codec/address.ts';
-import { decodeSubmitWindowedPoSt } from '../../../codec/miner-params.ts';
+import { decodeSubmitWindowedPoSt, minerMethod } from '../../../codec/miner-params.ts';
 import type { ChainView } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { TipSet } from '../../../domain/chain.ts';
@@ -32,17 +32,19 @@ export class PendingPosts {
 	/**
 	 * Returns partitions of the open deadline. A message leaves the mpool one tipset before the state shows its proof, so
 	 * it counts for one more head. Returns undefined if the mpool is unreadable, or if standby has nothing to send yet.
+	 * `shared` is the mpool that all miners share, unless that read failed.
 	 */
 	async read(
 		{ miner, epoch, challenges }: ChainView,
 		beforeCloseEpochs: number,
 		head: TipSet,
+		shared?: readonly SignedMessage[],
 	): Promise<Bitfield | undefined> {
 		const open = challenges.find(({ due, posted }) => due.some(({ partition }) => posted?.has(partition) === false));
 		if (open === undefined || epoch < open.challenge.close - beforeCloseEpochs - 1) return undefined;
 		const { close } = open.challenge;
 		try {
-			const messages = await this.#chain.pending([minerAddress(miner)]);
+			const messages = shared ?? (await this.#chain.pending([minerAddress(miner)]));
 			const pending = Bitfield.of((await proofsInMpool(this.#chain, messages, open.challenge, head)).keys());
 			const last = this.#last.get(miner);
 			const before = last?.close !== close ? Bitfield.empty : last.epoch === epoch ? last.before : last.pending;
@@ -64,7 +66,9 @@ export async function proofsInMpool(
 	{ key }: TipSet,
 ): Promise<ReadonlyMap<number, Message>> {
 	const proofs = new Map<number, Message>();
-	const messages = mpool.map(({ message }) => message).filter(({ to }) => to === minerAddress(miner));
+	const messages = mpool
+		.map(({ message }) => message)
+		.filter(({ to, method }) => to === minerAddress(miner) && method === minerMethod.submitWindowedPoSt);
 	if (messages.length === 0) return proofs;
 	const { owner, worker, controlAddresses } = await chain.minerInfo(miner, key);
 	for (const [from, sent] of Map.groupBy(messages, (message) => message.from)) {

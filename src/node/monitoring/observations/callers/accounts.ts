@@ -13,6 +13,8 @@ import type { Account, Accounts } from './programs/program.ts';
 
 /** A token without write permission cannot ask the wallet. It is tried again after this long. */
 const REFUSED_EPOCHS = 20;
+/** Lotus executes a tipset before it refuses to name a key (`ResolveToDeterministicAddress`), so the pauses grow up to this. */
+const KEYLESS_EPOCHS = 2_880;
 /** The miner actor allows ten control addresses. */
 const MAX_ACCOUNTS = 12 * limits.rosterMiners;
 
@@ -30,7 +32,7 @@ export class AccountReader {
 	/** The owner's nonce from before the first proof of the open deadline. */
 	readonly #before = new Map<ActorId, { readonly close: number; readonly nonce: number }>();
 	/** By ID address. */
-	readonly #keys = new Map<string, Key>();
+	readonly #keys = new Map<string, Key & { readonly askedEpoch: number; readonly pauseEpochs: number }>();
 	#refusedEpoch = -Infinity;
 
 	constructor(chain: Chain, values: SharedValues) {
@@ -74,12 +76,14 @@ export class AccountReader {
 	/** A failed call keeps the last answer. A multisig has no key. */
 	async #keyOf(id: string, epoch: number, at: TipSetKey): Promise<Key> {
 		const known = this.#keys.get(id);
-		const key = known && known.key !== id ? known.key : ((await unlessRefused(this.#chain.accountKey(id, at))) ?? id);
+		const isKnown = known !== undefined && (known.key !== id || epoch - known.askedEpoch < known.pauseEpochs);
+		const key = isKnown ? known.key : ((await unlessRefused(this.#chain.accountKey(id, at))) ?? id);
 		const mayAsk = key !== id && epoch - this.#refusedEpoch >= REFUSED_EPOCHS;
 		const answer = mayAsk ? await this.#chain.walletHas(key).catch(expected) : undefined;
 		if (isPosterError(answer, 'chain-permission')) this.#refusedEpoch = epoch;
 		const found = { key, isInWallet: typeof answer === 'boolean' ? answer : known?.isInWallet === true };
-		setBounded(this.#keys, id, found, MAX_ACCOUNTS);
+		const pauseEpochs = Math.min(KEYLESS_EPOCHS, 4 * (known?.pauseEpochs ?? 1));
+		setBounded(this.#keys, id, { ...(isKnown ? known : { askedEpoch: epoch, pauseEpochs }), ...found }, MAX_ACCOUNTS);
 		return found;
 	}
 

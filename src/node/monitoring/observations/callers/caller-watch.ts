@@ -49,6 +49,7 @@ export class CallerWatch {
 	/** The last epoch in which the miner's caller could have turned to another prover than the mesh. */
 	readonly #bypassEpochs = new Map<ActorId, number>();
 	readonly #silent: SilentCallers;
+	#mpoolEpoch: number | undefined;
 
 	constructor(sources: CallerSources) {
 		this.#sources = sources;
@@ -63,11 +64,11 @@ export class CallerWatch {
 		return seen?.close === close ? seen?.finding : undefined;
 	}
 
-	/** Call this at every head. A failed read keeps the last one. */
+	/** Call this at every head. It reads once per epoch. A failed read keeps the last one. */
 	async readMpool(views: readonly ChainView[], head: TipSet): Promise<void> {
 		const { chain } = this.#sources;
 		const open = views.flatMap((view) => unprovenIn(view)?.challenge ?? []);
-		if (open.length === 0) return;
+		if (open.length === 0 || head.height === this.#mpoolEpoch) return;
 		const read = async (): Promise<void> => {
 			const messages = await chain.pending(open.map(({ miner }) => minerAddress(miner)));
 			for (const challenge of open) {
@@ -77,6 +78,7 @@ export class CallerWatch {
 				const epochOf = (partition: number): number => seen.pending.get(partition)?.epoch ?? head.height;
 				seen.pending = new Map([...proofs].map(([at, message]) => [at, { message, epoch: epochOf(at) }]));
 			}
+			this.#mpoolEpoch = head.height;
 		};
 		await read().catch(expected);
 	}
