@@ -14,7 +14,7 @@ import type { ProgramSetup, SetupPorts } from './setup.ts';
 /** This many runs of sector numbers fit in one statement. */
 const UNINDEXED_RUNS = 5_000;
 /** A member's holdings can only be read by range. */
-const COMPARED = Bitfield.ofBounds([0, 2 ** 26]);
+const COMPARED = Bitfield.ofBounds([0, Number.MAX_SAFE_INTEGER]);
 /** The pause between two readings while the index is wrong. It lets the mesh's scan catch up with a move of Lotus's own. */
 const RECHECK_EPOCHS = 2;
 
