@@ -9,6 +9,7 @@ import type { Bitfield } from '../../../domain/bitfield.ts';
 import type { MessageLookup, PartitionState, TipSet, TipSetKey } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { max } from '../../../domain/fees.ts';
+import { storedRuns } from '../../../domain/gas.ts';
 import { type ActorId, type AttoFil, attoFil, epoch, type WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Gas, Message, MinerCall, PostParams } from '../../../domain/message.ts';
@@ -129,7 +130,7 @@ export class Submitter {
 				for (const { partition, sectors } of batch.declarations) {
 					const state = partitions[partition] as PartitionState;
 					const listed = await this.#ports.chain.sectors(work.miner, state.recovering.union(sectors), head.key);
-					proofGas.push(recoveringProofGas(state, sectors, listed));
+					proofGas.push(recoveringProofGas(state, sectors, listed, storedRuns(partitions, partition)));
 				}
 				return { ...batch, proofGas };
 			} catch (error) {
