@@ -93,7 +93,7 @@ export class Proving {
 	}
 
 	/** Effect `prove`. */
-	async prove({ work, slot: name, skipped, stock, attempts, spareMs, leftMs }: EffectOf<'prove'>): Promise<void> {
+	async prove({ work, slot: name, skipped, attempts, spareMs, leftMs }: EffectOf<'prove'>): Promise<void> {
 		const { log, clock } = this.#ports;
 		const { enqueue, times, proofTimes, progressed } = this.#options;
 		const abort = new AbortController();
@@ -125,7 +125,7 @@ export class Proving {
 			let permilleOf = track();
 			const { mergePadding, isRepresentative } = planPadding(proofTimes, name, statement);
 			const made = await slot.prove(
-				{ statement, spool, stock, mergePadding, leftMs, spareMs: Math.max(0, spareMs - (clock.now() - startedMs)) },
+				{ statement, spool, mergePadding, leftMs, spareMs: Math.max(0, spareMs - (clock.now() - startedMs)) },
 				(phase) => {
 					stopwatch.onPhase(phase);
 					watch.onPhase(phase);
@@ -172,10 +172,8 @@ export class Proving {
 			this.#running.delete(name);
 			// Every retry would fail the same way, so raise the slot's alarm now, with the file's name.
 			if (BAD_FILES.has(error.meta['code'])) enqueue({ type: 'measure-failed', ...outFor(name, error) });
-			const ownEngine = error.meta['ownEngine'] === true;
 			const device = (error !== thrown || DEVICE_FAULTS.has(error.meta['code'])) && explain(error);
-			const blame = { ...(ownEngine && { ownEngine }), ...(device && { device }) };
-			enqueue({ type: 'prove-failed', work: work.id, slot: name, code, ...blame });
+			enqueue({ type: 'prove-failed', work: work.id, slot: name, code, ...(device && { device }) });
 		} finally {
 			watch.end();
 		}
