@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { World } from '../whole/world.ts';
 import { assertPaidOnce, epochsOf, wasRaised } from './deadline-steps.ts';
-import { complete, DUE, inject, layoutOf, minersOf, startHealthy } from './monitored.ts';
+import { complete, DUE, inject, layoutOf, minersOf, NOTICE_EPOCHS, startHealthy } from './monitored.ts';
 
 const IDS = [1000, 1001, 1002];
 
@@ -80,5 +80,9 @@ test("a sector above 2^30 that moves behind lotus-miner's back is reported", asy
 	using world = await watched([1, 2 ** 30 + 5]);
 	await world.untilHealthy();
 	await inject(world, 'lotus-sectors-moved f01000 /b /a');
-	await world.until('the page', () => world.notifications.some(({ text }) => /1073741829.*redeclare/s.test(text)), 20);
+	await world.until(
+		'the page',
+		() => world.notifications.some(({ text }) => /1073741829.*redeclare/s.test(text)),
+		2 * NOTICE_EPOCHS,
+	);
 });
