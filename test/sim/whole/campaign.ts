@@ -25,15 +25,18 @@ export async function runCampaign(options: Options, say: (line: string) => void)
 	const counts = Object.fromEntries(RULES.map((rule) => [rule, 0]));
 	const failed: number[] = [];
 	const total = { messages: 0, faults: 0 };
+	const known = { knownLosses: 0, knownLossMessages: 0 };
 	await playAll(
 		plans.map(({ seed }) => seed),
 		options,
-		(seed, { findings, messages, trace }) => {
+		(seed, { findings, messages, lossMessages, trace }) => {
 			const plan = plans[seed - options.firstSeed];
 			for (const line of trace) say(line);
 			total.messages += messages ?? 0;
 			// A fault that has not shown yet must not pay for the extra messages of another.
 			total.faults += Math.min(messages ?? 0, eventsOf(plan).length);
+			if (lossMessages !== undefined) known.knownLosses++;
+			known.knownLossMessages += lossMessages ?? 0;
 			if (findings.length === 0) return;
 			say(`seed ${seed}: ${describeFaults(plan)}\n  in: ${describeLayout(plan.layout)}`);
 			for (const { rule, detail } of findings) say(`  ${rule}: ${detail}`);
@@ -50,7 +53,7 @@ export async function runCampaign(options: Options, say: (line: string) => void)
 	say(failed.length === 0 ? 'No seed failed.' : `FAILED seeds: ${failed.join(', ')}`);
 	if (isNoisy) say(`FAILED: ${messagesPerFault} messages per fault exceed the budget of ${MESSAGES_PER_FAULT}.`);
 	console.log(
-		JSON.stringify({ seeds: plans.length, layouts, faultKinds, withOldTrouble, ...counts, messagesPerFault }),
+		JSON.stringify({ seeds: plans.length, layouts, faultKinds, withOldTrouble, ...counts, messagesPerFault, ...known }),
 	);
 	return failed.length === 0 && !isNoisy;
 }

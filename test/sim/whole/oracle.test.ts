@@ -1,7 +1,7 @@
 /** Every rule of the oracle must be able to fail. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countMessages, isFailure, judgeAftermath, judgeHarm, RULES } from './oracle.ts';
+import { countMessages, isFailure, judgeAftermath, judgeHarm, judgeKnownLoss, RULES } from './oracle.ts';
 
 const planOf = (...kinds) => ({
 	layout: { miners: [{ id: 1000 }, { id: 1001 }] },
@@ -135,4 +135,23 @@ test('after the repair every verdict is safe and every notification is resolved'
 		).length;
 	const resolved = [page(), page({ status: 'resolved' })];
 	assert.deepEqual([count('safe', resolved), count('unknown', resolved), count('safe', [page()])], [0, 1, 1]);
+});
+
+test('a loss excuses neither the message of another miner nor a repaired threat', () => {
+	const count = (miner, cause) => {
+		const verdicts = [{ ...said('a', 'f01000', 'at-risk'), cause }];
+		const notifications = [page({ code: 'sectors-at-risk', text: miner })];
+		return judgeAftermath(planOf('disk-unmounted'), { verdicts, notifications, lostPower: ['f01000'] }, '').length;
+	};
+	assert.deepEqual(
+		[count('f01000', 'sectors-faulty'), count('f01001', 'sectors-faulty'), count('f01000', 'sectors-at-risk')],
+		[0, 1, 1],
+	);
+});
+
+test('when acknowledged harm happens, only the lost power may page, and only once', () => {
+	const loss = page({ code: 'sectors-faulty' });
+	assert.deepEqual(judgeKnownLoss([loss, { ...loss, receiver: 'team' }, page({ severity: 'warning' })]), []);
+	for (const fired of [[loss, loss], [page({ code: 'deadline-at-risk' })]])
+		assert.equal(judgeKnownLoss(fired).length, 1);
 });

@@ -19,6 +19,7 @@ export const RULES = [
 	'falseTimeLeft',
 	'needlessLoss',
 	'worseThanAlone',
+	'repeatedPage',
 ] as const;
 
 export interface Finding {
@@ -288,6 +289,16 @@ function judgeCount(plan: Plan, harm: Harm): Finding[] {
 	});
 }
 
+/** These messages came while the deadline of acknowledged trouble passed. Only the lost power may page. */
+export function judgeKnownLoss(fired: readonly Notification[]): Finding[] {
+	return [...Map.groupBy(fired.filter(isCritical), ({ receiver }) => receiver)]
+		.filter(([, pages]) => pages.length > 1 || pages[0].code !== 'sectors-faulty')
+		.map(([receiver, pages]) => ({
+			rule: 'repeatedPage',
+			detail: `${receiver} was paged for acknowledged harm: ${pages.map(headline).join(' | ')}`,
+		}));
+}
+
 /** Old trouble and losses outlast the repair. */
 export function judgeAftermath(plan: Plan, { verdicts, notifications, lostPower }: Aftermath, when: string): Finding[] {
 	const { old, faults } = plan;
@@ -295,14 +306,19 @@ export function judgeAftermath(plan: Plan, { verdicts, notifications, lostPower 
 	const mayStay = (one: Notification): boolean =>
 		(lingers && !isCritical(one)) ||
 		one.code === 'block-lost' ||
-		(lostPower.length > 0 && LOSS_CODES.includes(one.code)) ||
+		(LOSS_CODES.includes(one.code) && lostPower.some((miner) => JSON.stringify(one).includes(miner))) ||
 		(old !== undefined &&
 			(names({ ...one, text: headline(one), consequences: [] }, old) || one.epoch < faults[0].epoch));
 	const open = openAt(notifications).filter((one) => !mayStay(one));
-	const excused = [...lostPower, ...(OLD_TROUBLES[old?.kind]?.costs ? ['f01000'] : [])];
+	const troubled = OLD_TROUBLES[old?.kind]?.costs ? ['f01000'] : [];
+	const excused = [...lostPower, ...troubled];
 	const unsafe = verdicts.filter(({ miner, state }) => state !== 'safe' && !excused.includes(miner));
+	// The files are readable again, so only the loss can be the reason.
+	const stale = verdicts.filter(
+		({ miner, cause }) => cause === 'sectors-at-risk' && lostPower.includes(miner) && !troubled.includes(miner),
+	);
 	return [
-		...about('unresolved', unsafe, `has no fault ${when}`),
+		...about('unresolved', [...unsafe, ...stale], `has no fault ${when}`),
 		...open.map((one) => ({ rule: 'unresolved' as const, detail: `still open at ${one.receiver}: ${headline(one)}` })),
 	];
 }

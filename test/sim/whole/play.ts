@@ -14,10 +14,11 @@ import {
 	type Harm,
 	judgeAftermath,
 	judgeHarm,
+	judgeKnownLoss,
 	printedEnd,
 } from './oracle.ts';
 import { DUE, OLD_EPOCHS, type Plan, START_EPOCHS } from './plan.ts';
-import { RECEIVER_HOST } from './receivers.ts';
+import { type Notification, RECEIVER_HOST } from './receivers.ts';
 import { commit, disksWith, store } from './sectors.ts';
 import { World } from './world.ts';
 
@@ -25,6 +26,8 @@ export interface Played {
 	readonly findings: readonly Finding[];
 	/** The firing messages in the faults' first epochs, for each receiver and side. Undefined if nobody could send. */
 	readonly messages?: number;
+	/** The firing messages for each receiver while the deadline of acknowledged trouble passed, if it did. */
+	readonly lossMessages?: number;
 	/** Equal for two runs in which every timer, log line and notification is the same. */
 	readonly digest: string;
 	readonly trace: readonly string[];
@@ -45,14 +48,45 @@ export async function play(plan: Plan): Promise<Played> {
 	return { ...judged, trace, digest: hash('sha256', trace.join('\n')) };
 }
 
-async function judge(world: World, plan: Plan): Promise<Pick<Played, 'findings' | 'messages'>> {
+async function judge(world: World, plan: Plan): Promise<Omit<Played, 'digest' | 'trace'>> {
 	const unready = await settle(world, { ...plan, old: undefined }, START_EPOCHS - 1, 'at the start');
 	if (unready.length > 0) return { findings: unready };
 	await age(world, plan);
 	const harm = await watch(world, plan, await inject(world, plan));
 	const epochs = REPAIR_EPOCHS + (plan.faults.some(({ kind }) => FAULTS[kind].flaps) ? 2 * PATIENT_EPOCHS : 0);
 	const left = await settle(world, plan, epochs, 'after the repair', harm.lostPower);
-	return { findings: [...judgeHarm(plan, harm), ...left], messages: countMessages(plan, harm) };
+	const [findings, messages] = [[...judgeHarm(plan, harm), ...left], countMessages(plan, harm)];
+	const isKnownThreat = plan.old?.answer === 'ack' && OLD_TROUBLES[plan.old.kind].costs === 'later';
+	const fired = isKnownThreat && left.length === 0 ? await passOldDeadline(world) : undefined;
+	if (fired === undefined) return { findings, messages };
+	const lossMessages = fired.length / Object.keys(sidesOf(world)).length;
+	return { findings: [...findings, ...judgeKnownLoss(fired)], messages, lossMessages };
+}
+
+/** Returns the messages that fire while old trouble takes its power. Undefined after a new loss, which has its own pages. */
+async function passOldDeadline(world: World): Promise<Notification[] | undefined> {
+	const { chain, layout, notifications } = world;
+	const [first] = layout.miners;
+	const pass = async (index: number): Promise<void> => {
+		const due = layout.miners.filter(({ deadlines }) => index in deadlines);
+		const { challenge, close } = chain.deadline(first.id, index);
+		if (due.length === 0 || close > lastClose) return;
+		await world.warpTo(challenge - HANDOVER_EPOCHS);
+		await world.find(
+			() => due.every(({ id }) => chain.miner(id).deadlines[index].posted.size > 0),
+			close + 1 - chain.height,
+		);
+		await world.epochs(2 * HANDOVER_EPOCHS);
+	};
+	const lastClose = chain.deadline(first.id, LATER + 1).close;
+	for (const index of [DUE, DUE + 1]) await pass(index);
+	if (layout.miners.some(({ id }) => hasNewFaults(world, id))) return undefined;
+	// With 30 s epochs, the first ack would run out before the deadline.
+	await world.running[0].post('/alerts/ack', { ...SILENCE, forMs: 2 * SILENCE.forMs });
+	await world.epochs(1);
+	const seen = notifications.length;
+	for (const index of [LATER, LATER + 1]) await pass(index);
+	return notifications.slice(seen).filter(({ status }) => status === 'firing');
 }
 
 /** Plays what precedes the faults. */
