@@ -29,6 +29,7 @@ export const STAGES: Stages = {
 	native: { command: 'node scripts/test-native.ts --ignored' },
 	whole: { command: 'npm run sim -- --whole --seeds 77' },
 	'ordinary-day': tests('test/long/ordinary-day.check.ts'),
+	'bad-week': { command: 'node test/long/bad-week.ts' },
 	install: tests('test/long/install.check.ts'),
 	drill: { command: 'npm run drill --' },
 	mutants: { command: 'node test/long/mutants/run.ts' },
