@@ -113,7 +113,7 @@ class Week {
 			...DUE.map((index): Step => [at(day, index / 2) - 21, () => this.#prove(index)]),
 			// These lie a little over four hours apart, so that each can bring a reminder.
 			...[11.75, 16, 20.25].map((hour): Step => [at(day, hour), () => this.#pass(AWAKE_EPOCHS)]),
-			[at(day, 20.5), () => this.#review(day)],
+			[at(day, 20.25), () => this.#review(day)],
 		];
 	}
 
@@ -150,8 +150,11 @@ class Week {
 			const faults = this.#world.chain.faults(id).join();
 			if (faults !== lost) this.problems.push(`day ${day}: f0${id} has the faults ${faults} instead of ${lost}`);
 		}
-		// Only the old loss is left by then.
-		if (day >= 4) await this.#expectVerdicts('safe');
+		if (day < 4) return;
+		// A skip ages the results of the rehearsal, so the verdict is unknown until its next round.
+		const isUnknown = async () => (await this.#world.verdicts()).some(({ state }) => state === 'unknown');
+		for (let left = VERDICT_EPOCHS; left > 0 && (await isUnknown()); left--) await this.#pass(1);
+		await this.#expectVerdicts('safe');
 	}
 
 	async #expectVerdicts(wanted: string): Promise<void> {
