@@ -1,24 +1,46 @@
-/** Downloads honour HTTPS_PROXY, HTTP_PROXY and NO_PROXY, as those of Lotus do. No other connection uses a proxy. */
+/** Downloads and receivers honour HTTPS_PROXY, HTTP_PROXY and NO_PROXY, as Go programs do. No other connection uses a proxy. */
+import type { Dispatcher } from 'undici';
 import { PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
 
 const VARIABLES = ['HTTPS_PROXY', 'HTTP_PROXY'] as const;
 /** Go never sends these through a proxy. */
 const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])$/;
 
-export async function fetchThroughProxy(
-	url: string,
-	init: { readonly headers: Record<string, string>; readonly signal: AbortSignal },
-): Promise<Response> {
+export async function fetchThroughProxy(url: string | URL, init: RequestInit): Promise<Response> {
+	if (!mayUseProxy(url)) return fetch(url, init);
 	const [httpsProxy = '', httpProxy = ''] = VARIABLES.map(proxyIn);
-	if (httpsProxy + httpProxy === '' || LOOPBACK.test(new URL(url).hostname)) return fetch(url, init);
+	const { EnvHttpProxyAgent } = await import('undici');
+	return fetchWith(new EnvHttpProxyAgent({ httpProxy, httpsProxy }), url, init);
+}
+
+/**
+ * Uses the proxy only if the direct connection fails, because a proxy for downloads may not reach a receiver on the LAN.
+ * A firewall that drops packets costs half of a request's time.
+ */
+export async function fetchReceiver(url: URL, init: RequestInit): Promise<Response> {
+	if (!mayUseProxy(url)) return fetch(url, init);
+	const { Agent } = await import('undici');
+	const direct = new Agent({ connectTimeout: limits.alertRequestMs / 2 });
+	return fetchWith(direct, url, init).catch(() => fetchThroughProxy(url, init));
+}
+
+async function fetchWith(dispatcher: Dispatcher, url: string | URL, init: object): Promise<Response> {
 	const undici = await import('undici');
-	const dispatcher = new undici.EnvHttpProxyAgent({ httpProxy, httpsProxy });
 	return (await undici.fetch(url, { ...init, dispatcher })) as unknown as Response;
+}
+
+function mayUseProxy(url: string | URL): boolean {
+	return VARIABLES.some(variable) && !LOOPBACK.test(new URL(url).hostname);
+}
+
+function variable(name: string): string {
+	return (process.env[name] || process.env[name.toLowerCase()] || '').trim();
 }
 
 /** Like Go, accepts either case and a bare `host:port`. The value may hold a password, so the error does not quote it. */
 function proxyIn(name: string): string {
-	const text = (process.env[name] || process.env[name.toLowerCase()] || '').trim();
+	const text = variable(name);
 	const url = text === '' || text.includes('://') ? text : `http://${text}`;
 	if (url === '' || URL.canParse(url)) return url;
 	throw new PosterError('params-source-lacks', `${name} is not a URL such as http://proxy.example.net:3128`);

@@ -8,6 +8,7 @@ import { createLog, type NodeLog } from '../../adapters/observe/log.ts';
 import { monitorLoop } from '../../adapters/observe/loop-delay.ts';
 import { createMetrics, type NodeMetrics } from '../../adapters/observe/metrics.ts';
 import { systemRandom } from '../../adapters/observe/random.ts';
+import { fetchReceiver } from '../../adapters/params/proxy.ts';
 import { meshKeyOf } from '../../codec/mesh-key.ts';
 import type { startCurioServer } from '../../compat/curio/server.ts';
 import { listen } from '../../compat/listener.ts';
@@ -52,7 +53,7 @@ interface Host {
 
 const HOST: Host = {
 	random: systemRandom,
-	http: { ...SOCKETS, fetch, listen },
+	http: { ...SOCKETS, fetch: fetchReceiver, listen },
 	// Other nodes do not load the gRPC library.
 	serveCurio: async (...args) => (await import('../../compat/curio/server.ts')).startCurioServer(...args),
 	monitorLoop,

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
+import dns from 'node:dns';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { connect } from 'node:net';
 import { test } from 'node:test';
+import { fetchReceiver } from '../../../../src/adapters/params/proxy.ts';
 import { gatewaySource } from '../../../../src/adapters/params/source.ts';
 import { parseConfig } from '../../../../src/node/base/config/config.ts';
+import { httpReceiver } from '../../../../src/node/monitoring/notifications/receivers.ts';
 import { FileServer } from '../../../support/fakes/file-server.ts';
 import { systemClock } from '../../../support/system-clock.ts';
 
@@ -71,4 +74,22 @@ test('IPFS_GATEWAY replaces the public gateways and no other source', (t) => {
 	const sources = (text) => parseConfig(text, '/config.toml').proofs.sources;
 	assert.deepEqual(sources(''), ['https://mirror.invalid/ipfs/']);
 	assert.deepEqual(sources('proofs.sources = ["mesh", "/share"]'), ['mesh', '/share']);
+});
+
+test('a receiver is reached through the proxy, unless it can be reached directly', async (t) => {
+	const { hosts, local, address } = await proxied(t);
+	t.mock.method(dns, 'lookup', (host, _options, done) => {
+		if (host === 'lan.invalid') done(null, [{ address: '127.0.0.1', family: 4 }]);
+		else if (host !== 'dropped.invalid') done(Object.assign(new Error('no such host'), { code: 'ENOTFOUND' }));
+	});
+	// This clock has no timeouts.
+	const clock = { ...systemClock, after: () => () => undefined };
+	const options = { network: 'test', clock, http: { fetch: fetchReceiver }, signal: t.signal };
+	const call = (url) => httpReceiver('heartbeat', url, options).send([]);
+	setEnv(t, {});
+	assert.equal(await call('http://outside.invalid/'), 'the connection failed (ENOTFOUND)');
+	process.env.HTTP_PROXY = address;
+	for (const host of [`lan.invalid:${new URL(local).port}`, 'outside.invalid', 'dropped.invalid'])
+		assert.equal(await call(`http://${host}/`), null);
+	assert.deepEqual(hosts, ['outside.invalid', 'dropped.invalid']);
 });
