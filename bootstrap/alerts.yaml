@@ -6,7 +6,8 @@ groups:
   - name: poster-incidents
     rules:
       - alert: PosterIncident
-        expr: max by (job, mesh, id, code, severity, node, summary) (poster_incident)
+        expr: max by (job, mesh, id, update, code, severity, node, summary) (poster_incident)
+        labels: { id: "{{ $labels.id }}{{ with $labels.update }}-{{ . }}{{ end }}" }
         annotations:
           summary: "{{ $labels.summary }}{{ with $labels.node }} ({{ . }}){{ end }}"
           action: "Run `poster-node alerts` for the details and the fix. See docs/alarms.md#{{ $labels.code }}"

@@ -8,6 +8,8 @@ import { STORE_ALARM_MS } from '../src/node/monitoring/alarms/delays.ts';
 interface Rule {
 	readonly alert: string;
 	readonly expr: string;
+	/** Replaces the label by which Alertmanager groups. A rule has this or a severity. */
+	readonly id?: string;
 	readonly for?: string;
 	/** Without it, the alert has the severity of its series. */
 	readonly severity?: 'critical' | 'warning' | 'info';
@@ -40,7 +42,8 @@ const INCIDENTS: readonly Rule[] = [
 	{
 		alert: 'PosterIncident',
 		// The node has already applied the causes, delays, acks and mutes.
-		expr: `max by (${MESH}, id, code, severity, node, summary) (poster_incident)`,
+		expr: `max by (${MESH}, id, update, code, severity, node, summary) (poster_incident)`,
+		id: '{{ $labels.id }}{{ with $labels.update }}-{{ . }}{{ end }}',
 		summary: '{{ $labels.summary }}{{ with $labels.node }} ({{ . }}){{ end }}',
 		action: 'Run `poster-node alerts` for the details and the fix. See docs/alarms.md#{{ $labels.code }}',
 	},
@@ -193,6 +196,7 @@ function ruleLines(rule: Rule): string[] {
 		`- alert: ${rule.alert}`,
 		`  expr: ${rule.expr}`,
 		...(rule.for === undefined ? [] : [`  for: ${rule.for}`]),
+		...(rule.id === undefined ? [] : [`  labels: { id: "${rule.id}" }`]),
 		...(rule.severity === undefined ? [] : [`  labels: { severity: ${rule.severity} }`]),
 		'  annotations:',
 		`    summary: ${JSON.stringify(rule.summary)}`,

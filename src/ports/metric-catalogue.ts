@@ -61,6 +61,7 @@ export const METRICS = {
 			severity: '`critical` or `warning`',
 			node: 'the member at fault, if it is known',
 			summary: "the alarm's title",
+			update: 'how often the harm has grown; empty at first',
 		},
 		help: 'A fault of the mesh for which a receiver in [alerts] would now hold a notification.',
 	},

@@ -1,7 +1,7 @@
 /** Runs a node against real `prometheus`, `promtool` and `prometheus-alertmanager` from the PATH, all on loopback. */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readFile, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { createMetrics } from '../../src/adapters/observe/metrics.ts';
@@ -10,9 +10,11 @@ import { cli } from '../support/cli.ts';
 import { alertReceiver } from '../support/fakes/alert-receiver.ts';
 import { freePort } from '../support/free-port.ts';
 import { MeshBench, prepareStandInKey } from '../support/mesh-bench.ts';
+import { page } from '../support/pages.ts';
 
 /** A node waits some epochs before it notifies of a path without sectors. */
 const EPOCH_MS = 1_000;
+const GROUP_BY = /`group_by: \[(.*?)\]`/.exec(page('monitoring'))[1].split(', ');
 const RULES = ['alerts', 'alerts-mesh'].map((name) => resolve(import.meta.dirname, `../../bootstrap/${name}.yaml`));
 
 test('promtool accepts the rules and every metric in the catalogue', async () => {
@@ -26,11 +28,9 @@ test('promtool accepts the rules and every metric in the catalogue', async () =>
 	execFileSync('promtool', ['check', 'rules', ...RULES]);
 });
 
-test('an alarm fires and resolves in Alertmanager, both directly and through Prometheus, which also runs each Grafana query', async (t) => {
-	const miners = [{ id: 1100, deadlines: { 1: [0, 1] } }];
-	const bench = await MeshBench.start(t, miners, EPOCH_MS, { prepareKeys: prepareStandInKey });
+/** Starts both programs with the manual's route. The node must serve its metrics at `node`. */
+async function startPrograms(bench, receiver) {
 	const { cluster, folder } = bench;
-	const hook = await alertReceiver(t);
 	const [node, prometheus, alertmanager] = await Promise.all(
 		[0, 1, 2].map(async () => `127.0.0.1:${await freePort()}`),
 	);
@@ -44,8 +44,8 @@ test('an alarm fires and resolves in Alertmanager, both directly and through Pro
 		);
 	};
 	const routing = {
-		route: { receiver: 'hook', group_by: ['alertname', 'id', 'severity'], group_wait: '1s', group_interval: '1s' },
-		receivers: [{ name: 'hook', webhook_configs: [{ url: hook.url }] }],
+		route: { receiver: 'hook', group_by: GROUP_BY, group_wait: '1s', group_interval: '1s' },
+		receivers: [{ name: 'hook', ...receiver }],
 	};
 	await run(
 		'prometheus-alertmanager',
@@ -61,6 +61,15 @@ test('an alarm fires and resolves in Alertmanager, both directly and through Pro
 		scrape_configs: [{ job_name: 'poster-node', static_configs: [{ targets: [node] }] }],
 	};
 	await run('prometheus', prometheus, scraping, `--storage.tsdb.path=${folder}/series`);
+	return { node, prometheus, alertmanager };
+}
+
+test('an alarm fires and resolves in Alertmanager, both directly and through Prometheus, which also runs each Grafana query', async (t) => {
+	const miners = [{ id: 1100, deadlines: { 1: [0, 1] } }];
+	const bench = await MeshBench.start(t, miners, EPOCH_MS, { prepareKeys: prepareStandInKey });
+	const { cluster, folder } = bench;
+	const hook = await alertReceiver(t);
+	const { node, prometheus, alertmanager } = await startPrograms(bench, { webhook_configs: [{ url: hook.url }] });
 	const config = {
 		storage: { paths: [join(folder, 'storage', 'late')] },
 		metrics: { address: node },
@@ -93,5 +102,50 @@ test('an alarm fires and resolves in Alertmanager, both directly and through Pro
 	await bench.waitFor('the test arrives', async () => statuses({ alertname: 'test' }).length > 0);
 	await bench.waitFor('both resolve', async () => routes.every((labels) => statuses(labels).includes('resolved')));
 	for (const labels of routes) assert.deepEqual(statuses(labels), ['firing', 'resolved']);
+	bench.finish();
+});
+
+test('a second fault and grown harm each open a new PagerDuty incident, both directly and through Prometheus', async (t) => {
+	const miners = [{ id: 1100, deadlines: { 20: [0, 1, 2, 3, 4, 5] } }];
+	const bench = await MeshBench.start(t, miners, EPOCH_MS, { prepareKeys: prepareStandInKey });
+	const { cluster } = bench;
+	const pagerDuty = await alertReceiver(t);
+	const details = { route: '{{ .CommonLabels.alertname }}', severity: '{{ .CommonLabels.severity }}' };
+	const { node, alertmanager } = await startPrograms(bench, {
+		pagerduty_configs: [{ url: pagerDuty.url, routing_key: 'test', details }],
+	});
+	const paths = [await bench.storage('a', { 1100: [0, 1, 2, 3] }), await bench.storage('b', { 1100: [4, 5] })];
+	const config = {
+		...bench.chainConfig(),
+		...bench.standInConfig(),
+		storage: { paths },
+		metrics: { address: node },
+		alerts: { alertmanager: [`http://${alertmanager}`] },
+	};
+	const roles = ['chain', 'storage', 'prover', 'submitter'];
+	await bench.createMesh(bench.mesh([{ name: 'main', example: 'all-in-one', roles, slots: 1, config }]));
+	await cluster.chain.call('Devnet.Resume');
+	await cluster.startNodes(['main'], []);
+	await bench.waitFor('safe', async () => (await cluster.node('main').status()).verdicts[0]?.state === 'safe');
+
+	// PagerDuty opens an incident only for a key that it does not have open.
+	const keys = (route) => {
+		const triggers = pagerDuty.requests.map(({ body }) => body).filter((one) => one.event_action === 'trigger');
+		const pages = triggers.filter(
+			({ payload: { custom_details: one } }) => one.route === route && one.severity === 'critical',
+		);
+		return new Set(pages.map((one) => one.dedup_key)).size;
+	};
+	const routes = ['sectors-at-risk', 'PosterIncident'];
+	for (const [what, path, sectors] of [
+		['the first fault', paths[0], [0]],
+		['the second fault', paths[1], [4]],
+		['the growth', paths[0], [1, 2]],
+	]) {
+		const before = routes.map(keys);
+		for (const sector of sectors) await rm(join(path, `sealed/s-t01100-${sector}`));
+		await bench.waitFor(what, async () => routes.every((route, i) => keys(route) > before[i]));
+	}
+	assert.deepEqual(routes.map(keys), [3, 3]);
 	bench.finish();
 });

@@ -61,7 +61,7 @@ test('every member exports one series for each open notification', async (t) => 
 		const { id } = world.notifications[0];
 		assert.deepEqual(sent(), ['firing storage-unavailable critical']);
 		assert.deepEqual(series, [
-			`poster_incident{id="${id}",code="storage-unavailable",severity="critical",node="store-1",summary="A storage path is unavailable"} 1`,
+			`poster_incident{id="${id}",code="storage-unavailable",severity="critical",node="store-1",summary="A storage path is unavailable",update=""} 1`,
 		]);
 		await run(main, 'alerts ack --all');
 		await world.epochs(2);

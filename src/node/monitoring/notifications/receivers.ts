@@ -177,11 +177,13 @@ async function shortBody({ body }: Response): Promise<string> {
 /** https://prometheus.io/docs/alerting/latest/alerts_api. The labels identify the alert, so none names the sender. */
 function alertmanagerAlert(notification: Notification, { network, clock }: ReceiverOptions): object {
 	const { status, incident, grownTo, updates } = notification;
-	const { code, subject, severity, scope, nodes, fix, sinceWallMs } = incident;
+	const { id, code, subject, severity, scope, nodes, fix, sinceWallMs } = incident;
 	const now = clock.wallMs();
 	return {
 		labels: {
 			alertname: code,
+			// Alertmanager gives PagerDuty one incident for each group, and the documented route groups by this label.
+			id: updates === undefined ? id : `${id}-${updates}`,
 			job: 'poster-node',
 			network,
 			severity,

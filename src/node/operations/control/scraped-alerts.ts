@@ -48,12 +48,19 @@ export class ScrapedAlerts {
 		if (this.#isKnown) for (const labels of this.#firing.values()) metrics.gauge('poster_incident', 1, labels);
 	}
 
-	#receive({ status, incident, consequences = [] }: Notification): void {
+	#receive({ status, incident, consequences = [], updates }: Notification): void {
 		if (status === 'resolved') this.#firing.delete(incident.id);
 		if (status === 'resolved' || this.#firing.has(incident.id)) return;
 		// Nodes can see the members of a rack go down in different orders, and must still export equal labels.
 		const alike = alikeIn({ cause: incident, consequences });
 		const { id, code, node = '', summary } = alike.reduce((a, b) => (a.id < b.id ? a : b));
-		this.#firing.set(incident.id, { id, code, severity: incident.severity, node, summary });
+		this.#firing.set(incident.id, {
+			id,
+			code,
+			severity: incident.severity,
+			node,
+			summary,
+			update: String(updates ?? ''),
+		});
 	}
 }
