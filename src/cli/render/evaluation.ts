@@ -60,7 +60,7 @@ function groupLines(results: readonly StepResult[]): string[] {
 	const isSummed = results.length > MINERS_SHOWN && first.status === 'passed';
 	const all = isSummed
 		? [summed(first, results)]
-		: [...Map.groupBy(results, ({ text, details }) => `${text} ${details}`).values()].map(together);
+		: [...Map.groupBy(results, ({ text, details }) => JSON.stringify([text, details])).values()].map(together);
 	const lines = all.flatMap((one) => [resultLine(one), ...(one.details ?? []).map((line) => INDENT + line)]);
 	const more = lines.length - LINES_SHOWN;
 	return [
