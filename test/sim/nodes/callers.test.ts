@@ -266,8 +266,8 @@ test('a silent caller stays reported after its miss', async () => {
 	await world.skipTo(open + 20);
 	await expectNext(world, 'critical requests-missing');
 	await world.skipTo(close + 10);
-	await expectNone(world, 10);
-	for (const code of ['deadline-missed', 'requests-missing']) assert.equal((await incidentsOf(node, code)).length, 1);
+	await expectNext(world, 'critical deadline-missed');
+	assert.equal((await incidentsOf(node, 'requests-missing')).length, 1);
 });
 
 test('no request is expected from a system that has no adapter', async () => {
