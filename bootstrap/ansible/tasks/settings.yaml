@@ -53,6 +53,14 @@
       changed_when: true
       no_log: true
 
+    - name: Restore the node's own config
+      ansible.builtin.lineinfile:
+        path: "{{ fleet_home }}/config.toml"
+        line: extends = "{{ fleet_drop_ins }}/config.toml"
+        state: absent
+      when: fleet_extends.stdout == 'added'
+      diff: false
+
     - name: Stop at the refused settings
       ansible.builtin.fail:
         msg: "The node keeps its previous settings. {{ fleet_reload.stdout }}"

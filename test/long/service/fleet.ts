@@ -90,6 +90,7 @@ async function play(archive: string, { hasDeadlines = false, flags = [] as strin
 	// Ansible refuses the non-blocking pipes of Node.
 	const words = ['-o', 'pipefail', '-c', 'ansible-playbook "$@" 2>&1 | cat', '-', '-vvv', '--diff', '-i', inventory];
 	const child = spawn('bash', [...words, ...flags, PLAYBOOK], { stdio: ['ignore', 'pipe', 'inherit'], detached: true });
+	const group = -Number(child.pid);
 	const exited = once(child, 'exit');
 	const waited: string[] = [];
 	let output = '';
@@ -98,9 +99,9 @@ async function play(archive: string, { hasDeadlines = false, flags = [] as strin
 			output += `${line}\n`;
 			appendFileSync(log, `${line}\n`);
 			if (hasDeadlines && line.startsWith('PLAY [Update')) {
-				process.kill(-child.pid, 'SIGSTOP');
+				process.kill(group, 'SIGSTOP');
 				await skipTo(-29);
-				process.kill(-child.pid, 'SIGCONT');
+				process.kill(group, 'SIGCONT');
 			}
 			const name = /RETRYING: \[(\w+).*Wait until no deadline/.exec(line)?.[1];
 			if (name === undefined || waited.includes(name)) continue;
@@ -110,7 +111,7 @@ async function play(archive: string, { hasDeadlines = false, flags = [] as strin
 			await landDeadline();
 		}
 	} catch (error) {
-		process.kill(-child.pid, 'SIGKILL');
+		process.kill(group, 'SIGKILL');
 		throw error;
 	}
 	const [[code], after] = [await exited, await pids()];
@@ -189,12 +190,15 @@ async function upgrade() {
 	assert.deepEqual(pages, []);
 }
 
-async function refuseSettings() {
+async function refuseSettings(archive: string, limit: string) {
+	const config = () => main.sh('cat ~lotus/.poster-node/config.toml');
+	const before = await config();
 	await writeFile(join(folder, 'typo.json'), JSON.stringify({ poster_settings: ALERTS.replace('"]', ']') }));
-	const { outcome, changed, output } = await play(newArchive, { flags: ['-e', `@${folder}/typo.json`] });
+	const { outcome, changed, output } = await play(archive, { flags: ['--limit', limit, '-e', `@${folder}/typo.json`] });
 	assert.deepEqual({ ...outcome, changed }, { ok: false, restarted: [], changed: ['main'] });
 	assert.match(output, /keeps its previous settings.*shared\.toml/);
 	assert.deepEqual((await cli('reload')).applied, []);
+	assert.equal(await config(), before);
 }
 
 /** The machine returns with a second role, whose token is one more secret. */
@@ -235,11 +239,12 @@ try {
 	for (const [name, action] of Object.entries({
 		'ansible-lint accepts the playbook': lint,
 		'start a first node of release 0.8 by hand': startFirstNode,
+		'a typo in the first settings leaves its config as it was': () => refuseSettings(oldArchive, 'main'),
 		'a failed join shows its advice': failJoin,
 		'the playbook installs two more': install,
 		'a second run changes nothing': () => repeat(oldArchive),
 		'an upgrade waits for each deadline, and pages nobody': upgrade,
-		'a typo in the settings stops at the first node, and is undone': refuseSettings,
+		'a typo in the settings stops at the first node, and is undone': () => refuseSettings(newArchive, 'all'),
 		'a reimaged machine rejoins': reimage,
 		'a broken archive stops at the first node, and the previous one repairs it': failUpgrade,
 	})) {

@@ -31,7 +31,11 @@ test('the Lotus worker refuses a large request without an admin token before its
 	const [miner, ports] = [await fakeLotusMiner(), compatPorts()];
 	const options = { miners: [miner.target], kinds: ['window'], listen: '127.0.0.1:0', name: 'a' };
 	const { port, close } = await startLotusWorker(ports, options);
-	t.after(() => Promise.all([close(), ports.clock.advance(LOTUS_LATE_MS)]).then(miner.close));
+	t.after(async () => {
+		const closed = close();
+		ports.clock.advance(LOTUS_LATE_MS);
+		await closed.then(miner.close);
+	});
 	assert.match(await answerToStart(port, `/9/window/${crypto.randomUUID()}/rpc/v0`), /^500 .*bigger than/);
 	assert.match(await answerToStart(port, '/rpc/v0', READ_TOKEN), /^500 .*bigger than/);
 	assert.match(await answerToStart(port, '/rpc/v0', 'wrong'), /^401/);

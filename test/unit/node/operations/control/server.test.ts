@@ -96,7 +96,9 @@ test("the image's health check passes only for a node that runs and works", asyn
 	] as const) {
 		const source = new FakeControlSource(view([], change), roster, operator);
 		const server = await serveFakeControl(source, join(root, '.poster-node/control.json'));
-		assert.equal(await check().finally(server.close), code, JSON.stringify(change));
+		const exitCode = await check();
+		await server.close();
+		assert.equal(exitCode, code, JSON.stringify(change));
 	}
 	assert.equal(await check(), 1);
 });
