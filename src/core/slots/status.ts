@@ -11,7 +11,7 @@ import { isReserve, splitReserves, type Uses } from './state.ts';
 const FAILURES_TO_ALARM = 2;
 
 const FALLBACK_ADVICE =
-	'The slot proves this sector size with another engine, which `poster-node nodes` shows. The node tries the failed engine again when it is idle. If the alarm stays, test the memory of the machine. On a GPU, check the driver. On a CPU, set arithmetic = "blst" in [proofs] and restart the node.';
+	'The slot proves this sector size with another engine, which `poster-node nodes` shows. The node tries the failed engine again when it is idle. After a hang, check the disk or share of the parameters. If the alarm stays, test the memory of the machine. On a GPU, check the driver. On a CPU, set arithmetic = "blst" in [proofs] and restart the node.';
 
 /** The number of slots in service that the roster lets this node use. */
 export function ownCapacity(state: Uses<'roster' | 'slots'>): number {

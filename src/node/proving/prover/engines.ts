@@ -25,8 +25,10 @@ const STOCK_LEAST_TIMES = 6;
 const SPPARK_SUFFIX = ' (sppark)';
 /** The GPU workers of these releases hold the whole witness, and share no resident parameters. */
 const BEFORE_STREAMING = /^0\.[1-4]\./;
-const CPU_FIX = 'If this lasts, test the memory of the machine, and set arithmetic = "blst" in [proofs].';
-const GPU_FIX = 'If this lasts, check the memory of the machine and its GPU driver.';
+const CPU_FIX =
+	'After a hang, check the disk or share of the parameters. If this lasts, test the memory of the machine, and set arithmetic = "blst" in [proofs].';
+const GPU_FIX =
+	'After a hang, check the disk or share of the parameters. If this lasts, check the memory of the machine and its GPU driver.';
 const UPGRADE =
 	"Remove POSTER_NATIVE, POSTER_NATIVE_CUDA, POSTER_NATIVE_OPENCL and [native] worker and gpu_worker, or point them at this release's workers. Then restart the node.";
 

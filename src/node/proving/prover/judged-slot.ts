@@ -13,10 +13,12 @@ const BAD_INPUT: ReadonlySet<unknown> = new Set([
 	...['bad-request', 'bad-randomness', 'bad-sector-list', 'bad-vanilla'],
 	...['spool', 'not-held-here', 'faults', 'queue-full'],
 ]);
-/** A phase's pace predicts its end once this much of it is done, and the proof has taken twice as long as the last. */
+/** A phase's pace predicts its end once this much of it is done. */
 const PACE_PERMILLE = 100;
 /** A cancelled proof had hung if it was silent for this long plus two proofs. A caller leaves a stalled mesh later. */
 const SILENT_EPOCHS = 8;
+/** The pause between two checks of a real proof's pace. */
+const PACE_CHECK_MS = 60_000;
 
 export interface JudgedSlotPorts extends Needs<'clock' | 'core' | 'tasks'> {
 	readonly verifier: Pick<Verifier, 'verifyPost'>;
@@ -73,14 +75,24 @@ export class JudgedSlot implements ProverSlot {
 		const usualMs = results.latest(this.name, proofType)?.ms ?? Infinity;
 		// A sample has low priority, and may wait for a sealing job.
 		const isLate = (ms: number): boolean => job.background !== true && ms > results.requestMs();
-		let [phaseStartMs, reportedMs] = [0, 0];
+		let [phaseStartMs, reportedMs, predictedMs, isWaiting] = [0, 0, 0, false];
+		let cancelCheck: (() => void) | undefined;
+		const checkPace = tasks.guard('slot-pace', () => {
+			const [{ ms }, wholeMs] = [stopwatch, results.usualMs(this.name, proofType)];
+			const endMs = Math.max(ms, predictedMs);
+			if (!isWaiting && ms > wholeMs && endMs > overdueMs(wholeMs, job))
+				results.raiseOverdue(this.name, endMs, wholeMs);
+			else cancelCheck = clock.after(PACE_CHECK_MS, checkPace);
+		});
+		if (job.leftMs !== undefined) cancelCheck = clock.after(PACE_CHECK_MS, checkPace);
 		const watched = (phase: ProofPhase): void => {
 			stopwatch.onPhase(phase);
 			const [{ state, permille = 0 }, { ms }] = [phase, stopwatch];
 			reportedMs = ms;
 			if (state === 'start') phaseStartMs = ms;
-			const hasPace = permille >= PACE_PERMILLE && ms > 2 * usualMs;
-			const endMs = hasPace ? phaseStartMs + ((ms - phaseStartMs) * 1000) / permille : ms;
+			isWaiting = state === 'waits';
+			predictedMs = permille >= PACE_PERMILLE ? phaseStartMs + ((ms - phaseStartMs) * 1000) / permille : ms;
+			const endMs = ms > 2 * usualMs ? predictedMs : ms;
 			// At the end of such a proof, the caller would have no time for its own.
 			if (isLate(endMs) && results.hasPassed(this.name, proofType)) record(false, ms);
 			onPhase(phase);
@@ -88,6 +100,7 @@ export class JudgedSlot implements ProverSlot {
 		try {
 			const made = await this.#slot.prove(job, watched, signal);
 			const { ms } = stopwatch;
+			results.clearOverdue(this.name);
 			results.postponeTest(this.name, proofType);
 			tasks.guard('slot-results', async () => {
 				// Whoever waits for the proof gets the verifier first.
@@ -101,9 +114,18 @@ export class JudgedSlot implements ProverSlot {
 			const wasSilent = job.background !== true && ms - reportedMs > 2 * usualMs + SILENT_EPOCHS * core.longEpochMs();
 			// A slot reports every abort as a cancel, also that of a hung proof.
 			if (isSlotFault(signal.aborted ? signal.reason : error) || wasSilent || isLate(ms)) record(false, ms);
+			// A hang has its own alarm.
+			if (isPosterError(signal.reason, 'prover-hung')) results.clearOverdue(this.name);
 			throw error;
+		} finally {
+			cancelCheck?.();
 		}
 	}
+}
+
+/** A proof is overdue at twice the usual time if it will be late, and at four times if it takes a third of the time left. */
+function overdueMs(usualMs: number, { leftMs = Infinity }: ProofJob): number {
+	return Math.max(2 * usualMs, Math.min(leftMs, Math.max(4 * usualMs, leftMs / 3)));
 }
 
 function isSlotFault(error: unknown): boolean {

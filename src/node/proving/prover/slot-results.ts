@@ -3,6 +3,7 @@ import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Store } from '../../../ports/store.ts';
+import { coarseDuration } from '../../../text/format.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { ProofTimes } from './proof-times.ts';
 
@@ -18,7 +19,7 @@ const MAX_PAUSE_PROOFS = 40;
 const SlotResult = z.object({ isValid: z.boolean(), ms: z.number() });
 export type SlotResult = z.infer<typeof SlotResult>;
 
-interface SlotResultsPorts extends Needs<'clock' | 'log' | 'core' | 'tasks'> {
+interface SlotResultsPorts extends Needs<'clock' | 'log' | 'core' | 'tasks' | 'alarms'> {
 	readonly store: Store;
 	readonly proofTimes: Pick<ProofTimes, 'whole'>;
 }
@@ -27,6 +28,7 @@ export class SlotResults {
 	readonly #ports: SlotResultsPorts;
 	readonly #latest = new Map<string, SlotResult>();
 	readonly #pauses = new Map<string, { readonly proofs: number; readonly untilMs: number }>();
+	readonly #overdue = new Set<string>();
 	readonly #startedMs: number;
 
 	static async load(ports: SlotResultsPorts): Promise<SlotResults> {
@@ -53,6 +55,29 @@ export class SlotResults {
 		if (known !== undefined) return known;
 		const timed = this.#ports.proofTimes.whole(this.#mainOf(slot), proofType);
 		return timed && { isValid: true, ms: timed.p95Ms };
+	}
+
+	/** The latest proof alone may be that of a small partition. Infinity until the slot is timed. */
+	usualMs(slot: string, proofType: PoStProofType): number {
+		const latest = this.latest(slot, proofType);
+		const timed = this.#ports.proofTimes.whole(this.#mainOf(slot), proofType);
+		return Math.max(latest?.isValid ? latest.ms : 0, timed?.p95Ms ?? 0) || Infinity;
+	}
+
+	/** The plan learns a proof's time only at its end. Until then, the verdict must not count on the slot. */
+	raiseOverdue(slot: string, ms: number, usualMs: number): void {
+		const { alarms, core } = this.#ports;
+		const [main, node] = [this.#mainOf(slot), core.nameOf(core.self)];
+		this.#overdue.add(main);
+		alarms.raise('slot-fails', main, {
+			title: 'A proof is overdue',
+			reason: `A proof on ${node} needs ${coarseDuration(ms)} or more, instead of the usual ${coarseDuration(usualMs)}.`,
+			advice: `Check the load of ${node} and the disk or share of its parameters, or start another prover.`,
+		});
+	}
+
+	clearOverdue(slot: string): void {
+		if (this.#overdue.delete(this.#mainOf(slot))) this.#ports.alarms.clear('slot-fails', this.#mainOf(slot));
 	}
 
 	/** True if the slot's latest proof verified, within the time of a request. */
