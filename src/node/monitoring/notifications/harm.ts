@@ -112,6 +112,8 @@ export class Harms {
 	hasFaults(harm: Harm | undefined, faults: Incident): boolean {
 		const told = harm?.[faults.subject];
 		if (told === undefined) return false;
+		// A known loss has not grown, whatever else is at risk now.
+		if (faults.severity === 'warning' && faults.raisedSeverity === 'critical') return true;
 		return unrecoveredIn(faults) <= told.faulty || (this.#totals.get(faults.subject) ?? 0) <= told.total;
 	}
 

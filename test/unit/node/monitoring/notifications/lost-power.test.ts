@@ -86,3 +86,19 @@ test("one miner's old fault does not head another's new loss", async () => {
 		assert.deepEqual(titles, [`[critical] Sectors are faulty: ${fresh}`, `[warning] Sectors are faulty: ${old}`]);
 	}
 });
+
+test('a known loss stays out of the page of a later fault', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alarms.b = [atRisk(3)];
+	await fixture.told();
+	fixture.alarms.b = [faulty(3)];
+	await fixture.told();
+	await hoursLater(fixture, 24);
+	fixture.alarms.b = [faulty(3), atRisk(1, '/mnt/2')];
+	assert.deepEqual(await fixture.told(), ['critical sectors-at-risk']);
+	assert.doesNotMatch(notificationText(fixture.last[0]), /faulty/);
+	fixture.alarms.b = [faulty(3)];
+	assert.deepEqual(await fixture.run(45), ['resolved f01000 /mnt/2']);
+	fixture.alarms.b = [faulty(4)];
+	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+});
