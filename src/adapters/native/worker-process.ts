@@ -2,7 +2,7 @@
  * One worker process from spawn to exit: its pipes, its signals and the cause of its exit. `NativeChild` restarts it.
  */
 import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
-import { mkdir, rm } from 'node:fs/promises';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { setPriority } from 'node:os';
 import { join } from 'node:path';
 import { hasCode, PosterError } from '../../domain/errors.ts';
@@ -18,6 +18,9 @@ export const NATIVE_STOP_MS = 2_000;
 export const NATIVE_KILL_MS = 30_000;
 /** How long to drain an exited worker's pipes if another process holds them open. */
 const NATIVE_DRAIN_MS = 500;
+/** A guest's session gets a tenth of a busy machine. At 19, its proof would not end beside sealing. */
+const GUEST_SESSION_NICE = 10;
+const KILL_FIRST = 1_000;
 const NO_BODY = new Uint8Array(0);
 
 export interface WorkerOptions {
@@ -30,10 +33,12 @@ export interface WorkerOptions {
 	/** Private folder for the child's working directory and TMPDIR. It is emptied at each start. */
 	readonly scratch: string;
 	/**
-	 * Nice level, -20 to 19. The session's autogroup weight is left alone: lowering it makes proofs late on a busy
+	 * Nice level, -20 to 19. Only a guest's autogroup weight is lowered too, because that makes proofs late on a busy
 	 * machine.
 	 */
 	readonly nice: number;
+	/** The worker yields CPU time to other sessions, and the kernel kills it first if memory runs out. @default false */
+	readonly isGuest?: boolean | undefined;
 	/** A TMPDIR shared with a sealing process, so that both see the same GPU locks. */
 	readonly tmpDir?: string | undefined;
 	/** From the start to `ready`. @default NATIVE_START_MS */
@@ -95,6 +100,7 @@ export class WorkerProcess {
 		const child = spawn(file, args, { cwd, env, stdio: 'pipe', detached: true });
 		const worker = new WorkerProcess(child, options, events, clock, log.child({ pid: child.pid ?? 0 }));
 		worker.#lowerPriority(options.nice);
+		if (options.isGuest) void worker.#yieldMachine();
 		return worker;
 	}
 
@@ -223,6 +229,18 @@ export class WorkerProcess {
 		} catch (cause) {
 			// The child has already exited, or keeps the node's priority.
 			this.#log.debug({ error: cause }, 'native worker priority could not be set');
+		}
+	}
+
+	/** With autogroups, Linux gives each session an equal share of the CPU, whatever the nice levels of its processes. */
+	async #yieldMachine(): Promise<void> {
+		try {
+			// The start has a time limit.
+			await this.ready;
+			await writeFile(`/proc/${this.pid}/oom_score_adj`, String(KILL_FIRST));
+			await writeFile(`/proc/${this.pid}/autogroup`, String(GUEST_SESSION_NICE));
+		} catch (cause) {
+			this.#log.debug({ error: cause }, 'the session of a guest worker keeps its priority');
 		}
 	}
 

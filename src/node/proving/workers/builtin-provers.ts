@@ -61,7 +61,9 @@ export function ownProvers(
 		const isForeign = worker !== undefined;
 		const isStoppable = process.platform === 'linux' && kind === 'cpu' && !isForeign;
 		const prepare = kind === 'gpu' ? gpuPreparer(slot, commands, cards) : undefined;
-		const place = { env: deviceEnv(slot), prepare, cpus, nice, tmpDir: lockDir, isForeign, isStoppable };
+		// A slow GPU slot would keep the card's lock from the miner for longer.
+		const isGuest = kind === 'cpu' && hasGuestProfile(config);
+		const place = { env: deviceEnv(slot), prepare, cpus, nice, tmpDir: lockDir, isForeign, isStoppable, isGuest };
 		const child = open(`prove-${index}`, line, place);
 		const [first, ...others] = slotNames(config, slot, index).map((name) => new NativeProverSlot(name, child, clock));
 		assert(first !== undefined, 'a slot has a name');
@@ -75,6 +77,11 @@ export function ownProvers(
 		const watch = new GpuWatch(first.name, isForeign ? NO_PROBES : probes, clock, probeEpochMs(config));
 		return { ...prover, watch, slots: new GpuDevice(slots, watch).slots };
 	});
+}
+
+/** `init` writes both settings beside a miner. The nice level alone does not say that no deadline needs this prover. */
+function hasGuestProfile({ prover, native }: Config): boolean {
+	return prover?.memoryMode === 'low' && native.nice === RESERVE_NICE;
 }
 
 /** The `prepare` of a GPU's worker. A third-party worker keeps the device's number, which it may parse. */
