@@ -26,7 +26,7 @@ import { hostName } from '../new-home.ts';
 import { printResult } from '../output.ts';
 import { openLine } from '../progress-line.ts';
 import { type Choice, choicesOf, renderChoices } from '../render/choices.ts';
-import { type Evaluation, nextCommand, renderEvaluation, resultLine } from '../render/evaluation.ts';
+import { type Evaluation, nextCommand, renderEvaluation, renderProgress } from '../render/evaluation.ts';
 import { openScratch } from '../scratch.ts';
 import { watchTransfer } from '../transfer-watch.ts';
 import { minersOf } from './init.ts';
@@ -128,7 +128,7 @@ async function runOn(home: Home, setup: Setup, signal: AbortSignal): Promise<Eva
 			report: (result) => {
 				if (signal.aborted) return;
 				add(result);
-				line.note(resultLine(result));
+				line.note(renderProgress(result));
 			},
 		});
 	} catch (error) {

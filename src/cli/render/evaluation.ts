@@ -48,7 +48,12 @@ export function renderEvaluation({ ok, steps, next }: Evaluation): string {
 	return ['', ...answers, '', `Nothing was sent or changed. Next, ${purpose}:`, `  ${next}`, ...hint].join('\n');
 }
 
-export function resultLine({ status, miner, text }: StepResult): string {
+/** The final screen can be an hour away, so a failure shows its details and advice at once. */
+export function renderProgress(result: StepResult): string {
+	return result.status === 'failed' ? groupLines([result]).join('\n') : resultLine(result);
+}
+
+function resultLine({ status, miner, text }: StepResult): string {
 	const { label, color } = STATUSES[status];
 	return `  ${styleText(color, label)}  ${miner === null ? '' : `${miner}: `}${text}`;
 }

@@ -58,6 +58,7 @@ interface Run {
 }
 
 const NO_PROVER = 'no prover in the mesh has a slot in service; run `poster-node status` on each prover to see why';
+export const EXPIRED = 'the run expired before it finished';
 const SENT: readonly string[] = ['included', 'done'];
 
 export class ComputeRuns {
@@ -218,7 +219,7 @@ export class ComputeRuns {
 			else if (this.#lacksProver(run, view)) fail(run, NO_PROVER);
 			// The core drops a job some time after its close.
 			else if ((seen && items.length === 0) || items.some(({ epochsLeft }) => epochsLeft < 0)) {
-				fail(run, 'the run expired before it finished');
+				fail(run, EXPIRED);
 			} else await this.#parts.clock.sleep(COMPUTE_POLL_MS);
 		}
 	}

@@ -1,11 +1,12 @@
 /** The last step of `evaluate`: prove one real partition as `compute` does, and ask `plan` what its time means. */
-import { assert, PosterError } from '../../../domain/errors.ts';
+import { assert, expected, PosterError } from '../../../domain/errors.ts';
 import { actorId, deadlineIndex, partitionIndex } from '../../../domain/ids.ts';
 import { bytesText, countOf, duration } from '../../../text/format.ts';
 import type { ControlEvent } from '../../base/runtime/event-hub.ts';
 import type { MinerSummary } from '../../monitoring/observations/sectors/api.ts';
 import { type PlannedDeadline, plan } from '../../monitoring/verdict/planning/plan.ts';
 import { whyNot } from '../../monitoring/verdict/planning/problems.ts';
+import { EXPIRED } from '../../operations/compute/runs.ts';
 import type { ComputePartition } from '../../operations/control/api.ts';
 import { memoryShortage } from '../../proving/workers/shortages.ts';
 import { type EvaluationParts, POLL_MS } from './parts.ts';
@@ -17,6 +18,11 @@ const ESTIMATE_MS = 60_000;
 const MIB = 2 ** 20;
 const PROVER_ADVICE =
 	'Check the parameters with `poster-node params verify --dir DIR`, the free space in TMPDIR, and the kernel log for a lack of memory.';
+
+const TOO_SLOW = notRun(
+	'our proof did not finish in the time of four deadlines',
+	'It gets only the CPU time that other programs leave. Run the command while this machine is not sealing, with --gpus, or on another machine that mounts the sectors.',
+);
 
 export const MEMORY_ADVICE = 'Free that memory, or run the command on a larger machine that mounts the sectors.';
 
@@ -33,7 +39,9 @@ export async function proveOnePartition(
 	const broken = parts.core.view(() => false).alarms.find((alarm) => alarm.code === 'slot-out-of-service')?.facts;
 	if (broken !== undefined) return notRun(broken.reason, broken.advice ?? PROVER_ADVICE);
 	const { deadline } = read;
-	const { row, made } = await compute(parts, summary, read);
+	const computed = await compute(parts, summary, read);
+	if (computed === undefined) return TOO_SLOW;
+	const { row, made } = computed;
 	const [sectors, ms] = [row.sectors - row.skipped.length, row.stepMs.prove ?? 0];
 	const peakBytes = typeof made['peakRssMb'] === 'number' ? made['peakRssMb'] * MIB : null;
 	const device = String(made['device']);
@@ -54,12 +62,12 @@ export async function proveOnePartition(
 	};
 }
 
-/** A node would retry a failed proof until the run expires. Here the first failure is the answer. */
+/** A node would retry a failed proof until the run expires. Here the first failure is the answer. Undefined after expiry. */
 async function compute(
 	{ clock, hub, runs, progress, signal }: EvaluationParts,
 	{ miner, minerId }: MinerSummary,
 	read: DeadlineRead,
-): Promise<{ row: ComputePartition; made: ControlEvent['facts'] }> {
+): Promise<{ row: ComputePartition; made: ControlEvent['facts'] } | undefined> {
 	let made: ControlEvent['facts'] = {};
 	let failure: string | undefined;
 	using stack = new DisposableStack();
@@ -77,6 +85,7 @@ async function compute(
 		assert(run !== undefined, 'the node keeps its only run');
 		const [row] = run.partitions;
 		if (failure === undefined && row?.proof) return { row, made };
+		if (failure === undefined && run.error === EXPIRED) return undefined;
 		if (run.state !== 'running') failure ??= run.error ?? 'the partition has no sectors to prove any more';
 		if (failure !== undefined) throw new PosterError('prover-failed', failure, { advice: PROVER_ADVICE });
 		const percent = row?.phase === 'prove' ? Math.floor(row.permille / 10) : 0;
@@ -105,10 +114,13 @@ type TimedDeadline = PlannedDeadline & Readonly<Record<'neededMs' | 'spareMs', n
 /** Plans as if this machine proved every partition of this miner, and of no other. */
 async function fullestDeadline(
 	{ clock, health, situation, signal }: EvaluationParts,
-	{ minerId }: MinerSummary,
+	summary: MinerSummary,
 ): Promise<TimedDeadline | undefined> {
-	const miner = actorId(minerId);
-	const alone = { miners: [miner], summaries: [await health.refresh(miner)], modeOf: () => 'active' as const };
+	const miner = actorId(summary.minerId);
+	// A full node that is down by now must not cost the result of the proof.
+	const fresh = await health.refresh(miner).catch(expected);
+	const summaries = [fresh instanceof PosterError ? summary : fresh];
+	const alone = { miners: [miner], summaries, modeOf: () => 'active' as const };
 	for (const endMs = clock.now() + ESTIMATE_MS; clock.now() < endMs; await clock.sleep(POLL_MS, signal)) {
 		const [fullest] = plan({ ...situation(), ...alone }, {})
 			.deadlines.filter((row): row is TimedDeadline => row.neededMs !== null && row.spareMs !== null)

@@ -62,7 +62,9 @@ export async function findSectors(parts: EvaluationParts, miner: ActorId): Promi
 		...named('Not found', missing),
 		...named('New, and not on these paths yet', arriving),
 		...named('Already faulty, and not counted', faulty),
-		...(scans.get(miner)?.problems ?? []).map(({ path, reason }) => `${path}: ${reason}`),
+		...(scans.get(miner)?.problems ?? []).map(({ path, reason }) =>
+			reason.includes(path) ? reason : `${path}: ${reason}`,
+		),
 	];
 	const due = summary.live - faulty.size;
 	const found = due - missing.size - arriving.size;

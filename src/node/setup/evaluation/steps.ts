@@ -18,7 +18,7 @@ const NO_STORAGE = notRun(
 	'this machine has no storage path',
 	'Pass --storage with each directory that contains sealed/ and cache/.',
 );
-const NOT_READ = notRun('no sector is readable', 'Follow the advice above first.');
+const NOT_READ = notRun('no sector could be read', 'Follow the advice above first.');
 
 /** Rejects with the signal's reason. */
 export async function runSteps(parts: EvaluationParts, report: (result: StepResult) => void): Promise<void> {
@@ -37,7 +37,13 @@ export async function runSteps(parts: EvaluationParts, report: (result: StepResu
 		report({ step: 'read', miner: null, ...NOT_READ });
 	}
 	// Miners share disks and a full node, so one runs at a time. The reads may have to wait, so they come late.
-	for (const miner of stored) await run('sectors', miner, findSectors(parts, miner));
+	for (const miner of stored) {
+		const outcome = await findSectors(parts, miner).catch(failed);
+		report({ step: 'sectors', miner: minerAddress(miner), ...outcome });
+		if (outcome.status !== 'failed' || outcome.facts?.['found']) continue;
+		stored.delete(miner);
+		report({ step: 'read', miner: minerAddress(miner), ...NOT_READ });
+	}
 	for (const miner of miners) await run('landed-proof', miner, landedProof(parts, miner));
 	const reads = new Map<ActorId, DeadlineRead>();
 	while (stored.size > 0) {
