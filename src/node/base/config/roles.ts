@@ -102,8 +102,9 @@ export function missingRoles(
 			const keyless = granted.filter(({ id }) => role === 'submitter' && enabled.get(id)?.roles.includes(role));
 			const demoted = roster.peers.find((peer) => enables(peer) && isAssigned(peer, miner));
 			let facts = notGranted(role, miner, demoted ?? roster.peers.find(enables));
-			if (granted.length > 0)
-				facts = keyless.length > 0 ? noKey(miner, sender, keyless) : notConfigured(role, miner, granted);
+			if (keyless.length > 0) facts = noKey(miner, sender, keyless);
+			else if (granted.length > 0)
+				facts = { ...notConfigured(role, miner, granted), ...(demoted && { advice: facts.advice }) };
 			const component = role === 'submitter' ? 'signers' : 'roles';
 			missing.set(`${minerAddress(miner)}/${role}`, {
 				...facts,

@@ -34,7 +34,7 @@ export async function checkImport(findings: Findings, added: readonly ActorId[],
 	const listing = mesh.roster.peers.filter(({ miners }) => miners.length > 0).map(({ name }) => name);
 	if (listing.length > 0) {
 		notes.push(
-			`These members serve only their listed miners: ${some(listing)}. To extend a list, run \`poster-node roster set NAME --miners LIST\`.`,
+			`These members serve only their listed miners: ${some(listing)}. To extend a list, run \`poster-node roster set NAME --add-miners LIST\`.`,
 		);
 	}
 	return [...notes, ...(await chainNotes(added, mesh))];

@@ -73,3 +73,10 @@ test('the fix for a role that is configured but not granted is a whole command',
 	);
 	assert.match(advice({ miners: [1001] }, 'f01000/chain'), /`poster-node roster set n --add-miners f01000`/);
 });
+
+test('the fix returns a role to the member that is set up for it, although another member has the grant', () => {
+	const of = roster([1000], { name: 'disks', roles: ['chain'] }, { id: other, name: 'first' });
+	const alarms = missingRoles(allInOne, of, self, new Map([[other, { roles: ['chain'], submits: [] }]]));
+	for (const role of ['storage', 'prover', 'submitter'])
+		assert.match(alarms.get(`f01000/${role}`).advice, new RegExp(`roster set disks --add-roles ${role}\``));
+});

@@ -9,7 +9,7 @@ import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { configText } from '../../../../../src/node/base/config/template.ts';
 import { attachmentFor } from '../../../../../src/node/setup/discovery/attach.ts';
 import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
-import { readImport } from '../../../../../src/node/setup/discovery/import.ts';
+import { checkImport, readImport } from '../../../../../src/node/setup/discovery/import.ts';
 import { surveyMachine } from '../../../../../src/node/setup/discovery/survey.ts';
 import { NOTHING_TO_DISCOVER } from '../../../../support/cli.ts';
 import { ADMIN_TOKEN, fakeLotusMiner } from '../../../../support/fakes/lotus-miner.ts';
@@ -180,4 +180,10 @@ test('one bad path among good ones stops both commands and is named', async () =
 	]) {
 		for (const command of [read, draft]) await assert.rejects(command('two', path), { message });
 	}
+});
+
+test("the advice after an import keeps a member's other miners", async () => {
+	const roster = { network: 'mainnet', peers: [{ name: 'disks', miners: [1000] }] };
+	const notes = await checkImport(await read(), [1001], { roster, config: undefined, env: {} });
+	assert.match(notes.join(), /disks.*`poster-node roster set NAME --add-miners LIST`/);
 });
