@@ -2,8 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MachineLayout } from '../whole/layout.ts';
+import { World } from '../whole/world.ts';
 import { epochsOf } from './deadline-steps.ts';
-import { startHealthy, statesOf, storage } from './monitored.ts';
+import { complete, layoutOf, PROVER, startHealthy, statesOf, storage } from './monitored.ts';
 import { pages } from './old-trouble.ts';
 
 const ALONE: MachineLayout = {
@@ -31,3 +32,49 @@ for (const [times, isPaged] of [
 		assert.ok(close - world.chain.height >= 40);
 	});
 }
+
+const ATTACHED: MachineLayout = { ...ALONE, roles: ['chain', 'storage', 'prover'], hasAdapter: true };
+const LOTUS = {
+	caller: 'lotus',
+	epochMs: 6_000,
+	miners: [{ id: 1000, mode: 'watch', deadlines: { 9: [1, 2, 3, 4] } }],
+} as const;
+
+test("lotus-miner's dead daemon pages, although the mesh's full node works", async (t) => {
+	using world = await startHealthy([ATTACHED], LOTUS);
+	const { mock } = t.mock.method(world.callers[0].server.methods, 'ActorSectorSize', (_address) => {
+		throw new Error('websocket connection closed');
+	});
+	const page = await world.until('a page', () => pages(world)[0], 30);
+	assert.match(page.text, /lotus-miner cannot use its full node/);
+	assert.deepEqual(await statesOf(world), ['at-risk']);
+	mock.restore();
+	await world.untilHealthy(20);
+	assert.equal(pages(world).length, 1);
+});
+
+test('a chain node that cannot see the wallet believes one that sees the key of the paying owner', async () => {
+	using world = await World.create(layoutOf([ATTACHED, { name: 'blind', roles: ['chain'] }], LOTUS));
+	const { chain } = world;
+	const { worker: owner, control } = chain.miner(1000);
+	world.callers[0].server.addresses.DisableOwnerFallback = false;
+	await chain.call('Devnet.SetBalance', chain.senderOf(1000), `${3n * 10n ** 18n}`);
+	chain.parts.node.chain.amend((state) => {
+		const miner = { ...state.miners.get(1000), owner, worker: control[0], control: [] };
+		return { ...state, miners: new Map(state.miners).set(1000, miner) };
+	});
+	await world.machine('one').installToken('write');
+	for (const machine of world.machines) {
+		await machine.start();
+		await world.epochs(6);
+	}
+	await world.untilHealthy(20);
+	assert.deepEqual(pages(world), []);
+});
+
+test('members that have joined but never run do not make a node isolated', async () => {
+	using world = await World.create(layoutOf([complete('one'), PROVER, { ...PROVER, name: 'other' }]));
+	await world.machine('one').start();
+	await world.epochs(60);
+	assert.deepEqual([pages(world), await statesOf(world)], [[], ['safe']]);
+});

@@ -18,6 +18,8 @@ interface Absent {
 	readonly down: ReadonlySet<NodeId>;
 	/** They will be down unless they return. */
 	readonly impending: readonly NodeId[];
+	/** The members that this node has seen, or that have shared their view. */
+	readonly met: ReadonlySet<NodeId>;
 }
 
 export class Absence {
@@ -25,6 +27,7 @@ export class Absence {
 	returnedMs = -Infinity;
 	#sinceMs = new Map<NodeId, number>();
 	#down: ReadonlySet<NodeId> = new Set();
+	#met: ReadonlySet<NodeId> = new Set();
 
 	/**
 	 * A member is down after `downMs`. Relayed heartbeats can take longer than a short `downMs`, so the members that share
@@ -46,15 +49,17 @@ export class Absence {
 		);
 		this.#down = new Set(down.map(([id]) => id));
 		const impending = [...absences].filter(([id, ms]) => !this.#down.has(id) && (ms < downMs || isMissed(id)));
-		return { absences, down: this.#down, impending: impending.map(([id]) => id) };
+		const met = this.#met.union(new Set(views.map(({ author }) => author)));
+		this.#met = new Set(peers.flatMap(({ id, isUp }) => (isUp || met.has(id) ? id : [])));
+		return { absences, met: this.#met, down: this.#down, impending: impending.map(([id]) => id) };
 	}
 }
 
 /** If all other members vanish at once, the fault is more likely this node's network than each of them. */
-export function isolated(self: NodeId, absences: Absences, { peers }: Roster, downMs: number): Alarm[] {
+export function isolated(self: NodeId, { absences, met }: Absent, { peers }: Roster, downMs: number): Alarm[] {
 	const last = Math.min(...absences.values());
-	// A server that has long been dead says nothing about this node's network.
-	const recent = [...absences.values()].filter((ms) => ms - last < downMs);
+	// A server that has long been dead, or has never run, says nothing about this node's network.
+	const recent = [...absences].flatMap(([id, ms]) => (met.has(id) && ms - last < downMs ? ms : []));
 	const first = Math.max(...recent);
 	if (absences.size < peers.length - 1 || recent.length < 2 || first < downMs) return [];
 	const reason = `it has lost all ${absences.size} other members, so it is cut off or they are all down`;

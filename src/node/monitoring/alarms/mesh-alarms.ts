@@ -132,7 +132,7 @@ export class MeshAlarms {
 		const outages = (ids: Iterable<NodeId>): Alarm[] =>
 			[...ids].flatMap((id) => members.get(id) ?? []).map((peer) => memberDown(peer, self, roster, away));
 		const observed = observation.alarms.filter(({ code }) => ALARMS[code].source !== 'verdict');
-		const cutOff = isolated(self, absences, roster, delays.downMs);
+		const cutOff = isolated(self, away, roster, delays.downMs);
 		const inputs = [observed, cutOff.length, roster, [...absences.keys()], [...down], impending, values.list(PROFILE)];
 		if (!isDeepStrictEqual(inputs, this.#described)) {
 			this.#impending = describe(outages(impending));

@@ -26,6 +26,14 @@ interface Key {
 /** The owner that sent the latest proofs of a miner, whose actor id is the subject. It outlasts a restart. */
 const SIGNING_OWNER: ValueType<string> = { name: 'signing-owner', schema: z.string(), epochs: 2 * 2_880, renew: false };
 
+/** The accounts of a miner that the author sees in the program's wallet. The subject is the miner's actor id. */
+const WALLET_KEYS: ValueType<string[]> = {
+	name: 'wallet-keys',
+	schema: z.array(z.string()),
+	epochs: limits.retentionEpochs,
+	renew: true,
+};
+
 export class AccountReader {
 	readonly #chain: Chain;
 	readonly #values: SharedValues;
@@ -33,6 +41,7 @@ export class AccountReader {
 	readonly #before = new Map<ActorId, { readonly close: number; readonly nonce: number }>();
 	/** By ID address. */
 	readonly #keys = new Map<string, Key & { readonly askedEpoch: number; readonly pauseEpochs: number }>();
+	readonly #sharedWallets = new Set<ActorId>();
 	#refusedEpoch = -Infinity;
 
 	constructor(chain: Chain, values: SharedValues) {
@@ -41,8 +50,8 @@ export class AccountReader {
 	}
 
 	/**
-	 * A wallet that has the worker's key is taken for the program's. Otherwise the program is assumed to have every key but
-	 * that of the mesh's sender, and that of the owner, which is usually offline, until the owner sends a proof.
+	 * A wallet that has the worker's key is taken for the program's. If no member sees one, the program is assumed to have
+	 * every key but that of the mesh's sender, and that of the owner, which is usually offline, until it sends a proof.
 	 */
 	async read(view: ChainView, { owner, worker, controlAddresses }: MinerInfo, at: TipSetKey): Promise<Accounts> {
 		const { miner, sender, epoch } = view;
@@ -57,9 +66,14 @@ export class AccountReader {
 		}
 		const isAssumed = (address: string): boolean =>
 			address === worker || (address === owner ? this.#isSigner(miner, owner) : !ours.includes(address));
+		const seen = this.#shareWallet(
+			miner,
+			worker,
+			found.flatMap(({ address, isInWallet }) => (isInWallet ? address : [])),
+		);
 		const all = found.map(({ isInWallet, ...one }) => ({
 			...one,
-			hasKey: isInWallet || (!found[0]?.isInWallet && isAssumed(one.address)),
+			hasKey: isInWallet || (seen.length > 0 ? seen.includes(one.address) : isAssumed(one.address)),
 		}));
 		const find = (wanted: string): Account => all.find(({ address }) => address === wanted) as Account;
 		const controls = all.filter(({ address }) => address !== owner && address !== worker);
@@ -85,6 +99,19 @@ export class AccountReader {
 		const pauseEpochs = Math.min(KEYLESS_EPOCHS, 4 * (known?.pauseEpochs ?? 1));
 		setBounded(this.#keys, id, { ...(isKnown ? known : { askedEpoch: epoch, pauseEpochs }), ...found }, MAX_ACCOUNTS);
 		return found;
+	}
+
+	/** Returns the accounts in the program's wallet, as this member or else the others see them. */
+	#shareWallet(miner: ActorId, worker: string, own: string[]): readonly string[] {
+		if (own.includes(worker)) {
+			this.#values.publish(WALLET_KEYS, String(miner), own);
+			this.#sharedWallets.add(miner);
+			return own;
+		}
+		if (this.#sharedWallets.delete(miner)) this.#values.retract(WALLET_KEYS, String(miner));
+		return this.#values
+			.list(WALLET_KEYS)
+			.flatMap(({ subject, value }) => (subject === String(miner) && value.includes(worker) ? value : []));
 	}
 
 	#isSigner(miner: ActorId, owner: string): boolean {

@@ -14,6 +14,7 @@ import { mounts } from '../../../../../mounts/index.ts';
 import { lotusWorkerMiners } from '../../../../base/config/live-targets.ts';
 import { fitStatement } from '../../../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
+import { watchDaemon } from './lotus-daemon.ts';
 import { LotusIndex } from './lotus-index.ts';
 import { type ProgramSetup, publishSetup, reportConfigError, type SetupPorts, setupsIn } from './setup.ts';
 
@@ -62,6 +63,7 @@ const ConfigFile = z.object({
 export function shareLotusSetups(node: SetupPorts): void {
 	node.settings.follow(['lotus_worker.repos']);
 	for (const target of lotusWorkerMiners(node.settings)) {
+		watchDaemon(node, new RpcClient(target, node.http));
 		const reader = new SetupReader(node, target);
 		node.tasks.every(
 			`lotus-setup/${target.label}`,

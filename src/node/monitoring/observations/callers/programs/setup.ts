@@ -66,7 +66,7 @@ export const UNKNOWN_SETUP: ProgramSetup = {
 
 export type SetupPorts = Needs<'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values'> & {
 	readonly health: Pick<Health, 'summaries' | 'state'> & Stores;
-	readonly adapters: Pick<AdapterList, 'list'>;
+	readonly adapters: Pick<AdapterList, 'list' | 'setCallerFault'>;
 };
 
 export type Setups = (kind: Caller, miner: ActorId) => ProgramSetup;
