@@ -44,7 +44,7 @@ import { type CommonOptions, ignoreClosedStdout, printRemark, printResult } from
 import { openLine } from '../progress-line.ts';
 import { fileTitle } from '../render/transfer.ts';
 import { rememberFlags, withoutSavedFlags } from '../saved-flags.ts';
-import { notify, reportFailure } from '../service/supervisor.ts';
+import { notify, reportFailure, startWatchdog } from '../service/supervisor.ts';
 import { watchTransfer } from '../transfer-watch.ts';
 
 export interface StartCommandOptions extends MachineFlags, CommonOptions {
@@ -71,7 +71,12 @@ async function run(options: StartCommandOptions, signal: AbortSignal): Promise<v
 	const prepared = await prepare(options, signal);
 	await fetchMissing(prepared);
 	const { startNode } = await import('../../node/entry/start.ts');
-	const node = await startNode({ ...prepared, hurry: secondSignal(signal) });
+	await startWatchdog();
+	const node = await startNode({
+		...prepared,
+		hurry: secondSignal(signal),
+		onRejection: (listener) => process.on('unhandledRejection', listener),
+	});
 	const { id } = prepared.home.identity;
 	printResult(options.json, { event: 'started', id, addresses: node.addresses, control: node.controlUrl }, () =>
 		[`Node ${id} is running.`, ...node.addresses.map((address) => `  ${address}`)].join('\n'),

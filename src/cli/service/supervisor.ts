@@ -1,17 +1,36 @@
-/** Reports the progress and the failure of a start to systemd. Does nothing outside a service. */
+/** Reports the progress and the failure of a start to systemd, and feeds its watchdog. Does nothing outside a service. */
 import { execFile } from 'node:child_process';
 import { hasCode, isPosterError, PosterError } from '../../domain/errors.ts';
 import { printRemark } from '../output.ts';
 import { findUnit, type InstalledUnit, isWithin, reinstallAdvice } from './installed.ts';
 
-const { NOTIFY_SOCKET, INVOCATION_ID, PATH } = process.env;
+const { NOTIFY_SOCKET, INVOCATION_ID, PATH, POSTER_WATCHDOG_SEC } = process.env;
 // A worker must not speak for the node.
 delete process.env['NOTIFY_SOCKET'];
 
-/** Sets the text in `systemctl status`. Node has no datagram sockets for local use, so systemd's own tool sends it. */
+const FEED_MS = 30_000;
+
+/** Sets the text in `systemctl status`. */
 export function notify(status: string, ...flags: readonly '--ready'[]): Promise<void> {
+	return send([`--status=${status.replace(/\s*\n\s*/g, ' ')}`, ...flags]);
+}
+
+/**
+ * Has systemd restart the node if its event loop stands still. The node arms the watchdog itself, because `WatchdogSec`
+ * would also kill an earlier release after a rollback.
+ */
+export async function startWatchdog(): Promise<void> {
+	const seconds = Number(POSTER_WATCHDOG_SEC);
+	if (!Number.isSafeInteger(seconds) || seconds <= 0) return;
+	// `execFile` throws if the machine lacks memory. The next sign of life may pass.
+	const feed = (): Promise<void> => send([`WATCHDOG_USEC=${seconds * 1e6}`, 'WATCHDOG=1']).catch(() => undefined);
+	setInterval(() => void feed(), Math.min(FEED_MS, (seconds * 1000) / 4)).unref();
+	await feed();
+}
+
+/** Node has no datagram sockets for local use, so systemd's own tool sends the message. */
+function send(args: readonly string[]): Promise<void> {
 	if (NOTIFY_SOCKET === undefined) return Promise.resolve();
-	const args = [`--status=${status.replace(/\s*\n\s*/g, ' ')}`, ...flags];
 	return new Promise((resolve) => {
 		execFile('systemd-notify', args, { env: { NOTIFY_SOCKET, PATH } }, (error) => {
 			if (error !== null) printRemark(`Cannot report to systemd: ${error.message}`);

@@ -26,6 +26,11 @@ export const LOAD_GPU_MODULE = '/usr/bin/nvidia-modprobe';
 /** A reboot or a cleaner can empty these. */
 const VOLATILE = /^\/(tmp|var\/tmp|run|dev\/shm)\//;
 
+const WATCHDOG = `# The node arms the watchdog with this time. 0 switches it off. A core dump would hold its keys.
+Environment=POSTER_WATCHDOG_SEC=300
+WatchdogSignal=SIGKILL
+`;
+
 /** Only root can write it, because its variables also reach the commands that run as root. */
 export function environmentFile(name: string): string {
 	return `/etc/poster-node/${name}.env`;
@@ -62,6 +67,7 @@ Type=${type}
 NotifyAccess=all
 # The first start may download parameters for hours.
 TimeoutStartSec=infinity
+${type === 'notify' ? WATCHDOG : ''}\
 Restart=on-failure
 # A restart cannot fix a wrong command line, config, home, key or token.
 RestartPreventExitStatus=2 3 5

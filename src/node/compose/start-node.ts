@@ -2,6 +2,7 @@
 
 import { addAbortListener } from 'node:events';
 import { PosterError } from '../../domain/errors.ts';
+import type { NodeId } from '../../domain/ids.ts';
 import { isolateMounts } from '../../mounts/index.ts';
 import type { RunningNode, StartOptions } from '../base/config/start-options.ts';
 import { eventRoute } from '../base/control/events.ts';
@@ -12,6 +13,7 @@ import { Shutdown } from '../base/runtime/shutdown.ts';
 import { callerOf } from '../monitoring/observations/callers/callers.ts';
 import { setupsIn } from '../monitoring/observations/callers/programs/setup.ts';
 import { watchCallers } from '../monitoring/observations/callers/start.ts';
+import { History } from '../monitoring/observations/history/history.ts';
 import { startHistory } from '../monitoring/observations/history/start.ts';
 import { watchClocks } from '../monitoring/observations/members/clock-skew.ts';
 import { MemberDirectory } from '../monitoring/observations/members/members.ts';
@@ -20,7 +22,7 @@ import { startInventory } from '../monitoring/observations/members/start.ts';
 import { listChecks } from '../monitoring/observations/rehearsal/checks.ts';
 import { Links } from '../monitoring/observations/rehearsal/links.ts';
 import { startRehearsal } from '../monitoring/observations/rehearsal/start.ts';
-import { startHealth } from '../monitoring/observations/sectors/start.ts';
+import { idleHealth, startHealth } from '../monitoring/observations/sectors/start.ts';
 import { startMonitoring } from '../monitoring/start.ts';
 import { startBackup } from '../operations/backup/start.ts';
 import { startBlocks } from '../operations/blocks/start.ts';
@@ -52,8 +54,12 @@ const CAREFUL_MS = 600_000;
 /** A node that meets its own identity this soon after starting assumes that it is the clone and exits. */
 const CLONE_YIELD_MS = 60_000;
 
-/** The start options' `signal` lets open requests finish. `hurry` ends that wait. */
-type RunOptions = StartOptions & { readonly hurry?: AbortSignal };
+type RunOptions = StartOptions & {
+	/** The start options' `signal` lets open requests finish. This ends that wait. */
+	readonly hurry?: AbortSignal;
+	/** Subscribes to the unhandled rejections of the process. */
+	readonly onRejection?: (listener: (error: unknown) => void) => void;
+};
 
 /** Closes everything that it opened if startup fails. */
 export async function startNode(options: RunOptions): Promise<RunningNode> {
@@ -89,7 +95,8 @@ export async function runNode(
 
 	// The proving path.
 	const node = await openBase(options, services, stack, { run: (effect) => proving.effects.run(effect), fatal });
-	const { core, enqueue, keeper, loop } = node;
+	const { core, enqueue, keeper, loop, tasks } = node;
+	options.onRejection?.((error) => tasks.reportUnhandled(error));
 	const modes = new MinerModes(node.operator);
 	const chain = buildChain(node, modes);
 	const proving = await buildProving(node, chain);
@@ -102,12 +109,14 @@ export async function runNode(
 
 	// Peers draw conclusions from a query that a node does not answer, so these features start before the network.
 	const members = new MemberDirectory(node);
-	const { health, scanned } = startHealth(node, { directory: members, chain, storage });
-	startCompute(node, health, chain);
-	const repair = await startRepair(node, health, storage);
-	const blocks = startBlocks(node, members, requests.winningLog, chain);
-	await watchRosterEdits(node);
+	const sectors = tasks.optional('health', () => startHealth(node, { directory: members, chain, storage }));
+	const health = sectors?.health ?? idleHealth(node, members);
+	tasks.optional('compute', () => startCompute(node, health, chain));
+	const repair = await tasks.optional('repair', () => startRepair(node, health, storage));
+	const blocks = tasks.optional('blocks', () => startBlocks(node, members, requests.winningLog, chain));
+	await tasks.optional('roster-edits', () => watchRosterEdits(node));
 	const links = new Links(node);
+	const onReset = tasks.guard('links/reset', (peer: NodeId) => links.onReset(peer));
 
 	// The network, and the parts of the proving path that need it.
 	keeper.apply();
@@ -116,7 +125,7 @@ export async function runNode(
 		connected: (peer) => enqueue({ type: 'connected', peer }),
 		disconnected: (peer, cause) => {
 			enqueue({ type: 'disconnected', peer, cause });
-			if (cause === 'reset') links.onReset(peer);
+			if (cause === 'reset') onReset(peer);
 		},
 	});
 	shutdown.check();
@@ -125,8 +134,8 @@ export async function runNode(
 	const holdings =
 		storage &&
 		watchHoldings(node, storage.source, net.directory, (...scan) => {
-			scanned(...scan);
-			repair.scanned(...scan);
+			sectors?.scanned(...scan);
+			repair?.scanned(...scan);
 		});
 	holdings?.start(fatal);
 	keeper.onChange(() => holdings?.rescan());
@@ -138,17 +147,28 @@ export async function runNode(
 	await openAdapters(node, adapters, requests, storage);
 
 	// Monitoring.
-	await startInventory(node, members, node.workers.slots, proving.engines, adapters, graceful.signal);
-	const parts = { ...node, ...proving.startIdleWork(health), health, submission: chain, fileSteps: repair.fileSteps };
-	const checks = listChecks(parts, { ...parts, links });
-	startRehearsal(node, checks);
-	watchRoles(node, members, modes);
-	startRoleChecks(node, members, checks);
-	watchClocks(node, members);
-	const history = startHistory(node, members, chain);
-	const explainLate = watchCallers(node, { members, history, health, adapters }, chain);
+	await tasks.optional('inventory', () =>
+		startInventory(node, members, node.workers.slots, proving.engines, adapters, graceful.signal),
+	);
+	const parts = {
+		...node,
+		...proving.startIdleWork(health),
+		health,
+		submission: chain,
+		fileSteps: repair?.fileSteps ?? (() => []),
+	};
+	const checks = tasks.optional('checks', () => listChecks(parts, { ...parts, links }));
+	if (checks) tasks.optional('rehearsal', () => startRehearsal(node, checks));
+	tasks.optional('roles', () => watchRoles(node, members, modes));
+	if (checks) tasks.optional('role-checks', () => startRoleChecks(node, members, checks));
+	tasks.optional('clocks', () => watchClocks(node, members));
+	const history =
+		tasks.optional('history', () => startHistory(node, members, chain)) ?? new History(node.store, node.clock);
+	const explainLate = tasks.optional('callers', () =>
+		watchCallers(node, { members, history, health, adapters }, chain),
+	);
 	const ownStatus = () => ({
-		explainLate,
+		explainLate: explainLate ?? (() => undefined),
 		isChainLost: follower?.isUnreachable === true,
 		chainQuietMs: follower?.quietMs ?? 0,
 		chainError: follower?.error,
@@ -157,31 +177,37 @@ export async function runNode(
 	const monitors = startMonitoring(node, { members, health, history, modes }, ownStatus);
 
 	// Operations.
-	startRecovery(node, health, chain);
-	startGiveUp(node, health);
-	startBackup(node);
-	const claims = startClaims(node, monitors, requests);
-	await startDashboard(node, { ...monitors, health, blocks }, claims);
-	await startStatus(node, { ...monitors, metrics, monitorLoop: services.monitorLoop, loop, proofTimes, follower });
-	const finishAndStop = startStop(node, requests, stop);
-	startDoctor(node, health);
-	const reloader = startReload(node, options.configSource);
-	startBorrow({
-		...node,
-		reloader,
-		reserved: (miner) => callerOf(members.list(), setupsIn(node.values), miner).setup.reserved,
-	});
+	tasks.optional('recovery', () => startRecovery(node, health, chain));
+	tasks.optional('give-up', () => startGiveUp(node, health));
+	tasks.optional('backup', () => startBackup(node));
+	const claims = tasks.optional('claims', () => startClaims(node, monitors, requests));
+	if (blocks && claims)
+		await tasks.optional('dashboard', () => startDashboard(node, { ...monitors, health, blocks }, claims));
+	await tasks.optional('status', () =>
+		startStatus(node, { ...monitors, metrics, monitorLoop: services.monitorLoop, loop, proofTimes, follower }),
+	);
+	const finishAndStop = tasks.optional('stop', () => startStop(node, requests, stop));
+	tasks.optional('doctor', () => startDoctor(node, health));
+	const reloader = tasks.optional('reload', () => startReload(node, options.configSource));
+	if (reloader)
+		tasks.optional('borrow', () =>
+			startBorrow({
+				...node,
+				reloader,
+				reserved: (miner) => callerOf(members.list(), setupsIn(node.values), miner).setup.reserved,
+			}),
+		);
 	membershipRoutes(node);
 	eventRoute(node.control, node);
 
 	// The tasks end before the components that they use.
-	stack.use(node.tasks);
+	stack.use(tasks);
 	const control = await node.control.listen(node.config.control.address, node.home.paths.control);
 	stack.defer(() => control.close());
 	// A roster edit during the start could reach only the file.
 	await keeper.takeSaved();
 	shutdown.running();
-	onSignal = finishAndStop;
+	onSignal = finishAndStop ?? stop;
 	log.info({ id: core.self, addresses: net.mesh.addresses(), roles: core.config.roles }, 'the node has started');
 	return { addresses: net.mesh.addresses(), controlUrl: control.url, ended: shutdown.ended };
 }

@@ -2,21 +2,24 @@
  * Runs the stages of monitoring in their order: observations, alarms, verdict, notifications. No stage calls an earlier
  * or a later one. Every report reads the result of the last pass, and changes nothing.
  */
+import { minerAddress } from '../../codec/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { overloadPauseMs } from '../base/runtime/pace.ts';
-import { isNotifiable } from './alarms/incident.ts';
+import { type Incident, isNotifiable } from './alarms/incident.ts';
 import { MeshAlarms } from './alarms/mesh-alarms.ts';
 import { type OwnState, observations } from './alarms/observe.ts';
 import { StallRelay } from './alarms/relay.ts';
-import type { Alerts, Status } from './notifications/alerts.ts';
+import { DeadMan } from './dead-man.ts';
+import type { Alerts, AlertsReport, Status } from './notifications/alerts.ts';
 import { type NotificationNeeds, startNotifications } from './notifications/start.ts';
+import type { Verdict } from './verdict/api.ts';
 import { Judge } from './verdict/judge.ts';
 import { PacedJudge } from './verdict/paced-judge.ts';
 import type { Situation } from './verdict/path/situation.ts';
 import { startPlanning } from './verdict/planning/start.ts';
 import { isRetested } from './verdict/retested.ts';
-import { type Observers, situations } from './verdict/situations.ts';
+import { type Observers, type Situations, situations } from './verdict/situations.ts';
 
 export interface Monitors extends Observers {
 	readonly alerts: Pick<Alerts, 'report'>;
@@ -24,33 +27,62 @@ export interface Monitors extends Observers {
 	readonly notifiable: () => Status | undefined;
 }
 
+interface Stages extends Pick<Monitors, 'alerts' | 'notifiable'> {
+	/** Undefined if the last pass has failed or expired. */
+	readonly current: () => Status | undefined;
+}
+
 export function startMonitoring(node: NotificationNeeds, observers: Observers, state: () => OwnState): Monitors {
+	const deadMan = new DeadMan(node);
+	const situation = situations(node, observers);
+	const stages = node.tasks.optional('verdict', () => startStages(node, observers, state, { deadMan, situation }));
+	const unknown = (): Verdict[] =>
+		node.roster().miners.map(({ miner }) => noVerdict(minerAddress(miner), deadMan.incident()));
+	const report = (): AlertsReport =>
+		stages?.current()
+			? stages.alerts.report()
+			: { verdicts: unknown(), incidents: [deadMan.incident()], notifiers: [], silences: [], receivers: [] };
+	startPlanning(
+		node,
+		situation,
+		() => stages?.current() ?? fail(),
+		() => stages?.current()?.verdicts ?? unknown(),
+	);
+	return { ...observers, alerts: { report }, notifiable: () => stages?.notifiable() };
+}
+
+function startStages(
+	node: NotificationNeeds,
+	observers: Observers,
+	state: () => OwnState,
+	{ deadMan, situation }: { readonly deadMan: DeadMan; readonly situation: Situations },
+): Stages {
 	const { clock, core, tasks, values, roster } = node;
 	const { self } = core;
 	const isInRoster = (): boolean => roster().peers.some(({ id }) => id === self);
 	const observe = observations(node, observers, state);
 	const meshAlarms = new MeshAlarms({ self, clock, values });
 	const relay = new StallRelay(node, () => alerts.notified());
-	const situation = situations(node, observers);
 	const verdicts = new PacedJudge(new Judge(node), node, (mesh) => ({
 		...situation(mesh.incidents),
 		inRoster: isInRoster(),
 		synced: core.hasSynced(true),
 	}));
 	let status: Status | undefined;
-	const latest = (): Status => status ?? fail();
+	const current = (): Status | undefined => (deadMan.isExpired ? undefined : status);
+	const latest = (): Status => current() ?? fail();
 	const alerts: Alerts = startNotifications(node, {
 		latest,
 		inTurn: (key, ids) => observers.members.inTurn(key, ids),
 		// The other members ignore a node that was removed, so all that it sees is wrong.
 		maySend: (receiver) => isInRoster() && !relay.isRelieved(receiver),
 	});
-	const notify = tasks.guard('alerts', () => alerts.notify());
+	const notify = tasks.guard('alerts', () => alerts.notify().then(() => deadMan.notified()));
 
 	const notifies = (): boolean => alerts.notified().length > 0;
 
 	const pass = (): void => {
-		// A pass that throws must not leave an old "safe" behind. It also stops the heartbeat, which the operator notices.
+		// A pass that throws must not leave an old "safe" behind. It also stops the heartbeat.
 		status = undefined;
 		alerts.silences.sync();
 		let snapshot: Situation | undefined;
@@ -68,6 +100,7 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 			...mesh,
 			...verdicts.judge({ ...mesh, incidents: alerts.silences.apply(mesh) }),
 		};
+		deadMan.judged();
 		notify();
 	};
 	// A quiet member is woken late. Only a notification must not wait for that.
@@ -87,12 +120,25 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 		() => relay.tell(ownStall()),
 		() => isStalling() || ownStall() !== undefined,
 	);
-	startPlanning(node, situation, latest);
 	const notifiable = (): Status | undefined =>
-		status?.synced && isInRoster()
-			? { ...status, incidents: alerts.report().incidents.filter(isNotifiable) }
+		current()?.synced && isInRoster()
+			? { ...latest(), incidents: alerts.report().incidents.filter(isNotifiable) }
 			: undefined;
-	return { ...observers, alerts, notifiable };
+	return { alerts, notifiable, current };
+}
+
+function noVerdict(miner: string, { id, detail, fix }: Incident): Verdict {
+	const figures = { powerBytes: null, epochsLeft: null, leftMs: null, evidenceAgeMs: null };
+	return {
+		miner,
+		state: 'unknown',
+		cause: 'monitoring-failed',
+		reason: detail,
+		advice: fix,
+		...figures,
+		causes: [],
+		warnings: [id],
+	};
 }
 
 function fail(): never {

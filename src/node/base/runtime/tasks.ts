@@ -39,8 +39,7 @@ export class Tasks implements Disposable {
 		const repeat = async (): Promise<void> => {
 			while (!signal.aborted) {
 				await this.run(name, task);
-				const pause = typeof pauseMs === 'number' ? pauseMs : pauseMs();
-				await this.#ports.clock.sleep(pause, signal).catch(() => undefined);
+				await this.#ports.clock.sleep(this.#pauseOf(name, pauseMs), signal).catch(() => undefined);
 			}
 		};
 		repeat().catch((error: unknown) => this.#report(name, error));
@@ -59,8 +58,8 @@ export class Tasks implements Disposable {
 				const change = this.#nextChange.promise;
 				await this.run(name, task);
 				const endedMs = clock.now();
-				if (!this.#failedAt.has(name) && !isWaiting?.()) await change;
-				const leftMs = endedMs + (typeof pauseMs === 'number' ? pauseMs : pauseMs()) - clock.now();
+				if (!this.#failedAt.has(name) && !this.#ask(name, () => isWaiting?.(), true)) await change;
+				const leftMs = endedMs + this.#pauseOf(name, pauseMs) - clock.now();
 				if (leftMs > 0) await clock.sleep(leftMs, this.signal).catch(() => undefined);
 			}
 		};
@@ -99,14 +98,62 @@ export class Tasks implements Disposable {
 		return (...args) => void this.#attempt(name, () => listener(...args));
 	}
 
+	/**
+	 * Starts a feature that no proof needs. Undefined if it throws. A `PosterError` still ends the node's start, because it
+	 * names something that the operator must correct.
+	 */
+	optional<T>(name: string, start: () => Promise<T>): Promise<T | undefined>;
+	optional<T>(name: string, start: () => T): T | undefined;
+	optional(name: string, start: () => unknown): unknown {
+		const failed = (error: unknown): undefined => {
+			if (isPosterError(error)) throw error;
+			this.#ports.log.error({ task: name, error }, 'a feature failed to start');
+			this.#ports.alarms.raise('task-failed', `start/${name}`, {
+				severity: 'critical',
+				reason: `The node runs without its feature "${name}", which failed to start: ${causeOf(error)}`,
+				advice: "Report the error in the node's log, and restart the node.",
+			});
+		};
+		try {
+			const started = start();
+			return started instanceof Promise ? started.catch(failed) : started;
+		} catch (error) {
+			return failed(error);
+		}
+	}
+
+	/** Reports a rejection that nothing handles. No later run can end its alarm, so time does. */
+	reportUnhandled(error: unknown): void {
+		const name = 'unhandled-rejection';
+		const { clock } = this.#ports;
+		this.#report(name, error);
+		void this.run(name, async (signal) => {
+			while (clock.now() - (this.#failedAt.get(name) ?? -Infinity) < TASK_ALARM_MS)
+				await clock.sleep(TASK_ALARM_MS, signal);
+		});
+	}
+
+	#pauseOf(name: string, pauseMs: number | (() => number)): number {
+		return typeof pauseMs === 'number' ? pauseMs : this.#ask(name, pauseMs, limits.alertTickMs);
+	}
+
+	/** A throw between two runs must not end the task. */
+	#ask<T>(name: string, question: () => T, fallback: T): T {
+		try {
+			return question();
+		} catch (error) {
+			this.#report(name, error);
+			return fallback;
+		}
+	}
+
 	#report(task: string, error: unknown): void {
 		if (this.signal.aborted) return;
 		const { alarms, clock, log } = this.#ports;
 		log[this.#failedAt.has(task) ? 'debug' : 'error']({ task, error }, 'a background task failed');
 		this.#failedAt.set(task, clock.now());
-		const cause = (error instanceof Error ? error.message : String(error)).slice(0, limits.errorChars);
 		alarms.raise('task-failed', task, {
-			reason: `The task ${task} failed and is being retried: ${cause}`,
+			reason: `The task ${task} failed and is being retried: ${causeOf(error)}`,
 			advice:
 				(isPosterError(error) && error.advice) ||
 				"Read the error in the node's log. Report it if the alarm does not clear.",
@@ -129,4 +176,8 @@ export class Tasks implements Disposable {
 		this.#failedAt.delete(name);
 		this.#ports.alarms.clear('task-failed', name);
 	}
+}
+
+function causeOf(error: unknown): string {
+	return (error instanceof Error ? error.message : String(error)).slice(0, limits.errorChars);
 }

@@ -176,8 +176,9 @@ export class Notifier {
 
 	async #send(notifications: readonly Notification[], rank: number): Promise<boolean> {
 		this.#isSending = true;
-		const failure = await this.#receiver.send(notifications);
-		this.#isSending = false;
+		const failure = await this.#receiver.send(notifications).finally(() => {
+			this.#isSending = false;
+		});
 		if (failure === null) {
 			this.#failures = 0;
 			return true;

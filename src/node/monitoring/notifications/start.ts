@@ -1,4 +1,5 @@
 /** Connects the configured receivers, and serves `alerts`. */
+import type { Config } from '../../base/config/config.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { Alerts, type AlertsOptions } from './alerts.ts';
 import { httpReceivers, type Receiver } from './receivers.ts';
@@ -20,21 +21,23 @@ export type NotificationNeeds = Needs<
 	| 'hub'
 >;
 
+export function receiversOf({ core, clock, http, tasks }: NotificationNeeds, config: Config['alerts']): Receiver[] {
+	const options = { network: core.config.network, clock, http, signal: tasks.signal };
+	return (['webhook', 'alertmanager', 'heartbeat'] as const).flatMap((kind) =>
+		httpReceivers(kind, [config[kind] ?? []].flat(), options),
+	);
+}
+
 export function startNotifications(
 	node: NotificationNeeds,
 	parts: Pick<AlertsOptions, 'latest' | 'inTurn' | 'maySend'>,
 ): Alerts {
-	const { settings, clock, core, tasks } = node;
-	const { self, network } = core.config;
+	const { settings, core } = node;
+	const { self } = core.config;
 	const config = settings.current.alerts;
-	const options = { network, clock, http: node.http, signal: tasks.signal };
-	const receiversOf = (section: typeof config): Receiver[] =>
-		(['webhook', 'alertmanager', 'heartbeat'] as const).flatMap((kind) =>
-			httpReceivers(kind, [section[kind] ?? []].flat(), options),
-		);
-	const alerts = new Alerts({ ...node, ...parts, self, config, receivers: receiversOf(config) });
+	const alerts = new Alerts({ ...node, ...parts, self, config, receivers: receiversOf(node, config) });
 	settings.follow(['alerts'], (next) => {
-		const receivers = receiversOf(next.alerts);
+		const receivers = receiversOf(node, next.alerts);
 		return () => alerts.configure(next.alerts, receivers);
 	});
 	alertRoutes(node, alerts);

@@ -120,6 +120,11 @@ export function startHealth(
 	return { health, scanned: tasks.guard('health/scans', (miner, holdings) => sectors?.scanned(miner, holdings)) };
 }
 
+/** For a node whose `startHealth` has failed. It polls nothing, so every miner's state stays unknown. */
+export function idleHealth(node: Parameters<typeof startHealth>[0], directory: MemberDirectory): HealthMonitor {
+	return new HealthMonitor({ ...node, members: minerMembers(node, directory) }, undefined);
+}
+
 /** Only the quiet members of a large mesh follow these notices. Those of release 0.7 follow `miners`. */
 function announceReports({ tasks, notices, roster }: Needs<'tasks' | 'notices' | 'roster'>, local: LocalMiners): void {
 	let announced: readonly ActorId[] = [];

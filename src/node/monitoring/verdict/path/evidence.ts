@@ -12,6 +12,7 @@ const VERDICT_STALE_EPOCHS = 20;
 
 /** Why a verdict is unknown. If several apply, the verdict names the first. */
 export const DOUBTS = [
+	'monitoring-failed',
 	'not-synced',
 	'member-absent',
 	'rehearsal-off',

@@ -21,6 +21,7 @@ export function startPlanning(
 	{ clock, control }: Needs<'clock' | 'control'>,
 	situation: Situations,
 	latest: () => Judgment,
+	shownVerdicts: () => Judgment['verdicts'],
 ) {
 	return serve(control, {
 		'GET /plan': withQuery(PlanQuery, (request): PlanAnswer => {
@@ -31,6 +32,6 @@ export function startPlanning(
 			const { incidents, verdicts } = latest();
 			return { ...(await maintenance(clock, situation(incidents), node, minutes)), verdicts };
 		}),
-		'GET /verdicts': () => ({ verdicts: latest().verdicts }),
+		'GET /verdicts': () => ({ verdicts: shownVerdicts() }),
 	});
 }

@@ -116,3 +116,25 @@ test('changes that may wait are collected, the last is not lost, and an urgent o
 	await pass(6);
 	assert.deepEqual(runsAt, [0, 5000, 7000, 12_000]);
 });
+
+test('a throw while the pause is computed ends no task', async () => {
+	const { tasks, pass } = setUp();
+	const runs = { every: 0, onChange: 0 };
+	for (const kind of Object.keys(runs))
+		tasks[kind](
+			kind,
+			() => assert.fail('a bug'),
+			() => void runs[kind]++,
+		);
+	await pass(30);
+	assert.ok(runs.every > 2 && runs.onChange > 2);
+});
+
+test('an unhandled rejection is an alarm that ends by itself', async () => {
+	const { tasks, changes, pass } = setUp();
+	tasks.reportUnhandled(new Error('a bug'));
+	await pass(1);
+	assert.equal(changes.length, 1);
+	await pass(TASK_ALARM_MS / 1000);
+	assert.equal(changes.length, 2);
+});

@@ -1,0 +1,87 @@
+/** A bug outside the proving path must cost no proof, and must not stay silent. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Tasks } from '../../../src/node/base/runtime/tasks.ts';
+import { MeshAlarms } from '../../../src/node/monitoring/alarms/mesh-alarms.ts';
+import { Alerts } from '../../../src/node/monitoring/notifications/alerts.ts';
+import { Notifier } from '../../../src/node/monitoring/notifications/notifier.ts';
+import { Links } from '../../../src/node/monitoring/observations/rehearsal/links.ts';
+import { World } from '../whole/world.ts';
+import { epochsOf } from './deadline-steps.ts';
+import { complete, DUE, inject, layoutOf, startHealthy, statesOf } from './monitored.ts';
+import { pages } from './old-trouble.ts';
+
+function bug(): never {
+	throw new TypeError('injected');
+}
+
+const minutes = (world: World, count: number): Promise<void> => world.time.run(count * 60_000);
+const told = ({ notifications }: World): string[] => notifications.map(({ text }) => text.split(':')[0]);
+const FAILED = '[critical] Monitoring has failed';
+
+test('a throw between two passes hides no later fault', async (t) => {
+	using world = await startHealthy([complete('a')]);
+	const { mock } = t.mock.method(Alerts.prototype, 'isWaiting', bug, { times: 1 });
+	await world.until('the throw', () => mock.callCount() > 0);
+	await inject(world, 'disk-emptied /a/1000');
+	await world.until('a page', () => pages(world).some(({ text }) => text.includes('f01000 is at risk')), 40);
+});
+
+test('while every member fails, one message pages, and `status` and `claims` work', async (t) => {
+	using world = await startHealthy([complete('a'), complete('b')], { epochMs: 30_000 });
+	const { mock } = t.mock.method(MeshAlarms.prototype, 'update', bug);
+	await minutes(world, 5);
+	assert.deepEqual([told(world), await statesOf(world)], [[FAILED], ['unknown']]);
+	for (const [command, shown] of [
+		['status', /cannot work out its verdicts/],
+		['claims', /Next: deadline 5.*The task verdict failed/s],
+	] as const) {
+		const { stdout, stderr } = await world.machine('a').cli(command);
+		assert.match(stdout, shown, stderr);
+	}
+	mock.restore();
+	await minutes(world, 2);
+	assert.ok(told(world).includes('[resolved] Monitoring has failed'));
+	assert.equal(told(world).filter((one) => one.startsWith('[critical]')).length, 1);
+});
+
+test('a verdict expires if no pass follows', async (t) => {
+	using world = await startHealthy([complete('a')], { epochMs: 30_000 });
+	const { run } = Tasks.prototype;
+	t.mock.method(Tasks.prototype, 'run', function (name, task) {
+		return name === 'verdict' ? Promise.withResolvers().promise : run.call(this, name, task);
+	});
+	await minutes(world, 4);
+	assert.deepEqual([told(world), await statesOf(world)], [[FAILED], ['unknown']]);
+});
+
+test('a notifier that keeps throwing pages', async (t) => {
+	using world = await startHealthy([complete('a')], { epochMs: 30_000 });
+	t.mock.method(Notifier.prototype, 'tick', bug);
+	await minutes(world, 4);
+	assert.deepEqual(told(world), [FAILED]);
+});
+
+test("a throw at a member's death stops no other member", async (t) => {
+	using world = await startHealthy([complete('a'), complete('b')]);
+	const { mock } = t.mock.method(Links.prototype, 'onReset', bug);
+	world.machine('b').kill();
+	await world.until('the warning', () => world.notifications.some(({ code }) => code === 'member-down'));
+	assert.ok(mock.callCount() > 0 && world.machine('a').isRunning);
+});
+
+for (const [method, task] of [
+	['onChange', 'verdict'],
+	['onChange', 'callers'],
+	['every', 'health'],
+] as const) {
+	test(`a node whose task ${task} cannot start proves and pages`, async (t) => {
+		const original = Tasks.prototype[method];
+		t.mock.method(Tasks.prototype, method, function (name, ...rest) {
+			return name === task ? bug() : original.call(this, name, ...rest);
+		});
+		const startEpoch = epochsOf(DUE).challenge - 2;
+		using world = await World.start(layoutOf([complete('a')], { epochMs: 6_000, startEpoch }));
+		await world.until('a proof and a page', () => world.chain.hasLanded(1000, DUE) && pages(world).length > 0, 60);
+	});
+}
