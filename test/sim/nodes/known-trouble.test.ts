@@ -31,12 +31,17 @@ async function acknowledge(world: World): Promise<void> {
 
 const states = async (world: World) => (await world.verdicts()).map(({ state }) => state);
 
-/** storage-2 dies with these sectors, and the operator acknowledges that. */
-async function withDeadServer(layout: Layout, sectors: number[]): Promise<World> {
+/** Only storage-2 has these sectors. */
+function withServer(layout: Layout, sectors: number[]): Promise<World> {
 	const all = Object.values(layout.miners[0].deadlines).flat();
 	layout.machines[1].disks = { '/mnt/d0': { 1000: all.filter((one) => !sectors.includes(one)) } };
 	layout.machines[2].disks = { '/mnt/d2': { 1000: sectors } };
-	const world = await start(layout, 'storage-2');
+	return start(layout, 'storage-2');
+}
+
+/** storage-2 dies with these sectors, and the operator acknowledges that. */
+async function withDeadServer(layout: Layout, sectors: number[]): Promise<World> {
+	const world = await withServer(layout, sectors);
 	world.machine('storage-2').kill();
 	for (const disk of world.machine('storage-2').disks) disk.outage = 'stale';
 	await world.epochs(18);
@@ -58,6 +63,23 @@ for (const [share, sectors, { caller, partitionSectors }] of [
 		assert.deepEqual(world.chain.faults(1000), sectors);
 		assert.equal(world.notifications.length, 1, headlines(world.notifications).join('\n'));
 		assert.deepEqual(await states(world), ['safe']);
+	});
+}
+
+for (const [when, epochs, code] of [
+	['before', 0, 'deadline-missed'],
+	['after', 18, 'member-down'],
+] as const) {
+	test(`a server that is muted ${when} its page and then costs a partition pages once`, async () => {
+		using world = await withServer(provider({ due: [1, 30], per: 4 }), range(4));
+		world.machine('storage-2').kill();
+		await world.epochs(epochs);
+		await world.machine('chain-1').post('/alerts/mute', { node: 'storage-2', forMs: DAY * world.layout.epochMs });
+		await world.runTo(world.chain.deadline(1000, 1).close + 12);
+		assert.deepEqual(
+			world.notifications.map((one) => [one.severity, one.code]),
+			[['critical', code]],
+		);
 	});
 }
 

@@ -7,6 +7,7 @@ import type { Severity } from '../../../domain/alarms.ts';
 import { isSmall } from '../../base/messaging/bounds.ts';
 import { canCauseLoss, isAftermath, isFaulty, isLoss } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
+import { ONLY_LOST_SECTORS } from '../alarms/miss-cost.ts';
 
 /** Stands for every sector of a miner, so that sealing is no growth. */
 const ALL = 2 ** 32 - 1;
@@ -135,7 +136,7 @@ export class Harms {
 		/** A miss is no news if its cause was announced as stopping the miner, or if it takes only announced sectors. */
 		const foretellerOf = (miss: Incident, cause: Incident | undefined): Announcement | undefined => {
 			const [miner = ''] = miss.miners ?? [];
-			if (!isLoss(miss)) {
+			if (!isLoss(miss) || miss.component === ONLY_LOST_SECTORS.component) {
 				const faults = this.#incidents.find((one) => isFaulty(one) && one.subject === miner);
 				return faults && announcerOf(faults);
 			}

@@ -113,6 +113,9 @@ export class Silences {
 		}
 		return mesh.incidents.map(({ silenced: _silenced, ...incident }) => {
 			const silenced = marks.get(incident.id);
+			// The mute may have kept back the page about the sectors that this miss has cost.
+			if (!silenced && isMiss(incident) && marks.get(incident.causedBy ?? '')?.kind === 'mute')
+				return { ...incident, severity: 'critical' };
 			return this.#losses.rate(silenced ? { ...incident, silenced } : incident);
 		});
 	}
@@ -246,6 +249,7 @@ export class Silences {
 	}
 }
 
+const isMiss = ({ code }: Incident): boolean => code === 'deadline-missed';
 const fit = (silences: readonly Silence[]): Silence[] => fitStatement(silences.slice(0, limits.silences));
 
 function announcementOf({ id, incident, covered, changedWallMs }: Silence): Announcement {
@@ -267,6 +271,6 @@ function mutedBy({ node, code }: Silence, incidents: readonly Incident[]): Incid
 	};
 	const codes = new Map(incidents.filter(matches).map((incident) => [incident.id, incident.code]));
 	const isConsequence = (one: Incident): boolean =>
-		(codes.get(one.causedBy ?? '') ?? one.code) !== one.code && !isLoss(one);
+		(codes.get(one.causedBy ?? '') ?? one.code) !== one.code && !isLoss(one) && !isMiss(one);
 	return incidents.filter((one) => codes.has(one.id) || isConsequence(one));
 }
