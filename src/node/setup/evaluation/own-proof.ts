@@ -70,6 +70,7 @@ async function compute(
 ): Promise<{ row: ComputePartition; made: ControlEvent['facts'] } | undefined> {
 	let made: ControlEvent['facts'] = {};
 	let failure: string | undefined;
+	let percent = 0;
 	using stack = new DisposableStack();
 	stack.defer(
 		hub.subscribe((event) => {
@@ -88,7 +89,7 @@ async function compute(
 		if (failure === undefined && run.error === EXPIRED) return undefined;
 		if (run.state !== 'running') failure ??= run.error ?? 'the partition has no sectors to prove any more';
 		if (failure !== undefined) throw new PosterError('prover-failed', failure, { advice: PROVER_ADVICE });
-		const percent = row?.phase === 'prove' ? Math.floor(row.permille / 10) : 0;
+		if (row?.phase === 'prove') percent = Math.floor(row.permille / 10);
 		const title = `Proving ${miner} deadline ${deadline} partition ${partition}`;
 		progress(title, `${percent} % after ${duration(run.wallMs)}`, percent / 100);
 		await clock.sleep(POLL_MS, signal);
