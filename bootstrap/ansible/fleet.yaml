@@ -122,7 +122,7 @@
       changed_when: false
 
     # Release 0.8 has no /healthz, and answers 401.
-    - name: Wait until the node is healthy
+    - name: Wait until the node is healthy (`poster-node status` shows why it is not)
       ansible.builtin.uri:
         url: "{{ fleet_url.stdout }}/healthz"
         status_code: [200, 401]

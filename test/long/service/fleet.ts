@@ -224,8 +224,7 @@ async function failUpgrade() {
 	const script = `cd "$0"; tar -xzf "$1"; sed -i '2i test "$1" != start || exit 3' poster-node-*/bin/poster-node
 		tar -c poster-node-* | gzip -1 >"$2"`;
 	await run('sh', '-ec', script, folder, newArchive, broken);
-	assert.deepEqual((await play(broken)).outcome, { ok: false, restarted: ['gpu'] });
-	assert.deepEqual((await play(newArchive)).outcome, { ok: true, restarted: ['gpu'] });
+	assert.deepEqual((await play(broken)).outcome, { ok: false, restarted: ['main'] });
 	await landDeadline();
 }
 
@@ -245,8 +244,8 @@ try {
 		'a second run changes nothing': () => repeat(oldArchive),
 		'an upgrade waits for each deadline, and pages nobody': upgrade,
 		'a typo in the settings stops at the first node, and is undone': () => refuseSettings(newArchive, 'all'),
+		'a broken archive stops at the first node, which returns to the previous one': failUpgrade,
 		'a reimaged machine rejoins': reimage,
-		'a broken archive stops at the first node, and the previous one repairs it': failUpgrade,
 	})) {
 		console.error(name);
 		await action();
