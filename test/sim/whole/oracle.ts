@@ -185,7 +185,7 @@ function judgeVerdicts(plan: Plan, harm: Harm): Finding[] {
 function dueEpochOf(plan: Plan, { lostBlocks, challenge, close, repairEpoch }: Harm): number {
 	const kinds = eventsOf(plan).map(({ kind }) => FAULTS[kind]);
 	if (kinds.some((kind) => kind.showsAsLoss)) return repairEpoch;
-	const late = close - Math.min(ACTING_EPOCHS, ...kinds.flatMap((kind) => kind.actingEpochs ?? []));
+	const late = close - ACTING_EPOCHS;
 	if (kinds.some((kind) => kind.showsInDeadline?.(plan.layout))) return late;
 	// A block can come at any time.
 	return lostBlocks.length > 0 || kinds.every((kind) => kind.strikesAtChallenge) ? challenge - 1 : late;

@@ -36,6 +36,7 @@ export interface Played {
 const REPAIR_EPOCHS = 40;
 /** A mesh may collect a slow loss for this long, or wait this long for a fault to return. */
 const PATIENT_EPOCHS = 60;
+const HUNG_EPOCHS = 160;
 const NEW_SECTOR = 4_000;
 const SILENCE = { forMs: 8 * 3_600_000, reason: 'known' };
 /** This many miners win a block after the verdicts. */
@@ -157,8 +158,10 @@ async function watch(world: World, plan: Plan, repair: Repair): Promise<Harm> {
 			await world.epochs(HANDOVER_EPOCHS);
 		}
 		// A spare's rehearsed proof counts as hung only after 64 usual proof times.
-		if (kinds.some(({ needsProof }) => needsProof) && lostPower.length === 0) {
-			await world.find(() => notifications.some(({ epoch }) => epoch >= plan.faults[0].epoch), 4 * PATIENT_EPOCHS);
+		if (kinds.some(({ stallsProofs }) => stallsProofs) && lostPower.length === 0) {
+			// A real job cancels that proof, so its time starts again with the last challenge.
+			const end = challenge + (DUE + 1 in miners[0].deadlines ? close - open : 0) + HUNG_EPOCHS;
+			await world.find(() => notifications.some(({ epoch }) => epoch >= plan.faults[0].epoch), end - chain.height);
 			await world.epochs(HANDOVER_EPOCHS);
 		}
 		repairEpoch = chain.height;

@@ -22,8 +22,8 @@ export interface FaultKind {
 	readonly showsAsLoss?: boolean;
 	/** It costs sectors as soon as they are read, so its notification must precede the challenge. */
 	readonly strikesAtChallenge?: boolean;
-	/** Its notification must leave this many epochs before the close, if it cannot leave the usual time. */
-	readonly actingEpochs?: number;
+	/** A proof does not end, so an idle spare shows it only at the time limit of its rehearsed proof. */
+	readonly stallsProofs?: boolean;
 	/** It comes and goes, so it takes longer to recognize and to resolve. */
 	readonly flaps?: boolean;
 	/** The alarms that describe it. A message with another code must name the place. */

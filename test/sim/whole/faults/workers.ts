@@ -41,15 +41,16 @@ export const WORKER_FAULTS: FaultKinds = {
 	'checker-out-of-memory': { ...outOfMemory('check', 'prover'), passes: always },
 	'verifier-out-of-memory': { ...outOfMemory('verify', 'prover', 'submitter'), passes: sparesAdapter },
 	'reader-out-of-memory': { ...outOfMemory('vanilla', 'storage'), blinds: isAttached, passes: isActive },
-	'prover-hangs': { ...onProver((hardware) => set(hardware, 'proofs', 'endless')), needsProof: true },
+	'prover-hangs': {
+		...onProver((hardware) => set(hardware, 'proofs', 'endless')),
+		needsProof: true,
+		stallsProofs: true,
+	},
 	'prover-too-slow': {
 		// Only a chain node knows how much time a proof has.
 		places: (layout) => (withRole('chain')(layout).length > 0 ? withRole('prover')(layout) : []),
 		needsProof: true,
-		// The mesh learns the new proof time only when a proof ends.
-		blinds: () => true,
-		actingEpochs: 18,
-		codes: ['plan-does-not-fit', 'infeasible', 'deadline-at-risk'],
+		stallsProofs: true,
 		inject(world, name) {
 			const machine = world.machine(name);
 			const restoreSpeed = set(machine.hardware, 'proveMs', 45 * 60_000);
