@@ -150,3 +150,16 @@ test('of two faults that begin together, the more urgent one gives the title, th
 		assert.ok(Math.max(epochsLeft, verdict.epochsLeft) < 300);
 	}
 });
+
+test('a new loss pages, although more known sectors have just been declared recovered', async () => {
+	using world = await start(provider({ due: [4, 30], per: 4 }));
+	markFaulty(world, 1000, [1, 2]);
+	await world.until('a page', () => pages(world)[0], 20);
+	await acknowledge(world);
+	const incidents = async () => (await world.machine('chain-1').get('/alerts')).incidents;
+	await world.until('the declaration', async () => (await incidents()).some(({ recovering }) => recovering), 30);
+	await world.epochs(1);
+	markFaulty(world, 1000, [5]);
+	const page = await world.until('a page about the new loss', () => pages(world)[1], 30);
+	assert.equal(page.code, 'sectors-faulty');
+});

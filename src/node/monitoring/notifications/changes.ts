@@ -268,12 +268,13 @@ export class Changes {
 		const ids = group.filter((one) => one.id !== incident.id && !isUnnamed(one, old)).map(({ id }) => id);
 		const harm = this.#harms.leftOf(old.harm, group);
 		const kept = isLoss(incident) ? [...new Set([...joined, ...ids])] : ids;
+		const delayMs = this.#harms.isRecovery(old.harm, harm) ? 0 : this.#mesh.delays.togetherMs;
 		if (!old.leftFaults && !this.#isListed(old) && this.#mesh.hasEnded(incident))
 			this.#note({ ...old, leftFaults: true }, this.#mesh.delays.settleMs);
 		else if (old.harm === undefined || ids.some((id) => !joined.includes(id)))
 			this.#note({ ...old, harm: old.harm ?? harm, joined: kept });
 		else if (kept.length < joined.length || !isDeepStrictEqual(harm, old.harm))
-			this.#note({ ...old, harm, joined: kept }, this.#mesh.delays.togetherMs);
+			this.#note({ ...old, harm, joined: kept }, delayMs);
 	}
 
 	/** Consequences get the time to end with their cause. The receipt names those that are left. */

@@ -96,6 +96,14 @@ export class Harms {
 		return Object.fromEntries(left);
 	}
 
+	/** True if a declared recovery has lowered the harm. The chain shows that, so it need not last before it counts. */
+	isRecovery(told: Harm | undefined, left: Harm): boolean {
+		return this.#incidents.some(({ subject, recovering }) => {
+			const [before = NONE, now = NONE] = [told?.[subject], left[subject]];
+			return Boolean(recovering) && now.atRisk === before.atRisk && now.total < before.total;
+		});
+	}
+
 	/** The factor by which the group exceeds the announcement, for the miner that fares worst. It is 1 without growth. */
 	growth({ harm }: Announcement, group: readonly Incident[]): number {
 		if (harm === undefined) return 1;

@@ -97,7 +97,7 @@ export class KnownLosses {
 			// Without a current summary, the number says nothing.
 			if (!hasEnded(lostPowerOf([miner]))) continue;
 			if (sectors > old.sectors) write({ sectors, grownWallMs: nowWallMs, isKnown: isAcked });
-			else if (now - (before.get(miner) ?? now) >= delays.togetherMs) write({ sectors });
+			else if (faults?.recovering || now - (before.get(miner) ?? now) >= delays.togetherMs) write({ sectors });
 			else this.#tooHighMs.set(miner, before.get(miner) ?? now);
 		}
 		if (!this.#isPublished) this.#values.publish(LOSSES, 'all', fitStatement([...this.#byMiner.values()]));

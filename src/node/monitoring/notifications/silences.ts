@@ -170,6 +170,7 @@ export class Silences {
 			const hasLearned =
 				silence.covered === undefined ||
 				told.harm !== silence.covered.harm ||
+				harms.isRecovery(told.harm, covered.harm) ||
 				joined.some((one) => !told.joined.includes(one));
 			if (hasLearned || hasLasted(id, mesh.delays.togetherMs)) this.#write({ ...silence, covered });
 		}
