@@ -199,6 +199,14 @@ async function proveWithGeneratedUnit() {
 	assert.match(await serviceFindings(PROVER), /^ok/);
 }
 
+async function hang() {
+	assert.equal(await show(PROVER, 'WatchdogUSec'), '5min');
+	await sh('echo POSTER_WATCHDOG_SEC=40 >>/etc/poster-node/prover.env; systemctl restart prover');
+	const pid = await show(PROVER, 'MainPID');
+	await sh(`sed -i /WATCHDOG/d /etc/poster-node/prover.env; kill -STOP ${pid}`);
+	await wait('systemd restarts the node', async () => !['0', pid].includes(await show(PROVER, 'MainPID')));
+}
+
 /** The devnet does not return, and readiness does not wait for it. */
 async function reboot() {
 	await machine('stop');
@@ -226,6 +234,7 @@ try {
 	await step('the manual uninstalls it', uninstall);
 	await step('an outdated unit gives advice and does not restart', outdateUnit);
 	await step('the generated unit fetches parameters and proves', proveWithGeneratedUnit);
+	await step('the watchdog restarts a node that hangs', hang);
 	await step('the nodes return after a reboot', reboot);
 	await step('build release 0.8 for the playbook', rollOut);
 	ok = true;
