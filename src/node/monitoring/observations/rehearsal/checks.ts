@@ -38,8 +38,12 @@ export function listChecks(local: LocalParts, mesh?: MeshParts): readonly Rehear
 	const spool = new SpoolStep(local, mesh?.gatherer);
 	const storage =
 		mesh?.gatherer && new StorageStep({ ...mesh, gatherer: mesh.gatherer, spool, pools: new SectorPools(mesh) });
+	const cpu = { overdueAtMs: Infinity };
 	const proofs =
-		storage && mesh.slots.map((slot) => new ProofStep({ ...mesh, storage }, slot, params.of(slot.proofType)));
+		storage &&
+		mesh.slots.map(
+			(idle) => new ProofStep({ ...mesh, storage }, idle, params.of(idle.proofType), idle.slot.isCpu ? cpu : undefined),
+		);
 	const winning = mesh?.winningTypes?.provable.flatMap((type) =>
 		mesh.winningSlot ? new WinningStep(mesh, mesh.winningSlot, type, params.of(type)) : [],
 	);

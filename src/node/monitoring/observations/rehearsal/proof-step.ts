@@ -27,19 +27,27 @@ export interface ProofStepParts extends StepParts, Needs<'enqueue'> {
 	readonly storage: Pick<StorageStep, 'ownSample'>;
 }
 
+/** The slots of one device slow down together, so an overdue sample in one of them puts all in doubt. */
+interface Device {
+	overdueAtMs: number;
+}
+
 export class ProofStep {
 	readonly #parts: ProofStepParts;
 	readonly #idle: IdleSlot;
 	readonly #slot: ConfiguredSlot;
 	readonly #proofType: PoStProofType;
 	readonly #files: ParamsStep;
+	readonly #device: Device;
 	#waitingSinceMs: number | undefined;
-	#overdueAtMs = Infinity;
+	/** The time of the last valid sample. A node's further slots have no other timing until they get real work. */
+	#sampleMs = Infinity;
 	#isTooSlow = false;
 	/** When the slot was last seen out of service. It proves again after its return. */
 	#outMs: number | undefined;
 
-	constructor(parts: ProofStepParts, idle: IdleSlot, files: ParamsStep) {
+	constructor(parts: ProofStepParts, idle: IdleSlot, files: ParamsStep, device: Device = { overdueAtMs: Infinity }) {
+		this.#device = device;
 		this.#parts = parts;
 		this.#idle = idle;
 		this.#slot = idle.slot;
@@ -54,6 +62,7 @@ export class ProofStep {
 		if (miners.length === 0 || this.#isTooSlow || settings.current.rehearsal.proofIntervalEpochs === 0) return [];
 		const { passedMs, failures } = measuring.recordOf(name, this.#proofType);
 		if ((passedMs ?? -1) > (this.#waitingSinceMs ?? Number.POSITIVE_INFINITY)) this.#waitingSinceMs = undefined;
+		if ((passedMs ?? -1) > this.#device.overdueAtMs) this.#device.overdueAtMs = Infinity;
 		const step = { step: 'proof', target: name, variant: String(this.#proofType), miners, passedMs, isCostly: true };
 		if (!this.#isInService()) this.#outMs = clock.now();
 		const crashes = workers.slots.find((slot) => slot.name === name)?.idleCrashes;
@@ -62,7 +71,7 @@ export class ProofStep {
 			{
 				...step,
 				inputs,
-				isOverdue: clock.now() >= this.#overdueAtMs,
+				isOverdue: clock.now() >= this.#device.overdueAtMs,
 				everyEpochs: settings.current.rehearsal.proofIntervalEpochs,
 				run: (attempt) => this.#run(attempt),
 			},
@@ -89,11 +98,15 @@ export class ProofStep {
 		await using cleanup = new AsyncDisposableStack();
 		if (job.spool !== NO_SPOOL) cleanup.defer(() => dropJob(job, log));
 		const startedMs = clock.now();
-		const usualMs = this.#slot.sharesGpu ? Infinity : (this.#idle.usualMs() ?? Infinity);
-		this.#overdueAtMs = startedMs + Math.max(OVERDUE_PROOFS * usualMs, attempt.timeoutMs);
-		const made = await this.#idle.prove(job, isAlone, attempt).finally(() => {
-			this.#overdueAtMs = Infinity;
-		});
+		const usualMs = this.#slot.sharesGpu ? Infinity : (this.#idle.usualMs() ?? this.#sampleMs);
+		// Another slot may have begun its sample meanwhile.
+		if (!this.#idle.isIdle(isAlone)) return 'later';
+		const device = this.#device;
+		const allowedMs = Math.max(OVERDUE_PROOFS * usualMs, attempt.timeoutMs);
+		device.overdueAtMs = Math.min(device.overdueAtMs, startedMs + allowedMs);
+		const made = await this.#idle.prove(job, isAlone, attempt);
+		// An overdue sample that gives way to real work leaves the doubt until a proof ends.
+		if (made !== undefined || clock.now() < device.overdueAtMs) device.overdueAtMs = Infinity;
 		const ms = clock.now() - startedMs;
 		if (made === undefined) return 'later';
 		this.#waitingSinceMs = undefined;
@@ -105,6 +118,7 @@ export class ProofStep {
 			attempt,
 		);
 		if (made instanceof PosterError || result === 'later' || result.length > 0) return result;
+		this.#sampleMs = ms;
 		enqueue({ type: 'measure-passed', slot });
 		for (const event of engineEvents(slot, this.#proofType, made)) enqueue(event);
 		// A reserve slot rarely makes a real proof, so its samples are its timings.

@@ -107,6 +107,26 @@ test('real work in any slot preempts the sample, until the node has been busy fo
 	await real;
 });
 
+test('an overdue sample in an untimed slot puts its device in doubt, until a proof verifies', async () => {
+	const { clock, fakes, jobs, measuring, parts, idle, files } = await world();
+	parts.proofTimes.whole = () => undefined;
+	const device = { overdueAtMs: Infinity };
+	const slots = [idle, new IdleSlot(parts, { name: 'cpu-1' }, 10)];
+	const steps = slots.map((slot) => new ProofStep(parts, slot, files, device));
+	const overdue = () => steps.map((step) => step.steps()[0].isOverdue);
+	const [{ run }] = steps[0].steps();
+	assert.deepEqual(await run(attempt), []);
+	fakes[0].hold();
+	const slow = run(attempt);
+	await until('the sample runs', () => jobs.length === 2);
+	assert.deepEqual(overdue(), [false, false]);
+	clock.advance(attempt.timeoutMs + 1);
+	await measuring.slots[1].prove(await sample(10), ignore, attempt.signal);
+	assert.deepEqual([await slow, ...overdue()], ['later', true, true]);
+	measuring.judged('cpu-0', 10, true);
+	assert.deepEqual(overdue(), [false, false]);
+});
+
 test('no sample starts if it would still run at the next challenge', async () => {
 	const { run, deadlines } = await world();
 	deadlines.push({ duePartitions: 1, challenge: 105 });
