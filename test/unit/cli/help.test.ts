@@ -22,7 +22,7 @@ test('--help lists each task once, with the subcommands that an operator must fi
 	assert.deepEqual(
 		[...groups].map(([heading, [first]]) => `${heading} ${first}`),
 		[
-			'Set up: init',
+			'Set up: evaluate',
 			'Watch the mesh: status',
 			'Check and recover sectors: deadlines',
 			'Plan and make changes: plan',

@@ -29,7 +29,10 @@ function watch(caller, setup, fil, { wallet = ['f01', 'f02', 'f03', 'f04'], base
 		members: {
 			list: () => [{ miners: [], profile: { adapters: caller && [{ caller, window: true, miners: null }] } }],
 		},
-		values: { list: () => [{ subject: '1000', value: { ...UNKNOWN_SETUP, ...setup } }] },
+		values: {
+			list: ({ name }) => (name === 'wallet-keys' ? [] : [{ subject: '1000', value: { ...UNKNOWN_SETUP, ...setup } }]),
+			publish: () => undefined,
+		},
 		alarms: { replace: (_code, all) => (raised = all) },
 	});
 	const check = async () => {
