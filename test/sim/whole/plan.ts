@@ -77,9 +77,10 @@ export function drawPlan(seed: number): Plan {
 	const startEpoch = (old?.epoch ?? sealEpoch ?? first) - START_EPOCHS;
 	// One fault can hide another, for which the printed time then cannot hold.
 	const isTimed = faults.length === 1 && random.chance(400);
-	// Provers assume that a caller's request has the time of mainnet, and order it and choose its engine by that.
-	const epochMs =
-		isTimed && layout.caller !== undefined && kind in { ...WORKER_FAULTS, ...ENGINE_FAULTS } ? 30_000 : EPOCH_MS;
+	// Provers assume that a caller's request has the time of mainnet, and order it, choose its engine and call its
+	// proof overdue by that.
+	const usesRequestTime = (isTimed && kind in { ...WORKER_FAULTS, ...ENGINE_FAULTS }) || FAULTS[kind].stallsProofs;
+	const epochMs = layout.caller !== undefined && usesRequestTime ? 30_000 : EPOCH_MS;
 	if (isTimed && FAULTS[kind].passes?.(layout, ...taken) && random.chance(600)) {
 		const passing = { faults: [{ ...faults[0], epoch: CHALLENGE - 1 }], passEpoch: drawPassEpoch(random, layout) };
 		return { seed, layout: { ...layout, machines, startEpoch, epochMs }, old, ...passing, repair: 'by itself' };
