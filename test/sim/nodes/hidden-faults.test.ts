@@ -22,7 +22,12 @@ for (const [times, isPaged] of [
 	test(`the only prover becomes ${times} times slower, and ${isPaged ? 'is named in time' : 'lands without a page'}`, async () => {
 		const proveMs = 7.5 * 60_000;
 		const miners = [{ id: 1000, deadlines }];
-		using world = await startHealthy([ALONE], { epochMs: 30_000, proveMs, startEpoch: challenge - 90, miners });
+		using world = await startHealthy([{ ...ALONE, slots: 2 }], {
+			epochMs: 30_000,
+			proveMs,
+			startEpoch: challenge - 90,
+			miners,
+		});
 		await world.skipTo(challenge - 3);
 		world.machine('one').hardware.proveMs = times * proveMs;
 		await world.find(() => pages(world).length > 0 || world.chain.hasLanded(1000, 2), 80);

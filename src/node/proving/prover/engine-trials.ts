@@ -38,7 +38,6 @@ function idleSlots(parts: TrialParts): readonly IdleSlot[] {
 		name: slotName(slot, index),
 		program: slot.worker?.[0],
 		sharesGpu: slot.lockDir !== undefined,
-		isCpu: slot.kind === 'cpu',
 		isReserve: slot.reserve,
 	}));
 	const external = (prover?.external ?? []).flatMap((entry, index) =>

@@ -46,7 +46,6 @@ export interface ConfiguredSlot {
 	readonly program: string | undefined;
 	/** The slot may have to wait for a sealing job. */
 	readonly sharesGpu: boolean;
-	readonly isCpu?: boolean;
 	readonly isReserve?: boolean | undefined;
 }
 

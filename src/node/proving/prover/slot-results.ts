@@ -5,6 +5,7 @@ import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Store } from '../../../ports/store.ts';
 import { coarseDuration } from '../../../text/format.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { cpuSlotNames } from '../workers/builtin-provers.ts';
 import type { ProofTimes } from './proof-times.ts';
 
 const PREFIX = 'slot-result/';
@@ -19,7 +20,7 @@ const MAX_PAUSE_PROOFS = 40;
 const SlotResult = z.object({ isValid: z.boolean(), ms: z.number() });
 export type SlotResult = z.infer<typeof SlotResult>;
 
-interface SlotResultsPorts extends Needs<'clock' | 'log' | 'core' | 'tasks' | 'alarms'> {
+interface SlotResultsPorts extends Needs<'config' | 'clock' | 'log' | 'core' | 'tasks' | 'alarms'> {
 	readonly store: Store;
 	readonly proofTimes: Pick<ProofTimes, 'whole'>;
 }
@@ -67,17 +68,27 @@ export class SlotResults {
 	/** The plan learns a proof's time only at its end. Until then, the verdict must not count on the slot. */
 	raiseOverdue(slot: string, ms: number, usualMs: number): void {
 		const { alarms, core } = this.#ports;
-		const [main, node] = [this.#mainOf(slot), core.nameOf(core.self)];
-		this.#overdue.add(main);
-		alarms.raise('slot-fails', main, {
+		const node = core.nameOf(core.self);
+		const facts = {
 			title: 'A proof is overdue',
 			reason: `A proof on ${node} needs ${coarseDuration(ms)} or more, instead of the usual ${coarseDuration(usualMs)}.`,
 			advice: `Check the load of ${node} and the disk or share of its parameters, or start another prover.`,
-		});
+		};
+		for (const name of this.#onDeviceOf(slot)) {
+			this.#overdue.add(name);
+			alarms.raise('slot-fails', name, facts);
+		}
 	}
 
 	clearOverdue(slot: string): void {
-		if (this.#overdue.delete(this.#mainOf(slot))) this.#ports.alarms.clear('slot-fails', this.#mainOf(slot));
+		for (const name of this.#onDeviceOf(slot))
+			if (this.#overdue.delete(name)) this.#ports.alarms.clear('slot-fails', name);
+	}
+
+	/** The CPU slots of a machine slow down together, so none stands in for another. */
+	#onDeviceOf(slot: string): readonly string[] {
+		const onCpu = cpuSlotNames(this.#ports.config);
+		return onCpu.includes(slot) ? onCpu : [this.#mainOf(slot)];
 	}
 
 	/** True if the slot's latest proof verified, within the time of a request. */

@@ -4,6 +4,7 @@ import type { Wallets } from '../../../proving/chain/wallets.ts';
 import type { Gatherer } from '../../../proving/gather/gatherer.ts';
 import type { IdleSlot } from '../../../proving/prover/idle-slot.ts';
 import type { ObservedSlot } from '../../../proving/winning/observed-slot.ts';
+import { cpuSlotNames } from '../../../proving/workers/builtin-provers.ts';
 import { homeSteps } from './home.ts';
 import { keyFileSteps } from './key-files.ts';
 import { linkSteps } from './link-step.ts';
@@ -39,10 +40,11 @@ export function listChecks(local: LocalParts, mesh?: MeshParts): readonly Rehear
 	const storage =
 		mesh?.gatherer && new StorageStep({ ...mesh, gatherer: mesh.gatherer, spool, pools: new SectorPools(mesh) });
 	const cpu = { overdueAtMs: Infinity };
+	const cpus = new Map(cpuSlotNames(local.config).map((name) => [name, cpu]));
 	const proofs =
 		storage &&
 		mesh.slots.map(
-			(idle) => new ProofStep({ ...mesh, storage }, idle, params.of(idle.proofType), idle.slot.isCpu ? cpu : undefined),
+			(idle) => new ProofStep({ ...mesh, storage }, idle, params.of(idle.proofType), cpus.get(idle.slot.name)),
 		);
 	const winning = mesh?.winningTypes?.provable.flatMap((type) =>
 		mesh.winningSlot ? new WinningStep(mesh, mesh.winningSlot, type, params.of(type)) : [],

@@ -30,7 +30,11 @@ async function prover({ store = new MemoryStore(), timedMs } = {}) {
 		list: () => [...published].map(([subject, value]) => ({ author: 'p', subject, value })),
 	};
 	const ports = { clock, log, core, store, tasks: strictTasks(clock) };
-	const results = await SlotResults.load({ ...ports, proofTimes: { whole: () => timedMs && { p95Ms: timedMs } } });
+	const results = await SlotResults.load({
+		...ports,
+		config: {},
+		proofTimes: { whole: () => timedMs && { p95Ms: timedMs } },
+	});
 	const slots = new RequestSlots(core, values, results);
 	const state = () => {
 		slots.advertise(undefined);
