@@ -33,7 +33,7 @@ export async function fakeLotusMiner({ serve = jsonServer, call = callWorker } =
 		ActorAddress: () => 'f01002',
 		ActorSectorSize: (_address) => 2048,
 		AuthVerify: (token) => {
-			assert.ok([ADMIN_TOKEN, CALLBACK_TOKEN, READ_TOKEN].includes(token), 'JWT Verification failed');
+			assert.ok([ADMIN_TOKEN, miner.token, CALLBACK_TOKEN, READ_TOKEN].includes(token), 'JWT Verification failed');
 			return JSON.parse(Buffer.from(token.split('.')[1], 'base64url').toString()).Allow;
 		},
 		WorkerConnect: async (url) => {

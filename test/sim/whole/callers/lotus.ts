@@ -32,7 +32,8 @@ interface Cycle {
 }
 
 export class LotusMiner extends Caller {
-	token = ADMIN_TOKEN;
+	/** Each repo has its own JWT secret (`APISecret` in node/modules/core.go), so the signatures differ. */
+	token = `${ADMIN_TOKEN}${this.miners[0].id}`;
 	/** `MaxWindowPoStGasFee` and `MaximizeWindowPoStFeeCap` in node/config/def.go:199,203. */
 	maxFee = 5n * FIL;
 	maximizesCap = true;
