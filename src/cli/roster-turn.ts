@@ -18,7 +18,12 @@ export async function inTurn<T>(root: string, work: () => Promise<T>): Promise<T
 		const lock = await takeLock(path, ({ pid }) => busy(pid)).catch((error: unknown) => {
 			if (!isPosterError(error, 'home-in-use') || !mayWait()) throw error;
 		});
-		if (lock !== undefined) return work().finally(() => lock.release());
+		if (lock === undefined) continue;
+		try {
+			return await work();
+		} finally {
+			await lock.release();
+		}
 	}
 }
 

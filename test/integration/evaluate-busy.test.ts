@@ -69,7 +69,8 @@ test('evaluate on a busy machine', async (t) => {
 	});
 
 	await bench.rule(t, 'keeps the result of a proof during which the full node died', async () => {
-		const { steps } = await startProof().finally(() => fullNode.close());
+		const { steps } = await startProof();
+		await fullNode.close();
 		await bench.releaseProofs();
 		assert.partialDeepStrictEqual((await steps()).at(-1), { status: 'passed', facts: { fullestPartitions: 1 } });
 	});

@@ -224,7 +224,7 @@ test('evaluate', async (t) => {
 			assert.equal(getPriority(pids[commands.findIndex((line) => line.includes('\0prove\0'))]), 19);
 			assert.deepEqual(await listeningSockets(pids), []);
 			assert.notDeepEqual(await listeningSockets(bench.cluster.processes.running.map(({ pid }) => pid)), []);
-			process.kill(-child.pid, 'SIGINT');
+			process.kill(-Number(child.pid), 'SIGINT');
 			assert.deepEqual(await once(child, 'close'), [1, null]);
 			assert.match(
 				output,

@@ -75,7 +75,7 @@ for (const [what, state, sent, status] of [
 	['is valid, but has further bytes', PLAIN, '226', 'failed'],
 	['answers other challenges', RECOVERING, '245', 'failed'],
 	['is one byte short', RECOVERING, '247', 'failed'],
-]) {
+] as const) {
 	test(`a recorded proof that ${what} is shown as ${status}`, async (t) => {
 		assert.equal(await judge(t, state, sent), status);
 	});

@@ -32,7 +32,7 @@ export async function startBusyMpool(chainUrl: string, messages: number) {
 	});
 	server.on('upgrade', ({ url, headers }, socket) => {
 		const upstream = connect(Number(target.port), target.hostname);
-		const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
+		const lines = Object.entries(headers).map(([name, value]) => `${name}: ${String(value)}\r\n`);
 		upstream.write(`GET ${url} HTTP/1.1\r\n${lines.join('')}\r\n`);
 		upstream.on('data', ({ length }) => (bytes += length));
 		pipeline(socket, upstream, socket, () => undefined);

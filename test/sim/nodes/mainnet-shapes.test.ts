@@ -15,7 +15,7 @@ async function countCalls(world: World, method: string, epochs: number): Promise
 		if (called === method) calls++;
 		return serve();
 	};
-	chain.parts.ticker.pause();
+	await chain.parts.ticker.pause();
 	const { node } = chain.parts;
 	for (let i = 0; i < epochs; i++) {
 		// Only the last head of an epoch includes messages.

@@ -82,7 +82,7 @@ test("one miner's old fault does not head another's new loss", async () => {
 			alarm('sectors-faulty', fresh, { miner: fresh, count: 9 }),
 		];
 		await fixture.told();
-		const titles = fixture.last.map((one) => notificationText(one).split('\n')[0]).sort();
+		const titles = fixture.last.map((one) => notificationText(one).split('\n')[0]).sort((a, b) => a.localeCompare(b));
 		assert.deepEqual(titles, [`[critical] Sectors are faulty: ${fresh}`, `[warning] Sectors are faulty: ${old}`]);
 	}
 });
