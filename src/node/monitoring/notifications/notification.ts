@@ -3,7 +3,7 @@
 import { limits } from '../../../domain/limits.ts';
 import { coarseDuration, compareNames, countOf, powerText } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
-import { isAftermath, isLoss, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
+import { endingOf, isAftermath, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import { rescueSteps, shownState, type Verdict } from '../verdict/api.ts';
@@ -42,8 +42,10 @@ export function withVerdicts(notification: Notification, { verdicts: all, stakes
 	const endangered = verdicts.filter(({ causes }) => isListed(causes));
 	const known = (key: 'powerBytes' | 'epochsLeft', from: readonly (Verdict | Incident)[]): number[] =>
 		from.flatMap((one) => one[key] ?? []);
-	const total = known('powerBytes', endangered).reduce((sum, bytes) => sum + bytes, 0);
-	const powerBytes = (isLoss(incident) && incident.powerBytes) || total || Math.max(0, ...known('powerBytes', group));
+	const totalOf = (from: readonly (Verdict | Incident)[]): number =>
+		known('powerBytes', from).reduce((sum, bytes) => sum + bytes, 0);
+	const losses = endingOf(incident) === 'event' ? group.filter(({ code }) => code === incident.code) : [];
+	const powerBytes = totalOf(losses) || totalOf(endangered) || Math.max(0, ...known('powerBytes', group));
 	const epochsLeft = Math.min(...known('epochsLeft', endangered.length > 0 ? endangered : group));
 	const figures = { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
 	const repair = incident.title === undefined ? fixOf({ cause: incident, consequences }) : incident.fix;
@@ -83,7 +85,7 @@ export function bodyLines({ incident, cause, consequences = [], why, grownTo, ve
 		why === 'grown' ? `This has grown${grownTo === undefined ? '' : ` to ${countOf(grownTo, 'sector')}`}.` : '',
 		why === 'reminder' ? `This is still open. ${ack}` : '',
 		detail,
-		...costLines(incident, consequences),
+		costLine(incident),
 		// Such a fault names no member, and others may not have it.
 		stoppedRoles(incident) && membersAtFault(incident).length === 0 ? `Reported by ${incident.nodes.join(', ')}.` : '',
 		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
@@ -94,12 +96,11 @@ export function bodyLines({ incident, cause, consequences = [], why, grownTo, ve
 	].filter((line) => line !== '');
 }
 
-function costLines(lead: Incident, consequences: readonly Incident[]): string[] {
-	const misses = [lead, ...consequences].filter(({ code }) => code === 'deadline-missed');
-	const bytes = misses.reduce((sum, { powerBytes = 0 }) => sum + powerBytes, 0);
-	return misses[0] === lead && bytes > 0
-		? [`This has cost ${powerText(bytes)} of power until the sectors recover.`]
-		: [];
+/** `withVerdicts` has added up the power of all misses. */
+function costLine({ code, powerBytes }: Incident): string {
+	return code === 'deadline-missed' && powerBytes
+		? `This has cost ${powerText(powerBytes)} of power until the sectors recover.`
+		: '';
 }
 
 /** Leaves out the members that the title of `lead` already names. */

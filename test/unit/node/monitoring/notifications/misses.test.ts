@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { notificationText } from '../../../../../src/node/monitoring/notifications/notification.ts';
+import { notificationText, withVerdicts } from '../../../../../src/node/monitoring/notifications/notification.ts';
 import { AlertsFixture, alarm, faulty, ofDeadline } from './fixture.ts';
 
 const params = alarm('params-unusable', '/params/v28', { node: 'c' });
@@ -28,6 +28,29 @@ test('a miss that nothing has announced is notified with its cause and its cost'
 	fixture.alarms.a = [{ ...missed, facts: { ...missed.facts, powerBytes: 2 ** 37 } }];
 	assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
 	assert.match(notificationText(fixture.last[0]), /cost 128 GiB of power.*\nCaused by: A parameter file is unusable/);
+});
+
+test('a message about several misses counts the power of each once, also as a warning', () => {
+	const miss = (id) => ({
+		id,
+		code: 'deadline-missed',
+		subject: id,
+		nodes: [],
+		powerBytes: 2 ** 37,
+		summary: '',
+		detail: '',
+		fix: '',
+	});
+	const verdicts = ['a', 'b'].map((id) => ({ miner: id, state: 'at-risk', causes: [id], warnings: [] }));
+	const judgment = { verdicts, stakesOf: () => ({ powerBytes: 2 ** 37, leftMs: null }) };
+	for (const severity of ['critical', 'warning']) {
+		const sent = withVerdicts(
+			{ status: 'firing', incident: { ...miss('a'), severity }, consequences: [miss('b')] },
+			judgment,
+		);
+		assert.match(notificationText(sent), /cost 256 GiB of power/);
+		assert.equal(sent.incident.powerBytes, 2 ** 38);
+	}
 });
 
 test('a miss is news if its cause has announced less than all proofs', async () => {
