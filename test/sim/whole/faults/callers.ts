@@ -1,7 +1,7 @@
 /** Faults of the system for which an attached mesh proves. */
 import type { Caller } from '../callers/caller.ts';
 import { FIL } from '../callers/daemon.ts';
-import type { Damocles } from '../callers/damocles.ts';
+import { Damocles } from '../callers/damocles.ts';
 import { LotusMiner } from '../callers/lotus.ts';
 import { type Layout, type MinerLayout, submits } from '../layout.ts';
 import type { World } from '../world.ts';
@@ -90,7 +90,9 @@ export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 		},
 	},
 	'caller-loses-partition': inDeadline(
-		(caller) => set(caller, 'lostPartition', 1),
+		// Damocles starts a deadline only once, so the page asks for a restart.
+		(caller) =>
+			allOf([set(caller, 'lostPartition', 1), ...(caller instanceof Damocles ? [() => caller.restart()] : [])]),
 		({ partitionSectors }) => partitionSectors !== undefined,
 	),
 	'caller-skips-sectors': {
