@@ -34,6 +34,7 @@ test('a message about several misses counts the power of each once, also as a wa
 	const miss = (id) => ({
 		id,
 		code: 'deadline-missed',
+		severity: 'warning',
 		subject: id,
 		nodes: [],
 		powerBytes: 2 ** 37,
