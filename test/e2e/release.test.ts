@@ -32,8 +32,9 @@ const STORED = RELEASES.flatMap((release) =>
 
 for (const [release, source] of STORED) {
 	test(`the stored ${source} of ${release.name}`, async (t) => {
-		const { stored, folder, cluster, node, start, onHome } = await unpackHome(t, release, source);
+		const { stored, folder, cluster, node, pushed, start, onHome } = await unpackHome(t, release, source);
 		await start();
+		const firstVersion = (cid) => Object.values(pushed).find((versions) => versions.includes(cid))?.[0];
 		/** Skips a check of something that this release did not store. */
 		const keeps = (key: string, what: string, check: () => Promise<void>) =>
 			key in stored ? t.test(`keeps its ${what}`, check) : undefined;
@@ -91,9 +92,10 @@ for (const [release, source] of STORED) {
 			const claim = async () => (await node.claims()).claims.find(({ work }) => work === stored.work);
 			await eventually('the stored proof is verified', async () => Boolean((await claim())?.result));
 			assert.equal((await claim())?.result?.proveMs, stored.proveMs);
-			assert.equal(
-				(await claim())?.submission?.cid,
-				stored.messageCid ?? stored.history.find(({ work }) => work === stored.work).message,
+			const message = stored.messageCid ?? stored.history.find(({ work }) => work === stored.work).message;
+			await eventually(
+				'the stored message is pushed',
+				async () => firstVersion((await claim())?.submission?.cid) === message,
 			);
 		});
 
@@ -102,7 +104,7 @@ for (const [release, source] of STORED) {
 			const pending = async () =>
 				(await cluster.chain.call('Filecoin.MpoolPending', [null])).map(({ CID }) => CID['/']);
 			await eventually('the messages are pushed', async () => (await pending()).length >= cids.length);
-			assert.deepEqual(await pending(), cids);
+			assert.deepEqual((await pending()).map(firstVersion), cids);
 		});
 
 		await t.test('raises no alarm about its data, other than for its stored losses', async () => {
@@ -267,7 +269,8 @@ test('the interface of every release', async (t) => {
 		await onHome('mode', 'f01003', 'standby');
 		await onHome('roster operator add', 'third', '--out', join(folder, 'third.key'));
 		await onHome('roster rotate-key');
-		assert.equal((await node.status()).rosterVersion, stored.roster.version + 12);
+		// `roster miner sender` named the sender that the miner had, which makes no version.
+		assert.equal((await node.status()).rosterVersion, stored.roster.version + 11);
 	});
 
 	await t.test('every route is served', async () => {

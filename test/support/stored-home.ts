@@ -8,9 +8,12 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { Cluster } from '../../src/cli/demo/cluster.ts';
 import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation.ts';
+import { signedMessageFromJson } from '../../src/codec/lotus-json.ts';
+import { signedMessageCid } from '../../src/codec/message.ts';
 import { openHome } from '../../src/node/base/home/home.ts';
 import { type CliResult, NOTHING_TO_DISCOVER } from './cli.ts';
 import { alertReceiver } from './fakes/alert-receiver.ts';
+import { FullNodeProxy } from './fakes/full-node-proxy.ts';
 import { PATIENCE_MS } from './mesh-bench.ts';
 import type { Release } from './release.ts';
 import { until } from './until.ts';
@@ -49,8 +52,17 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 	const node = cluster.add('stored', await openHome(join(folder, 'home')));
 	const editConfig = async (edit: (text: string) => string) =>
 		writeFile(node.home.paths.config, edit(await readFile(node.home.paths.config, 'utf8')));
+	/** The CIDs that the node has pushed, by nonce. It raises the fee of an old message once it sees it in the mpool. */
+	const pushed: Record<number, string[]> = {};
+	const fullNode = await FullNodeProxy.open(cluster.chain.started.url, (request) => {
+		const call = request.slice(request.indexOf('{"jsonrpc"'), request.lastIndexOf('}') + 1);
+		const signed = signedMessageFromJson(JSON.parse(call).params[0]);
+		pushed[signed.message.nonce] = [...(pushed[signed.message.nonce] ?? []), signedMessageCid(signed)];
+		return false;
+	});
+	t.after(() => fullNode.close());
 	// Only the ports and the directory change: the recorded ones may be in use.
-	const { port } = new URL(cluster.chain.started.url);
+	const { port } = new URL(fullNode.url);
 	const receiver = await alertReceiver(t);
 	await editConfig((text) =>
 		text
@@ -87,7 +99,7 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 			return sectors !== null && chain === 'following';
 		});
 	};
-	return { stored, folder, cluster, node, receiver, editConfig, start, outputs, record, cli, run, onHome };
+	return { stored, folder, cluster, node, receiver, pushed, editConfig, start, outputs, record, cli, run, onHome };
 }
 
 /** Runs one command at a time in a single process, because loading the CLI costs more than most commands. */

@@ -17,7 +17,7 @@ export class FullNodeProxy {
 	}
 
 	/** `onPush` runs before a push is forwarded. Returning true drops it. */
-	static async open(url: string, onPush: () => boolean): Promise<FullNodeProxy> {
+	static async open(url: string, onPush: (request: string) => boolean): Promise<FullNodeProxy> {
 		const server = createServer();
 		const proxy = new FullNodeProxy(server, new URL(url));
 		server.on('connection', (client) => proxy.#serve(client, onPush));
@@ -37,7 +37,7 @@ export class FullNodeProxy {
 		await once(this.#server, 'close');
 	}
 
-	#serve(client: Socket, onPush: () => boolean): void {
+	#serve(client: Socket, onPush: (request: string) => boolean): void {
 		const node = connect(Number(this.#url.port), this.#url.hostname);
 		for (const [socket, other] of [
 			[client, node],
@@ -55,7 +55,7 @@ export class FullNodeProxy {
 		client.on('data', (chunk: Buffer) => {
 			const text = tail + chunk.toString('latin1');
 			tail = text.slice(-PUSH.length + 1);
-			if (!text.includes(PUSH) || !onPush()) {
+			if (!text.includes(PUSH) || !onPush(text)) {
 				node.write(chunk);
 				return;
 			}
