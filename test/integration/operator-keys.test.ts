@@ -119,6 +119,8 @@ describe('operator keys', { skip: release.skip }, () => {
 			fix: null,
 		});
 		await converged();
+		// This member has just been upgraded, and its only running peer is about to die.
+		await eventually('a has learned the settings', async () => (await get(a, '/operator/settings')).settings !== null);
 	});
 
 	test('the spare replaces a lost key, and the modes stay in force on every member', async () => {
