@@ -24,7 +24,7 @@ import { messageMethods } from './rpc/message-methods.ts';
 import { type MethodTable, PERMISSIONS, type Permission } from './rpc/method.ts';
 import { RpcServer } from './rpc/server.ts';
 import { stateMethods } from './rpc/state-methods.ts';
-import { Ticker } from './ticker.ts';
+import { Ticker, type TickerPorts } from './ticker.ts';
 
 export interface DevnetOptions {
 	readonly miners: readonly GenesisMiner[];
@@ -58,6 +58,8 @@ export interface DevnetPorts {
 	readonly verifier: Verifier;
 	readonly clock: Clock;
 	readonly log: Log;
+	/** What the ticker does in an epoch with blocks. By default it mines one tipset. */
+	readonly mine?: TickerPorts['mine'];
 }
 
 export interface Devnet {
@@ -128,7 +130,7 @@ export function createChain(options: DevnetOptions, ports: DevnetPorts): ChainPa
 		world,
 		keys,
 	});
-	const ticker = new Ticker({ ...ports, node }, epochMs);
+	const ticker = new Ticker({ mine: (nulls) => node.mine(nulls), ...ports }, epochMs);
 	const gate = new Gate();
 	const tokens = new Tokens();
 	const servers: RpcServer[] = [];

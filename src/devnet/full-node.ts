@@ -43,6 +43,7 @@ export class FullNode {
 	/** The mpools of the full nodes that relay no messages, by index. */
 	readonly #isolatedPools = new Map<number, MessagePool>();
 	readonly #listeners = new Set<HeadListener>();
+	#isHeadPartial = false;
 	/** Tail of the queue of head changes. */
 	#queue: Promise<unknown> = Promise.resolve();
 
@@ -60,9 +61,25 @@ export class FullNode {
 		return () => this.#listeners.delete(listener);
 	}
 
+	/** The newest tipset that has all blocks of its epoch. */
+	get wholeHead(): TipSetNode {
+		const { head } = this.chain;
+		return (this.#isHeadPartial && head.parent) || head;
+	}
+
+	/** Shows the next tipset without messages. The next head change replaces it, as a further block of its epoch does. */
+	minePartial(nulls: number): Promise<void> {
+		return this.#serialized(async () => {
+			const events = [...this.#revertPartial(), this.#adopt(this.chain.buildPartial(nulls))];
+			this.#isHeadPartial = true;
+			this.#announce(events);
+		});
+	}
+
 	/** Mines one tipset from the mpool after `nulls` null rounds. */
 	mine(nulls = 0): Promise<TipSetNode> {
 		return this.#serialized(async () => {
+			const reverted = this.#revertPartial();
 			const { world } = this.chain.worldAfter(this.chain.head, nulls);
 			const baseFee = this.chain.baseFeeAfter(this.chain.head);
 			const messages = selectMessages(this.pool.pending(), world, {
@@ -73,7 +90,7 @@ export class FullNode {
 			for (const { cid, cause } of deferred) {
 				this.#log.error({ error: cause, message: cid }, 'could not verify a proof; its message stays in the mpool');
 			}
-			this.#announce([this.#adopt(node)]);
+			this.#announce([...reverted, this.#adopt(node)]);
 			return node;
 		});
 	}
@@ -84,11 +101,7 @@ export class FullNode {
 	 */
 	reorg(depth: number, apply: number): Promise<TipSetNode> {
 		return this.#serialized(async () => {
-			const events: HeadEvent[] = [];
-			for (const node of this.chain.revert(depth)) {
-				for (const pool of this.#pools()) pool.reverted(node);
-				events.push({ type: 'revert', node });
-			}
+			const events = [...this.#revertPartial(), ...this.#revert(depth)];
 			for (let i = 0; i < apply; i++) events.push(this.#adopt((await this.chain.build([], 0)).node));
 			if (events.length > 0) this.#announce(events);
 			return this.chain.head;
@@ -172,6 +185,19 @@ export class FullNode {
 		throw new RpcError(
 			`signature verification failed: failed to validate signature: invalid signature for message ${messageCid(message)} (type ${signatureType}): ${why}`,
 		);
+	}
+
+	#revertPartial(): readonly HeadEvent[] {
+		const depth = this.#isHeadPartial ? 1 : 0;
+		this.#isHeadPartial = false;
+		return this.#revert(depth);
+	}
+
+	#revert(depth: number): readonly HeadEvent[] {
+		return this.chain.revert(depth).map((node) => {
+			for (const pool of this.#pools()) pool.reverted(node);
+			return { type: 'revert', node };
+		});
 	}
 
 	#adopt(node: TipSetNode): HeadEvent {

@@ -1,10 +1,16 @@
 /** Mines a tipset every epoch. The ticker does not catch up after a slow epoch. */
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
-import type { FullNode } from './full-node.ts';
+
+export interface TickerPorts {
+	readonly clock: Clock;
+	readonly log: Log;
+	/** Mines one tipset after `nulls` null rounds. */
+	readonly mine: (nulls: number) => Promise<unknown>;
+}
 
 export class Ticker {
-	readonly #ports: { readonly clock: Clock; readonly log: Log; readonly node: FullNode };
+	readonly #ports: TickerPorts;
 	readonly #epochMs: number;
 	#cancel: (() => void) | undefined;
 	/** Changes on pause and resume, so that a tick in progress does not schedule another after a pause. */
@@ -13,7 +19,7 @@ export class Ticker {
 	#nullRoundsPassed = 0;
 	#ticking: Promise<void> = Promise.resolve();
 
-	constructor(ports: { readonly clock: Clock; readonly log: Log; readonly node: FullNode }, epochMs: number) {
+	constructor(ports: TickerPorts, epochMs: number) {
 		this.#ports = ports;
 		this.#epochMs = epochMs;
 	}
@@ -57,7 +63,7 @@ export class Ticker {
 		const nulls = this.#nullRoundsPassed;
 		this.#nullRoundsPassed = 0;
 		try {
-			await this.#ports.node.mine(nulls);
+			await this.#ports.mine(nulls);
 		} catch (error) {
 			this.#ports.log.error({ error }, 'failed to mine a tipset');
 		}

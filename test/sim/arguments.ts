@@ -37,6 +37,8 @@ export interface Arguments {
 	readonly borrowed: boolean;
 	readonly fees: boolean;
 	readonly against: Comparable | null;
+	/** False with `against`, because an earlier release cannot draw mainnet's shapes. */
+	readonly mainnet: boolean;
 	readonly jobs: number;
 	readonly trace: boolean;
 	readonly json: boolean;
@@ -98,6 +100,7 @@ export function readArguments(argv: readonly string[]): Arguments {
 		attached: values.attached,
 		fees: values.fees,
 		against,
+		mainnet: against === null,
 		trace,
 		json: values.json,
 	};

@@ -101,6 +101,8 @@ export class SimChain {
 	readonly empty = new Set<string>();
 	epoch = 0;
 	tip: Tipset;
+	/** The tip before the blocks with messages have arrived. Absent with one head per epoch. */
+	partial: Tipset | undefined;
 	baseFee: bigint;
 	/** The lowest premium that blocks have room for. */
 	premium = 0n;
@@ -200,6 +202,7 @@ export class SimChain {
 	/** The next epoch begins, in most cases with a tipset. */
 	advance(): void {
 		this.epoch++;
+		this.partial = undefined;
 		const price = this.prices[this.epoch];
 		if (price !== undefined) [this.baseFee, this.premium] = [price.baseFee, price.premium && price.premium + 1n];
 		// The fault cutoff is too long before the challenge for a fork to change the declarations.
@@ -212,7 +215,9 @@ export class SimChain {
 			this.nullRounds--;
 			return;
 		}
+		if (this.plan.nullRounds?.includes(this.epoch)) return;
 		const fork = this.#fork;
+		if (this.plan.hasManyHeads && fork === null) this.partial = this.#extend(this.tip, '', false);
 		if (fork !== null) fork.tip = this.#extend(fork.tip, fork.label, true);
 		this.tip = this.#extend(this.tip, '', fork?.idle !== true);
 		this.pool.prune(this.tip.nonces);

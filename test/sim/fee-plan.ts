@@ -5,7 +5,7 @@
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { Fault } from './faults.ts';
 import { gasLimitFor, LEAST_PREMIUM, proofGas } from './gas.ts';
-import { challengeEpoch, closeEpoch, openEpoch, type Plan, sectorsOf, WINDOW } from './plan.ts';
+import { challengeEpoch, closeEpoch, openEpoch, type Plan, sectorsFrom, sectorsOf, WINDOW } from './plan.ts';
 import { Random } from './random.ts';
 
 /** The deadline whose fault cutoff falls in a slot's window is this many after it. */
@@ -72,7 +72,7 @@ const KINDS = [
 	'sender',
 ] as const;
 
-/** The actor prefers runs of sector numbers, so few partitions are scattered. */
+/** The stride applies only to a plan without mainnet's sector numbers. */
 export function drawLayout(random: Random): Pick<Plan, 'stride' | 'expiry'> {
 	const expiry = { days: random.pick([1, 10, 60, 60, 300]), isMixed: random.chance(500) };
 	return { expiry, stride: random.chance(150) ? random.pick([4, 32]) : 1 };
@@ -160,9 +160,9 @@ function drawFaulty(plan: Plan, most: number, random: Random): Bitfield {
 	return Bitfield.of(sectors);
 }
 
-export function lateFilesOf({ faults, stride = 1 }: Plan): { readonly sectors: Bitfield; readonly until: number } {
-	const { first = 0, count = 0, until = 0 } = faults.find((fault) => fault.kind === 'late-files') ?? {};
-	return { sectors: Bitfield.of(Array.from({ length: count }, (_, i) => first + i * stride)), until };
+export function lateFilesOf(plan: Plan): { readonly sectors: Bitfield; readonly until: number } {
+	const { first = 0, count = 0, until = 0 } = plan.faults.find((fault) => fault.kind === 'late-files') ?? {};
+	return { sectors: Bitfield.of(sectorsFrom(plan, first, count)), until };
 }
 
 export function describeFees({ fees, sectors, stride, expiry }: Plan): string {

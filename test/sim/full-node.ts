@@ -91,9 +91,8 @@ export class FullNode {
 	}
 
 	/** Takes over the newest tipset of its branch; false when there is none. */
-	follow(): boolean {
+	follow(tip = this.#chain.tipFor(this.node)): boolean {
 		const before = this.head;
-		const tip = this.#chain.tipFor(this.node);
 		if (this.isDown || this.stale > 0 || tip === before) return false;
 		this.head = tip;
 		if (tip.parent !== before) this.#takeBack(before, tip);

@@ -6,7 +6,7 @@ import type { Gas, MinerCall } from '../../src/domain/message.ts';
 import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
 import type { SimChain } from './chain.ts';
 import type { SimNode } from './node.ts';
-import type { Plan } from './plan.ts';
+import { indexOfSector, type Plan } from './plan.ts';
 import { max } from './prices.ts';
 import type { Tipset } from './tipset.ts';
 
@@ -22,12 +22,13 @@ export const PREMIUM = 100n;
 const GAS_LIMIT = 1_000;
 const FEE_CAP_LEAST = 1_000n;
 
-type Layout = Pick<Plan, 'sectors' | 'stride' | 'expiry'>;
+type Layout = Pick<Plan, 'sectors' | 'stride' | 'numbers' | 'expiry'>;
 
 /** The day on which a sector expires. */
-export function expiryDayOf({ sectors, stride = 1, expiry }: Layout, sector: number): number {
+export function expiryDayOf(plan: Layout, sector: number): number {
+	const { sectors, expiry } = plan;
 	const { days = 1, isMixed = false } = expiry ?? {};
-	const place = (sector / stride) % sectors;
+	const place = indexOfSector(plan, sector) % sectors;
 	return isMixed ? place % days : Math.floor((place * days) / sectors);
 }
 

@@ -9,6 +9,7 @@ import type { Role } from '../../src/domain/roster.ts';
 import type { CallOptions } from './callers.ts';
 import { drawFaults, type Fault, type FaultClass } from './faults.ts';
 import { drawLayout, type FeePlan, PARTITION_SECTORS, RECOVERY_AHEAD, withFees } from './fee-plan.ts';
+import { drawNullRounds, drawSectorNumbers } from './mainnet.ts';
 import { Random } from './random.ts';
 
 /** The challenge window and lookback in epochs, as on mainnet. */
@@ -60,6 +61,12 @@ export interface Plan {
 	readonly sectors: number;
 	/** The distance between sector numbers. Defaults to 1. */
 	readonly stride?: number;
+	/** Every sector's number in ascending order, and one beyond the last. They replace `stride`. */
+	readonly numbers?: readonly number[];
+	/** Epochs without a block. They are no fault, and excuse nothing. */
+	readonly nullRounds?: readonly number[];
+	/** A full node shows several heads in each epoch. Only the last has messages. */
+	readonly hasManyHeads?: boolean;
 	/** On how many days a partition's sectors expire, and whether neighbours differ. Defaults to one day. */
 	readonly expiry?: { readonly days: number; readonly isMixed: boolean };
 	/** Partitions per deadline for each miner, if they differ. At most `partitions`. */
@@ -134,6 +141,8 @@ export interface Wanted {
 	readonly attached?: boolean;
 	readonly fees?: boolean;
 	readonly borrowed?: boolean;
+	/** The plan gets mainnet's sector numbers, heads and null rounds. Its other draws stay the same. */
+	readonly mainnet?: boolean;
 }
 
 /** With fees, meshes are small, because the runs are long and the partitions large. No member lies. */
@@ -163,7 +172,7 @@ export function drawPlan(wanted: Wanted): Plan {
 	const deadlines = fees && recoveries ? RECOVERY_AHEAD + 1 : usual;
 	const minerStep = other.pick([MINER_STEP, MINER_STEP, 6, 12, 25]);
 	const partitions = Math.max(1, Math.floor(items / miners));
-	const calm = {
+	const tidy = {
 		seed,
 		epochMs,
 		firstChallenge,
@@ -181,11 +190,27 @@ export function drawPlan(wanted: Wanted): Plan {
 		faults: [],
 		calmMs: 0,
 	};
+	const calm = { ...tidy, ...(wanted.mainnet && drawMainnet(tidy, Random.of(seed, 'mainnet'))) };
 	const plan = { ...calm, recoveries, holdings: dealSectors(calm, random), dryRuns: drawDryRuns(calm) };
 	const drawn = { ...plan, ...drawFaults(plan, classes, Random.of(seed, 'faults')) };
 	const faulty = wanted.borrowed ? borrow(drawn) : drawn;
 	if (fees) return withFees(faulty, priced);
 	return attached ? attach(faulty, Random.of(seed, 'attached')) : faulty;
+}
+
+function drawMainnet(
+	plan: Timing & Layout & Pick<Plan, 'miners'>,
+	random: Random,
+): Pick<Plan, 'numbers' | 'nullRounds' | 'hasManyHeads'> {
+	const { sectors, partitions, deadlines, miners } = plan;
+	const edges = Array.from({ length: miners * deadlines }, (_, i) =>
+		[challengeEpoch, openEpoch, closeEpoch].map((epochOf) => epochOf(plan, i % miners, Math.floor(i / miners))),
+	);
+	return {
+		numbers: drawSectorNumbers(random, sectors * partitions * deadlines * miners + 1, sectors),
+		nullRounds: drawNullRounds(random, edges.flat()),
+		hasManyHeads: true,
+	};
 }
 
 /** Blocks have room for the lender's messages, and nothing else uses its keys. */
@@ -261,7 +286,7 @@ export function windowMs(
 	return [(plan.firstChallenge + 1) * plan.epochMs, close * plan.epochMs];
 }
 
-type Layout = Pick<Plan, 'sectors' | 'stride' | 'partitions' | 'deadlines'>;
+type Layout = Pick<Plan, 'sectors' | 'stride' | 'numbers' | 'partitions' | 'deadlines'>;
 
 export function partitionsDue(
 	{ bursts, due, partitions }: Pick<Plan, 'bursts' | 'due' | 'partitions'>,
@@ -273,29 +298,49 @@ export function partitionsDue(
 	);
 }
 
-/** Sector numbers are unique across miners. */
-export function firstSector(
-	{ sectors, stride = 1, partitions, deadlines }: Layout,
-	miner: number,
-	deadline = 0,
-	partition = 0,
-): number {
-	return ((miner * deadlines + deadline) * partitions + partition) * sectors * stride;
+/** Sectors are counted across miners, so their numbers are unique. */
+function firstIndex({ sectors, partitions, deadlines }: Layout, miner: number, deadline = 0, partition = 0): number {
+	return ((miner * deadlines + deadline) * partitions + partition) * sectors;
+}
+
+function numberAt({ numbers, stride = 1 }: Layout, index: number): number {
+	return numbers?.[index] ?? index * stride;
+}
+
+/** The inverse of `numberAt`. */
+export function indexOfSector({ numbers, stride = 1 }: Pick<Plan, 'numbers' | 'stride'>, sector: number): number {
+	if (numbers === undefined) return sector / stride;
+	let [low, high] = [0, numbers.length];
+	while (low < high) {
+		const middle = (low + high) >> 1;
+		if (numbers[middle] < sector) low = middle + 1;
+		else high = middle;
+	}
+	return low;
+}
+
+export function firstSector(plan: Layout, miner: number, deadline = 0, partition = 0): number {
+	return numberAt(plan, firstIndex(plan, miner, deadline, partition));
+}
+
+/** This many sectors, from the one with the number `first`. */
+export function sectorsFrom(plan: Layout, first: number, length: number): readonly number[] {
+	const index = indexOfSector(plan, first);
+	return Array.from({ length }, (_, i) => numberAt(plan, index + i));
 }
 
 export function sectorsOf(plan: Layout, miner: number, deadline: number, partition: number): readonly number[] {
-	const first = firstSector(plan, miner, deadline, partition);
-	return Array.from({ length: plan.sectors }, (_, i) => first + i * (plan.stride ?? 1));
+	return sectorsFrom(plan, firstSector(plan, miner, deadline, partition), plan.sectors);
 }
 
 export function partitionOf(plan: Layout, miner: number, deadline: number, partition: number): Bitfield {
-	if ((plan.stride ?? 1) > 1) return Bitfield.of(sectorsOf(plan, miner, deadline, partition));
+	if (plan.numbers !== undefined || (plan.stride ?? 1) > 1)
+		return Bitfield.of(sectorsOf(plan, miner, deadline, partition));
 	return Bitfield.ofBounds([partition, partition + 1].map((index) => firstSector(plan, miner, deadline, index)));
 }
 
 export function allSectors(plan: Layout & Pick<Plan, 'miners'>): readonly number[] {
-	const { sectors, stride = 1, partitions, deadlines, miners } = plan;
-	return Array.from({ length: sectors * partitions * deadlines * miners }, (_, i) => i * stride);
+	return sectorsFrom(plan, firstSector(plan, 0), firstIndex(plan, plan.miners));
 }
 
 /** One or two storage machines for each sector. Large partitions are dealt in runs of consecutive sectors. */

@@ -17,7 +17,7 @@ for (const { nodes, classes, seeds } of SAMPLE) {
 	const faults = classes.length === FAULT_CLASSES.length ? 'all' : classes.join() || 'none';
 	test(`${nodes} nodes, faults: ${faults}: no provable partition is missed and no invariant is violated`, () => {
 		for (let seed = 1; seed <= seeds; seed++) {
-			const { outcome } = simulate(drawPlan({ seed, nodes, kind: 'short', classes }));
+			const { outcome } = simulate(drawPlan({ seed, nodes, kind: 'short', classes, mainnet: true }));
 			const { missed, violations, paidTwice } = outcome;
 			const repeat = `npm run sim -- --seeds 1 --first-seed ${seed} --nodes ${nodes} --faults ${faults}`;
 			assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, repeat);
@@ -28,7 +28,7 @@ for (const { nodes, classes, seeds } of SAMPLE) {
 
 test('recoveries are declared once under all faults, and cost no proof', () => {
 	for (let seed = 1; seed <= 6; seed++) {
-		const plan = drawPlan({ seed, nodes: 4, kind: 'short', classes: FAULT_CLASSES, recoveries: true });
+		const plan = drawPlan({ seed, nodes: 4, kind: 'short', classes: FAULT_CLASSES, recoveries: true, mainnet: true });
 		const { missed, violations, recoveries } = simulate(plan).outcome;
 		assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, `seed ${seed}`);
 		assert.ok(recoveries.declared > 0, `seed ${seed}`);
@@ -37,7 +37,7 @@ test('recoveries are declared once under all faults, and cost no proof', () => {
 
 test('attached callers are answered under all faults, and the modes hold back messages', () => {
 	for (let seed = 1; seed <= 8; seed++) {
-		const plan = drawPlan({ seed, nodes: 4, kind: 'short', classes: FAULT_CLASSES, attached: true });
+		const plan = drawPlan({ seed, nodes: 4, kind: 'short', classes: FAULT_CLASSES, attached: true, mainnet: true });
 		const { missed, violations, requests } = simulate(plan).outcome;
 		assert.deepEqual({ missed, violations }, { missed: [], violations: [] }, `seed ${seed}`);
 		assert.ok(requests.answered > 0, `seed ${seed}`);

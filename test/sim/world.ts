@@ -16,6 +16,7 @@ import { NodeClock } from './clock.ts';
 import { PoolGossip } from './full-node.ts';
 import { Heap } from './heap.ts';
 import { Lender } from './lender.ts';
+import { drawHeads } from './mainnet.ts';
 import { Nemesis } from './nemesis.ts';
 import { Network } from './network.ts';
 import { SimNode } from './node.ts';
@@ -23,6 +24,7 @@ import { allSectors, firstSector, type Plan } from './plan.ts';
 import { RESERVE } from './prover.ts';
 import { Random } from './random.ts';
 import { sealOwn } from './seal.ts';
+import type { Tipset } from './tipset.ts';
 import { Trace } from './trace.ts';
 import { Watch } from './watch.ts';
 
@@ -31,7 +33,9 @@ const PROOF_TYPE = 10;
 /** Machines come up one after another. */
 const START_MS = 2_000;
 const HEAD_SPREAD_MS = 50;
-const NEVER_DUE = Bitfield.ofRuns([{ start: 2 ** 30, end: 2 ** 30 + limits.bitfieldMembers + 1 }]);
+/** The share of an epoch between two of its heads. */
+const HEAD_GAP = 0.03;
+const NEVER_DUE = Bitfield.ofRuns([{ start: 2 ** 31, end: 2 ** 31 + limits.bitfieldMembers + 1 }]);
 
 export interface WorldOptions {
 	/** Records the trace. */
@@ -158,8 +162,7 @@ export class World {
 			this.chain.advance();
 			this.pools.drop();
 			for (const { fullNode } of this.nodes) {
-				if (fullNode !== null)
-					this.heap.after(this.random.between(0, HEAD_SPREAD_MS), () => this.follow(fullNode.node));
+				if (fullNode !== null) this.#deliverHeads(fullNode.node);
 			}
 			this.watch.epoch();
 			this.callers.epoch();
@@ -168,10 +171,20 @@ export class World {
 		});
 	}
 
-	/** A full node looks for a new head and shows it. */
-	follow(index: number): void {
+	#deliverHeads(index: number): void {
+		const { partial } = this.chain;
+		const heads = partial === undefined ? 1 : drawHeads(this.random);
+		const firstMs = this.random.between(0, HEAD_SPREAD_MS);
+		for (let i = 0; i < heads; i++) {
+			const tipset = i < heads - 1 ? { ...partial } : undefined;
+			this.heap.after(firstMs + Math.round(i * HEAD_GAP * this.plan.epochMs), () => this.follow(index, tipset));
+		}
+	}
+
+	/** A full node shows this head, or else the newest of its branch. */
+	follow(index: number, tipset?: Tipset): void {
 		const node = this.nodes[index];
-		if (node?.fullNode?.follow() === true) node.showHead();
+		if (node?.fullNode?.follow(tipset) === true) node.showHead();
 	}
 
 	// -----------------------------------------------------------------------------------------------------------

@@ -156,6 +156,14 @@ export class Chain {
 		return { node: this.#seal({ parent, height, executed, world, ticket, events }), deferred };
 	}
 
+	/** Builds the next tipset as a full node sees it before the blocks with messages arrive. */
+	buildPartial(nulls: number): TipSetNode {
+		const parent = this.#head;
+		const height = parent.height + nulls + 1;
+		const ticket = ticketOf(this.seed, parent.header.ticket, height, this.#fork);
+		return this.#seal({ parent, height, executed: [], ticket, ...this.worldAfter(parent, nulls) });
+	}
+
 	/** Makes a built tipset the head. Returns any pruned tipsets, oldest first. */
 	adopt(node: TipSetNode): readonly TipSetNode[] {
 		assert(node.parent === this.#head, 'a tipset extends the head');

@@ -9,6 +9,8 @@ import type { Answer, RpcServer } from '../../../src/devnet/rpc/server.ts';
 import type { DeadlineInfo } from '../../../src/domain/chain.ts';
 import type { Log } from '../../../src/ports/log.ts';
 import { TagVerifier, tagProof } from '../../support/fakes/tag-verifier.ts';
+import { drawHeads } from '../mainnet.ts';
+import { Random } from '../random.ts';
 import { commROf, SEAL_TYPE, WINDOW_TYPE } from './fakes/disk.ts';
 import { ProcessClock, START_WALL_MS, type VirtualTime } from './fakes/time.ts';
 import type { Server, Web } from './fakes/web.ts';
@@ -17,6 +19,8 @@ import type { Layout, MinerLayout } from './layout.ts';
 export const NETWORK = 'simulation';
 const PORT = 1234;
 const PING_MS = 5_000;
+/** The share of an epoch between two of its heads. */
+const HEAD_GAP = 0.03;
 const NEVER = new AbortController().signal;
 
 export class SimChain {
@@ -25,13 +29,25 @@ export class SimChain {
 	readonly fullNodes: readonly FullNodeHost[];
 	#adminToken = '';
 
-	constructor(layout: Layout & { epochMs: number }, time: VirtualTime, web: Web, log: Log) {
+	constructor(layout: Layout & { epochMs: number }, time: VirtualTime, web: Web, log: Log, seed = 1) {
 		const { epochMs, startEpoch, policy } = layout;
 		const count = 2 + Math.max(0, ...layout.machines.flatMap(({ fullNodes = [] }) => fullNodes));
 		const options = { networkName: NETWORK, epochMs, startEpoch, policy, genesisTimestamp: START_WALL_MS / 1000 };
+		const [clock, random] = [new ProcessClock(time), Random.of(seed, 'heads')];
+		const showPartialHeads = async (nulls: number): Promise<void> => {
+			for (let heads = layout.hasManyHeads ? drawHeads(random) : 1; heads > 1; heads--) {
+				await this.parts.node.minePartial(nulls);
+				await clock.sleep(HEAD_GAP * epochMs, NEVER);
+			}
+		};
+		const mine = async (nulls: number): Promise<void> => {
+			await showPartialHeads(nulls);
+			const { height } = await this.parts.node.mine(nulls);
+			for (let next = height + 1; layout.nullRounds?.includes(next); next++) this.parts.ticker.skip(1);
+		};
 		this.parts = createChain(
 			{ ...options, fullNodes: count, miners: layout.miners.map(genesisMiner) },
-			{ clock: new ProcessClock(time), log, verifier: new TagVerifier() },
+			{ clock, log, verifier: new TagVerifier(), mine },
 		);
 		this.fullNodes = this.parts.servers.map((server, index) => new FullNodeHost(this, server, index, time, web));
 	}
@@ -42,8 +58,9 @@ export class SimChain {
 		this.parts.ticker.resume();
 	}
 
+	/** An epoch counts once its last head has arrived. */
 	get height(): number {
-		return this.parts.node.chain.head.height;
+		return this.parts.node.wholeHead.height;
 	}
 
 	get seed(): string {
@@ -90,7 +107,7 @@ export class SimChain {
 
 	/** The miner actor's state at the head. */
 	miner(id: number) {
-		return this.parts.node.chain.head.after.miners.get(id);
+		return this.parts.node.wholeHead.after.miners.get(id);
 	}
 
 	/** The epochs of the deadline's next occurrence that has not closed. */

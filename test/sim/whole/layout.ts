@@ -60,6 +60,10 @@ export interface Layout {
 	readonly epochMs?: number;
 	/** The time of one WindowPoSt. Default: two epochs. */
 	readonly proveMs?: number;
+	/** Each epoch has several heads. Only the last has messages. */
+	readonly hasManyHeads?: boolean;
+	/** Epochs without a block. */
+	readonly nullRounds?: readonly number[];
 	readonly policy?: Partial<Policy>;
 }
 
@@ -68,6 +72,9 @@ export const submits = ({ mode = 'active' }: MinerLayout): boolean => mode === '
 export const serves = ({ miners }: MachineLayout, miner: number): boolean => miners?.includes(miner) ?? true;
 
 export const sectorsOf = ({ deadlines }: MinerLayout): number[] => Object.values(deadlines).flat();
+
+/** A number that is far above the miner's sectors. */
+export const unusedNumber = (miner: MinerLayout): number => Math.max(...sectorsOf(miner)) + 1_000;
 
 export const range = (count: number, first = 0): number[] => Array.from({ length: count }, (_, index) => first + index);
 

@@ -1,12 +1,11 @@
 /** Trouble that a provider lives with. It spares the next deadlines, so any loss there comes from a new fault. */
-import { type Layout, type MachineLayout, range, sectorsOf } from './layout.ts';
+import { type Layout, type MachineLayout, range, sectorsOf, unusedNumber } from './layout.ts';
 import { deleteFiles, loseForGood } from './sectors.ts';
 import type { World } from './world.ts';
 
 /** A deadline that is half a day away. */
 export const LATER = 24;
 const MINER = 1000;
-const FAR_SECTORS = range(2, 3_000);
 
 export interface OldTrouble {
 	/** Adds what it breaks. */
@@ -36,7 +35,7 @@ function dead(name: string, partsOf: (layout: Layout) => Omit<MachineLayout, 'na
 
 const holder = (sectors: readonly number[]) =>
 	({ roles: ['storage'], disks: { '/mnt/old': { [MINER]: sectors } } }) as const;
-const SOLE_HOLDER = dead('old-server', () => holder(FAR_SECTORS));
+const SOLE_HOLDER = dead('old-server', ({ miners }) => holder(miners[0].deadlines[LATER + 1]));
 
 const laterSector = ({ layout }: World): number[] => layout.miners[0].deadlines[LATER].slice(0, 1);
 
@@ -55,7 +54,7 @@ export const OLD_TROUBLES: Readonly<Record<string, OldTrouble>> = {
 		...SOLE_HOLDER,
 		costs: 'later',
 		extend({ miners: [first, ...others], ...rest }) {
-			const deadlines = { ...first.deadlines, [LATER + 1]: FAR_SECTORS };
+			const deadlines = { ...first.deadlines, [LATER + 1]: range(2, unusedNumber(first)) };
 			return SOLE_HOLDER.extend({ ...rest, miners: [{ ...first, deadlines }, ...others] });
 		},
 	},

@@ -1,5 +1,6 @@
 /** Draws a provider and its faults from a seed. */
 import type { Role } from '../../../src/domain/roster.ts';
+import { drawNullRounds, drawSectorNumbers, FULL_PARTITION } from '../mainnet.ts';
 import { Random } from '../random.ts';
 import { ENGINE_FAULTS } from './faults/engines.ts';
 import { FAULTS } from './faults/index.ts';
@@ -39,7 +40,8 @@ export const OLD_EPOCHS = 34;
 export const CHALLENGE = 2880 + DUE * 60 - 20;
 /** A fault that flaps begins this much earlier. */
 const FLAP_EPOCHS = 12;
-export const CLOSE = CHALLENGE + 80;
+const OPEN = CHALLENGE + 20;
+export const CLOSE = OPEN + 60;
 /** After a fault has passed, the mesh gets this long beside its proofs: to reconnect, to gather and to send. */
 const SLACK_EPOCHS = 16;
 const PROOF_EPOCHS = 2;
@@ -48,7 +50,6 @@ const EPOCH_MS = 6_000;
 const OFTEN_PROVING = { rehearsal: { proof_interval_epochs: 6 } };
 /** The default pre-check reads this much in five minutes, which have as many epochs as one minute has here. */
 const MAINNET_PRECHECK = { precheck: { sectors_per_minute: 6_000 } };
-const FULL_PARTITION = 2_349;
 
 export function drawPlan(seed: number): Plan {
 	const random = Random.of(seed, 'whole');
@@ -59,8 +60,9 @@ export function drawPlan(seed: number): Plan {
 	const last = CHALLENGE - 1 - VERDICT_EPOCHS;
 	const gap = !hasOld && random.chance(500) ? random.pick([0, 3, 10]) : undefined;
 	const first = last - (FAULTS[kind].flaps ? FLAP_EPOCHS : (gap ?? 0));
+	const mainnet = Random.of(seed, 'mainnet');
 	let layout: Layout;
-	do layout = drawLayout(random);
+	do layout = drawLayout(random, mainnet);
 	while (FAULTS[kind].places(layout).length === 0 || (hasOld && !hasChainNode(layout)));
 	const faults = [{ kind, place: random.pick(FAULTS[kind].places(layout)), epoch: first }];
 	const taken = faults[0].place.split(' ');
@@ -104,7 +106,8 @@ function drawOld(random: Random, epoch: number): Plan['old'] {
 	return { kind, place: member ?? 'f01000', epoch, answer: random.pick([undefined, 'ack', member && 'mute']) };
 }
 
-function drawLayout(random: Random): Layout {
+/** `mainnet` draws the sector numbers, and the null rounds around the next deadline. */
+function drawLayout(random: Random, mainnet: Random): Layout {
 	const caller = random.chance(600) ? random.pick([...CALLER_KINDS, 'lotus', 'curio'] as const) : undefined;
 	const hasChain = caller === undefined || random.chance(850);
 	const count = random.chance(15) ? random.pick([12, 40]) : random.pick([1, 1, 1, 1, 2, 2, 3]);
@@ -113,15 +116,18 @@ function drawLayout(random: Random): Layout {
 	const miners = range(count, 1000).map((id, index) => {
 		const size = index === 0 && random.chance(20) ? FULL_PARTITION : 6;
 		const halves = size === 6 && count <= 3 && random.chance(300) ? { partitionSectors: 3 } : {};
-		const next = isConsecutive && { [DUE + 1]: range(6, size + 2) };
-		const deadlines = { [DUE]: range(size), ...next, [LATER]: range(2, size) };
+		const numbers = drawSectorNumbers(mainnet, size + 8, size);
+		const next = isConsecutive && { [DUE + 1]: numbers.slice(size + 2) };
+		const deadlines = { [DUE]: numbers.slice(0, size), ...next, [LATER]: numbers.slice(size, size + 2) };
 		return { id, mode: hasChain ? random.pick(modes) : 'shadow', deadlines, ...halves };
 	});
 	const machines = withDuties(random, drawMachines(random, miners, hasChain), caller !== undefined);
 	const hasWinning = caller !== undefined && caller !== 'damocles' && random.chance(600);
 	const hasRepo = caller === 'lotus' && machines.some(({ hasAdapter, disks }) => hasAdapter && disks);
 	const hasNoBuiltin = hasRepo && random.chance(500);
-	return { machines, miners, caller, hasWinning, hasNoBuiltin, startEpoch: 0, epochMs: EPOCH_MS };
+	const nullRounds = drawNullRounds(mainnet, [CHALLENGE, OPEN, CLOSE]);
+	const chain = { startEpoch: 0, epochMs: EPOCH_MS, hasManyHeads: true, nullRounds };
+	return { machines, miners, caller, hasWinning, hasNoBuiltin, ...chain };
 }
 
 const ATTACHED_MODES = ['watch', 'watch', 'watch', 'watch', 'shadow', 'standby', 'active'] as const;
@@ -202,7 +208,10 @@ export function describeLayout({ machines, miners, caller, hasWinning, hasNoBuil
 	const modes = Object.entries(Object.groupBy(miners, ({ mode }) => mode)).map(
 		([mode, all]) => `${all.length} ${mode}`,
 	);
-	const holders = machines.flatMap(({ disks = {} }) => Object.values(disks).filter((disk) => disk[1000]?.includes(0)));
+	const [first] = miners[0].deadlines[DUE];
+	const holders = machines.flatMap(({ disks = {} }) =>
+		Object.values(disks).filter((disk) => disk[1000]?.includes(first)),
+	);
 	const parts = machines.map(({ name, roles, site, miners: served, disks, receivers, hasAdapter }) => {
 		const words = [
 			...roles.filter((role) => !name.startsWith(role)),
@@ -231,10 +240,9 @@ export function describeLayout({ machines, miners, caller, hasWinning, hasNoBuil
 	return [modes.join(' + '), ...traits, ...parts].join('; ');
 }
 
-export function describeFaults({ old, sealEpoch, faults, repair, passEpoch }: Plan): string {
+export function describeFaults({ layout, old, sealEpoch, faults, repair, passEpoch }: Plan): string {
 	const describe = ({ kind, place, epoch }: PlannedFault): string => `${kind} (${place}) at ${epoch}`;
 	const before = [old && describe(old), old?.answer, sealEpoch && `a new sector at ${sealEpoch}`].filter(Boolean);
-	return [...before, ...faults.map(describe), `the repair ${repair}${passEpoch ? ` at ${passEpoch}` : ''}`].join(
-		', then ',
-	);
+	const steps = [...before, ...faults.map(describe), `the repair ${repair}${passEpoch ? ` at ${passEpoch}` : ''}`];
+	return `${steps.join(', then ')}; null rounds: ${layout.nullRounds?.join(', ') || 'none'}`;
 }

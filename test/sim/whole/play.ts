@@ -4,6 +4,7 @@ import { Random } from '../random.ts';
 import { Curio } from './callers/curio.ts';
 import { allOf, type Repair } from './faults/fault.ts';
 import { FAULTS } from './faults/index.ts';
+import { unusedNumber } from './layout.ts';
 import type { Machine } from './machine.ts';
 import { LATER, OLD_TROUBLES } from './old-trouble.ts';
 import {
@@ -37,7 +38,6 @@ const REPAIR_EPOCHS = 40;
 /** A mesh may collect a slow loss for this long, or wait this long for a fault to return. */
 const PATIENT_EPOCHS = 60;
 const HUNG_EPOCHS = 160;
-const NEW_SECTOR = 4_000;
 const SILENCE = { forMs: 8 * 3_600_000, reason: 'known' };
 /** This many miners win a block after the verdicts. */
 const WINNERS = 5;
@@ -101,11 +101,12 @@ async function age(world: World, { old, sealEpoch, faults, layout }: Plan): Prom
 		if (old.answer !== undefined) await world.running[0].post(`/alerts/${old.answer}`, terms);
 	}
 	if (sealEpoch === undefined) return;
-	const [{ id }] = layout.miners;
+	const [{ id, deadlines }] = layout.miners;
+	const sector = unusedNumber(layout.miners[0]);
 	await world.runTo(sealEpoch);
-	commit(world, id, NEW_SECTOR, LATER);
+	commit(world, id, sector, LATER);
 	await world.runTo(faults[0].epoch - 1);
-	for (const disk of disksWith(world, id, 1)) store(world, id, NEW_SECTOR, disk);
+	for (const disk of disksWith(world, id, deadlines[DUE][1])) store(world, id, sector, disk);
 }
 
 async function inject(world: World, { faults }: Plan): Promise<Repair> {

@@ -54,7 +54,7 @@ export class World implements Disposable {
 		const { epochMs = EPOCH_MS, proveMs = 2 * epochMs } = layout;
 		this.layout = { ...layout, epochMs, proveMs };
 		this.seed = seed;
-		this.chain = new SimChain(this.layout, this.time, this.web, this.logOf('chain'));
+		this.chain = new SimChain(this.layout, this.time, this.web, this.logOf('chain'), seed);
 		this.#keys = randomOf(Random.of(seed, 'keys'));
 		this.#operator = Ed25519Identity.generate(this.#keys.bytes(32));
 	}

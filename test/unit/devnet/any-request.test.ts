@@ -20,7 +20,7 @@ await bench.node.mine();
 await bench.push(bench.submission(0, [0]));
 const head = { '/': bench.node.chain.head.cid };
 
-const ticker = new Ticker({ clock: systemClock, log: bench.log, node: bench.node }, 1000);
+const ticker = new Ticker({ clock: systemClock, log: bench.log, mine: (nulls) => bench.node.mine(nulls) }, 1000);
 const tokens = new Tokens();
 const parts = { node: bench.node, ticker, gate: new Gate(), tokens, servers: [] };
 const { Resume: _resume, Mine: _mine, Reorg: _reorg, ...control } = controlMethods(parts);

@@ -10,7 +10,7 @@ const EPOCH_MS = 1000;
 async function ticking() {
 	const bench = new Bench();
 	const clock = new ManualClock();
-	const ticker = new Ticker({ clock, log: bench.log, node: bench.node }, EPOCH_MS);
+	const ticker = new Ticker({ clock, log: bench.log, mine: (nulls) => bench.node.mine(nulls) }, EPOCH_MS);
 	ticker.resume();
 	/** Advances the clock and waits for the tick. */
 	const pass = async (ms: number): Promise<number> => {

@@ -3,7 +3,7 @@ import type { Caller } from '../callers/caller.ts';
 import { FIL } from '../callers/daemon.ts';
 import { Damocles } from '../callers/damocles.ts';
 import { LotusMiner } from '../callers/lotus.ts';
-import { type Layout, type MinerLayout, submits } from '../layout.ts';
+import { type Layout, type MinerLayout, sectorsOf, submits } from '../layout.ts';
 import type { World } from '../world.ts';
 import { empty } from './chain.ts';
 import { allOf, type FaultKind, type FaultKinds, minerOf, type Repair, set, sharing, withRole } from './fault.ts';
@@ -96,7 +96,13 @@ export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 		({ partitionSectors }) => partitionSectors !== undefined,
 	),
 	'caller-skips-sectors': {
-		...inDeadline((caller) => set(caller, 'skipped', [0])),
+		...inDeadline((caller) =>
+			set(
+				caller,
+				'skipped',
+				caller.miners.map((miner) => sectorsOf(miner)[0]),
+			),
+		),
 		showsAsLoss: true,
 		codes: ['sectors-faulty'],
 	},
