@@ -2,6 +2,7 @@
 import { binaryVariable } from '../../../adapters/native/build.ts';
 import { filText } from '../../../domain/fees.ts';
 import { attoFil } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
 import type { Config, LoadedConfig } from './config.ts';
 import { fromEnv } from './environment.ts';
 import { isTable } from './normalize.ts';
@@ -22,7 +23,9 @@ export interface SettingsReport {
 
 /** Omits the options that have no value. `redaction` learns the secrets of the config. */
 export function listSettings({ config, origins }: LoadedConfig, redaction = new Redaction()): Setting[] {
-	const settings = [...optionsOf(config)].map(([name, value]): Setting => {
+	// The schema leaves this default out, because setting the option also ends the grace for a restart.
+	const alerts = { ...config.alerts, memberDownMs: config.alerts.memberDownMs ?? limits.memberDownMs };
+	const settings = [...optionsOf({ ...config, alerts })].map(([name, value]): Setting => {
 		const key = tomlKey(name);
 		const { source = 'default', origin = null, overrides = null } = origins.find((one) => one.key === key) ?? {};
 		const shown = asWritten(redaction.option(name.split('.').at(-1) ?? name, value));

@@ -47,6 +47,17 @@ test('each setting names its default, file, variable or flag', async () => {
 	assert.ok(texts.includes("chain.url comes from FULLNODE_API_INFO in the node's environment"));
 });
 
+test('member_down_ms is listed with its default, which the config leaves unset', async () => {
+	const rowsOf = (loaded) => listSettings(loaded).filter(({ key }) => key === 'alerts.member_down_ms');
+	const row = { key: 'alerts.member_down_ms', overrides: null };
+	const unset = await load('');
+	assert.deepEqual(rowsOf(unset), [{ ...row, value: 45_000, source: 'default', origin: null }]);
+	assert.equal(unset.config.alerts.memberDownMs, undefined);
+	assert.deepEqual(rowsOf(await load('[alerts]\nmember_down_ms = "10m"')), [
+		{ ...row, value: 600_000, source: 'file', origin: file },
+	]);
+});
+
 test("paths from Lotus's storage.json name that file as their source", async () => {
 	const listing = join(root, 'storage.json');
 	await writeFile(listing, JSON.stringify({ StoragePaths: [{ Path: '/lotus' }] }));
