@@ -14,14 +14,15 @@ import { RELEASED_SOURCES, releasedSource } from '../support/released-source.ts'
  * Each release has a prover, and a server with the other roles. The prover serves one miner, whose sector 0 is on that
  * server and whose sector 1 is on the current storage node.
  */
-const RELEASES = [...RELEASED_SOURCES, releasedSource('0.5'), releasedSource('0.6'), releasedSource('0.7')].map(
-	(source, i) => ({
-		...source,
-		miner: 1101 + i,
-		prover: `prover-${source.version}`,
-		server: `server-${source.version}`,
-	}),
-);
+const RELEASES = [
+	...RELEASED_SOURCES,
+	...(['0.5', '0.6', '0.7', '0.8'] as const).map((one) => releasedSource(one)),
+].map((source, i) => ({
+	...source,
+	miner: 1101 + i,
+	prover: `prover-${source.version}`,
+	server: `server-${source.version}`,
+}));
 /** Only the current prover serves this miner. Each release's server has one of its sectors, and the last is current. */
 const NEW_MINER = 1100;
 const NEW_SECTORS = [...RELEASES.keys(), RELEASES.length];

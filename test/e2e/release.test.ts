@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { copyFile, rename, rm, writeFile } from 'node:fs/promises';
+import { copyFile, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { openStore } from '../../src/adapters/level/store.ts';
@@ -10,9 +10,12 @@ import type { ClusterNode } from '../../src/cli/demo/cluster-node.ts';
 import { ownCommand } from '../../src/cli/demo/processes.ts';
 import { openHome } from '../../src/node/base/home/home.ts';
 import { VanishedSectors } from '../../src/node/operations/repair/vanished-sectors.ts';
+import { CARDS_FILE, CardNumbers } from '../../src/node/proving/workers/card-numbers.ts';
+import { releasesAtJoin } from '../../src/node/setup/join/invitations.ts';
 import { CLI_MAIN, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { SENDER } from '../support/founder.ts';
-import { assertReleasedJson, LATEST_RELEASE, RELEASES, type Release } from '../support/release.ts';
+import { assertReleasedJson, RELEASE_0_7, RELEASE_0_8, RELEASES, type Release } from '../support/release.ts';
+import { silentLog } from '../support/silent-log.ts';
 import { eventually, unpackHome } from '../support/stored-home.ts';
 
 const TEST_KEYS = join(import.meta.dirname, '../vectors/native/params');
@@ -56,6 +59,16 @@ for (const [release, source] of STORED) {
 
 		await keeps('mute', 'muted alarm', async () => {
 			assert.partialDeepStrictEqual((await onHome('alerts show')).silences, [stored.mute]);
+		});
+
+		await keeps('ack', 'ack, with the harm that it covers', async () => {
+			const { silences } = await onHome('alerts show');
+			assert.partialDeepStrictEqual(silences, [stored.ack]);
+		});
+
+		await keeps('settings', 'settings', async () => {
+			const { settings } = await onHome('config show');
+			for (const setting of stored.settings) assert.partialDeepStrictEqual(settings, [setting]);
 		});
 
 		await keeps('history', 'history', async () => {
@@ -109,17 +122,20 @@ for (const [release, source] of STORED) {
 
 		await t.test('raises no alarm about its data, other than for its stored losses', async () => {
 			const { history = [], blocks = [], senders = [] } = stored;
+			// A backup has the misses that the node found in the chain's history, but not those that it saw happen.
+			const misses = source === 'backup' && stored.missedWhileRunning ? [] : history;
 			const losses = [
 				...blocks
 					.filter(({ outcome }) => outcome === 'lost')
 					.map(({ miner, epoch }) => `block-lost ${miner} epoch ${epoch}`),
-				...history.filter(({ outcome }) => outcome === 'missed').map(({ work }) => `deadline-missed ${work}`),
+				...misses.filter(({ outcome }) => outcome === 'missed').map(({ work }) => `deadline-missed ${work}`),
 			];
 			// The new devnet has not funded the stored sender keys.
 			const unfunded = senders.map(({ miner }) => `sender-refused ${miner}`);
+			const incidents = Object.values<{ code: string }>(release.read('home').incidents ?? {}).map(({ code }) => code);
 			const raised = async () =>
 				(await onHome('status')).alarms
-					.filter(({ code }) => !NEW_CHAIN_ALARMS.includes(code))
+					.filter(({ code }) => ![...NEW_CHAIN_ALARMS, ...incidents].includes(code))
 					.map(({ code, subject }) => `${code} ${subject}`)
 					.filter((alarm) => !unfunded.includes(alarm));
 			await eventually('the losses are raised', async () => (await raised()).length >= losses.length);
@@ -146,13 +162,71 @@ for (const [release, source] of STORED) {
 			const { id } = JSON.parse(await guest.firstLine);
 			assert.partialDeepStrictEqual((await onHome('roster show')).peers, [{ id, name, roles }]);
 		});
+
+		// These come last, because the alarm about a missing file waits for some epochs.
+		for (const [fact, incident] of Object.entries(stored.incidents ?? {})) {
+			await t.test(`remembers ${fact}`, () =>
+				eventually(JSON.stringify(incident), async () =>
+					(await node.status()).meshAlarms.some((open) => includes(open, incident)),
+				),
+			);
+		}
 	});
 }
 
+test('the stored prover of release 0.8', async (t) => {
+	const { stored, folder, cluster } = await unpackHome(t, RELEASE_0_8);
+	const { id, cards, device } = stored.proverNode;
+	const prover = cluster.add('prover', await openHome(join(folder, stored.proverNode.folder, 'home')));
+	const { paths } = prover.home;
+
+	await t.test('keeps its slot on its card when the driver renumbers the cards', async () => {
+		const swapped = cards.toReversed().map((uuid, index) => ({ index, uuid }));
+		const reader = { read: async () => ({ state: 'answered', cards: swapped }) };
+		const numbers = new CardNumbers(
+			{ prover: { slots: [{ device }] } },
+			reader,
+			join(paths.root, CARDS_FILE),
+			silentLog,
+		);
+		assert.equal(await numbers.idOf(device), cards[device]);
+	});
+
+	await t.test('keeps the release with which a member joined', async () => {
+		assert.deepEqual([...(await releasesAtJoin(prover.home)).values()], ['0.8.0']);
+	});
+
+	await t.test('keeps its identity and its count of crashes', async () => {
+		await writeFile(paths.config, (await readFile(paths.config, 'utf8')).replace(/^slots = .*/m, 'slots = 1'));
+		await cluster.startNodes([prover.name], []);
+		assert.equal((await prover.status()).id, id);
+		await eventually('the crashes are reported', async () =>
+			(await prover.status()).meshAlarms.some(({ detail }) => /restarted 3 times in a row/.test(detail)),
+		);
+	});
+});
+
 test('the interface of every release', async (t) => {
+	/** The home of 0.7 has the most kinds of data. Only that of 0.8 has a silent caller, an ack and ended incidents. */
+	let moreOutputs: Record<string, unknown[]> = {};
+	await t.test('a rescue is advised, and an incident is acknowledged', async (t) => {
+		const { node, start, outputs, record, cli, onHome } = await unpackHome(t, RELEASE_0_8);
+		await start();
+		await eventually('a verdict advises a rescue', async () =>
+			(await onHome('status')).verdicts.some(({ rescue }) => rescue),
+		);
+		await eventually('the stored ack applies', async () =>
+			(await node.status()).meshAlarms.some(({ silenced }) => silenced),
+		);
+		await onHome('alerts ack', 'sectors-faulty');
+		for (const name of ['status', 'alerts show', 'plan', 'history']) await onHome(name);
+		record('doctor', JSON.parse((await cli('doctor', '--home', node.home.paths.root, '--json')).stdout));
+		moreOutputs = outputs;
+	});
+
 	const { stored, folder, cluster, node, receiver, editConfig, start, outputs, record, cli, run, onHome } =
-		await unpackHome(t, LATEST_RELEASE);
-	const deadline = firstDeadline(LATEST_RELEASE);
+		await unpackHome(t, RELEASE_0_7);
+	const deadline = firstDeadline(RELEASE_0_7);
 	const miner = ['--miner', 'f01000'];
 	const { root, recorder } = node.home.paths;
 	const held = join(folder, 'held');
@@ -346,10 +420,19 @@ test('the interface of every release', async (t) => {
 	for (const command of new Set(RELEASES.flatMap((release) => Object.keys(release.read('json-keys'))))) {
 		if (CHECKED_ELSEWHERE.includes(command)) continue;
 		await t.test(`${command} prints its released JSON keys`, () =>
-			assertReleasedJson(command, ...(outputs[command] ?? [])),
+			assertReleasedJson(command, ...(outputs[command] ?? []), ...(moreOutputs[command] ?? [])),
 		);
 	}
 });
+
+function includes(actual: unknown, expected: unknown): boolean {
+	try {
+		assert.partialDeepStrictEqual(actual, expected);
+		return true;
+	} catch {
+		return false;
+	}
+}
 
 /** The options that select a deadline with sectors. */
 function firstDeadline(release: Release): string[] {

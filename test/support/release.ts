@@ -32,13 +32,15 @@ class Release {
 
 export type { Release };
 
-export const LATEST_RELEASE = new Release('0.7');
+export const RELEASE_0_7 = new Release('0.7');
+export const RELEASE_0_8 = new Release('0.8');
 export const RELEASES = [
 	new Release('0.1'),
 	new Release('0.2'),
 	new Release('0.5'),
 	new Release('0.6'),
-	LATEST_RELEASE,
+	RELEASE_0_7,
+	RELEASE_0_8,
 ];
 
 /** Every key that the command printed in a release must appear in at least one of the outputs. */

@@ -21,7 +21,7 @@ import { until } from './until.ts';
 const SHIFTED_CLOCK = import.meta.resolve('./fakes/shifted-clock.ts');
 const RESIDENT_CLI = join(import.meta.dirname, 'fakes/resident-cli.ts');
 /** The values of home.json that a backup does not hold. */
-const NOT_IN_BACKUP = ['work', 'invitation', 'mute', 'dashboardToken'];
+const NOT_IN_BACKUP = ['work', 'invitation', 'mute', 'ack', 'incidents', 'dashboardToken'];
 
 export const eventually = (what: string, holds: () => Promise<boolean>) => until(what, holds, PATIENCE_MS, 200);
 
@@ -67,7 +67,7 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 	await editConfig((text) =>
 		text
 			.replace(/2350[1-4]/g, '0')
-			.replace('23500', port)
+			.replace(/2350[05]/, port)
 			.replace('http://127.0.0.1:23506', receiver.url)
 			.replace(`${stored.root}/`, `${folder}/`),
 	);
