@@ -136,7 +136,7 @@ export async function createNode(
 		services: {
 			watch: ({ upgrader, peerStore, peerId, privateKey, logger, registrar }) => {
 				keys.attach({ upgrader, peerId, privateKey, logger });
-				guests.confine(registrar);
+				registrar.use(guests.confine);
 				timeUpgrades(upgrader);
 				watchUpgrades(upgrader, { metrics, clones, hosts, keys });
 				boundPeerStore(peerStore, peerId, membership);

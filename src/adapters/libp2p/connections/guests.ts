@@ -75,20 +75,13 @@ export class Guests {
 		};
 	}
 
-	/** Refuses every other stream to or from a guest. libp2p has no middleware that applies to all protocols. */
-	confine(registrar: { getMiddleware(protocol: string): StreamMiddleware[] }): void {
-		const registered = registrar.getMiddleware.bind(registrar);
-		const refuseGuests: StreamMiddleware = (stream, connection, next) => {
-			if (this.#isGuest(nodeId(connection.remotePeer.toString()))) {
-				throw new PosterError('mesh-refused', 'a guest can only join');
-			}
-			next(stream, connection);
-		};
-		registrar.getMiddleware = (protocol) => [
-			...(protocol === JOIN_PROTOCOL ? [] : [refuseGuests]),
-			...registered(protocol),
-		];
-	}
+	/** Refuses every other stream to or from a guest. */
+	readonly confine: StreamMiddleware = (stream, connection, next) => {
+		if (stream.protocol !== JOIN_PROTOCOL && this.#isGuest(nodeId(connection.remotePeer.toString()))) {
+			throw new PosterError('mesh-refused', 'a guest can only join');
+		}
+		next(stream, connection);
+	};
 
 	/** Bounds the number and lifetime of guests' connections. Returns false for any other connection. */
 	adopt(connection: Connection): boolean {

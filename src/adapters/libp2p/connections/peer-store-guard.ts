@@ -11,19 +11,13 @@ import type { Membership } from './membership.ts';
 export function boundPeerStore(store: PeerStore, self: PeerId, membership: Membership): void {
 	const { merge, patch, save } = store;
 	const isMember = (peer: PeerId): boolean => peer.equals(self) || membership.has(nodeId(peer.toString()));
-	const latest = new WeakMap<PeerId, Peer>();
 	store.save = async (peer, data, options) =>
 		isMember(peer) ? await save.call(store, peer, bounded(data), options) : unknownPeer(peer);
 	store.patch = async (peer, data, options) =>
 		isMember(peer) ? await patch.call(store, peer, bounded(data), options) : unknownPeer(peer);
 	store.merge = async (peer, data, options) => {
 		if (!isMember(peer)) return unknownPeer(peer);
-		// libp2p merges the protocol of every new stream, which decodes and encodes the peer's whole record.
-		const known = latest.get(peer);
-		const isKnown = Object.keys(data).length === 1 && data.protocols?.every((name) => known?.protocols.includes(name));
-		if (known !== undefined && isKnown === true) return known;
 		const merged = await merge.call(store, peer, bounded(data), options);
-		latest.set(peer, merged);
 		if (merged.addresses.length <= limits.peerAddresses) return merged;
 		const addresses = newestFirst(merged.addresses, bounded(data));
 		return await patch.call(store, peer, { addresses }, options);

@@ -1,7 +1,7 @@
 /**
  * Wraps the protocol handlers of libp2p's services to apply quotas and report malformed input, for which libp2p only
- * resets the stream. `registrar.use()` does not work: libp2p 3.3 appends the handler to the middleware for every
- * stream.
+ * resets the stream. A middleware cannot do this. It does not see the handler's errors, and its `message` listener would
+ * consume the buffered data before the handler starts.
  */
 import type { Connection, Stream, StreamHandler, StreamHandlerOptions } from '@libp2p/interface';
 import type { KadDHTComponents } from '@libp2p/kad-dht';

@@ -1,6 +1,6 @@
 /**
- * Length-prefixed frames (u32, big-endian) with backpressure. The helpers in @libp2p/utils 7.4.1 have none: `for await`
- * buffers without bound, and `onDrain()` resolves at once after its first use.
+ * Length-prefixed frames (u32, big-endian) with backpressure. The readers in @libp2p/utils have none: `for await`
+ * buffers without bound, and `lpStream` aborts the stream when its buffer is full.
  */
 import type { Stream } from '@libp2p/interface';
 import { Uint8ArrayList } from 'uint8arraylist';
@@ -42,7 +42,6 @@ export class FrameReader {
 	readonly #stream: Stream;
 	readonly #unread = new Uint8ArrayList();
 	#failure: Error | undefined;
-	#resuming = false;
 	/** Bytes needed by the pending read, which may exceed `PAUSE_ABOVE`. */
 	#wanted = 0;
 
@@ -53,7 +52,7 @@ export class FrameReader {
 		});
 		stream.addEventListener('message', (event) => {
 			this.#unread.append(event.data);
-			if (!this.#resuming) this.#pauseIfFull();
+			this.#pauseIfFull();
 		});
 	}
 
@@ -104,17 +103,7 @@ export class FrameReader {
 	/** Returns true if the stream was paused. */
 	#resume(): boolean {
 		if (this.#stream.readStatus !== 'paused') return false;
-		// `resume` emits its buffer before it unpauses the sender. A pause in between would be lost, and the stream would
-		// be aborted at 4 MiB of unread data (@libp2p/utils 7.4.1).
-		this.#resuming = true;
-		try {
-			this.#stream.resume();
-		} catch (error) {
-			// The sender has finished and closed the idle connection. Only the window update failed.
-			if (this.#stream.status !== 'closed') throw error;
-		}
-		this.#resuming = false;
-		this.#pauseIfFull();
+		this.#stream.resume();
 		return true;
 	}
 
@@ -196,7 +185,7 @@ function headerOf(bytes: Uint8Array): Uint8Array {
 async function writeAll(stream: Stream, bytes: Uint8ArrayList, signal: AbortSignal): Promise<void> {
 	signal.throwIfAborted();
 	stream.send(bytes);
-	// One drain event may not free enough space.
+	// One drain event may not free enough space. `onDrain()` would reject with libp2p's errors instead of ours.
 	while (stream.writableNeedsDrain) {
 		if (stream.status !== 'open') throw new PosterError('stream-reset', 'the stream closed while writing');
 		await eventOf(stream, ['drain', 'close'], signal);
