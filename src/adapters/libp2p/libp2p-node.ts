@@ -25,7 +25,7 @@ import { encrypterOf, type HandshakeKeys } from './connections/handshake-keys.ts
 import type { Membership } from './connections/membership.ts';
 import { boundPeerStore } from './connections/peer-store-guard.ts';
 import type { ProviderRecords } from './dht/provider-records.ts';
-import { gossip, type TopicNames } from './gossip/gossip.ts';
+import { gossip, refuseClosedGossip, type TopicNames } from './gossip/gossip.ts';
 import { type HandshakeLimiter, RefusedHosts } from './limits/handshake-limiter.ts';
 import type { Quota } from './limits/peer-quotas.ts';
 import { boundBytes, boundFrames, boundPush, guarded } from './limits/registrar-guard.ts';
@@ -137,6 +137,7 @@ export async function createNode(
 			watch: ({ upgrader, peerStore, peerId, privateKey, logger, registrar }) => {
 				keys.attach({ upgrader, peerId, privateKey, logger });
 				registrar.use(guests.confine);
+				registrar.use(refuseClosedGossip);
 				timeUpgrades(upgrader);
 				watchUpgrades(upgrader, { metrics, clones, hosts, keys });
 				boundPeerStore(peerStore, peerId, membership);

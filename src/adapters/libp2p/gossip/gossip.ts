@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { GossipSub, GossipSubComponents, TopicValidatorFn } from '@chainsafe/libp2p-gossipsub';
 import { gossipsub, StrictNoSign, TopicValidatorResult } from '@chainsafe/libp2p-gossipsub';
-import type { Connection, Stream } from '@libp2p/interface';
+import type { Connection, Stream, StreamMiddleware } from '@libp2p/interface';
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { nodeId } from '../../../domain/ids.ts';
@@ -92,6 +92,17 @@ export function gossip(options: GossipOptions): (components: GossipSubComponents
 		},
 	});
 }
+
+/**
+ * gossipsub forgets its outbound stream on the `close` event. It misses that event if the reset arrives together with the
+ * negotiation, and then opens no other stream while the peer is connected.
+ */
+export const refuseClosedGossip: StreamMiddleware = (stream, connection, next) => {
+	if (stream.direction === 'outbound' && stream.status !== 'open' && GOSSIP_PROTOCOLS.includes(stream.protocol)) {
+		throw new PosterError('stream-reset', 'the gossip stream closed during its negotiation');
+	}
+	next(stream, connection);
+};
 
 /** Enforces quotas before parsing, because gossipsub queues incoming data without a bound. */
 function watchQuota(stream: Stream, connection: Connection, counter: EntryCounter, violations: Violations): void {
