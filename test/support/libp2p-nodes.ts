@@ -1,6 +1,12 @@
 /** Real libp2p nodes on loopback, with seeded keys and recording handlers. */
-import { generateKeyPairFromSeed, privateKeyToProtobuf } from '@libp2p/crypto/keys';
+import type { TestContext } from 'node:test';
+import { generateKeyPairFromSeed, privateKeyFromProtobuf, privateKeyToProtobuf } from '@libp2p/crypto/keys';
+import { identify } from '@libp2p/identify';
+import { noise } from '@libp2p/noise';
 import { peerIdFromPrivateKey } from '@libp2p/peer-id';
+import { tcp } from '@libp2p/tcp';
+import { yamux } from '@libp2p/yamux';
+import { createLibp2p } from 'libp2p';
 import type { Libp2pMeshOptions, Libp2pMeshParts } from '../../src/adapters/libp2p/create-mesh.ts';
 import { createLibp2pMesh } from '../../src/adapters/libp2p/create-mesh.ts';
 import type { PosterError } from '../../src/domain/errors.ts';
@@ -81,6 +87,21 @@ export async function createNode(
 				disconnected: (peer, cause) => void node.disconnected.push({ peer, cause }),
 			}),
 	};
+	return node;
+}
+
+/** A started libp2p node with the mesh key but without the adapter. It opens no stream by itself. */
+export async function plainNode(t: TestContext, seed: number, muxer = yamux()) {
+	const node = await createLibp2p({
+		privateKey: privateKeyFromProtobuf(await privateKeyOf(seed)),
+		addresses: { listen: [LOOPBACK] },
+		transports: [tcp()],
+		connectionEncrypters: [noise({ prologueBytes: MESH_KEY })],
+		streamMuxers: [muxer],
+		connectionMonitor: { enabled: false },
+		services: { identify: identify({ runOnConnectionOpen: false }) },
+	});
+	t.after(() => node.stop());
 	return node;
 }
 

@@ -186,6 +186,7 @@ function dht(records: ProviderRecords): ReturnType<typeof kadDHT> {
 			}),
 		);
 		// So a refresh of the routing table cannot add a peer. kad-dht has no option to turn it off.
+		assert('routingTableRefresh' in service, 'kad-dht has the private field routingTableRefresh');
 		return Object.assign(service, { routingTableRefresh: undefined });
 	};
 }
