@@ -3,10 +3,14 @@ import assert from 'node:assert/strict';
 import { Socket } from 'node:net';
 import os from 'node:os';
 import { test } from 'node:test';
-import type { Stream } from '@libp2p/interface';
+import { KEEP_ALIVE, type Stream } from '@libp2p/interface';
+import { peerIdFromString } from '@libp2p/peer-id';
 import { isPrivateIp } from '@libp2p/utils';
+import { boundPeerStore } from '../../src/adapters/libp2p/connections/peer-store-guard.ts';
 import { GOSSIP_PROTOCOLS } from '../../src/adapters/libp2p/gossip/gossip.ts';
-import { connectAll, plainNode, withNodes } from '../support/libp2p-nodes.ts';
+import { actorId } from '../../src/domain/ids.ts';
+import { limits } from '../../src/domain/limits.ts';
+import { connectAll, idOf, plainNode, withNodes } from '../support/libp2p-nodes.ts';
 import { hurriedClock } from '../support/system-clock.ts';
 import { until } from '../support/until.ts';
 
@@ -72,6 +76,41 @@ test('a message and its length reach the socket in one write', async (t) => {
 		await client.streams.call(server.id, ECHO, Uint8Array.of(1), { timeoutMs: 60_000, maxResponseBytes: 1 });
 		assert.equal(single.calls.filter(({ arguments: [bytes] }) => bytes.length === PREFIX_BYTES).length, 0);
 		assert.ok(several.callCount() > 0);
+	});
+});
+
+test('the DHT keeps working after the wall clock has stepped back', async (t) => {
+	const { now } = Date;
+	let offsetMs = 0;
+	t.mock.method(Date, 'now', () => now() + offsetMs);
+	await withNodes(2, async (holder, other) => {
+		await connectAll([holder, other]);
+		for (const miner of [1000, 1001, 1002].map(actorId)) {
+			holder.directory.provide(miner, [0]);
+			await until(
+				'the record is found',
+				async () => (await other.directory.find(miner, 60_000)).includes(holder.id),
+				60_000,
+				200,
+			);
+			offsetMs -= 7_200_000;
+		}
+	});
+});
+
+test('the peer store drops the keep-alive tags, for which libp2p would redial', async (t) => {
+	const { peerStore, peerId } = await plainNode(t, 1);
+	const member = peerIdFromString(await idOf(2));
+	boundPeerStore(peerStore, peerId, { has: () => true });
+	await peerStore.merge(member, { tags: { [`${KEEP_ALIVE}-kad-dht`]: { value: 1 }, other: { value: 1 } } });
+	assert.deepEqual([...(await peerStore.get(member)).tags.keys()], ['other']);
+});
+
+test('many probes of one peer can run at once', async () => {
+	await withNodes(2, async (client, server) => {
+		await connectAll([client, server]);
+		const probes = Array.from({ length: limits.pingStreams }, () => client.mesh.probe(server.id, 60_000));
+		assert.ok((await Promise.all(probes)).every(Boolean));
 	});
 });
 
