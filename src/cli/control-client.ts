@@ -26,11 +26,11 @@ export type Posts = Routes<'POST'>;
  * Why no node answers. `starting`: a process holds the home but does not listen. `busy`: the node took too long.
  * All three have the code `node-not-running`, because scripts treat them alike.
  */
-export type Silence = 'stopped' | 'starting' | 'busy';
+export type NoAnswer = 'stopped' | 'starting' | 'busy';
 
 /** Undefined for any other error. */
-export function silenceOf(error: unknown): Silence | undefined {
-	return isPosterError(error, 'node-not-running') ? (error.meta['silence'] as Silence) : undefined;
+export function noAnswerOf(error: unknown): NoAnswer | undefined {
+	return isPosterError(error, 'node-not-running') ? (error.meta['silence'] as NoAnswer) : undefined;
 }
 
 /** Rejects `node-not-running` if no node answers in the home. */
@@ -38,7 +38,7 @@ export async function connectControl(home: string): Promise<ControlClient> {
 	try {
 		return await connect(home);
 	} catch (error) {
-		const holder = silenceOf(error) === 'stopped' && (await lockHolder(homePaths(home).lock).catch(() => undefined));
+		const holder = noAnswerOf(error) === 'stopped' && (await lockHolder(homePaths(home).lock).catch(() => undefined));
 		throw holder ? notListening(home, holder.pid) : error;
 	}
 }
@@ -46,7 +46,7 @@ export async function connectControl(home: string): Promise<ControlClient> {
 /** Returns undefined if no node listens in the home. Rejects `node-not-running` for a busy node. */
 export function findControl(home: string): Promise<ControlClient | undefined> {
 	return connect(home).catch((error: unknown) => {
-		if (silenceOf(error) !== 'stopped') throw error;
+		if (noAnswerOf(error) !== 'stopped') throw error;
 		return undefined;
 	});
 }

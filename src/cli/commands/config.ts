@@ -11,7 +11,7 @@ import {
 } from '../../node/entry/config.ts';
 import { homePaths } from '../../node/entry/home.ts';
 import type { ReloadReport } from '../../node/entry/reports.ts';
-import { findControl, silenceOf, unlessOlder } from '../control-client.ts';
+import { findControl, noAnswerOf, unlessOlder } from '../control-client.ts';
 import { type CommonOptions, printResult } from '../output.ts';
 import { padding } from '../render/width.ts';
 
@@ -36,7 +36,7 @@ export async function configShow(options: ConfigOptions): Promise<void> {
 /** Asks the running node, unless `config` names a file other than the node's. */
 export async function readSettings({ home, config }: ConfigOptions, redaction?: Redaction): Promise<ShownSettings> {
 	const found = await findControl(home).catch(expected);
-	if (found instanceof Error && silenceOf(found) !== 'busy') throw found;
+	if (found instanceof Error && noAnswerOf(found) !== 'busy') throw found;
 	const control = found instanceof Error ? undefined : found;
 	const report = await control?.get('/config').catch(unlessOlder);
 	if (control !== undefined && report !== undefined && resolve(config ?? report.file) === report.file) {

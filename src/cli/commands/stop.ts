@@ -6,7 +6,7 @@ import { limits } from '../../domain/limits.ts';
 import { homePaths, lockHolder } from '../../node/entry/home.ts';
 import type { ControlEvent } from '../../node/entry/reports.ts';
 import { countOf } from '../../text/format.ts';
-import { type ControlClient, connectControl, silenceOf, unlessOlder } from '../control-client.ts';
+import { type ControlClient, connectControl, noAnswerOf, unlessOlder } from '../control-client.ts';
 import { type CommonOptions, printRemark, printResult } from '../output.ts';
 import { stopWarning } from '../render/plan.ts';
 
@@ -65,7 +65,7 @@ async function stopWhenIdle(node: ControlClient, onWait: (proofs: number) => voi
 		while ((await leases()) > 0) await sleep(limits.watchMs);
 		await node.post('/stop', {});
 	} catch (error) {
-		if (silenceOf(error) !== 'stopped') throw error;
+		if (noAnswerOf(error) !== 'stopped') throw error;
 	}
 	return proofs;
 }

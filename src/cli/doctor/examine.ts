@@ -4,7 +4,7 @@ import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { attempt, type CheckResult, type DoctorReport, run, stepResults } from '../../node/entry/reports.ts';
 import type { Log } from '../../ports/log.ts';
-import { silenceOf, unlessOlder } from '../control-client.ts';
+import { noAnswerOf, unlessOlder } from '../control-client.ts';
 import { withIncident } from './causes.ts';
 import { checkConfig, checkEdits } from './config.ts';
 import { checkMeshCoverage } from './coverage.ts';
@@ -31,7 +31,7 @@ export async function* examine(target: Target, log: Log): AsyncGenerator<CheckRe
 		for await (const result of examineMember(target, member, log)) yield withIncident(result, member.running?.status);
 	}
 	// The node keeps running while its home is broken. Its verdict may have changed during the checks.
-	const running = silenceOf(member?.silence) === 'busy' ? undefined : await askNode(target.home).catch(expected);
+	const running = noAnswerOf(member?.silence) === 'busy' ? undefined : await askNode(target.home).catch(expected);
 	const status = running instanceof Error ? undefined : running?.status;
 	if (member !== undefined || status !== undefined) yield* run('verdict', checkVerdicts(status));
 }

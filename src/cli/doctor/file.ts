@@ -44,7 +44,7 @@ import {
 } from '../../node/entry/reports.ts';
 import { ownEntry } from '../../node/entry/roster.ts';
 import type { Log } from '../../ports/log.ts';
-import { silenceOf } from '../control-client.ts';
+import { noAnswerOf } from '../control-client.ts';
 import { openScratch } from '../scratch.ts';
 import { overrideFinding } from './config.ts';
 import { checkOwnCoverage } from './coverage.ts';
@@ -71,7 +71,7 @@ export async function* examineFile(
 	const loaded = yield* attempt('config', load(file, roster.network));
 	if (loaded === undefined) return undefined;
 	const { config, origins } = loaded;
-	const node = { home, roster, config, isStopped: silenceOf(silence) === 'stopped' };
+	const node = { home, roster, config, isStopped: noAnswerOf(silence) === 'stopped' };
 	yield* run('config', [ok(`${file} is valid`), ...overridesOf(origins).map(overrideFinding)]);
 	if (node.isStopped) yield* run('node', checkPorts(config));
 	yield* run('service', checkService(node, file));

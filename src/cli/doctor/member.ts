@@ -4,7 +4,7 @@ import type { Roster } from '../../domain/roster.ts';
 import { type Home, openHome } from '../../node/entry/home.ts';
 import { type StatusReport, withPlace } from '../../node/entry/reports.ts';
 import { loadRoster } from '../../node/entry/roster.ts';
-import { type ControlClient, connectControl, silenceOf } from '../control-client.ts';
+import { type ControlClient, connectControl, noAnswerOf } from '../control-client.ts';
 
 export interface Running {
 	readonly control: ControlClient;
@@ -24,7 +24,7 @@ export async function openMember(root: string): Promise<Member> {
 	const { roster } = await loadRoster(home);
 	const found = await askNode(root).catch(expected);
 	if (!(found instanceof Error)) return { home, roster, running: found };
-	if (silenceOf(found) === undefined) throw found;
+	if (noAnswerOf(found) === undefined) throw found;
 	return { home, roster, silence: found };
 }
 

@@ -21,7 +21,7 @@ import {
 } from '../../node/entry/reports.ts';
 import { operatorKeys } from '../../node/entry/roster.ts';
 import { duration } from '../../text/format.ts';
-import { silenceOf } from '../control-client.ts';
+import { noAnswerOf } from '../control-client.ts';
 import type { Member } from './member.ts';
 
 const EVERY_MINER = '';
@@ -38,9 +38,9 @@ export function* checkOperatorKeys({ home, roster }: Pick<Member, 'home' | 'rost
 }
 
 export function checkProcess({ running, silence }: Member): Finding {
-	if (silenceOf(silence) === 'stopped')
+	if (noAnswerOf(silence) === 'stopped')
 		return warn('not running, so peers and alarms are not checked', 'Run `poster-node start`, then `doctor` again.');
-	if (running === undefined) return { ...failure(silence), status: silenceOf(silence) === 'busy' ? 'fail' : 'warn' };
+	if (running === undefined) return { ...failure(silence), status: noAnswerOf(silence) === 'busy' ? 'fail' : 'warn' };
 	const { pid, version } = running.status;
 	return version === programVersion()
 		? ok(`running as process ${pid}`)

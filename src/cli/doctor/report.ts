@@ -23,7 +23,7 @@ import {
 import { findRecordings, openReplay } from '../../node/entry/replay.ts';
 import type { Log } from '../../ports/log.ts';
 import { readSettings } from '../commands/config.ts';
-import { type ControlClient, findControl, silenceOf } from '../control-client.ts';
+import { type ControlClient, findControl, noAnswerOf } from '../control-client.ts';
 import { usageError } from '../exit.ts';
 import { renderReplayed } from '../render/replay.ts';
 import { openScratch } from '../scratch.ts';
@@ -58,7 +58,7 @@ export async function writeReport(file: string, target: Target, findings: object
 	const paths = homePaths(target.home);
 	const redaction = new Redaction();
 	const found = await findControl(target.home).catch(expected);
-	const running = found instanceof Error ? silenceOf(found) === 'busy' : found !== undefined;
+	const running = found instanceof Error ? noAnswerOf(found) === 'busy' : found !== undefined;
 	const [settings, hardware, node, decisions] = await Promise.all([
 		part(readSettings(target, redaction)),
 		part(readHardware()),

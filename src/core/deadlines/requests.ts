@@ -17,7 +17,7 @@ import { isAssigned } from '../../domain/roster.ts';
 import type { WorkItem } from '../../domain/work.ts';
 import { extensionsWith } from '../extensions/index.ts';
 import { recordExpiresAt, senderOf, type Version } from '../membership/index.ts';
-import { currentEpoch, isReached, longEpochMs, msUntil, type StatementOf } from '../runtime/index.ts';
+import { currentEpoch, isReached, longEpochMs, msUntil, type StatementOf, setTimer } from '../runtime/index.ts';
 import { addPartition, byKind } from './partitions.ts';
 import { evictFor, retire } from './retention.ts';
 import type { DeadlinesContext, Partition, Usage, Uses } from './state.ts';
@@ -104,7 +104,7 @@ function setClose(state: Uses<'partitions'>, partition: Partition, dueAt: number
 	const epochMs = longEpochMs(clock);
 	const beganAt = now + (msUntil(clock, current, now, epochMs) ?? -(now % epochMs));
 	// Set a timer for the next update.
-	isReached(state, beganAt + epochMs);
+	setTimer(state, beganAt + epochMs);
 	const close = epoch(current + Math.floor((dueAt - beganAt) / epochMs));
 	const { item } = partition;
 	// Replace the entry, so that the indexes by close are rebuilt.

@@ -7,7 +7,7 @@ import type { Lease } from '../../codec/lease.ts';
 import { type NodeId, nodeId, type WorkId } from '../../domain/ids.ts';
 import { isClosed, isOnlyWatched, isRejected, type Partition } from '../deadlines/index.ts';
 import { ranking } from '../membership/index.ts';
-import { isReached, logDecision } from '../runtime/index.ts';
+import { logDecision, setTimer } from '../runtime/index.ts';
 import { pastNoReturn } from '../slots/index.ts';
 import { isReserveOnTime, isSlow, liveLeases } from './expiry.ts';
 import { isQueued, noteUnfinishedProof, releaseJob } from './jobs.ts';
@@ -68,8 +68,8 @@ export function ownLease(state: Uses<'jobs'>, work: WorkId): Lease {
 	const job = state.jobs.get(work);
 	if (job === undefined) throw new Error('assertion failed: a lease of this node has a job');
 	const provedMs = job.proveAt === null ? 0 : state.now - job.proveAt;
-	// Set a timer for the moment when its progress starts to count in conflicts.
-	if (job.proveAt !== null) isReached(state, job.proveAt + FRESH_SECONDS * 1_000);
+	// The proof's progress counts in conflicts from this time on.
+	if (job.proveAt !== null) setTimer(state, job.proveAt + FRESH_SECONDS * 1_000);
 	const replaces = job.reserve === null ? job.replaces : state.config.self;
 	return {
 		work,

@@ -6,7 +6,7 @@
 import { limits } from '../../domain/limits.ts';
 import { isClosed, type Partition, raisePartitionAlarm, timeLeftMs } from '../deadlines/index.ts';
 import { isSynced, ranking, scaleByHealth } from '../membership/index.ts';
-import { clearAlarm, isReached, longEpochMs } from '../runtime/index.ts';
+import { clearAlarm, isReached, longEpochMs, setTimer } from '../runtime/index.ts';
 import {
 	eligibleReserves,
 	eligibleSlots,
@@ -47,7 +47,7 @@ export function scheduleReserves(state: LeasesContext, load: Load): boolean {
 	}
 	if (!isReached(state, reserve.checkAt)) return false;
 	reserve.checkAt = state.now + RESERVE_CHECK_MS;
-	isReached(state, reserve.checkAt);
+	setTimer(state, reserve.checkAt);
 	const jobs = state.jobs.values().filter((job) => job.reserve !== null);
 	for (const job of jobs) if (shouldGiveBack(state, job)) releaseJob(state, job.work, 'withdrawn', 'idle-slot-first');
 	const idle = slots.reserves.filter((slot) => !slots.busy.has(slot) && !jobs.some((job) => job.reserve === slot));

@@ -26,6 +26,7 @@ export {
 	isEpochReached,
 	isReached,
 	isWithin,
+	setTimer,
 	wakeAtNextTick,
 	wakeSync,
 	withOwnTimer,

@@ -45,11 +45,15 @@ export function withOwnTimer(state: Runtime, rules: () => void): number {
 	return next;
 }
 
+/** Runs the rules again at time `at`, unless that time has passed. */
+export function setTimer(state: Runtime, at: number): void {
+	if (state.now < at && at < state.wakeAt) state.wakeAt = at;
+}
+
 /** True from time `at` on. Before that, sets a timer for it. */
 export function isReached(state: Runtime, at: number): boolean {
-	if (state.now >= at) return true;
-	if (at < state.wakeAt) state.wakeAt = at;
-	return false;
+	setTimer(state, at);
+	return state.now >= at;
 }
 
 /** The current epoch. Sets a timer for the next one. */
@@ -89,6 +93,6 @@ export function isWithin(
 function referenceNow(state: Runtime): EpochMark | null {
 	const { clock, now } = state;
 	const mark = reference(clock, now);
-	if (mark !== null && mark === clock.own) isReached(state, mark.at + limits.rankMs + 1);
+	if (mark !== null && mark === clock.own) setTimer(state, mark.at + limits.rankMs + 1);
 	return mark;
 }

@@ -10,7 +10,7 @@ import { limits } from '../../domain/limits.ts';
 import type { AgedStatement, EventOf } from '../api.ts';
 import { newerExtensions } from '../extensions/index.ts';
 import { beginCatchUp, connectedPeers, isNewer, noteSyncCompleted, scaleByHealth } from '../membership/index.ts';
-import { emit, isReached, jitter, wakeSync } from '../runtime/index.ts';
+import { emit, isReached, jitter, setTimer, wakeSync } from '../runtime/index.ts';
 import { buildDigest, hashOf, openChallenges } from './digest.ts';
 import { isQuiet, ownRecord } from './heartbeat.ts';
 import { buildPull, isEmptyPull, missingStatements, truncatePull } from './pull.ts';
@@ -99,7 +99,7 @@ function beginExchange(state: SyncContext, peer: NodeId, theirs: Digest | null):
 		emit(state, { type: 'sync', peer, digest: buildDigest(state) });
 	}
 	// If there was nothing to pull, try the next peer at the next tick.
-	isReached(state, sync.active === null ? state.now + 1 : sync.active.at + scaleByHealth(state, SYNC_TIMEOUT_MS));
+	setTimer(state, sync.active === null ? state.now + 1 : sync.active.at + scaleByHealth(state, SYNC_TIMEOUT_MS));
 }
 
 export function onSyncAnswered(state: SyncContext, { peer, digest }: EventOf<'sync-answered'>): void {

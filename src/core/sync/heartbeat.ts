@@ -12,7 +12,7 @@ import { currentExtension } from '../extensions/index.ts';
 import { ownLease } from '../leases/index.ts';
 import { hasQuietRoles, isPeerPresent, isSynced, publish, recordPauseMs } from '../membership/index.ts';
 import { bestResult, ownObjections } from '../proofs/index.ts';
-import { isReached, longEpochMs, pseudorandom, type Runtime, type StatementOf } from '../runtime/index.ts';
+import { isReached, longEpochMs, pseudorandom, type Runtime, type StatementOf, setTimer } from '../runtime/index.ts';
 import { isReserve, ownEstimates, supportsProofType } from '../slots/index.ts';
 import { messagesToAcknowledge } from '../submission/index.ts';
 import { isSameHave } from './peer-records.ts';
@@ -58,7 +58,7 @@ export function publishRecord(state: SyncContext): void {
 	heartbeat.sentAt = state.now;
 	heartbeat.own = { envelope: publish(state, { kind: 'rec', body: buildRecord(state) }), raw: null };
 	// Set the timers for the next repeat and renewal.
-	if (heartbeat.repeatsAt[0] !== undefined) isReached(state, heartbeat.repeatsAt[0]);
+	if (heartbeat.repeatsAt[0] !== undefined) setTimer(state, heartbeat.repeatsAt[0]);
 	isRenewalDue(state);
 }
 

@@ -11,7 +11,7 @@ import type { ValueType } from '../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { PROGRAMS } from './callers.ts';
 
-const Silence = z.object({
+const SilentCaller = z.object({
 	caller: z.enum(KINDS),
 	/** The first deadline that was not requested. It may be that of another miner of the same caller. */
 	miner: z.string(),
@@ -19,12 +19,12 @@ const Silence = z.object({
 	close: z.int(),
 	isStandby: z.boolean(),
 });
-export type Silence = z.infer<typeof Silence>;
+export type SilentCaller = z.infer<typeof SilentCaller>;
 
 /** The subject is the miner's actor id. Only the author reads it. */
-const SILENCE: ValueType<Silence> = {
+const SILENCE: ValueType<SilentCaller> = {
 	name: 'silent-caller',
-	schema: Silence,
+	schema: SilentCaller,
 	epochs: limits.incidentEpochs,
 	renew: true,
 };
@@ -32,13 +32,13 @@ const SILENCE: ValueType<Silence> = {
 export class SilentCallers {
 	readonly #node: Needs<'core' | 'values'>;
 	/** Null once it has ended. The stored values follow a step later. */
-	readonly #known = new Map<ActorId, Silence | null>();
+	readonly #known = new Map<ActorId, SilentCaller | null>();
 
 	constructor(node: Needs<'core' | 'values'>) {
 		this.#node = node;
 	}
 
-	list(): ReadonlyMap<ActorId, Silence> {
+	list(): ReadonlyMap<ActorId, SilentCaller> {
 		const { core, values } = this.#node;
 		for (const { author, subject, value } of values.list(SILENCE)) {
 			const miner = author === core.self ? actorId(Number(subject)) : undefined;
@@ -47,7 +47,7 @@ export class SilentCallers {
 		return new Map(this.#known.entries().flatMap(([miner, one]) => (one ? [[miner, one] as const] : [])));
 	}
 
-	set(miner: ActorId, silence: Silence | null): void {
+	set(miner: ActorId, silence: SilentCaller | null): void {
 		if (isDeepStrictEqual(silence, this.#known.get(miner))) return;
 		this.#known.set(miner, silence);
 		if (silence === null) this.#node.values.retract(SILENCE, `${miner}`);
@@ -58,7 +58,7 @@ export class SilentCallers {
 /** `open` is the miner's open deadline, if it lacks a proof. */
 export function silenceFacts(
 	id: ActorId,
-	silence: Silence,
+	silence: SilentCaller,
 	open: ChallengeView | undefined,
 ): Facts<'requests-missing'> {
 	const [miner, { name, asking, requestAgain }] = [minerAddress(id), PROGRAMS[silence.caller]];

@@ -46,7 +46,7 @@ export function minersOfSize(parts: LocalParts, proofType: PoStProofType): reado
 }
 
 /** The miners for which this node may be given a partition. */
-export function provenMiners(parts: LocalParts): readonly ActorId[] {
+export function provableMiners(parts: LocalParts): readonly ActorId[] {
 	const miners = new Set(parts.proofTypes.flatMap((proofType) => minersOfSize(parts, proofType)));
 	return [...miners].filter((miner) => parts.core.hasRole('prover', miner));
 }

@@ -13,7 +13,7 @@ import type { Gatherer } from '../../../proving/gather/gatherer.ts';
 import type { ProbeResult } from '../../../proving/gather/probe.ts';
 import { dropJob } from '../../../proving/prover/drop-job.ts';
 import { DiskCheck, hungFacts } from './disk-check.ts';
-import { type LocalParts, minersOfSize, ownProblem, provenMiners } from './parts.ts';
+import { type LocalParts, minersOfSize, ownProblem, provableMiners } from './parts.ts';
 import type { Attempt, Problem, Step } from './step.ts';
 import { causeText, workerProblem } from './worker-failure.ts';
 
@@ -36,7 +36,7 @@ export class SpoolStep {
 	}
 
 	steps(): readonly Step[] {
-		const miners = provenMiners(this.#parts);
+		const miners = provableMiners(this.#parts);
 		const run: Step['run'] = async (attempt) => {
 			const problems = await this.folderProblems(attempt);
 			return problems.length > 0 ? problems : withTimeout(this.#parts.clock, attempt, (signal) => this.#probe(signal));

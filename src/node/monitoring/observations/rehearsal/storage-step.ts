@@ -14,7 +14,7 @@ import type { Gatherer } from '../../../proving/gather/gatherer.ts';
 import type { ProbeResult } from '../../../proving/gather/probe.ts';
 import { randomChallenge } from '../sectors/checker.ts';
 import type { Links } from './links.ts';
-import { proofTypeOfMiner, provenMiners, type StepParts } from './parts.ts';
+import { proofTypeOfMiner, provableMiners, type StepParts } from './parts.ts';
 import { numbersOf, type SectorPools } from './sector-pools.ts';
 import type { SpoolStep } from './spool-step.ts';
 import type { Attempt, Problem, Step, StepResult } from './step.ts';
@@ -67,7 +67,7 @@ export class StorageStep {
 	/** A member that is down has its own alarm. It is tested again as soon as it returns. */
 	steps(): readonly Step[] {
 		const { core, roster, links } = this.#parts;
-		const miners = provenMiners(this.#parts);
+		const miners = provableMiners(this.#parts);
 		const running = miners.length === 0 ? [] : core.members('storage').filter((member) => links.isRunning(member));
 		this.#holders = new Map(running.map((member) => [member.id, this.#update(member, miners)]));
 		return [...this.#holders.values()]

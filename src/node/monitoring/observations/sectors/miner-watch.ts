@@ -21,12 +21,12 @@ import { MinerReader } from './miner-reader.ts';
 import type { PrecheckCursors } from './precheck-cursors.ts';
 import {
 	faultAlarm,
+	type MinerSectors,
 	overflowAlarm,
 	precheckAlarms,
 	type ReportedAlarm,
 	riskAlarm,
 	riskSubject,
-	type Situation,
 	unindexedAlarm,
 } from './sector-alarms.ts';
 import { summarize } from './summary.ts';
@@ -205,7 +205,7 @@ export class MinerWatch {
 		];
 	}
 
-	#riskAlarms(situation: Situation, risks: readonly Risk[]): readonly ReportedAlarm[] {
+	#riskAlarms(situation: MinerSectors, risks: readonly Risk[]): readonly ReportedAlarm[] {
 		const now = this.#ports.clock.now();
 		const delayMs = Math.max(RISK_DELAY_MS, RISK_DELAY_EPOCHS * situation.epochMs);
 		const wasRaised = new Set(

@@ -18,7 +18,7 @@ export type ReportedAlarm = Alarm & { readonly facts: Diagnosis };
 
 type Fix = Omit<Diagnosis, 'reason'>;
 
-export interface Situation {
+export interface MinerSectors {
 	readonly summary: MinerSummary;
 	readonly copies: Copies;
 	readonly lotusPaths: readonly string[];
@@ -31,13 +31,13 @@ const UNSEEN_FAULT: Fix = {
 		"No storage node has the files. If they still exist, add their directory to a storage node's paths. Otherwise terminate the sectors in your miner software, or wait until the chain does.",
 };
 
-export function riskSubject({ summary: { miner } }: Situation, place: Place | null): string {
+export function riskSubject({ summary: { miner } }: MinerSectors, place: Place | null): string {
 	return place === null ? miner : `${miner} ${placeText(place)}`;
 }
 
 /** `isCertain` is false if a restart or a move of files would look the same. */
 export function riskAlarm(
-	situation: Situation,
+	situation: MinerSectors,
 	{ place, count, first, deadlines }: Risk,
 ): Alarm<'sectors-at-risk'> & { isCertain: boolean } {
 	const { summary, copies } = situation;
@@ -75,7 +75,7 @@ export function riskAlarm(
 }
 
 /** One alarm for the risks beyond the limit, oldest first. It counts them all, and describes the newest. */
-export function overflowAlarm(situation: Situation, risks: readonly Risk[]): Alarm<'sectors-at-risk'> {
+export function overflowAlarm(situation: MinerSectors, risks: readonly Risk[]): Alarm<'sectors-at-risk'> {
 	const { code, facts } = riskAlarm(situation, {
 		...(risks.at(-1) as Risk),
 		count: risks.reduce((sum, { count }) => sum + count, 0),
@@ -85,7 +85,7 @@ export function overflowAlarm(situation: Situation, risks: readonly Risk[]): Ala
 }
 
 /** The mesh can read these sectors. The other system checks them in its own index first, and skips them. */
-export function unindexedAlarm(situation: Situation, risk: UnindexedRisk): Alarm<'sectors-at-risk'> {
+export function unindexedAlarm(situation: MinerSectors, risk: UnindexedRisk): Alarm<'sectors-at-risk'> {
 	const { code, subject, facts } = riskAlarm(situation, risk);
 	const { step: _step, code: _error, ...figures } = facts;
 	const { node = '', path } = risk.place ?? {};
@@ -107,7 +107,7 @@ export function unindexedAlarm(situation: Situation, risk: UnindexedRisk): Alarm
 }
 
 /** A critical alarm describes the latest loss. The counts are those of all faults. */
-export function faultAlarm(situation: Situation, state: MinerState, faults: Faults): ReportedAlarm {
+export function faultAlarm(situation: MinerSectors, state: MinerState, faults: Faults): ReportedAlarm {
 	const { summary, copies, epochMs } = situation;
 	const isNew = faults.latest.size > 0;
 	const named = isNew ? faults.latest : faults.faulty;
@@ -173,7 +173,7 @@ export function precheckAlarms({
 	summary: { miner, live, precheck, provingPeriod },
 	epochMs,
 	mode,
-}: Situation): ReportedAlarm[] {
+}: MinerSectors): ReportedAlarm[] {
 	if (!precheck?.behind) return [];
 	const { checked, behind, epochs } = precheck;
 	const usableMs = provingPeriod * epochMs * (['active', 'unknown'].includes(mode) ? 1 : 1 - PAUSE_SHARE);
@@ -188,7 +188,7 @@ export function precheckAlarms({
 }
 
 /** The fix for the first of `count` sectors without a usable copy. */
-function fixFor(situation: Situation, sectors: readonly number[], count: number): Fix {
+function fixFor(situation: MinerSectors, sectors: readonly number[], count: number): Fix {
 	const { copies } = situation;
 	const sector = Math.min(...sectors);
 	const copy = copies.of(sector).at(-1);
@@ -213,7 +213,7 @@ function fixFor(situation: Situation, sectors: readonly number[], count: number)
 	return { advice: cause === 'mismatch' ? `Restore the files that match the chain's CommR to ${where}.` : repair };
 }
 
-function unseenFix(situation: Situation): Fix {
+function unseenFix(situation: MinerSectors): Fix {
 	const listing = situation.copies.inventories.find(({ isListing }) => isListing)?.member.name;
 	if (listing !== undefined) {
 		const advice = `Wait until ${listing} has listed its storage paths. If its disks are idle, run \`poster-node doctor\` there.`;
@@ -225,7 +225,7 @@ function unseenFix(situation: Situation): Fix {
 }
 
 /** Names no miner, so that one fix covers all miners of the path. */
-function droppedPathFix({ copies }: Situation, sector: number): Fix | undefined {
+function droppedPathFix({ copies }: MinerSectors, sector: number): Fix | undefined {
 	const { node, path } = copies.of(sector).at(-1) ?? {};
 	const inventory = copies.inventories.find(({ member }) => member.name === node);
 	if (!path || inventory?.outage !== null || inventory.paths.some((one) => one.path === path)) return undefined;
@@ -234,7 +234,7 @@ function droppedPathFix({ copies }: Situation, sector: number): Fix | undefined 
 }
 
 function repairAdvice(
-	{ summary }: Situation,
+	{ summary }: MinerSectors,
 	sectors: readonly number[],
 	count: number,
 	{ node, path }: Place,
@@ -245,7 +245,7 @@ function repairAdvice(
 	return `On ${node}, \`${command}\` rebuilds lost or damaged cache files. If the replica is lost or damaged, restore s-t0${summary.minerId}-${sector} to ${path ?? 'its path'} from a backup.`;
 }
 
-function explain(situation: Situation, sector: number): { node: string; path: string; cause: string } {
+function explain(situation: MinerSectors, sector: number): { node: string; path: string; cause: string } {
 	const copy = situation.copies.of(sector).at(-1);
 	const { node, path, detail } = copy === undefined ? explainUnseen(situation) : { ...copy, detail: copy.problem };
 	return { node: node ?? 'unknown', path: path ?? 'unknown', cause: detail ?? 'unknown' };
@@ -256,7 +256,7 @@ export function explainUnseen({
 	summary,
 	copies: { inventories },
 	lotusPaths,
-}: Pick<Situation, 'summary' | 'copies' | 'lotusPaths'>): Pick<SectorProblem, 'node' | 'path' | 'detail'> {
+}: Pick<MinerSectors, 'summary' | 'copies' | 'lotusPaths'>): Pick<SectorProblem, 'node' | 'path' | 'detail'> {
 	const node = inventories.find(({ isListing }) => isListing)?.member.name;
 	if (node !== undefined) return { node, path: null, detail: `${node} is still listing its storage paths` };
 	// Releases up to 0.5 do not report `inUse`.
