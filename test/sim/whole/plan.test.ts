@@ -4,7 +4,7 @@ import { STAGES } from '../../../scripts/gate.ts';
 import { FAULTS } from './faults/index.ts';
 import { CALLER_KINDS, range, sectorsOf, serves } from './layout.ts';
 import { OLD_TROUBLES } from './old-trouble.ts';
-import { DUE, drawPlan } from './plan.ts';
+import { CHALLENGE, CLOSE, DUE, drawPlan } from './plan.ts';
 
 const plans = range(200, 1).map(drawPlan);
 const layouts = plans.map(({ layout }) => layout);
@@ -40,4 +40,12 @@ test('every sector is on a disk of a machine that serves its miner', () => {
 			assert.deepEqual(new Set(held), new Set(sectorsOf(miner)));
 		}
 	}
+});
+
+test('seeds have sector numbers above 2^30, scattered partitions, and a null round at each edge', () => {
+	const partitions = layouts.flatMap(({ miners }) => miners.map(({ deadlines }) => deadlines[DUE]));
+	assert.ok(partitions.some(([first]) => first > 2 ** 30));
+	assert.ok(partitions.some((all) => all.at(-1) - all[0] > 2 ** 20));
+	const nulls = new Set(layouts.flatMap(({ nullRounds }) => nullRounds));
+	assert.deepEqual(nulls, new Set([CHALLENGE, CLOSE - 60, CLOSE].flatMap((edge) => [edge - 1, edge])));
 });

@@ -67,3 +67,16 @@ test('a paused chain mines nothing and resumes at the same height', async () => 
 	assert.equal(clock.timers, 1, 'resumed once');
 	assert.equal(await pass(EPOCH_MS), 2);
 });
+
+test('a further block replaces a partial head at its height, in one head change', async () => {
+	const { node } = new Bench();
+	const changes: string[] = [];
+	node.onHeads((events) => changes.push(events.map(({ type, node: { height } }) => `${type} ${height}`).join()));
+	await node.minePartial(2);
+	const partial = node.chain.head;
+	assert.equal(node.wholeHead.height, 0);
+	await node.mine(2);
+	assert.deepEqual(changes, ['apply 3', 'revert 3,apply 3']);
+	assert.notEqual(node.wholeHead.cid, partial.cid);
+	assert.equal(node.wholeHead.parent, partial.parent);
+});
