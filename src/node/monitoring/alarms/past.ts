@@ -25,7 +25,9 @@ export class Past {
 
 	hasAlarm(alarm: Alarm): boolean {
 		const partition = this.#core.partition(alarm.subject as WorkId);
-		return partition !== undefined && this.#isOver(alarm, partition);
+		if (partition !== undefined) return this.#isOver(alarm, partition);
+		// The alarm of a held proof is about a whole deadline.
+		return alarm.code === 'proof-held' && this.#isDeadlineOver(alarm, [alarm.facts.miner], alarm.facts.deadline);
 	}
 
 	/**
@@ -34,10 +36,14 @@ export class Past {
 	 */
 	hasIncident(incident: Incident): boolean {
 		if (!['close', 'event'].includes(endingOf(incident)) || incident.component === 'message') return false;
+		return this.#isDeadlineOver(incident, incident.miners ?? [], incident.deadline);
+	}
+
+	#isDeadlineOver(alarm: Pick<Incident, 'code'>, miners: readonly string[], deadline: number | undefined): boolean {
 		const partitions = this.#core
 			.partitions()
-			.filter(({ item }) => item.deadline === incident.deadline && incident.miners?.includes(minerAddress(item.miner)));
-		return partitions.length > 0 && partitions.every((partition) => this.#isOver(incident, partition));
+			.filter(({ item }) => item.deadline === deadline && miners.includes(minerAddress(item.miner)));
+		return partitions.length > 0 && partitions.every((partition) => this.#isOver(alarm, partition));
 	}
 
 	/** Without a full node, only the summary shows the proofs that another system has sent. */
