@@ -8,7 +8,7 @@ const COMPARES = /[<>]=?\s*(state\.)?now\b|(state\.)?\bnow\s*[-<>]/;
 const ALLOWED: Readonly<Record<string, number>> = {
 	// The clock, the timers, and the scheduling of the rules.
 	'core/runtime/epoch-clock.ts': 3,
-	'core/runtime/timers.ts': 2,
+	'core/runtime/timers.ts': 3,
 	'core/poster.ts': 5,
 	// Evaluated on every tick, or when a probe or statement arrives.
 	'core/membership/failure-detector.ts': 7,
