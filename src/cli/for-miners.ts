@@ -1,6 +1,6 @@
 /** Runs a command for one, several or all miners. */
 
-import { actorIdOfAddress, minerAddress } from '../codec/address.ts';
+import { actorIdOfAddress, minerAddress } from '../codec/chain/address.ts';
 import { expected, PosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
 import { chooseMiner } from '../node/entry/home.ts';

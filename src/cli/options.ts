@@ -1,7 +1,7 @@
 /** The options that commands share, and parsers for their values. Commander adds the option's name to their errors. */
 import { existsSync } from 'node:fs';
 import { type Command, type CommandOptions, InvalidArgumentError, Option } from 'commander';
-import { normalizeAddress, parseAddress } from '../codec/address.ts';
+import { normalizeAddress, parseAddress } from '../codec/chain/address.ts';
 import { isPosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';

@@ -1,5 +1,5 @@
 /** The check of every roster edit: what the mesh has before it and would lack after it. */
-import { minerAddress } from '../codec/address.ts';
+import { minerAddress } from '../codec/chain/address.ts';
 import { expected, PosterError } from '../domain/errors.ts';
 import type { ActorId } from '../domain/ids.ts';
 import { canonicalNetwork } from '../domain/network.ts';

@@ -1,5 +1,5 @@
 /** The adapters of one node, as its profile lists them, and their alarms. */
-import { minerAddress } from '../codec/address.ts';
+import { minerAddress } from '../codec/chain/address.ts';
 import type { Facts } from '../domain/alarms.ts';
 import type { ActorId } from '../domain/ids.ts';
 import type { Clock } from '../ports/clock.ts';

@@ -3,8 +3,8 @@
  * time. Nothing else outside the core looks into its state, apart from the recorder.
  */
 
-import type { Extension } from '../codec/extension.ts';
-import type { NodeRecord } from '../codec/record.ts';
+import type { Extension } from '../codec/mesh/extension.ts';
+import type { NodeRecord } from '../codec/mesh/record.ts';
 import type { Facts } from '../domain/alarms.ts';
 import { Bitfield } from '../domain/bitfield.ts';
 import type { ActorId, CidText, Epoch, NodeId, WorkId } from '../domain/ids.ts';

@@ -1,8 +1,8 @@
 /**
  * The embedded full node: chain, mpool and wallet. Head changes are serialized, and subscribers receive them in order.
  */
-import { parseAddress } from '../codec/address.ts';
-import { messageCid, signingBytes } from '../codec/message.ts';
+import { parseAddress } from '../codec/chain/address.ts';
+import { messageCid, signingBytes } from '../codec/chain/message.ts';
 import type { CidText } from '../domain/ids.ts';
 import { limits } from '../domain/limits.ts';
 import type { SignedMessage } from '../domain/message.ts';

@@ -1,6 +1,6 @@
 /** Builds the genesis state: funded accounts, and miners with their sectors assigned to partitions. */
 
-import { commROfSealedCid, sealedCidOfCommR } from '../codec/cid.ts';
+import { commROfSealedCid, sealedCidOfCommR } from '../codec/chain/cid.ts';
 import { Bitfield } from '../domain/bitfield.ts';
 import { PosterError } from '../domain/errors.ts';
 import { type ActorId, actorId, cidText, type Hex32, sectorNumber } from '../domain/ids.ts';

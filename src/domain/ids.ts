@@ -19,7 +19,7 @@ export type SectorNumber = Brand<number, 'SectorNumber'>;
 export type NodeId = Brand<string, 'NodeId'>;
 /** 32 bytes as 64 lower-case hex digits: hashes, randomness, comm_r. */
 export type Hex32 = Brand<string, 'Hex32'>;
-/** Identifies one partition under one challenge. See `workId` in codec/work-id.ts. */
+/** Identifies one partition under one challenge. See `workId` in codec/mesh/work-id.ts. */
 export type WorkId = Brand<string, 'WorkId'>;
 /** Text form of a CID, as Lotus prints it. */
 export type CidText = Brand<string, 'CidText'>;

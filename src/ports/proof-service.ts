@@ -1,5 +1,5 @@
 /** Proofs that an outside system requests, such as lotus-miner, Curio or Damocles. The mesh never submits them. */
-import type { ManifestSector } from '../codec/manifest.ts';
+import type { ManifestSector } from '../codec/mesh/manifest.ts';
 import type { ActorId, Hex32, SectorNumber } from '../domain/ids.ts';
 import type { PoStProofType } from '../domain/proof.ts';
 

@@ -1,4 +1,4 @@
-import type { SectorFailure, VanillaRequest } from '../codec/vanilla.ts';
+import type { SectorFailure, VanillaRequest } from '../codec/mesh/vanilla.ts';
 import type { Bitfield } from '../domain/bitfield.ts';
 import type { ActorId, SectorNumber } from '../domain/ids.ts';
 

@@ -1,10 +1,10 @@
 /** Compliance tests for the Chain port. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { minerAddress, parseAddress } from '../../src/codec/address.ts';
-import { cidOfCbor } from '../../src/codec/cid.ts';
-import { signedMessageCid, signingBytes } from '../../src/codec/message.ts';
-import { encodeMinerCall } from '../../src/codec/miner-params.ts';
+import { minerAddress, parseAddress } from '../../src/codec/chain/address.ts';
+import { cidOfCbor } from '../../src/codec/chain/cid.ts';
+import { signedMessageCid, signingBytes } from '../../src/codec/chain/message.ts';
+import { encodeMinerCall } from '../../src/codec/chain/miner-params.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { HeadChange, PartitionState, TipSet } from '../../src/domain/chain.ts';
 import { isPosterError } from '../../src/domain/errors.ts';

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after } from 'node:test';
-import type { VanillaRequest } from '../../src/codec/vanilla.ts';
+import type { VanillaRequest } from '../../src/codec/mesh/vanilla.ts';
 import { actorId, hex32, sectorNumber } from '../../src/domain/ids.ts';
 import { fakeCommR, fakeProof } from '../support/fakes/fake-proofs.ts';
 import { FakeProverSlot, FakeVerifier, fakeSignature } from '../support/fakes/fake-prover.ts';

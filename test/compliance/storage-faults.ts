@@ -1,7 +1,7 @@
 /** What a `VanillaSource` reports when its files fail. The node's alarms and its advice depend on these answers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { VanillaRequest } from '../../src/codec/vanilla.ts';
+import type { VanillaRequest } from '../../src/codec/mesh/vanilla.ts';
 import type { VanillaSource } from '../../src/ports/vanilla.ts';
 import { until } from '../support/until.ts';
 

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { stat, writeFile } from 'node:fs/promises';
 import { test } from 'node:test';
-import type { VanillaRequest } from '../../src/codec/vanilla.ts';
+import type { VanillaRequest } from '../../src/codec/mesh/vanilla.ts';
 import { hex32, type SectorNumber, sectorNumber } from '../../src/domain/ids.ts';
 import { proofShape } from '../../src/domain/proof.ts';
 import type { SpoolSession, VanillaChecker, VanillaResult, VanillaSource } from '../../src/ports/vanilla.ts';

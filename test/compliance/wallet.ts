@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { WalletOptions } from '../../src/adapters/chain/post-policy.ts';
-import { parseAddress } from '../../src/codec/address.ts';
-import { signingBytes } from '../../src/codec/message.ts';
-import { decodeMinerCall } from '../../src/codec/miner-params.ts';
+import { parseAddress } from '../../src/codec/chain/address.ts';
+import { signingBytes } from '../../src/codec/chain/message.ts';
+import { decodeMinerCall } from '../../src/codec/chain/miner-params.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { isPosterError } from '../../src/domain/errors.ts';
 import { actorId, attoFil, deadlineIndex, epoch, hex32, partitionIndex } from '../../src/domain/ids.ts';

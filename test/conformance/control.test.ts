@@ -1,7 +1,7 @@
 /** Shows that the conformance harness can fail. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeMeshBitfield } from '../../src/codec/rle-plus.ts';
+import { encodeMeshBitfield } from '../../src/codec/chain/rle-plus.ts';
 import { bitfieldWith } from './kinds/bitfields.ts';
 import { runConformance } from './run.ts';
 

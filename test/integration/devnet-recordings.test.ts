@@ -3,8 +3,8 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { decodeSubmitWindowedPoSt, encodeSubmitWindowedPoSt } from '../../src/codec/chain/miner-params.ts';
 import { readBytes, writeBytes } from '../../src/codec/json-read.ts';
-import { decodeSubmitWindowedPoSt, encodeSubmitWindowedPoSt } from '../../src/codec/miner-params.ts';
 import { findSector } from '../../src/devnet/actor/sector-table.ts';
 import { digestOf, draw, drawTag, postChallenge } from '../../src/devnet/chain/randomness.ts';
 import { type Devnet, startDevnet } from '../../src/devnet/devnet.ts';

@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
 import { provenSectors } from '../../src/cli/demo/preparation.ts';
 import { proveDirectly } from '../../src/cli/demo/prove-directly.ts';
-import { encodeSubmitWindowedPoSt } from '../../src/codec/miner-params.ts';
+import { encodeSubmitWindowedPoSt } from '../../src/codec/chain/miner-params.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { parameterFiles } from '../../src/domain/parameters.ts';
 import { CLI_MAIN, cliWith, NOTHING_TO_DISCOVER } from '../support/cli.ts';

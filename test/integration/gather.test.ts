@@ -8,7 +8,7 @@ import { NativeChecker } from '../../src/adapters/native/checker.ts';
 import { NativeProverSlot } from '../../src/adapters/native/prover.ts';
 import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
 import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
-import { encodeVanillaEnd, encodeVanillaRecord, VANILLA_PROTOCOL } from '../../src/codec/vanilla-wire.ts';
+import { encodeVanillaEnd, encodeVanillaRecord, VANILLA_PROTOCOL } from '../../src/codec/mesh/vanilla-wire.ts';
 import type { EventOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { limits } from '../../src/domain/limits.ts';

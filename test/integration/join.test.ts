@@ -5,7 +5,7 @@ import { cp, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { secpAddress } from '../../src/codec/address.ts';
+import { secpAddress } from '../../src/codec/chain/address.ts';
 import { homePaths } from '../../src/node/base/home/home.ts';
 import type { StatusReport } from '../../src/node/operations/control/api.ts';
 import { CLI_MAIN, cli, residentCli } from '../support/cli.ts';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
 import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
-import { bitfieldFromJson } from '../../src/codec/rle-plus.ts';
+import { bitfieldFromJson } from '../../src/codec/chain/rle-plus.ts';
 import { checkLandedProof } from '../../src/node/setup/evaluation/landed-proof.ts';
 import { dispatch, jsonServer } from '../support/fakes/json-server.ts';
 import { recordedResult } from '../support/lotus-replay.ts';

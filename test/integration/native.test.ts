@@ -12,7 +12,7 @@ import { NativeProverSlot } from '../../src/adapters/native/prover.ts';
 import { makeSample } from '../../src/adapters/native/sample.ts';
 import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
 import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
-import type { VanillaRequest } from '../../src/codec/vanilla.ts';
+import type { VanillaRequest } from '../../src/codec/mesh/vanilla.ts';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
 import type { ProofJob } from '../../src/ports/prover.ts';
 import { proverCompliance } from '../compliance/prover.ts';

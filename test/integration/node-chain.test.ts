@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { workItem } from '../../src/codec/work-id.ts';
+import { workItem } from '../../src/codec/mesh/work-id.ts';
 import type { ChainView, Event, EventOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { actorId } from '../../src/domain/ids.ts';

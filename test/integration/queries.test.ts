@@ -13,7 +13,7 @@ import { Libp2pStreams } from '../../src/adapters/libp2p/streams/streams.ts';
 import { connectControl } from '../../src/cli/control-client.ts';
 import { makeMeshHomes } from '../../src/cli/demo/mesh-homes.ts';
 import { decodeCbor, encodeCbor } from '../../src/codec/cbor.ts';
-import { encodeMeshBitfield } from '../../src/codec/rle-plus.ts';
+import { encodeMeshBitfield } from '../../src/codec/chain/rle-plus.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { expected } from '../../src/domain/errors.ts';

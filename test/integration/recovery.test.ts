@@ -1,8 +1,8 @@
 /** Recoveries and fee caps, with real cores and chain clients on the embedded chain. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeMinerCall } from '../../src/codec/miner-params.ts';
-import { recoveryItem } from '../../src/codec/recovery.ts';
+import { encodeMinerCall } from '../../src/codec/chain/miner-params.ts';
+import { recoveryItem } from '../../src/codec/mesh/recovery.ts';
 import { view } from '../../src/core/poster.ts';
 import { setAddresses, setBalance } from '../../src/devnet/actor/amend.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';

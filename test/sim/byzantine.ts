@@ -2,12 +2,12 @@
  * Byzantine members. Each runs the production core and alters what it publishes, as someone with a stolen node key
  * could. Wallet misuse is out of scope, because submitters are trusted with the sender's key.
  */
-import { minerAddress } from '../../src/codec/address.ts';
-import type { Envelope, EnvelopeBody } from '../../src/codec/envelope.ts';
-import type { Lease } from '../../src/codec/lease.ts';
-import { encodeMinerCall } from '../../src/codec/miner-params.ts';
-import type { NodeRecord } from '../../src/codec/record.ts';
-import { submissionOf } from '../../src/codec/submission.ts';
+import { minerAddress } from '../../src/codec/chain/address.ts';
+import { encodeMinerCall } from '../../src/codec/chain/miner-params.ts';
+import type { Envelope, EnvelopeBody } from '../../src/codec/mesh/envelope.ts';
+import type { Lease } from '../../src/codec/mesh/lease.ts';
+import type { NodeRecord } from '../../src/codec/mesh/record.ts';
+import { submissionOf } from '../../src/codec/mesh/submission.ts';
 import type { EffectOf } from '../../src/core/api.ts';
 import { bestResult } from '../../src/core/proofs/index.ts';
 import { buildDigest } from '../../src/core/sync/digest.ts';

@@ -2,8 +2,8 @@
  * The provider's own system, which requests proofs from the mesh, and the rules R1 and R2 about its answers. A caller
  * turns to the next machine when its own is down or stopping, and asks again without the sectors that are reported.
  */
-import { encodeOpenRequests, encodeTimeLeft, type OpenRequest, requestItem } from '../../src/codec/requests.ts';
-import { textHash } from '../../src/codec/work-id.ts';
+import { encodeOpenRequests, encodeTimeLeft, type OpenRequest, requestItem } from '../../src/codec/mesh/requests.ts';
+import { textHash } from '../../src/codec/mesh/work-id.ts';
 import { currentLoad, neededMs } from '../../src/core/leases/load.ts';
 import { REQUEST_HOLDER_MS } from '../../src/core/leases/request-reports.ts';
 import type { State } from '../../src/core/poster.ts';

@@ -2,9 +2,9 @@
  * The simulated chain: tipsets, their state, null rounds and forks. Like the miner actor, it accepts proofs without
  * verifying them.
  */
-import { minerAddress, secpAddress } from '../../src/codec/address.ts';
-import { encodeManifest, manifestRoot } from '../../src/codec/manifest.ts';
-import { sha256Hex } from '../../src/codec/work-id.ts';
+import { minerAddress, secpAddress } from '../../src/codec/chain/address.ts';
+import { encodeManifest, manifestRoot } from '../../src/codec/mesh/manifest.ts';
+import { sha256Hex } from '../../src/codec/mesh/work-id.ts';
 import type { ChainView, ChallengeView, PoolMessage } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { shapeOf } from '../../src/domain/gas.ts';

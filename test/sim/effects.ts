@@ -1,8 +1,8 @@
 /** Executes the core's effects on a simulated machine. Every effect that names an answer gets exactly one. */
 
-import { minerAddress } from '../../src/codec/address.ts';
-import { encodeMinerCall } from '../../src/codec/miner-params.ts';
-import { type Submission, submissionOf } from '../../src/codec/submission.ts';
+import { minerAddress } from '../../src/codec/chain/address.ts';
+import { encodeMinerCall } from '../../src/codec/chain/miner-params.ts';
+import { type Submission, submissionOf } from '../../src/codec/mesh/submission.ts';
 import type { AgedStatement, Effect, EffectOf, Event } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { type ActorId, attoFil, epoch, hex32, workIdOf } from '../../src/domain/ids.ts';

@@ -1,9 +1,9 @@
 /** Individual false statements for stories, validly signed by their author. */
 
-import type { EnvelopeBody } from '../../src/codec/envelope.ts';
-import type { NodeRecord } from '../../src/codec/record.ts';
-import { submissionOf } from '../../src/codec/submission.ts';
-import { sha256Hex } from '../../src/codec/work-id.ts';
+import type { EnvelopeBody } from '../../src/codec/mesh/envelope.ts';
+import type { NodeRecord } from '../../src/codec/mesh/record.ts';
+import { submissionOf } from '../../src/codec/mesh/submission.ts';
+import { sha256Hex } from '../../src/codec/mesh/work-id.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { attoFil, type Hex32 } from '../../src/domain/ids.ts';
 import type { WorkItem } from '../../src/domain/work.ts';

@@ -1,7 +1,7 @@
 /** Checks the rules about proofs that skip unreadable sectors: S9, S10 and L6. */
 
-import type { Envelope } from '../../src/codec/envelope.ts';
-import { decodeGiveUp } from '../../src/codec/give-up.ts';
+import type { Envelope } from '../../src/codec/mesh/envelope.ts';
+import { decodeGiveUp } from '../../src/codec/mesh/give-up.ts';
 import type { Effect } from '../../src/core/api.ts';
 import { MISSING_EPOCHS, MISSING_LEAST_MS } from '../../src/core/leases/missing-sectors.ts';
 import { epochNow, inspect } from '../../src/core/runtime/index.ts';

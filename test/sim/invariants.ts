@@ -1,8 +1,8 @@
 /** Checks the safety invariants S1 to S5 and M1 to M3 on every change and at the end. S6 and S7 have their own tests. */
 
-import type { Envelope } from '../../src/codec/envelope.ts';
-import type { Result } from '../../src/codec/result.ts';
-import { resultHash } from '../../src/codec/work-id.ts';
+import type { Envelope } from '../../src/codec/mesh/envelope.ts';
+import type { Result } from '../../src/codec/mesh/result.ts';
+import { resultHash } from '../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../src/core/api.ts';
 import { isPresent } from '../../src/core/membership/index.ts';
 import { bestResult } from '../../src/core/proofs/index.ts';

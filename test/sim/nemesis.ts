@@ -1,5 +1,5 @@
 /** Injects the plan's faults on schedule. */
-import { ARRIVING } from '../../src/codec/vanilla.ts';
+import { ARRIVING } from '../../src/codec/mesh/vanilla.ts';
 import { Byzantine } from './byzantine.ts';
 import type { Fault, FaultKind } from './faults.ts';
 import { lateFilesOf } from './fee-plan.ts';

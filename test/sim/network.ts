@@ -1,7 +1,7 @@
 /**
  * The simulated network: delay, loss, duplication, one-way cuts, timeouts and redials. Receivers share message objects.
  */
-import type { Envelope } from '../../src/codec/envelope.ts';
+import type { Envelope } from '../../src/codec/mesh/envelope.ts';
 import type { NodeId } from '../../src/domain/ids.ts';
 import type { Heap } from './heap.ts';
 import type { SimNode } from './node.ts';

@@ -4,7 +4,7 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Envelope } from '../../src/codec/envelope.ts';
+import type { Envelope } from '../../src/codec/mesh/envelope.ts';
 import type { CoreConfig, Effect, Event, View } from '../../src/core/api.ts';
 import { createState, isIdle, type State, step, view } from '../../src/core/poster.ts';
 import { CoreReader } from '../../src/core/reader.ts';

@@ -3,7 +3,7 @@
  * what a machine signs, pushes and gives up, and what the mpools hold.
  */
 
-import { encodeMinerCall } from '../../src/codec/miner-params.ts';
+import { encodeMinerCall } from '../../src/codec/chain/miner-params.ts';
 import type { Effect, EffectOf } from '../../src/core/api.ts';
 import type { CidText } from '../../src/domain/ids.ts';
 import type { Message } from '../../src/domain/message.ts';

@@ -1,7 +1,7 @@
 /** Stand-ins for proofs and signatures: tags that only this file can create. */
 import { sha256 } from '@noble/hashes/sha2.js';
 import { bytesToHex, utf8ToBytes } from '@noble/hashes/utils.js';
-import { encodeMeshBitfield } from '../../src/codec/rle-plus.ts';
+import { encodeMeshBitfield } from '../../src/codec/chain/rle-plus.ts';
 import type { Bitfield } from '../../src/domain/bitfield.ts';
 import type { WorkId } from '../../src/domain/ids.ts';
 import type { Message } from '../../src/domain/message.ts';

@@ -3,7 +3,7 @@
  * mainnet, so their declarations compete with the proofs for nonces. Checking them always succeeds once they are repaired.
  * Only a run with fees lasts until they are due.
  */
-import { recoveryItem } from '../../src/codec/recovery.ts';
+import { recoveryItem } from '../../src/codec/mesh/recovery.ts';
 import type { EffectOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { nextBatch, recoveringProofGas, unionOf } from '../../src/node/proving/chain/recovery-batch.ts';

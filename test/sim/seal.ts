@@ -1,6 +1,6 @@
 /** Encodes each envelope once and freezes it, because all receivers share it. */
 import { isDeepStrictEqual } from 'node:util';
-import { decodeEnvelope, type Envelope, sealEnvelope } from '../../src/codec/envelope.ts';
+import { decodeEnvelope, type Envelope, sealEnvelope } from '../../src/codec/mesh/envelope.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { SimNode } from './node.ts';
 import { envelopeSignature } from './proofs.ts';

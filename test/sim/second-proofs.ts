@@ -1,5 +1,5 @@
 /** Carries out `request-proofs`: a submitter lists them as ordinary open requests, and gets each proof as an event. */
-import { encodeOpenRequests, encodeTimeLeft, requestItem } from '../../src/codec/requests.ts';
+import { encodeOpenRequests, encodeTimeLeft, requestItem } from '../../src/codec/mesh/requests.ts';
 import type { EffectOf } from '../../src/core/api.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { REQUEST_RENEW_MS } from '../../src/node/proving/requests/window-requests.ts';

@@ -1,5 +1,5 @@
 /** The observers of a run: invariants, progress checks, metrics and the trace. */
-import type { Envelope } from '../../src/codec/envelope.ts';
+import type { Envelope } from '../../src/codec/mesh/envelope.ts';
 import type { Effect, Event } from '../../src/core/api.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
 import type { Write } from '../../src/domain/write.ts';

@@ -1,7 +1,7 @@
 /** A whole mesh in one process and in virtual time: machines, network, chain and observers. */
-import { secpAddress } from '../../src/codec/address.ts';
-import type { Envelope } from '../../src/codec/envelope.ts';
-import { workItem } from '../../src/codec/work-id.ts';
+import { secpAddress } from '../../src/codec/chain/address.ts';
+import type { Envelope } from '../../src/codec/mesh/envelope.ts';
+import { workItem } from '../../src/codec/mesh/work-id.ts';
 import type { CoreConfig, EffectOf } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { type ActorId, epoch, hex32, type NodeId, nodeId } from '../../src/domain/ids.ts';

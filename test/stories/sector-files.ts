@@ -1,5 +1,5 @@
 /** The story commands that change the files of sectors. */
-import { ARRIVING } from '../../src/codec/vanilla.ts';
+import { ARRIVING } from '../../src/codec/mesh/vanilla.ts';
 import type { Bitfield } from '../../src/domain/bitfield.ts';
 import type { World } from '../sim/world.ts';
 

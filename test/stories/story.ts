@@ -62,8 +62,8 @@
  */
 import assert from 'node:assert/strict';
 import { encodeCbor } from '../../src/codec/cbor.ts';
-import { encodeGiveUp } from '../../src/codec/give-up.ts';
-import { KEYLESS } from '../../src/codec/keyless.ts';
+import { encodeGiveUp } from '../../src/codec/mesh/give-up.ts';
+import { KEYLESS } from '../../src/codec/mesh/keyless.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { limits } from '../../src/domain/limits.ts';
 import { MODES } from '../../src/domain/mode.ts';

@@ -2,9 +2,9 @@
  * The events that one prover receives in a large mesh: announcements, manifests, heartbeats and results. Its effects
  * get no response.
  */
-import { secpAddress } from '../../src/codec/address.ts';
-import { type Envelope, type EnvelopeBody, sealEnvelope } from '../../src/codec/envelope.ts';
-import { resultHash, sha256Hex, workItem } from '../../src/codec/work-id.ts';
+import { secpAddress } from '../../src/codec/chain/address.ts';
+import { type Envelope, type EnvelopeBody, sealEnvelope } from '../../src/codec/mesh/envelope.ts';
+import { resultHash, sha256Hex, workItem } from '../../src/codec/mesh/work-id.ts';
 import type { CoreConfig, Event } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { epoch, hex32, type NodeId, nodeId, partitionIndex } from '../../src/domain/ids.ts';

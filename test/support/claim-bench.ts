@@ -1,7 +1,7 @@
 /** A synced prover with peers and due partitions, for testing the claim rules. */
-import type { Lease } from '../../src/codec/lease.ts';
-import type { NodeRecord } from '../../src/codec/record.ts';
-import { workItem } from '../../src/codec/work-id.ts';
+import type { Lease } from '../../src/codec/mesh/lease.ts';
+import type { NodeRecord } from '../../src/codec/mesh/record.ts';
+import { workItem } from '../../src/codec/mesh/work-id.ts';
 import type { CoreConfig, Decision, Effect, SlotFilter } from '../../src/core/api.ts';
 import { FIRST_SYNC_MS } from '../../src/core/membership/identity.ts';
 import { ranking } from '../../src/core/membership/index.ts';

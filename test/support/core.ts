@@ -1,8 +1,9 @@
 /** Drives a single core with events and with statements from named members. */
-import { secpAddress } from '../../src/codec/address.ts';
+
 import { encodeCbor } from '../../src/codec/cbor.ts';
-import { type Envelope, type EnvelopeBody, encodePayload } from '../../src/codec/envelope.ts';
-import type { NodeRecord } from '../../src/codec/record.ts';
+import { secpAddress } from '../../src/codec/chain/address.ts';
+import { type Envelope, type EnvelopeBody, encodePayload } from '../../src/codec/mesh/envelope.ts';
+import type { NodeRecord } from '../../src/codec/mesh/record.ts';
 import type { CoreConfig, Effect, Event } from '../../src/core/api.ts';
 import { createState, type State, step } from '../../src/core/poster.ts';
 import { type ActorId, actorId, deadlineIndex, epoch, hex32, type NodeId, nodeId } from '../../src/domain/ids.ts';

@@ -3,14 +3,14 @@
  * deadline 0 (two partitions) and two each in deadlines 1 and 2.
  */
 import assert from 'node:assert/strict';
-import { signedMessageCid } from '../../src/codec/message.ts';
+import { signedMessageCid } from '../../src/codec/chain/message.ts';
 import {
 	encodeDeclarations,
 	encodeDisputeWindowedPoSt,
 	encodeSubmitWindowedPoSt,
 	minerMethod,
 	type SubmitWindowedPoStParams,
-} from '../../src/codec/miner-params.ts';
+} from '../../src/codec/chain/miner-params.ts';
 import { resolve } from '../../src/devnet/actor/apply.ts';
 import { findSector } from '../../src/devnet/actor/sector-table.ts';
 import type { Deadline, Miner } from '../../src/devnet/actor/state.ts';

@@ -1,7 +1,7 @@
 /** Exchanges between a real lotus-miner and its PoSt workers, and the sectors that they refer to. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { commROfSealedCid } from '../../src/codec/cid.ts';
+import { commROfSealedCid } from '../../src/codec/chain/cid.ts';
 import { actorId } from '../../src/domain/ids.ts';
 
 export const RECORDINGS = join(import.meta.dirname, '../vectors/lotus-worker');

@@ -1,7 +1,7 @@
 /** A submitter with two proofs, and a chain that includes its next message if that pays enough. */
-import { minerAddress } from '../../src/codec/address.ts';
-import { encodeMinerCall } from '../../src/codec/miner-params.ts';
-import { submissionOf } from '../../src/codec/submission.ts';
+import { minerAddress } from '../../src/codec/chain/address.ts';
+import { encodeMinerCall } from '../../src/codec/chain/miner-params.ts';
+import { submissionOf } from '../../src/codec/mesh/submission.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { MINER } from './core.ts';
 import { preparedFor, SubmitBench } from './submit-bench.ts';

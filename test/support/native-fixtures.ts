@@ -10,7 +10,7 @@ import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 import { defaultCacheDir, ensureNative as findNative } from '../../src/adapters/native/build.ts';
 import { NativeChild } from '../../src/adapters/native/native-child.ts';
-import type { Manifest } from '../../src/codec/manifest.ts';
+import type { Manifest } from '../../src/codec/mesh/manifest.ts';
 import { hex32, sectorNumber } from '../../src/domain/ids.ts';
 import { memoryLog } from './memory-log.ts';
 import { systemClock } from './system-clock.ts';

@@ -1,6 +1,6 @@
 /** Runs one prover through deadlines second by second, with slow or absent holders and hung proofs. */
-import type { Objection } from '../../src/codec/record.ts';
-import { workItem } from '../../src/codec/work-id.ts';
+import type { Objection } from '../../src/codec/mesh/record.ts';
+import { workItem } from '../../src/codec/mesh/work-id.ts';
 import type { Effect, Event } from '../../src/core/api.ts';
 import { FIRST_SYNC_MS } from '../../src/core/membership/identity.ts';
 import { OBJECTIONS_PER_WORK } from '../../src/core/proofs/objections.ts';

@@ -4,9 +4,9 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { encodeCbor } from '../../src/codec/cbor.ts';
-import { encodeDigest, encodePull } from '../../src/codec/sync.ts';
-import { encodeVanillaRequest } from '../../src/codec/vanilla-wire.ts';
-import { encodeWinningRequest } from '../../src/codec/winning-wire.ts';
+import { encodeDigest, encodePull } from '../../src/codec/mesh/sync.ts';
+import { encodeVanillaRequest } from '../../src/codec/mesh/vanilla-wire.ts';
+import { encodeWinningRequest } from '../../src/codec/mesh/winning-wire.ts';
 import { actorId, hex32, type NodeId, nodeId, sectorNumber, workIdOf } from '../../src/domain/ids.ts';
 import { PUBLISHED_PARAMETERS } from '../../src/domain/parameters.ts';
 import { proofShape } from '../../src/domain/proof.ts';

@@ -1,9 +1,9 @@
 /** A submitter with proofs to send, and the answers of its chain and wallet. */
 import assert from 'node:assert/strict';
-import { minerAddress } from '../../src/codec/address.ts';
-import { encodeMinerCall } from '../../src/codec/miner-params.ts';
-import { type Submission, submissionOf } from '../../src/codec/submission.ts';
-import { resultHash, shortHash, workItem } from '../../src/codec/work-id.ts';
+import { minerAddress } from '../../src/codec/chain/address.ts';
+import { encodeMinerCall } from '../../src/codec/chain/miner-params.ts';
+import { type Submission, submissionOf } from '../../src/codec/mesh/submission.ts';
+import { resultHash, shortHash, workItem } from '../../src/codec/mesh/work-id.ts';
 import type { Effect, EffectOf, EventOf, PoolMessage } from '../../src/core/api.ts';
 import type { Partition } from '../../src/core/deadlines/index.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';

@@ -1,5 +1,5 @@
 /** Partition and manifest fixtures. */
-import { type CommittedSector, encodeManifest, type Manifest, manifestRoot } from '../../src/codec/manifest.ts';
+import { type CommittedSector, encodeManifest, type Manifest, manifestRoot } from '../../src/codec/mesh/manifest.ts';
 import { type Hex32, partitionIndex, sectorNumber, workIdOf } from '../../src/domain/ids.ts';
 import { challengeKeyOf, type WorkItem } from '../../src/domain/work.ts';
 import { DUE_CHALLENGE, MINER } from './core.ts';

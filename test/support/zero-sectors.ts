@@ -5,8 +5,8 @@
 import { createHash } from 'node:crypto';
 import { link, mkdir, symlink, truncate, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { CommittedSector, Manifest } from '../../src/codec/manifest.ts';
-import type { SectorChallenge, VanillaRequest } from '../../src/codec/vanilla.ts';
+import type { CommittedSector, Manifest } from '../../src/codec/mesh/manifest.ts';
+import type { SectorChallenge, VanillaRequest } from '../../src/codec/mesh/vanilla.ts';
 import { type ActorId, type Hex32, hex32, type SectorNumber, sectorNumber } from '../../src/domain/ids.ts';
 import { proofShape } from '../../src/domain/proof.ts';
 import type { VanillaResult, VanillaSource } from '../../src/ports/vanilla.ts';

@@ -1,6 +1,6 @@
 /** Pushes each message through every full node, because one that accepts a message may fail to spread it. */
-import { cidFromJson, signedMessageToJson } from '../../codec/lotus-json.ts';
-import { signedMessageCid } from '../../codec/message.ts';
+import { cidFromJson, signedMessageToJson } from '../../codec/chain/lotus-json.ts';
+import { signedMessageCid } from '../../codec/chain/message.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { CidText } from '../../domain/ids.ts';

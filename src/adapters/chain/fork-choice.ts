@@ -3,9 +3,9 @@
  * node on a minority fork reports current ones. Like the consensus, this goes by weight.
  */
 import { raceSignal } from 'race-signal';
+import { tipSetKeyToJson } from '../../codec/chain/lotus-json.ts';
+import { tipSetFromJson } from '../../codec/chain/lotus-json-state.ts';
 import { readBigInt, readList, readObject } from '../../codec/json-read.ts';
-import { tipSetKeyToJson } from '../../codec/lotus-json.ts';
-import { tipSetFromJson } from '../../codec/lotus-json-state.ts';
 import type { TipSet } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';

@@ -3,7 +3,7 @@
  * resubscribes.
  */
 import { WebSocket } from 'ws';
-import { headChangesFromJson } from '../../codec/lotus-json-state.ts';
+import { headChangesFromJson } from '../../codec/chain/lotus-json-state.ts';
 import type { HeadChange } from '../../domain/chain.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { Clock } from '../../ports/clock.ts';

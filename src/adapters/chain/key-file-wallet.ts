@@ -5,8 +5,8 @@
 
 import { join } from 'node:path';
 import { z } from 'zod';
+import { signingBytes } from '../../codec/chain/message.ts';
 import { parseJson } from '../../codec/json-read.ts';
-import { signingBytes } from '../../codec/message.ts';
 import { expected, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

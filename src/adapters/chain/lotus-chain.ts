@@ -3,8 +3,12 @@
  * explicit tipset, because the head can move between two calls.
  */
 import { WebSocket } from 'ws';
-import { addressBytes, minerAddress, parseAddress } from '../../codec/address.ts';
 import { encodeCbor, equalBytes } from '../../codec/cbor.ts';
+import { addressBytes, minerAddress, parseAddress } from '../../codec/chain/address.ts';
+import * as lotus from '../../codec/chain/lotus-json.ts';
+import * as state from '../../codec/chain/lotus-json-state.ts';
+import { minerMethod } from '../../codec/chain/miner-params.ts';
+import { bitfieldToJson } from '../../codec/chain/rle-plus.ts';
 import {
 	readBigInt,
 	readBoolean,
@@ -14,10 +18,6 @@ import {
 	readString,
 	writeBytes,
 } from '../../codec/json-read.ts';
-import * as lotus from '../../codec/lotus-json.ts';
-import * as state from '../../codec/lotus-json-state.ts';
-import { minerMethod } from '../../codec/miner-params.ts';
-import { bitfieldToJson } from '../../codec/rle-plus.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type {
 	ActorState,

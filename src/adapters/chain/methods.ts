@@ -1,6 +1,6 @@
 /** Tests whether a full node could serve a deadline by itself. A Lotus gateway or a lite node follows the chain, but cannot. */
-import { hex32FromJson, tipSetKeyToJson } from '../../codec/lotus-json.ts';
-import { tipSetFromJson } from '../../codec/lotus-json-state.ts';
+import { hex32FromJson, tipSetKeyToJson } from '../../codec/chain/lotus-json.ts';
+import { tipSetFromJson } from '../../codec/chain/lotus-json-state.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { hiddenMarket, isMissingMethod, isRateLimited, missingMethods, unusableState } from './errors.ts';

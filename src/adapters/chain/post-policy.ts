@@ -3,8 +3,8 @@
  * the fee limit. Wallets build the message here and never accept raw bytes, so a bug elsewhere cannot make them sign
  * anything else.
  */
-import { addressText, minerAddress, parseAddress } from '../../codec/address.ts';
-import { encodeMinerCall } from '../../codec/miner-params.ts';
+import { addressText, minerAddress, parseAddress } from '../../codec/chain/address.ts';
+import { encodeMinerCall } from '../../codec/chain/miner-params.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, type AttoFil, attoFil } from '../../domain/ids.ts';
 import type { Gas, Message, MinerCall } from '../../domain/message.ts';

@@ -2,8 +2,8 @@
  * Signs with a key in the full node's wallet. The full node is not trusted: it must return the same message with a
  * valid signature.
  */
-import { parseAddress } from '../../codec/address.ts';
-import { messageCid, signingBytes } from '../../codec/message.ts';
+import { parseAddress } from '../../codec/chain/address.ts';
+import { messageCid, signingBytes } from '../../codec/chain/message.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import type { Gas, Message, MinerCall, SignedMessage } from '../../domain/message.ts';

@@ -1,8 +1,9 @@
 /** Decodes JSON-RPC responses. The functions are pure so that a worker thread can run them. */
+
+import { pooledMessageFromJson } from '../../codec/chain/lotus-json.ts';
+import { sectorsFromJson } from '../../codec/chain/lotus-json-state.ts';
+import { minerMethod } from '../../codec/chain/miner-params.ts';
 import { readList, readObject } from '../../codec/json-read.ts';
-import { pooledMessageFromJson } from '../../codec/lotus-json.ts';
-import { sectorsFromJson } from '../../codec/lotus-json-state.ts';
-import { minerMethod } from '../../codec/miner-params.ts';
 import type { SectorOnChain } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { SignedMessage } from '../../domain/message.ts';

@@ -6,7 +6,7 @@
 import { bls12_381 } from '@noble/curves/bls12-381.js';
 import { secp256k1 } from '@noble/curves/secp256k1.js';
 import { blake2b } from '@noble/hashes/blake2.js';
-import { blsAddress, secpAddress } from '../../codec/address.ts';
+import { blsAddress, secpAddress } from '../../codec/chain/address.ts';
 
 export interface SigningKey {
 	/** f1 or f3. */

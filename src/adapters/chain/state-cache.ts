@@ -2,7 +2,7 @@
  * Reads a part of a miner's state again only when its CID has changed. One StateGetActor per miner and head shows
  * whether anything has. Equal CIDs mean equal content on any fork and any full node, so no answer is stale.
  */
-import { decodeDeadlineRoots, decodeMinerRoots, type MinerRoots } from '../../codec/miner-state.ts';
+import { decodeDeadlineRoots, decodeMinerRoots, type MinerRoots } from '../../codec/chain/miner-state.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
 import { isSamePartitions, type TipSet, type TipSetKey } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';

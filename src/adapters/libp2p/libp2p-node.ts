@@ -11,7 +11,7 @@ import type { Ping, PingComponents } from '@libp2p/ping';
 import { ping } from '@libp2p/ping';
 import { type TCPSocketOptions, tcp } from '@libp2p/tcp';
 import { createLibp2p } from 'libp2p';
-import type { MeshKey } from '../../codec/mesh-key.ts';
+import type { MeshKey } from '../../codec/mesh/mesh-key.ts';
 import { assert, PosterError } from '../../domain/errors.ts';
 import { nodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

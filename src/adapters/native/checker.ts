@@ -4,7 +4,7 @@
  */
 
 import { dirname } from 'node:path';
-import type { VanillaRequest } from '../../codec/vanilla.ts';
+import type { VanillaRequest } from '../../codec/mesh/vanilla.ts';
 import { hasCode, isPosterError, PosterError } from '../../domain/errors.ts';
 import { type SectorNumber, sectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

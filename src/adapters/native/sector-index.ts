@@ -2,8 +2,8 @@
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { z } from 'zod';
-import { PAGE_SECTORS } from '../../codec/holdings-page.ts';
 import { parseJson } from '../../codec/json-read.ts';
+import { PAGE_SECTORS } from '../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { Holdings } from '../../ports/vanilla.ts';
 import { frameError, type NativeFrame } from './frame.ts';

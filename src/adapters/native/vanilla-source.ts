@@ -1,5 +1,5 @@
 /** Implements `VanillaSource` with `poster-native vanilla`, which indexes and reads the local sectors. */
-import { SECTOR_FAILURES, type SectorFailure, type VanillaRequest } from '../../codec/vanilla.ts';
+import { SECTOR_FAILURES, type SectorFailure, type VanillaRequest } from '../../codec/mesh/vanilla.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { type ActorId, type SectorNumber, sectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

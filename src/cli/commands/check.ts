@@ -1,6 +1,6 @@
 /** `check` challenges a deadline's sectors without computing a SNARK. */
 
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import type { CheckProgress, CheckReport } from '../../node/entry/reports.ts';

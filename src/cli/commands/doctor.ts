@@ -1,7 +1,7 @@
 /** `doctor` checks what a deadline needs and prints the fix for each problem. */
 
 import { resolve } from 'node:path';
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import { BUILD_MESSAGE } from '../../node/entry/config.ts';
 import { openHome } from '../../node/entry/home.ts';
 import { loadRoster } from '../../node/entry/roster.ts';

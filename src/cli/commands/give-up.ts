@@ -1,6 +1,6 @@
 /** `sectors give-up` lists, makes or undoes the decision not to wait for lost sectors. */
 
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import { limits } from '../../domain/limits.ts';
 import { connectControl } from '../control-client.ts';
 import { forMiners, type MinersOptions, requireOneMiner } from '../for-miners.ts';

@@ -1,7 +1,7 @@
 /** `init` creates the home of a mesh's first node, or of an invited node. */
 import { randomBytes } from 'node:crypto';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import type { Caller } from '../../compat/adapter-list.ts';
 import {
 	hasSender,

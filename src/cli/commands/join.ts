@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
-import { type MeshKey, meshKeyId, meshKeyOf } from '../../codec/mesh-key.ts';
+import { type MeshKey, meshKeyId, meshKeyOf } from '../../codec/mesh/mesh-key.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { hasSender, type Role, type Roster } from '../../domain/roster.ts';

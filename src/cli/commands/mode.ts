@@ -1,6 +1,6 @@
 /** `mode` shows or changes what the mesh sends for a miner. */
 
-import { actorIdOfAddress } from '../../codec/address.ts';
+import { actorIdOfAddress } from '../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

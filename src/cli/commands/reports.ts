@@ -1,6 +1,6 @@
 /** `nodes`, `history`, `blocks`, `plan` and `maintenance`. */
 
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { connectControl, type Gets } from '../control-client.ts';

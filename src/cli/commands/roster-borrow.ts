@@ -1,7 +1,7 @@
 /** `roster miner senders --borrow` makes keys of the full node's wallet the senders, until `mode` gives them back. */
 import { readFile } from 'node:fs/promises';
 import { parseToken } from '../../adapters/chain/endpoint-url.ts';
-import { actorIdOfAddress, minerAddress } from '../../codec/address.ts';
+import { actorIdOfAddress, minerAddress } from '../../codec/chain/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, actorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

@@ -1,6 +1,6 @@
 /** `roster miner import` adds the new miners of other systems' files or of a list, in one roster change. */
 
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import { expected } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

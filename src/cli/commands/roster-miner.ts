@@ -1,5 +1,5 @@
 /** The `roster miner` commands. They report the miner's mode, and each role that it still lacks. */
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import { expected, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

@@ -5,7 +5,7 @@
 
 import { join, resolve } from 'node:path';
 import { programOf } from '../../adapters/chain/rpc-endpoint.ts';
-import { actorIdOfAddress, minerAddress } from '../../codec/address.ts';
+import { actorIdOfAddress, minerAddress } from '../../codec/chain/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { hasSender, isAssigned, type RosterMiner, type RosterPeer, withoutSender } from '../../domain/roster.ts';

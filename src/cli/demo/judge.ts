@@ -1,5 +1,5 @@
 /** Decides from the chain state whether the demo passed, and collects the nodes' timings. */
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import type { StatisticsReport } from '../../devnet/statistics.ts';
 import { type ClaimsReport, COMPUTE_STEPS, type StepMs } from '../../node/entry/reports.ts';
 import { countOf } from '../../text/format.ts';

@@ -1,5 +1,5 @@
 /** Checks that the miners' live sectors are stored. */
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { Roster } from '../../domain/roster.ts';
 import type { ChainChecks } from '../../node/entry/doctor.ts';

@@ -1,5 +1,5 @@
 /** The text of `doctor`: failures first, each fault once, and the healthy miners and paths of a check in one line. */
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import type { CheckResult } from '../../node/entry/reports.ts';
 import { minersText } from '../../text/lists.ts';
 import { safeText } from '../../text/safe-text.ts';

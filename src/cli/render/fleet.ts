@@ -1,5 +1,5 @@
 /** How a report chooses its miners, and how it stays short when there are many. */
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { compareNames } from '../../text/format.ts';

@@ -1,5 +1,5 @@
 /** The output of `poster-node roster show`. */
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import { hasSender, type Roster, type RosterMiner, type RosterPeer } from '../../domain/roster.ts';
 import type { OperatorKey } from '../../node/entry/roster.ts';
 import { compareNames } from '../../text/format.ts';

@@ -1,6 +1,6 @@
 /** Proves a Damocles request, which lists the sectors of several partitions without their boundaries. */
-import type { ManifestSector } from '../../codec/manifest.ts';
-import type { SectorChallenge } from '../../codec/vanilla.ts';
+import type { ManifestSector } from '../../codec/mesh/manifest.ts';
+import type { SectorChallenge } from '../../codec/mesh/vanilla.ts';
 import { proofShape } from '../../domain/proof.ts';
 import type { ProofService, WindowProof } from '../../ports/proof-service.ts';
 import { invalidRequest } from '../input.ts';

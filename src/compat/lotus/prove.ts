@@ -4,8 +4,8 @@
  */
 import { setMaxListeners } from 'node:events';
 import { z } from 'zod';
-import type { ManifestSector } from '../../codec/manifest.ts';
-import type { SectorChallenge } from '../../codec/vanilla.ts';
+import type { ManifestSector } from '../../codec/mesh/manifest.ts';
+import type { SectorChallenge } from '../../codec/mesh/vanilla.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

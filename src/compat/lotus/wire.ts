@@ -1,9 +1,9 @@
 /** `PostSectorChallenge` of Lotus's storage/sealer/storiface, which Curio shares. */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
-import { commROfSealedCid, sealedCidOfCommR } from '../../codec/cid.ts';
-import type { ManifestSector } from '../../codec/manifest.ts';
-import type { SectorChallenge } from '../../codec/vanilla.ts';
+import { commROfSealedCid, sealedCidOfCommR } from '../../codec/chain/cid.ts';
+import type { ManifestSector } from '../../codec/mesh/manifest.ts';
+import type { SectorChallenge } from '../../codec/mesh/vanilla.ts';
 import type { SectorNumber } from '../../domain/ids.ts';
 import { type PoStProofType, proofShape } from '../../domain/proof.ts';
 import { sectorField } from '../input.ts';

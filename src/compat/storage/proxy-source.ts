@@ -1,6 +1,6 @@
 /** Proxy storage: adds the sectors in a Lotus or Curio index to those of an inner source, which is read first. */
-import type { CommittedSector } from '../../codec/manifest.ts';
-import type { VanillaRequest } from '../../codec/vanilla.ts';
+import type { CommittedSector } from '../../codec/mesh/manifest.ts';
+import type { VanillaRequest } from '../../codec/mesh/vanilla.ts';
 import type { ActorId, SectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';

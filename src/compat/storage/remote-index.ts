@@ -2,7 +2,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { z } from 'zod';
-import { PAGE_SECTORS } from '../../codec/holdings-page.ts';
+import { PAGE_SECTORS } from '../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, SectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

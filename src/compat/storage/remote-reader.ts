@@ -2,8 +2,8 @@
 
 import { raceSignal } from 'race-signal';
 import { z } from 'zod';
-import type { ManifestSector } from '../../codec/manifest.ts';
-import type { SectorChallenge, SectorFailure } from '../../codec/vanilla.ts';
+import type { ManifestSector } from '../../codec/mesh/manifest.ts';
+import type { SectorChallenge, SectorFailure } from '../../codec/mesh/vanilla.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';

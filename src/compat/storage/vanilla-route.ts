@@ -2,8 +2,8 @@
 
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
-import type { CommittedSector } from '../../codec/manifest.ts';
-import type { SectorChallenge } from '../../codec/vanilla.ts';
+import type { CommittedSector } from '../../codec/mesh/manifest.ts';
+import type { SectorChallenge } from '../../codec/mesh/vanilla.ts';
 import { type ActorId, hex32 } from '../../domain/ids.ts';
 import { type Handler, NOT_FOUND, type Reply } from '../http.ts';
 import { invalidRequest, minerField, parseRequest, readAll, UNCHECKED_REQUEST_BYTES } from '../input.ts';

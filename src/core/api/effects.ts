@@ -1,7 +1,7 @@
 /** The actions that the core asks its runner to perform. */
 
-import type { Envelope, Statement } from '../../codec/envelope.ts';
-import type { Digest, Pull } from '../../codec/sync.ts';
+import type { Envelope, Statement } from '../../codec/mesh/envelope.ts';
+import type { Digest, Pull } from '../../codec/mesh/sync.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, CidText, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
 import type { Gas, Message, MinerCall, SignedMessage } from '../../domain/message.ts';

@@ -1,10 +1,10 @@
 /** The events that the runner passes to the core. */
 
-import type { Envelope } from '../../codec/envelope.ts';
-import type { Extension } from '../../codec/extension.ts';
-import type { ProofEstimate } from '../../codec/record.ts';
-import type { Submission } from '../../codec/submission.ts';
-import type { Digest, Pull } from '../../codec/sync.ts';
+import type { Envelope } from '../../codec/mesh/envelope.ts';
+import type { Extension } from '../../codec/mesh/extension.ts';
+import type { ProofEstimate } from '../../codec/mesh/record.ts';
+import type { Submission } from '../../codec/mesh/submission.ts';
+import type { Digest, Pull } from '../../codec/mesh/sync.ts';
 import type { Diagnosis } from '../../domain/alarms.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { MessageLookup } from '../../domain/chain.ts';

@@ -1,8 +1,8 @@
 /** The types of the core's read-only reports. */
 
-import type { LeasePhase, ReleaseReason } from '../../codec/lease.ts';
-import type { ProofEstimate } from '../../codec/record.ts';
-import type { Result } from '../../codec/result.ts';
+import type { LeasePhase, ReleaseReason } from '../../codec/mesh/lease.ts';
+import type { ProofEstimate } from '../../codec/mesh/record.ts';
+import type { Result } from '../../codec/mesh/result.ts';
 import type {
 	ActorId,
 	CidText,

@@ -1,6 +1,6 @@
 /** Applies announcements and tombstones, which retract announcements, to the partition table. */
 
-import { challengeKey } from '../../codec/work-id.ts';
+import { challengeKey } from '../../codec/mesh/work-id.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Challenge } from '../../domain/work.ts';
 import { hasRole, isNewer } from '../membership/index.ts';

@@ -3,7 +3,7 @@
  * in turn, and only while a partition has fewer than two announcers.
  */
 
-import type { Announcement, Tombstone } from '../../codec/announcement.ts';
+import type { Announcement, Tombstone } from '../../codec/mesh/announcement.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Challenge, ChallengeKey, DuePartition, WorkItem } from '../../domain/work.ts';

@@ -1,6 +1,6 @@
 /** Applies what the local full node reports: heads, and each miner's state at a head. */
 
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import type { ActorId, WorkId } from '../../domain/ids.ts';
 import type { ChallengeKey } from '../../domain/work.ts';
 import type { ChainView, ChallengeView, EventOf } from '../api.ts';

@@ -1,7 +1,7 @@
 /** The table of known partitions, its indexes, and the time left until a deadline closes. */
 
-import { minerAddress } from '../../codec/address.ts';
-import { challengeKey, workItem } from '../../codec/work-id.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
+import { challengeKey, workItem } from '../../codec/mesh/work-id.ts';
 import { ALARMS, type Code, type Facts } from '../../domain/alarms.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId, WorkId } from '../../domain/ids.ts';

@@ -3,14 +3,14 @@
  * that still wait for it. Requests run on local time, so they work in a mesh that knows no epoch.
  */
 
-import type { Extension } from '../../codec/extension.ts';
+import type { Extension } from '../../codec/mesh/extension.ts';
 import {
 	decodeOpenRequests,
 	decodeTimeLeft,
 	OPEN_REQUESTS_KEY,
 	requestItem,
 	TIME_LEFT_KEY,
-} from '../../codec/requests.ts';
+} from '../../codec/mesh/requests.ts';
 import { epoch, type NodeId, type WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { isAssigned } from '../../domain/roster.ts';

@@ -1,4 +1,4 @@
-import type { TombstoneReason } from '../../codec/announcement.ts';
+import type { TombstoneReason } from '../../codec/mesh/announcement.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
 import type { ChallengeKey, WorkItem } from '../../domain/work.ts';

@@ -5,7 +5,7 @@
  */
 
 import { encodeCbor } from '../../codec/cbor.ts';
-import { challengeKey, sha256Hex } from '../../codec/work-id.ts';
+import { challengeKey, sha256Hex } from '../../codec/mesh/work-id.ts';
 import type { NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChallengeKey } from '../../domain/work.ts';

@@ -1,8 +1,8 @@
 /** Stores, publishes, expires and syncs extension statements. */
 
-import type { Extension } from '../../codec/extension.ts';
-import type { ExtensionsDigest, ExtensionsPull } from '../../codec/sync.ts';
-import { textHash } from '../../codec/work-id.ts';
+import type { Extension } from '../../codec/mesh/extension.ts';
+import type { ExtensionsDigest, ExtensionsPull } from '../../codec/mesh/sync.ts';
+import { textHash } from '../../codec/mesh/work-id.ts';
 import { epoch, type NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { isNewer, publish } from '../membership/index.ts';

@@ -3,7 +3,7 @@
  * agree on it.
  */
 
-import type { Lease } from '../../codec/lease.ts';
+import type { Lease } from '../../codec/mesh/lease.ts';
 import { type NodeId, nodeId, type WorkId } from '../../domain/ids.ts';
 import { isClosed, isOnlyWatched, isRejected, type Partition } from '../deadlines/index.ts';
 import { ranking } from '../membership/index.ts';

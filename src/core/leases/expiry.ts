@@ -1,6 +1,6 @@
 /** Decides when a peer's lease has expired, and when a live lease counts as slow. */
 
-import { isReserveLease, type Lease } from '../../codec/lease.ts';
+import { isReserveLease, type Lease } from '../../codec/mesh/lease.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Partition } from '../deadlines/index.ts';

@@ -1,6 +1,6 @@
 /** Chooses the holder to ask for each sector. */
 
-import type { Objection } from '../../codec/record.ts';
+import type { Objection } from '../../codec/mesh/record.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId, SectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

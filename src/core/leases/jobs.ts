@@ -1,6 +1,6 @@
 /** Starts, stops and releases this node's jobs. */
 
-import type { ReleaseReason } from '../../codec/lease.ts';
+import type { ReleaseReason } from '../../codec/mesh/lease.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

@@ -3,7 +3,7 @@
  * slot that would finish it first, in order of the close.
  */
 
-import { isReserveLease } from '../../codec/lease.ts';
+import { isReserveLease } from '../../codec/mesh/lease.ts';
 import type { NodeId, WorkId } from '../../domain/ids.ts';
 import { type Partition, timeLeftMs, urgency } from '../deadlines/index.ts';
 import { isPeerPresent, type Peer } from '../membership/index.ts';

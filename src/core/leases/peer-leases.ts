@@ -1,6 +1,6 @@
 /** Indexes the leases in the peers' records, and infers what each peer is able and willing to take. */
 
-import { isReserveLease, LEASE_PHASES, type Lease } from '../../codec/lease.ts';
+import { isReserveLease, LEASE_PHASES, type Lease } from '../../codec/mesh/lease.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Partition } from '../deadlines/index.ts';

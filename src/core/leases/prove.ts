@@ -1,6 +1,6 @@
 /** Follows a running proof to its end. A finished proof is verified locally before it is published. */
 
-import { resultHash } from '../../codec/work-id.ts';
+import { resultHash } from '../../codec/mesh/work-id.ts';
 import { limits } from '../../domain/limits.ts';
 import type { EventOf } from '../api.ts';
 import { type Partition, raisePartitionAlarm } from '../deadlines/index.ts';

@@ -5,7 +5,7 @@
  */
 
 import { equalBytes } from '../../codec/cbor.ts';
-import { decodeUnreadable, encodeUnreadable, UNREADABLE_KEY } from '../../codec/requests.ts';
+import { decodeUnreadable, encodeUnreadable, UNREADABLE_KEY } from '../../codec/mesh/requests.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

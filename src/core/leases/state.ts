@@ -1,5 +1,5 @@
-import type { Lease, ReleaseReason } from '../../codec/lease.ts';
-import type { Result } from '../../codec/result.ts';
+import type { Lease, ReleaseReason } from '../../codec/mesh/lease.ts';
+import type { Result } from '../../codec/mesh/result.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
 import type { DeadlinesState, Partition } from '../deadlines/index.ts';

@@ -3,7 +3,7 @@
  * even across crashes, because sequence numbers are reserved on disk in blocks before they are used.
  */
 
-import type { Envelope, EnvelopeBody } from '../../codec/envelope.ts';
+import type { Envelope, EnvelopeBody } from '../../codec/mesh/envelope.ts';
 import {
 	currentEpoch,
 	emit,

@@ -1,6 +1,6 @@
 /** What this node knows about each peer: its latest heartbeat record and its reputation. */
 
-import type { NodeRecord } from '../../codec/record.ts';
+import type { NodeRecord } from '../../codec/mesh/record.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import {

@@ -1,4 +1,4 @@
-import type { ReleaseReason } from '../../codec/lease.ts';
+import type { ReleaseReason } from '../../codec/mesh/lease.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { ActorId, Hex32, NodeId } from '../../domain/ids.ts';
 import type { Roster, RosterPeer } from '../../domain/roster.ts';

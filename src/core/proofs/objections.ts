@@ -4,8 +4,8 @@
  */
 
 import { cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';
-import type { Objection } from '../../codec/record.ts';
-import { cborNodeId, U53_MAX } from '../../codec/wire.ts';
+import type { Objection } from '../../codec/mesh/record.ts';
+import { cborNodeId, U53_MAX } from '../../codec/mesh/wire.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { type NodeId, sectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

@@ -3,7 +3,7 @@
  * republishes its result until enough nodes have it.
  */
 
-import type { NodeRecord } from '../../codec/record.ts';
+import type { NodeRecord } from '../../codec/mesh/record.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

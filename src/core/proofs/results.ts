@@ -3,8 +3,8 @@
  * has verified it.
  */
 
-import type { Result } from '../../codec/result.ts';
-import { resultHash } from '../../codec/work-id.ts';
+import type { Result } from '../../codec/mesh/result.ts';
+import { resultHash } from '../../codec/mesh/work-id.ts';
 import { type Epoch, type Hex32, type NodeId, epoch as toEpoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { EventOf } from '../api.ts';

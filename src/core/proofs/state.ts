@@ -1,4 +1,4 @@
-import type { Result } from '../../codec/result.ts';
+import type { Result } from '../../codec/mesh/result.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { Epoch, Hex32, NodeId, SectorNumber, WorkId } from '../../domain/ids.ts';
 import type { DeadlinesState, Partition } from '../deadlines/index.ts';

@@ -1,7 +1,7 @@
 /** Decodes a packer's output. The input is untrusted, so memory use is bounded by its length. */
 
-import { decodeEnvelope } from '../../codec/envelope.ts';
 import { toHex } from '../../codec/hex.ts';
+import { decodeEnvelope } from '../../codec/mesh/envelope.ts';
 import { Bitfield, type Run } from '../../domain/bitfield.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { SortedMap } from '../runtime/index.ts';

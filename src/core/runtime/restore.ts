@@ -1,6 +1,6 @@
 /** Restores the state from the store at startup. Each module supplies the readers for its own keys. */
 
-import type { Envelope } from '../../codec/envelope.ts';
+import type { Envelope } from '../../codec/mesh/envelope.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { EventOf, Recovered } from '../api.ts';
 import { raiseAlarm } from './alarms.ts';

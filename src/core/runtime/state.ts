@@ -1,6 +1,6 @@
 /** State that every module shares: the configuration, the time and the output of the current step. */
 
-import type { Envelope, Statement } from '../../codec/envelope.ts';
+import type { Envelope, Statement } from '../../codec/mesh/envelope.ts';
 import type { Write } from '../../domain/write.ts';
 import type { Alarm, CoreConfig, Effect } from '../api.ts';
 import { createEpochClock, type EpochClock } from './epoch-clock.ts';

@@ -19,7 +19,13 @@
  */
 
 import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../../codec/cbor.ts';
-import { decodeEnvelope, decodePayload, type Envelope, encodePayload, type Statement } from '../../codec/envelope.ts';
+import {
+	decodeEnvelope,
+	decodePayload,
+	type Envelope,
+	encodePayload,
+	type Statement,
+} from '../../codec/mesh/envelope.ts';
 import type { ActorId, CidText, NodeId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';

@@ -3,16 +3,16 @@
  * new. A storage node publishes which of its unreadable sectors it expects to arrive.
  */
 
+import { equalBytes } from '../../codec/cbor.ts';
 import {
 	type ArrivalSubject,
 	type ArrivalType,
 	arrivalKey,
 	decodeArrivals,
 	encodeArrivals,
-} from '../../codec/arrivals.ts';
-import { equalBytes } from '../../codec/cbor.ts';
-import type { Extension } from '../../codec/extension.ts';
-import { ARRIVING } from '../../codec/vanilla.ts';
+} from '../../codec/mesh/arrivals.ts';
+import type { Extension } from '../../codec/mesh/extension.ts';
+import { ARRIVING } from '../../codec/mesh/vanilla.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import type { Role } from '../../domain/roster.ts';

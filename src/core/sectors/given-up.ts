@@ -1,6 +1,6 @@
 /** Sectors for which the operator has told the mesh not to wait. They are still proven if a holder can read them. */
 
-import { decodeGiveUp, type GiveUp } from '../../codec/give-up.ts';
+import { decodeGiveUp, type GiveUp } from '../../codec/mesh/give-up.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { ROLES } from '../../domain/roster.ts';

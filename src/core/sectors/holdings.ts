@@ -3,7 +3,7 @@
  * as pages in extension statements. Whichever form it published last applies.
  */
 
-import { intersectPages } from '../../codec/holdings-page.ts';
+import { intersectPages } from '../../codec/mesh/holdings-page.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

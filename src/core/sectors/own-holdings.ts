@@ -3,10 +3,10 @@
  * form. Larger holdings go out as pages, and only changed pages are sent again.
  */
 
-import { minerAddress } from '../../codec/address.ts';
 import { equalBytes } from '../../codec/cbor.ts';
-import { encodePages } from '../../codec/holdings-page.ts';
-import { encodeMeshBitfield } from '../../codec/rle-plus.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
+import { encodeMeshBitfield } from '../../codec/chain/rle-plus.ts';
+import { encodePages } from '../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { type ActorId, epoch as toEpoch } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

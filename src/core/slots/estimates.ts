@@ -3,7 +3,7 @@
  * for one proof.
  */
 
-import { estimateKey, type NodeRecord, type ProofEstimate } from '../../codec/record.ts';
+import { estimateKey, type NodeRecord, type ProofEstimate } from '../../codec/mesh/record.ts';
 import { limits } from '../../domain/limits.ts';
 import { type PoStProofType, proofShape } from '../../domain/proof.ts';
 import type { EventOf } from '../api.ts';

@@ -1,4 +1,4 @@
-import type { ProofEstimate } from '../../codec/record.ts';
+import type { ProofEstimate } from '../../codec/mesh/record.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';

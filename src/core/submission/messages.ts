@@ -1,8 +1,8 @@
 /** The table of signed messages, with its indexes and status predicates. */
 
-import { minerAddress } from '../../codec/address.ts';
-import { isMisencoded, readSubmissionExtension, type Submission } from '../../codec/submission.ts';
-import { resultHash, shortHash } from '../../codec/work-id.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
+import { isMisencoded, readSubmissionExtension, type Submission } from '../../codec/mesh/submission.ts';
+import { resultHash, shortHash } from '../../codec/mesh/work-id.ts';
 import type { ActorId, WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';

@@ -1,7 +1,7 @@
 /** Pushes messages to the mpool, and adopts the sender's messages found there. */
 
-import { minerAddress } from '../../codec/address.ts';
-import type { Submission } from '../../codec/submission.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
+import type { Submission } from '../../codec/mesh/submission.ts';
 import type { Shortfall } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ActorRefusal, ChainView, EventOf, PoolMessage } from '../api.ts';

@@ -5,8 +5,8 @@
  * such a sender. The full node assigns it, under the lock that the owner's messages pass too.
  */
 
-import { minerAddress } from '../../codec/address.ts';
-import { minerMethod } from '../../codec/miner-params.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
+import { minerMethod } from '../../codec/chain/miner-params.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView, PoolMessage } from '../api.ts';

@@ -1,6 +1,6 @@
 /** Follows the messages of a miner's previous sender. The mesh can no longer replace them, but they can still land. */
 
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
 import { clearAlarm, raiseAlarm } from '../runtime/index.ts';

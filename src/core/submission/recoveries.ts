@@ -1,6 +1,6 @@
 /** The table of recoveries: the sectors that this node found good, and the messages that submitters published. */
 
-import { readRecovery } from '../../codec/recovery.ts';
+import { readRecovery } from '../../codec/mesh/recovery.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { limits } from '../../domain/limits.ts';
 import type { RecoveryItem } from '../../domain/recovery.ts';

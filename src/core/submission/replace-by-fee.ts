@@ -1,6 +1,6 @@
 /** Replaces messages that are stuck in the mpool, and reports those that stay stuck. */
 
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import type { Diagnosis } from '../../domain/alarms.ts';
 import { findShortfall, pricesText, priceText } from '../../domain/fees.ts';
 import { limits } from '../../domain/limits.ts';

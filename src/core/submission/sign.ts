@@ -3,8 +3,8 @@
  * The conditions are checked again after each step.
  */
 
-import { minerAddress } from '../../codec/address.ts';
-import type { Submission } from '../../codec/submission.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
+import type { Submission } from '../../codec/mesh/submission.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { findShortfall, max } from '../../domain/fees.ts';
 import type { CidText, WorkId } from '../../domain/ids.ts';

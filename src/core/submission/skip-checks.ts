@@ -4,7 +4,7 @@
  * verifies counts. These checks never delay submission.
  */
 
-import type { Objection } from '../../codec/record.ts';
+import type { Objection } from '../../codec/mesh/record.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

@@ -1,5 +1,5 @@
-import type { Result } from '../../codec/result.ts';
-import type { Submission } from '../../codec/submission.ts';
+import type { Result } from '../../codec/mesh/result.ts';
+import type { Submission } from '../../codec/mesh/submission.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { CidText, Hex32, NodeId, WorkId } from '../../domain/ids.ts';
 import type { RecoveryItem } from '../../domain/recovery.ts';

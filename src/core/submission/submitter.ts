@@ -3,7 +3,7 @@
  * sign only for a partition that has no live message.
  */
 
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import type { ChainView } from '../api.ts';
 import { isSynced, selfHasRole, senderOf } from '../membership/index.ts';
 import { alarmFacts, clearAlarm, type Runtime, raiseAlarm, updateAlarm } from '../runtime/index.ts';

@@ -1,6 +1,6 @@
 /** A message's target is what it must achieve before an epoch: a partition's proof or a deadline's recovery. */
 
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import type { Code, Facts } from '../../domain/alarms.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

@@ -1,6 +1,6 @@
 /** Decides whose turn it is to sign. A deadline's submitters take turns in rendezvous order, a few epochs apart. */
 
-import { decodeKeyless } from '../../codec/keyless.ts';
+import { decodeKeyless } from '../../codec/mesh/keyless.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';

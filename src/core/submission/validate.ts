@@ -4,10 +4,10 @@
  * one.
  */
 
-import { minerAddress } from '../../codec/address.ts';
-import { recoveryExtension } from '../../codec/recovery.ts';
-import { type Submission, submissionExtension } from '../../codec/submission.ts';
-import { shortHash } from '../../codec/work-id.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
+import { recoveryExtension } from '../../codec/mesh/recovery.ts';
+import { type Submission, submissionExtension } from '../../codec/mesh/submission.ts';
+import { shortHash } from '../../codec/mesh/work-id.ts';
 import type { CidText, NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';

@@ -3,8 +3,8 @@
  * a random one, and pulls the statements that it lacks.
  */
 
-import type { Statement } from '../../codec/envelope.ts';
-import type { Digest } from '../../codec/sync.ts';
+import type { Statement } from '../../codec/mesh/envelope.ts';
+import type { Digest } from '../../codec/mesh/sync.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { AgedStatement, EventOf } from '../api.ts';

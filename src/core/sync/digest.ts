@@ -1,8 +1,8 @@
 /** A digest summarizes what a node knows, as record versions and a few hashes per challenge. */
 
-import type { Envelope } from '../../codec/envelope.ts';
-import type { ChallengeDigest, ChallengePull, Digest } from '../../codec/sync.ts';
-import { textHash } from '../../codec/work-id.ts';
+import type { Envelope } from '../../codec/mesh/envelope.ts';
+import type { ChallengeDigest, ChallengePull, Digest } from '../../codec/mesh/sync.ts';
+import { textHash } from '../../codec/mesh/work-id.ts';
 import type { Hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChallengeKey } from '../../domain/work.ts';

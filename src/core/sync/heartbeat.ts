@@ -1,7 +1,7 @@
 /** Builds and publishes this node's heartbeat record, which also renews its leases. */
 
-import type { NodeRecord } from '../../codec/record.ts';
-import { encodeMeshBitfield } from '../../codec/rle-plus.ts';
+import { encodeMeshBitfield } from '../../codec/chain/rle-plus.ts';
+import type { NodeRecord } from '../../codec/mesh/record.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

@@ -3,8 +3,8 @@
  * one.
  */
 
-import type { Lease } from '../../codec/lease.ts';
-import { estimateKey, type NodeRecord } from '../../codec/record.ts';
+import type { Lease } from '../../codec/mesh/lease.ts';
+import { estimateKey, type NodeRecord } from '../../codec/mesh/record.ts';
 import { indexLeases, retryObjectedHolders } from '../leases/index.ts';
 import {
 	isClearlyAlive,

@@ -1,7 +1,7 @@
 /** Builds a pull request from a peer's digest, and selects the statements that answer one. */
 
-import type { Envelope, Statement } from '../../codec/envelope.ts';
-import type { ChallengeDigest, ChallengePull, Digest, Pull } from '../../codec/sync.ts';
+import type { Envelope, Statement } from '../../codec/mesh/envelope.ts';
+import type { ChallengeDigest, ChallengePull, Digest, Pull } from '../../codec/mesh/sync.ts';
 import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChallengeKey } from '../../domain/work.ts';

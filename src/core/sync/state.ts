@@ -1,5 +1,5 @@
-import type { NodeRecord } from '../../codec/record.ts';
-import type { ChallengeDigest, Digest } from '../../codec/sync.ts';
+import type { NodeRecord } from '../../codec/mesh/record.ts';
+import type { ChallengeDigest, Digest } from '../../codec/mesh/sync.ts';
 import type { Hex32, NodeId } from '../../domain/ids.ts';
 import type { DeadlinesState } from '../deadlines/index.ts';
 import type { ExtensionsState } from '../extensions/index.ts';

@@ -1,6 +1,6 @@
 /** Builds the reports that the CLI and the control API show, including why each partition is waiting. */
 
-import { isReserveLease } from '../../codec/lease.ts';
+import { isReserveLease } from '../../codec/mesh/lease.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import type {
 	HolderView,

@@ -2,8 +2,8 @@
  * Applies one message to the state: nonce, value, the call itself, gas and fees. A call that fails changes nothing but
  * the sender's nonce and balance. Source: ref-fvm `executor/default.rs`.
  */
-import { parseAddress } from '../../codec/address.ts';
-import { messageCid } from '../../codec/message.ts';
+import { parseAddress } from '../../codec/chain/address.ts';
+import { messageCid } from '../../codec/chain/message.ts';
 import { assert } from '../../domain/errors.ts';
 import { type ActorId, actorId, type CidText } from '../../domain/ids.ts';
 import type { Message } from '../../domain/message.ts';

@@ -4,8 +4,8 @@
  */
 import { hash } from 'node:crypto';
 import { encodeCbor } from '../../codec/cbor.ts';
-import { cidOfCbor } from '../../codec/cid.ts';
-import { encodeBigInt } from '../../codec/message.ts';
+import { cidOfCbor } from '../../codec/chain/cid.ts';
+import { encodeBigInt } from '../../codec/chain/message.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
 import type { CidText } from '../../domain/ids.ts';
 import { link, listCid } from '../chain/block.ts';

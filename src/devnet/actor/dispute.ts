@@ -2,7 +2,7 @@
  * DisputeWindowedPoSt (method 24). Any account may dispute an optimistically accepted proof. The dispute fails if the
  * proof verifies. Source: builtin-actors `actors/miner/src/lib.rs`.
  */
-import type { DisputeWindowedPoStParams } from '../../codec/miner-params.ts';
+import type { DisputeWindowedPoStParams } from '../../codec/chain/miner-params.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import { deadlineInfo, disputable } from '../deadlines.ts';
 import { invalidPostFee, provingPeriod } from '../policy.ts';

@@ -4,7 +4,7 @@ import {
 	decodeDisputeWindowedPoSt,
 	decodeSubmitWindowedPoSt,
 	minerMethod,
-} from '../../codec/miner-params.ts';
+} from '../../codec/chain/miner-params.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { CidText } from '../../domain/ids.ts';

@@ -2,7 +2,7 @@
  * SubmitWindowedPoSt (method 5). A proof is accepted optimistically unless it recovers faulty sectors. Source:
  * builtin-actors `actors/miner/src/lib.rs` and `deadline_state.rs`.
  */
-import type { SubmitWindowedPoStParams } from '../../codec/miner-params.ts';
+import type { SubmitWindowedPoStParams } from '../../codec/chain/miner-params.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';
 import { deadlineInfo, isOpen } from '../deadlines.ts';

@@ -3,10 +3,10 @@
  * (cbor_gen, fields in order), `blockmsg.go`.
  */
 import { CID } from 'multiformats/cid';
-import { addressBytes, parseAddress } from '../../codec/address.ts';
 import { encodeCbor } from '../../codec/cbor.ts';
-import { cidOfCbor } from '../../codec/cid.ts';
-import { encodeBigInt } from '../../codec/message.ts';
+import { addressBytes, parseAddress } from '../../codec/chain/address.ts';
+import { cidOfCbor } from '../../codec/chain/cid.ts';
+import { encodeBigInt } from '../../codec/chain/message.ts';
 import type { TipSetKey } from '../../domain/chain.ts';
 import type { CidText } from '../../domain/ids.ts';
 import type { BeaconEntry } from './randomness.ts';

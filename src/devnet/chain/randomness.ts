@@ -5,8 +5,8 @@
  */
 import { blake2b } from '@noble/hashes/blake2.js';
 import { hexToBytes, utf8ToBytes } from '@noble/hashes/utils.js';
-import { addressBytes, minerAddress, parseAddress } from '../../codec/address.ts';
 import { encodeCbor } from '../../codec/cbor.ts';
+import { addressBytes, minerAddress, parseAddress } from '../../codec/chain/address.ts';
 import { toHex } from '../../codec/hex.ts';
 import { type ActorId, type Hex32, hex32 } from '../../domain/ids.ts';
 

@@ -2,7 +2,7 @@
  * The mpool, indexed by sender and nonce. Nonce gaps are allowed. Rules and error texts follow Lotus
  * `chain/messagepool/messagepool.go` for local messages.
  */
-import { encodeSignedMessage, signedMessageCid } from '../../codec/message.ts';
+import { encodeSignedMessage, signedMessageCid } from '../../codec/chain/message.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
 import type { CidText } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

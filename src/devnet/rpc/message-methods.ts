@@ -1,6 +1,6 @@
 /** RPC methods for gas, the wallet, the mpool and message lookup. */
-import { cidToJson, tipSetKeyToJson } from '../../codec/lotus-json.ts';
-import { messageCid } from '../../codec/message.ts';
+import { cidToJson, tipSetKeyToJson } from '../../codec/chain/lotus-json.ts';
+import { messageCid } from '../../codec/chain/message.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
 import type { CidText } from '../../domain/ids.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';

@@ -2,11 +2,11 @@
  * Decoders for RPC parameters. Error texts match Go's, because clients log them. Where null is allowed, it means a nil
  * pointer or the head.
  */
-import { normalizeAddress } from '../../codec/address.ts';
-import { normalizeCid } from '../../codec/cid.ts';
+import { normalizeAddress } from '../../codec/chain/address.ts';
+import { normalizeCid } from '../../codec/chain/cid.ts';
+import { messageFromJson, signedMessageFromJson } from '../../codec/chain/lotus-json.ts';
+import { bitfieldFromJson } from '../../codec/chain/rle-plus.ts';
 import { readBytes } from '../../codec/json-read.ts';
-import { messageFromJson, signedMessageFromJson } from '../../codec/lotus-json.ts';
-import { bitfieldFromJson } from '../../codec/rle-plus.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import type { TipSetKey } from '../../domain/chain.ts';
 import { isPosterError } from '../../domain/errors.ts';

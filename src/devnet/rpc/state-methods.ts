@@ -1,11 +1,11 @@
 /** RPC methods for account and miner state. As in Lotus, they read the tipset's parent state. */
 import { hexToBytes } from '@noble/hashes/utils.js';
-import { addressBytes, parseAddress } from '../../codec/address.ts';
 import { encodeCbor } from '../../codec/cbor.ts';
+import { addressBytes, parseAddress } from '../../codec/chain/address.ts';
+import { cidToJson } from '../../codec/chain/lotus-json.ts';
+import { deadlineInfoToJson, partitionToJson } from '../../codec/chain/lotus-json-state.ts';
+import { bitfieldToJson } from '../../codec/chain/rle-plus.ts';
 import { writeBytes } from '../../codec/json-read.ts';
-import { cidToJson } from '../../codec/lotus-json.ts';
-import { deadlineInfoToJson, partitionToJson } from '../../codec/lotus-json-state.ts';
-import { bitfieldToJson } from '../../codec/rle-plus.ts';
 import type { Bitfield } from '../../domain/bitfield.ts';
 import { cidText } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';

@@ -1,8 +1,9 @@
 /** Lotus JSON encoders that only a full node needs. The shared ones are in `codec/`. */
+
+import { cidToJson, messageToJson, signedMessageToJson, tipSetKeyToJson } from '../../codec/chain/lotus-json.ts';
+import { messageCid, signedMessageCid } from '../../codec/chain/message.ts';
+import { bitfieldToJson } from '../../codec/chain/rle-plus.ts';
 import { writeBytes } from '../../codec/json-read.ts';
-import { cidToJson, messageToJson, signedMessageToJson, tipSetKeyToJson } from '../../codec/lotus-json.ts';
-import { messageCid, signedMessageCid } from '../../codec/message.ts';
-import { bitfieldToJson } from '../../codec/rle-plus.ts';
 import { attoFil } from '../../domain/ids.ts';
 import type { Message, SignedMessage } from '../../domain/message.ts';
 import type { Receipt } from '../actor/apply.ts';

@@ -1,6 +1,6 @@
 /** Routes each effect of the core to the component that runs it. */
 
-import { sealEnvelope } from '../../codec/envelope.ts';
+import { sealEnvelope } from '../../codec/mesh/envelope.ts';
 import type { Effect, EffectOf } from '../../core/api.ts';
 import { assert, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';

@@ -5,7 +5,7 @@ import { createClock } from '../../adapters/observe/clock.ts';
 import { createLog } from '../../adapters/observe/log.ts';
 import { createMetrics } from '../../adapters/observe/metrics.ts';
 import { folderSource, gatewaySource } from '../../adapters/params/source.ts';
-import { meshKeyOf } from '../../codec/mesh-key.ts';
+import { meshKeyOf } from '../../codec/mesh/mesh-key.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { mayBeQuiet } from '../../domain/neighbours.ts';
 import { circuitName, type ParameterFile } from '../../domain/parameters.ts';

@@ -9,7 +9,7 @@ import { monitorLoop } from '../../adapters/observe/loop-delay.ts';
 import { createMetrics, type NodeMetrics } from '../../adapters/observe/metrics.ts';
 import { systemRandom } from '../../adapters/observe/random.ts';
 import { fetchReceiver } from '../../adapters/params/proxy.ts';
-import { meshKeyOf } from '../../codec/mesh-key.ts';
+import { meshKeyOf } from '../../codec/mesh/mesh-key.ts';
 import type { startCurioServer } from '../../compat/curio/server.ts';
 import { listen } from '../../compat/listener.ts';
 import type { PosterError } from '../../domain/errors.ts';

@@ -2,7 +2,7 @@
  * Runs the stages of monitoring in their order: observations, alarms, verdict, notifications. No stage calls an earlier
  * or a later one. Every report reads the result of the last pass, and changes nothing.
  */
-import { minerAddress } from '../../codec/address.ts';
+import { minerAddress } from '../../codec/chain/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { overloadPauseMs } from '../base/runtime/pace.ts';

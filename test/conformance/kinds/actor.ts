@@ -3,9 +3,9 @@
  * published state transitions. It also checks that the node would prove the sectors that the real actor verifies.
  */
 import assert from 'node:assert/strict';
-import { minerAddress } from '../../../src/codec/address.ts';
-import { partitionsFromJson } from '../../../src/codec/lotus-json-state.ts';
-import { bitfieldFromJson, bitfieldToJson } from '../../../src/codec/rle-plus.ts';
+import { minerAddress } from '../../../src/codec/chain/address.ts';
+import { partitionsFromJson } from '../../../src/codec/chain/lotus-json-state.ts';
+import { bitfieldFromJson, bitfieldToJson } from '../../../src/codec/chain/rle-plus.ts';
 import { Abort } from '../../../src/devnet/actor/abort.ts';
 import { terminateSectors } from '../../../src/devnet/actor/amend.ts';
 import type { CallContext } from '../../../src/devnet/actor/context.ts';

@@ -1,6 +1,6 @@
 /** Sets in RLE+ and in Lotus's JSON. */
 import assert from 'node:assert/strict';
-import { bitfieldFromJson, bitfieldToJson, decodeBitfield, encodeBitfield } from '../../../src/codec/rle-plus.ts';
+import { bitfieldFromJson, bitfieldToJson, decodeBitfield, encodeBitfield } from '../../../src/codec/chain/rle-plus.ts';
 import type { Bitfield } from '../../../src/domain/bitfield.ts';
 import { assertAsStrict, type Kind } from '../kind.ts';
 import { damaged, hex, someBytes, someInteger, someSet, times, unhex } from '../shapes.ts';

@@ -1,10 +1,16 @@
 /** Addresses, amounts, messages and CIDs. */
 import assert from 'node:assert/strict';
 import { varint } from 'multiformats';
-import { addressBytes, addressFromBytes, addressText, minerAddress, parseAddress } from '../../../src/codec/address.ts';
 import { decodeCbor, encodeCbor } from '../../../src/codec/cbor.ts';
-import { commROfSealedCid, sealedCidOfCommR } from '../../../src/codec/cid.ts';
-import { signedMessageFromJson, signedMessageToJson, tokensFromJson } from '../../../src/codec/lotus-json.ts';
+import {
+	addressBytes,
+	addressFromBytes,
+	addressText,
+	minerAddress,
+	parseAddress,
+} from '../../../src/codec/chain/address.ts';
+import { commROfSealedCid, sealedCidOfCommR } from '../../../src/codec/chain/cid.ts';
+import { signedMessageFromJson, signedMessageToJson, tokensFromJson } from '../../../src/codec/chain/lotus-json.ts';
 import {
 	decodeBigInt,
 	decodeMessage,
@@ -15,8 +21,8 @@ import {
 	messageCid,
 	SIGNATURE_BYTES,
 	signedMessageCid,
-} from '../../../src/codec/message.ts';
-import { encodeMinerCall } from '../../../src/codec/miner-params.ts';
+} from '../../../src/codec/chain/message.ts';
+import { encodeMinerCall } from '../../../src/codec/chain/miner-params.ts';
 import { attoFil, hex32 } from '../../../src/domain/ids.ts';
 import type { SignedMessage } from '../../../src/domain/message.ts';
 import type { Random } from '../../sim/random.ts';

@@ -8,8 +8,8 @@ import {
 	encodeDisputeWindowedPoSt,
 	encodeMinerCall,
 	minerMethod,
-} from '../../../src/codec/miner-params.ts';
-import { bitfieldToJson } from '../../../src/codec/rle-plus.ts';
+} from '../../../src/codec/chain/miner-params.ts';
+import { bitfieldToJson } from '../../../src/codec/chain/rle-plus.ts';
 import { deadlineIndex } from '../../../src/domain/ids.ts';
 import type { MinerCall } from '../../../src/domain/message.ts';
 import type { Random } from '../../sim/random.ts';

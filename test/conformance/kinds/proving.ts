@@ -1,6 +1,6 @@
 /** Randomness, challenges, deadline arithmetic and the network's constants. */
 import assert from 'node:assert/strict';
-import { deadlineInfoFromJson, deadlineInfoToJson } from '../../../src/codec/lotus-json-state.ts';
+import { deadlineInfoFromJson, deadlineInfoToJson } from '../../../src/codec/chain/lotus-json-state.ts';
 import { beaconEntry, digestOf, postChallenge } from '../../../src/devnet/chain/randomness.ts';
 import { deadlineInfo, declarationDeadline, disputable, periodStartOf } from '../../../src/devnet/deadlines.ts';
 import { provingPeriod, REAL_POLICY } from '../../../src/devnet/policy.ts';

@@ -3,7 +3,7 @@
  * runs at full speed until its connection is closed.
  */
 import { randomBytes } from 'node:crypto';
-import { type EnvelopeBody, sealEnvelope } from '../../../src/codec/envelope.ts';
+import { type EnvelopeBody, sealEnvelope } from '../../../src/codec/mesh/envelope.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { epoch, workIdOf } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';

@@ -2,7 +2,7 @@
  * `npm run bench -- holdings [SECTORS NODES]`: what holdings cost the core of one storage node when a miner's
  * sectors are spread at random over NODES nodes. Times are CPU milliseconds, without signatures, sockets or disk.
  */
-import { decodeEnvelope } from '../../../src/codec/envelope.ts';
+import { decodeEnvelope } from '../../../src/codec/mesh/envelope.ts';
 import { encodeSnapshot } from '../../../src/core/recording/snapshot.ts';
 import { holdersOf } from '../../../src/core/sectors/index.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';

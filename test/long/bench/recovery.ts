@@ -8,7 +8,7 @@ import { linkSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { parseArgs } from 'node:util';
-import { bitfieldFromJson } from '../../../src/codec/rle-plus.ts';
+import { bitfieldFromJson } from '../../../src/codec/chain/rle-plus.ts';
 import { epochsOf, MeshBench } from '../../support/mesh-bench.ts';
 import { until } from '../../support/until.ts';
 

@@ -1,7 +1,7 @@
 /** Decodes every message on the chain with Filecoin's libraries, and compares it with the plan of `--lose-disk`. */
 import { isDeepStrictEqual } from 'node:util';
 import type { DevnetClient } from '../../../src/cli/demo/devnet-client.ts';
-import { minerAddress } from '../../../src/codec/address.ts';
+import { minerAddress } from '../../../src/codec/chain/address.ts';
 import { decodeWithUpstream, type RunLengths, type UpstreamCall } from '../../conformance/upstream.ts';
 import { hadTrailingZero } from './lost-sectors.ts';
 import type { Mesh } from './mesh.ts';

@@ -1,7 +1,7 @@
 /** The stages of `--lose-disk`: a disk disappears, returns in the next proving period, and its sectors regain their power. */
 import { mkdir, rename } from 'node:fs/promises';
-import { minerAddress } from '../../../src/codec/address.ts';
-import { bitfieldFromJson } from '../../../src/codec/rle-plus.ts';
+import { minerAddress } from '../../../src/codec/chain/address.ts';
+import { bitfieldFromJson } from '../../../src/codec/chain/rle-plus.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { cli } from '../../support/cli.ts';
 import { closeDeadline, submitProofs } from './deadline.ts';

@@ -2,7 +2,7 @@
 import { link, mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { PAGE_SECTORS } from '../../../src/codec/holdings-page.ts';
+import { PAGE_SECTORS } from '../../../src/codec/mesh/holdings-page.ts';
 import { cliWith } from '../../support/cli.ts';
 import { fleetMiners, setModes } from '../../support/fleet.ts';
 import { ZERO_P_AUX } from '../../support/zero-sectors.ts';

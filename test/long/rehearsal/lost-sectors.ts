@@ -1,5 +1,5 @@
 /** Chooses the sectors that `--lose-disk` loses. */
-import { encodeMeshBitfield } from '../../../src/codec/rle-plus.ts';
+import { encodeMeshBitfield } from '../../../src/codec/chain/rle-plus.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { Random } from '../../sim/random.ts';
 

@@ -1,6 +1,6 @@
 /** Steps and look-ups for tests that follow a deadline from its challenge to its close. */
 import assert from 'node:assert/strict';
-import { encodeMinerCall } from '../../../src/codec/miner-params.ts';
+import { encodeMinerCall } from '../../../src/codec/chain/miner-params.ts';
 import { drawTag } from '../../../src/devnet/chain/randomness.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { PROOF_BYTES } from '../../../src/domain/proof.ts';

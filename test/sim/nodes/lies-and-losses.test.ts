@@ -4,9 +4,9 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { sealEnvelope } from '../../../src/codec/envelope.ts';
-import { encodeSubmitWindowedPoSt, minerMethod } from '../../../src/codec/miner-params.ts';
-import { submissionOf } from '../../../src/codec/submission.ts';
+import { encodeSubmitWindowedPoSt, minerMethod } from '../../../src/codec/chain/miner-params.ts';
+import { sealEnvelope } from '../../../src/codec/mesh/envelope.ts';
+import { submissionOf } from '../../../src/codec/mesh/submission.ts';
 import { postChallenge } from '../../../src/devnet/chain/randomness.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { limits } from '../../../src/domain/limits.ts';

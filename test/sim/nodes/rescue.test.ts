@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { encodeSubmitWindowedPoSt } from '../../../src/codec/miner-params.ts';
+import { encodeSubmitWindowedPoSt } from '../../../src/codec/chain/miner-params.ts';
 import { drawTag } from '../../../src/devnet/chain/randomness.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { PROOF_BYTES } from '../../../src/domain/proof.ts';

@@ -1,5 +1,5 @@
 /** What happens to a provider's sectors, on the chain and on the disks. */
-import { sealedCidOfCommR } from '../../../src/codec/cid.ts';
+import { sealedCidOfCommR } from '../../../src/codec/chain/cid.ts';
 import { faultSectors, terminateSectors } from '../../../src/devnet/actor/amend.ts';
 import { declareRecovered } from '../../../src/devnet/actor/partition.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';

@@ -3,8 +3,8 @@
  * is a hash of its statement. Changing any bit makes either invalid.
  */
 import { createHash, hash } from 'node:crypto';
-import type { CommittedSector } from '../../../src/codec/manifest.ts';
-import type { SectorChallenge } from '../../../src/codec/vanilla.ts';
+import type { CommittedSector } from '../../../src/codec/mesh/manifest.ts';
+import type { SectorChallenge } from '../../../src/codec/mesh/vanilla.ts';
 import { hex32 } from '../../../src/domain/ids.ts';
 import { PROOF_BYTES, proofShape } from '../../../src/domain/proof.ts';
 import type { PostStatement } from '../../../src/ports/verifier.ts';

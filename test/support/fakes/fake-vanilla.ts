@@ -1,8 +1,8 @@
 /** Fake vanilla ports. A test can make any sector fail, hang or crash the worker. */
 import { closeSync, ftruncateSync, openSync, readSync, rmSync, statSync, writeSync } from 'node:fs';
 import { raceSignal } from 'race-signal';
-import type { CommittedSector } from '../../../src/codec/manifest.ts';
-import type { SectorFailure, VanillaRequest } from '../../../src/codec/vanilla.ts';
+import type { CommittedSector } from '../../../src/codec/mesh/manifest.ts';
+import type { SectorFailure, VanillaRequest } from '../../../src/codec/mesh/vanilla.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
 import type { ActorId, SectorNumber } from '../../../src/domain/ids.ts';

@@ -5,7 +5,7 @@
 import { hash } from 'node:crypto';
 import { REDIAL_LAST_MS } from '../../../src/adapters/libp2p/connections/dialer.ts';
 import { MESH_REPAIR_MS } from '../../../src/adapters/libp2p/gossip/mesh.ts';
-import { type MeshKey, meshKeyId } from '../../../src/codec/mesh-key.ts';
+import { type MeshKey, meshKeyId } from '../../../src/codec/mesh/mesh-key.ts';
 import { assert, PosterError } from '../../../src/domain/errors.ts';
 import type { ActorId, NodeId } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';

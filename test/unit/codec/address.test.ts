@@ -11,7 +11,7 @@ import {
 	minerAddress,
 	normalizeAddress,
 	parseAddress,
-} from '../../../src/codec/address.ts';
+} from '../../../src/codec/chain/address.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { actorId } from '../../../src/domain/ids.ts';
 import { recordings } from '../../vectors/lotus-rpc.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { encodeCbor } from '../../../src/codec/cbor.ts';
-import { decodeEnvelope, encodePayload, envelopeSigningBytes, sealEnvelope } from '../../../src/codec/envelope.ts';
+import { decodeEnvelope, encodePayload, envelopeSigningBytes, sealEnvelope } from '../../../src/codec/mesh/envelope.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { envelope } from './mesh-arbitraries.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { encodePages, intersectPages, PAGE_SECTORS } from '../../../src/codec/holdings-page.ts';
+import { encodePages, intersectPages, PAGE_SECTORS } from '../../../src/codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 
 test('pages list exactly the encoded sectors', () => {

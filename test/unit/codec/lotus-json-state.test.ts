@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import * as state from '../../../src/codec/lotus-json-state.ts';
+import * as state from '../../../src/codec/chain/lotus-json-state.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { findObjects, recording } from '../../vectors/lotus-rpc.ts';
 

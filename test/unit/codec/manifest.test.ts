@@ -5,7 +5,7 @@ import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import fc from 'fast-check';
 import { encodeCbor } from '../../../src/codec/cbor.ts';
-import { decodeManifest, encodeManifest, manifestRoot } from '../../../src/codec/manifest.ts';
+import { decodeManifest, encodeManifest, manifestRoot } from '../../../src/codec/mesh/manifest.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { hex32, sectorNumber } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';

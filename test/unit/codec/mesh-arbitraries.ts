@@ -1,12 +1,12 @@
 /** Values of every body of the mesh protocol, for property tests of the codecs. */
 import fc from 'fast-check';
-import { TOMBSTONE_REASONS } from '../../../src/codec/announcement.ts';
-import type { Envelope } from '../../../src/codec/envelope.ts';
-import { LEASE_PHASES, RELEASE_REASONS } from '../../../src/codec/lease.ts';
-import { encodeSignedMessage } from '../../../src/codec/message.ts';
-import { encodeMinerCall } from '../../../src/codec/miner-params.ts';
-import { estimateKey } from '../../../src/codec/record.ts';
-import { submissionOf } from '../../../src/codec/submission.ts';
+import { encodeSignedMessage } from '../../../src/codec/chain/message.ts';
+import { encodeMinerCall } from '../../../src/codec/chain/miner-params.ts';
+import { TOMBSTONE_REASONS } from '../../../src/codec/mesh/announcement.ts';
+import type { Envelope } from '../../../src/codec/mesh/envelope.ts';
+import { LEASE_PHASES, RELEASE_REASONS } from '../../../src/codec/mesh/lease.ts';
+import { estimateKey } from '../../../src/codec/mesh/record.ts';
+import { submissionOf } from '../../../src/codec/mesh/submission.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import {
 	actorId,

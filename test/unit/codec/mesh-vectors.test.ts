@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { decodeEnvelope, sealEnvelope } from '../../../src/codec/envelope.ts';
+import { decodeEnvelope, sealEnvelope } from '../../../src/codec/mesh/envelope.ts';
 import { samples } from '../../vectors/mesh/samples.ts';
 
 const file = new URL('../../vectors/mesh/envelopes.json', import.meta.url);

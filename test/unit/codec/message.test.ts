@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { cidBytes, cidOfCbor, commROfSealedCid, normalizeCid, sealedCidOfCommR } from '../../../src/codec/cid.ts';
+import { cidBytes, cidOfCbor, commROfSealedCid, normalizeCid, sealedCidOfCommR } from '../../../src/codec/chain/cid.ts';
 import {
 	messageFromJson,
 	messageToJson,
 	signedMessageFromJson,
 	signedMessageToJson,
-} from '../../../src/codec/lotus-json.ts';
+} from '../../../src/codec/chain/lotus-json.ts';
 import {
 	decodeBigInt,
 	decodeMessage,
@@ -17,7 +17,7 @@ import {
 	encodeSignedMessage,
 	messageCid,
 	signedMessageCid,
-} from '../../../src/codec/message.ts';
+} from '../../../src/codec/chain/message.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { attoFil, hex32 } from '../../../src/domain/ids.ts';
 import type { Message, SignedMessage } from '../../../src/domain/message.ts';

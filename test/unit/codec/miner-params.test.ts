@@ -11,7 +11,7 @@ import {
 	encodeMinerCall,
 	encodeSubmitWindowedPoSt,
 	minerMethod,
-} from '../../../src/codec/miner-params.ts';
+} from '../../../src/codec/chain/miner-params.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { deadlineIndex, epoch, hex32, partitionIndex } from '../../../src/domain/ids.ts';

@@ -10,7 +10,7 @@ import {
 	decodeMeshBitfield,
 	encodeBitfield,
 	encodeMeshBitfield,
-} from '../../../src/codec/rle-plus.ts';
+} from '../../../src/codec/chain/rle-plus.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { findObjects } from '../../vectors/lotus-rpc.ts';

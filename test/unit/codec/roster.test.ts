@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { secpAddress } from '../../../src/codec/address.ts';
-import { decodeRoster, sealRoster } from '../../../src/codec/roster.ts';
+import { secpAddress } from '../../../src/codec/chain/address.ts';
+import { decodeRoster, sealRoster } from '../../../src/codec/mesh/roster.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { actorId, nodeId } from '../../../src/domain/ids.ts';
 import type { Roster } from '../../../src/domain/roster.ts';

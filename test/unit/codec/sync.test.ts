@@ -9,7 +9,7 @@ import {
 	encodeDigest,
 	encodePull,
 	encodePullAnswer,
-} from '../../../src/codec/sync.ts';
+} from '../../../src/codec/mesh/sync.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { digest, plain, pull } from './mesh-arbitraries.ts';
 

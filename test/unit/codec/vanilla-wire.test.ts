@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { encodeCbor } from '../../../src/codec/cbor.ts';
-import { SECTOR_FAILURES, type VanillaRequest } from '../../../src/codec/vanilla.ts';
+import { SECTOR_FAILURES, type VanillaRequest } from '../../../src/codec/mesh/vanilla.ts';
 import {
 	decodeVanillaRequest,
 	encodeVanillaEnd,
@@ -10,7 +10,7 @@ import {
 	encodeVanillaRequest,
 	type VanillaRecord,
 	VanillaRecordReader,
-} from '../../../src/codec/vanilla-wire.ts';
+} from '../../../src/codec/mesh/vanilla-wire.ts';
 import { actorId, hex32, sectorNumber } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
 

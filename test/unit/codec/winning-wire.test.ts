@@ -13,7 +13,7 @@ import {
 	encodeWinningRequest,
 	type WinningChallenge,
 	type WinningRequest,
-} from '../../../src/codec/winning-wire.ts';
+} from '../../../src/codec/mesh/winning-wire.ts';
 import { isPosterError } from '../../../src/domain/errors.ts';
 import { actorId, hex32, sectorNumber } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { challengeKey, resultHash, workId } from '../../../src/codec/work-id.ts';
+import { challengeKey, resultHash, workId } from '../../../src/codec/mesh/work-id.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { epoch, hex32, partitionIndex } from '../../../src/domain/ids.ts';
 import type { Challenge, DuePartition } from '../../../src/domain/work.ts';

@@ -1,7 +1,7 @@
 /** Both sides of the core's rules that count sectors or partitions. docs/development/testing.md lists them all. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeArrivals, encodeArrivals } from '../../../src/codec/arrivals.ts';
+import { decodeArrivals, encodeArrivals } from '../../../src/codec/mesh/arrivals.ts';
 import { objectedSectorsAt } from '../../../src/core/proofs/index.ts';
 import { OBJECTIONS_PER_AUTHOR } from '../../../src/core/proofs/objections.ts';
 import { refusalsToAttach } from '../../../src/core/sectors/index.ts';

@@ -1,7 +1,7 @@
 /** Periods and deadlines, against what a Lotus node answered. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { deadlineInfoToJson } from '../../../src/codec/lotus-json-state.ts';
+import { deadlineInfoToJson } from '../../../src/codec/chain/lotus-json-state.ts';
 import {
 	assignedPeriodOffset,
 	deadlineInfo,

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeDeclarations, minerMethod } from '../../../src/codec/miner-params.ts';
+import { encodeDeclarations, minerMethod } from '../../../src/codec/chain/miner-params.ts';
 import { exitCode } from '../../../src/devnet/actor/abort.ts';
 import { faultSectors, setAddresses, setFeeDebt, terminateSectors } from '../../../src/devnet/actor/amend.ts';
 import { powerSectors } from '../../../src/devnet/actor/state.ts';

@@ -1,8 +1,8 @@
 /** Chain randomness, compared with recordings of a Lotus node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { hex32FromJson } from '../../../src/codec/chain/lotus-json.ts';
 import { readBytes } from '../../../src/codec/json-read.ts';
-import { hex32FromJson } from '../../../src/codec/lotus-json.ts';
 import { beaconEntry, digestOf, draw, postChallenge, ticketOf } from '../../../src/devnet/chain/randomness.ts';
 import type { Hex32 } from '../../../src/domain/ids.ts';
 import { actorId } from '../../../src/domain/ids.ts';

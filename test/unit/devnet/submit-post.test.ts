@@ -1,7 +1,7 @@
 /** SubmitWindowedPoSt: validation, optimistic acceptance and recoveries. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeSubmitWindowedPoSt } from '../../../src/codec/miner-params.ts';
+import { decodeSubmitWindowedPoSt } from '../../../src/codec/chain/miner-params.ts';
 import { exitCode } from '../../../src/devnet/actor/abort.ts';
 import { powerSectors } from '../../../src/devnet/actor/state.ts';
 import { submitWindowedPost } from '../../../src/devnet/actor/submit-post.ts';

@@ -1,8 +1,8 @@
 /** One envelope of each kind, written out; its bytes stand in envelopes.json and change only with the protocol version. */
-import { submissionOf } from '../../../src/codec/submission.ts';
-import { encodeMinerCall } from '../../../src/codec/miner-params.ts';
+import { submissionOf } from '../../../src/codec/mesh/submission.ts';
+import { encodeMinerCall } from '../../../src/codec/chain/miner-params.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
-import type { Envelope, EnvelopeBody } from '../../../src/codec/envelope.ts';
+import type { Envelope, EnvelopeBody } from '../../../src/codec/mesh/envelope.ts';
 import {
 	actorId,
 	attoFil,

@@ -8,7 +8,7 @@ import type { Connection, ConnectionGater, Libp2p, Stream, StreamMiddleware } fr
 import { tcp } from '@libp2p/tcp';
 import { yamux } from '@libp2p/yamux';
 import { createLibp2p } from 'libp2p';
-import type { MeshKey } from '../../../codec/mesh-key.ts';
+import type { MeshKey } from '../../../codec/mesh/mesh-key.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -1,6 +1,6 @@
 /** A role is effective on a node only if the node's config enables it and the roster grants it. */
 
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Diagnosis, Facts } from '../../../domain/alarms.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -1,6 +1,6 @@
 /** The miners that the roster assigns to a node, and the wallets that its config offers for them. */
 
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { isAssigned, type Roster } from '../../../domain/roster.ts';

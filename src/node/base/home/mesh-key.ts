@@ -2,7 +2,7 @@
  * Mesh keys in files. A key is stored in go-libp2p's three-line swarm key format. A key from a rotation has a fourth line
  * with its generation.
  */
-import { MESH_KEY_BYTES, type MeshKey, meshKeyId, meshKeyOf } from '../../../codec/mesh-key.ts';
+import { MESH_KEY_BYTES, type MeshKey, meshKeyId, meshKeyOf } from '../../../codec/mesh/mesh-key.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Roster } from '../../../domain/roster.ts';

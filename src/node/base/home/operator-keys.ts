@@ -4,8 +4,8 @@
  */
 import { publicKeyOf } from '../../../adapters/identity/ed25519.ts';
 import { toHex } from '../../../codec/hex.ts';
-import { keyChangeSigningBytes } from '../../../codec/roster.ts';
-import { hexBytes } from '../../../codec/wire.ts';
+import { keyChangeSigningBytes } from '../../../codec/mesh/roster.ts';
+import { hexBytes } from '../../../codec/mesh/wire.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -3,8 +3,8 @@
  * checks run first. Failures are counted by reason.
  */
 import { type Rate, TokenBucket } from '../../../adapters/libp2p/limits/token-bucket.ts';
-import { type DecodedEnvelope, decodeEnvelope, type Envelope } from '../../../codec/envelope.ts';
-import { sha256Hex } from '../../../codec/work-id.ts';
+import { type DecodedEnvelope, decodeEnvelope, type Envelope } from '../../../codec/mesh/envelope.ts';
+import { sha256Hex } from '../../../codec/mesh/work-id.ts';
 import type { EventOf } from '../../../core/api.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';

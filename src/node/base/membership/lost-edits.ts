@@ -1,6 +1,6 @@
 /** Finds the edits that a concurrent roster has undone, and the commands that repeat or undo an edit. */
-import { minerAddress } from '../../../codec/address.ts';
-import { shortRosterHash } from '../../../codec/roster.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { shortRosterHash } from '../../../codec/mesh/roster.ts';
 import { assert } from '../../../domain/errors.ts';
 import type { Hex32 } from '../../../domain/ids.ts';
 import { hasSender } from '../../../domain/roster.ts';

@@ -2,7 +2,7 @@
  * Probes a silent peer directly and through other members at once, so that one broken link is not mistaken for a failed
  * node (SWIM, Das et al. 2002).
  */
-import { cborNodeId } from '../../../codec/wire.ts';
+import { cborNodeId } from '../../../codec/mesh/wire.ts';
 import type { EffectOf, Event } from '../../../core/api.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';

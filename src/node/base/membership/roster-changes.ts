@@ -1,6 +1,6 @@
 /** Validated roster edits. Each returns the next version of the roster. */
 import { publicKeyOf } from '../../../adapters/identity/ed25519.ts';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

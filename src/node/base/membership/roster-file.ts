@@ -4,7 +4,7 @@
  */
 
 import { basename } from 'node:path';
-import { type DecodedRoster, decodeRoster, sealRoster, shortRosterHash } from '../../../codec/roster.ts';
+import { type DecodedRoster, decodeRoster, sealRoster, shortRosterHash } from '../../../codec/mesh/roster.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { Hex32, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

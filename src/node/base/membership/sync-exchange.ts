@@ -2,7 +2,7 @@
  * The transport for anti-entropy: peers exchange digests and then pull what differs. The core builds the requests and
  * responses.
  */
-import { sealEnvelope } from '../../../codec/envelope.ts';
+import { sealEnvelope } from '../../../codec/mesh/envelope.ts';
 import {
 	decodeDigest,
 	decodePull,
@@ -10,7 +10,7 @@ import {
 	encodeDigest,
 	encodePull,
 	encodePullAnswer,
-} from '../../../codec/sync.ts';
+} from '../../../codec/mesh/sync.ts';
 import type { EffectOf, Event } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';

@@ -1,6 +1,6 @@
 /** Bounded values for the schemas of queries and shared values. */
 import { z } from 'zod';
-import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
+import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
 import { limits } from '../../../domain/limits.ts';
 import { safeText } from '../../../text/safe-text.ts';
 

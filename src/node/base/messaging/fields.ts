@@ -1,6 +1,6 @@
 /** The chain's values as fields of queries. */
 import { z } from 'zod';
-import { decodeMeshBitfield, encodeMeshBitfield } from '../../../codec/rle-plus.ts';
+import { decodeMeshBitfield, encodeMeshBitfield } from '../../../codec/chain/rle-plus.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { actorId, deadlineIndex, epoch, hex32, partitionIndex, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -3,7 +3,7 @@
  * again only when that version has changed. The data itself is too large for gossip, or is not for every member.
  */
 import { z } from 'zod';
-import { textHash } from '../../../codec/work-id.ts';
+import { textHash } from '../../../codec/mesh/work-id.ts';
 import type { CoreReader } from '../../../core/reader.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -1,7 +1,7 @@
 /** Typed values that a node replicates to every member. Each one is an extension statement that holds CBOR. */
 import type { z } from 'zod';
 import { decodeAnyCbor, encodeCbor, equalBytes } from '../../../codec/cbor.ts';
-import type { Extension } from '../../../codec/extension.ts';
+import type { Extension } from '../../../codec/mesh/extension.ts';
 import type { Event } from '../../../core/api.ts';
 import type { CoreReader } from '../../../core/reader.ts';
 import { assert } from '../../../domain/errors.ts';

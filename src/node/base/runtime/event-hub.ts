@@ -1,6 +1,6 @@
 /** Forwards decisions, alarms and other events to the log, the metrics and `/events` subscribers. Stores nothing. */
 
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Decision } from '../../../core/api.ts';
 import { TEXTS } from '../../../domain/alarm-texts.ts';
 import type { Alarm } from '../../../domain/alarms.ts';

@@ -1,6 +1,6 @@
 /** The duration of each step of a partition on this node. Used only for reports such as `compute`. */
 import { cborInteger, cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
-import { cborWorkId, hexBytes } from '../../../codec/wire.ts';
+import { cborWorkId, hexBytes } from '../../../codec/mesh/wire.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../../domain/ids.ts';

@@ -3,8 +3,8 @@
  * peers supply its data again. Such entries are found by bisection on throwaway states.
  */
 
-import type { Statement } from '../../../codec/envelope.ts';
-import { sha256Hex } from '../../../codec/work-id.ts';
+import type { Statement } from '../../../codec/mesh/envelope.ts';
+import { sha256Hex } from '../../../codec/mesh/work-id.ts';
 import type { CoreConfig, Event, Step } from '../../../core/api.ts';
 import { createState, type State, step } from '../../../core/poster.ts';
 import { keys, readStatement } from '../../../core/runtime/index.ts';

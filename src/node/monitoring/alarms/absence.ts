@@ -1,5 +1,5 @@
 /** Follows the members that show no sign of life, and describes them as alarms. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { MemberView } from '../../../core/reader.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';

@@ -1,6 +1,6 @@
 /** Alarms that follow from a node's status. */
 
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ItemFilter, ItemView } from '../../../core/api.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import type { WorkId } from '../../../domain/ids.ts';

@@ -1,6 +1,6 @@
 /** Tells past events from current problems. The core keeps a partition's alarms until it drops the partition. */
 
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { CoreReader, PartitionView } from '../../../core/reader.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';

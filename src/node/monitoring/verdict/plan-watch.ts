@@ -1,6 +1,6 @@
 /** Keeps a plan of the coming deadlines at hand, and finds the misfits that last. */
 
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Facts } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { parseMiner } from '../../../input/values.ts';

@@ -1,6 +1,6 @@
 /** An alarm can vanish without a repair, because its node has restarted. Only a check that has run since shows health. */
 
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Component } from '../../../domain/path.ts';
 import { minersOf, overlap } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';

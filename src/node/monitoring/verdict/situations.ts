@@ -1,5 +1,5 @@
 /** Gathers the observations from which the verdicts and the plans are computed. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { StoredResult } from '../../../core/api.ts';
 import { percentile } from '../../../core/slots/index.ts';
 import { limits } from '../../../domain/limits.ts';

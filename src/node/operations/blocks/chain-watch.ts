@@ -1,5 +1,5 @@
 /** The part of a chain node: it checks each request, reads each miner's chance, and counts the blocks on chain. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, epoch } from '../../../domain/ids.ts';

@@ -1,6 +1,6 @@
 /** Records every WinningPoSt request in a table of the history, and reports what became of the blocks. */
 import { z } from 'zod';
-import { actorIdOfAddress, minerAddress } from '../../../codec/address.ts';
+import { actorIdOfAddress, minerAddress } from '../../../codec/chain/address.ts';
 import { expected } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';

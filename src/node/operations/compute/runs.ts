@@ -3,8 +3,8 @@
  * jobs: it follows the due jobs, which the mesh proves anyway, until they are on chain.
  */
 
-import { minerAddress } from '../../../codec/address.ts';
-import { challengeKey } from '../../../codec/work-id.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { challengeKey } from '../../../codec/mesh/work-id.ts';
 import type { ItemFilter, View } from '../../../core/api.ts';
 import type { CoreReader } from '../../../core/reader.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';

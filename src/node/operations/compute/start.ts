@@ -1,6 +1,6 @@
 /** Serves `compute`. A chain node also prepares and announces the dry runs of the other members. */
 import type { Context } from 'hono';
-import { challengeKey } from '../../../codec/work-id.ts';
+import { challengeKey } from '../../../codec/mesh/work-id.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
 import { accepted, serve, withBody } from '../../base/control/routes.ts';

@@ -1,6 +1,6 @@
 /** Serves `claims`, and applies the operator's `claims reset` and `claims remove`. */
 import { z } from 'zod';
-import { actorIdOfAddress } from '../../../codec/address.ts';
+import { actorIdOfAddress } from '../../../codec/chain/address.ts';
 import type { ItemFilter } from '../../../core/api.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { type WorkId, workIdOf } from '../../../domain/ids.ts';

@@ -1,5 +1,5 @@
 /** The members' adapters and full nodes with their state, for `status` and the dashboard. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { actorId } from '../../../domain/ids.ts';
 import { compareNames } from '../../../text/format.ts';
 import type { Incident } from '../../monitoring/alarms/incident.ts';

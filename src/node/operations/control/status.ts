@@ -2,7 +2,7 @@
 
 import type { monitorLoop } from '../../../adapters/observe/loop-delay.ts';
 import type { NodeMetrics } from '../../../adapters/observe/metrics.ts';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
 import { ownRoles } from '../../base/config/roles.ts';

@@ -1,6 +1,6 @@
 /** Gauges that are computed on each scrape, from the same view as `claims` and `status`. */
 
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ItemFilter, View } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Metrics } from '../../../ports/metrics.ts';

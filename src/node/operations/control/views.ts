@@ -1,6 +1,6 @@
 /** Pure functions that build control API responses from a view. */
 
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ItemFilter, ItemView, View } from '../../../core/api.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import type { HistoryRow } from '../../monitoring/observations/history/row.ts';

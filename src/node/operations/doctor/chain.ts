@@ -1,7 +1,7 @@
 /** Checks the full nodes, their tokens, the miners and their senders. */
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { TipSet } from '../../../domain/chain.ts';

@@ -1,5 +1,5 @@
 /** Compares the roles in the config with those that the roster grants. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { hasSender } from '../../../domain/roster.ts';
 import { missingRoles, type OwnRoles, ownRoles } from '../../base/config/roles.ts';
 import { unnamedMiners } from '../../base/config/served-miners.ts';

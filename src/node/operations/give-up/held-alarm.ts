@@ -1,6 +1,6 @@
 /** Raises `proof-held` on a submitter: which sectors are skipped, where they were, and when the proof is sent. */
 
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { HeldProof } from '../../../core/reader.ts';
 import type { Facts } from '../../../domain/alarms.ts';
 import type { Bitfield } from '../../../domain/bitfield.ts';

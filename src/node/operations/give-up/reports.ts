@@ -1,5 +1,5 @@
 /** Describes the proofs that are held and the sectors that are given up. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { CoreReader, HeldProof, MemberGiveUp } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { ActorId } from '../../../domain/ids.ts';

@@ -1,6 +1,6 @@
 /** Serves `sectors give-up`, and reports the proofs that are held. */
-import { minerAddress } from '../../../codec/address.ts';
-import { encodeGiveUp, type GiveUp } from '../../../codec/give-up.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { encodeGiveUp, type GiveUp } from '../../../codec/mesh/give-up.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, epoch } from '../../../domain/ids.ts';

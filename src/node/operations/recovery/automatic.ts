@@ -1,6 +1,6 @@
 /** Checks the faulty sectors of deadlines that near their cutoff. Every submitter does, so any of them can declare. */
-import { minerAddress } from '../../../codec/address.ts';
-import { recoveryItem } from '../../../codec/recovery.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { recoveryItem } from '../../../codec/mesh/recovery.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

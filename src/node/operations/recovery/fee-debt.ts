@@ -1,6 +1,6 @@
 /** Raises `fee-debt` on a chain node. A miner with fee debt wins no blocks and cannot recover sectors. */
 
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Facts } from '../../../domain/alarms.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';

@@ -1,5 +1,5 @@
 /** Passes a `recover` request to the first submitter that can serve it. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { actorId, type NodeId } from '../../../domain/ids.ts';
 import { query } from '../../base/messaging/fields.ts';

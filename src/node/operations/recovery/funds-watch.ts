@@ -1,6 +1,6 @@
 /** Publishes how long each sender's balance lasts. Raises `low-balance` and `low-fee-limit`. */
 import { z } from 'zod';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ChainView } from '../../../core/api.ts';
 import type { Facts } from '../../../domain/alarms.ts';
 import type { PartitionState, TipSet } from '../../../domain/chain.ts';

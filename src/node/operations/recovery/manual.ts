@@ -1,6 +1,6 @@
 /** Runs `recover` on a submitter: checks the faulty sectors now and follows their declarations until they land. */
-import { minerAddress } from '../../../codec/address.ts';
-import { recoveryItem } from '../../../codec/recovery.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { recoveryItem } from '../../../codec/mesh/recovery.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { PartitionState } from '../../../domain/chain.ts';

@@ -1,5 +1,5 @@
 /** Starts automatic recovery and the funds alarms on a submitter, watches fee debt on a chain node, and serves `recover` on every node. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { hasSender, minerIds } from '../../../domain/roster.ts';

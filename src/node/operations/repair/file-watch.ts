@@ -3,7 +3,7 @@
  * has held: it samples them for damage, and notices when they vanish.
  */
 import { isDenied } from '../../../adapters/native/storage-texts.ts';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, sectorNumber } from '../../../domain/ids.ts';

@@ -1,5 +1,5 @@
 /** Reads this node's sectors without a commitment from the chain or a caller. It takes each one from the sector's own files. */
-import type { CommittedSector } from '../../../codec/manifest.ts';
+import type { CommittedSector } from '../../../codec/mesh/manifest.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, actorId, type Hex32, hex32, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

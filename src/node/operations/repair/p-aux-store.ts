@@ -4,8 +4,8 @@
  */
 import { constants, type FileHandle, open, readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { minerAddress } from '../../../codec/address.ts';
-import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { fileError, makeFolder, unlessMissing } from '../../base/home/files.ts';

@@ -1,7 +1,7 @@
 /** Remembers the sectors that have left this node's storage, by miner and path, also across a restart. */
 import { z } from 'zod';
 import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
-import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
+import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
 import { Bitfield, type Run } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../domain/ids.ts';

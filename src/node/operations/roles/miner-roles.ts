@@ -1,6 +1,6 @@
 /** Serves `POST /roster/miner`: which members can do each role for a miner, and what the others lack. */
 import { z } from 'zod';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { stepOf } from '../../../adapters/chain/errors.ts';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Diagnosis } from '../../../domain/alarms.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';

@@ -5,9 +5,10 @@
  * Cancel: the request is [nonce] and the response is [[]]. Only the announcer can retract an announcement.
  * An error response is [code, message, advice].
  */
-import { announcementTuple, readAnnouncement } from '../../../codec/announcement.ts';
+
 import { cborInteger, cborList, cborText, cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
-import { U32_MAX, U53_MAX } from '../../../codec/wire.ts';
+import { announcementTuple, readAnnouncement } from '../../../codec/mesh/announcement.ts';
+import { U32_MAX, U53_MAX } from '../../../codec/mesh/wire.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { actorId, deadlineIndex, type NodeId, partitionIndex } from '../../../domain/ids.ts';

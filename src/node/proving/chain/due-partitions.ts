@@ -3,7 +3,7 @@
  * A changed sector set gets a new manifest.
  */
 
-import type { Manifest } from '../../../codec/manifest.ts';
+import type { Manifest } from '../../../codec/mesh/manifest.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState, SectorOnChain, TipSetKey } from '../../../domain/chain.ts';
 import { type PartitionShape, shapeOf, storedRuns } from '../../../domain/gas.ts';

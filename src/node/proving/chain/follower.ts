@@ -5,7 +5,7 @@
  */
 
 import { raceSignal } from 'race-signal';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Event } from '../../../core/api.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { TipSet } from '../../../domain/chain.ts';

@@ -1,6 +1,6 @@
 /** The miners that a submitter cannot sign for. The other submitters do not wait for its turn (turns.ts). */
 import { z } from 'zod';
-import { KEYLESS } from '../../../codec/keyless.ts';
+import { KEYLESS } from '../../../codec/mesh/keyless.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ValueType } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';

@@ -5,7 +5,7 @@
 
 import { hexToBytes } from '@noble/hashes/utils.js';
 import { toHex } from '../../../codec/hex.ts';
-import { manifestRoot } from '../../../codec/manifest.ts';
+import { manifestRoot } from '../../../codec/mesh/manifest.ts';
 import type { EffectOf, EventOf } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';

@@ -2,7 +2,7 @@
  * Stores manifests (the sector lists of partitions) by root. Claiming, verifying and submitting all need the manifest,
  * so it is persisted before it is announced.
  */
-import { decodeManifest, encodeManifest, type Manifest, manifestRoot } from '../../../codec/manifest.ts';
+import { decodeManifest, encodeManifest, type Manifest, manifestRoot } from '../../../codec/mesh/manifest.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { Hex32 } from '../../../domain/ids.ts';

@@ -1,7 +1,7 @@
 /** The `check-message` effect: verifies the signature of a peer's message. It needs no full node. */
 
-import { parseAddress } from '../../../codec/address.ts';
-import { signingBytes } from '../../../codec/message.ts';
+import { parseAddress } from '../../../codec/chain/address.ts';
+import { signingBytes } from '../../../codec/chain/message.ts';
 import type { EffectOf, Event } from '../../../core/api.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { Verifier } from '../../../ports/verifier.ts';

@@ -1,5 +1,5 @@
 /** Finds sectors that other software, such as lotus-miner, has declared in a message that the state does not show yet. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { TipSet } from '../../../domain/chain.ts';

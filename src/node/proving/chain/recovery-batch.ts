@@ -1,5 +1,5 @@
 /** Chooses the declarations of one DeclareFaultsRecovered message. */
-import { encodeBitfield } from '../../../codec/rle-plus.ts';
+import { encodeBitfield } from '../../../codec/chain/rle-plus.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { PartitionState, SectorOnChain } from '../../../domain/chain.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';

@@ -4,7 +4,7 @@
  */
 
 import { isUnreachable, stepOf } from '../../../adapters/chain/errors.ts';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { SenderFault } from '../../../core/api.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { ActorState, TipSetKey } from '../../../domain/chain.ts';

@@ -1,9 +1,9 @@
 /** Runs the core's message effects: prepare, sign, push and search. */
 
 import { isUnreachable, stepOf } from '../../../adapters/chain/errors.ts';
-import { minerAddress } from '../../../codec/address.ts';
-import { encodeMinerCall } from '../../../codec/miner-params.ts';
-import { submissionOf } from '../../../codec/submission.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { encodeMinerCall } from '../../../codec/chain/miner-params.ts';
+import { submissionOf } from '../../../codec/mesh/submission.ts';
 import type { EffectOf, Event, EventOf, PoolMessage } from '../../../core/api.ts';
 import type { Bitfield } from '../../../domain/bitfield.ts';
 import type { MessageLookup, PartitionState, TipSet, TipSetKey } from '../../../domain/chain.ts';

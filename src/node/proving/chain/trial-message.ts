@@ -1,5 +1,5 @@
 /** Takes a message through estimation and signing, as a proof would go, and never sends it. */
-import { addressText, parseAddress } from '../../../codec/address.ts';
+import { addressText, parseAddress } from '../../../codec/chain/address.ts';
 import type { TipSetKey } from '../../../domain/chain.ts';
 import { type ActorId, type AttoFil, attoFil } from '../../../domain/ids.ts';
 import type { Gas, Message } from '../../../domain/message.ts';

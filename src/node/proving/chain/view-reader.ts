@@ -1,7 +1,7 @@
 /** Reads the core's view of one miner at one tipset. */
 
-import { encodeSignedMessage, signedMessageCid } from '../../../codec/message.ts';
-import { decodeMinerCall } from '../../../codec/miner-params.ts';
+import { encodeSignedMessage, signedMessageCid } from '../../../codec/chain/message.ts';
+import { decodeMinerCall } from '../../../codec/chain/miner-params.ts';
 import type { ChainView, ChallengeView, PoolMessage } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { DeadlineState, TipSet, TipSetKey } from '../../../domain/chain.ts';

@@ -1,7 +1,7 @@
 /** A submitter's wallets: key files and the full node's wallet. They sign as the sender in the current roster. */
 import { KeyFileWallet } from '../../../adapters/chain/key-file-wallet.ts';
 import { RemoteWallet } from '../../../adapters/chain/remote-wallet.ts';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type ActorId, type AttoFil, attoFil } from '../../../domain/ids.ts';
 import type { Gas, MinerCall, SignedMessage } from '../../../domain/message.ts';

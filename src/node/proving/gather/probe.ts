@@ -1,6 +1,6 @@
 /** Fetches a few sectors from one holder through the streams, check worker and spool that a partition uses. */
 import { raceSignal } from 'race-signal';
-import type { VanillaRequest } from '../../../codec/vanilla.ts';
+import type { VanillaRequest } from '../../../codec/mesh/vanilla.ts';
 import type { SectorFault } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected, type PosterError } from '../../../domain/errors.ts';

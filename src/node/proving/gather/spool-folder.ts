@@ -5,7 +5,7 @@
 
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type Manifest, manifestIndex } from '../../../codec/manifest.ts';
+import { type Manifest, manifestIndex } from '../../../codec/mesh/manifest.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type WorkId, workIdOf } from '../../../domain/ids.ts';
 import { mounts } from '../../../mounts/index.ts';

@@ -1,13 +1,13 @@
 /** Reads vanilla proofs from one peer with backpressure, so a slow checker pauses the sender. */
 import { pipe } from 'it-pipe';
-import type { VanillaRequest } from '../../../codec/vanilla.ts';
+import type { VanillaRequest } from '../../../codec/mesh/vanilla.ts';
 import {
 	encodeVanillaRequest,
 	VANILLA_PROTOCOL,
 	type VanillaRecord,
 	VanillaRecordReader,
 	vanillaAnswerBytes,
-} from '../../../codec/vanilla-wire.ts';
+} from '../../../codec/mesh/vanilla-wire.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -3,9 +3,9 @@
  * runs independently, so a failing peer affects only its own. The core decides whom to ask.
  */
 
-import type { Manifest } from '../../../codec/manifest.ts';
-import type { SectorChallenge, VanillaRequest } from '../../../codec/vanilla.ts';
-import type { VanillaRecord } from '../../../codec/vanilla-wire.ts';
+import type { Manifest } from '../../../codec/mesh/manifest.ts';
+import type { SectorChallenge, VanillaRequest } from '../../../codec/mesh/vanilla.ts';
+import type { VanillaRecord } from '../../../codec/mesh/vanilla-wire.ts';
 import type { EventOf, GatherShare } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId, SectorNumber } from '../../../domain/ids.ts';

@@ -1,6 +1,6 @@
 /** Finds the partitions for which another system's proof is on its way to the chain. Standby mode leaves those alone. */
-import { minerAddress } from '../../../codec/address.ts';
-import { decodeSubmitWindowedPoSt, minerMethod } from '../../../codec/miner-params.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { decodeSubmitWindowedPoSt, minerMethod } from '../../../codec/chain/miner-params.ts';
 import type { ChainView } from '../../../core/api.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { TipSet } from '../../../domain/chain.ts';

@@ -7,7 +7,7 @@
 
 import { join } from 'node:path';
 import { cborInteger, cborText, cborTuple, decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
-import { U53_MAX } from '../../../codec/wire.ts';
+import { U53_MAX } from '../../../codec/mesh/wire.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { checkParameterLayout } from '../../../adapters/params/inspect.ts';
-import { sha256Hex } from '../../../codec/work-id.ts';
+import { sha256Hex } from '../../../codec/mesh/work-id.ts';
 import type { SlotFilter } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { Hex32 } from '../../../domain/ids.ts';

@@ -4,7 +4,7 @@
  */
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
-import type { ProofEstimate } from '../../../codec/record.ts';
+import type { ProofEstimate } from '../../../codec/mesh/record.ts';
 import { percentile } from '../../../core/slots/index.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';

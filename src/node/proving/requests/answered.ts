@@ -3,7 +3,7 @@
  * shadow proof answers at once, and any request can end before they have verified its proof.
  */
 import { z } from 'zod';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { count } from '../../base/messaging/bounds.ts';

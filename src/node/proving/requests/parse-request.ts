@@ -1,8 +1,8 @@
 /** Checks an outside request and brings it into canonical form, so that equal requests get one id. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { toHex } from '../../../codec/hex.ts';
-import type { Manifest, ManifestSector } from '../../../codec/manifest.ts';
-import type { SectorChallenge } from '../../../codec/vanilla.ts';
+import type { Manifest, ManifestSector } from '../../../codec/mesh/manifest.ts';
+import type { SectorChallenge } from '../../../codec/mesh/vanilla.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, hex32, type SectorNumber, sectorNumber } from '../../../domain/ids.ts';
 import { proofShape } from '../../../domain/proof.ts';

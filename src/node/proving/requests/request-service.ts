@@ -1,6 +1,6 @@
 /** The entry point for proofs that outside systems request. It checks, bounds, logs and counts the calls. */
 
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { assert, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, SectorNumber, WorkId } from '../../../domain/ids.ts';
 import { callerTimes } from '../../../domain/limits/requests.ts';

@@ -4,8 +4,8 @@
  */
 
 import { raceSignal } from 'race-signal';
-import { minerAddress } from '../../../codec/address.ts';
-import type { Extension } from '../../../codec/extension.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import type { Extension } from '../../../codec/mesh/extension.ts';
 import {
 	decodeOpenRequests,
 	encodeOpenRequests,
@@ -13,9 +13,9 @@ import {
 	OPEN_REQUESTS_KEY,
 	type OpenRequest,
 	requestItem,
-} from '../../../codec/requests.ts';
-import type { SectorChallenge, VanillaRequest } from '../../../codec/vanilla.ts';
-import type { VanillaRecord } from '../../../codec/vanilla-wire.ts';
+} from '../../../codec/mesh/requests.ts';
+import type { SectorChallenge, VanillaRequest } from '../../../codec/mesh/vanilla.ts';
+import type { VanillaRecord } from '../../../codec/mesh/vanilla-wire.ts';
 import type { RequestOutcome } from '../../../core/reader.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { PosterError } from '../../../domain/errors.ts';

@@ -1,8 +1,8 @@
 /** The storage node's side: reports which path holds which sector, checks sectors, and remembers those that failed. */
 import { isDeepStrictEqual } from 'node:util';
-import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
-import type { CommittedSector } from '../../../codec/manifest.ts';
-import type { SectorChallenge } from '../../../codec/vanilla.ts';
+import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
+import type { CommittedSector } from '../../../codec/mesh/manifest.ts';
+import type { SectorChallenge } from '../../../codec/mesh/vanilla.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { PosterError } from '../../../domain/errors.ts';

@@ -3,7 +3,7 @@
  * A vanilla worker's paths are fixed, so other paths need another worker. It takes over once it has listed its sectors.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { VanillaRequest } from '../../../codec/vanilla.ts';
+import type { VanillaRequest } from '../../../codec/mesh/vanilla.ts';
 import type { ActorId, SectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';

@@ -1,5 +1,5 @@
 /** Index pages: runs of three u16 values (first offset, last offset, storage path) within 65,536 sector numbers. */
-import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
+import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { Holdings } from '../../../ports/vanilla.ts';
 

@@ -1,7 +1,7 @@
 /** Describes the storage paths that are unavailable or slow. */
 
-import { minerAddress } from '../../../codec/address.ts';
-import { PAGE_SECTORS } from '../../../codec/holdings-page.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
 import type { Diagnosis, Facts } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';

@@ -2,7 +2,7 @@
  * Loads the manifests of the partitions to prefetch, one at a time and each only once. The core sends a new list with
  * every result. It can name thousands of partitions, and decoding them all would block the event loop for seconds.
  */
-import type { Manifest } from '../../../codec/manifest.ts';
+import type { Manifest } from '../../../codec/mesh/manifest.ts';
 import type { EffectOf } from '../../../core/api.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { Hex32 } from '../../../domain/ids.ts';

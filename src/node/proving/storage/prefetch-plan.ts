@@ -2,8 +2,8 @@
  * Tracks which local sectors to prefetch, most urgent partition first. A failed sector is retried in the next epoch,
  * because the core publishes a refusal only after failures in two different epochs.
  */
-import { type CommittedSector, type Manifest, manifestIndex } from '../../../codec/manifest.ts';
-import type { SectorChallenge } from '../../../codec/vanilla.ts';
+import { type CommittedSector, type Manifest, manifestIndex } from '../../../codec/mesh/manifest.ts';
+import type { SectorChallenge } from '../../../codec/mesh/vanilla.ts';
 import type { Bitfield } from '../../../domain/bitfield.ts';
 import type { ActorId, SectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -3,8 +3,8 @@
  * prefetches, then checks. The paths are independent, so a slow or hung one delays only its own sectors.
  */
 
-import type { CommittedSector } from '../../../codec/manifest.ts';
-import type { SectorChallenge } from '../../../codec/vanilla.ts';
+import type { CommittedSector } from '../../../codec/mesh/manifest.ts';
+import type { SectorChallenge } from '../../../codec/mesh/vanilla.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { ActorId, SectorNumber } from '../../../domain/ids.ts';

@@ -1,5 +1,5 @@
 /** Packs records into full bulk frames, which stream twice as fast as small ones. */
-import { encodeVanillaEnd, encodeVanillaRecord, type VanillaRecord } from '../../../codec/vanilla-wire.ts';
+import { encodeVanillaEnd, encodeVanillaRecord, type VanillaRecord } from '../../../codec/mesh/vanilla-wire.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { BulkWriter } from '../../../ports/streams.ts';
 

@@ -1,6 +1,6 @@
 /** The queries that a storage node answers about its sectors (docs/development/protocol.md). */
 import { z } from 'zod';
-import { SECTOR_FAILURES } from '../../../codec/vanilla.ts';
+import { SECTOR_FAILURES } from '../../../codec/mesh/vanilla.ts';
 import { limits } from '../../../domain/limits.ts';
 import { bytes, count, list, sectorId, text, u53 } from '../../base/messaging/bounds.ts';
 import { bitfield, hash, miner, optional, proofType, query, sector } from '../../base/messaging/fields.ts';

@@ -4,9 +4,9 @@
  */
 
 import { pipe } from 'it-pipe';
-import type { CommittedSector } from '../../../codec/manifest.ts';
-import { ARRIVING, type SectorChallenge, type VanillaRequest } from '../../../codec/vanilla.ts';
-import { decodeVanillaRequest, VANILLA_PROTOCOL, type VanillaRecord } from '../../../codec/vanilla-wire.ts';
+import type { CommittedSector } from '../../../codec/mesh/manifest.ts';
+import { ARRIVING, type SectorChallenge, type VanillaRequest } from '../../../codec/mesh/vanilla.ts';
+import { decodeVanillaRequest, VANILLA_PROTOCOL, type VanillaRecord } from '../../../codec/mesh/vanilla-wire.ts';
 import type { EventOf } from '../../../core/api.ts';
 import type { SectorNumber, WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -1,5 +1,5 @@
 /** Checks a peer's vanilla proof of one sector, and keeps it in a spool file while it is used. */
-import type { WinningChallenge } from '../../../codec/winning-wire.ts';
+import type { WinningChallenge } from '../../../codec/mesh/winning-wire.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { Spool, VanillaChecker } from '../../../ports/vanilla.ts';
 

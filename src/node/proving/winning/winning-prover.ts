@@ -5,7 +5,7 @@
 
 import { join } from 'node:path';
 import { raceSignal } from 'race-signal';
-import type { WinningChallenge } from '../../../codec/winning-wire.ts';
+import type { WinningChallenge } from '../../../codec/mesh/winning-wire.ts';
 import type { Event } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';

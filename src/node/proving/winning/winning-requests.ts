@@ -15,7 +15,7 @@ import {
 	WINNING_PROTOCOL_1,
 	type WinningChallenge,
 	type WinningRequest,
-} from '../../../codec/winning-wire.ts';
+} from '../../../codec/mesh/winning-wire.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -1,6 +1,6 @@
 /** Chooses the key of the full node's wallet with which the mesh sends a miner's proofs during a rescue. */
-import { minerAddress } from '../../../codec/address.ts';
-import { minerMethod } from '../../../codec/miner-params.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { minerMethod } from '../../../codec/chain/miner-params.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { filText } from '../../../domain/fees.ts';

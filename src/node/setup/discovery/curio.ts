@@ -1,7 +1,7 @@
 /** Reads Curio's config layers, as `curio config get NAME` prints them (curio `deps/config/`). */
 import { parse } from 'node:path';
 import { z } from 'zod';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { minersText } from '../../../text/lists.ts';
 import { apiInfo, miner } from '../../base/config/fields.ts';
 import type { Table } from '../../base/config/normalize.ts';

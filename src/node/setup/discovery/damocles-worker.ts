@@ -1,7 +1,7 @@
 /** Reads the config of a damocles-worker (damocles `damocles-worker/src/config.rs`, `sealing/config.rs`). */
 import { dirname, resolve } from 'node:path';
 import { z } from 'zod';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { scanStores } from '../../../compat/storage/store-paths.ts';
 import { parseSectorSize } from '../../../input/values.ts';
 import { miner, parsed } from '../../base/config/fields.ts';

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { z } from 'zod';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { damoclesPaths } from '../../../compat/storage/store-paths.ts';
 import { minersText } from '../../../text/lists.ts';
 import { apiInfo, miner } from '../../base/config/fields.ts';

@@ -8,9 +8,9 @@ import { programOf, RpcEndpoint } from '../../../adapters/chain/rpc-endpoint.ts'
 import { existingPaths, probeStorage } from '../../../adapters/native/probe-storage.ts';
 import { createClock } from '../../../adapters/observe/clock.ts';
 import { createMetrics } from '../../../adapters/observe/metrics.ts';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { minerInfoFromJson } from '../../../codec/chain/lotus-json-state.ts';
 import { readString } from '../../../codec/json-read.ts';
-import { minerInfoFromJson } from '../../../codec/lotus-json-state.ts';
 import { assert, expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -1,6 +1,6 @@
 /** Collects what the given files, the environment and the usual repos say about this machine. */
 import { existsSync } from 'node:fs';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Caller } from '../../../compat/adapter-list.ts';
 import type { Role } from '../../../domain/roster.ts';
 import { minersText } from '../../../text/lists.ts';

@@ -1,5 +1,5 @@
 /** Finds out what this machine has, and which miners and network it belongs to. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { minersText } from '../../../text/lists.ts';

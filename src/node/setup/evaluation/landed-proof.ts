@@ -1,5 +1,5 @@
 /** Finds a recent WindowPoSt of a miner on the chain, and verifies it from the chain's data alone. */
-import { decodeSubmitWindowedPoSt, type SubmitWindowedPoStParams } from '../../../codec/miner-params.ts';
+import { decodeSubmitWindowedPoSt, type SubmitWindowedPoStParams } from '../../../codec/chain/miner-params.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import type { TipSet, TipSetKey } from '../../../domain/chain.ts';
 import { type ActorId, type CidText, type Epoch, epoch } from '../../../domain/ids.ts';

@@ -1,5 +1,5 @@
 /** The step of `evaluate` that reads one deadline as `check` does, while the miner's own system leaves the disks free. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, deadlineIndex } from '../../../domain/ids.ts';
 import { countOf, duration } from '../../../text/format.ts';

@@ -1,5 +1,5 @@
 /** Runs the steps of `evaluate` in order, and decides which of them lack their means. */
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { parameterFiles, sectorSizeOf } from '../../../domain/parameters.ts';

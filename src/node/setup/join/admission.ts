@@ -2,8 +2,8 @@
 
 import type { z } from 'zod';
 import type { GuestHandler } from '../../../adapters/libp2p/connections/guests.ts';
-import { minerAddress } from '../../../codec/address.ts';
 import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

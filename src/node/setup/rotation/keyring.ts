@@ -1,6 +1,6 @@
 /** The mesh keys that a node holds. The signed roster decides which of them open a connection. */
 import { randomBytes } from 'node:crypto';
-import { MESH_KEY_BYTES, type MeshKey, meshKeyId, meshKeyOf } from '../../../codec/mesh-key.ts';
+import { MESH_KEY_BYTES, type MeshKey, meshKeyId, meshKeyOf } from '../../../codec/mesh/mesh-key.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { Hex32 } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

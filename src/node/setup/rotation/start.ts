@@ -4,7 +4,7 @@
  */
 import { existsSync } from 'node:fs';
 import { z } from 'zod';
-import type { MeshKey } from '../../../codec/mesh-key.ts';
+import type { MeshKey } from '../../../codec/mesh/mesh-key.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

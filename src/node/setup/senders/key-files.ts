@@ -4,7 +4,7 @@ import { link, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { readKeyFile } from '../../../adapters/chain/key-file-wallet.ts';
 import { newSecpKey } from '../../../adapters/chain/signing-key.ts';
-import { minerAddress } from '../../../codec/address.ts';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { hasCode } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { fileError, syncFolder, writeTempFile } from '../../base/home/files.ts';

@@ -1,9 +1,10 @@
 /** Finds out what a miner's owner must still do before an address can send its proofs. Nothing here writes. */
-import { addressBytes, minerAddress, normalizeAddress, parseAddress } from '../../../codec/address.ts';
+
 import { encodeCbor } from '../../../codec/cbor.ts';
+import { addressBytes, minerAddress, normalizeAddress, parseAddress } from '../../../codec/chain/address.ts';
+import { actorFromJson, minerInfoFromJson } from '../../../codec/chain/lotus-json-state.ts';
 import { toHex } from '../../../codec/hex.ts';
 import { readString } from '../../../codec/json-read.ts';
-import { actorFromJson, minerInfoFromJson } from '../../../codec/lotus-json-state.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { RosterMiner } from '../../../domain/roster.ts';
 import { CONTROL_COMMANDS, FULL_NODE_COMMANDS, type FullNodeProgram, type Tool } from '../../../domain/setup.ts';

@@ -3,9 +3,9 @@
  * subclass, which follows its own upstream source. All models send one partition per message and declare no recoveries.
  */
 import { raceSignal } from 'race-signal';
-import { addressBytes, parseAddress } from '../../../../src/codec/address.ts';
 import { encodeCbor } from '../../../../src/codec/cbor.ts';
-import { encodeMinerCall } from '../../../../src/codec/miner-params.ts';
+import { addressBytes, parseAddress } from '../../../../src/codec/chain/address.ts';
+import { encodeMinerCall } from '../../../../src/codec/chain/miner-params.ts';
 import { beaconEntry, digestOf, draw, drawTag } from '../../../../src/devnet/chain/randomness.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import type { DeadlineInfo } from '../../../../src/domain/chain.ts';

@@ -12,7 +12,7 @@ import {
 } from '../../../../src/adapters/chain/heads.ts';
 import { LotusChain } from '../../../../src/adapters/chain/lotus-chain.ts';
 import { HEAD_FRAME_BYTES } from '../../../../src/adapters/chain/rpc-endpoint.ts';
-import { headChangesFromJson } from '../../../../src/codec/lotus-json-state.ts';
+import { headChangesFromJson } from '../../../../src/codec/chain/lotus-json-state.ts';
 import type { HeadChange } from '../../../../src/domain/chain.ts';
 import { monoMs } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { LotusChain } from '../../../../src/adapters/chain/lotus-chain.ts';
-import { signedMessageFromJson } from '../../../../src/codec/lotus-json.ts';
-import { signedMessageCid } from '../../../../src/codec/message.ts';
+import { signedMessageFromJson } from '../../../../src/codec/chain/lotus-json.ts';
+import { signedMessageCid } from '../../../../src/codec/chain/message.ts';
 import { cidText } from '../../../../src/domain/ids.ts';
 import { recordedResult } from '../../../support/lotus-replay.ts';
 import { memoryLog } from '../../../support/memory-log.ts';

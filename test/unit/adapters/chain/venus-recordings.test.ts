@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { LotusChain } from '../../../../src/adapters/chain/lotus-chain.ts';
-import { messageFromJson } from '../../../../src/codec/lotus-json.ts';
-import { decodeMinerRoots } from '../../../../src/codec/miner-state.ts';
+import { messageFromJson } from '../../../../src/codec/chain/lotus-json.ts';
+import { decodeMinerRoots } from '../../../../src/codec/chain/miner-state.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { actorId, attoFil, cidText, deadlineIndex, epoch } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';

@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { NativeChild } from '../../../../src/adapters/native/native-child.ts';
 import { SilenceWatch } from '../../../../src/adapters/native/silence-watch.ts';
 import { NativeVanillaSource, VANILLA_SILENCE_MS } from '../../../../src/adapters/native/vanilla-source.ts';
-import type { VanillaRequest } from '../../../../src/codec/vanilla.ts';
+import type { VanillaRequest } from '../../../../src/codec/mesh/vanilla.ts';
 import { actorId, hex32, monoMs, sectorNumber } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';

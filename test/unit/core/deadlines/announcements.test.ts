@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { Announcement } from '../../../../src/codec/announcement.ts';
-import { decodePayload, encodePayload } from '../../../../src/codec/envelope.ts';
-import { workItem } from '../../../../src/codec/work-id.ts';
+import type { Announcement } from '../../../../src/codec/mesh/announcement.ts';
+import { decodePayload, encodePayload } from '../../../../src/codec/mesh/envelope.ts';
+import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import type { ChainView } from '../../../../src/core/api.ts';
 import { ANNOUNCEMENT_SPAN_EPOCHS } from '../../../../src/core/deadlines/announcements.ts';
 import { isCancelled, LONE_ANNOUNCER_EPOCHS } from '../../../../src/core/deadlines/quorum.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { resultHash, workItem } from '../../../../src/codec/work-id.ts';
+import { resultHash, workItem } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { MANIFEST_FETCHES } from '../../../../src/core/deadlines/manifests.ts';
 import { addPartition } from '../../../../src/core/deadlines/partitions.ts';

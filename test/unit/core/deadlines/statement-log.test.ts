@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { challengeKey } from '../../../../src/codec/work-id.ts';
+import { challengeKey } from '../../../../src/codec/mesh/work-id.ts';
 import { isCancelled } from '../../../../src/core/deadlines/quorum.ts';
 import { ANNOUNCER_STATEMENTS } from '../../../../src/core/deadlines/statement-log.ts';
 import { buildDigest } from '../../../../src/core/sync/digest.ts';

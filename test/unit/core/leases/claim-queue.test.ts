@@ -1,7 +1,7 @@
 /** How many partitions a busy node queues, and which peers it counts on. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { workItem } from '../../../../src/codec/work-id.ts';
+import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import type { Partition } from '../../../../src/core/deadlines/index.ts';
 import { canProve } from '../../../../src/core/leases/capacity.ts';
 import { claimDelayMs, currentLoad } from '../../../../src/core/leases/index.ts';

@@ -1,8 +1,8 @@
 /** How a gather handles slow and stalled streams. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodePages } from '../../../../src/codec/holdings-page.ts';
-import { resultHash, workItem } from '../../../../src/codec/work-id.ts';
+import { encodePages } from '../../../../src/codec/mesh/holdings-page.ts';
+import { resultHash, workItem } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect, SectorFault } from '../../../../src/core/api.ts';
 import { GATHER_HOLDER_MS } from '../../../../src/core/leases/skip-sectors.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';

@@ -1,7 +1,7 @@
 /** When backup proofs start, and who runs them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Lease } from '../../../../src/codec/lease.ts';
+import type { Lease } from '../../../../src/codec/mesh/lease.ts';
 import { SPLIT_MS } from '../../../../src/core/leases/copies.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { actorId, epoch, hex32 } from '../../../../src/domain/ids.ts';

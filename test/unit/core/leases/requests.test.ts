@@ -8,8 +8,8 @@ import {
 	encodeUnreadable,
 	requestItem,
 	UNREADABLE_KEY,
-} from '../../../../src/codec/requests.ts';
-import { resultHash } from '../../../../src/codec/work-id.ts';
+} from '../../../../src/codec/mesh/requests.ts';
+import { resultHash } from '../../../../src/codec/mesh/work-id.ts';
 import { REQUEST_KEPT_MS } from '../../../../src/core/deadlines/requests.ts';
 import { REQUEST_HOLDER_MS } from '../../../../src/core/leases/request-reports.ts';
 import { FIRST_SYNC_MS } from '../../../../src/core/membership/identity.ts';

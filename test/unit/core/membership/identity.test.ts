@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { Envelope } from '../../../../src/codec/envelope.ts';
+import type { Envelope } from '../../../../src/codec/mesh/envelope.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { isNewer } from '../../../../src/core/membership/index.ts';
 import { createState, step } from '../../../../src/core/poster.ts';

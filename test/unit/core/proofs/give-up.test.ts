@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCbor } from '../../../../src/codec/cbor.ts';
-import { decodeGiveUp, encodeGiveUp } from '../../../../src/codec/give-up.ts';
+import { decodeGiveUp, encodeGiveUp } from '../../../../src/codec/mesh/give-up.ts';
 import { givenUp } from '../../../../src/core/sectors/index.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { epoch } from '../../../../src/domain/ids.ts';

@@ -1,8 +1,8 @@
 /** When a storage node objects to skips and retracts refusals. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { NodeRecord } from '../../../../src/codec/record.ts';
-import { resultHash } from '../../../../src/codec/work-id.ts';
+import type { NodeRecord } from '../../../../src/codec/mesh/record.ts';
+import { resultHash } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { epoch, type SectorNumber, sectorNumber, type WorkId } from '../../../../src/domain/ids.ts';

@@ -1,7 +1,7 @@
 /** How long a prover republishes its result. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { resultHash, workItem } from '../../../../src/codec/work-id.ts';
+import { resultHash, workItem } from '../../../../src/codec/mesh/work-id.ts';
 import { MAX_OFFERS, OFFER_MS } from '../../../../src/core/proofs/replication.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';

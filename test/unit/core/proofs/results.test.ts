@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { resultHash } from '../../../../src/codec/work-id.ts';
+import { resultHash } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { compareResults } from '../../../../src/core/proofs/results.ts';
 import { buildDigest } from '../../../../src/core/sync/digest.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { resultHash } from '../../../../src/codec/work-id.ts';
+import { resultHash } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { backedSkips } from '../../../../src/core/proofs/index.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { sealEnvelope } from '../../../../src/codec/envelope.ts';
+import { sealEnvelope } from '../../../../src/codec/mesh/envelope.ts';
 import { Packer, putSnapshot, Unpacker } from '../../../../src/core/recording/index.ts';
 import { SortedMap } from '../../../../src/core/runtime/index.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';

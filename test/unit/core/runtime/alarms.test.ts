@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { workItem } from '../../../../src/codec/work-id.ts';
+import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import { raisePartitionAlarm } from '../../../../src/core/deadlines/index.ts';
 import { clearAlarm, raiseAlarm } from '../../../../src/core/runtime/index.ts';
 import { attoFil, epoch, hex32, partitionIndex } from '../../../../src/domain/ids.ts';

@@ -1,7 +1,7 @@
 /** Restoring the state after a crash. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { resultHash } from '../../../../src/codec/work-id.ts';
+import { resultHash } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { createState, type State, step } from '../../../../src/core/poster.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';

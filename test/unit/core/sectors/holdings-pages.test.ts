@@ -1,9 +1,9 @@
 /** Paged holdings, and the extension statements that carry them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeEnvelope, type Envelope } from '../../../../src/codec/envelope.ts';
-import { PAGE_SECTORS } from '../../../../src/codec/holdings-page.ts';
-import { decodeDigest, decodePull, encodeDigest, encodePull } from '../../../../src/codec/sync.ts';
+import { decodeEnvelope, type Envelope } from '../../../../src/codec/mesh/envelope.ts';
+import { PAGE_SECTORS } from '../../../../src/codec/mesh/holdings-page.ts';
+import { decodeDigest, decodePull, encodeDigest, encodePull } from '../../../../src/codec/mesh/sync.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { decodeSnapshot, encodeSnapshot } from '../../../../src/core/recording/snapshot.ts';
 import { holdingsOf } from '../../../../src/core/sectors/index.ts';

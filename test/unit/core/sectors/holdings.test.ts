@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { workItem } from '../../../../src/codec/work-id.ts';
+import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import type { SectorFault } from '../../../../src/core/api.ts';
 import { holdingsOf } from '../../../../src/core/sectors/index.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCbor } from '../../../../src/codec/cbor.ts';
-import type { ProofEstimate } from '../../../../src/codec/record.ts';
+import type { ProofEstimate } from '../../../../src/codec/mesh/record.ts';
 import type { Effect, SlotFilter, SlotOut } from '../../../../src/core/api.ts';
 import type { Partition } from '../../../../src/core/deadlines/index.ts';
 import { retire } from '../../../../src/core/deadlines/retention.ts';

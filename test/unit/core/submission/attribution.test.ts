@@ -1,9 +1,9 @@
 /** Messages that a peer attributes to the wrong work id. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { EnvelopeBody } from '../../../../src/codec/envelope.ts';
-import { submissionOf } from '../../../../src/codec/submission.ts';
-import { workItem } from '../../../../src/codec/work-id.ts';
+import type { EnvelopeBody } from '../../../../src/codec/mesh/envelope.ts';
+import { submissionOf } from '../../../../src/codec/mesh/submission.ts';
+import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import type { Event } from '../../../../src/core/api.ts';
 import { step } from '../../../../src/core/poster.ts';
 import { isAccepted, type Message } from '../../../../src/core/submission/index.ts';

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeCbor, encodeCbor } from '../../../../src/codec/cbor.ts';
-import { encodeMeshBitfield } from '../../../../src/codec/rle-plus.ts';
-import { submissionExtension } from '../../../../src/codec/submission.ts';
+import { encodeMeshBitfield } from '../../../../src/codec/chain/rle-plus.ts';
+import { submissionExtension } from '../../../../src/codec/mesh/submission.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { DUE_CHALLENGE, published } from '../../../support/core.ts';
 import {

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { recoveryItem } from '../../../../src/codec/recovery.ts';
+import { recoveryItem } from '../../../../src/codec/mesh/recovery.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { adviceOf } from '../../../../src/domain/setup.ts';

@@ -1,10 +1,10 @@
 /** When a partition counts as missed. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { minerAddress } from '../../../../src/codec/address.ts';
-import { encodeMinerCall } from '../../../../src/codec/miner-params.ts';
-import { type Submission, submissionOf } from '../../../../src/codec/submission.ts';
-import { workItem } from '../../../../src/codec/work-id.ts';
+import { minerAddress } from '../../../../src/codec/chain/address.ts';
+import { encodeMinerCall } from '../../../../src/codec/chain/miner-params.ts';
+import { type Submission, submissionOf } from '../../../../src/codec/mesh/submission.ts';
+import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect, Event } from '../../../../src/core/api.ts';
 import { view } from '../../../../src/core/views/view.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';

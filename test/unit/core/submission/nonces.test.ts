@@ -1,8 +1,8 @@
 /** Nonce allocation, nonce gaps and replace-by-fee. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Submission } from '../../../../src/codec/submission.ts';
-import { shortHash } from '../../../../src/codec/work-id.ts';
+import type { Submission } from '../../../../src/codec/mesh/submission.ts';
+import { shortHash } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect, EffectOf, PoolMessage } from '../../../../src/core/api.ts';
 import { leastPremiumAt } from '../../../../src/core/submission/fee-policy.ts';
 import { buildRecord } from '../../../../src/core/sync/heartbeat.ts';

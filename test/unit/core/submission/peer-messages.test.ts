@@ -1,8 +1,8 @@
 /** Which messages from peers are accepted. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { blsAddress, minerAddress } from '../../../../src/codec/address.ts';
-import type { Submission } from '../../../../src/codec/submission.ts';
+import { blsAddress, minerAddress } from '../../../../src/codec/chain/address.ts';
+import type { Submission } from '../../../../src/codec/mesh/submission.ts';
 import type { Effect, PoolMessage } from '../../../../src/core/api.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { actorId, attoFil, type CidText, deadlineIndex, epoch, hex32 } from '../../../../src/domain/ids.ts';

@@ -1,11 +1,11 @@
 /** The waits around a sender change that no story covers, and the turns of submitters without the key. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { blsAddress } from '../../../../src/codec/address.ts';
 import { encodeCbor } from '../../../../src/codec/cbor.ts';
-import { encodeMinerCall } from '../../../../src/codec/miner-params.ts';
-import { recoveryExtension, recoveryItem } from '../../../../src/codec/recovery.ts';
-import { submissionOf } from '../../../../src/codec/submission.ts';
+import { blsAddress } from '../../../../src/codec/chain/address.ts';
+import { encodeMinerCall } from '../../../../src/codec/chain/miner-params.ts';
+import { recoveryExtension, recoveryItem } from '../../../../src/codec/mesh/recovery.ts';
+import { submissionOf } from '../../../../src/codec/mesh/submission.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { DUE_CHALLENGE as challenge, idleRecord, MINER } from '../../../support/core.ts';

@@ -1,8 +1,8 @@
 /** When a submitter signs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Submission } from '../../../../src/codec/submission.ts';
-import { resultHash } from '../../../../src/codec/work-id.ts';
+import type { Submission } from '../../../../src/codec/mesh/submission.ts';
+import { resultHash } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect, EffectOf } from '../../../../src/core/api.ts';
 import type { Partition } from '../../../../src/core/deadlines/index.ts';
 import { retire } from '../../../../src/core/deadlines/retention.ts';

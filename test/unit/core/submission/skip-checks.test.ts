@@ -1,8 +1,8 @@
 /** A submitter requests skipped sectors from their holders before it signs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Result } from '../../../../src/codec/result.ts';
-import { resultHash, workItem } from '../../../../src/codec/work-id.ts';
+import type { Result } from '../../../../src/codec/mesh/result.ts';
+import { resultHash, workItem } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect, EffectOf } from '../../../../src/core/api.ts';
 import { senderOf } from '../../../../src/core/membership/index.ts';
 import { objectedSectors, ownObjections } from '../../../../src/core/proofs/index.ts';

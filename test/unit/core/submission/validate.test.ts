@@ -1,8 +1,8 @@
 /** Forged messages, mpool nonces and reorgs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Envelope } from '../../../../src/codec/envelope.ts';
-import { type Submission, submissionOf } from '../../../../src/codec/submission.ts';
+import type { Envelope } from '../../../../src/codec/mesh/envelope.ts';
+import { type Submission, submissionOf } from '../../../../src/codec/mesh/submission.ts';
 import type { Effect, Event } from '../../../../src/core/api.ts';
 import type { Partition } from '../../../../src/core/deadlines/index.ts';
 import { type State, step } from '../../../../src/core/poster.ts';

@@ -1,7 +1,7 @@
 /** Messages signed in a previous run that peers may not know. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { shortHash } from '../../../../src/codec/work-id.ts';
+import { shortHash } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { buildDigest } from '../../../../src/core/sync/digest.ts';
 import { attoFil } from '../../../../src/domain/ids.ts';

@@ -1,8 +1,8 @@
 /** What anti-entropy pulls, and from whom. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Statement } from '../../../../src/codec/envelope.ts';
-import { type Digest, encodePull, type Pull } from '../../../../src/codec/sync.ts';
+import type { Statement } from '../../../../src/codec/mesh/envelope.ts';
+import { type Digest, encodePull, type Pull } from '../../../../src/codec/mesh/sync.ts';
 import type { Effect, EffectOf, Event } from '../../../../src/core/api.ts';
 import { createState, type State, step } from '../../../../src/core/poster.ts';
 import { resultsOf } from '../../../../src/core/proofs/index.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import type { Envelope } from '../../../../src/codec/envelope.ts';
+import type { Envelope } from '../../../../src/codec/mesh/envelope.ts';
 import type { Event } from '../../../../src/core/api.ts';
 import { contenders } from '../../../../src/core/leases/index.ts';
 import { createState, type State, step } from '../../../../src/core/poster.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { decodePayload, encodePayload } from '../../../../src/codec/envelope.ts';
-import { workItem } from '../../../../src/codec/work-id.ts';
+import { decodePayload, encodePayload } from '../../../../src/codec/mesh/envelope.ts';
+import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import { view } from '../../../../src/core/poster.ts';
 import { HEADS_LONG } from '../../../../src/core/runtime/epoch-clock.ts';
 import { currentEpoch, longEpochMs } from '../../../../src/core/runtime/index.ts';

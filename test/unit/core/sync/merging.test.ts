@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { minerAddress } from '../../../../src/codec/address.ts';
-import { BODY_KINDS, type Envelope, type EnvelopeBody, sealEnvelope } from '../../../../src/codec/envelope.ts';
-import { encodeMinerCall } from '../../../../src/codec/miner-params.ts';
-import { submissionOf } from '../../../../src/codec/submission.ts';
-import { workItem } from '../../../../src/codec/work-id.ts';
+import { minerAddress } from '../../../../src/codec/chain/address.ts';
+import { encodeMinerCall } from '../../../../src/codec/chain/miner-params.ts';
+import { BODY_KINDS, type Envelope, type EnvelopeBody, sealEnvelope } from '../../../../src/codec/mesh/envelope.ts';
+import { submissionOf } from '../../../../src/codec/mesh/submission.ts';
+import { workItem } from '../../../../src/codec/mesh/work-id.ts';
 import type { Effect } from '../../../../src/core/api.ts';
 import { isCancelled } from '../../../../src/core/deadlines/quorum.ts';
 import { contenders } from '../../../../src/core/leases/index.ts';

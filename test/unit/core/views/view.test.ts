@@ -1,9 +1,9 @@
 /** The content and cost of views. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { minerAddress } from '../../../../src/codec/address.ts';
-import { encodeMinerCall } from '../../../../src/codec/miner-params.ts';
-import { submissionOf } from '../../../../src/codec/submission.ts';
+import { minerAddress } from '../../../../src/codec/chain/address.ts';
+import { encodeMinerCall } from '../../../../src/codec/chain/miner-params.ts';
+import { submissionOf } from '../../../../src/codec/mesh/submission.ts';
 import { resultsOf } from '../../../../src/core/proofs/index.ts';
 import { addMessage } from '../../../../src/core/submission/messages.ts';
 import { view } from '../../../../src/core/views/view.ts';

@@ -1,5 +1,5 @@
 /** Checks that a caller can pay for its next proof. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../core/api.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
 import type { TipSetKey } from '../../../../domain/chain.ts';

@@ -1,5 +1,5 @@
 /** Follows the open deadline of each miner whose proofs another system sends first, from its requests to its messages. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView, ChallengeView } from '../../../../core/api.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
 import type { TipSet } from '../../../../domain/chain.ts';

@@ -1,5 +1,5 @@
 /** Finds the program that proves a miner. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Caller as Kind } from '../../../../compat/adapter-list.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';

@@ -1,5 +1,5 @@
 /** Says where a caller's proof of the open deadline has stopped, and whether it has stopped for too long. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { filText, marketPrice, priceText, roundUp } from '../../../../domain/fees.ts';
 import type { Message } from '../../../../domain/message.ts';

@@ -1,6 +1,6 @@
 /** Which partitions a caller has requested. Requests reach every member, with their randomness and their sectors. */
-import { requestItem } from '../../../../codec/requests.ts';
-import { workItem } from '../../../../codec/work-id.ts';
+import { requestItem } from '../../../../codec/mesh/requests.ts';
+import { workItem } from '../../../../codec/mesh/work-id.ts';
 import type { CoreReader } from '../../../../core/reader.ts';
 import type { Bitfield } from '../../../../domain/bitfield.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';

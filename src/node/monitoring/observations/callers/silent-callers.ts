@@ -1,7 +1,7 @@
 /** The miners whose caller requests no proofs. A miss, a new deadline or a restart of this node repairs nothing. */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import { CALLERS as KINDS } from '../../../../compat/adapter-list.ts';
 import type { ChallengeView } from '../../../../core/api.ts';
 import type { Facts } from '../../../../domain/alarms.ts';

@@ -1,6 +1,6 @@
 /** Turns what this node observes into past events, and remembers the names of members that leave the roster. */
 import { z } from 'zod';
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { CoreReader } from '../../../../core/reader.ts';
 import type { WorkId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';

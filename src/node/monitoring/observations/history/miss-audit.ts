@@ -5,7 +5,7 @@
 
 import { hash } from 'node:crypto';
 import { z } from 'zod';
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { CoreReader } from '../../../../core/reader.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
 import type { TipSet } from '../../../../domain/chain.ts';

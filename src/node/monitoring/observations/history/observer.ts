@@ -1,5 +1,5 @@
 /** Turns what this node's core knows about partitions into history rows. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { CoreReader, Outcome, PartitionView } from '../../../../core/reader.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import type { NodeId, WorkId } from '../../../../domain/ids.ts';

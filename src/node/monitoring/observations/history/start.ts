@@ -2,7 +2,7 @@
 import { ReadableStream as NodeStream } from 'node:stream/web';
 import type { Context } from 'hono';
 import { z } from 'zod';
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import type { NodeId, WorkId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';

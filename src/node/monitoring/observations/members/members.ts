@@ -1,5 +1,5 @@
 /** Combines the roster, the heartbeats and the profiles into one description of each member. */
-import type { NodeRecord } from '../../../../codec/record.ts';
+import type { NodeRecord } from '../../../../codec/mesh/record.ts';
 import { rendezvousOrder } from '../../../../core/reader.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import { expected } from '../../../../domain/errors.ts';

@@ -1,5 +1,5 @@
 /** The setup that a fix must fit. Each member publishes its own in its profile. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Caller } from '../../../../compat/adapter-list.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { FULL_NODE_PROGRAMS, PATH_LISTS, type PathList, type Setup, type Tool } from '../../../../domain/setup.ts';

@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { raceSignal } from 'race-signal';
 import { checkParameterLayout, inspectParameterFile } from '../../../../adapters/params/inspect.ts';
-import { sha256Hex } from '../../../../codec/work-id.ts';
+import { sha256Hex } from '../../../../codec/mesh/work-id.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { expected, hasCode, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { actorId, type Hex32, sectorNumber } from '../../../../domain/ids.ts';

@@ -1,6 +1,6 @@
 /** Runs the steps that are due, raises the alarms of confirmed failures, and publishes the evidence. */
 
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { CoreReader } from '../../../../core/reader.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';

@@ -1,5 +1,5 @@
 /** Finds sectors of each storage node, with their commitments, for a prover to fetch. */
-import type { CommittedSector } from '../../../../codec/manifest.ts';
+import type { CommittedSector } from '../../../../codec/mesh/manifest.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, deadlineIndex, hex32, type NodeId, sectorNumber } from '../../../../domain/ids.ts';

@@ -1,7 +1,7 @@
 /** A prover fetches and checks a few sectors of each storage node, with fresh challenges. */
 
-import { minerAddress } from '../../../../codec/address.ts';
-import { SECTOR_FAILURES, type VanillaRequest } from '../../../../codec/vanilla.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import { SECTOR_FAILURES, type VanillaRequest } from '../../../../codec/mesh/vanilla.ts';
 import type { SectorFault } from '../../../../core/api.ts';
 import type { MemberView } from '../../../../core/reader.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';

@@ -1,5 +1,5 @@
 /** Rehearses that this submitter could sign and pay for each of its miners now. It sends nothing. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView, PoolMessage } from '../../../../core/api.ts';
 import type { TipSet } from '../../../../domain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';

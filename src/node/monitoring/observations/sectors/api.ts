@@ -1,7 +1,7 @@
 /** What the rest of the node can learn about miners' sectors: their state on chain, their copies and their health. */
 
 import { z } from 'zod';
-import type { SectorFailure } from '../../../../codec/vanilla.ts';
+import type { SectorFailure } from '../../../../codec/mesh/vanilla.ts';
 import type { Bitfield } from '../../../../domain/bitfield.ts';
 import type { DeadlineInfo, MinerInfo, PartitionState, TipSet } from '../../../../domain/chain.ts';
 import type { ActorId, Hex32 } from '../../../../domain/ids.ts';

@@ -1,5 +1,5 @@
 /** Challenges sectors on every storage node that lists them. Each node's worker verifies its proofs against comm_r. */
-import type { SectorChallenge, VanillaRequest } from '../../../../codec/vanilla.ts';
+import type { SectorChallenge, VanillaRequest } from '../../../../codec/mesh/vanilla.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
 import { type Hex32, hex32 } from '../../../../domain/ids.ts';

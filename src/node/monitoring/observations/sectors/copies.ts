@@ -1,5 +1,5 @@
 /** Combines the inventories of all storage nodes for one miner, one page of sector numbers at a time. */
-import { PAGE_SECTORS } from '../../../../codec/holdings-page.ts';
+import { PAGE_SECTORS } from '../../../../codec/mesh/holdings-page.ts';
 import type { NodeId } from '../../../../domain/ids.ts';
 import type { Queries } from '../../../base/messaging/queries.ts';
 import { forEachRun, pageOf, pageRange } from '../../../proving/storage/pages.ts';

@@ -1,6 +1,6 @@
 /** Compares a miner's live sectors with their copies. Yields to the event loop after each page of sector numbers. */
 
-import { PAGE_SECTORS } from '../../../../codec/holdings-page.ts';
+import { PAGE_SECTORS } from '../../../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../../domain/chain.ts';
 import { limits } from '../../../../domain/limits.ts';

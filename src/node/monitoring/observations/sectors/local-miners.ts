@@ -1,5 +1,5 @@
 /** The chain node's side: watches the miners that it follows, and answers the other members' queries about them. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';

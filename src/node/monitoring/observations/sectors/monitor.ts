@@ -1,7 +1,7 @@
 /** Gives every node the miners' summaries, alarms and metrics, from its own full node or else from a chain node. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import { ALARMS, CODES, type Facts } from '../../../../domain/alarms.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';

@@ -1,6 +1,6 @@
 /** The reports behind `deadlines`, `faults`, `check` and `sectors`. They work on any node. */
 
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../../domain/chain.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';

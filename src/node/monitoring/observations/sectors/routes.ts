@@ -3,7 +3,7 @@
 import type { Context } from 'hono';
 import { stream } from 'hono/streaming';
 import { z } from 'zod';
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, actorId, deadlineIndex } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';

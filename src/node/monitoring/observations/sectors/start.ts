@@ -1,5 +1,5 @@
 /** Starts the early warning: the health monitor, and its parts on storage nodes and chain nodes. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import { CALLERS } from '../../../../compat/adapter-list.ts';
 import type { MemberView } from '../../../../core/reader.ts';
 import { expected } from '../../../../domain/errors.ts';

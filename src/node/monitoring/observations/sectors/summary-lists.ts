@@ -2,7 +2,7 @@
  * A summary's deadlines and paths are nearly all of its size, and they rarely change. Every member polls every miner, so
  * a chain node sends each list only to a member that lacks it.
  */
-import { textHash } from '../../../../codec/work-id.ts';
+import { textHash } from '../../../../codec/mesh/work-id.ts';
 import type { ResponseOf } from '../../../base/messaging/fields.ts';
 import type { MINER } from './wire.ts';
 

@@ -1,5 +1,5 @@
 /** Reduces a miner's state and coverage to counts. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import { SECTOR_SETS } from '../../../../domain/chain.ts';
 import type { Coverage, DeadlineSummary, MinerState, MinerSummary } from './api.ts';
 import type { CoverageReport } from './coverage.ts';

@@ -1,6 +1,6 @@
 /** Finds the sectors that the mesh can read, but that the other system will skip because it looks for them elsewhere. */
 
-import { PAGE_SECTORS } from '../../../../codec/holdings-page.ts';
+import { PAGE_SECTORS } from '../../../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';

@@ -1,5 +1,5 @@
 /** The state of each component on one miner's path. The verdict and the plans both read it, so they cannot disagree. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Caller as CallerKind } from '../../../../compat/adapter-list.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Component } from '../../../../domain/path.ts';

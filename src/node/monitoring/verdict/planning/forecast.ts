@@ -1,5 +1,5 @@
 /** Lays out the coming deadlines of all miners, and finds what would go wrong with a given set of members. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';

@@ -1,5 +1,5 @@
 /** `plan`: whether each deadline of the next proving period fits. */
-import { minerAddress } from '../../../../codec/address.ts';
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
 import { isUnfollowed, type Situation } from '../path/situation.ts';

@@ -1,8 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
-import { decodeEnvelope, type Envelope, sealEnvelope } from '../../../../../src/codec/envelope.ts';
-import { type Digest, encodeDigest, encodePull, encodePullAnswer, type Pull } from '../../../../../src/codec/sync.ts';
+import { decodeEnvelope, type Envelope, sealEnvelope } from '../../../../../src/codec/mesh/envelope.ts';
+import {
+	type Digest,
+	encodeDigest,
+	encodePull,
+	encodePullAnswer,
+	type Pull,
+} from '../../../../../src/codec/mesh/sync.ts';
 import type { Event, EventOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';

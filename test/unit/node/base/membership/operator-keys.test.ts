@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
-import { keyChangeSigningBytes, sealRoster } from '../../../../../src/codec/roster.ts';
+import { keyChangeSigningBytes, sealRoster } from '../../../../../src/codec/mesh/roster.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { operatorKeys, withOperatorKey, withoutOperatorKey } from '../../../../../src/node/base/home/operator-keys.ts';
 import { supersedes, verifyRoster } from '../../../../../src/node/base/membership/roster-file.ts';

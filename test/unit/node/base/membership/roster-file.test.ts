@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import fc from 'fast-check';
 import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
-import { secpAddress } from '../../../../../src/codec/address.ts';
+import { secpAddress } from '../../../../../src/codec/chain/address.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, nodeId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { workItem } from '../../../../../src/codec/work-id.ts';
+import { workItem } from '../../../../../src/codec/mesh/work-id.ts';
 import type { Decision } from '../../../../../src/core/api.ts';
 import { hex32, partitionIndex } from '../../../../../src/domain/ids.ts';
 import { EventHub } from '../../../../../src/node/base/runtime/event-hub.ts';

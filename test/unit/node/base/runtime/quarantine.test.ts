@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { sha256Hex } from '../../../../../src/codec/work-id.ts';
+import { sha256Hex } from '../../../../../src/codec/mesh/work-id.ts';
 import type { Event } from '../../../../../src/core/api.ts';
 import { epoch } from '../../../../../src/domain/ids.ts';
 import { MAX_QUARANTINED, Quarantine } from '../../../../../src/node/base/runtime/quarantine.ts';

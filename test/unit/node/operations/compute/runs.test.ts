@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { challengeKey } from '../../../../../src/codec/work-id.ts';
+import { challengeKey } from '../../../../../src/codec/mesh/work-id.ts';
 import { isPosterError, PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, deadlineIndex, epoch, hex32, monoMs, partitionIndex } from '../../../../../src/domain/ids.ts';
 import { type Challenge, challengeKeyOf } from '../../../../../src/domain/work.ts';

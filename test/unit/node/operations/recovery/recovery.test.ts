@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
 import { renderRecoveries } from '../../../../../src/cli/render/recover.ts';
-import { encodeDeclarations } from '../../../../../src/codec/miner-params.ts';
+import { encodeDeclarations } from '../../../../../src/codec/chain/miner-params.ts';
 import { CoreReader } from '../../../../../src/core/reader.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';

@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { PAGE_SECTORS } from '../../../../../src/codec/holdings-page.ts';
+import { PAGE_SECTORS } from '../../../../../src/codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { P_AUX_BATCH_SECTORS, PAuxKeeper } from '../../../../../src/node/operations/repair/p-aux-keeper.ts';
 import { PAuxStore } from '../../../../../src/node/operations/repair/p-aux-store.ts';

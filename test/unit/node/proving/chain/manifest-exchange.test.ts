@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { encodeManifest, manifestRoot } from '../../../../../src/codec/manifest.ts';
+import { encodeManifest, manifestRoot } from '../../../../../src/codec/mesh/manifest.ts';
 import type { EventOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { type Hex32, hex32, type NodeId, nodeId } from '../../../../../src/domain/ids.ts';

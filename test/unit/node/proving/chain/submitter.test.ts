@@ -1,7 +1,7 @@
 /** The chain reads before a message is signed and after it lands. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { secpAddress } from '../../../../../src/codec/address.ts';
+import { secpAddress } from '../../../../../src/codec/chain/address.ts';
 import type { Event, EventOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import type { TipSetKey } from '../../../../../src/domain/chain.ts';

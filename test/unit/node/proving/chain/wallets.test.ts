@@ -5,7 +5,7 @@ import { chmod, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { minerAddress } from '../../../../../src/codec/address.ts';
+import { minerAddress } from '../../../../../src/codec/chain/address.ts';
 import type { Event } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { isPosterError, type PosterError } from '../../../../../src/domain/errors.ts';

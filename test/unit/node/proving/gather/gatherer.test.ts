@@ -4,13 +4,13 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import type { Manifest } from '../../../../../src/codec/manifest.ts';
+import type { Manifest } from '../../../../../src/codec/mesh/manifest.ts';
 import {
 	encodeVanillaEnd,
 	encodeVanillaRecord,
 	VANILLA_PROTOCOL,
 	type VanillaRecord,
-} from '../../../../../src/codec/vanilla-wire.ts';
+} from '../../../../../src/codec/mesh/vanilla-wire.ts';
 import type { GatherShare } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';

@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { encodeVanillaEnd, encodeVanillaRecord, VANILLA_PROTOCOL } from '../../../../../src/codec/vanilla-wire.ts';
+import { encodeVanillaEnd, encodeVanillaRecord, VANILLA_PROTOCOL } from '../../../../../src/codec/mesh/vanilla-wire.ts';
 import type { EventOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
-import { encodeManifest, manifestRoot } from '../../../../../src/codec/manifest.ts';
+import { encodeManifest, manifestRoot } from '../../../../../src/codec/mesh/manifest.ts';
 import {
 	decodeOpenRequests,
 	decodeTimeLeft,
 	encodeUnreadable,
 	OPEN_REQUESTS_KEY,
 	TIME_LEFT_KEY,
-} from '../../../../../src/codec/requests.ts';
-import { resultHash } from '../../../../../src/codec/work-id.ts';
+} from '../../../../../src/codec/mesh/requests.ts';
+import { resultHash } from '../../../../../src/codec/mesh/work-id.ts';
 import { CoreReader } from '../../../../../src/core/reader.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../../src/domain/limits.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Manifest } from '../../../../../src/codec/manifest.ts';
+import type { Manifest } from '../../../../../src/codec/mesh/manifest.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import type { Hex32 } from '../../../../../src/domain/ids.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { SectorChallenge } from '../../../../../src/codec/vanilla.ts';
+import type { SectorChallenge } from '../../../../../src/codec/mesh/vanilla.ts';
 import { type SectorNumber, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { challengeGroup, readOf, sectorKey } from '../../../../../src/node/proving/storage/prefetch-plan.ts';

@@ -1,8 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Manifest } from '../../../../../src/codec/manifest.ts';
-import type { VanillaRequest } from '../../../../../src/codec/vanilla.ts';
-import { encodeVanillaRequest, VANILLA_PROTOCOL, type VanillaRecord } from '../../../../../src/codec/vanilla-wire.ts';
+import type { Manifest } from '../../../../../src/codec/mesh/manifest.ts';
+import type { VanillaRequest } from '../../../../../src/codec/mesh/vanilla.ts';
+import {
+	encodeVanillaRequest,
+	VANILLA_PROTOCOL,
+	type VanillaRecord,
+} from '../../../../../src/codec/mesh/vanilla-wire.ts';
 import type { Effect, EventOf } from '../../../../../src/core/api.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { hex32, nodeId, type SectorNumber, sectorNumber } from '../../../../../src/domain/ids.ts';

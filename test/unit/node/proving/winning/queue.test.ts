@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as yieldToLoop } from 'node:timers/promises';
 import { decodeCbor } from '../../../../../src/codec/cbor.ts';
-import { encodeWinningRequest, WINNING_PROTOCOL_1 } from '../../../../../src/codec/winning-wire.ts';
+import { encodeWinningRequest, WINNING_PROTOCOL_1 } from '../../../../../src/codec/mesh/winning-wire.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';

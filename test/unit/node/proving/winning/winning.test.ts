@@ -12,7 +12,7 @@ import {
 	encodeWinningRequest,
 	WINNING_PROTOCOL,
 	type WinningChallenge,
-} from '../../../../../src/codec/winning-wire.ts';
+} from '../../../../../src/codec/mesh/winning-wire.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, hex32, type NodeId, nodeId, sectorNumber } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';

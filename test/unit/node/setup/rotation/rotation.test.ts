@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
-import { meshKeyId } from '../../../../../src/codec/mesh-key.ts';
+import { meshKeyId } from '../../../../../src/codec/mesh/mesh-key.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { createHome, openHome } from '../../../../../src/node/base/home/home.ts';
 import { readCurrentKey, saveMeshKey } from '../../../../../src/node/base/home/mesh-key.ts';

@@ -3,7 +3,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { addressBytes, addressText, parseAddress } from '../../../../../src/codec/address.ts';
+import { addressBytes, addressText, parseAddress } from '../../../../../src/codec/chain/address.ts';
 import { toHex } from '../../../../../src/codec/hex.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { loadConfig } from '../../../../../src/node/base/config/config.ts';

@@ -1,6 +1,6 @@
 /** Checks the full node of a lotus-miner, which may be another than the mesh's. */
 import { z } from 'zod';
-import { actorIdOfAddress } from '../../../../../codec/address.ts';
+import { actorIdOfAddress } from '../../../../../codec/chain/address.ts';
 import type { RpcClient } from '../../../../../compat/rpc-client.ts';
 import { expected, isPosterError } from '../../../../../domain/errors.ts';
 import { limits } from '../../../../../domain/limits.ts';

@@ -1,7 +1,7 @@
 /** Statements with which chain nodes announce and withdraw due partitions. */
-import type { PartitionIndex } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
-import type { DuePartition } from '../domain/work.ts';
+import type { PartitionIndex } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { DuePartition } from '../../domain/work.ts';
 import * as wire from './wire.ts';
 import { CHALLENGE } from './work-id.ts';
 

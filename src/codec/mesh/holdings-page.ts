@@ -3,7 +3,7 @@
  * is a bitmap of 8 KiB or, if that is shorter, an ascending array of little-endian u16 offsets. Unlike RLE+, both forms
  * can be queried without decoding, so a page costs no memory beyond its bytes.
  */
-import { Bitfield } from '../domain/bitfield.ts';
+import { Bitfield } from '../../domain/bitfield.ts';
 
 export const PAGE_SECTORS = 65_536;
 const BITMAP_BYTES = PAGE_SECTORS / 8;

@@ -3,8 +3,8 @@
  * Source: go-state-types `builtin/v18/miner/miner_types.go` (tuples in field order).
  */
 import { hexToBytes } from '@noble/hashes/utils.js';
-import type { Bitfield } from '../domain/bitfield.ts';
-import { PosterError } from '../domain/errors.ts';
+import type { Bitfield } from '../../domain/bitfield.ts';
+import { PosterError } from '../../domain/errors.ts';
 import {
 	type DeadlineIndex,
 	deadlineIndex,
@@ -13,12 +13,12 @@ import {
 	hex32,
 	type PartitionIndex,
 	partitionIndex,
-} from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
-import type { MinerCall, PostParams, SectorDeclaration } from '../domain/message.ts';
-import type { PoStProofType } from '../domain/proof.ts';
-import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from './cbor.ts';
-import { toHex } from './hex.ts';
+} from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { MinerCall, PostParams, SectorDeclaration } from '../../domain/message.ts';
+import type { PoStProofType } from '../../domain/proof.ts';
+import { cborBytes, cborInteger, cborList, cborTuple, decodeCbor, encodeCbor } from '../cbor.ts';
+import { toHex } from '../hex.ts';
 import { decodeBitfield, decodeEitherBitfield, encodeBitfield } from './rle-plus.ts';
 
 /** Size of one proof entry in SubmitWindowedPoSt. The chain accepts at most 192 bytes for each of 3 partitions. */

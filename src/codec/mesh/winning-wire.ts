@@ -2,9 +2,9 @@
  * `/poster/winning/2` carries WinningPoSt requests between members. Version 1 has neither the storage path nor the
  * number of proofs ahead.
  */
-import { PosterError } from '../domain/errors.ts';
-import { limits } from '../domain/limits.ts';
-import { PROOF_BYTES, proofShape } from '../domain/proof.ts';
+import { PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import { PROOF_BYTES, proofShape } from '../../domain/proof.ts';
 import { SECTOR_FIELDS } from './manifest.ts';
 import * as wire from './wire.ts';
 

@@ -6,9 +6,9 @@ import { blake2b } from '@noble/hashes/blake2.js';
 import { hexToBytes } from '@noble/hashes/utils.js';
 import { CID } from 'multiformats/cid';
 import { create as createDigest } from 'multiformats/hashes/digest';
-import { PosterError } from '../domain/errors.ts';
-import { type CidText, cidText, type Hex32, hex32 } from '../domain/ids.ts';
-import { toHex } from './hex.ts';
+import { PosterError } from '../../domain/errors.ts';
+import { type CidText, cidText, type Hex32, hex32 } from '../../domain/ids.ts';
+import { toHex } from '../hex.ts';
 
 const DAG_CBOR = 0x71;
 const BLAKE2B_256 = 0xb220;

@@ -1,6 +1,6 @@
 /** The secret that the members of a mesh share, and its public id. */
-import type { Hex32 } from '../domain/ids.ts';
-import { toHex } from './hex.ts';
+import type { Hex32 } from '../../domain/ids.ts';
+import { toHex } from '../hex.ts';
 import { textHash } from './work-id.ts';
 
 export const MESH_KEY_BYTES = 32;

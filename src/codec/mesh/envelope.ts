@@ -3,9 +3,9 @@
  * The receiver must check the network, membership, quota and signature.
  */
 import { utf8ToBytes } from '@noble/hashes/utils.js';
-import { limits } from '../domain/limits.ts';
+import { limits } from '../../domain/limits.ts';
+import { encodeCbor } from '../cbor.ts';
 import { ANNOUNCEMENT, TOMBSTONE } from './announcement.ts';
-import { encodeCbor } from './cbor.ts';
 import { EXTENSION } from './extension.ts';
 import { RECORD } from './record.ts';
 import { HOLDINGS, REFUSAL, RESULT } from './result.ts';

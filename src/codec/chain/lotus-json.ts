@@ -2,12 +2,10 @@
  * Lotus JSON for messages and scalars. A CID is `{"/": text}`, bytes are base64, token amounts are decimal strings and
  * a tipset key is a list of CIDs. Malformed input throws `bad-json` with its path.
  */
-import type { TipSetKey } from '../domain/chain.ts';
-import { type AttoFil, attoFil, type CidText, type Hex32, hex32 } from '../domain/ids.ts';
-import type { Gas, IncludedMessage, Message, SignedMessage } from '../domain/message.ts';
-import { normalizeAddress } from './address.ts';
-import { normalizeCid } from './cid.ts';
-import { toHex } from './hex.ts';
+import type { TipSetKey } from '../../domain/chain.ts';
+import { type AttoFil, attoFil, type CidText, type Hex32, hex32 } from '../../domain/ids.ts';
+import type { Gas, IncludedMessage, Message, SignedMessage } from '../../domain/message.ts';
+import { toHex } from '../hex.ts';
 import {
 	badJson,
 	type JsonObject,
@@ -18,7 +16,9 @@ import {
 	readObject,
 	readString,
 	writeBytes,
-} from './json-read.ts';
+} from '../json-read.ts';
+import { normalizeAddress } from './address.ts';
+import { normalizeCid } from './cid.ts';
 import { SIGNATURE_BYTES } from './message.ts';
 
 /** Blocks per tipset. The expected number is 5. */

@@ -1,6 +1,6 @@
 /** The EXT body. Its data stays opaque here, so that a node can relay types that it does not know. */
-import { isPosterError } from '../domain/errors.ts';
-import { limits } from '../domain/limits.ts';
+import { isPosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
 import * as wire from './wire.ts';
 
 /** Printable ASCII, because the key becomes part of a store key. */

@@ -2,7 +2,7 @@
  * Anti-entropy messages. Peers compare digests and pull the statements that gossip lost. Protocol version 2 appends the
  * extensions to the digest and the pull of version 1. The encoders and decoders throw `bad-cbor`.
  */
-import { limits } from '../domain/limits.ts';
+import { limits } from '../../domain/limits.ts';
 import { EXTENSION_KEY } from './extension.ts';
 import * as wire from './wire.ts';
 

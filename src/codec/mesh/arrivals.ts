@@ -1,7 +1,7 @@
 /** The extensions `new-sectors/<miner id>/<close>` and `arriving/<miner id>/<close>` (docs/development/protocol.md). */
-import { Bitfield } from '../domain/bitfield.ts';
-import type { ActorId, Epoch } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
+import { Bitfield } from '../../domain/bitfield.ts';
+import type { ActorId, Epoch } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
 import { EXTENSION_SECTORS, type Extension, extensionData } from './extension.ts';
 
 export type ArrivalType = 'new-sectors' | 'arriving';

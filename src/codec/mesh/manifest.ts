@@ -2,8 +2,8 @@
  * A manifest lists a partition's sectors. 2,349 sectors take about 94 KB, which is too large for gossip. Announcements
  * therefore carry only its hash (the root), and nodes fetch the list over a stream.
  */
-import type { Hex32, SectorNumber } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
+import type { Hex32, SectorNumber } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
 import * as wire from './wire.ts';
 import { sha256Hex } from './work-id.ts';
 

@@ -2,8 +2,8 @@
  * Content-derived ids of challenges, partitions and results. A work id covers every field that determines what to prove
  * and by when. Announcers that agree compute the same id, and any wrong field changes it.
  */
-import type { Bitfield } from '../domain/bitfield.ts';
-import { type DeadlineIndex, type Hex32, hex32, type WorkId, workIdOf } from '../domain/ids.ts';
+import type { Bitfield } from '../../domain/bitfield.ts';
+import { type DeadlineIndex, type Hex32, hex32, type WorkId, workIdOf } from '../../domain/ids.ts';
 import {
 	type Challenge,
 	type ChallengeKey,
@@ -11,11 +11,11 @@ import {
 	type DuePartition,
 	WORK_KINDS,
 	type WorkItem,
-} from '../domain/work.ts';
-import { encodeCbor } from './cbor.ts';
-import { toHex } from './hex.ts';
-import { encodeMeshBitfield } from './rle-plus.ts';
-import { sha256, sha256Text } from './sha256.ts';
+} from '../../domain/work.ts';
+import { encodeCbor } from '../cbor.ts';
+import { encodeMeshBitfield } from '../chain/rle-plus.ts';
+import { toHex } from '../hex.ts';
+import { sha256, sha256Text } from '../sha256.ts';
 import * as wire from './wire.ts';
 
 const CHALLENGE_DOMAIN = 'poster-node/challenge/1';

@@ -7,14 +7,14 @@
  * Only readers check values. `message` runs the reader on what it writes, so it cannot encode what peers would refuse.
  */
 import { hexToBytes } from '@noble/hashes/utils.js';
-import type { Bitfield } from '../domain/bitfield.ts';
-import type { ActorId, Epoch, Hex32, NodeId, SectorNumber, WorkId } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
-import { isWindowProofType } from '../domain/proof.ts';
-import type { ChallengeKey } from '../domain/work.ts';
-import { badCbor, cborBytes, cborInteger, cborList, cborText, cborTuple, decodeCbor, encodeCbor } from './cbor.ts';
-import { toHex } from './hex.ts';
-import { type BitfieldBounds, decodeMeshBitfield, encodeMeshBitfield } from './rle-plus.ts';
+import type { Bitfield } from '../../domain/bitfield.ts';
+import type { ActorId, Epoch, Hex32, NodeId, SectorNumber, WorkId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { isWindowProofType } from '../../domain/proof.ts';
+import type { ChallengeKey } from '../../domain/work.ts';
+import { badCbor, cborBytes, cborInteger, cborList, cborText, cborTuple, decodeCbor, encodeCbor } from '../cbor.ts';
+import { type BitfieldBounds, decodeMeshBitfield, encodeMeshBitfield } from '../chain/rle-plus.ts';
+import { toHex } from '../hex.ts';
 
 export const U32_MAX = 0xffff_ffff;
 export const U53_MAX = Number.MAX_SAFE_INTEGER;

@@ -2,7 +2,7 @@
  * A lease announces that a node is working on a partition. Leases are advisory: proofs are idempotent, so a lease can
  * delay another prover but never exclude it.
  */
-import type { NodeId } from '../domain/ids.ts';
+import type { NodeId } from '../../domain/ids.ts';
 import * as wire from './wire.ts';
 
 export const LEASE_PHASES = ['gather', 'ready', 'prove', 'verify'] as const;

@@ -3,8 +3,8 @@
  * SHA-256 of the payload and does not depend on the signature.
  */
 import { concatBytes, utf8ToBytes } from '@noble/hashes/utils.js';
-import type { Hex32 } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
+import type { Hex32 } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
 import {
 	type KeyChange,
 	ROLES,
@@ -13,9 +13,9 @@ import {
 	type RosterMiner,
 	type RosterPeer,
 	rosterFormat,
-} from '../domain/roster.ts';
-import { normalizeAddress } from './address.ts';
-import { badCbor, cborTuple, encodeCbor } from './cbor.ts';
+} from '../../domain/roster.ts';
+import { badCbor, cborTuple, encodeCbor } from '../cbor.ts';
+import { normalizeAddress } from '../chain/address.ts';
 import * as wire from './wire.ts';
 import { sha256Hex } from './work-id.ts';
 

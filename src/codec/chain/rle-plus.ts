@@ -5,10 +5,10 @@
  * The chain's form omits trailing zero bytes. The mesh form keeps the byte in which the last block ends.
  * Source: spec "RLE+ Bitset Encoding", go-bitfield `rle/rleplus.go`.
  */
-import { Bitfield, type Run } from '../domain/bitfield.ts';
-import { PosterError } from '../domain/errors.ts';
-import { limits } from '../domain/limits.ts';
-import { equalBytes } from './cbor.ts';
+import { Bitfield, type Run } from '../../domain/bitfield.ts';
+import { PosterError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import { equalBytes } from '../cbor.ts';
 
 export interface BitfieldBounds {
 	readonly maxBytes: number;

@@ -1,5 +1,5 @@
 /** The extension `keyless/` (docs/development/protocol.md): the miners that a submitter cannot sign for. */
-import { limits } from '../domain/limits.ts';
+import { limits } from '../../domain/limits.ts';
 import { type Extension, extensionData } from './extension.ts';
 import * as wire from './wire.ts';
 

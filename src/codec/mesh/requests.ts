@@ -1,10 +1,10 @@
 /** The extension statements of proofs that outside systems request. Each lists all of its author's entries. */
-import { deadlineIndex, epoch, partitionIndex } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
-import type { WorkItem } from '../domain/work.ts';
+import { deadlineIndex, epoch, partitionIndex } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { WorkItem } from '../../domain/work.ts';
+import { encodeMeshBitfield } from '../chain/rle-plus.ts';
 import { type Extension, extensionData } from './extension.ts';
 import { PARTITION_SECTORS } from './result.ts';
-import { encodeMeshBitfield } from './rle-plus.ts';
 import { CHALLENGE_FIELDS } from './vanilla.ts';
 import * as wire from './wire.ts';
 import { workItem } from './work-id.ts';

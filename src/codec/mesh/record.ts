@@ -1,5 +1,5 @@
 /** REC: a node's heartbeat record. The record with the highest (incarnation, sequence) replaces all others. */
-import { limits } from '../domain/limits.ts';
+import { limits } from '../../domain/limits.ts';
 import { LEASE, RELEASE_REASONS } from './lease.ts';
 import * as wire from './wire.ts';
 

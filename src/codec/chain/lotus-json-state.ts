@@ -2,7 +2,7 @@
  * Lotus JSON for tipsets, miner state and message lookups. The devnet uses the encoders. Malformed input throws
  * `bad-json` with its path.
  */
-import type { Bitfield } from '../domain/bitfield.ts';
+import type { Bitfield } from '../../domain/bitfield.ts';
 import type {
 	ActorState,
 	DeadlineInfo,
@@ -14,10 +14,10 @@ import type {
 	PartitionState,
 	SectorOnChain,
 	TipSet,
-} from '../domain/chain.ts';
-import { type ActorId, actorId, deadlineIndex, epoch, sectorNumber } from '../domain/ids.ts';
+} from '../../domain/chain.ts';
+import { type ActorId, actorId, deadlineIndex, epoch, sectorNumber } from '../../domain/ids.ts';
+import { badJson, type JsonObject, readBigInt, readBoolean, readInteger, readList, readObject } from '../json-read.ts';
 import { commROfSealedCid } from './cid.ts';
-import { badJson, type JsonObject, readBigInt, readBoolean, readInteger, readList, readObject } from './json-read.ts';
 import { addressFromJson, cidFromJson, tipSetKeyFromJson, tokensFromJson } from './lotus-json.ts';
 import { bitfieldFromJson, bitfieldToJson } from './rle-plus.ts';
 

@@ -6,9 +6,9 @@ import { blake2b } from '@noble/hashes/blake2.js';
 import { concatBytes } from '@noble/hashes/utils.js';
 import { varint } from 'multiformats';
 import { base32 } from 'multiformats/bases/base32';
-import { PosterError } from '../domain/errors.ts';
-import { type ActorId, actorId } from '../domain/ids.ts';
-import { equalBytes } from './cbor.ts';
+import { PosterError } from '../../domain/errors.ts';
+import { type ActorId, actorId } from '../../domain/ids.ts';
+import { equalBytes } from '../cbor.ts';
 
 /** 0 actor id, 1 secp256k1, 2 actor, 3 BLS, 4 delegated. */
 export type AddressProtocol = 0 | 1 | 2 | 3 | 4;

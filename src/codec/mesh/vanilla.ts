@@ -1,5 +1,5 @@
 /** Requests for vanilla proofs, and the reasons why they fail. */
-import { limits } from '../domain/limits.ts';
+import { limits } from '../../domain/limits.ts';
 import { SECTOR_FIELDS } from './manifest.ts';
 import * as wire from './wire.ts';
 

@@ -1,7 +1,7 @@
 /** Finds the parts of a miner actor's state in its raw blocks (builtin-actors miner `state.rs`, `deadline_state.rs`). */
 import { CID } from 'multiformats/cid';
-import { limits } from '../domain/limits.ts';
-import { badCbor, cborList, cborTuple, decodeCbor } from './cbor.ts';
+import { limits } from '../../domain/limits.ts';
+import { badCbor, cborList, cborTuple, decodeCbor } from '../cbor.ts';
 
 const STATE_FIELDS = 15;
 const FIELD = { info: 0, periodStart: 10, currentDeadline: 11, deadlines: 12 } as const;

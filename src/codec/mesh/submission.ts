@@ -1,12 +1,12 @@
 /** The SUB body is a work id and a signed chain message. The other fields are derived from the message. */
-import { type CidText, type Epoch, epoch, type WorkId } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
-import type { MinerCall, SignedMessage } from '../domain/message.ts';
-import { equalBytes } from './cbor.ts';
+import { type CidText, type Epoch, epoch, type WorkId } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { MinerCall, SignedMessage } from '../../domain/message.ts';
+import { equalBytes } from '../cbor.ts';
+import { decodeSignedMessage, encodeSignedMessage, signedMessageCid } from '../chain/message.ts';
+import { decodeMinerCall, encodeMinerCall } from '../chain/miner-params.ts';
+import { encodeMeshBitfield } from '../chain/rle-plus.ts';
 import { type Extension, extensionData } from './extension.ts';
-import { decodeSignedMessage, encodeSignedMessage, signedMessageCid } from './message.ts';
-import { decodeMinerCall, encodeMinerCall } from './miner-params.ts';
-import { encodeMeshBitfield } from './rle-plus.ts';
 import * as wire from './wire.ts';
 
 const PREFIX = 'submission/';

@@ -1,10 +1,10 @@
 /** A signed DeclareFaultsRecovered as an extension statement. Release 0.1 accepts only proofs in a SUB. */
-import { type ActorId, deadlineIndex, epoch, workIdOf } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
-import type { RecoveryItem } from '../domain/recovery.ts';
-import { minerAddress } from './address.ts';
+import { type ActorId, deadlineIndex, epoch, workIdOf } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import type { RecoveryItem } from '../../domain/recovery.ts';
+import { minerAddress } from '../chain/address.ts';
+import { decodeSignedMessage } from '../chain/message.ts';
 import { type Extension, extensionData } from './extension.ts';
-import { decodeSignedMessage } from './message.ts';
 import { type Submission, submissionOf } from './submission.ts';
 import * as wire from './wire.ts';
 import { textHash } from './work-id.ts';

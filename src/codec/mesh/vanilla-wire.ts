@@ -8,10 +8,10 @@
  * - Kind 1 is a vanilla proof, whose size the proof type fixes.
  * - Kind 2 is a failure: one byte that indexes `SECTOR_FAILURES`.
  */
-import { PosterError } from '../domain/errors.ts';
-import { type SectorNumber, sectorNumber } from '../domain/ids.ts';
-import { limits } from '../domain/limits.ts';
-import { proofShape } from '../domain/proof.ts';
+import { PosterError } from '../../domain/errors.ts';
+import { type SectorNumber, sectorNumber } from '../../domain/ids.ts';
+import { limits } from '../../domain/limits.ts';
+import { proofShape } from '../../domain/proof.ts';
 import { SECTOR_FAILURES, type SectorFailure, VANILLA_REQUEST, type VanillaRequest } from './vanilla.ts';
 import { message, U53_MAX } from './wire.ts';
 

@@ -1,5 +1,5 @@
 /** The extension `give-up/<miner id>/<version>` (docs/development/protocol.md). */
-import { type ActorId, actorId, type Epoch } from '../domain/ids.ts';
+import { type ActorId, actorId, type Epoch } from '../../domain/ids.ts';
 import { EXTENSION_SECTORS, type Extension, extensionData } from './extension.ts';
 import * as wire from './wire.ts';
 

@@ -1,6 +1,6 @@
 /** RES carries a finished proof. REF reports sectors that a storage node cannot read. */
-import { limits } from '../domain/limits.ts';
-import { PROOF_BYTES } from '../domain/proof.ts';
+import { limits } from '../../domain/limits.ts';
+import { PROOF_BYTES } from '../../domain/proof.ts';
 import * as wire from './wire.ts';
 
 /** RLE+ size of any subset of a partition. Widely spaced sectors take 10 bytes each. */
