@@ -30,6 +30,7 @@ export function onChainLost(state: Uses<'chain'>): void {
 
 export function applyChainView(state: DeadlinesContext, usage: Usage, view: ChainView): void {
 	state.chain.reachable = true;
+	if (state.chain.views.get(view.miner)?.epoch !== view.epoch) state.chain.firstViewAt.set(view.miner, state.now);
 	state.chain.views.set(view.miner, view);
 	state.dirty = true;
 	if (view.sender.pool !== null) noteMinerRead(state, view.miner);

@@ -54,6 +54,8 @@ export interface ManifestEntry {
 
 export interface ChainViews {
 	readonly views: SortedMap<ActorId, ChainView>;
+	/** When each miner's first view of its latest epoch arrived. */
+	readonly firstViewAt: SortedMap<ActorId, number>;
 	/** Heads received since each miner's last complete view, and when the first of them arrived. */
 	readonly unread: SortedMap<ActorId, { readonly heads: number; readonly since: number }>;
 	/** False from `chain-lost` until the next view. */
@@ -86,7 +88,7 @@ export function createDeadlinesState(): DeadlinesState {
 		retired: [],
 		announcements: { pending: new SortedMap(), statements: new SortedMap() },
 		manifests: new SortedMap(),
-		chain: { views: new SortedMap(), unread: new SortedMap(), reachable: false },
+		chain: { views: new SortedMap(), firstViewAt: new SortedMap(), unread: new SortedMap(), reachable: false },
 		watchedMiners: [],
 	};
 }

@@ -5,12 +5,18 @@ import type { NodeId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ChainView } from '../api.ts';
 import { isPresent, ranking, senderOf } from '../membership/index.ts';
-import { derived, type StatementOf } from '../runtime/index.ts';
+import { derived, isReached, longEpochMs, type StatementOf } from '../runtime/index.ts';
 import { isBorrowed } from './modes.ts';
 import type { Message, Target, Uses } from './state.ts';
 
 /** Silent submitters that keep their turn. This covers a four-way split and bounds the delay from an offline site. */
 export const ABSENT_STEPS = 3;
+
+/**
+ * The part of its epoch in which a borrowed sender's submitter starts messages. In the rest, its last message reaches the
+ * submitter of the next epoch.
+ */
+const STARTING_SHARE = 0.75;
 
 type Turns = Uses<'roster' | 'peers' | 'extensions'>;
 
@@ -77,13 +83,16 @@ export function submittersOnTurn(state: Turns, target: Target, steps: number): r
 
 /**
  * Submitters that sign at once choose the same nonce, so only one of their messages runs. A borrowed sender's would each
- * get a nonce and be paid. So only one of them may start in each epoch, except in a proof's last epochs.
+ * get a nonce and be paid. So each epoch belongs to one of them, except a proof's last epochs.
  */
-export function whyNotStart(state: Turns, view: ChainView, target: Target): string | null {
+export function whyNotStart(state: Turns & Uses<'chain'>, view: ChainView, target: Target): string | null {
 	const { kind, close } = target.item;
 	if (!isBorrowed(view) || (kind !== 'recovery' && view.epoch >= close - limits.lastEpochs)) return null;
 	const available = availableSubmitters(state, target);
-	return available[view.epoch % available.length] === state.config.self ? null : 'better-ranked';
+	if (available[view.epoch % available.length] !== state.config.self) return 'better-ranked';
+	// The time counts from the view, not from the head, so that a submitter with a slow full node still starts.
+	const handoverAt = (state.chain.firstViewAt.get(view.miner) ?? 0) + STARTING_SHARE * longEpochMs(state.clock);
+	return available.length > 1 && isReached(state, Math.ceil(handoverAt)) ? 'better-ranked' : null;
 }
 
 /** Epochs between two turns. Shorter near the close. */

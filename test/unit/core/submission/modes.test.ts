@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { longEpochMs } from '../../../../src/core/runtime/index.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { limits } from '../../../../src/domain/limits.ts';
-import { DUE_CHALLENGE, MINER } from '../../../support/core.ts';
+import { DUE_CHALLENGE, idleRecord, MINER } from '../../../support/core.ts';
 import { messageOf, NOW, of, paramsOf, SubmitBench, signedOnce } from '../../../support/submit-bench.ts';
 
 const { close } = DUE_CHALLENGE;
@@ -62,6 +63,31 @@ test("a proof does not take the nonce of a borrowed sender's message that this m
 		return of(effects, 'sign').some((effect) => effect.nonce === nonce);
 	};
 	assert.deepEqual([takesIt(true), takesIt(false)], [false, true]);
+});
+
+test("a borrowed sender's submitter starts no message just before the epoch of another", () => {
+	/** Whether a proof that arrives `share` of an epoch after the view is prepared, in each of two successive epochs. */
+	const starts = (share: number, { isAlone = false, viewShare = 0 } = {}): number =>
+		[NOW, NOW + 1].filter((epoch) => {
+			const bench = new SubmitBench();
+			const wait = (part: number) => {
+				for (const end = bench.now + part * longEpochMs(bench.state.clock); bench.now < end; bench.second())
+					bench.receive('other', { kind: 'rec', body: idleRecord({ chain: !isAlone }) }, epoch);
+			};
+			const mode = { mode: 'active', borrowed: bench.sender };
+			const view = { ...bench.state.chain.views.get(MINER), epoch, mode };
+			bench.give({ type: 'head', epoch });
+			wait(viewShare);
+			bench.give({ type: 'chain-view', view });
+			wait(share);
+			// A further block of the same epoch does not extend the time.
+			bench.give({ type: 'chain-view', view });
+			return of(bench.prove(0), 'prepare').length > 0;
+		}).length;
+	assert.equal(starts(0.5), 1);
+	assert.equal(starts(0.9), 0);
+	assert.equal(starts(0.9, { isAlone: true }), 2);
+	assert.equal(starts(0.05, { viewShare: 0.9 }), 1, 'a slow full node does not cost the turn');
 });
 
 test('standby mode starts at its epoch, and leaves pending partitions alone', () => {
