@@ -16,18 +16,17 @@ const DEFERRED: usize = 4096;
 /// Random accesses to this many bytes of buckets need huge pages. Smaller sets reuse heap memory, which saves page faults.
 const HUGE_PAGES_FROM: usize = 4 << 20;
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum State {
-    Empty,
-    Filled,
-    /// The current batch adds to this bucket.
-    Busy,
-}
+/// Buckets whose indices agree modulo this number share a busy flag, so that the flags stay in the smallest cache.
+const BUSY_FLAGS: usize = 1 << 16;
 
 /// The buckets of one task. The unsafe methods require that the CPU supports `L` and that all points are in `L`'s form.
 pub(crate) struct Buckets<'a, L: Lanes> {
     points: Points<L::Point>,
-    states: Vec<State>,
+    count: usize,
+    /// The buckets that hold a point.
+    filled: Flags,
+    /// The buckets that the current batch may add to.
+    busy: Flags,
     batch: Batch<L>,
     batch_limit: usize,
     /// Terms whose bucket was busy. They are retried after the next flush.
@@ -40,7 +39,9 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
     pub(crate) fn new(count: usize) -> Self {
         Self {
             points: Points::new(count),
-            states: vec![State::Empty; count],
+            count,
+            filled: Flags::new(count),
+            busy: Flags::new(count.min(BUSY_FLAGS)),
             batch: Batch::new(),
             // With few buckets, a large batch would make most of them busy.
             batch_limit: BATCH.min(count / 8).max(L::COUNT),
@@ -64,25 +65,22 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
     #[inline(always)]
     unsafe fn enqueue(&mut self, base: &'a P, digit: i32) {
         let bucket = digit.unsigned_abs() as usize - 1;
-        match self.states[bucket] {
-            State::Filled => {
-                self.states[bucket] = State::Busy;
-                self.batch.additions.push(Addition {
-                    target: self.points.at(bucket),
-                    source: base,
-                    negative: digit < 0,
-                });
+        let (target, negative) = (self.points.at(bucket), digit < 0);
+        if !self.filled.replace(bucket, true) {
+            *target = *base;
+            if negative {
+                (*target).negate();
             }
-            State::Empty => {
-                let mut point = *base;
-                if digit < 0 {
-                    point.negate();
-                }
-                *self.points.at(bucket) = point;
-                self.states[bucket] = State::Filled;
-            }
-            State::Busy if self.deferred.len() < DEFERRED => self.deferred.push((base, digit)),
-            State::Busy => self.add_to_overflow(base, digit),
+        } else if !self.busy.replace(bucket % BUSY_FLAGS, true) {
+            self.batch.additions.push(Addition {
+                target,
+                source: base,
+                negative,
+            });
+        } else if self.deferred.len() < DEFERRED {
+            self.deferred.push((base, digit));
+        } else {
+            self.add_to_overflow(base, digit);
         }
     }
 
@@ -100,12 +98,10 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
 
     /// Runs the batch and starts the next one with the deferred terms.
     unsafe fn flush(&mut self) {
-        for addition in &self.batch.additions {
-            self.states[self.points.index_of(addition.target)] = State::Filled;
-        }
+        self.busy.clear();
         self.batch.flush();
         for &vanished in &self.batch.vanished {
-            self.states[self.points.index_of(vanished)] = State::Empty;
+            self.filled.replace(self.points.index_of(vanished), false);
         }
         for (base, digit) in std::mem::take(&mut self.deferred) {
             self.enqueue(base, digit);
@@ -123,16 +119,15 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
         }
         self.flush();
         for (bucket, mut sum) in self.overflow.drain() {
-            if self.states[bucket] == State::Filled {
+            if self.filled.replace(bucket, false) {
                 let mut point = *self.points.at(bucket);
                 L::export(&mut point);
                 P::add_point(&mut sum, &point);
             }
-            self.states[bucket] = State::Empty;
             if let Some(mut point) = P::to_affine(&sum) {
                 L::import(&mut point);
                 *self.points.at(bucket) = point;
-                self.states[bucket] = State::Filled;
+                self.filled.replace(bucket, true);
             }
         }
     }
@@ -140,22 +135,19 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
     /// Each bucket's point, fully reduced so that it can serve as a base. `None` is the point at infinity.
     pub(crate) unsafe fn into_points(mut self) -> impl Iterator<Item = Option<P>> {
         self.finish();
-        let points = self.points;
-        self.states
-            .into_iter()
-            .enumerate()
-            .map(move |(bucket, state)| {
-                let mut point = *points.at(bucket);
-                point.elements().iter_mut().for_each(reduce_fully);
-                (state == State::Filled).then_some(point)
-            })
+        let (points, filled) = (self.points, self.filled);
+        (0..self.count).map(move |bucket| {
+            let mut point = *points.at(bucket);
+            point.elements().iter_mut().for_each(reduce_fully);
+            filled.get(bucket).then_some(point)
+        })
     }
 
     /// The bucket reduction: Σ (index + 1) · bucket. The running sums of many segments advance together, so that they can be batched.
     pub(crate) unsafe fn weighted_sum(mut self) -> P::Sum {
         self.finish();
         let batch = &mut self.batch;
-        let buckets = self.states.len();
+        let buckets = self.count;
         let segments = (buckets / 32).clamp(buckets.min(16), 256);
         let length = buckets / segments;
         let mut sums = Segments::<P>::new(segments);
@@ -163,7 +155,7 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
         for offset in (0..length).rev() {
             for segment in 0..segments {
                 let bucket = segment * length + offset;
-                if self.states[bucket] == State::Filled {
+                if self.filled.get(bucket) {
                     sums.add(segment, self.points.at(bucket), batch);
                 }
             }
@@ -192,6 +184,32 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
     }
 }
 
+/// One bit per bucket. A byte per bucket would not stay in the cache beside the points.
+struct Flags(Vec<u64>);
+
+impl Flags {
+    fn new(count: usize) -> Self {
+        Self(vec![0; count.div_ceil(64)])
+    }
+
+    #[inline(always)]
+    fn get(&self, index: usize) -> bool {
+        self.0[index / 64] >> (index % 64) & 1 == 1
+    }
+
+    /// Returns the previous value.
+    #[inline(always)]
+    fn replace(&mut self, index: usize, value: bool) -> bool {
+        let previous = self.get(index);
+        self.0[index / 64] ^= u64::from(previous != value) << (index % 64);
+        previous
+    }
+
+    fn clear(&mut self) {
+        self.0.fill(0);
+    }
+}
+
 /// Zeroed points that are reached only through raw pointers. A reference to them would invalidate the pointers that a batch holds.
 struct Points<P> {
     start: *mut P,
@@ -215,7 +233,7 @@ impl<P: Affine> Points<P> {
         }
     }
 
-    /// Callers check the index against a vector of states with the same length.
+    /// Callers keep the index below the count.
     #[inline(always)]
     fn at(&self, index: usize) -> *mut P {
         self.start.wrapping_add(index)
