@@ -1,11 +1,10 @@
 //! The buckets of an MSM. Each bucket is one affine point, and additions run in batches that share an inversion.
 
-use std::any::Any;
 use std::collections::HashMap;
 
 use crate::base_field::reduce_fully;
 use crate::batch::{Batch, BATCH};
-use crate::buffer::Buffer;
+use crate::bucket_set::{BucketSet, Flags, Points};
 use crate::group::Affine;
 use crate::lanes::{Addition, Lanes};
 
@@ -13,18 +12,12 @@ use crate::lanes::{Addition, Lanes};
 /// overflows costs an inversion. Without a bound, the list could grow as long as the circuit.
 const DEFERRED: usize = 4096;
 
-/// Random accesses to this many bytes of buckets need huge pages. Smaller sets reuse heap memory, which saves page faults.
-const HUGE_PAGES_FROM: usize = 4 << 20;
-
 /// Buckets whose indices agree modulo this number share a busy flag, so that the flags stay in the smallest cache.
 const BUSY_FLAGS: usize = 1 << 16;
 
 /// The buckets of one task. The unsafe methods require that the CPU supports `L` and that all points are in `L`'s form.
 pub(crate) struct Buckets<'a, L: Lanes> {
-    points: Points<L::Point>,
-    count: usize,
-    /// The buckets that hold a point.
-    filled: Flags,
+    set: BucketSet<L::Point>,
     /// The buckets that the current batch may add to.
     busy: Flags,
     batch: Batch<L>,
@@ -36,11 +29,10 @@ pub(crate) struct Buckets<'a, L: Lanes> {
 }
 
 impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
-    pub(crate) fn new(count: usize) -> Self {
+    pub(crate) fn new(set: BucketSet<P>) -> Self {
+        let count = set.count;
         Self {
-            points: Points::new(count),
-            count,
-            filled: Flags::new(count),
+            set,
             busy: Flags::new(count.min(BUSY_FLAGS)),
             batch: Batch::new(),
             // With few buckets, a large batch would make most of them busy.
@@ -65,8 +57,8 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
     #[inline(always)]
     unsafe fn enqueue(&mut self, base: &'a P, digit: i32) {
         let bucket = digit.unsigned_abs() as usize - 1;
-        let (target, negative) = (self.points.at(bucket), digit < 0);
-        if !self.filled.replace(bucket, true) {
+        let (target, negative) = (self.set.points.at(bucket), digit < 0);
+        if !self.set.filled.replace(bucket, true) {
             *target = *base;
             if negative {
                 (*target).negate();
@@ -101,7 +93,9 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
         self.busy.clear();
         self.batch.flush();
         for &vanished in &self.batch.vanished {
-            self.filled.replace(self.points.index_of(vanished), false);
+            self.set
+                .filled
+                .replace(self.set.points.index_of(vanished), false);
         }
         for (base, digit) in std::mem::take(&mut self.deferred) {
             self.enqueue(base, digit);
@@ -119,24 +113,33 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
         }
         self.flush();
         for (bucket, mut sum) in self.overflow.drain() {
-            if self.filled.replace(bucket, false) {
-                let mut point = *self.points.at(bucket);
+            if self.set.filled.replace(bucket, false) {
+                let mut point = *self.set.points.at(bucket);
                 L::export(&mut point);
                 P::add_point(&mut sum, &point);
             }
             if let Some(mut point) = P::to_affine(&sum) {
                 L::import(&mut point);
-                *self.points.at(bucket) = point;
-                self.filled.replace(bucket, true);
+                *self.set.points.at(bucket) = point;
+                self.set.filled.replace(bucket, true);
             }
         }
     }
 
-    /// Each bucket's point, fully reduced so that it can serve as a base. `None` is the point at infinity.
-    pub(crate) unsafe fn into_points(mut self) -> impl Iterator<Item = Option<P>> {
+    /// Completes all additions.
+    pub(crate) unsafe fn into_set(mut self) -> BucketSet<P> {
         self.finish();
-        let (points, filled) = (self.points, self.filled);
-        (0..self.count).map(move |bucket| {
+        self.set
+    }
+
+    /// Each bucket's point, fully reduced so that it can serve as a base. `None` is the point at infinity.
+    pub(crate) unsafe fn into_points(self) -> impl Iterator<Item = Option<P>> {
+        let BucketSet {
+            count,
+            points,
+            filled,
+        } = self.into_set();
+        (0..count).map(move |bucket| {
             let mut point = *points.at(bucket);
             point.elements().iter_mut().for_each(reduce_fully);
             filled.get(bucket).then_some(point)
@@ -147,7 +150,7 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
     pub(crate) unsafe fn weighted_sum(mut self) -> P::Sum {
         self.finish();
         let batch = &mut self.batch;
-        let buckets = self.count;
+        let buckets = self.set.count;
         let segments = (buckets / 32).clamp(buckets.min(16), 256);
         let length = buckets / segments;
         let mut sums = Segments::<P>::new(segments);
@@ -155,8 +158,8 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
         for offset in (0..length).rev() {
             for segment in 0..segments {
                 let bucket = segment * length + offset;
-                if self.filled.get(bucket) {
-                    sums.add(segment, self.points.at(bucket), batch);
+                if self.set.filled.get(bucket) {
+                    sums.add(segment, self.set.points.at(bucket), batch);
                 }
             }
             sums.flush(batch);
@@ -181,67 +184,6 @@ impl<'a, P: Affine, L: Lanes<Point = P>> Buckets<'a, L> {
         P::double(&mut weighted, length.trailing_zeros() as usize);
         P::add(&mut total, &weighted);
         total
-    }
-}
-
-/// One bit per bucket. A byte per bucket would not stay in the cache beside the points.
-struct Flags(Vec<u64>);
-
-impl Flags {
-    fn new(count: usize) -> Self {
-        Self(vec![0; count.div_ceil(64)])
-    }
-
-    #[inline(always)]
-    fn get(&self, index: usize) -> bool {
-        self.0[index / 64] >> (index % 64) & 1 == 1
-    }
-
-    /// Returns the previous value.
-    #[inline(always)]
-    fn replace(&mut self, index: usize, value: bool) -> bool {
-        let previous = self.get(index);
-        self.0[index / 64] ^= u64::from(previous != value) << (index % 64);
-        previous
-    }
-
-    fn clear(&mut self) {
-        self.0.fill(0);
-    }
-}
-
-/// Zeroed points that are reached only through raw pointers. A reference to them would invalidate the pointers that a batch holds.
-struct Points<P> {
-    start: *mut P,
-    _owner: Box<dyn Any>,
-}
-
-impl<P: Affine> Points<P> {
-    fn new(count: usize) -> Self {
-        let bytes = count * size_of::<P>();
-        if bytes < HUGE_PAGES_FROM {
-            let mut points = vec![P::ZERO; count];
-            return Self {
-                start: points.as_mut_ptr(),
-                _owner: Box::new(points),
-            };
-        }
-        let mut memory = Buffer::new::<u8>(bytes).expect("the buckets fit in memory");
-        Self {
-            start: memory.view_mut::<u8>().as_mut_ptr().cast(),
-            _owner: Box::new(memory),
-        }
-    }
-
-    /// Callers keep the index below the count.
-    #[inline(always)]
-    fn at(&self, index: usize) -> *mut P {
-        self.start.wrapping_add(index)
-    }
-
-    #[inline(always)]
-    unsafe fn index_of(&self, point: *mut P) -> usize {
-        point.offset_from_unsigned(self.start)
     }
 }
 

@@ -1,9 +1,10 @@
-//! Computes and checks the MSM of each chunk.
+//! Computes and checks the MSM of each span. On a CPU, a span is all chunks of a query, which share their buckets. On a GPU, it is
+//! one chunk.
 //!
-//! A damaged point or a wrong field operation takes the sum off the curve, so one check covers a whole chunk. If the points are good,
+//! A damaged point or a wrong field operation takes the sum off the curve, so one check covers a whole span. If the points are good,
 //! the arithmetic was wrong, and blst computes the sum again.
 
-use std::mem::take;
+use std::sync::Arc;
 
 use rayon::prelude::*;
 
@@ -12,7 +13,8 @@ use crate::buffer::Buffer;
 use crate::chunks::{Chunk, Scalars};
 use crate::error::{bad_parameters, ProveError};
 use crate::kernels::{Gpu, OnGpu};
-use crate::msm::{msm, Terms};
+use crate::msm::{Msm, Terms};
+use crate::parameters::Loaded;
 use crate::params_file::Query;
 use crate::terms::Blocks;
 use crate::windows::Windows;
@@ -29,44 +31,44 @@ pub(crate) struct ChunkSums<'a> {
     pub(crate) distinct: usize,
     /// Receives finished [`work`].
     pub(crate) advance: &'a (dyn Fn(usize) + Sync),
-    /// Describes the first chunk that blst had to repeat.
+    /// Describes the first span that blst had to repeat.
     pub(crate) fault: Option<String>,
 }
 
+/// The two ways to a chunk's points.
+pub(crate) struct Points<'a> {
+    /// Yields every chunk once, in the order of the plan.
+    pub(crate) ahead: &'a mut dyn Iterator<Item = Loaded>,
+    pub(crate) reload: &'a dyn Fn(&Chunk) -> Loaded,
+}
+
 impl ChunkSums<'_> {
-    /// The sum of one chunk. `values` are all scalars of the chunk's kind.
+    /// The sum of one span. `values` are all scalars of its kind.
     pub(crate) fn of<P: OnGpu>(
         &mut self,
-        chunk: &Chunk,
-        points: &[P],
+        span: &[Chunk],
+        points: &mut Points<'_>,
         values: &[Signed],
     ) -> Result<P::Sum, ProveError> {
-        let merges = self
-            .gpu
-            .as_ref()
-            .is_none_or(|gpu| gpu.kernels.wants_merged_terms());
-        let terms = self.terms(chunk, points, values, merges.then_some(self.arithmetic));
-        let (sum, device) = match &mut self.gpu {
-            Some(gpu) => (gpu.msm(points, &{ terms })?, "the GPU".to_string()),
+        let mut next = |_: &Chunk| points.ahead.next().expect("every chunk is loaded");
+        let (first, last) = (&span[0], &span[span.len() - 1]);
+        let (sum, device) = match self.gpu {
+            Some(_) => (
+                self.on_gpu::<P>(first, next(first)?.view(), values)?,
+                "the GPU".to_string(),
+            ),
             None => (
-                self.on_cpu(self.arithmetic, chunk, terms, work(chunk)),
+                self.on_cpu::<P>(self.arithmetic, span, &mut next, values, work)?,
                 format!("the {} arithmetic", self.arithmetic.name()),
             ),
         };
         if is_on_curve::<P>(&sum) {
             return Ok(sum);
         }
-        let place = format!("the points {:?} of query {:?}", chunk.points, chunk.query);
-        let bases = self.bases_for_blst(chunk, points)?;
-        let bases = bases.view::<P>();
-        if !bases.par_iter().all(P::is_on_curve) {
-            return Err(bad_parameters(format!(
-                "one of {place} is not on the curve"
-            )));
-        }
-        let fault = format!("{device} gave a wrong sum of {place}");
-        let terms = self.terms(chunk, bases, values, Some(Arithmetic::Plain));
-        let sum = self.on_cpu(Arithmetic::Plain, chunk, terms, 0);
+        let fault = format!("{device} gave a wrong sum of {}", place(first, last));
+        let checked =
+            &mut |chunk: &Chunk| self.bases_for_blst::<P>(chunk, (points.reload)(chunk)?.view());
+        let sum = self.on_cpu::<P>(Arithmetic::Plain, span, checked, values, |_| 0)?;
         if !is_on_curve::<P>(&sum) {
             return Err(ProveError::Arithmetic(format!("{fault}, and so did blst")));
         }
@@ -74,8 +76,8 @@ impl ChunkSums<'_> {
         Ok(sum)
     }
 
-    /// Copies the chunk's points into blst's form, without their multiples. Resident points must keep their form.
-    fn bases_for_blst<P: Curve>(&self, chunk: &Chunk, points: &[P]) -> Result<Buffer, ProveError> {
+    /// Copies the chunk's points into blst's form, without their multiples, and checks them. Resident points must keep their form.
+    fn bases_for_blst<P: Curve>(&self, chunk: &Chunk, points: &[P]) -> Loaded {
         let arithmetic = self.arithmetic;
         let mut bases = Buffer::new::<P>(chunk.points.len())?;
         let rows = points.par_chunks(chunk.windows.multiples);
@@ -83,7 +85,13 @@ impl ChunkSums<'_> {
             *base = row[0];
             arithmetic.export(base);
         });
-        Ok(bases)
+        match bases.view::<P>().par_iter().all(P::is_on_curve) {
+            true => Ok(Arc::new(bases)),
+            false => Err(bad_parameters(format!(
+                "one of {} is not on the curve",
+                place(chunk, chunk)
+            ))),
+        }
     }
 
     /// Pairs the points with their scalars. With an arithmetic, it merges the private variables that are equal.
@@ -119,30 +127,76 @@ impl ChunkSums<'_> {
         }
     }
 
+    fn on_gpu<P: OnGpu>(
+        &mut self,
+        chunk: &Chunk,
+        points: &[P],
+        values: &[Signed],
+    ) -> Result<P::Sum, ProveError> {
+        let merges = self
+            .gpu
+            .as_ref()
+            .is_some_and(|gpu| gpu.kernels.wants_merged_terms());
+        let terms = self.terms(chunk, points, values, merges.then_some(self.arithmetic));
+        self.gpu
+            .as_mut()
+            .expect("there is a GPU")
+            .msm(points, &terms)
+    }
+
+    /// `work` gives the progress that each chunk reports.
     fn on_cpu<P: Curve>(
         &self,
         arithmetic: Arithmetic,
-        chunk: &Chunk,
-        terms: Vec<Terms<'_, P>>,
-        mut unreported: usize,
-    ) -> P::Sum {
-        // Merged terms have no multiples, so they need other windows.
-        let (precomputed, plain): (Vec<_>, Vec<_>) =
-            terms.into_iter().partition(|terms| terms.multiples > 1);
-        let windows = Windows::without_multiples(plain.par_iter().map(Terms::non_zero).sum());
+        span: &[Chunk],
+        load: &mut dyn FnMut(&Chunk) -> Loaded,
+        values: &[Signed],
+        work: fn(&Chunk) -> usize,
+    ) -> Result<P::Sum, ProveError> {
+        let advance = self.advance;
         let mut sum = P::infinity();
-        for (windows, terms) in [(chunk.windows, precomputed), (windows, plain)] {
-            if terms.is_empty() {
-                continue;
+        let mut shared = None;
+        for chunk in span {
+            let points = load(chunk)?;
+            let terms = self.terms::<P>(chunk, points.view(), values, Some(arithmetic));
+            // Merged terms have no multiples, so they need other windows.
+            let (precomputed, plain): (Vec<_>, Vec<_>) =
+                terms.into_iter().partition(|terms| terms.multiples > 1);
+            let mut unreported = work(chunk);
+            if !precomputed.is_empty() {
+                let mut msm = Msm::new(arithmetic, chunk.windows, 1);
+                P::add(
+                    &mut sum,
+                    &msm.add(&precomputed, &|pieces| advance(unreported / pieces)),
+                );
+                unreported = 0;
             }
-            let (advance, work) = (self.advance, take(&mut unreported));
-            let on_piece = |pieces| advance(work / pieces);
-            P::add(&mut sum, &msm(arithmetic, &windows, &terms, &on_piece));
+            let msm = shared.get_or_insert_with(|| {
+                // The other chunks merge about as well as the first.
+                let terms = plain.par_iter().map(Terms::non_zero).sum::<usize>() * span.len();
+                Msm::new(
+                    arithmetic,
+                    Windows::without_multiples::<P>(terms),
+                    span.len(),
+                )
+            });
+            P::add(
+                &mut sum,
+                &msm.add(&plain, &|pieces| advance(unreported / pieces)),
+            );
             // Returning this much memory to the system is too slow for one thread.
-            terms.into_par_iter().for_each(drop);
+            precomputed.into_par_iter().chain(plain).for_each(drop);
         }
-        sum
+        Ok(sum)
     }
+}
+
+fn place(first: &Chunk, last: &Chunk) -> String {
+    format!(
+        "the points {:?} of query {:?}",
+        first.points.start..last.points.end,
+        first.query
+    )
 }
 
 fn is_on_curve<P: Curve>(sum: &P::Sum) -> bool {

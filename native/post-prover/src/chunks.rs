@@ -1,5 +1,6 @@
 //! Cuts the queries of a `.params` file into chunks, and decides how many multiples of each point are precomputed.
 
+use std::mem::discriminant;
 use std::ops::Range;
 
 use crate::error::{bad_parameters, ProveError};
@@ -20,6 +21,8 @@ pub(crate) enum Scalars {
 
 /// Consecutive points of one query.
 pub(crate) struct Chunk {
+    /// The position in the plan.
+    pub(crate) index: usize,
     pub(crate) query: Query,
     pub(crate) points: Range<usize>,
     pub(crate) scalars: Scalars,
@@ -27,6 +30,11 @@ pub(crate) struct Chunk {
 }
 
 impl Chunk {
+    /// Whether the next chunk has points of the same query, and scalars from the same vector.
+    pub(crate) fn is_continued_by(&self, next: &Self) -> bool {
+        self.query == next.query && discriminant(&self.scalars) == discriminant(&next.scalars)
+    }
+
     /// Writes each base, followed by its multiples, to `rows`. Both are in blst's form.
     pub(crate) fn fill_multiples<P: Affine>(
         &self,
@@ -68,10 +76,16 @@ fn fill_multiples<P: Affine>(base: &P, shift: usize, row: &mut [P]) -> Result<()
 /// Cuts the queries into chunks. A chunk of private variables holds whole sector blocks.
 fn plan_chunks(circuit: &Circuit, density: &Density, bytes: usize, rounds: usize) -> Vec<Chunk> {
     let mut chunks = Vec::new();
-    let mut push = |query, points: Range<usize>, scalars| {
+    let mut push = |query: Query, points: Range<usize>, scalars| {
         chunks.push(Chunk {
+            index: chunks.len(),
             query,
-            windows: Windows::new(points.len(), rounds, rayon::current_num_threads()),
+            windows: Windows::new(
+                points.len(),
+                query.point_bytes(),
+                rounds,
+                rayon::current_num_threads(),
+            ),
             points,
             scalars,
         });

@@ -8,6 +8,7 @@ mod arithmetic;
 mod assignment;
 mod base_field;
 mod batch;
+mod bucket_set;
 mod buckets;
 mod buffer;
 mod chunk_sum;

@@ -1,18 +1,23 @@
 //! Multi-scalar multiplication (MSM): Σ scalar · base by Pippenger's bucket method with signed digits.
 //!
 //! A round is one window. With precomputed multiples of the bases, several windows share a round and its bucket reduction.
-//! Each thread that works on a round has its own buckets and takes pieces of the terms until none is left. It then reduces its
-//! buckets and joins the round that needs help most. Small pieces thus balance the threads with few reductions.
+//! Each thread that works on a round has its own buckets and takes pieces of the terms until none is left. It then joins the round
+//! that needs help most. Small pieces thus balance the threads with few sets of buckets.
+//!
+//! The terms arrive in parts, and the buckets stay filled from one part to the next. So a large MSM pays for its bucket reductions
+//! once, and can use wider windows than one part could.
 
 use std::borrow::Cow;
 use std::iter::from_fn;
+use std::mem::take;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
-use std::sync::Mutex;
+use std::sync::{Mutex, MutexGuard};
 
 use blst::{blst_p1, blst_p2};
 use rayon::prelude::*;
 
 use crate::arithmetic::{Arithmetic, Curve};
+use crate::bucket_set::BucketSet;
 use crate::buckets::Buckets;
 use crate::lanes::{Kernel, Lanes};
 use crate::windows::Windows;
@@ -74,58 +79,115 @@ fn standalone<P: Curve>(mut points: Vec<P>, scalars: &[Signed]) -> P::Sum {
     points
         .par_iter_mut()
         .for_each(|point| arithmetic.import(point));
-    let windows = Windows::without_multiples(points.len());
-    msm(
-        arithmetic,
-        &windows,
-        &[Terms::borrowed(&points, scalars)],
-        &|_| {},
-    )
+    let windows = Windows::without_multiples::<P>(points.len());
+    Msm::new(arithmetic, windows, 1).add(&[Terms::borrowed(&points, scalars)], &|_| {})
 }
 
-/// Sums all terms, whose points must be in the form of `arithmetic`. Calls `on_piece` after each piece with their total number.
-pub(crate) fn msm<P: Curve>(
+/// One MSM, between its parts.
+pub(crate) struct Msm<P> {
     arithmetic: Arithmetic,
-    windows: &Windows,
-    terms: &[Terms<'_, P>],
-    on_piece: &(dyn Fn(usize) + Sync),
-) -> P::Sum {
-    let len: usize = terms.iter().map(|terms| terms.scalars.len()).sum();
-    let piece = (len / PIECES).clamp(PIECE_MIN, PIECE_MAX);
-    let pieces = terms.iter().flat_map(|terms| {
-        let points = terms.points.chunks(piece * windows.multiples);
-        points.zip(terms.scalars.chunks(piece))
-    });
-    let pieces: Vec<_> = pieces.collect();
-    let additions = (len * windows.multiples).div_ceil(pieces.len().max(1));
-    let rounds = Rounds::new(
-        windows.rounds,
-        pieces.len(),
-        windows.reduction().div_ceil(additions.max(1)),
-    );
-    let run = |round| {
-        let sum = arithmetic.run(Round {
+    windows: Windows,
+    parts_left: usize,
+    /// Each round's sets of buckets that are not reduced yet, and that no thread is using.
+    kept: Vec<Mutex<Vec<BucketSet<P>>>>,
+}
+
+impl<P: Curve> Msm<P> {
+    /// The caller must call [`Msm::add`] `parts` times, and sum the results.
+    pub(crate) fn new(arithmetic: Arithmetic, windows: Windows, parts: usize) -> Self {
+        Self {
+            arithmetic,
             windows,
-            round,
-            pieces: &mut from_fn(|| rounds.take(round)).map(|index| pieces[index]),
-            on_piece: &|| on_piece(windows.rounds * pieces.len()),
-        });
-        (round, sum)
-    };
-    let threads = (0..rayon::current_num_threads())
-        .into_par_iter()
-        .with_max_len(1);
-    let sums: Vec<_> = threads
-        .flat_map_iter(|_| from_fn(|| rounds.join()).map(run))
-        .collect();
-    let mut total = P::infinity();
-    for round in (0..windows.rounds).rev() {
-        P::double(&mut total, windows.bits(round));
-        for (_, sum) in sums.iter().filter(|(other, _)| *other == round) {
-            P::add(&mut total, sum);
+            parts_left: parts,
+            kept: (0..windows.rounds).map(|_| Mutex::default()).collect(),
         }
     }
-    total
+
+    /// Adds one part, whose points must be in the form of the arithmetic. Returns the sum of the buckets that are not kept for the
+    /// next part. Calls `on_piece` after each piece with their total number.
+    pub(crate) fn add(
+        &mut self,
+        terms: &[Terms<'_, P>],
+        on_piece: &(dyn Fn(usize) + Sync),
+    ) -> P::Sum {
+        self.parts_left -= 1;
+        let mut sums = self.fill(terms, on_piece);
+        if self.parts_left == 0 {
+            let rounds = (0..self.windows.rounds).into_par_iter().with_max_len(1);
+            let sets = rounds.flat_map(|round| {
+                take(&mut *self.kept(round))
+                    .into_par_iter()
+                    .map(move |set| (round, set))
+            });
+            sums.par_extend(sets.map(|(round, set)| (round, self.arithmetic.run(Reduction(set)))));
+        }
+        let mut total = P::infinity();
+        for round in (0..self.windows.rounds).rev() {
+            P::double(&mut total, self.windows.bits(round));
+            for (_, sum) in sums.iter().filter(|(other, _)| *other == round) {
+                P::add(&mut total, sum);
+            }
+        }
+        total
+    }
+
+    /// Adds the terms to the buckets of all rounds. Returns the round and the sum of each set that it reduced.
+    fn fill(
+        &self,
+        terms: &[Terms<'_, P>],
+        on_piece: &(dyn Fn(usize) + Sync),
+    ) -> Vec<(usize, P::Sum)> {
+        let windows = &self.windows;
+        let len: usize = terms.iter().map(|terms| terms.scalars.len()).sum();
+        let piece = (len / PIECES).clamp(PIECE_MIN, PIECE_MAX);
+        let pieces = terms.iter().flat_map(|terms| {
+            let points = terms.points.chunks(piece * windows.multiples);
+            points.zip(terms.scalars.chunks(piece))
+        });
+        let pieces: Vec<_> = pieces.collect();
+        let additions = (len * windows.multiples).div_ceil(pieces.len().max(1));
+        let rounds = Rounds::new(
+            windows.rounds,
+            pieces.len(),
+            windows.reduction().div_ceil(additions.max(1)),
+        );
+        let run = |round| {
+            let kept = self.kept(round).pop();
+            let set = self.arithmetic.run(Round {
+                windows,
+                round,
+                set: kept.unwrap_or_else(|| BucketSet::new(windows.buckets(round))),
+                pieces: &mut from_fn(|| rounds.take(round)).map(|index| pieces[index]),
+                on_piece: &|| on_piece(windows.rounds * pieces.len()),
+            });
+            Some((round, self.keep_or_reduce(round, set)?))
+        };
+        let threads = (0..rayon::current_num_threads())
+            .into_par_iter()
+            .with_max_len(1);
+        threads
+            .flat_map_iter(|_| from_fn(|| rounds.join()).filter_map(run))
+            .collect()
+    }
+
+    /// Returns the set's sum, unless the set is kept for the next part.
+    fn keep_or_reduce(&self, round: usize, set: BucketSet<P>) -> Option<P::Sum> {
+        let mut kept = self.kept(round);
+        if self.parts_left > 0
+            && kept.len() < self.windows.sets_per_round(rayon::current_num_threads())
+        {
+            kept.push(set);
+            return None;
+        }
+        drop(kept);
+        Some(self.arithmetic.run(Reduction(set)))
+    }
+
+    fn kept(&self, round: usize) -> MutexGuard<'_, Vec<BucketSet<P>>> {
+        self.kept[round]
+            .lock()
+            .expect("no thread panics under this lock")
+    }
 }
 
 /// Distributes the pieces of all rounds.
@@ -169,20 +231,21 @@ impl Rounds {
     }
 }
 
-/// Σ digit · base for one round and some of the terms.
+/// Adds some of the terms to the buckets of one round.
 struct Round<'a, 't, P> {
     windows: &'a Windows,
     round: usize,
+    set: BucketSet<P>,
     pieces: &'a mut dyn Iterator<Item = (&'t [P], &'t [Signed])>,
     on_piece: &'a dyn Fn(),
 }
 
 impl<P: Affine> Kernel<P> for Round<'_, '_, P> {
-    type Output = P::Sum;
+    type Output = BucketSet<P>;
 
-    unsafe fn run<L: Lanes<Point = P>>(self) -> P::Sum {
+    unsafe fn run<L: Lanes<Point = P>>(self) -> BucketSet<P> {
         let windows = self.windows.of_round(self.round);
-        let mut buckets = Buckets::<L>::new(self.windows.buckets(self.round));
+        let mut buckets = Buckets::<L>::new(self.set);
         for (points, scalars) in self.pieces {
             for (multiple, &window) in windows.iter().enumerate() {
                 for (row, scalar) in points.chunks_exact(windows.len()).zip(scalars) {
@@ -191,7 +254,18 @@ impl<P: Affine> Kernel<P> for Round<'_, '_, P> {
             }
             (self.on_piece)();
         }
-        buckets.weighted_sum()
+        buckets.into_set()
+    }
+}
+
+/// Σ digit · base for the terms in one set of buckets.
+struct Reduction<P>(BucketSet<P>);
+
+impl<P: Affine> Kernel<P> for Reduction<P> {
+    type Output = P::Sum;
+
+    unsafe fn run<L: Lanes<Point = P>>(self) -> P::Sum {
+        Buckets::<L>::new(self.0).weighted_sum()
     }
 }
 
@@ -211,7 +285,7 @@ impl<P: Affine> Kernel<P> for MergeEqual<'_, P> {
     unsafe fn run<L: Lanes<Point = P>>(self) -> Self::Output {
         let scalars: Vec<_> = self.runs.iter().flat_map(|run| &*run.1).collect();
         let (groups, repeated) = group_equal(&scalars);
-        let mut buckets = Buckets::<L>::new(repeated.len());
+        let mut buckets = Buckets::<L>::new(BucketSet::new(repeated.len()));
         let runs = self.runs.into_iter();
         let terms =
             runs.flat_map(|(points, scalars)| points.iter().step_by(self.multiples).zip(scalars));
@@ -302,12 +376,26 @@ mod tests {
         };
         let all = [(&points, &scalars), (&merged.0, &merged.1)];
         let all = all.map(|(points, scalars)| Terms::borrowed(points, scalars));
-        let sum = msm(arithmetic, &windows, &all, &|_| {});
-        let expected = terms.iter().map(|(base, scalar)| base * scalar).sum();
+        let expected = terms
+            .iter()
+            .map(|(base, scalar)| base * scalar)
+            .sum::<Scalar>();
+        let sum = Msm::new(arithmetic, windows, 1).add(&all, &|_| {});
         assert_eq!(
             G1::to_affine(&sum),
             times_generator(expected),
             "{arithmetic:?}, {windows:?}"
+        );
+        // Each term comes twice, and the last part has none.
+        let mut msm = Msm::new(arithmetic, windows, 4);
+        let mut sum = G1::infinity();
+        for part in [&all[..1], &all[..], &all[1..], &[]] {
+            G1::add(&mut sum, &msm.add(part, &|_| {}));
+        }
+        assert_eq!(
+            G1::to_affine(&sum),
+            times_generator(expected.double()),
+            "{arithmetic:?}, {windows:?} in parts"
         );
         merged.0.len()
     }
@@ -326,18 +414,18 @@ mod tests {
                 .build()
                 .unwrap();
             for count in [1, 2, 9, 200] {
-                let windows = Windows::new(count as usize, rounds, threads);
+                let windows = Windows::new(count as usize, 96, rounds, threads);
                 pool.install(|| check(&terms(count), windows, false));
             }
         }
     }
 
     #[test]
-    fn sums_are_right_for_the_windows_of_large_chunks() {
+    fn sums_are_right_for_the_windows_of_large_queries() {
         for threads in [1, 2, 16] {
             check(
                 &terms(1500),
-                Windows::new(11_000_000, Windows::ROUNDS_MAX, threads),
+                Windows::new(11_000_000, 96, Windows::ROUNDS_MAX, threads),
                 false,
             );
         }

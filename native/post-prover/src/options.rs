@@ -11,7 +11,7 @@ pub struct Options {
     pub resident: bool,
     /// Memory for precomputed multiples of resident points. Multiples speed up small MSMs.
     pub multiples_bytes: u64,
-    /// Largest chunk. Streaming holds three chunks, and every chunk costs one bucket reduction per window.
+    /// Largest chunk. Streaming holds three chunks. On a GPU, each chunk is an MSM of its own.
     pub chunk_bytes: usize,
 }
 

@@ -40,8 +40,8 @@ enum Kept {
     Pages { _pinned: Option<Mmap> },
 }
 
-/// A chunk and its decoded points.
-pub(crate) type Loaded<'a> = Result<(&'a Chunk, Arc<Buffer>), ProveError>;
+/// The decoded points of a chunk.
+pub(crate) type Loaded = Result<Arc<Buffer>, ProveError>;
 
 impl Parameters {
     /// Checks the file's length and counts and reads the key. The first proof reads the other points.
@@ -77,29 +77,39 @@ impl Parameters {
 
     /// Starts reading at once, so that `consume` can do other work before it takes the first chunk. `on_progress` is called from any
     /// thread during reading and decoding.
-    pub(crate) fn with_chunks<'a, R>(
-        &'a self,
-        file: Option<Arc<ParamsFile>>,
+    pub(crate) fn with_chunks<R>(
+        &self,
+        file: Option<&ParamsFile>,
         on_progress: &(dyn Fn() + Sync),
-        consume: impl FnOnce(&mut dyn Iterator<Item = Loaded<'a>>) -> R,
+        consume: impl FnOnce(&mut dyn Iterator<Item = Loaded>) -> R,
     ) -> R {
-        let loads = self.chunks.iter().zip(&self.kept).map(|(chunk, kept)| {
-            if let Some(Kept::Points(points)) = kept.get() {
-                return Ok((chunk, Arc::clone(points)));
-            }
-            let file = file
-                .as_ref()
-                .expect("the file is open while a chunk needs it");
-            let points = Arc::new(match chunk.query {
-                Query::BG2 => self.read::<G2>(file, chunk, on_progress)?,
-                _ => self.read::<G1>(file, chunk, on_progress)?,
-            });
-            if self.options.resident {
-                kept.get_or_init(|| self.keep(file, chunk, &points));
-            }
-            Ok((chunk, points))
-        });
+        let loads = self
+            .chunks
+            .iter()
+            .map(|chunk| self.load(file, chunk, on_progress));
         read_ahead(loads, |mut chunks| consume(&mut chunks))
+    }
+
+    /// Reads one chunk, unless its points are kept.
+    pub(crate) fn load(
+        &self,
+        file: Option<&ParamsFile>,
+        chunk: &Chunk,
+        on_progress: &(dyn Fn() + Sync),
+    ) -> Loaded {
+        let kept = &self.kept[chunk.index];
+        if let Some(Kept::Points(points)) = kept.get() {
+            return Ok(Arc::clone(points));
+        }
+        let file = file.expect("the file is open while a chunk needs it");
+        let points = Arc::new(match chunk.query {
+            Query::BG2 => self.read::<G2>(file, chunk, on_progress)?,
+            _ => self.read::<G1>(file, chunk, on_progress)?,
+        });
+        if self.options.resident {
+            kept.get_or_init(|| self.keep(file, chunk, &points));
+        }
+        Ok(points)
     }
 
     fn keep(&self, file: &ParamsFile, chunk: &Chunk, points: &Arc<Buffer>) -> Kept {

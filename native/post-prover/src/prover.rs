@@ -11,8 +11,8 @@ use blstrs::Scalar;
 
 use crate::assignment::synthesize_into;
 use crate::buffer::Buffer;
-use crate::chunk_sum::{work, ChunkSums};
-use crate::chunks::{multiples_bytes, Scalars};
+use crate::chunk_sum::{work, ChunkSums, Points};
+use crate::chunks::{multiples_bytes, Chunk, Scalars};
 use crate::error::{bad_parameters, ProveError};
 use crate::group::{Affine, G1, G2};
 use crate::kernels::{Gpu, Kernels};
@@ -177,40 +177,42 @@ impl Prover {
         let inputs: Vec<Signed> = inputs.iter().map(Signed::from).collect();
         let (mut a, mut b, mut c) = (G1::infinity(), G2::infinity(), G1::infinity());
         on_phase(Phase::Fft);
-        self.parameters
-            .with_chunks(file, &|| advance(0), |chunks| {
-                let write_c = |c: &mut [Scalar]| {
-                    synthesize_into(circuit, blocks, [&mut [], &mut [], c], &mut []).map(drop)
-                };
-                let mut values = quotient(rows, write_c, |values, fft| match &mut sums.gpu {
-                    Some(gpu) => gpu.fft(values, fft),
-                    None => {
-                        sums.arithmetic.fft(values, fft, advance);
-                        Ok(())
-                    }
-                })?;
-                on_phase(Phase::Msm);
-                for loaded in chunks {
-                    let (chunk, points) = loaded?;
-                    if chunk.query == Query::L && chunk.points.start == 0 {
-                        // The h query is done, so the private variables replace its coefficients.
-                        values = Buffer::new::<Signed>(circuit.aux())?;
-                        synthesize_into(circuit, blocks, Default::default(), values.view_mut())?;
-                    }
-                    let values = match chunk.scalars {
-                        Scalars::Inputs => &inputs,
-                        _ => values.view(),
-                    };
-                    match chunk.query {
-                        Query::A => G1::add(&mut a, &sums.of::<G1>(chunk, points.view(), values)?),
-                        Query::BG2 => {
-                            G2::add(&mut b, &sums.of::<G2>(chunk, points.view(), values)?)
-                        }
-                        _ => G1::add(&mut c, &sums.of::<G1>(chunk, points.view(), values)?),
-                    }
+        let (file, on_read) = (file.as_deref(), &|| advance(0));
+        self.parameters.with_chunks(file, on_read, |ahead| {
+            let write_c = |c: &mut [Scalar]| {
+                synthesize_into(circuit, blocks, [&mut [], &mut [], c], &mut []).map(drop)
+            };
+            let mut values = quotient(rows, write_c, |values, fft| match &mut sums.gpu {
+                Some(gpu) => gpu.fft(values, fft),
+                None => {
+                    sums.arithmetic.fft(values, fft, advance);
+                    Ok(())
                 }
-                Ok::<(), ProveError>(())
             })?;
+            on_phase(Phase::Msm);
+            let reload = &|chunk: &Chunk| self.parameters.load(file, chunk, on_read);
+            let points = &mut Points { ahead, reload };
+            let is_on_cpu = sums.gpu.is_none();
+            let chunks = &self.parameters.chunks;
+            for span in chunks.chunk_by(|chunk, next| is_on_cpu && chunk.is_continued_by(next)) {
+                let first = &span[0];
+                if first.query == Query::L && first.points.start == 0 {
+                    // The h query is done, so the private variables replace its coefficients.
+                    values = Buffer::new::<Signed>(circuit.aux())?;
+                    synthesize_into(circuit, blocks, Default::default(), values.view_mut())?;
+                }
+                let values = match first.scalars {
+                    Scalars::Inputs => &inputs,
+                    _ => values.view(),
+                };
+                match first.query {
+                    Query::A => G1::add(&mut a, &sums.of::<G1>(span, points, values)?),
+                    Query::BG2 => G2::add(&mut b, &sums.of::<G2>(span, points, values)?),
+                    _ => G1::add(&mut c, &sums.of::<G1>(span, points, values)?),
+                }
+            }
+            Ok::<(), ProveError>(())
+        })?;
         let bytes = assemble(&self.parameters.key, a, b, c, randomisers);
         Ok(Proof {
             bytes: bytes.ok_or_else(|| bad_parameters("the proof has a point at infinity"))?,

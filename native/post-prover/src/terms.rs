@@ -8,6 +8,7 @@ use std::ops::Range;
 use rayon::prelude::*;
 
 use crate::arithmetic::Curve;
+use crate::bucket_set::BucketSet;
 use crate::buckets::Buckets;
 use crate::lanes::{Kernel, Lanes};
 use crate::msm::{MergeEqual, Terms};
@@ -149,7 +150,7 @@ impl<P: Affine> Kernel<P> for SumColumns<'_, P> {
     type Output = Vec<Option<P>>;
 
     unsafe fn run<L: Lanes<Point = P>>(self) -> Self::Output {
-        let mut buckets = Buckets::<L>::new(self.columns.len() / self.multiples);
+        let mut buckets = Buckets::<L>::new(BucketSet::new(self.columns.len() / self.multiples));
         for row in self.points.chunks(self.width) {
             let bases = row[self.columns.clone()].iter().step_by(self.multiples);
             for (point, bucket) in bases.zip(1..) {

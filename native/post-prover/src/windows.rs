@@ -5,10 +5,12 @@ use crate::Signed;
 
 /// Bits of a magnitude, plus one for the carry of signed digits.
 const SCALAR_BITS: usize = 255;
-/// Windows of 22 bits. Wider ones do not pay in a chunk of 1 GiB.
+/// Windows of 22 bits. The buckets of wider ones exceed [`BUCKET_BYTES_MAX`].
 const COUNT_MIN: usize = 12;
 /// Buckets that each thread may have however few the terms are.
 const BUCKETS_FREE: usize = 1 << 16;
+/// Memory for all buckets of an MSM. It is half of the vector that the prover frees after the FFTs of a full partition.
+const BUCKET_BYTES_MAX: usize = 2 << 30;
 
 /// A scalar is cut into one part per multiple of its base, and each part into one window per round. Widths differ by at most one bit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -22,8 +24,8 @@ impl Windows {
     /// With this many rounds, windows have five bits and need no multiples.
     pub(crate) const ROUNDS_MAX: usize = SCALAR_BITS.div_ceil(5);
 
-    /// Chooses the fastest layout with at most `rounds` rounds. Wide windows may take as much memory for buckets as the bases take.
-    pub(crate) fn new(terms: usize, rounds: usize, threads: usize) -> Self {
+    /// Chooses the fastest layout with at most `rounds` rounds. Wide windows may have one bucket in use per base.
+    pub(crate) fn new(terms: usize, point_bytes: usize, rounds: usize, threads: usize) -> Self {
         let cost = |windows: &Self| {
             // Every round and every thread needs a reduction. If they do not divide evenly, some threads also help in another round.
             let (fewer, more) = (windows.rounds.min(threads), windows.rounds.max(threads));
@@ -33,13 +35,19 @@ impl Windows {
         (COUNT_MIN..=Self::ROUNDS_MAX)
             .map(|count| Self::at_least(count, rounds))
             .filter(|windows| windows.buckets_max() <= BUCKETS_FREE.max(terms / threads))
+            .filter(|windows| windows.buckets_held(threads) * point_bytes <= BUCKET_BYTES_MAX)
             .min_by_key(cost)
             .expect("there is a layout")
     }
 
     /// The fastest layout for plain bases on this process's threads.
-    pub(crate) fn without_multiples(terms: usize) -> Self {
-        Self::new(terms, Self::ROUNDS_MAX, rayon::current_num_threads())
+    pub(crate) fn without_multiples<P>(terms: usize) -> Self {
+        Self::new(
+            terms,
+            size_of::<P>(),
+            Self::ROUNDS_MAX,
+            rayon::current_num_threads(),
+        )
     }
 
     /// The layout with the fewest multiples that has `count` windows or more.
@@ -53,8 +61,24 @@ impl Windows {
 
     /// The mean cost of one set of buckets, in additions. The reduction takes two per bucket, but a bucket's first term is nearly free.
     pub(crate) fn reduction(&self) -> usize {
-        let buckets: usize = (0..self.rounds).map(|round| self.buckets(round)).sum();
-        3 * buckets / (2 * self.rounds)
+        3 * self.buckets_mean() / 2
+    }
+
+    /// The sets of buckets that a round keeps between the parts of an MSM: enough for all threads to work.
+    pub(crate) fn sets_per_round(&self, threads: usize) -> usize {
+        threads.div_ceil(self.rounds)
+    }
+
+    /// The most buckets that exist at once. Each thread may hold one set beside those that are kept.
+    fn buckets_held(&self, threads: usize) -> usize {
+        (self.rounds * self.sets_per_round(threads) + threads) * self.buckets_mean()
+    }
+
+    fn buckets_mean(&self) -> usize {
+        (0..self.rounds)
+            .map(|round| self.buckets(round))
+            .sum::<usize>()
+            / self.rounds
     }
 
     /// log2 of the ratio between consecutive multiples.
@@ -160,15 +184,23 @@ mod tests {
     }
 
     #[test]
-    fn large_chunks_get_wide_windows_whose_buckets_take_no_more_memory_than_the_bases() {
-        let terms = 11_000_000;
-        assert_eq!(Windows::new(terms, Windows::ROUNDS_MAX, 2).rounds, 13);
-        for threads in 1..=128 {
-            let windows = Windows::new(terms, Windows::ROUNDS_MAX, threads);
-            assert!(
-                threads * windows.buckets_max() <= terms,
-                "{threads} threads"
-            );
+    fn a_full_partition_gets_wide_windows_whose_buckets_fit_beside_one_vector() {
+        let windows =
+            |point_bytes, threads| Windows::new(1 << 27, point_bytes, Windows::ROUNDS_MAX, threads);
+        assert_eq!(
+            [2, 16, 64].map(|threads| windows(96, threads).rounds),
+            [12, 13, 14]
+        );
+        for (point_bytes, threads) in [96, 192]
+            .into_iter()
+            .flat_map(|bytes| (1..=512).map(move |n| (bytes, n)))
+        {
+            let windows = windows(point_bytes, threads);
+            let kept: usize = (0..windows.rounds)
+                .map(|round| windows.buckets(round) * windows.sets_per_round(threads))
+                .sum();
+            let bytes = (kept + threads * windows.buckets_max()) * point_bytes;
+            assert!(bytes < 3_000_000_000, "{threads} threads: {bytes} bytes");
         }
     }
 }

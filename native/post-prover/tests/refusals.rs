@@ -3,10 +3,12 @@
 mod common;
 
 use std::fs;
-use std::sync::Mutex;
+use std::os::unix::fs::FileExt;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::sync::{Mutex, OnceLock};
 
 use common::{comparable, shape, Sample};
-use post_prover::{Circuit, Options, Padding, ProveError, Prover};
+use post_prover::{Circuit, Options, Padding, Phase, ProveError, Prover};
 
 fn sample() -> Sample {
     let circuit = Circuit {
@@ -55,6 +57,51 @@ fn damaged_parameters_are_refused() {
     };
     assert!(refused(&bytes, &other));
     assert!(!refused(&bytes, &sample.circuit));
+}
+
+#[test]
+fn a_wrong_sum_of_several_chunks_names_the_damaged_one_or_is_repeated() {
+    let sample = sample();
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::copy(sample.points_without_setup(), file.path()).unwrap();
+    let options = Options {
+        chunk_bytes: 1024 * 96,
+        ..Options::default()
+    };
+    let prover = Prover::open(file.path(), sample.circuit, options).unwrap();
+    let expected = sample.prove(&prover, &comparable()).unwrap();
+    // The last byte of the first point of h, which follows the verifying key and a count.
+    let at = 3 * 96 + 3 * 192 + 4 + 96 * sample.circuit.inputs() + 4 + 95;
+    let good = fs::read(file.path()).unwrap()[at];
+    let write = |byte| file.as_file().write_all_at(&[byte], at as u64).unwrap();
+    let prove = |is_transient: bool| {
+        write(good ^ 1);
+        let (is_msm, first_report) = (AtomicBool::new(false), OnceLock::new());
+        // Progress within the MSMs shows that the first chunk has been read.
+        let on_progress = |permille| {
+            if is_transient
+                && is_msm.load(SeqCst)
+                && permille > *first_report.get_or_init(|| permille)
+            {
+                write(good);
+            }
+        };
+        let on_phase = &mut |phase| is_msm.store(phase == Phase::Msm, SeqCst);
+        sample.with_blocks(|blocks| {
+            prover.prove(
+                blocks,
+                Padding::Merge,
+                &comparable(),
+                on_phase,
+                &on_progress,
+            )
+        })
+    };
+    let error = prove(false).unwrap_err().to_string();
+    assert!(error.contains("points 0..1023 of query H"), "{error}");
+    let proof = prove(true).unwrap();
+    assert_eq!(proof.bytes, expected);
+    assert!(proof.fault.unwrap().ends_with("of query H"));
 }
 
 #[test]

@@ -14,6 +14,9 @@
 //! count in `--threads 2,64`. `--winning` does the same for the WinningPoSt circuit of 32 GiB, with a warm prover. Both verify the
 //! proofs and print JSON lines. With more threads than cores, they also measure the serial share. `--arithmetic avx512,avx2` adds a
 //! proof for each arithmetic after the first, and `ratioCpuByArithmetic` compares each with bellperson.
+//!
+//! With `--once`, `--cold` drops the parameters from the page cache before each proof. `--sectors 157,2300 --shape 32GiB,64GiB` gives
+//! each circuit its own shape, and `ratioPerConstraint` compares its CPU time per constraint with that of the first.
 
 #[path = "../../tests/common/mod.rs"]
 mod common;
@@ -30,15 +33,23 @@ use post_prover::{Arithmetic, Circuit, Padding, Phase, Prover};
 use stopwatch::{cores, cpu_ms, median, rounded as round, Cost, Stopwatch};
 
 fn main() {
-    let options = Options::parse();
-    for &sectors in &options.sectors {
+    let mut options = Options::parse();
+    let shapes = options.shape.clone();
+    let mut first_per_constraint = None;
+    for (sectors, shape) in options
+        .sectors
+        .clone()
+        .into_iter()
+        .zip(shapes.split(',').cycle())
+    {
+        options.shape = shape.to_string();
         let sample = sample(sectors, &options);
         if let Some(which) = &options.child {
             println!("{}", child(which, &sample, &options));
         } else if options.prepare {
             println!("{}", sample.fast_parameters().display());
         } else if options.once || options.winning {
-            if !once::compare(&sample, &options) {
+            if !once::compare(&sample, &options, &mut first_per_constraint) {
                 std::process::exit(1);
             }
         } else {
@@ -58,6 +69,7 @@ struct Options {
     /// Bytes for multiples of the points.
     multiples: u64,
     once: bool,
+    cold: bool,
     winning: bool,
     prepare: bool,
     library: bool,
@@ -78,6 +90,7 @@ impl Options {
             in_flight: true,
             multiples: 0,
             once: false,
+            cold: false,
             winning: false,
             prepare: false,
             library: true,
@@ -95,6 +108,7 @@ impl Options {
                     options.arithmetics = value().split(',').map(arithmetic).collect()
                 }
                 "--once" => options.once = true,
+                "--cold" => options.cold = true,
                 "--winning" => (options.winning, options.shape) = (true, "32GiB".to_string()),
                 "--prepare" => options.prepare = true,
                 "--no-library" => options.library = false,
@@ -252,7 +266,7 @@ fn compare(sample: &Sample, options: &Options) -> (serde_json::Value, String) {
         .then(|| in_flight(sample, &prover, repetitions.max(1)));
     let peak = |which| {
         options.memory.then(|| {
-            run_child(which, sectors, cores() as usize, arithmetic)
+            run_child(which, sectors, &options.shape, cores() as usize, arithmetic)
                 .as_u64()
                 .unwrap()
         })
@@ -370,13 +384,14 @@ fn both(sample: &Sample, prover: &Prover) {
 fn run_child(
     which: &str,
     sectors: usize,
+    shape: &str,
     threads: usize,
     arithmetic: Arithmetic,
 ) -> serde_json::Value {
     let output = Command::new(std::env::current_exe().unwrap())
         .args(std::env::args().skip(1))
         .args(["--child", which, "--sectors", &sectors.to_string()])
-        .args(["--arithmetic", arithmetic.name()])
+        .args(["--shape", shape, "--arithmetic", arithmetic.name()])
         .env("RAYON_NUM_THREADS", threads.to_string())
         .env("EC_GPU_NUM_THREADS", threads.to_string())
         .stderr(Stdio::inherit())

@@ -1,18 +1,28 @@
 //! `--once` and `--winning`: one proof by bellperson, and ours with each thread count and arithmetic. Every prover has a process of its own.
 
+use post_prover::Arithmetic;
 use serde_json::{json, Value};
 
 use crate::common::{comparable, mapped, Sample};
 use crate::stopwatch::{cores, median, rounded, Cost, Stopwatch};
-use crate::{concurrency, open, own_proof, peak_mb, run_child, warm, Options, PHASES};
+use crate::{concurrency, evict, open, own_proof, peak_mb, run_child, warm, Options, PHASES};
 
 /// Prints a JSON line for each prover, and then the summary. Returns whether all proofs are equal and verify.
-pub fn compare(sample: &Sample, options: &Options) -> bool {
+pub fn compare(sample: &Sample, options: &Options, first_per_constraint: &mut Option<f64>) -> bool {
     let path = sample.fast_parameters();
     let mut proofs = Vec::new();
     let mut run = |which: &str, threads: usize, arithmetic| {
-        warm(&path);
-        let mut report = run_child(which, sample.circuit.blocks, threads, arithmetic);
+        match options.cold {
+            true => evict(&path),
+            false => warm(&path),
+        }
+        let mut report = run_child(
+            which,
+            sample.circuit.blocks,
+            &options.shape,
+            threads,
+            arithmetic,
+        );
         let proof = report.as_object_mut().unwrap().remove("proof").unwrap();
         proofs.push(serde_json::from_value::<Vec<u8>>(proof).unwrap());
         println!("{}", json!({ which: report }));
@@ -38,6 +48,7 @@ pub fn compare(sample: &Sample, options: &Options) -> bool {
     let verified = proofs
         .iter()
         .all(|proof| sample.verifies_with(&path, proof));
+    let per_constraint = own["cpuMs"].as_f64().unwrap() / sample.circuit.rows() as f64;
     let mut summary = json!({
         "sectors": sample.sectors.len(),
         "shape": options.shape,
@@ -46,7 +57,8 @@ pub fn compare(sample: &Sample, options: &Options) -> bool {
         "bitEqual": options.library.then_some(is_equal),
         "ratioCpu": to_stock("cpuMs"),
         "ratioWall": to_stock("wallMs"),
-        "target": 0.14,
+        "target": target(sample, options.arithmetics[0]),
+        "ratioPerConstraint": rounded(per_constraint / *first_per_constraint.get_or_insert(per_constraint)),
         "peakMb": own["peakMb"],
         "warmUp": own["warmUp"],
         "own": own,
@@ -67,6 +79,17 @@ pub fn compare(sample: &Sample, options: &Options) -> bool {
     }
     println!("{summary}");
     is_equal && verified
+}
+
+/// The most CPU time that we aim for, relative to bellperson.
+fn target(sample: &Sample, arithmetic: Arithmetic) -> Option<f64> {
+    match arithmetic {
+        _ if sample.winning => Some(0.14),
+        Arithmetic::Ifma => Some(0.10),
+        Arithmetic::Avx512 => Some(0.13),
+        Arithmetic::Avx2 => Some(0.15),
+        _ => None,
+    }
 }
 
 /// The child process of bellperson.

@@ -24,6 +24,7 @@ use neptune::Poseidon;
 use post_prover::{Block, Circuit, Padding, ProveError, Prover, Randomisers};
 use rand::{Rng, SeedableRng};
 use rand_chacha::ChaCha20Rng;
+use rayon::prelude::*;
 use storage_proofs_core::api_version::ApiVersion;
 use storage_proofs_core::compound_proof::CompoundProof;
 use storage_proofs_post::fallback::{
@@ -67,6 +68,7 @@ impl Sample {
     /// `sectors` of the circuit's blocks are given; the rest is padding.
     pub fn window(circuit: Circuit, sectors: usize) -> Self {
         let sectors = (0..sectors as u64)
+            .into_par_iter()
             .map(|number| vanilla(circuit.shape, circuit.challenges, number))
             .collect();
         Self {

@@ -178,7 +178,7 @@ fn prove_own(
             )
         })
     })?;
-    // A repeated chunk would hide what this test looks for.
+    // A repeated MSM would hide what this test looks for.
     match proof.fault {
         Some(fault) => Err(JobError::new(Code::ProofFailed, fault)),
         None => Ok(proof.bytes),

@@ -160,7 +160,7 @@ export class EngineSlot implements ProverSlot {
 		const { chooser, job } = run;
 		const { choice } = chooser;
 		const failed = new Map([...run.failed].map(([name, error]) => [name, reasonOf(error)]));
-		// A worker repeats a wrong chunk with blst. One before release 0.5 also falls back to rust-fil-proofs by itself.
+		// A worker repeats a wrong MSM with blst. One before release 0.5 also falls back to rust-fil-proofs by itself.
 		if (made.alarm !== undefined) failed.set(asked, made.alarm.slice(0, limits.engineReasonChars));
 		else if (asked !== 'stock') chooser.isOverruled = made.engine !== 'own';
 		const name = made.engine === 'own' ? asked : 'stock';
