@@ -37,7 +37,7 @@ export interface Dependencies {
 	readonly uses?: readonly Component[];
 	/** What comes before it on the miner's path, on any member. */
 	readonly follows?: readonly Component[];
-	/** The roles that the member cannot do without it. Only a member's component has this, and can have a spare. */
+	/** The roles that the member cannot do without it. Only a member's component has this, and a redundant member can cover it. */
 	readonly stops?: readonly Role[];
 	/** It needs no repair of its own. It shows what an earlier fault costs, and may do so much later. */
 	readonly isOutcome?: true;

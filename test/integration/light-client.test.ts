@@ -17,7 +17,7 @@ import { DuePartitions } from '../../src/node/proving/chain/due-partitions.ts';
 import { ChainFollower } from '../../src/node/proving/chain/follower.ts';
 import { ManifestStore } from '../../src/node/proving/chain/manifest-store.ts';
 import { SenderCheck } from '../../src/node/proving/chain/sender-check.ts';
-import { IDLE_SENDERS_PER_HEAD } from '../../src/node/proving/chain/sender-turns.ts';
+import { IDLE_SENDERS_PER_HEAD } from '../../src/node/proving/chain/sender-reads.ts';
 import { ViewReader } from '../../src/node/proving/chain/view-reader.ts';
 import { recordedAlarms } from '../support/alarms.ts';
 import { MemoryStore } from '../support/fakes/memory-store.ts';

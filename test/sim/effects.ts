@@ -78,7 +78,7 @@ export function carryOut(node: SimNode, effect: Effect): void {
 			node.answer(DIRECTORY_MS, { type: 'holders-found', miner: effect.miner, peers });
 			return;
 		}
-		case 'open-ahead':
+		case 'prefetch':
 			node.storage.openAhead(effect);
 			return;
 		case 'prepare':

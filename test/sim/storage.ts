@@ -61,7 +61,7 @@ export class SimStorage {
 	}
 
 	/** Reads newly listed sectors, and retries failed ones every epoch. */
-	openAhead({ works }: EffectOf<'open-ahead'>): void {
+	openAhead({ works }: EffectOf<'prefetch'>): void {
 		if (this.lazy) return;
 		const before = new Map(this.#wanted);
 		this.#wanted.clear();
@@ -85,7 +85,7 @@ export class SimStorage {
 		// For requests, offline storage stands for an empty mount, which refuses nothing.
 		if (this.offline > 0 && this.#node.state?.partitions.get(work)?.item.kind === 'request') return;
 		const failed = faults(bad, 'missing').map(({ sector, code }) => ({ sector, code: this.codes.get(sector) ?? code }));
-		this.#node.give({ type: 'opened', work, ok, failed });
+		this.#node.give({ type: 'prefetched', work, ok, failed });
 	}
 
 	/** Prefetched proofs are lost with the process. */

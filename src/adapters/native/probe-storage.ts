@@ -14,9 +14,9 @@ const PATH_PROBE_PROCESS_MS = 120_000;
 /** The extension is .ts in a checkout and .js in the published package. */
 const PROGRAM = join(import.meta.dirname, `storage-probes${extname(import.meta.filename)}`);
 /** Threads besides one per path, for the directories that a pattern matches. */
-const SPARE_THREADS = 64;
+const EXTRA_THREADS = 64;
 /** libuv starts at most 1,024 threads. */
-const PATHS_PER_PROCESS = 1024 - SPARE_THREADS;
+const PATHS_PER_PROCESS = 1024 - EXTRA_THREADS;
 
 /** The paths that killed processes still wait for. Trying them again would add an unkillable process each time. */
 const lingering = new Set<readonly string[]>();
@@ -37,7 +37,7 @@ export async function probeStorage<Name extends keyof Probes>(
 			probeStorage(name, [part, ...rest] as unknown as typeof args, timeoutMs);
 		return (await Promise.all(parts.map(probe))).flat() as Value;
 	}
-	const env = { ...process.env, UV_THREADPOOL_SIZE: String(args[0].length + SPARE_THREADS) };
+	const env = { ...process.env, UV_THREADPOOL_SIZE: String(args[0].length + EXTRA_THREADS) };
 	// A process that lingers must not hold this one's stderr open.
 	const child = spawn(process.execPath, [PROGRAM], { env, stdio: ['pipe', 'pipe', 'ignore'] });
 	const line = Promise.withResolvers<string>();

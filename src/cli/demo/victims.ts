@@ -1,6 +1,6 @@
 /**
  * Kills nodes during the demo. The default victim is the first prover to start a proof. Before that kill, a key selects
- * another kind. After it, each key kills one more node if the mesh has a spare.
+ * another kind. After it, each key kills one more node if the mesh has a redundant one.
  */
 
 import type { ControlEvent } from '../../node/entry/reports.ts';

@@ -12,7 +12,7 @@ const ALARM_OF_CHECK: Readonly<Record<string, Code>> = {
 
 const LINK_CODES: readonly (Code | undefined)[] = ['storage-unreachable', 'member-unreachable'];
 
-/** The verdict lowers an alarm's severity if a spare covers the fault. */
+/** The verdict lowers an alarm's severity if a redundant member covers the fault. */
 export function withIncident({ alarm, ...result }: CheckResult, status: StatusReport | undefined): CheckResult {
 	if (status === undefined || result.fix === null) return result;
 	const { code, subject } = alarm ?? {

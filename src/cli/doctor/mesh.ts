@@ -33,7 +33,7 @@ export function* checkOperatorKeys({ home, roster }: Pick<Member, 'home' | 'rost
 		? ok(`the mesh has ${keys.length} operator keys: ${keys.join(', ')}`)
 		: warn(
 				'the mesh has only one operator key. If it is lost, the roster and the modes cannot change.',
-				'Create a spare with `poster-node roster operator add spare --out FILE`.',
+				'Create a spare key with `poster-node roster operator add spare --out FILE`.',
 			);
 }
 

@@ -65,7 +65,7 @@ export function addRosterCommands(root: Command): void {
 		.action(async (name, options) => (await import('../commands/roster.ts')).rosterNetwork(options, name));
 	addInviteCommands(roster);
 	addRosterOperatorCommands(
-		roster.command('operator').description('manage the operator keys, such as an offline spare'),
+		roster.command('operator').description('manage the operator keys, such as an offline spare key'),
 	);
 	signingCommand(roster, 'rotate-key', 'replace the mesh key without an outage; unused invitations stop working')
 		.option('--grace <duration>', 'time for offline members to catch up, at most 30d (default: 7d)', durationMs)

@@ -91,7 +91,7 @@ export type Effect =
 	/** Ask the DHT which nodes store sectors of the miner. Answer: `holders-found`. */
 	| { readonly type: 'find-holders'; readonly miner: ActorId }
 	/** Prefetch these local vanilla proofs, most urgent first. Replaces the previous list. */
-	| { readonly type: 'open-ahead'; readonly works: readonly { readonly work: WorkItem; readonly sectors: Bitfield }[] }
+	| { readonly type: 'prefetch'; readonly works: readonly { readonly work: WorkItem; readonly sectors: Bitfield }[] }
 
 	/**
 	 * Reread the randomness and PostSubmissions, pick the commit epoch and estimate gas. Answer: `prepared` or

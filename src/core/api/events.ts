@@ -59,13 +59,13 @@ export type Event =
 	| ({ readonly type: 'publish-extension' } & Extension)
 	/** The set of slots in service changed. `out` lists the others, where the reason is known. */
 	| { readonly type: 'slots'; readonly slots: readonly string[]; readonly out?: readonly SlotOut[] }
-	/** A sample of this type was timed: at startup or, with `anew`, after a change of engine. */
+	/** A sample of this type was timed: at startup or, with `engineChanged`, after a change of engine. */
 	| {
 			readonly type: 'measured';
 			readonly proofType: PoStProofType;
 			readonly sectors: number;
 			readonly ms: number;
-			readonly anew?: true;
+			readonly engineChanged?: true;
 	  }
 	/** The slot's proof times. Sent at startup and after each valid proof. */
 	| { readonly type: 'slot-time'; readonly slot: string; readonly estimate: ProofEstimate }
@@ -100,7 +100,7 @@ export type Event =
 	| { readonly type: 'holdings-changed'; readonly miner: ActorId; readonly added: Bitfield; readonly removed: Bitfield }
 	/** The outcome of generating a batch of local vanilla proofs, prefetched or requested. A code may be `ARRIVING`. */
 	| {
-			readonly type: 'opened';
+			readonly type: 'prefetched';
 			readonly work: WorkId;
 			readonly ok: Bitfield;
 			readonly failed: readonly SectorFault[];
@@ -150,7 +150,7 @@ export type Event =
 			readonly phase: string;
 			readonly permille: number;
 			/** The slot may have changed engines, so earlier timings do not apply. */
-			readonly anew?: true;
+			readonly engineChanged?: true;
 	  }
 	/**
 	 * Answer to `prove`. A partition that was released and claimed again can briefly run in two slots, and each answers.
@@ -162,7 +162,7 @@ export type Event =
 			readonly proof: Uint8Array;
 			readonly proveMs: number;
 			/** The slot fell back to rust-fil-proofs, so earlier timings do not apply. */
-			readonly anew?: true;
+			readonly engineChanged?: true;
 			/** The duration includes a failed attempt or a pause for WinningPoSt, so it is not a valid sample. */
 			readonly untimed?: true;
 	  }

@@ -63,17 +63,17 @@ export function applyAnnouncement(
 	const ids = items.map(({ id }) => id);
 	if (!isAdmissible(state, statement, ids)) return;
 	const version = { incarnation, sequence };
-	let hasNew = false;
+	let hasNewPartition = false;
 	let quota = from === state.config.self ? limits.works : announcerQuota(state, from, body.challenge.miner);
-	const taken = items.filter(({ id }) => state.partitions.has(id) || quota-- > 0);
-	if (taken.length < items.length) ignore(state, 'announcer-quota');
-	evictFor(state, usage, taken, from);
-	for (const item of taken) {
+	const admitted = items.filter(({ id }) => state.partitions.has(id) || quota-- > 0);
+	if (admitted.length < items.length) ignore(state, 'announcer-quota');
+	evictFor(state, usage, admitted, from);
+	for (const item of admitted) {
 		const { id } = item;
 		let known = state.partitions.get(id);
 		if (known === undefined) {
 			known = addPartition(state, item, from);
-			hasNew = true;
+			hasNewPartition = true;
 		}
 		if (known === undefined) continue;
 		const before = known.announcers.get(from);
@@ -89,7 +89,7 @@ export function applyAnnouncement(
 		}
 	}
 	storeStatement(state, usage, statement, ids);
-	if (hasNew) for (const tombstone of tombstonesOf(state, body.challenge)) markRetracted(state, tombstone);
+	if (hasNewPartition) for (const tombstone of tombstonesOf(state, body.challenge)) markRetracted(state, tombstone);
 }
 
 export function applyTombstone(

@@ -90,18 +90,17 @@ export function pickSlot(state: LeasesContext, partition: Partition, load: Load)
 	const reserve = state.jobs.get(partition.item.id)?.reserve ?? null;
 	if (reserve !== null) return state.slots.busy.has(reserve) ? undefined : reserve;
 	const failed = [...claimOf(state, partition).crashes, ...claimOf(state, partition).failedIn];
-	const times = (name: string): number => failed.filter((slot) => slot === name).length;
-	const broken = (name: string): number => Number(isFailing(state, name));
+	const failures = (name: string): number => failed.filter((slot) => slot === name).length;
 	const eligible = [...timelySlots(state, partition)].sort(
 		(a, b) =>
-			times(a) - times(b) ||
-			broken(a) - broken(b) ||
+			failures(a) - failures(b) ||
+			Number(isFailing(state, a)) - Number(isFailing(state, b)) ||
 			generality(state, a) - generality(state, b) ||
 			speedRank(state, partition, a) - speedRank(state, partition, b),
 	);
 	const best = eligible.find((name) => !state.slots.busy.has(name));
-	const [least] = eligible;
-	if (best === undefined || least === undefined || times(best) === 0 || times(least) > 0) return best;
+	const hasUntriedSlot = eligible.some((name) => failures(name) === 0);
+	if (best === undefined || failures(best) === 0 || !hasUntriedSlot) return best;
 	return needsEverySlot(state, partition, load) ? best : undefined;
 }
 

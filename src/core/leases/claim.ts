@@ -147,18 +147,18 @@ function observeLeases(state: Uses<'claims'>, partition: Partition, leased: read
 export function claimDelayMs(state: LeasesContext, partition: Partition): number | null {
 	const other = jobToDisplace(state, partition);
 	const displaces = other !== undefined;
-	const better = countCompetitors(state, partition, displaces);
+	const competitors = countCompetitors(state, partition, displaces);
 	const room = roomFor(state, partition) + (displaces ? 1 : 0);
 	// Other busy provers may also have a backup to drop, and only one of them needs to.
-	const copies = other?.why === 'due-work-first' ? better.asBusy : 0;
-	if (room > 0) return stepsMs(state, partition, better.ahead + copies);
+	const displacers = other?.why === 'due-work-first' ? competitors.asBusy : 0;
+	if (room > 0) return stepsMs(state, partition, competitors.ahead + displacers);
 	// Queue one extra partition if no free prover wants it. If no prover is free, queue abandoned partitions up to the
 	// roster's lease quota.
-	const spare = room + ((state.roster.byId.get(state.config.self)?.slots ?? 0) - ownCapacity(state));
-	const orphan = claimOf(state, partition).lastHolder !== null && better.free === 0 && spare >= 0;
-	if (ownCapacity(state) === 0 || (room < 0 && !orphan)) return null;
+	const quotaLeft = room + ((state.roster.byId.get(state.config.self)?.slots ?? 0) - ownCapacity(state));
+	const isAbandoned = claimOf(state, partition).lastHolder !== null && competitors.free === 0 && quotaLeft >= 0;
+	if (ownCapacity(state) === 0 || (room < 0 && !isAbandoned)) return null;
 	// Stagger equally busy provers by rank, or they would all gather the same partition.
-	return stepsMs(state, partition, better.free + better.asBusy + 1);
+	return stepsMs(state, partition, competitors.free + competitors.asBusy + 1);
 }
 
 /**
@@ -174,14 +174,14 @@ function countCompetitors(
 	let ahead = 0;
 	let free = 0;
 	let asBusy = 0;
-	let passed = false;
+	let isBeforeSelf = true;
 	for (const id of ranking(state, partition.item.id, 'prover', partition.item.miner)) {
-		if (id === self) passed = true;
+		if (id === self) isBeforeSelf = false;
 		else if (isPresent(state, id) && canProve(state, id, partition) && !hasReleased(state, id, partition)) {
 			const slots = freeSlots(state, id);
 			if (slots > 0) free++;
-			if (slots > 0 && !passed) ahead++;
-			if ((slots === 0 || (displaces && slots < 0)) && !passed) asBusy++;
+			if (slots > 0 && isBeforeSelf) ahead++;
+			if ((slots === 0 || (displaces && slots < 0)) && isBeforeSelf) asBusy++;
 		}
 	}
 	return { ahead, free, asBusy };

@@ -45,7 +45,9 @@ export function onGathered(state: Uses<'jobs'>, { work: id, peer, ok, failed }: 
 		share.started ||= ok.size > 0;
 		share.received += ok.size;
 	}
-	if (bad.size > 0) noteFailedAttempt(state, job.attempts, peer, bad, definite.length === 0, definite.length === 0);
+	// A holder that cannot tell yet is retried like one whose stream broke.
+	const isUnavailable = definite.length === 0;
+	if (bad.size > 0) noteFailedAttempt(state, job.attempts, peer, bad, isUnavailable, isUnavailable);
 	state.dirty = true;
 }
 
@@ -82,8 +84,8 @@ export function allStreamsStalled(state: Runtime, job: Job): boolean {
  * safety margin.
  */
 export function isStalled(state: Runtime, { started, progressAt }: Share): boolean {
-	const spare = Math.floor((limits.marginEpochs * longEpochMs(state.clock)) / 2);
-	const queuedMs = Math.max(limits.gatherStallMs, Math.min(limits.gatherSilenceMs, spare));
+	const halfMarginMs = Math.floor((limits.marginEpochs * longEpochMs(state.clock)) / 2);
+	const queuedMs = Math.max(limits.gatherStallMs, Math.min(limits.gatherSilenceMs, halfMarginMs));
 	return isReached(state, progressAt + (started ? limits.gatherStallMs : queuedMs));
 }
 

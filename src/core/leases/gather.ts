@@ -28,15 +28,26 @@ interface Lateness {
 	readonly tooLate: boolean;
 }
 
+/** What a job's running streams will deliver. A slow stream's sectors are expected, but are not in flight. */
+interface Streams {
+	/** Sectors that need not be requested from another holder. */
+	readonly inFlight: Bitfield;
+	/** Sectors that are worth waiting for, and so are not skipped. */
+	readonly expected: Bitfield;
+	/** The peers for whose streams the job no longer waits. */
+	readonly abandoned: ReadonlySet<NodeId>;
+}
+
 export function planGathers(state: LeasesContext, load: Load): void {
-	const queued = jobsByUrgency(state).filter(({ job }) => isQueued(job));
-	const lateness = queued.map(({ job, partition }) => latenessOf(state, job, partition, load));
+	const queued = jobsByUrgency(state)
+		.filter(({ job }) => isQueued(job))
+		.map(({ job, partition }) => ({ job, partition, ...latenessOf(state, job, partition, load) }));
 	for (const [i, { job, partition }] of queued.entries()) {
 		if (job.phase !== 'gather' || !state.jobs.has(job.work)) continue;
 		// A job is also late if a late job is queued behind it for the same slots.
-		const behind = lateness.slice(i).filter((_, k) => k === 0 || delays(state, partition, queued[i + k]?.partition));
-		const late = behind.some((other) => other.late);
-		planGather(state, job, partition, load, { late, tooLate: behind.some((other) => other.tooLate) });
+		const affected = queued.slice(i).filter((other) => other.job === job || delays(state, partition, other.partition));
+		const late = affected.some((other) => other.late);
+		planGather(state, job, partition, load, { late, tooLate: affected.some((other) => other.tooLate) });
 	}
 }
 
@@ -44,7 +55,7 @@ export function planGathers(state: LeasesContext, load: Load): void {
 function delays(
 	state: Uses<'roster' | 'extensions' | 'manifests' | 'holdings' | 'slots'>,
 	partition: Partition,
-	other = partition,
+	other: Partition,
 ): boolean {
 	const eligible = eligibleSlots(state, other);
 	if (tierOf(state, partition) < tierOf(state, other)) return false;
@@ -70,23 +81,7 @@ function planGather(
 ): void {
 	const needed = manifestOf(state, partition);
 	if (needed === null) return;
-	const isOvertime = isReached(state, job.startedAt + limits.gatherShareMs);
-	const isLast =
-		tooLate && isOverdue(state, partition, proofEstimate(state, partition.item.proofType).p99Ms, limits.lastEpochs);
-	let inFlight = Bitfield.empty;
-	let expected = Bitfield.empty;
-	const abandoned = new Set<NodeId>();
-	for (const [peer, share] of job.shares) {
-		// A slow stream may still deliver. Request its sectors from other holders too, but keep waiting for them.
-		const slowAt = Math.min(share.progressAt + limits.gatherStallMs, share.askedAt + limits.gatherShareMs);
-		const isJustAsked = share.broadcast && !isReached(state, share.askedAt + GATHER_BROADCAST_MS);
-		const isGivenUp = tooLate && (isLast || !(isJustAsked || isNearlyDone(state, partition, share)));
-		// Use the job's age as well, because a stream that keeps breaking and restarting always looks new.
-		const isSlow = isReached(state, slowAt) || (isGivenUp && isOvertime);
-		if (!isSlow) inFlight = inFlight.union(share.pending);
-		if (!late || !(isGivenUp || isStalled(state, share))) expected = expected.union(share.pending);
-		else abandoned.add(peer);
-	}
+	const { inFlight, expected, abandoned } = assessStreams(state, job, partition, { late, tooLate });
 	const missing = needed.subtract(job.gathered);
 	if (missing.size === 0) {
 		finishGather(state, job, Bitfield.empty);
@@ -98,17 +93,37 @@ function planGather(
 	}
 	if (late && !tooLate) askSlowHoldersAgain(state, job, partition);
 	const objected = awaitedObjections(state, job, partition);
-	const open = (objected.size > 0 ? objected : missing).subtract(inFlight);
-	if (open.size === 0) return;
-	const { shares, later } = assignSectors(state, job, partition, open, late);
+	const wanted = (objected.size > 0 ? objected : missing).subtract(inFlight);
+	if (wanted.size === 0) return;
+	const { shares, later } = assignSectors(state, job, partition, wanted, late);
 	startStreams(state, job, partition, shares, false);
-	const given = shares.reduce((sum, { sectors }) => sum.union(sectors), Bitfield.empty);
-	const unassigned = open.subtract(given).subtract(later);
+	const assigned = shares.reduce((sum, { sectors }) => sum.union(sectors), Bitfield.empty);
+	const unassigned = wanted.subtract(assigned).subtract(later);
 	const unobtainable = unassigned.subtract(expected);
 	// After the latest start, a stalled stream may be abandoned with no time left, so the other members are asked now.
 	const isWaiting = askAllStorage(state, job, partition, late ? unassigned : unobtainable, abandoned, tooLate);
 	if (unobtainable.size === 0 || lookUpProviders(state, job, partition) || isWaiting) return;
 	skipOrRelease(state, job, partition, { unobtainable, later, missing }, late, load);
+}
+
+function assessStreams(state: LeasesContext, job: Job, partition: Partition, { late, tooLate }: Lateness): Streams {
+	const isOvertime = isReached(state, job.startedAt + limits.gatherShareMs);
+	const isLastChance =
+		tooLate && isOverdue(state, partition, proofEstimate(state, partition.item.proofType).p99Ms, limits.lastEpochs);
+	let inFlight = Bitfield.empty;
+	let expected = Bitfield.empty;
+	const abandoned = new Set<NodeId>();
+	for (const [peer, share] of job.shares) {
+		const slowAt = Math.min(share.progressAt + limits.gatherStallMs, share.askedAt + limits.gatherShareMs);
+		const isJustAsked = share.broadcast && !isReached(state, share.askedAt + GATHER_BROADCAST_MS);
+		const isGivenUp = tooLate && (isLastChance || !(isJustAsked || isNearlyDone(state, partition, share)));
+		// Use the job's age as well, because a stream that keeps breaking and restarting always looks new.
+		const isSlow = isReached(state, slowAt) || (isGivenUp && isOvertime);
+		if (!isSlow) inFlight = inFlight.union(share.pending);
+		if (late && (isGivenUp || isStalled(state, share))) abandoned.add(peer);
+		else expected = expected.union(share.pending);
+	}
+	return { inFlight, expected, abandoned };
 }
 
 /**

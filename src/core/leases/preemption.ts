@@ -41,8 +41,8 @@ export function jobToDisplace(state: LeasesContext, partition: Partition): Displ
 	}
 	// Keep a backup as long as possible, because it saves its partition if the primary fails.
 	if (!pastNoReturn(state, partition, -ONE_PROOF_TENTHS)) return undefined;
-	const spare = partitions(competingJobs(state, partition)).find((other) => isRedundantBackup(state, other));
-	return spare === undefined ? undefined : { work: spare.item.id, why: 'due-work-first' };
+	const backup = partitions(competingJobs(state, partition)).find((other) => isRedundantBackup(state, other));
+	return backup === undefined ? undefined : { work: backup.item.id, why: 'due-work-first' };
 }
 
 /** True if this node's job backs up an earlier lease that is making progress. */

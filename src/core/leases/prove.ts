@@ -32,13 +32,13 @@ const HUNG_TIMES = 2;
 const IN_TIME_TENTHS = 4;
 
 export function onProveProgress(state: Uses<'jobs'>, event: EventOf<'prove-progress'>): void {
-	const { work, slot, permille, anew = false } = event;
+	const { work, slot, permille, engineChanged = false } = event;
 	const job = state.jobs.get(work);
 	if (job?.phase !== 'prove' || job.slot !== slot) return;
 	// Proving time counts from the prover's first progress report.
 	job.proveAt ??= state.now;
 	job.progressAt = state.now;
-	job.engineChanged ||= anew;
+	job.engineChanged ||= engineChanged;
 	const bounded = Math.max(0, Math.min(PERMILLE, Math.floor(permille)));
 	if (bounded > job.permille) {
 		job.permille = bounded;
@@ -48,14 +48,14 @@ export function onProveProgress(state: Uses<'jobs'>, event: EventOf<'prove-progr
 
 export function onProved(
 	state: Uses<'partitions' | 'refusals' | 'slots' | 'jobs'>,
-	{ work: id, slot, proof, proveMs, anew, untimed }: EventOf<'proved'>,
+	{ work: id, slot, proof, proveMs, engineChanged, untimed }: EventOf<'proved'>,
 ): void {
 	freeSlot(state, id, slot);
 	const job = state.jobs.get(id);
 	const partition = state.partitions.get(id);
 	if (job?.phase !== 'prove' || job.slot !== slot || partition === undefined) return;
 	job.phase = 'verify';
-	job.engineChanged = anew === true;
+	job.engineChanged = engineChanged === true;
 	job.timed &&= untimed !== true;
 	job.permille = PERMILLE;
 	job.progressAt = state.now;

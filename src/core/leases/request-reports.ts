@@ -51,8 +51,8 @@ function unlistedSectors(state: LeasesContext, { item: { miner } }: Partition, s
 /** True from `REQUEST_HOLDER_MS` after the first failed gather, or from the latest start if that is earlier. */
 function isWaitOver(state: LeasesContext, partition: Partition, load: Load): boolean {
 	const stalledAt = state.claims.get(partition.item.id)?.stalledAt ?? state.now;
-	const spareMs = limits.marginEpochs * longEpochMs(state.clock) + neededMs(state, partition, load);
-	return isReached(state, Math.min(stalledAt + REQUEST_HOLDER_MS, (partition.request?.dueAt ?? 0) - spareMs));
+	const leadMs = limits.marginEpochs * longEpochMs(state.clock) + neededMs(state, partition, load);
+	return isReached(state, Math.min(stalledAt + REQUEST_HOLDER_MS, (partition.request?.dueAt ?? 0) - leadMs));
 }
 
 function isReportable(state: LeasesContext, partition: Partition, sectors: Bitfield, load: Load): boolean {

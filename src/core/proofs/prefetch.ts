@@ -21,19 +21,19 @@ import { bestResult, type ProofsContext, type Uses } from './state.ts';
 /** Emits the prefetch list, most urgent first, if it has changed. */
 export function planPrefetch(state: ProofsContext, partitions: readonly Partition[]): void {
 	if (!selfHasRole(state, 'storage')) return;
-	const wanted: { readonly partition: Partition; readonly sectors: Bitfield; readonly by: number }[] = [];
+	const wanted: { readonly partition: Partition; readonly sectors: Bitfield; readonly priority: number }[] = [];
 	for (const partition of partitions) {
 		const sectors = sectorsToPrefetch(state, partition);
-		if (sectors.size > 0) wanted.push({ partition, sectors, by: urgency(state, partition) });
+		if (sectors.size > 0) wanted.push({ partition, sectors, priority: urgency(state, partition) });
 	}
-	wanted.sort((a, b) => a.by - b.by || (a.partition.item.id < b.partition.item.id ? -1 : 1));
-	const ordered = state.prefetching;
+	wanted.sort((a, b) => a.priority - b.priority || (a.partition.item.id < b.partition.item.id ? -1 : 1));
+	const previous = state.prefetching;
 	const isSame = ({ partition, sectors }: (typeof wanted)[number], i: number): boolean =>
-		ordered[i]?.work === partition.item.id && ordered[i].sectors.equals(sectors);
-	if (wanted.length === ordered.length && wanted.every(isSame)) return;
+		previous[i]?.work === partition.item.id && previous[i].sectors.equals(sectors);
+	if (wanted.length === previous.length && wanted.every(isSame)) return;
 	state.prefetching = wanted.map(({ partition, sectors }) => ({ work: partition.item.id, sectors }));
 	emit(state, {
-		type: 'open-ahead',
+		type: 'prefetch',
 		works: wanted.map(({ partition, sectors }) => ({ work: partition.item, sectors })),
 	});
 }

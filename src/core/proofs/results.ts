@@ -108,7 +108,7 @@ export function verifyCandidates(
 	const busy = new Set<NodeId>();
 	const waiting: {
 		readonly partition: Partition;
-		readonly by: Epoch;
+		readonly priority: Epoch;
 		readonly hash: Hex32;
 		readonly candidate: Candidate;
 	}[] = [];
@@ -119,24 +119,17 @@ export function verifyCandidates(
 			state.unverified.delete(id);
 			continue;
 		}
-		const by = isClosed(state, partition) ? LOWEST_PRIORITY : partition.item.close;
+		const priority = isClosed(state, partition) ? LOWEST_PRIORITY : partition.item.close;
 		for (const [hash, candidate] of resultsOf(state, partition).candidates) {
-			if (!candidate.verifying) waiting.push({ partition, by, hash, candidate });
-			else running++;
-			if (candidate.verifying) busy.add(candidate.statement.envelope.from);
+			if (candidate.verifying) {
+				running++;
+				busy.add(candidate.statement.envelope.from);
+			} else waiting.push({ partition, priority, hash, candidate });
 		}
 	}
-	// Once every open partition has its proof, no verdict would end the alarm. The rehearsal reports a broken verifier too.
-	const needsProof = (one: Partition): boolean =>
-		!isClosed(state, one) && !isOnlyWatched(state, one) && resultsOf(state, one).best === null;
-	if (
-		state.alarms.has(`verifier-unavailable/${state.config.self}`) &&
-		running + waiting.length === 0 &&
-		!state.partitions.values().some(needsProof)
-	)
-		clearAlarm(state, 'verifier-unavailable', state.config.self);
+	if (running + waiting.length === 0) clearNeedlessVerifierAlarm(state);
 	if (state.config.keys === null) return;
-	waiting.sort((a, b) => a.by - b.by);
+	waiting.sort((a, b) => a.priority - b.priority);
 	for (const { partition, hash, candidate } of waiting) {
 		const { from } = candidate.statement.envelope;
 		if (running >= limits.verifications) return;
@@ -152,6 +145,14 @@ export function verifyCandidates(
 		busy.add(from);
 		emit(state, { type: 'verify', work: partition.item, hash, proof, skipped });
 	}
+}
+
+/** Once every open partition has its proof, no verdict would end the alarm. The rehearsal reports a broken verifier too. */
+function clearNeedlessVerifierAlarm(state: Uses<'partitions' | 'results' | 'watchedMiners'>): void {
+	const needsProof = (one: Partition): boolean =>
+		!isClosed(state, one) && !isOnlyWatched(state, one) && resultsOf(state, one).best === null;
+	if (state.alarms.has(`verifier-unavailable/${state.config.self}`) && !state.partitions.values().some(needsProof))
+		clearAlarm(state, 'verifier-unavailable', state.config.self);
 }
 
 export function reportVerifierHealth(state: Runtime, { verdict }: EventOf<'verified'>): void {

@@ -60,7 +60,7 @@ export interface ProofsState {
 	readonly unverified: SortedMap<WorkId, true>;
 	/** By partition, then by `sector/holder`. */
 	readonly objections: SortedMap<WorkId, SortedMap<string, KnownObjection>>;
-	/** The list in the last `open-ahead` effect. */
+	/** The list in the last `prefetch` effect. */
 	prefetching: readonly { readonly work: WorkId; readonly sectors: Bitfield }[];
 }
 

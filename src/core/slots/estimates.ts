@@ -17,8 +17,8 @@ const GUESS_LARGE_MS = 600_000;
 const GUESS_SMALL_MS = 10_000;
 const LARGE_SECTOR = 2 ** 34;
 
-export function onMeasured(state: Uses<'durations'>, { proofType, ms, anew }: EventOf<'measured'>): void {
-	if (anew) resetDurations(state, proofType);
+export function onMeasured(state: Uses<'durations'>, { proofType, ms, engineChanged }: EventOf<'measured'>): void {
+	if (engineChanged) resetDurations(state, proofType);
 	learnDuration(state, proofType, ms);
 	markRecordChanged(state);
 }

@@ -58,9 +58,9 @@ function shareOfFunds(state: Budgeting, view: ChainView, spending: Spending, pri
 	const funds = availableFunds(state, view, nonce);
 	if (funds === null) return null;
 	const others = BigInt(countUnfunded(state, view, target));
-	const spare = funds - others * BigInt(limits.postGas) * price;
-	const needed = min(gasLimit > EXPENSIVE_GAS ? spare : funds, BigInt(gasLimit) * price);
-	const share = isRecovery(target) ? spare / 2n : max(funds / (others + 1n), needed);
+	const surplus = funds - others * BigInt(limits.postGas) * price;
+	const needed = min(gasLimit > EXPENSIVE_GAS ? surplus : funds, BigInt(gasLimit) * price);
+	const share = isRecovery(target) ? surplus / 2n : max(funds / (others + 1n), needed);
 	const pending = pendingMessages(state, view);
 	const recovery = pending.find((other) => !carriesProof(other) && other.nonce < nonce);
 	// If the recovery ahead gets stuck, a proof must take its nonce. That needs one more share.

@@ -100,7 +100,8 @@ export function onSearched(
 	const message = state.messages.get(cid);
 	if (message === undefined) return;
 	message.searching = false;
-	if (epoch < 0) return;
+	const hasFailed = epoch < 0;
+	if (hasFailed) return;
 	message.lookedUpEpoch = epoch;
 	state.dirty = true;
 	if (lookup === null) {
@@ -178,17 +179,17 @@ function noteFailedMessage(
 	const codes = messagesFor(state, target)
 		.filter(({ status }) => status.name === 'failed')
 		.map(statusCode);
-	const again = codes.length >= limits.refusalsAlarming;
+	const isRepeated = codes.length >= limits.refusalsAlarming;
 	// Restart the turns only once. A submitter whose messages always fail must not stay first.
-	if (!again) progressOf(state, target).readyEpoch = null;
+	if (!isRepeated) progressOf(state, target).readyEpoch = null;
 	const hasTime = epoch + limits.confirmationEpochs < target.item.close - limits.doubtfulEpochs;
-	const pause = again ? limits.refusedRetryEpochs : 1;
-	// After a second failure every submitter is on turn. Stagger them, starting with the next in rank.
+	const pause = isRepeated ? limits.refusedRetryEpochs : 1;
+	// After a second failure every submitter is on turn. Stagger them, and rotate the order by one with each failure.
 	const order = availableSubmitters(state, target);
 	const place = (order.indexOf(state.config.self) + 1 + codes.length * (order.length - 1)) % Math.max(1, order.length);
-	const wait = limits.confirmationEpochs + (again ? place * limits.turnEpochs : 0);
+	const wait = limits.confirmationEpochs + (isRepeated ? place * limits.turnEpochs : 0);
 	progressOf(state, target).retryEpoch = epoch + (hasTime ? wait : pause);
-	if (!again) return;
+	if (!isRepeated) return;
 	const code = codes.at(-1) ?? '';
 	const reason = `${codes.length} messages landed and failed, the last with ${code.replace('exit-', 'exit code ')}`;
 	raiseTargetAlarm(state, 'submission-fails', target, { messages: codes.length, code, reason });

@@ -98,7 +98,7 @@ export function onPrepared(state: SubmissionContext, event: EventOf<'prepared'>)
 	const { skipped = Bitfield.empty } = sender.busy ?? {};
 	if (!event.posted && event.isPredicted !== true) noteEstimate(state, partition, skipped, event.gas.limit);
 	const chosen = view === undefined ? null : proofToSend(state, view, partition);
-	const changed =
+	const isViewOutdated =
 		event.randomness !== partition.item.randomness ||
 		partition.localView !== 'agrees' ||
 		!mayLand(event.epoch, partition.item.close) ||
@@ -106,7 +106,7 @@ export function onPrepared(state: SubmissionContext, event: EventOf<'prepared'>)
 	// Another proof with the same skips needs no new estimate.
 	const skipsChanged = chosen?.skipped.equals(skipped) !== true;
 	if (
-		changed ||
+		isViewOutdated ||
 		event.posted ||
 		chosen === null ||
 		skipsChanged ||
@@ -117,7 +117,7 @@ export function onPrepared(state: SubmissionContext, event: EventOf<'prepared'>)
 		sender.busy = null;
 		if (event.posted) markPosted(partition);
 		// The full node is ahead of the view, so a retry before the next view would end the same way.
-		else if (changed) progressOf(state, partition).retryEpoch = viewEpoch(state, partition) + 1;
+		else if (isViewOutdated) progressOf(state, partition).retryEpoch = viewEpoch(state, partition) + 1;
 		return;
 	}
 	const isNonceTaken = event.nextNonce > nextNonce(state, view, 0);

@@ -99,7 +99,7 @@ export class Effects {
 				return undefined;
 			case 'find-holders':
 				return this.#findHolders(effect);
-			case 'open-ahead':
+			case 'prefetch':
 				return parts.prefetcher?.load(effect);
 			case 'prepare':
 				return present(parts.submitter).prepare(effect);

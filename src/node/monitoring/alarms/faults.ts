@@ -33,7 +33,7 @@ export function brokenBy(incident: Incident): Component | null {
 	return rowOf(incident)?.breaks ? incident.component : null;
 }
 
-/** The roles that its members cannot do. Undefined unless it breaks a component of a member, which a spare may cover. */
+/** The roles that its members cannot do. Undefined unless it breaks a component of a member, which a redundant member may cover. */
 export function stoppedRoles(incident: Incident): readonly Role[] | undefined {
 	const component = brokenBy(incident);
 	return component === null ? undefined : COMPONENTS[component].stops;

@@ -8,7 +8,7 @@ import type { Incident } from './incident.ts';
  * The wait after which the operator still has `limits.actingEpochs`. Without a time left, only the restart of a caller
  * may wait, because a mesh without a chain node would otherwise page for each one.
  */
-export function spareMs(incidents: readonly Incident[], { epochMs }: Delays): number {
+export function tolerableWaitMs(incidents: readonly Incident[], { epochMs }: Delays): number {
 	const times = incidents
 		.filter((one) => one.severity === 'critical' && !isFaulty(one))
 		.map(({ epochsLeft, graceEpochs }) => epochsLeft ?? (graceEpochs ? Infinity : 0));
@@ -25,6 +25,8 @@ export function withGrace(incident: Incident, wallMs: number, delays: Delays): I
 	const mayBeRestart =
 		code === 'member-down' || ['full-node', 'head'].includes(brokenBy(incident) ?? '') || graceEpochs;
 	const isInGrace =
-		mayBeRestart && wallMs - incident.sinceWallMs < restartMsOf(incident, delays) && spareMs([incident], delays) > 0;
+		mayBeRestart &&
+		wallMs - incident.sinceWallMs < restartMsOf(incident, delays) &&
+		tolerableWaitMs([incident], delays) > 0;
 	return isInGrace ? { ...incident, isInGrace } : incident;
 }

@@ -6,7 +6,7 @@ import { canCauseLoss, endingOf, isAftermath, isFaulty, isLoss, minersOf, overla
 import { leadOf, mostUrgent, sectorsOf, severityOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
-import { restartMsOf, spareMs } from '../alarms/urgency.ts';
+import { restartMsOf, tolerableWaitMs } from '../alarms/urgency.ts';
 import { type Announcement, Harms, hasTurnedCritical, unrecoveredIn } from './harm.ts';
 import { REMINDER_ID, reminderOf } from './loss-reminder.ts';
 import type { Notification } from './notification.ts';
@@ -179,7 +179,8 @@ export class Changes {
 		if (isBack || hasTurnedCritical(told, heard)) return 'changed';
 		const growth = heard.some((one) => isUnnamed(one, old)) ? Infinity : this.#harms.growth(told, heard);
 		const ageMs = this.#wallMs - told.wallMs;
-		const isDue = ageMs >= Math.min(growth < FAST_GROWTH ? delays.collectMs : delays.restartMs, spareMs(heard, delays));
+		const isDue =
+			ageMs >= Math.min(growth < FAST_GROWTH ? delays.collectMs : delays.restartMs, tolerableWaitMs(heard, delays));
 		if (growth > 1 && (isDue || old.quiet || told.severity === 'warning')) return 'grown';
 		const hasReturned = (own?.returns ?? 0) > (old.incident.returns ?? 0);
 		if (heard.some(isThreat))
@@ -251,7 +252,7 @@ export class Changes {
 		const ageMs = this.#wallMs + delays.settleMs - lead.sinceWallMs;
 		if (!isCritical(listed) && ageMs < restartMsOf(lead, delays) / 2) return true;
 		const isRestarting = isSettling || incidents.some(({ isInGrace }) => isInGrace);
-		return isRestarting && spareMs(listed, delays) > delays.settleMs;
+		return isRestarting && tolerableWaitMs(listed, delays) > delays.settleMs;
 	}
 
 	#silence(old: ReceiptBody, group: readonly Incident[]): void {

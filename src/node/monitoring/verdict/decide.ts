@@ -30,7 +30,7 @@ export interface Standing {
 
 export interface Decision {
 	readonly verdict: Verdict;
-	/** What each incident means for this miner, by id. Null while the path cannot tell whether a spare covers it. */
+	/** What each incident means for this miner, by id. Null while the path cannot tell whether a redundant member covers it. */
 	readonly severities: ReadonlyMap<string, Severity | null>;
 	/** The ids of the incidents that cost the miner whole proofs. */
 	readonly stopping: ReadonlySet<string>;
@@ -53,7 +53,7 @@ const NO_STAKES = { powerBytes: null, epochsLeft: null, leftMs: null };
 
 const isMemberFault = (incident: Incident): boolean => stoppedRoles(incident) !== undefined;
 /** Proving goes on, so it has no power or time of its own. */
-const sparesPower = (incident: Incident): boolean => incident.component === 'debt';
+const risksNoPower = (incident: Incident): boolean => incident.component === 'debt';
 
 /** A miss is no risk once the operator knows of it. After another system's miss, only a proof shows that it works. */
 function isAcceptedLoss({ situation, miner, summary }: MinerPath, incident: Incident): boolean {
@@ -95,7 +95,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const lacksChain = uncovered.some((threat) => ['full-node', 'head'].includes(brokenBy(threat) ?? ''));
 	const epoch = situation.epoch + (lacksChain && situation.epoch >= 0 ? standing.stalledEpochs : 0);
 	const stakesWith = (faults: readonly Incident[]): Stakes => {
-		const costly = faults.filter((fault) => !sparesPower(fault));
+		const costly = faults.filter((fault) => !risksNoPower(fault));
 		const isBroken = whole.state === 'failed' && costly.some((one) => whole.incidents.includes(one));
 		const lost = costly.some(stopsAll) ? Infinity : isBroken ? whole.sectors : 0;
 		return costly.length === 0 ? NO_STAKES : stakesOf(path, epoch, costly, lost);
@@ -171,7 +171,7 @@ function rescueOf(
 		component === 'member' &&
 		path.callers().some(({ adapters }) => adapters.some(({ member }) => member.name === node));
 	const isCallers = (one: Incident): boolean =>
-		!sparesPower(one) &&
+		!risksNoPower(one) &&
 		!isAftermath(one) &&
 		(hasAdapter(one) || stopping.includes(one) || one.graceEpochs !== undefined);
 	if (isSubmitting(situation, miner) || !causes.some(isCallers) || !canProveAlone(path, fitsWithReserve)) return {};
@@ -315,7 +315,7 @@ function mostUrgent(
 
 /** Lost sectors and fee debt can last for days, and must not hide a new fault. */
 function urgencyOf(incident: Incident): number {
-	if (sparesPower(incident) || isAftermath(incident)) return 0;
+	if (risksNoPower(incident) || isAftermath(incident)) return 0;
 	if (incident.silenced) return 1;
 	return brokenBy(incident) !== null ? 4 : incident.component === 'sectors' ? 2 : 3;
 }

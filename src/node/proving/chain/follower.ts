@@ -17,7 +17,7 @@ import type { Chain } from '../../../ports/chain.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Metrics } from '../../../ports/metrics.ts';
-import { type Followed, SenderTurns, type Turn } from './sender-turns.ts';
+import { type Followed, type HeadReads, SenderReads } from './sender-reads.ts';
 import { SharedMpool } from './shared-mpool.ts';
 import { EMPTY_POOL, type PoolRead, readPool, type ViewReader } from './view-reader.ts';
 
@@ -49,22 +49,30 @@ export interface FollowerOptions {
 	readonly enqueue: (event: Event) => void;
 }
 
+/** The mpool read that all views of one head share. */
+interface SharedPoolRead {
+	readonly head: TipSet;
+	/** Names the miners and senders that were read. */
+	readonly key: string;
+	/** No miner had work, so the messages may be those of an earlier epoch. */
+	readonly isIdle: boolean;
+	/** Resolves to null on failure. */
+	readonly pool: Promise<PoolRead | null>;
+}
+
 export class ChainFollower {
 	readonly #ports: FollowerPorts;
 	readonly #options: FollowerOptions;
 	readonly #abort = new AbortController();
-	readonly #turns: SenderTurns;
+	readonly #senders: SenderReads;
 	readonly #mpool: SharedMpool;
 	/** Why the last attempt failed, by miner address or method. */
 	readonly #errors = new Map<string, string>();
-	#turn: (Turn & { readonly head: TipSet }) | undefined;
+	#reads: (HeadReads & { readonly head: TipSet }) | undefined;
 	#latest: TipSet | undefined;
 	#lastContactAt: MonoMs;
 	#wake = Promise.withResolvers<void>();
-	/** The mpool read that all views of one head share. It resolves to null on failure. */
-	#poolRead:
-		| { readonly head: TipSet; readonly of: string; readonly isIdle: boolean; readonly pool: Promise<PoolRead | null> }
-		| undefined;
+	#poolRead: SharedPoolRead | undefined;
 	/** Miners whose view is being read. */
 	readonly #reading = new Set<ActorId>();
 	/** The head of each miner's last view, or null if that read failed or is running. */
@@ -82,7 +90,7 @@ export class ChainFollower {
 	constructor(ports: FollowerPorts, options: FollowerOptions) {
 		this.#ports = ports;
 		this.#options = options;
-		this.#turns = new SenderTurns(options.hasMessages ?? (() => false));
+		this.#senders = new SenderReads(options.hasMessages ?? (() => false));
 		this.#mpool = new SharedMpool(ports.chain);
 		this.#lastContactAt = ports.clock.now();
 	}
@@ -126,8 +134,8 @@ export class ChainFollower {
 	refresh(): void {
 		for (const id of this.#lastRead.keys()) this.#lastRead.set(id, null);
 		this.#refreshes++;
-		this.#turns.wakeAll();
-		this.#turn = undefined;
+		this.#senders.wakeAll();
+		this.#reads = undefined;
 		this.#forgetPool();
 		this.#wake.resolve();
 	}
@@ -178,7 +186,7 @@ export class ChainFollower {
 	/** While no miner has anything to send, one poll between two heads is enough. */
 	#silenceMs(): number {
 		const { miners, epochMs = () => 0 } = this.#options;
-		const isIdle = !this.#lost && !miners().some((one) => this.#turns.isBusy(one));
+		const isIdle = !this.#lost && !miners().some((one) => this.#senders.isBusy(one));
 		return Math.max(CHAIN_SILENCE_MS, isIdle ? epochMs() / 2 : 0);
 	}
 
@@ -190,26 +198,26 @@ export class ChainFollower {
 			const head = this.#latest;
 			if (head === undefined || this.#abort.signal.aborted) continue;
 			const free = CHAIN_MINERS_AT_ONCE - this.#reading.size;
-			for (const next of this.#due(head).slice(0, free)) this.#readNext(next, head).catch(failed);
+			for (const next of this.#unreadMiners(head).slice(0, free)) this.#readNext(next, head).catch(failed);
 		}
 	}
 
 	/** The miners that have no view of this head, least recently read first. Among equals, those with work go first. */
-	#due(head: TipSet): readonly Followed[] {
+	#unreadMiners(head: TipSet): readonly Followed[] {
 		const miners = this.#options.miners();
 		const ids = new Set(miners.map(({ miner }) => miner));
 		for (const id of this.#lastRead.keys()) if (!ids.has(id) && this.#lastRead.delete(id)) this.#startedAt.delete(id);
-		const { busy } = this.#turnAt(head);
-		const rank = ({ miner, sender }: Followed): number =>
-			(this.#startedAt.get(miner) ?? 0) - (busy.has(sender) ? 0.5 : 0);
+		const { busy } = this.#readsAt(head);
+		const startedAt = ({ miner }: Followed): number => this.#startedAt.get(miner) ?? 0;
+		const hasWork = ({ sender }: Followed): number => Number(busy.has(sender));
 		return miners
 			.filter(({ miner }) => !this.#reading.has(miner) && this.#lastRead.get(miner) !== head)
-			.sort((a, b) => rank(a) - rank(b));
+			.sort((a, b) => startedAt(a) - startedAt(b) || hasWork(b) - hasWork(a));
 	}
 
-	#turnAt(head: TipSet): Turn {
-		if (this.#turn?.head !== head) this.#turn = { head, ...this.#turns.take(this.#options.miners()) };
-		return this.#turn;
+	#readsAt(head: TipSet): HeadReads {
+		if (this.#reads?.head !== head) this.#reads = { head, ...this.#senders.planHead(this.#options.miners()) };
+		return this.#reads;
 	}
 
 	async #readNext({ miner, sender }: Followed, head: TipSet): Promise<void> {
@@ -217,35 +225,37 @@ export class ChainFollower {
 		this.#startedAt.set(miner, this.#heads);
 		this.#lastRead.set(miner, null);
 		// An mpool failure does not block announcements. Only signing needs the mpool.
-		let pool = this.#readPool(head);
+		let pool = this.#sharedPool(head);
 		const wasIdle = this.#poolRead?.isIdle === true;
 		const refreshes = this.#refreshes;
-		const viewRead = await this.#attempt(`f0${miner}`, async () => {
-			const query = { miner, sender, head, pool, isResting: this.#turnAt(head).resting.has(sender) };
+		const hasView = await this.#attempt(`f0${miner}`, async () => {
+			const query = { miner, sender, head, pool, isResting: this.#readsAt(head).resting.has(sender) };
 			let view = await this.#options.views.read(query);
-			if (!this.#turns.note(view) && (query.isResting || wasIdle)) {
-				// A view with work must not rest on an old balance or an old mpool.
-				if (wasIdle) pool = this.#readPool(head);
+			const isIdle = this.#senders.noteIdle(view);
+			if (!isIdle && (query.isResting || wasIdle)) {
+				// The miner has work now, so its view needs the current balance and mpool.
+				if (wasIdle) pool = this.#sharedPool(head);
 				view = await this.#options.views.read({ ...query, pool, isResting: false });
 			}
 			this.#markReachable();
 			this.#options.enqueue({ type: 'chain-view', view });
 		});
-		if ((await pool) !== null && viewRead) this.#lastRead.set(miner, refreshes === this.#refreshes ? head : null);
+		// A refresh during the read asks for another one.
+		if ((await pool) !== null && hasView) this.#lastRead.set(miner, refreshes === this.#refreshes ? head : null);
 		else await this.#ports.clock.sleep(CHAIN_RETRY_MS, this.#abort.signal);
 		this.#reading.delete(miner);
 		this.#wake.resolve();
 	}
 
-	/** Reads the market once per head for all miners, and again if the first of them gets work. */
-	#readPool(head: TipSet): Promise<PoolRead | null> {
+	/** Reads the mpool and the market once per head for all miners, and again if an idle read is followed by work. */
+	#sharedPool(head: TipSet): Promise<PoolRead | null> {
 		const miners = this.#options.miners().filter(hasSender);
 		if (!this.#options.readsPool || miners.length === 0) return Promise.resolve(EMPTY_POOL);
-		const of = miners.map(({ miner, sender }) => `${miner}/${sender}`).join();
-		const busy = miners.filter((one) => this.#turns.isBusy(one)).map(({ sender }) => sender);
+		const key = miners.map(({ miner, sender }) => `${miner}/${sender}`).join();
+		const busy = miners.filter((one) => this.#senders.isBusy(one)).map(({ sender }) => sender);
 		const isIdle = busy.length === 0;
-		if (this.#poolRead?.head !== head || this.#poolRead.of !== of || (this.#poolRead.isIdle && !isIdle)) {
-			this.#poolRead = { head, of, isIdle, pool: this.#pending(miners, [...new Set(busy)], head) };
+		if (this.#poolRead?.head !== head || this.#poolRead.key !== key || (this.#poolRead.isIdle && !isIdle)) {
+			this.#poolRead = { head, key, isIdle, pool: this.#tryReadPool(miners, [...new Set(busy)], head) };
 		}
 		return this.#poolRead.pool;
 	}
@@ -255,7 +265,7 @@ export class ChainFollower {
 		this.#mpool.forget();
 	}
 
-	async #pending(miners: readonly Followed[], busy: readonly string[], head: TipSet): Promise<PoolRead | null> {
+	async #tryReadPool(miners: readonly Followed[], busy: readonly string[], head: TipSet): Promise<PoolRead | null> {
 		let pool: PoolRead | null = null;
 		const senders = miners.map(({ sender }) => sender);
 		// Standby mode looks for the proofs that others send to a miner.

@@ -20,12 +20,13 @@ export interface ViewQuery {
 	/** Key address that sends for the miner. */
 	readonly sender: string;
 	readonly head: TipSet;
-	/** The sender's last balance and nonce stand. */
+	/** Use the sender's last balance and nonce instead of reading them. */
 	readonly isResting?: boolean;
 	/** The mpool for all senders. It is empty on a node that does not submit, and null if the read failed. */
 	readonly pool: Promise<PoolRead | null>;
 }
 
+/** The mpool's messages from and to the mesh's addresses. */
 export interface Queue {
 	readonly messages: readonly SignedMessage[];
 	/** MpoolGetNonce by sender, for the calls that succeeded. */

@@ -142,7 +142,7 @@ export class IdleSlot {
 		if (isCurrent) return;
 		// The phases leave out the attempts of other engines.
 		const ms = Object.values(made.phaseMs).reduce((sum, phaseMs) => sum + phaseMs, 0);
-		await measuring.learn(name, this.proofType, { ...made, ms }, { anew: true });
+		await measuring.learn(name, this.proofType, { ...made, ms }, { engineChanged: true });
 	}
 
 	/** Preempting a proof restarts its worker, which then has to load the parameters again. */

@@ -185,12 +185,12 @@ export class SlotBenchmark {
 		if (!isRepeat) await this.#measure(proofType, true);
 	}
 
-	/** Bases the estimates on a sample. With `anew`, the earlier ones were another engine's. */
+	/** Bases the estimates on a sample. With `engineChanged`, the earlier ones were another engine's. */
 	async learn(
 		slot: string,
 		proofType: PoStProofType,
 		done: ProofDone & { readonly wasPaused?: boolean },
-		change: { readonly anew?: true },
+		change: { readonly engineChanged?: true },
 	): Promise<void> {
 		const { partitionSectors: sectors } = proofShape(proofType);
 		this.#ports.log.info({ proofType, sectors, ms: done.ms, slot }, 'measured a proof');

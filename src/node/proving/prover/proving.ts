@@ -132,9 +132,10 @@ export class Proving {
 					if (phase.state === 'waits') permilleOf = track();
 					const permille = permilleOf(phase);
 					progressed.emit('progress', { work: work.id, slot: name, phase: phase.phase, state: phase.state, permille });
-					// The core's timings mix engines and slots. `anew` turns off its hang detection where they may not apply.
-					const anew = wasOwn || hasSeveralSlots || watch.hasFallenBack ? ({ anew: true } as const) : {};
-					enqueue({ type: 'prove-progress', work: work.id, slot: name, phase: phase.phase, permille, ...anew });
+					// The core's timings mix engines and slots. Turn off its hang detection where they may not apply.
+					const mayDiffer = wasOwn || hasSeveralSlots || watch.hasFallenBack;
+					const timing = mayDiffer && ({ engineChanged: true } as const);
+					enqueue({ type: 'prove-progress', work: work.id, slot: name, phase: phase.phase, permille, ...timing });
 				},
 				abort.signal,
 			);
@@ -152,7 +153,7 @@ export class Proving {
 			const done = isTimed ? { ms: proveMs, ...made } : undefined;
 			this.#made.set(name, { proofType: work.proofType, done, proof: made.proof });
 			const measure = {
-				...(wasOwn && made.engine === 'stock' && ({ anew: true } as const)),
+				...(wasOwn && made.engine === 'stock' && ({ engineChanged: true } as const)),
 				// A worker may pause late or not at all, so the paused time is not exact.
 				...(!isTimed && ({ untimed: true } as const)),
 			};
@@ -160,23 +161,29 @@ export class Proving {
 			for (const event of engineEvents(name, work.proofType, made)) enqueue(event);
 		} catch (thrown) {
 			if (!isPosterError(thrown)) throw thrown;
-			// The slot reports every abort as a cancel.
-			const error = isPosterError(abort.signal.reason, 'prover-failed') ? abort.signal.reason : thrown;
-			const code = isPosterError(abort.signal.reason, HUNG) ? HUNG : error.code;
-			if (code === 'prover-cancelled') log.info({ work: work.id, slot: name }, 'a proof was cancelled');
-			else log.warn({ error, code, work: work.id, slot: name }, 'a proof failed');
-			const { message } = code === HUNG && isPosterError(error.cause) ? error.cause : error;
-			if (code !== 'prover-cancelled') progressed.emit('proof-failed', { work: work.id, slot: name, code, message });
-			if (SLOT_FAULTS.has(code)) this.#options.judged?.(name, work.proofType, false);
-			// Delete first: the core may answer the event with the slot's next job.
-			this.#running.delete(name);
-			// Every retry would fail the same way, so raise the slot's alarm now, with the file's name.
-			if (BAD_FILES.has(error.meta['code'])) enqueue({ type: 'measure-failed', ...outFor(name, error) });
-			const device = (error !== thrown || DEVICE_FAULTS.has(error.meta['code'])) && explain(error);
-			enqueue({ type: 'prove-failed', work: work.id, slot: name, code, ...(device && { device }) });
+			this.#reportFailure(work, name, thrown, abort.signal.reason);
 		} finally {
 			watch.end();
 		}
+	}
+
+	#reportFailure(work: WorkItem, name: string, thrown: PosterError, abortReason: unknown): void {
+		const { log } = this.#ports;
+		const { enqueue, progressed } = this.#options;
+		// The slot reports every abort as a cancel.
+		const error = isPosterError(abortReason, 'prover-failed') ? abortReason : thrown;
+		const code = isPosterError(abortReason, HUNG) ? HUNG : error.code;
+		if (code === 'prover-cancelled') log.info({ work: work.id, slot: name }, 'a proof was cancelled');
+		else log.warn({ error, code, work: work.id, slot: name }, 'a proof failed');
+		const { message } = code === HUNG && isPosterError(error.cause) ? error.cause : error;
+		if (code !== 'prover-cancelled') progressed.emit('proof-failed', { work: work.id, slot: name, code, message });
+		if (SLOT_FAULTS.has(code)) this.#options.judged?.(name, work.proofType, false);
+		// Delete first: the core may answer the event with the slot's next job.
+		this.#running.delete(name);
+		// Every retry would fail the same way, so raise the slot's alarm now, with the file's name.
+		if (BAD_FILES.has(error.meta['code'])) enqueue({ type: 'measure-failed', ...outFor(name, error) });
+		const device = (error !== thrown || DEVICE_FAULTS.has(error.meta['code'])) && explain(error);
+		enqueue({ type: 'prove-failed', work: work.id, slot: name, code, ...(device && { device }) });
 	}
 
 	/** Reports progress for paused slots, so that the core does not consider them hung. */

@@ -11,7 +11,7 @@ import type { Log } from '../../../ports/log.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
 import type { PrefetchWork } from './prefetch-plan.ts';
 
-type Wanted = EffectOf<'open-ahead'>['works'];
+type Wanted = EffectOf<'prefetch'>['works'];
 
 export interface PrefetchLoaderPorts {
 	readonly manifestStore: Pick<ManifestStore, 'get'>;
@@ -26,7 +26,7 @@ export class PrefetchLoader {
 	/** By sector root. */
 	readonly #manifests = new Map<Hex32, Manifest>();
 	#loading = false;
-	/** A manifest was loaded since the last `#publish`. */
+	/** A manifest was loaded since the last `#passOn`. */
 	#dirty = false;
 
 	/** `prefetch` replaces the server's prefetch list. */
@@ -35,10 +35,10 @@ export class PrefetchLoader {
 		this.#prefetch = prefetch;
 	}
 
-	/** Handles `open-ahead`. Partitions with a loaded manifest are passed on at once, and the others after loading. */
-	async load({ works }: Pick<EffectOf<'open-ahead'>, 'works'>): Promise<void> {
+	/** Handles `prefetch`. Partitions with a loaded manifest are passed on at once, and the others after loading. */
+	async load({ works }: Pick<EffectOf<'prefetch'>, 'works'>): Promise<void> {
 		this.#wanted = works.slice(0, limits.vanillaWorks);
-		this.#publish();
+		this.#passOn();
 		if (this.#loading) return;
 		this.#loading = true;
 		try {
@@ -50,7 +50,7 @@ export class PrefetchLoader {
 		} finally {
 			this.#loading = false;
 		}
-		if (this.#dirty) this.#publish();
+		if (this.#dirty) this.#passOn();
 	}
 
 	stop(): void {
@@ -74,7 +74,7 @@ export class PrefetchLoader {
 		} while (list !== this.#wanted);
 	}
 
-	#publish(): void {
+	#passOn(): void {
 		this.#dirty = false;
 		const roots = new Set(this.#wanted.map(({ work }) => work.sectorRoot));
 		for (const root of this.#manifests.keys()) if (!roots.has(root)) this.#manifests.delete(root);

@@ -36,7 +36,7 @@ export interface VanillaServerPorts extends Needs<'clock' | 'log' | 'metrics'> {
 
 export interface VanillaServerOptions {
 	readonly cacheBytes: number;
-	readonly emit: (event: EventOf<'opened'>) => void;
+	readonly emit: (event: EventOf<'prefetched'>) => void;
 }
 
 type FailureListener = (challenge: SectorChallenge, sector: CommittedSector, failure: ReadFailure) => void;
@@ -145,11 +145,11 @@ export class VanillaServer {
 				if (cause === 'stalled' && ready.length === 0 && this.#shouldGiveWay([...running])) break;
 			}
 			const rest = [...running, ...missing.items()];
-			this.#keep(running);
+			this.#handToPrefetcher(running);
 			yield rest.map(({ sector }) => ({ sector: sector.number, failure: 'unavailable' }));
 		} finally {
 			signal.removeEventListener('abort', abort);
-			this.#keep(running);
+			this.#handToPrefetcher(running);
 		}
 	}
 
@@ -163,8 +163,8 @@ export class VanillaServer {
 		return canKeep && this.#responses >= limits.bulkStreamsPerPeer;
 	}
 
-	/** Hands the running reads of an ended response to the prefetcher, which caches their proofs. */
-	#keep(running: Set<SectorRead>): void {
+	/** The prefetcher caches the proofs of the reads that outlast their response. */
+	#handToPrefetcher(running: Set<SectorRead>): void {
 		for (const read of running) {
 			if (this.#plan.wants(read) && this.#fits(read.challenge)) void this.#prefetchSector(read);
 		}
@@ -269,7 +269,7 @@ export class VanillaServer {
 	#batch(work: WorkId): SectorBatch {
 		let batch = this.#batches.get(work);
 		if (batch === undefined) {
-			batch = new SectorBatch(this.#clock, (outcomes) => this.#emit({ type: 'opened', work, ...outcomes }));
+			batch = new SectorBatch(this.#clock, (outcomes) => this.#emit({ type: 'prefetched', work, ...outcomes }));
 			this.#batches.set(work, batch);
 		}
 		return batch;

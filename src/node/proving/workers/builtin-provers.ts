@@ -164,11 +164,11 @@ export function reserveSlotNames({ prover }: Pick<Config, 'prover'>): readonly s
 /** The slot names of one config entry, including a GPU's spare slot. */
 export function slotNames(config: Pick<Config, 'proofs'>, slot: ProverSlotConfig, index: number): readonly string[] {
 	const name = slotName(slot, index);
-	return hasSpare(config, slot) ? [name, `${name}-ahead`] : [name];
+	return hasSpareSlot(config, slot) ? [name, `${name}-ahead`] : [name];
 }
 
 /** Only the own engine can synthesize the next job while the GPU is busy. */
-export function hasSpare({ proofs }: Pick<Config, 'proofs'>, { kind, worker }: ProverSlotConfig): boolean {
+export function hasSpareSlot({ proofs }: Pick<Config, 'proofs'>, { kind, worker }: ProverSlotConfig): boolean {
 	return kind === 'gpu' && worker === undefined && proofs.engine !== 'stock';
 }
 

@@ -15,7 +15,7 @@ import { bytesText } from '../../../text/format.ts';
 import type { Config, ProverSlotConfig } from '../../base/config/config.ts';
 import { coreList } from '../../base/config/cpu-list.ts';
 import { unlessMissing } from '../../base/home/files.ts';
-import { hasSpare, slotName } from './builtin-provers.ts';
+import { hasSpareSlot, slotName } from './builtin-provers.ts';
 
 export interface Machine {
 	/** The open file limit, if known. */
@@ -149,7 +149,7 @@ export function slotsInMemory(
 	workload: Workload,
 	machine: Machine,
 ): readonly ProverSlot[] {
-	return slots.filter(({ spareOf }) => spareOf === undefined || hasRoomForSpares(workload, machine));
+	return slots.filter(({ spareOf }) => spareOf === undefined || hasRoomForSpareSlots(workload, machine));
 }
 
 /**
@@ -175,15 +175,15 @@ export function largestOwnType(workload: Workload): PoStProofType | undefined {
 }
 
 /** A spare slot is out of service while the stock engine proves, so that engine's budget may reach into the margin. */
-function hasRoomForSpares(workload: Workload, machine: Machine): boolean {
+function hasRoomForSpareSlots(workload: Workload, machine: Machine): boolean {
 	const physical = physicalBytes(workload, machine);
-	const needed = (mode: MemoryMode): number => neededBytes(workload, mode) + spareBytes(workload);
+	const needed = (mode: MemoryMode): number => neededBytes(workload, mode) + spareSlotBytes(workload);
 	return needed('low') <= OPTIONAL_SHARE * physical && needed(chooseMemoryMode(workload, machine)) <= physical;
 }
 
 /** A witness that waits for its GPU holds the values of A and B. */
-function spareBytes(workload: Workload): number {
-	const spares = ownSlots(workload).filter(({ slot }) => hasSpare(workload.config, slot));
+function spareSlotBytes(workload: Workload): number {
+	const spares = ownSlots(workload).filter(({ slot }) => hasSpareSlot(workload.config, slot));
 	return sum(spares.map(({ types }) => twoVectorsBytes(largest(types))));
 }
 
@@ -194,7 +194,7 @@ export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMo
 	const free = Math.min(physical, machine.freeBytes ?? physical);
 	if (workload.config.prover?.memoryMode !== 'low') {
 		// A GPU's spare slot gains more than resident parameters do.
-		if (neededBytes(workload, 'resident') + spareBytes(workload) <= OPTIONAL_SHARE * free) return 'resident';
+		if (neededBytes(workload, 'resident') + spareSlotBytes(workload) <= OPTIONAL_SHARE * free) return 'resident';
 		if (neededBytes(workload, 'streaming') <= physical) return 'streaming';
 	}
 	const needed = neededBytes(workload, 'low');

@@ -4,14 +4,14 @@ import { createServer } from 'node:net';
 import { DEFAULT_PORT } from '../../base/config/peer-address.ts';
 
 /** Below the ephemeral range, where an outgoing connection could take the port before a restart. */
-const SPARE_PORTS = [14_101, 24_101] as const;
+const FALLBACK_PORTS = [14_101, 24_101] as const;
 const TRIES = 8;
 
 /** Returns undefined if the default port is free. The choice is random, so that nodes that join together differ. */
 export async function freeListenAddress(): Promise<string[] | undefined> {
 	if (await isFree(DEFAULT_PORT)) return undefined;
 	for (let attempt = 0; attempt < TRIES; attempt++) {
-		const port = randomInt(...SPARE_PORTS);
+		const port = randomInt(...FALLBACK_PORTS);
 		if (await isFree(port)) return [`/ip4/0.0.0.0/tcp/${port}`];
 	}
 	return undefined;

@@ -151,7 +151,7 @@ test('a proof that fell back to the stock engine does not count as hung', () => 
 	measured(bench);
 	bench.announce(item);
 	const { slot } = begin(bench);
-	bench.give({ type: 'prove-progress', work: item.id, slot, phase: 'params', permille: 0, anew: true });
+	bench.give({ type: 'prove-progress', work: item.id, slot, phase: 'params', permille: 0, engineChanged: true });
 	assert.deepEqual(decided(seconds(bench, (4 * P95_MS) / 1_000), 'release'), []);
 	bench.give({ type: 'prove-failed', work: item.id, slot, code: 'prover-failed' });
 	begin(bench);
@@ -193,7 +193,7 @@ test('the first proof after a fallback resets the learned durations', () => {
 	bench.announce(item);
 	const { slot } = begin(bench);
 	const proof = new Uint8Array(192);
-	bench.give({ type: 'proved', work: item.id, slot, proof, proveMs: 3 * P95_MS, anew: true });
+	bench.give({ type: 'proved', work: item.id, slot, proof, proveMs: 3 * P95_MS, engineChanged: true });
 	const hash = bench.state.jobs.get(item.id)?.hash;
 	assert.ok(hash);
 	bench.give({ type: 'verified', work: item.id, hash, verdict: 'good' });

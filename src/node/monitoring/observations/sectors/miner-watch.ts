@@ -56,13 +56,13 @@ export interface MinerReport {
 	readonly alarms: readonly ReportedAlarm[];
 }
 
-const sparesIn = ({ live, oneHolder, noHolder }: MinerSummary): number => live - oneHolder - noHolder;
+const redundantSectors = ({ live, oneHolder, noHolder }: MinerSummary): number => live - oneHolder - noHolder;
 
 export class MinerWatch {
 	readonly copies = new Copies();
 	report: MinerReport | undefined;
 	/**
-	 * The last epoch in which sectors lost their spare copy, or a path's listing stalled. Only a read shows whether the
+	 * The last epoch in which sectors lost their second copy, or a path's listing stalled. Only a read shows whether the
 	 * remaining copy is whole, and whether the path hangs.
 	 */
 	doubtEpoch = -1;
@@ -117,7 +117,8 @@ export class MinerWatch {
 			const extras = { ...(precheck && { precheck }), ...(await this.#power(state, changed)) };
 			const summary = summarize(state, { ...this.#coverage, paths }, extras);
 			const hasStalled = this.#noteListings();
-			if (hasStalled || sparesIn(summary) < sparesIn(this.report?.summary ?? summary)) this.doubtEpoch = head.height;
+			if (hasStalled || redundantSectors(summary) < redundantSectors(this.report?.summary ?? summary))
+				this.doubtEpoch = head.height;
 			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage, faults, skipped) };
 			return this.report;
 		} finally {

@@ -15,7 +15,7 @@ import { isCut, liveSectors } from './precheck-cursors.ts';
 import { readPauseEpochs } from './read-pause.ts';
 import { PRECHECKS } from './wire.ts';
 
-/** With spare rate, a deadline is pre-checked again after this many epochs per sector. */
+/** If the rate allows it, a deadline is pre-checked again after this many epochs per sector. */
 const PRECHECK_EPOCHS_PER_SECTOR = 5;
 const MINUTE_MS = 60_000;
 /** A batch holds this share of a minute's sectors, so that the disks see no bursts. */
@@ -74,7 +74,7 @@ export class Precheck {
 
 	/** Miners take turns, because the one whose deadlines come slightly later would otherwise get no share of the rate. */
 	#choose(states: readonly MinerState[]): Due | undefined {
-		// Each pass costs a call to the full node, so spare passes are limited to one per epoch for all miners together.
+		// Each pass costs a call to the full node, so repeated passes are limited to one per epoch for all miners together.
 		const minAge = states.reduce(
 			(sum, { deadlines }) => sum + deadlines.filter((one) => liveSectors(one) > 0).length,
 			0,

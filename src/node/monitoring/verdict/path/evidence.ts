@@ -41,7 +41,7 @@ export interface Unknown {
 	readonly doubt: Doubt;
 	readonly reason: string;
 	readonly advice: string | null;
-	/** The faults that leave the mesh blind, if no spare covers them. */
+	/** The faults that leave the mesh blind, if no redundant member covers them. */
 	readonly incidents?: readonly Incident[];
 }
 

@@ -34,7 +34,7 @@ export interface Caller {
 	/** The miner's deadlines depend on it, and not only its blocks. */
 	readonly needsWindow: boolean;
 	readonly adapters: readonly { readonly member: Member; readonly check: Check }[];
-	/** The faults of members that take its requests and cannot verify the proofs. No spare helps, because the caller chooses. */
+	/** The faults of members that take its requests and cannot verify the proofs. No redundant member helps, because the caller chooses. */
 	readonly verifierFaults: readonly Incident[];
 }
 
@@ -119,12 +119,12 @@ export class MinerPath {
 	/** An alarm can precede the next rehearsal. */
 	slot(member: Member, name: string): Check {
 		const outcomes = this.#outcomes(member, 'proof').filter(({ target }) => target === name);
-		// `slot-fails` names no sector size. It spares a miner whose rehearsed proof passed where another miner's failed.
+		// `slot-fails` names no sector size. It does not apply to a miner whose rehearsed proof passed where another miner's failed.
 		const failsFor = (miner: ActorId): boolean =>
 			this.situation.outcomes(member.id, miner).some((one) => one.target === name && one.passed === false);
-		const isSpared = (): boolean => outcomes.some((one) => one.passed) && this.situation.miners.some(failsFor);
+		const isExempt = (): boolean => outcomes.some((one) => one.passed) && this.situation.miners.some(failsFor);
 		const faults = this.faults('slot', member).filter(
-			({ code, subject }) => subject === name && !(code === 'slot-fails' && isSpared()),
+			({ code, subject }) => subject === name && !(code === 'slot-fails' && isExempt()),
 		);
 		const untested = unknown('rehearsal-pending', `${member.name} has no slot that has proved for ${this.address}.`);
 		const checks = outcomes.map((outcome) => this.#judgeSinceHang(member, outcome));

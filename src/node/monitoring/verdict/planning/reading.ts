@@ -27,7 +27,7 @@ interface Readers {
 	readonly present: readonly Reader[];
 	readonly sharers: readonly Reader[];
 	/** While every holder is present, the shared sectors of the slowest one can be read elsewhere. */
-	readonly hasSpare: boolean;
+	readonly isRedundant: boolean;
 }
 
 interface Finished {
@@ -56,16 +56,18 @@ export class ReadSchedule {
 
 	/** Call this in order of the close. Undefined if nothing is read from a measured path. */
 	place(miner: MinerSummary, { summary, scale, startMs, closeMs }: ReadDemand): Reading | undefined {
-		const { present, sharers, hasSpare } = this.#readers.get(miner) ?? this.#findReaders(miner);
+		const { present, sharers, isRedundant } = this.#readers.get(miner) ?? this.#findReaders(miner);
 		const shared = sharers.length === 0 ? 0 : sharedSectors(summary);
 		const finish = (reader: Reader, sharedCount: number): Finished => {
 			const ms = (soleSectors(summary, reader.node) + sharedCount * reader.sharedPart) * scale * reader.msPerSector;
 			return { reader, endMs: ms === 0 ? 0 : Math.max(startMs, this.#freeAtMs.get(reader.key) ?? 0) + ms };
 		};
-		const spared = hasSpare ? sharers.map((reader) => finish(reader, shared)).sort(lastFirst)[0]?.reader : undefined;
+		const relieved = isRedundant
+			? sharers.map((reader) => finish(reader, shared)).sort(lastFirst)[0]?.reader
+			: undefined;
 		let last: Finished | undefined;
 		for (const reader of present) {
-			const reading = finish(reader, reader === spared ? 0 : shared);
+			const reading = finish(reader, reader === relieved ? 0 : shared);
 			if (reading.endMs > 0) this.#freeAtMs.set(reader.key, Math.min(reading.endMs, closeMs));
 			if (reading.endMs > (last?.endMs ?? 0)) last = reading;
 		}
@@ -78,7 +80,7 @@ export class ReadSchedule {
 		const all = readersOf(miner);
 		const present = all.filter(({ node }) => this.#present.includes(node));
 		const sharers = present.filter(({ sharedPart }) => sharedPart > 0);
-		const readers = { present, sharers, hasSpare: present.length === all.length && sharers.length > 1 };
+		const readers = { present, sharers, isRedundant: present.length === all.length && sharers.length > 1 };
 		this.#readers.set(miner, readers);
 		return readers;
 	}

@@ -213,18 +213,19 @@ test('a hung proof is aborted, frees its slot, and doubles the next timeout', as
 test('the own engine’s timings do not apply to a stock proof', async (t) => {
 	const { slot, proofTimes, work, events, prove } = await oneSlot(t, systemClock);
 	const { prove: make } = slot;
-	const anew = (): unknown[] => events.splice(0).flatMap((event) => ('anew' in event ? [event.type] : []));
+	const engineChanged = (): unknown[] =>
+		events.splice(0).flatMap((event) => ('engineChanged' in event ? [event.type] : []));
 	slot.prove = async (...job) => ({ ...(await make.apply(slot, job)), engine: 'own' });
 	await prove();
-	assert.deepEqual(anew(), []);
+	assert.deepEqual(engineChanged(), []);
 	await prove();
-	assert.deepEqual(new Set(anew()), new Set(['prove-progress']), 'only its end tells who made it');
+	assert.deepEqual(new Set(engineChanged()), new Set(['prove-progress']), 'only its end tells who made it');
 	slot.prove = async (...job) => ({ ...(await make.apply(slot, job)), engine: 'stock' });
 	await prove();
-	assert.deepEqual(new Set(anew()), new Set(['prove-progress', 'proved']));
+	assert.deepEqual(new Set(engineChanged()), new Set(['prove-progress', 'proved']));
 	assert.equal(proofTimes.isOwn('a', work.proofType), false);
 	await prove();
-	assert.deepEqual(anew(), []);
+	assert.deepEqual(engineChanged(), []);
 });
 
 test('timings are saved only after the proof verifies', async (t) => {
@@ -246,7 +247,7 @@ test('with several slots, the core leaves hang detection to each slot', async (t
 		const { events, prove } = await oneSlot(t, systemClock, { others });
 		await prove();
 		const told = events.filter((event) => event.type === 'prove-progress');
-		assert.ok(told.length > 0 && told.every((event) => (event.anew === undefined) === hasTimeouts));
+		assert.ok(told.length > 0 && told.every((event) => (event.engineChanged === undefined) === hasTimeouts));
 	}
 });
 

@@ -30,7 +30,7 @@ const never = new AbortController().signal;
 function setUp(manifest: Manifest, cacheSectors = 1000, clock = systemClock) {
 	const source = new FakeVanillaSource(MINER, manifest);
 	const log = memoryLog();
-	const events: EventOf<'opened'>[] = [];
+	const events: EventOf<'prefetched'>[] = [];
 	const server = new VanillaServer(
 		{ source, clock, log, metrics: memoryMetrics() },
 		{ cacheBytes: cacheSectors * V, emit: (event) => events.push(event) },
@@ -212,7 +212,7 @@ test('with the real core, prefetched proofs stay cached until the partition has 
 	const bench = new CoreBench({ store: ['storage', 'prover'], a: ['chain'], b: ['chain'] });
 	const take = (effects: readonly Effect[]): void => {
 		for (const effect of effects) {
-			if (effect.type !== 'open-ahead') continue;
+			if (effect.type !== 'prefetch') continue;
 			server.prefetch(effect.works.map((entry) => ({ ...entry, manifest })));
 		}
 	};
@@ -291,7 +291,7 @@ test('a failed sector is reported and not retried before the next epoch', async 
 	assert.equal(source.attempts.filter((sector) => sector === 2).length, 2);
 	source.failures.clear();
 	server.epochPassed();
-	await until('opened', () => events.some(({ ok }) => ok.has(2)));
+	await until('prefetched', () => events.some(({ ok }) => ok.has(2)));
 	await server.stop();
 });
 

@@ -1,8 +1,8 @@
-/** Decides whose account is read at a head. A sender with nothing to send rests, and is read only in its turn. */
+/** Decides whose account is read at a head. A sender with nothing to send rests at most heads. */
 import type { ChainView } from '../../../core/api.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 
-/** Senders with nothing to send whose balance is read at one head. They take turns. */
+/** Senders with nothing to send whose balance is read at one head. They are read in rotation. */
 export const IDLE_SENDERS_PER_HEAD = 4;
 
 export interface Followed {
@@ -10,14 +10,14 @@ export interface Followed {
 	readonly sender: string;
 }
 
-export interface Turn {
+export interface HeadReads {
 	/** Senders whose nonce in the mpool matters. */
 	readonly busy: ReadonlySet<string>;
-	/** Senders whose last balance and nonce stand. */
+	/** Senders whose last balance and nonce are used again. */
 	readonly resting: ReadonlySet<string>;
 }
 
-export class SenderTurns {
+export class SenderReads {
 	readonly #hasMessages: (miner: ActorId) => boolean;
 	/** The sender of each miner whose last view was idle. */
 	readonly #idle = new Map<ActorId, string>();
@@ -28,20 +28,20 @@ export class SenderTurns {
 	}
 
 	/** Call this once per head. */
-	take(miners: readonly Followed[]): Turn {
+	planHead(miners: readonly Followed[]): HeadReads {
 		const all = [...new Set(miners.map(({ sender }) => sender))];
 		const busy = new Set(miners.filter((one) => this.isBusy(one)).map(({ sender }) => sender));
-		const inTurn = [...all.slice(this.#next), ...all].slice(0, IDLE_SENDERS_PER_HEAD);
+		const rotated = [...all.slice(this.#next), ...all].slice(0, IDLE_SENDERS_PER_HEAD);
 		this.#next = (this.#next + IDLE_SENDERS_PER_HEAD) % (all.length || 1);
-		return { busy, resting: new Set(all.filter((sender) => !busy.has(sender) && !inTurn.includes(sender))) };
+		return { busy, resting: new Set(all.filter((sender) => !busy.has(sender) && !rotated.includes(sender))) };
 	}
 
 	isBusy({ miner, sender }: Followed): boolean {
 		return this.#idle.get(miner) !== sender || this.#hasMessages(miner);
 	}
 
-	/** Returns true if the miner has nothing to prove and its sender has no message on its way. */
-	note({ miner, challenges, sender }: ChainView): boolean {
+	/** Remembers and returns whether the miner has nothing to prove and its sender has no pending message. */
+	noteIdle({ miner, challenges, sender }: ChainView): boolean {
 		const isIdle =
 			challenges.every(({ due, posted }) => due.every(({ partition }) => posted?.has(partition) === true)) &&
 			!sender.pool?.length &&
