@@ -71,7 +71,7 @@ impl<P: Affine> Points<P> {
                 _owner: Box::new(points),
             };
         }
-        let mut memory = Buffer::new::<u8>(bytes).expect("the buckets fit in memory");
+        let mut memory = Buffer::new::<u8>(bytes).unwrap_or_else(|error| panic!("{error}"));
         Self {
             start: memory.view_mut::<u8>().as_mut_ptr().cast(),
             _owner: Box::new(memory),

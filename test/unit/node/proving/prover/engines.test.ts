@@ -198,7 +198,10 @@ test('the second crash or hang in a row moves the work to the next engine', asyn
 test('a lack of memory never moves the work to rust-fil-proofs, which needs more', async () => {
 	const cause = new PosterError('native-exited', 'ended by SIGKILL', { meta: { signal: 'SIGKILL' } });
 	const killed = new PosterError('prover-crashed', 'died', { cause });
-	const refused = new PosterError('prover-failed', 'Cannot allocate memory', { meta: { code: 'proof-failed' } });
+	// The text is that of `ProveError::Memory`.
+	const refused = new PosterError('prover-failed', 'cannot allocate 4294967296 bytes of memory', {
+		meta: { code: 'proof-failed' },
+	});
 	for (const options of [{}, { arithmetic: 'avx2' }, GPU, { timed: STOCK_TIMED }]) {
 		for (const error of [killed, refused]) {
 			const { prove, does } = await world(options);
