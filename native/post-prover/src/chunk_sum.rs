@@ -36,7 +36,7 @@ pub(crate) struct ChunkSums<'a> {
 }
 
 /// The two ways to a chunk's points.
-pub(crate) struct Points<'a> {
+pub(crate) struct ChunkSource<'a> {
     /// Yields every chunk once, in the order of the plan.
     pub(crate) ahead: &'a mut dyn Iterator<Item = Loaded>,
     pub(crate) reload: &'a dyn Fn(&Chunk) -> Loaded,
@@ -47,10 +47,10 @@ impl ChunkSums<'_> {
     pub(crate) fn of<P: OnGpu>(
         &mut self,
         span: &[Chunk],
-        points: &mut Points<'_>,
+        source: &mut ChunkSource<'_>,
         values: &[Signed],
     ) -> Result<P::Sum, ProveError> {
-        let mut next = |_: &Chunk| points.ahead.next().expect("every chunk is loaded");
+        let mut next = |_: &Chunk| source.ahead.next().expect("every chunk is loaded");
         let (first, last) = (&span[0], &span[span.len() - 1]);
         let (sum, device) = match self.gpu {
             Some(_) => (
@@ -67,7 +67,11 @@ impl ChunkSums<'_> {
         }
         let fault = format!("{device} gave a wrong sum of {}", place(first, last));
         let checked =
-            &mut |chunk: &Chunk| self.bases_for_blst::<P>(chunk, (points.reload)(chunk)?.view());
+            &mut |chunk: &Chunk| self.bases_for_blst::<P>(chunk, (source.reload)(chunk)?.view());
+        // A damaged file must fail before the slow repeat, which checks the first chunk itself.
+        span[1..]
+            .iter()
+            .try_for_each(|chunk| checked(chunk).map(drop))?;
         let sum = self.on_cpu::<P>(Arithmetic::Plain, span, checked, values, |_| 0)?;
         if !is_on_curve::<P>(&sum) {
             return Err(ProveError::Arithmetic(format!("{fault}, and so did blst")));

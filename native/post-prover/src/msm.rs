@@ -23,7 +23,7 @@ use crate::lanes::{Kernel, Lanes};
 use crate::windows::Windows;
 use crate::{Affine, Signed, G1, G2};
 
-/// Terms that a thread takes at a time. The longest piece lasts a few milliseconds, so a pause takes effect at once.
+/// Terms that a thread takes at a time. The longest piece lasts a few milliseconds, so a pause waits only for reductions.
 const PIECE_MIN: usize = 64;
 const PIECE_MAX: usize = 1 << 14;
 /// Pieces per round, within those limits.

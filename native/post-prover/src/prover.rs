@@ -11,7 +11,7 @@ use blstrs::Scalar;
 
 use crate::assignment::synthesize_into;
 use crate::buffer::Buffer;
-use crate::chunk_sum::{work, ChunkSums, Points};
+use crate::chunk_sum::{work, ChunkSource, ChunkSums};
 use crate::chunks::{multiples_bytes, Chunk, Scalars};
 use crate::error::{bad_parameters, ProveError};
 use crate::group::{Affine, G1, G2};
@@ -191,7 +191,7 @@ impl Prover {
             })?;
             on_phase(Phase::Msm);
             let reload = &|chunk: &Chunk| self.parameters.load(file, chunk, on_read);
-            let points = &mut Points { ahead, reload };
+            let source = &mut ChunkSource { ahead, reload };
             let is_on_cpu = sums.gpu.is_none();
             let chunks = &self.parameters.chunks;
             for span in chunks.chunk_by(|chunk, next| is_on_cpu && chunk.is_continued_by(next)) {
@@ -206,9 +206,9 @@ impl Prover {
                     _ => values.view(),
                 };
                 match first.query {
-                    Query::A => G1::add(&mut a, &sums.of::<G1>(span, points, values)?),
-                    Query::BG2 => G2::add(&mut b, &sums.of::<G2>(span, points, values)?),
-                    _ => G1::add(&mut c, &sums.of::<G1>(span, points, values)?),
+                    Query::A => G1::add(&mut a, &sums.of::<G1>(span, source, values)?),
+                    Query::BG2 => G2::add(&mut b, &sums.of::<G2>(span, source, values)?),
+                    _ => G1::add(&mut c, &sums.of::<G1>(span, source, values)?),
                 }
             }
             Ok::<(), ProveError>(())

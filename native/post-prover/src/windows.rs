@@ -9,7 +9,8 @@ const SCALAR_BITS: usize = 255;
 const COUNT_MIN: usize = 12;
 /// Buckets that each thread may have however few the terms are.
 const BUCKETS_FREE: usize = 1 << 16;
-/// Memory for all buckets of an MSM. It is half of the vector that the prover frees after the FFTs of a full partition.
+/// Memory for all buckets of an MSM, if each set has the mean size. Larger sets can add a third, which still fits into the 4.3 GB
+/// that the prover frees after the FFTs of a full partition.
 const BUCKET_BYTES_MAX: usize = 2 << 30;
 
 /// A scalar is cut into one part per multiple of its base, and each part into one window per round. Widths differ by at most one bit.

@@ -70,11 +70,13 @@ fn a_wrong_sum_of_several_chunks_names_the_damaged_one_or_is_repeated() {
     };
     let prover = Prover::open(file.path(), sample.circuit, options).unwrap();
     let expected = sample.prove(&prover, &comparable()).unwrap();
-    // The last byte of the first point of h, which follows the verifying key and a count.
-    let at = 3 * 96 + 3 * 192 + 4 + 96 * sample.circuit.inputs() + 4 + 95;
-    let good = fs::read(file.path()).unwrap()[at];
-    let write = |byte| file.as_file().write_all_at(&[byte], at as u64).unwrap();
-    let prove = |is_transient: bool| {
+    let bytes = fs::read(file.path()).unwrap();
+    let prove = |point: usize, is_transient: bool| {
+        // The point's last byte. The h query follows the verifying key and a count.
+        let at = 3 * 96 + 3 * 192 + 4 + 96 * sample.circuit.inputs() + 4 + 96 * point + 95;
+        let good = bytes[at];
+        fs::write(file.path(), &bytes).unwrap();
+        let write = |byte| file.as_file().write_all_at(&[byte], at as u64).unwrap();
         write(good ^ 1);
         let (is_msm, first_report) = (AtomicBool::new(false), OnceLock::new());
         // Progress within the MSMs shows that the first chunk has been read.
@@ -97,9 +99,9 @@ fn a_wrong_sum_of_several_chunks_names_the_damaged_one_or_is_repeated() {
             )
         })
     };
-    let error = prove(false).unwrap_err().to_string();
-    assert!(error.contains("points 0..1023 of query H"), "{error}");
-    let proof = prove(true).unwrap();
+    let error = prove(2000, false).unwrap_err().to_string();
+    assert!(error.contains("points 1023..2047 of query H"), "{error}");
+    let proof = prove(0, true).unwrap();
     assert_eq!(proof.bytes, expected);
     assert!(proof.fault.unwrap().ends_with("of query H"));
 }
