@@ -44,6 +44,7 @@ export class FullNode {
 	readonly #isolatedPools = new Map<number, MessagePool>();
 	readonly #listeners = new Set<HeadListener>();
 	#isHeadPartial = false;
+	#pendingAtPartial: ReturnType<MessagePool['pending']> = [];
 	/** Tail of the queue of head changes. */
 	#queue: Promise<unknown> = Promise.resolve();
 
@@ -70,8 +71,10 @@ export class FullNode {
 	/** Shows the next tipset without messages. The next head change replaces it, as a further block of its epoch does. */
 	minePartial(nulls: number): Promise<void> {
 		return this.#serialized(async () => {
+			const pending = this.#selectable();
 			const events = [...this.#revertPartial(), this.#adopt(this.chain.buildPartial(nulls))];
 			this.#isHeadPartial = true;
+			this.#pendingAtPartial = pending;
 			this.#announce(events);
 		});
 	}
@@ -79,10 +82,11 @@ export class FullNode {
 	/** Mines one tipset from the mpool after `nulls` null rounds. */
 	mine(nulls = 0): Promise<TipSetNode> {
 		return this.#serialized(async () => {
+			const pending = this.#selectable();
 			const reverted = this.#revertPartial();
 			const { world } = this.chain.worldAfter(this.chain.head, nulls);
 			const baseFee = this.chain.baseFeeAfter(this.chain.head);
-			const messages = selectMessages(this.pool.pending(), world, {
+			const messages = selectMessages(pending, world, {
 				baseFee,
 				competingPremium: this.chain.competingPremium,
 			});
@@ -185,6 +189,11 @@ export class FullNode {
 		throw new RpcError(
 			`signature verification failed: failed to validate signature: invalid signature for message ${messageCid(message)} (type ${signatureType}): ${why}`,
 		);
+	}
+
+	/** Block producers select their messages before the first block of the epoch appears. */
+	#selectable(): ReturnType<MessagePool['pending']> {
+		return this.#isHeadPartial ? this.#pendingAtPartial : this.pool.pending();
 	}
 
 	#revertPartial(): readonly HeadEvent[] {

@@ -33,6 +33,18 @@ test('messages behind a nonce gap wait until it is filled', async () => {
 	assert.equal(bench.node.chain.head.executed.length, 2);
 });
 
+test("a message that is pushed after an epoch's first block waits for the next epoch", async () => {
+	const bench = await started();
+	await bench.push(plain(bench, { nonce: 0 }));
+	await bench.node.minePartial(0);
+	await bench.push(plain(bench, { nonce: 1 }));
+	await bench.node.minePartial(0);
+	await bench.node.mine();
+	assert.deepEqual(pendingNonces(bench), [1]);
+	await bench.node.mine();
+	assert.deepEqual(pendingNonces(bench), []);
+});
+
 test('a nonce 1000 ahead is accepted', async () => {
 	const bench = await started();
 	await bench.push(plain(bench, { nonce: 1000 }));
