@@ -55,3 +55,8 @@ export interface Gas {
 	readonly feeCap: AttoFil;
 	readonly premium: AttoFil;
 }
+
+/** What one message of a tipset bid. */
+export interface IncludedGas extends Gas {
+	readonly cid: CidText;
+}

@@ -24,6 +24,22 @@ test('an external message from the sender in every epoch causes no miss and no r
 	assert.equal(world.count('submission-refused'), 0);
 });
 
+test("a late proof that the head includes is not replaced while Lotus's mpool still lists it", async (t) => {
+	const world = await SubmitWorld.start(t, { at: CLOSE - 7, partitions: 2 });
+	await world.prove();
+	await world.pass(20);
+	const { chain, sender } = world.chain;
+	const before = await chain.pending([sender]);
+	assert.equal(before.length, 2);
+	const lagging = t.mock.method(chain, 'pending', async () => before);
+	await world.mine();
+	await world.pass(30);
+	lagging.mock.restore();
+	await world.reach(AFTER);
+	world.assertLanded();
+	assert.deepEqual([world.count('replace'), world.count('submission-refused')], [0, 0]);
+});
+
 test('an external message just before a proof lands, and so does the proof', async (t) => {
 	const world = await SubmitWorld.start(t, { at: CLOSE - 7 });
 	await world.mine();

@@ -37,7 +37,7 @@ import { assert, expected, isPosterError, PosterError } from '../../domain/error
 import type { ActorId, AttoFil, CidText, DeadlineIndex, Epoch, Hex32, SectorNumber } from '../../domain/ids.ts';
 import { hex32 } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
-import type { Gas, IncludedMessage, Message, SignedMessage } from '../../domain/message.ts';
+import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../../domain/message.ts';
 import { canonicalNetwork } from '../../domain/network.ts';
 import type { FullNodeProgram } from '../../domain/setup.ts';
 import type { Clock } from '../../ports/clock.ts';
@@ -411,7 +411,7 @@ export class LotusChain implements StateSource {
 		return this.#readOptional('GasEstimateGasPremium', params, (result) => lotus.tokensFromJson(result, 'premium'));
 	}
 
-	includedGas(at: TipSetKey): Promise<readonly Gas[]> {
+	includedGas(at: TipSetKey): Promise<readonly IncludedGas[]> {
 		return this.#readOptional('ChainGetMessagesInTipset', [key(at)], lotus.includedGasFromJson);
 	}
 

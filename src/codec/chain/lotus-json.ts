@@ -4,7 +4,7 @@
  */
 import type { TipSetKey } from '../../domain/chain.ts';
 import { type AttoFil, attoFil, type CidText, type Hex32, hex32 } from '../../domain/ids.ts';
-import type { Gas, IncludedMessage, Message, SignedMessage } from '../../domain/message.ts';
+import type { IncludedGas, IncludedMessage, Message, SignedMessage } from '../../domain/message.ts';
 import { toHex } from '../hex.ts';
 import {
 	badJson,
@@ -91,12 +91,14 @@ export function messageFromJson(value: unknown, path = 'message'): Message {
 	};
 }
 
-/** Reads only the gas of each message in an answer of ChainGetMessagesInTipset. */
-export function includedGasFromJson(value: unknown, path = 'messages'): readonly Gas[] {
+/** Reads only the CID and the gas of each message in an answer of ChainGetMessagesInTipset. */
+export function includedGasFromJson(value: unknown, path = 'messages'): readonly IncludedGas[] {
 	return readList(value, path).map((entry, i) => {
 		const name = `${path}[${i}].Message`;
-		const { GasLimit, GasFeeCap, GasPremium } = readObject(readObject(entry, `${path}[${i}]`)['Message'], name);
+		const { Cid, Message } = readObject(entry, `${path}[${i}]`);
+		const { GasLimit, GasFeeCap, GasPremium } = readObject(Message, name);
 		return {
+			cid: cidFromJson(Cid, `${path}[${i}].Cid`),
 			limit: readInteger(GasLimit, `${name}.GasLimit`),
 			feeCap: tokensFromJson(GasFeeCap, `${name}.GasFeeCap`),
 			premium: tokensFromJson(GasPremium, `${name}.GasPremium`),

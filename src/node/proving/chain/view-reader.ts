@@ -52,7 +52,10 @@ export async function readQueue(chain: Chain, addresses: readonly string[], busy
 	return { messages: await chain.pending(addresses), nextNonces };
 }
 
-/** Adds the head's market premium to the queue. */
+/**
+ * Adds the head's market premium to the queue, and removes the head's messages from it. Lotus's mpool follows the head
+ * 2 to 6 s late (`chain/messagepool/provider.go`), and a message that looks pending near the close would be replaced.
+ */
 export async function readPool(
 	chain: Chain,
 	senders: readonly string[],
@@ -72,7 +75,10 @@ export async function readPool(
 		head.parentBaseFee,
 	);
 	const marketError = [estimate, included].find((answer) => isPosterError(answer));
-	return { ...read, marketPremium, marketError };
+	const landed = new Set(isPosterError(included) ? [] : included.map(({ cid }) => cid));
+	const messages =
+		landed.size === 0 ? read.messages : read.messages.filter((one) => !landed.has(signedMessageCid(one)));
+	return { ...read, messages, marketPremium, marketError };
 }
 
 export class ViewReader {
@@ -158,8 +164,8 @@ export class ViewReader {
 }
 
 /**
- * The sender's nonce after the head's messages. The state at a tipset excludes its own messages, but they have already
- * left the mpool. So use the lowest pending nonce, or MpoolGetNonce if nothing is pending.
+ * The sender's nonce after the head's messages. The state at a tipset excludes its own messages, but `readPool` has
+ * removed them. So use the lowest pending nonce, or MpoolGetNonce if nothing is pending.
  */
 function nonceAfter(atHead: number, next: number | undefined, pool: readonly PoolMessage[] | null): number {
 	if (next === undefined || pool === null) return atHead;
