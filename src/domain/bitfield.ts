@@ -178,3 +178,10 @@ function append(bounds: number[], start: number, end: number): void {
 	assert(start >= (bounds[last - 1] as number), 'runs are ordered');
 	bounds[last] = Math.max(bounds[last] as number, end);
 }
+
+/** Merges pairwise, because adding hundreds of scattered sets one by one takes quadratic time. */
+export function unionOf(sets: readonly Bitfield[]): Bitfield {
+	if (sets.length <= 1) return sets[0] ?? Bitfield.empty;
+	const half = sets.length >> 1;
+	return unionOf(sets.slice(0, half)).union(unionOf(sets.slice(half)));
+}

@@ -6,7 +6,7 @@ import { minerAddress, secpAddress } from '../../src/codec/chain/address.ts';
 import { encodeManifest, manifestRoot } from '../../src/codec/mesh/manifest.ts';
 import { sha256Hex } from '../../src/codec/mesh/work-id.ts';
 import type { ChainView, ChallengeView, PoolMessage } from '../../src/core/api.ts';
-import { Bitfield } from '../../src/domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../src/domain/bitfield.ts';
 import { shapeOf } from '../../src/domain/gas.ts';
 import {
 	type ActorId,
@@ -22,7 +22,6 @@ import {
 import type { Challenge } from '../../src/domain/work.ts';
 import { marketPremiumOf } from '../../src/node/proving/chain/market.ts';
 import { messageFee } from '../../src/node/proving/chain/message-fee.ts';
-import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
 import { AMPLE_BALANCE, RECOVERY_AHEAD } from './fee-plan.ts';
 import { estimatePremium, gasUsed, LEAST_PREMIUM, listSectors, messagesIn, PREMIUM } from './gas.ts';
 import {

@@ -4,8 +4,7 @@
  * The oracle reads only the plan and the chain.
  */
 import type { Effect } from '../../src/core/api.ts';
-import { Bitfield } from '../../src/domain/bitfield.ts';
-import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
+import { Bitfield, unionOf } from '../../src/domain/bitfield.ts';
 import { EXIT_OUT_OF_GAS, nameOf, type Slot, skipsOf } from './chain.ts';
 import { endOf, type Fault } from './faults.ts';
 import { AMPLE_BALANCE, lateFilesOf } from './fee-plan.ts';

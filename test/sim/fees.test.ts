@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Bitfield } from '../../src/domain/bitfield.ts';
-import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
+import { Bitfield, unionOf } from '../../src/domain/bitfield.ts';
 import { skipsOf } from './chain.ts';
 import { FAULT_CLASSES, type Fault } from './faults.ts';
 import { judgeFees } from './fee-oracle.ts';

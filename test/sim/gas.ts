@@ -1,9 +1,8 @@
 /** What messages cost in gas, and what a full node estimates for them. The gas is that of the embedded chain. */
 import { gasOf } from '../../src/devnet/actor/gas.ts';
-import { Bitfield } from '../../src/domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../src/domain/bitfield.ts';
 import { attoFil } from '../../src/domain/ids.ts';
 import type { Gas, MinerCall } from '../../src/domain/message.ts';
-import { unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
 import type { SimChain } from './chain.ts';
 import type { SimNode } from './node.ts';
 import { indexOfSector, type Plan } from './plan.ts';

@@ -5,8 +5,8 @@
  */
 import { recoveryItem } from '../../src/codec/mesh/recovery.ts';
 import type { EffectOf } from '../../src/core/api.ts';
-import { Bitfield } from '../../src/domain/bitfield.ts';
-import { nextBatch, recoveringProofGas, unionOf } from '../../src/node/proving/chain/recovery-batch.ts';
+import { Bitfield, unionOf } from '../../src/domain/bitfield.ts';
+import { nextBatch, recoveringProofGas } from '../../src/node/proving/chain/recovery-batch.ts';
 import { cutoffOf, type SimChain, type Slot } from './chain.ts';
 import { isRecoveryCheap } from './fee-oracle.ts';
 import { RECOVERY_AHEAD } from './fee-plan.ts';

@@ -31,7 +31,7 @@ export async function* examine(target: Target, log: Log): AsyncGenerator<CheckRe
 		for await (const result of examineMember(target, member, log)) yield withIncident(result, member.running?.status);
 	}
 	// The node keeps running while its home is broken. Its verdict may have changed during the checks.
-	const running = noAnswerOf(member?.silence) === 'busy' ? undefined : await askNode(target.home).catch(expected);
+	const running = noAnswerOf(member?.whySilent) === 'busy' ? undefined : await askNode(target.home).catch(expected);
 	const status = running instanceof Error ? undefined : running?.status;
 	if (member !== undefined || status !== undefined) yield* run('verdict', checkVerdicts(status));
 }

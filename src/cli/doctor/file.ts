@@ -67,11 +67,11 @@ export async function* examineFile(
 	file: string,
 	log: Log,
 ): AsyncGenerator<CheckResult, DoctorReport['head']> {
-	const { home, roster, running, silence } = member;
+	const { home, roster, running, whySilent } = member;
 	const loaded = yield* attempt('config', load(file, roster.network));
 	if (loaded === undefined) return undefined;
 	const { config, origins } = loaded;
-	const node = { home, roster, config, isStopped: noAnswerOf(silence) === 'stopped' };
+	const node = { home, roster, config, isStopped: noAnswerOf(whySilent) === 'stopped' };
 	yield* run('config', [ok(`${file} is valid`), ...overridesOf(origins).map(overrideFinding)]);
 	if (node.isStopped) yield* run('node', checkPorts(config));
 	yield* run('service', checkService(node, file));

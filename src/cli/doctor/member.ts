@@ -14,9 +14,9 @@ export interface Running {
 export interface Member {
 	readonly home: Home;
 	readonly roster: Roster;
-	/** Set if the node answers. Otherwise `silence` says why it does not. */
+	/** Set if the node answers. Otherwise `whySilent` says why it does not. */
 	readonly running?: Running;
-	readonly silence?: PosterError;
+	readonly whySilent?: PosterError;
 }
 
 export async function openMember(root: string): Promise<Member> {
@@ -25,7 +25,7 @@ export async function openMember(root: string): Promise<Member> {
 	const found = await askNode(root).catch(expected);
 	if (!(found instanceof Error)) return { home, roster, running: found };
 	if (noAnswerOf(found) === undefined) throw found;
-	return { home, roster, silence: found };
+	return { home, roster, whySilent: found };
 }
 
 export async function askNode(root: string): Promise<Running> {

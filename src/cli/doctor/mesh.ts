@@ -37,10 +37,11 @@ export function* checkOperatorKeys({ home, roster }: Pick<Member, 'home' | 'rost
 			);
 }
 
-export function checkProcess({ running, silence }: Member): Finding {
-	if (noAnswerOf(silence) === 'stopped')
+export function checkProcess({ running, whySilent }: Member): Finding {
+	if (noAnswerOf(whySilent) === 'stopped')
 		return warn('not running, so peers and alarms are not checked', 'Run `poster-node start`, then `doctor` again.');
-	if (running === undefined) return { ...failure(silence), status: noAnswerOf(silence) === 'busy' ? 'fail' : 'warn' };
+	if (running === undefined)
+		return { ...failure(whySilent), status: noAnswerOf(whySilent) === 'busy' ? 'fail' : 'warn' };
 	const { pid, version } = running.status;
 	return version === programVersion()
 		? ok(`running as process ${pid}`)

@@ -24,6 +24,14 @@ interface Store {
 	readonly sectors: number[];
 }
 
+const StoreInfo = z.object({ CanSeal: z.boolean(), CanStore: z.boolean() });
+
+/** A sector leaves such a store when it is finalized. A read-only store has neither flag. */
+export async function isOnlyForSealing(rpc: RpcClient, id: string, signal: AbortSignal): Promise<boolean> {
+	const { CanSeal, CanStore } = await rpc.call('StorageInfo', [id], StoreInfo, signal);
+	return CanSeal && !CanStore;
+}
+
 export class RemoteIndex {
 	/** By the id of a storage path: the sectors of which it has a file. Only for the miner that `refresh` names. */
 	stores: ReadonlyMap<string, Bitfield> = new Map();

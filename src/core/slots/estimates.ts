@@ -12,7 +12,7 @@ import { isPeerPresent } from '../membership/index.ts';
 import { keys, markRecordChanged, put, SortedMap, writeNumbers } from '../runtime/index.ts';
 import { type Estimate, isReserve, type Uses } from './state.ts';
 
-/** Defaults until a proof is timed: a full partition on a slow GPU, and a test partition on a CPU. */
+/** Defaults until a proof is timed: a full partition on a slow GPU or on six slow cores, and a test partition on a CPU. */
 const GUESS_LARGE_MS = 600_000;
 const GUESS_SMALL_MS = 10_000;
 const LARGE_SECTOR = 2 ** 34;

@@ -106,7 +106,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		// A miner's faulty sectors are one incident, which also counts the losses of other faults.
 		return stakesWith(own.every(isAftermath) ? own : own.filter((one) => !isAftermath(one)));
 	};
-	const urgent = mostUrgent(
+	const urgent = leadingFault(
 		threats.filter((one) => faultOf(one, byId) === one),
 		stopping,
 		stakesOfFaults,
@@ -301,7 +301,7 @@ function faultOf(incident: Incident, all: ById): Incident {
 }
 
 /** Among the new faults, one that stops whole proofs comes first, and then the one with the least time left. */
-function mostUrgent(
+function leadingFault(
 	faults: readonly Incident[],
 	stopping: readonly Incident[],
 	stakes: Decision['stakesOf'],

@@ -1,14 +1,14 @@
 /** Runs `recover` on a submitter: checks the faulty sectors now and follows their declarations until they land. */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { recoveryItem } from '../../../codec/mesh/recovery.ts';
-import { Bitfield } from '../../../domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, actorId, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { RecoveryItem } from '../../../domain/recovery.ts';
-import { undeclared, unionOf } from '../../proving/chain/recovery-batch.ts';
+import { undeclared } from '../../proving/chain/recovery-batch.ts';
 import { checkFaults, isPastCutoff, modeOf, type RecoveryPorts } from './check-faults.ts';
 import { feeDebtFacts } from './fee-debt.ts';
 import type { DeadlineRecovery, RecoverReport, RecoverRequest } from './report.ts';

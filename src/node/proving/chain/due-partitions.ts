@@ -4,7 +4,7 @@
  */
 
 import type { Manifest } from '../../../codec/mesh/manifest.ts';
-import { Bitfield } from '../../../domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import type { PartitionState, SectorOnChain, TipSetKey } from '../../../domain/chain.ts';
 import { type PartitionShape, shapeOf, storedRuns } from '../../../domain/gas.ts';
 import {
@@ -19,7 +19,6 @@ import { limits } from '../../../domain/limits.ts';
 import type { DuePartition, WorkItem } from '../../../domain/work.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { ManifestStore } from './manifest-store.ts';
-import { unionOf } from './recovery-batch.ts';
 
 /** Partitions whose sectors are loaded in one batch. */
 export const CHAIN_PARTITIONS_PER_CALL = 8;

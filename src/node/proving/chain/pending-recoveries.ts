@@ -1,6 +1,6 @@
 /** Finds sectors that other software, such as lotus-miner, has declared in a message that the state does not show yet. */
 import { minerAddress } from '../../../codec/chain/address.ts';
-import { Bitfield } from '../../../domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { isPosterError } from '../../../domain/errors.ts';
@@ -8,7 +8,6 @@ import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { RecoveryItem } from '../../../domain/recovery.ts';
 import type { Chain } from '../../../ports/chain.ts';
-import { unionOf } from './recovery-batch.ts';
 import { poolOf } from './view-reader.ts';
 
 export class PendingRecoveries {

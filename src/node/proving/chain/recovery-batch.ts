@@ -1,6 +1,6 @@
 /** Chooses the declarations of one DeclareFaultsRecovered message. */
 import { encodeBitfield } from '../../../codec/chain/rle-plus.ts';
-import { Bitfield } from '../../../domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import type { PartitionState, SectorOnChain } from '../../../domain/chain.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { proofGas, shapeOf } from '../../../domain/gas.ts';
@@ -39,13 +39,6 @@ export function recoveringProofGas(
 		{ ...shapeOf(all.size, listed, recovered), runs },
 		{ recovered },
 	);
-}
-
-/** Merges pairwise, because adding hundreds of scattered sets one by one takes quadratic time. */
-export function unionOf(sets: readonly Bitfield[]): Bitfield {
-	if (sets.length <= 1) return sets[0] ?? Bitfield.empty;
-	const half = sets.length >> 1;
-	return unionOf(sets.slice(0, half)).union(unionOf(sets.slice(half)));
 }
 
 /** The undeclared sectors among `wanted`, in partition order, as far as they fit in one message. */

@@ -3,14 +3,12 @@ import { z } from 'zod';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { existingPaths, probeStorage } from '../../../adapters/native/probe-storage.ts';
 import { RpcClient } from '../../../compat/rpc-client.ts';
-import { RemoteIndex } from '../../../compat/storage/remote-index.ts';
+import { isOnlyForSealing, RemoteIndex } from '../../../compat/storage/remote-index.ts';
 import { minerStores } from '../../../compat/storage/store-paths.ts';
-import { expected, isPosterError } from '../../../domain/errors.ts';
+import { expected } from '../../../domain/errors.ts';
 import { parseMiner } from '../../../input/values.ts';
 import { readToken } from '../../base/config/token-file.ts';
 import type { Findings } from './findings.ts';
-
-const StoreInfo = z.object({ CanSeal: z.boolean(), CanStore: z.boolean() });
 
 /** Adds the `proxies` fact. Lotus shows its index only to an admin token, so a weaker one gets a note. */
 export async function findRemoteStores(findings: Findings): Promise<void> {
@@ -46,9 +44,8 @@ async function hasRemoteStore(
 	await index.refresh(rpc, signal, undefined, miner);
 	for (const [id, sectors] of index.stores) {
 		if (sectors.size === 0 || local.includes(id)) continue;
-		const info = await rpc.call('StorageInfo', [id], StoreInfo, signal).catch(expected);
-		// A sector leaves a sealing path when it is finalized. A read-only store has neither flag.
-		if (isPosterError(info) || info.CanStore || !info.CanSeal) return true;
+		// A store that Lotus cannot describe counts as remote.
+		if ((await isOnlyForSealing(rpc, id, signal).catch(expected)) !== true) return true;
 	}
 	return false;
 }

@@ -1,6 +1,6 @@
 /** Finds a recent WindowPoSt of a miner on the chain, and verifies it from the chain's data alone. */
 import { decodeSubmitWindowedPoSt, type SubmitWindowedPoStParams } from '../../../codec/chain/miner-params.ts';
-import { Bitfield } from '../../../domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import type { TipSet, TipSetKey } from '../../../domain/chain.ts';
 import { type ActorId, type CidText, type Epoch, epoch } from '../../../domain/ids.ts';
 import type { IncludedMessage } from '../../../domain/message.ts';
@@ -9,7 +9,6 @@ import type { Chain } from '../../../ports/chain.ts';
 import type { Verdict, Verifier } from '../../../ports/verifier.ts';
 import { countOf } from '../../../text/format.ts';
 import { sectorsToProve } from '../../proving/chain/due-partitions.ts';
-import { unionOf } from '../../proving/chain/recovery-batch.ts';
 import { notRun, type Outcome } from './result.ts';
 
 export interface ProofChain extends Chain {

@@ -1,5 +1,5 @@
 /** The first step of `evaluate`: compare a miner's live sectors with the storage paths. */
-import { Bitfield } from '../../../domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../domain/chain.ts';
 import { assert, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
@@ -15,7 +15,6 @@ export const NO_SECTORS = notRun('every live sector is faulty, or there is none'
 
 /** A sector that is already faulty fails no step, even if it is declared recovered. */
 export const healthyIn = ({ live, faulty }: PartitionState): Bitfield => live.subtract(faulty);
-const joined = (sets: readonly Bitfield[]): Bitfield => Bitfield.of(sets.flatMap((set) => [...set]));
 
 /** Waits until every path is listed, or has had the time that a node allows. Rejects `vanilla-unavailable`. */
 export async function awaitListing(parts: EvaluationParts, miners: readonly ActorId[]): Promise<void> {
@@ -51,11 +50,11 @@ export async function findSectors(parts: EvaluationParts, miner: ActorId): Promi
 	const { deadlines } = stateOf(parts, miner);
 	const held = core.holdingsOf(core.self, miner);
 	const absent = deadlines.map(({ partitions }) =>
-		joined(partitions.map(healthyIn).map((due) => due.subtract(held?.intersect(due) ?? Bitfield.empty))),
+		unionOf(partitions.map(healthyIn).map((due) => due.subtract(held?.intersect(due) ?? Bitfield.empty))),
 	);
-	const arriving = joined(absent.filter(({ size }, index) => size <= (summary.deadlines[index]?.arriving ?? 0)));
-	const missing = joined(absent).subtract(arriving);
-	const faulty = joined(deadlines.flatMap(({ partitions }) => partitions.map((sets) => sets.faulty)));
+	const arriving = unionOf(absent.filter(({ size }, index) => size <= (summary.deadlines[index]?.arriving ?? 0)));
+	const missing = unionOf(absent).subtract(arriving);
+	const faulty = unionOf(deadlines.flatMap(({ partitions }) => partitions.map((sets) => sets.faulty)));
 	const named = (what: string, sectors: Bitfield): string[] =>
 		sectors.size === 0 ? [] : [`${what}: ${firstRanges(sectors)}`];
 	const details = [

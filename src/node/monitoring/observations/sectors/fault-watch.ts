@@ -1,5 +1,5 @@
 /** Tells a miner's new faults from its old ones, and reads when the chain terminates them. */
-import { Bitfield } from '../../../../domain/bitfield.ts';
+import { Bitfield, unionOf } from '../../../../domain/bitfield.ts';
 import { expected } from '../../../../domain/errors.ts';
 import { sectorNumber } from '../../../../domain/ids.ts';
 import type { Chain } from '../../../../ports/chain.ts';
@@ -40,8 +40,8 @@ export class FaultWatch {
 	async read(state: MinerState, changed: boolean): Promise<Faults> {
 		const before = this.#faulty;
 		if (changed) {
-			this.#faulty = unionOf(state, 'faulty');
-			const undeclared = this.#faulty.subtract(unionOf(state, 'recovering'));
+			this.#faulty = sectorsIn(state, 'faulty');
+			const undeclared = this.#faulty.subtract(sectorsIn(state, 'recovering'));
 			if (!undeclared.isSubsetOf(this.#undeclared)) this.#added = undeclared.subtract(this.#undeclared);
 			this.#undeclared = undeclared;
 		}
@@ -72,8 +72,6 @@ export class FaultWatch {
 	}
 }
 
-function unionOf({ deadlines }: MinerState, set: 'faulty' | 'recovering'): Bitfield {
-	return deadlines
-		.map(({ partitions }) => partitions.reduce((all, partition) => all.union(partition[set]), Bitfield.empty))
-		.reduce((all, some) => all.union(some), Bitfield.empty);
+function sectorsIn({ deadlines }: MinerState, set: 'faulty' | 'recovering'): Bitfield {
+	return unionOf(deadlines.flatMap(({ partitions }) => partitions.map((partition) => partition[set])));
 }

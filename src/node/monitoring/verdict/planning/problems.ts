@@ -50,8 +50,8 @@ export function fixesOf(misfits: readonly Pick<Misfit, 'problems'>[]): readonly 
 export function tightestFirst<
 	Row extends { readonly partitions: number; readonly fits: boolean; readonly spareMs: number | null },
 >(deadlines: readonly Row[]): Row[] {
-	const spareOf = ({ spareMs, fits }: Row): number => spareMs ?? (fits ? Number.MAX_VALUE : -Number.MAX_VALUE);
+	const spareTimeOf = ({ spareMs, fits }: Row): number => spareMs ?? (fits ? Number.MAX_VALUE : -Number.MAX_VALUE);
 	return deadlines
 		.filter(({ partitions }) => partitions > 0)
-		.sort((a, b) => Number(a.fits) - Number(b.fits) || spareOf(a) - spareOf(b));
+		.sort((a, b) => Number(a.fits) - Number(b.fits) || spareTimeOf(a) - spareTimeOf(b));
 }

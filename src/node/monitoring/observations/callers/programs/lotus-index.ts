@@ -1,9 +1,8 @@
 /** Compares the sector index of a lotus-miner with the stores that the mesh reads. */
 
-import { z } from 'zod';
 import type { RpcClient } from '../../../../../compat/rpc-client.ts';
-import { RemoteIndex } from '../../../../../compat/storage/remote-index.ts';
-import { Bitfield } from '../../../../../domain/bitfield.ts';
+import { isOnlyForSealing, RemoteIndex } from '../../../../../compat/storage/remote-index.ts';
+import { Bitfield, unionOf } from '../../../../../domain/bitfield.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import type { Clock } from '../../../../../ports/clock.ts';
@@ -17,8 +16,6 @@ const UNINDEXED_RUNS = 5_000;
 const COMPARED = Bitfield.ofBounds([0, Number.MAX_SAFE_INTEGER]);
 /** The pause between two readings while the index is wrong. It lets the mesh's scan catch up with a move of Lotus's own. */
 const RECHECK_EPOCHS = 2;
-
-const StoreInfo = z.object({ CanSeal: z.boolean(), CanStore: z.boolean() });
 
 /** By store id. */
 type Stores = ReadonlyMap<string, Bitfield>;
@@ -88,15 +85,13 @@ export class LotusIndex {
 		await this.#findRemoteSectors(miner, signal);
 	}
 
-	/** A new sector soon leaves a store that is only for sealing. A read-only store has neither flag. */
 	async #findRemoteSectors(miner: ActorId, signal: AbortSignal): Promise<void> {
 		const { localStores } = this;
 		if (localStores === undefined) return;
 		const others = [...this.#indexed].filter(([id]) => !localStores.includes(id));
 		let local: Bitfield | undefined;
 		for (const [id, sectors] of others) {
-			const { CanSeal, CanStore } = await this.#rpc.call('StorageInfo', [id], StoreInfo, signal);
-			if (CanSeal && !CanStore) continue;
+			if (await isOnlyForSealing(this.#rpc, id, signal)) continue;
 			local ??= unionOf(localStores.flatMap((one) => this.#indexed.get(one) ?? []));
 			if (this.#hasDue(miner, sectors.subtract(local)) === false) continue;
 			this.hasRemoteSectors = true;
@@ -133,10 +128,4 @@ async function misplacedIn(clock: Clock, indexed: Stores, stored: Stores): Promi
 		rest = rest.subtract(rest.intersect(sectors).intersect(stored.get(id) ?? sectors));
 	}
 	return rest;
-}
-
-/** In halves, because sectors that alternate between many stores make as many runs. */
-function unionOf(all: readonly Bitfield[]): Bitfield {
-	const half = all.length >> 1;
-	return half === 0 ? (all[0] ?? Bitfield.empty) : unionOf(all.slice(0, half)).union(unionOf(all.slice(half)));
 }
