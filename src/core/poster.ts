@@ -274,7 +274,7 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 		leases.updateHoldings(state, state.config.self, () => sectors.onOwnHoldings(state, event)),
 	'holdings-changed': (state, event) =>
 		leases.updateHoldings(state, state.config.self, () => sectors.onOwnHoldingsChanged(state, event)),
-	prefetched: (state, event) => {
+	opened: (state, event) => {
 		sectors.publishArriving(state, event);
 		sectors.onSectorsRead(state, event);
 	},

@@ -86,7 +86,7 @@ test('other holders replace a corrupt holder and a crashed one, and the proof ve
 	}
 	const sources = await Promise.all(halves.map(storage));
 	t.after(() => Promise.all(sources.map((source) => source.close())));
-	const told: EventOf<'prefetched'>[] = [];
+	const told: EventOf<'opened'>[] = [];
 	for (const [i, node] of [first, second].entries()) {
 		const source = sources[i] as NativeVanillaSource;
 		const server = new VanillaServer(

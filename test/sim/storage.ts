@@ -85,7 +85,7 @@ export class SimStorage {
 		// For requests, offline storage stands for an empty mount, which refuses nothing.
 		if (this.offline > 0 && this.#node.state?.partitions.get(work)?.item.kind === 'request') return;
 		const failed = faults(bad, 'missing').map(({ sector, code }) => ({ sector, code: this.codes.get(sector) ?? code }));
-		this.#node.give({ type: 'prefetched', work, ok, failed });
+		this.#node.give({ type: 'opened', work, ok, failed });
 	}
 
 	/** Prefetched proofs are lost with the process. */

@@ -100,7 +100,7 @@ export type Event =
 	| { readonly type: 'holdings-changed'; readonly miner: ActorId; readonly added: Bitfield; readonly removed: Bitfield }
 	/** The outcome of generating a batch of local vanilla proofs, prefetched or requested. A code may be `ARRIVING`. */
 	| {
-			readonly type: 'prefetched';
+			readonly type: 'opened';
 			readonly work: WorkId;
 			readonly ok: Bitfield;
 			readonly failed: readonly SectorFault[];

@@ -62,7 +62,7 @@ export function publishNewSectors(state: Uses<'identity' | 'roster' | 'extension
 /** Each failure replaces the sector's earlier one. A sector that has arrived stays listed until the close. */
 export function publishArriving(
 	state: Uses<'identity' | 'roster' | 'extensions' | 'partitions'>,
-	{ work, failed }: EventOf<'prefetched'>,
+	{ work, failed }: EventOf<'opened'>,
 ): void {
 	const partition = state.partitions.get(work);
 	if (partition?.item.kind !== 'post' || failed.length === 0) return;

@@ -78,7 +78,7 @@ export function onRefusal(state: Uses<'roster' | 'partitions' | 'refusals'>, sta
  */
 export function onSectorsRead(
 	state: Uses<'identity' | 'roster' | 'partitions' | 'localReads' | 'refusals'>,
-	{ work: id, ok, failed }: EventOf<'prefetched'>,
+	{ work: id, ok, failed }: EventOf<'opened'>,
 ): void {
 	const partition = state.partitions.get(id);
 	if (partition === undefined) return;

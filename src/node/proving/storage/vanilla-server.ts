@@ -36,7 +36,7 @@ export interface VanillaServerPorts extends Needs<'clock' | 'log' | 'metrics'> {
 
 export interface VanillaServerOptions {
 	readonly cacheBytes: number;
-	readonly emit: (event: EventOf<'prefetched'>) => void;
+	readonly emit: (event: EventOf<'opened'>) => void;
 }
 
 type FailureListener = (challenge: SectorChallenge, sector: CommittedSector, failure: ReadFailure) => void;
@@ -269,7 +269,7 @@ export class VanillaServer {
 	#batch(work: WorkId): SectorBatch {
 		let batch = this.#batches.get(work);
 		if (batch === undefined) {
-			batch = new SectorBatch(this.#clock, (outcomes) => this.#emit({ type: 'prefetched', work, ...outcomes }));
+			batch = new SectorBatch(this.#clock, (outcomes) => this.#emit({ type: 'opened', work, ...outcomes }));
 			this.#batches.set(work, batch);
 		}
 		return batch;

@@ -236,7 +236,7 @@ test("a requester accepts a prover's early report only with the holder's refusal
 test('a holder refuses a sector after two failed reads in a mesh that knows no epoch', () => {
 	const bench = new CoreBench({ self: ['storage'], a: [] });
 	list(bench, 'a', [REQUEST]);
-	const opened = { type: 'prefetched', work, ok: Bitfield.empty, failed: [{ sector: 2, code: 'missing' }] };
+	const opened = { type: 'opened', work, ok: Bitfield.empty, failed: [{ sector: 2, code: 'missing' }] };
 	assert.deepEqual(published([...bench.give(opened), ...bench.give(opened)], 'ref'), []);
 	wait(bench, 30_000);
 	assert.equal(published(bench.give(opened), 'ref').length, 1);

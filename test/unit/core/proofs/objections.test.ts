@@ -20,7 +20,7 @@ function storage(partitions: number, open = all): CoreBench {
 	made.give({ type: 'holdings', miner: MINER, sectors: all });
 	see(made, NOW, partitions);
 	made.give({ type: 'manifest-held', root: itemOf(0).sectorRoot, sectors: all });
-	for (let i = 0; i < partitions; i++) made.give({ type: 'prefetched', work: itemOf(i).id, ok: open, failed: [] });
+	for (let i = 0; i < partitions; i++) made.give({ type: 'opened', work: itemOf(i).id, ok: open, failed: [] });
 	return made;
 }
 
@@ -99,15 +99,15 @@ test('a refusal is retracted when the sector becomes readable', () => {
 	const made = storage(1, Bitfield.empty);
 	const { id } = itemOf(0);
 	const failed = [1, 2].map((sector) => ({ sector: sectorNumber(sector), code: 'unreadable' }));
-	made.give({ type: 'prefetched', work: id, ok: Bitfield.empty, failed });
+	made.give({ type: 'opened', work: id, ok: Bitfield.empty, failed });
 	see(made, NOW + 1, 1);
 	const refusals = (): readonly number[] => [
 		...(made.state.refusals.get(id)?.get(made.id('self'))?.envelope.body.sectors ?? []),
 	];
-	const [refusal] = published(made.give({ type: 'prefetched', work: id, ok: Bitfield.empty, failed }), 'ref');
+	const [refusal] = published(made.give({ type: 'opened', work: id, ok: Bitfield.empty, failed }), 'ref');
 	assert.deepEqual(refusals(), [1, 2]);
 	for (const ok of [Bitfield.of([1]), Bitfield.of([2])]) {
-		const [newer] = published(made.give({ type: 'prefetched', work: id, ok, failed: [] }), 'ref');
+		const [newer] = published(made.give({ type: 'opened', work: id, ok, failed: [] }), 'ref');
 		assert.ok(newer !== undefined && newer.kind === 'ref' && refusal?.kind === 'ref');
 		const left = [...refusal.body.sectors.subtract(ok).intersect(newer.body.sectors)];
 		assert.deepEqual(refusals(), left);

@@ -215,7 +215,7 @@ test('a refusal from a previous run is retracted when the sector becomes readabl
 		published(effects, 'ref').flatMap((envelope) => (envelope.kind === 'ref' ? [[...envelope.body.sectors]] : []));
 	const failed = [{ sector: sectorNumber(1), code: 'missing' }];
 	const opened = (ok: Bitfield): readonly Effect[] =>
-		made.give({ type: 'prefetched', work: item.id, ok, failed: ok.has(1) ? [] : failed });
+		made.give({ type: 'opened', work: item.id, ok, failed: ok.has(1) ? [] : failed });
 	begin();
 	opened(Bitfield.of([0, 2, 3]));
 	made.give({ type: 'head', epoch: epoch(NOW + 1) });

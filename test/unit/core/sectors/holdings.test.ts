@@ -116,7 +116,7 @@ test('sectors stay on the prefetch list after they were read or failed', () => {
 		.give({ type: 'manifest-held', root: due.sectorRoot, sectors })
 		.filter(({ type }) => type === 'prefetch');
 	assert.deepEqual(order?.type === 'prefetch' && order.works.map((entry) => [...entry.sectors]), [[1, 2, 3, 4]]);
-	const told = bench.give({ type: 'prefetched', work: work.id, ok: Bitfield.of([1, 2, 3]), failed: missing(4) });
+	const told = bench.give({ type: 'opened', work: work.id, ok: Bitfield.of([1, 2, 3]), failed: missing(4) });
 	assert.deepEqual(
 		told.filter(({ type }) => type === 'prefetch'),
 		[],
@@ -138,16 +138,16 @@ test('nothing is prefetched for a partition that the local full node contradicts
 test('the first failure of one sector does not spoil the refusal of another', () => {
 	const bench = storageWithItem();
 	bench.give({ type: 'manifest-held', root: due.sectorRoot, sectors });
-	bench.give({ type: 'prefetched', work: work.id, ok: Bitfield.empty, failed: missing(1) });
+	bench.give({ type: 'opened', work: work.id, ok: Bitfield.empty, failed: missing(1) });
 	bench.give({ type: 'head', epoch: epoch(166) });
-	const both = bench.give({ type: 'prefetched', work: work.id, ok: Bitfield.empty, failed: missing(1, 2) });
+	const both = bench.give({ type: 'opened', work: work.id, ok: Bitfield.empty, failed: missing(1, 2) });
 	const bodies = (effects: typeof both) =>
 		published(effects, 'ref').map(({ body }) =>
 			'sectors' in body && 'first' in body ? [[...body.sectors], body.first] : [],
 		);
 	assert.deepEqual(bodies(both), [[[1], 165]]);
 	bench.give({ type: 'head', epoch: epoch(167) });
-	const rest = bench.give({ type: 'prefetched', work: work.id, ok: Bitfield.empty, failed: missing(2) });
+	const rest = bench.give({ type: 'opened', work: work.id, ok: Bitfield.empty, failed: missing(2) });
 	assert.deepEqual(bodies(rest), [[[1, 2], 166]]);
 	assert.deepEqual(
 		[...(bench.state.refusals.get(work.id)?.get(bench.id('store'))?.envelope.body.sectors ?? [])],

@@ -13,7 +13,7 @@ import { systemClock } from '../../../../support/system-clock.ts';
 import { until } from '../../../../support/until.ts';
 import { fakeManifest, workOf } from '../../../../support/work-items.ts';
 
-/** `prefetched` collects the sectors that were read. */
+/** `opened` collects the sectors that were read. */
 function setUp(sectors: number) {
 	const manifest = fakeManifest(...Array.from({ length: sectors }, (_, i) => i));
 	const source = new FakeVanillaSource(MINER, manifest);

@@ -30,7 +30,7 @@ const never = new AbortController().signal;
 function setUp(manifest: Manifest, cacheSectors = 1000, clock = systemClock) {
 	const source = new FakeVanillaSource(MINER, manifest);
 	const log = memoryLog();
-	const events: EventOf<'prefetched'>[] = [];
+	const events: EventOf<'opened'>[] = [];
 	const server = new VanillaServer(
 		{ source, clock, log, metrics: memoryMetrics() },
 		{ cacheBytes: cacheSectors * V, emit: (event) => events.push(event) },
@@ -291,7 +291,7 @@ test('a failed sector is reported and not retried before the next epoch', async 
 	assert.equal(source.attempts.filter((sector) => sector === 2).length, 2);
 	source.failures.clear();
 	server.epochPassed();
-	await until('prefetched', () => events.some(({ ok }) => ok.has(2)));
+	await until('opened', () => events.some(({ ok }) => ok.has(2)));
 	await server.stop();
 });
 
