@@ -10,8 +10,9 @@ import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { fitStatement, shownText as text, wallMs } from '../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { explain } from '../alarms/causes.ts';
 import { isAftermath, isLoss, membersAtFault } from '../alarms/faults.ts';
-import { type Group, sectorsOf, severityOf } from '../alarms/group.ts';
+import { alikeIn, type Group, groupsOf, sectorsOf, severityOf } from '../alarms/group.ts';
 import { type Incident, incidentFields } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { type Announcement, Harms, harmSchema } from './harm.ts';
@@ -125,9 +126,7 @@ export class Silences {
 		const { id, code, subject, scope, nodes, summary } = group.cause;
 		const [all, severity] = [[group.cause, ...group.consequences], severityOf(group)];
 		const incident = { code, subject, scope, nodes: nodes.slice(0, limits.alertSenders), summary, severity };
-		// The other consequences follow their cause, and all silences must fit one statement.
-		const joined = all.filter((one) => one.code === code || isAftermath(one)).map((one) => one.id);
-		const covered = { severity, harm: new Harms(open).of(all), joined };
+		const covered = { severity, ...coverageOf(group, open) };
 		return this.#add({ id, kind: 'ack', incident: { ...incident, count: sectorsOf(all) }, covered }, terms);
 	}
 
@@ -194,9 +193,9 @@ export class Silences {
 		const { incidents } = mesh;
 		const [silences, harms] = [this.list(), new Harms(incidents)];
 		if (silences.length === 0) return [];
-		const acked = harms.assign(silences.filter(({ kind }) => kind === 'ack').map(announcementOf));
-		return silences.map((silence) => {
-			const told = announcementOf(silence);
+		const all = silences.map((silence) => ({ silence, told: announcementOf(silence, mesh) }));
+		const acked = harms.assign(all.flatMap(({ silence, told }) => (silence.kind === 'ack' ? told : [])));
+		return all.map(({ silence, told }) => {
 			// An ack that outlasts its first incident does not cover that one's return.
 			const isOurs = ({ id }: Incident): boolean => id !== told.id || told.joined.includes(id);
 			const group = silence.kind === 'ack' ? (acked.get(told.id) ?? []).filter(isOurs) : mutedBy(silence, incidents);
@@ -253,14 +252,31 @@ export class Silences {
 const isMiss = ({ code }: Incident): boolean => code === 'deadline-missed';
 const fit = (silences: readonly Silence[]): Silence[] => fitStatement(silences.slice(0, limits.silences));
 
-function announcementOf({ id, incident, covered, changedWallMs }: Silence): Announcement {
+type Coverage = Omit<NonNullable<Silence['covered']>, 'severity'>;
+
+/** What an ack of the group covers. `open` has all incidents. */
+function coverageOf({ cause, consequences }: Group, open: readonly Incident[]): Coverage {
+	const all = [cause, ...consequences];
+	// The other consequences follow their cause, and all silences must fit one statement.
+	const joined = all.filter((one) => one.code === cause.code || isAftermath(one)).map((one) => one.id);
+	return { harm: new Harms(open).of(all), joined };
+}
+
+/** An ack from before release 0.8 names one incident. It covers that incident's group, apart from misses and lost blocks. */
+function coverageOfOlderAck(id: string, { incidents, delays }: Mesh): Coverage | undefined {
+	const unmarked = incidents.filter((one) => !isLoss(one)).map(({ silenced: _silenced, ...one }) => one);
+	const group = groupsOf(explain(unmarked, delays)).find((one) => alikeIn(one).some((alike) => alike.id === id));
+	return group && coverageOf(group, incidents);
+}
+
+function announcementOf({ id, incident, covered, changedWallMs }: Silence, mesh: Mesh): Announcement {
 	return {
 		id,
 		joined: incident === undefined ? [] : [id],
 		severity: incident?.severity ?? 'warning',
 		harm: undefined,
 		wallMs: changedWallMs,
-		...covered,
+		...(covered ?? (incident && coverageOfOlderAck(id, mesh))),
 	};
 }
 

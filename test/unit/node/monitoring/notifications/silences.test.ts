@@ -165,17 +165,49 @@ test('each of two miners pages when it stops again while the other still lacks a
 	}
 });
 
-test('the receipts and the ack of release 0.7 repeat nothing, and cover no later growth', async () => {
+/** Acknowledges the alarms, and restarts with only the fields that release 0.7 stored. */
+async function upgradedAfterAck(alarms) {
 	const fixture = await AlertsFixture.settled();
-	fixture.alarms = { disks: [lostDisk()], b: [atRisk(40)] };
+	fixture.alarms = alarms;
 	await fixture.told();
 	ack(fixture, 3600);
 	await fixture.told();
 	for (const { value } of fixture.statements.values())
 		for (const entry of [value].flat())
-			for (const key of ['harm', 'joined', 'sentWallMs', 'covered']) delete entry[key];
+			for (const key of ['harm', 'joined', 'sentWallMs', 'covered', 'forMs']) delete entry[key];
 	fixture.restart();
+	return fixture;
+}
+
+test('the receipts and the ack of release 0.7 repeat nothing, and cover no later growth', async () => {
+	const fixture = await upgradedAfterAck({ disks: [lostDisk()], b: [atRisk(40)] });
 	assert.deepEqual(await fixture.told(), []);
 	fixture.alarms.b = [atRisk(41)];
 	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
 });
+
+test('an ack of release 0.7 covers the faulty sectors of its disk, and no further one', async () => {
+	const fixture = await upgradedAfterAck({ disks: [lostDisk()], b: [faulty(40)] });
+	assert.deepEqual(await fixture.told(), []);
+	assert.deepEqual(
+		fixture.shown().map(({ silenced }) => silenced?.kind),
+		['ack', 'ack'],
+	);
+	fixture.alarms.b = [faulty(41)];
+	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+});
+
+for (const [code, facts] of Object.entries({ 'blocks-missing': { outage: 1 }, 'sectors-faulty': { count: 40 } })) {
+	test(`an ack of release 0.7 covers ${code} for both miners of its group, and for no third`, async () => {
+		const [one, other, third] = ['f01000', 'f01001', 'f01002'].map((miner) => alarm(code, miner, { miner, ...facts }));
+		for (const rest of [one, other]) {
+			const fixture = await upgradedAfterAck({ a: [one, other] });
+			assert.deepEqual(await fixture.told(), []);
+			fixture.alarms.a = [rest];
+			assert.deepEqual(await fixture.told(120), []);
+			assert.equal(fixture.shown()[0].silenced?.kind, 'ack');
+			fixture.alarms.a = [rest, third];
+			assert.deepEqual(await fixture.told(), [`critical ${code}`]);
+		}
+	});
+}
