@@ -155,9 +155,8 @@ export class Harms {
 			const { id, causedBy = '' } = incident;
 			const [named, cause] = [naming.get(id), byId.get(causedBy)];
 			if (isFaulty(incident)) {
-				// They belong to their cause until an announcement has counted its harm.
-				const followsCause = cause !== undefined && named === undefined && naming.get(causedBy)?.harm === undefined;
-				return announcerOf(incident)?.id ?? (followsCause ? ownerOf(cause) : id);
+				const isNewWithCause = cause !== undefined && named === undefined && !naming.has(causedBy);
+				return announcerOf(incident)?.id ?? (isNewWithCause ? ownerOf(cause) : id);
 			}
 			// The same deadline can be missed again a day later.
 			const isNamed = named !== undefined && (!named.isOfLoss || incident.sinceWallMs <= named.wallMs);

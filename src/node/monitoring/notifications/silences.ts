@@ -126,7 +126,7 @@ export class Silences {
 		const { id, code, subject, scope, nodes, summary } = group.cause;
 		const [all, severity] = [[group.cause, ...group.consequences], severityOf(group)];
 		const incident = { code, subject, scope, nodes: nodes.slice(0, limits.alertSenders), summary, severity };
-		const covered = { severity, ...coverageOf(group, open) };
+		const covered = { severity, ...coveredByAck(group, open) };
 		return this.#add({ id, kind: 'ack', incident: { ...incident, count: sectorsOf(all) }, covered }, terms);
 	}
 
@@ -252,31 +252,39 @@ export class Silences {
 const isMiss = ({ code }: Incident): boolean => code === 'deadline-missed';
 const fit = (silences: readonly Silence[]): Silence[] => fitStatement(silences.slice(0, limits.silences));
 
-type Coverage = Omit<NonNullable<Silence['covered']>, 'severity'>;
+type Covered = Omit<NonNullable<Silence['covered']>, 'severity'>;
 
-/** What an ack of the group covers. `open` has all incidents. */
-function coverageOf({ cause, consequences }: Group, open: readonly Incident[]): Coverage {
+/** `open` has all incidents. */
+function coveredByAck({ cause, consequences }: Group, open: readonly Incident[]): Covered {
 	const all = [cause, ...consequences];
 	// The other consequences follow their cause, and all silences must fit one statement.
 	const joined = all.filter((one) => one.code === cause.code || isAftermath(one)).map((one) => one.id);
 	return { harm: new Harms(open).of(all), joined };
 }
 
-/** An ack from before release 0.8 names one incident. It covers that incident's group, apart from misses and lost blocks. */
-function coverageOfOlderAck(id: string, { incidents, delays }: Mesh): Coverage | undefined {
-	const unmarked = incidents.filter((one) => !isLoss(one)).map(({ silenced: _silenced, ...one }) => one);
-	const group = groupsOf(explain(unmarked, delays)).find((one) => alikeIn(one).some((alike) => alike.id === id));
-	return group && coverageOf(group, incidents);
+/**
+ * An ack from before release 0.8 has stored one incident of its group, and the group's number of sectors. A restart makes
+ * separate faults look like one group. So the ack takes in only incidents that are older than it, or that this number bounds.
+ */
+function coveredByOlderAck({ id, incident, changedWallMs }: Silence, { incidents, delays }: Mesh): Covered | undefined {
+	if (incident === undefined) return undefined;
+	const candidates = incidents
+		.filter((one) => !isLoss(one) && (one.id === id || one.sinceWallMs <= changedWallMs || sectorsOf([one]) > 0))
+		.map(({ silenced: _silenced, ...one }) => one);
+	const group = groupsOf(explain(candidates, delays)).find((one) => alikeIn(one).some((alike) => alike.id === id));
+	if (group === undefined || sectorsOf([group.cause, ...group.consequences]) > (incident.count ?? 0)) return undefined;
+	return coveredByAck(group, incidents);
 }
 
-function announcementOf({ id, incident, covered, changedWallMs }: Silence, mesh: Mesh): Announcement {
+function announcementOf(silence: Silence, mesh: Mesh): Announcement {
+	const { id, incident, covered = coveredByOlderAck(silence, mesh), changedWallMs } = silence;
 	return {
 		id,
 		joined: incident === undefined ? [] : [id],
 		severity: incident?.severity ?? 'warning',
 		harm: undefined,
 		wallMs: changedWallMs,
-		...(covered ?? (incident && coverageOfOlderAck(id, mesh))),
+		...covered,
 	};
 }
 

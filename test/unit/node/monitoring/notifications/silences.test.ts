@@ -188,7 +188,8 @@ test('the receipts and the ack of release 0.7 repeat nothing, and cover no later
 
 test('an ack of release 0.7 covers the faulty sectors of its disk, and no further one', async () => {
 	const fixture = await upgradedAfterAck({ disks: [lostDisk()], b: [faulty(40)] });
-	assert.deepEqual(await fixture.told(), []);
+	// The receipt does not name them.
+	assert.deepEqual(await fixture.told(), ['warning sectors-faulty']);
 	assert.deepEqual(
 		fixture.shown().map(({ silenced }) => silenced?.kind),
 		['ack', 'ack'],
@@ -197,17 +198,42 @@ test('an ack of release 0.7 covers the faulty sectors of its disk, and no furthe
 	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
 });
 
-for (const [code, facts] of Object.entries({ 'blocks-missing': { outage: 1 }, 'sectors-faulty': { count: 40 } })) {
-	test(`an ack of release 0.7 covers ${code} for both miners of its group, and for no third`, async () => {
-		const [one, other, third] = ['f01000', 'f01001', 'f01002'].map((miner) => alarm(code, miner, { miner, ...facts }));
+const faultyIn = (miner) => alarm('sectors-faulty', miner, { miner, count: 40 });
+const noBlocksIn = (miner) => alarm('blocks-missing', miner, { miner, outage: 1 });
+
+// Member `a` restarts, and so loses the start times of its own incidents.
+for (const [member, alarmOf] of Object.entries({ a: faultyIn, b: noBlocksIn })) {
+	const [one, other, third] = ['f01000', 'f01001', 'f01002'].map(alarmOf);
+	test(`an ack of release 0.7 covers ${one.code} for both miners of its group, and for no third`, async () => {
 		for (const rest of [one, other]) {
-			const fixture = await upgradedAfterAck({ a: [one, other] });
-			assert.deepEqual(await fixture.told(), []);
-			fixture.alarms.a = [rest];
-			assert.deepEqual(await fixture.told(120), []);
+			const fixture = await upgradedAfterAck({ [member]: [one, other] });
+			assert.doesNotMatch(String(await fixture.told()), /critical/);
+			fixture.alarms[member] = [rest];
+			assert.doesNotMatch(String(await fixture.told(120)), /critical/);
 			assert.equal(fixture.shown()[0].silenced?.kind, 'ack');
-			fixture.alarms.a = [rest, third];
-			assert.deepEqual(await fixture.told(), [`critical ${code}`]);
+			fixture.alarms[member] = [rest, third];
+			assert.deepEqual(await fixture.told(), [`critical ${one.code}`]);
 		}
+	});
+}
+
+const NEW_AT_UPGRADE = {
+	'more faulty sectors': [
+		[lostDisk(), faulty(40)],
+		[lostDisk(), faulty(41)],
+	],
+	"another miner's faulty sectors": [[faultyIn('f01000')], [faultyIn('f01000'), faultyIn('f01001')]],
+	"another miner's blocks": [[noBlocksIn('f01000')], [noBlocksIn('f01000'), noBlocksIn('f01001')]],
+	'another disk': [
+		[lostDisk(), atRisk(40)],
+		[lostDisk(), atRisk(40), atRisk(900, '/mnt/2'), lostDisk('/mnt/2')],
+	],
+};
+
+for (const [what, [before, after]] of Object.entries(NEW_AT_UPGRADE)) {
+	test(`an ack of release 0.7 does not hide what is new at the upgrade: ${what}`, async () => {
+		const fixture = await upgradedAfterAck({ a: before });
+		fixture.alarms.a = after;
+		assert.deepEqual(await fixture.told(), [`critical ${after.at(-1).code}`]);
 	});
 }
