@@ -23,14 +23,14 @@ const JOB = 'job="poster-node"';
 
 const critical = CODES.filter((code) => ALARMS[code].severity === 'critical');
 
-/** A fault of one member, which is only a warning while a spare covers it. */
-function mayHaveSpare(code: Code): boolean {
+/** A fault of one member, which is only a warning while a redundant member covers it. */
+function mayBeCovered(code: Code): boolean {
 	const { component, breaks } = ALARMS[code];
 	return breaks === true && component !== null && COMPONENTS[component].stops !== undefined;
 }
 
-const spared = critical.filter(mayHaveSpare);
-const unspared = critical.filter((code) => !mayHaveSpare(code));
+const coverable = critical.filter(mayBeCovered);
+const alwaysCritical = critical.filter((code) => !mayBeCovered(code));
 const anyOf = (codes: readonly Code[]): string => `"${codes.toSorted().join('|')}"`;
 
 /** The rule is silent while a node of its mesh reports the incidents. Such a node knows those of older nodes too. */
@@ -99,15 +99,15 @@ const FALLBACKS: readonly Rule[] = [
 	},
 	{
 		alert: 'PosterAlarmCritical',
-		// Where there is a verdict, `PosterMinerAtRisk` pages for a fault that has no spare.
-		expr: `poster_alarms{code=~${anyOf(unspared)}} > 0 or (poster_alarms{code=~${anyOf(spared)}} > 0 unless on (instance) poster_miner_verdict)`,
+		// Where there is a verdict, `PosterMinerAtRisk` pages for a fault that no redundant member covers.
+		expr: `poster_alarms{code=~${anyOf(alwaysCritical)}} > 0 or (poster_alarms{code=~${anyOf(coverable)}} > 0 unless on (instance) poster_miner_verdict)`,
 		for: '30s',
 		severity: 'critical',
 		...BY_CODE,
 	},
 	{
 		alert: 'PosterAlarm',
-		expr: `poster_alarms{code!~${anyOf(critical)}} > 0 or (poster_alarms{code=~${anyOf(spared)}} > 0 and on (instance) poster_miner_verdict)`,
+		expr: `poster_alarms{code!~${anyOf(critical)}} > 0 or (poster_alarms{code=~${anyOf(coverable)}} > 0 and on (instance) poster_miner_verdict)`,
 		for: '5m',
 		severity: 'warning',
 		...BY_CODE,

@@ -319,7 +319,7 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 };
 
 /**
- * One verdict applies to every copy of the proof: this node's own, a peer's result, and any message that carries it.
+ * One verification applies to every copy of the proof: this node's own, a peer's result, and any message that carries it.
  */
 function onVerified(state: State, event: EventOf<'verified'>): void {
 	const partition = state.partitions.get(event.work);

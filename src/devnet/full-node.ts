@@ -180,12 +180,14 @@ export class FullNode {
 		const { signatureType, signature, message } = signed;
 		const fits = (signatureType === 1 && protocol === 1) || (signatureType === 2 && protocol === 3);
 		const bytes = signingBytes(message);
-		const verdict = fits
+		const verification = fits
 			? await this.#verifier.verifySignature(signatureType, payload, bytes, signature)
 			: { ok: false, detail: 'signature type does not match the address' };
-		if (verdict.ok) return;
+		if (verification.ok) return;
 		const why =
-			fits && signatureType === 2 ? 'bls signature failed to verify' : (verdict.detail ?? 'signature did not match');
+			fits && signatureType === 2
+				? 'bls signature failed to verify'
+				: (verification.detail ?? 'signature did not match');
 		throw new RpcError(
 			`signature verification failed: failed to validate signature: invalid signature for message ${messageCid(message)} (type ${signatureType}): ${why}`,
 		);

@@ -17,7 +17,7 @@ export interface PostStatement {
 	readonly sectors: readonly ProvenSector[];
 }
 
-export interface Verdict {
+export interface Verification {
 	readonly ok: boolean;
 	/** The reason for a failure, for logs. */
 	readonly detail?: string;
@@ -34,9 +34,9 @@ export interface VerifyingKey {
 
 /** An invalid proof gives `ok: false`. Methods reject only with `verifier-no-key` or `verifier-unavailable`. */
 export interface Verifier {
-	verifyPost(statement: PostStatement, proof: Uint8Array, signal?: AbortSignal): Promise<Verdict>;
+	verifyPost(statement: PostStatement, proof: Uint8Array, signal?: AbortSignal): Promise<Verification>;
 	/** `kind` 1 secp256k1, 2 BLS; `address` = payload bytes of the f1 or f3 address. */
-	verifySignature(kind: 1 | 2, address: Uint8Array, message: Uint8Array, signature: Uint8Array): Promise<Verdict>;
+	verifySignature(kind: 1 | 2, address: Uint8Array, message: Uint8Array, signature: Uint8Array): Promise<Verification>;
 	/** Also rejects with `native-refused` if the worker's version is incompatible. */
 	keys(): Promise<readonly VerifyingKey[]>;
 	close(): Promise<void>;

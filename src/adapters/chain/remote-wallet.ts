@@ -51,8 +51,8 @@ export class RemoteWallet implements SendingWallet {
 		const type = protocol === 3 ? 2 : 1;
 		if (signed.signatureType !== type) throw tampered(`its signature has type ${signed.signatureType}, not ${type}`);
 		const { verifier } = this.#components;
-		const verdict = await verifier.verifySignature(type, payload, signingBytes(message), signed.signature);
-		if (!verdict.ok) throw tampered('its signature does not verify');
+		const verification = await verifier.verifySignature(type, payload, signingBytes(message), signed.signature);
+		if (!verification.ok) throw tampered('its signature does not verify');
 		// Return our own message object rather than the identical one from the response.
 		return { message, signatureType: type, signature: signed.signature };
 	}

@@ -2,7 +2,7 @@
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { hex32 } from '../../domain/ids.ts';
 import { PROOF_BYTES, proofTypeOf } from '../../domain/proof.ts';
-import type { PostStatement, Verdict, Verifier, VerifyingKey } from '../../ports/verifier.ts';
+import type { PostStatement, Verification, Verifier, VerifyingKey } from '../../ports/verifier.ts';
 import { booleanField, type FrameHeader, frameError, numberField, textField } from './frame.ts';
 import type { NativeChild } from './native-child.ts';
 import { encodeSectorList } from './sector-list.ts';
@@ -21,7 +21,7 @@ export class NativeVerifier implements Verifier {
 		this.#child = child;
 	}
 
-	async verifyPost(statement: PostStatement, proof: Uint8Array, signal?: AbortSignal): Promise<Verdict> {
+	async verifyPost(statement: PostStatement, proof: Uint8Array, signal?: AbortSignal): Promise<Verification> {
 		if (proof.length !== PROOF_BYTES) return { ok: false, detail: `a proof of ${proof.length} bytes` };
 		return this.#verify(
 			{
@@ -41,7 +41,7 @@ export class NativeVerifier implements Verifier {
 		address: Uint8Array,
 		message: Uint8Array,
 		signature: Uint8Array,
-	): Promise<Verdict> {
+	): Promise<Verification> {
 		const shape = SIGNATURE_SHAPE[kind];
 		if (address.length !== shape.signer || signature.length !== shape.signature) {
 			return { ok: false, detail: `a signer of ${address.length} or a signature of ${signature.length} bytes` };
@@ -64,8 +64,8 @@ export class NativeVerifier implements Verifier {
 		return this.#child.close();
 	}
 
-	#verify(header: FrameHeader, body: Uint8Array, signal?: AbortSignal): Promise<Verdict> {
-		return this.#ask(header, body, readVerdict, signal).catch(wrongStatement);
+	#verify(header: FrameHeader, body: Uint8Array, signal?: AbortSignal): Promise<Verification> {
+		return this.#ask(header, body, readVerification, signal).catch(wrongStatement);
 	}
 
 	async #ask<T>(
@@ -95,14 +95,14 @@ function unavailable(cause: unknown): PosterError {
 	return new PosterError('verifier-unavailable', `the verifier is unavailable${why}`, { cause, advice });
 }
 
-function wrongStatement(error: unknown): Verdict {
+function wrongStatement(error: unknown): Verification {
 	if (isPosterError(error, 'verifier-unavailable') && isPosterError(error.cause, 'native-failed')) {
 		if (WRONG_STATEMENT.has(error.cause.meta['code'])) return { ok: false, detail: error.cause.message };
 	}
 	throw error;
 }
 
-function readVerdict(answer: FrameHeader): Verdict {
+function readVerification(answer: FrameHeader): Verification {
 	return booleanField(answer, 'ok') ? { ok: true } : { ok: false, detail: textField(answer, 'detail') };
 }
 

@@ -77,7 +77,7 @@ function verifyOwn(state: Runtime, job: Job, partition: Partition): void {
 	emit(state, { type: 'verify', work: partition.item, hash: job.hash, proof, skipped });
 }
 
-/** Applies a verdict to this node's own proof, and publishes the result if it is valid. */
+/** Applies a verification to this node's own proof, and publishes the result if it is valid. */
 export function onOwnProofVerified(
 	state: LeasesContext,
 	partition: Partition,

@@ -147,7 +147,7 @@ export function verifyCandidates(
 	}
 }
 
-/** Once every open partition has its proof, no verdict would end the alarm. The rehearsal reports a broken verifier too. */
+/** Once every open partition has its proof, no verification would end the alarm. The rehearsal reports a broken verifier too. */
 function clearNeedlessVerifierAlarm(state: Uses<'partitions' | 'results' | 'watchedMiners'>): void {
 	const needsProof = (one: Partition): boolean =>
 		!isClosed(state, one) && !isOnlyWatched(state, one) && resultsOf(state, one).best === null;
@@ -160,7 +160,7 @@ export function reportVerifierHealth(state: Runtime, { verdict }: EventOf<'verif
 	else clearAlarm(state, 'verifier-unavailable', state.config.self);
 }
 
-/** Applies a verdict to a candidate. Returns the result if it became the best one. */
+/** Applies a verification to a candidate. Returns the result if it became the best one. */
 export function onCandidateVerified(
 	state: ProofsContext,
 	partition: Partition,

@@ -60,7 +60,7 @@ export function isReached(state: Runtime, at: number): boolean {
 export function epochNow(state: Runtime): Epoch {
 	const mark = referenceNow(state);
 	const epoch = currentEpoch(state.clock, state.now);
-	if (mark !== null && mark !== state.clock.own) isEpochReached(state, epoch + 1);
+	if (mark !== null && mark !== state.clock.own) setTimer(state, startOfEpoch(state, mark, epoch + 1));
 	return epoch;
 }
 
@@ -71,7 +71,11 @@ export function isEpochReached(state: Runtime, target: number): boolean {
 	if (mark.epoch >= target) return true;
 	// No timer is needed: the local epoch advances only with a `head` event.
 	if (mark === state.clock.own) return false;
-	return isReached(state, mark.at + (target - mark.epoch) * longEpochMs(state.clock));
+	return isReached(state, startOfEpoch(state, mark, target));
+}
+
+function startOfEpoch({ clock }: Runtime, mark: EpochMark, epoch: number): number {
+	return mark.at + (epoch - mark.epoch) * longEpochMs(clock);
 }
 
 /**

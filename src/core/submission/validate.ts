@@ -175,7 +175,7 @@ export function onMessageChecked(state: SubmissionContext, { cid, verdict }: Eve
 	const message = state.messages.get(cid);
 	if (message === undefined) return;
 	state.dirty = true;
-	// The mpool or this node supplied a valid signature meanwhile, so the verdict is about other bytes.
+	// The mpool or this node supplied a valid signature meanwhile, so the verification is about other bytes.
 	if (message.signatureCheck === 'passed') return;
 	message.signatureCheck = 'unchecked';
 	if (verdict === 'unavailable') message.retryAt = state.now + limits.verifyRetryMs;
@@ -188,7 +188,7 @@ export function onMessageChecked(state: SubmissionContext, { cid, verdict }: Eve
 	}
 }
 
-/** Applies a verdict to every message that carries the proof. */
+/** Applies a verification to every message that carries the proof. */
 export function onMessageProof(state: SubmissionContext, { work, hash, verdict }: EventOf<'verified'>): void {
 	for (const message of messagesOf(state, work)) {
 		if (message.hash !== hash || message.proofCheck === 'passed') continue;

@@ -57,17 +57,20 @@ export function publishRecord(state: SyncContext): void {
 	state.recordChanged = false;
 	heartbeat.sentAt = state.now;
 	heartbeat.own = { envelope: publish(state, { kind: 'rec', body: buildRecord(state) }), raw: null };
-	// Set the timers for the next repeat and renewal.
 	if (heartbeat.repeatsAt[0] !== undefined) setTimer(state, heartbeat.repeatsAt[0]);
-	isRenewalDue(state);
+	setTimer(state, renewalWindow(state).from);
+}
+
+/** The next renewal is due at a pseudorandom time in this window. */
+function renewalWindow(state: SyncContext): { readonly from: number; readonly lengthMs: number } {
+	const ms = state.jobs.size > 0 ? holderRenewalMs(state) : idleRenewalMs(state);
+	const spread = Math.floor((ms * JITTER_PERCENT) / 100);
+	return { from: state.heartbeat.sentAt + ms - spread, lengthMs: 2 * spread + 1 };
 }
 
 function isRenewalDue(state: SyncContext): boolean {
-	const ms = state.jobs.size > 0 ? holderRenewalMs(state) : idleRenewalMs(state);
-	const spread = Math.floor((ms * JITTER_PERCENT) / 100);
-	const from = state.heartbeat.sentAt + ms - spread;
-	if (!isReached(state, from)) return false;
-	return isReached(state, from + (renewalJitter(state) % (2 * spread + 1)));
+	const { from, lengthMs } = renewalWindow(state);
+	return isReached(state, from) && isReached(state, from + (renewalJitter(state) % lengthMs));
 }
 
 /** Cached, because it takes a hash and is read on every run of the rules. */

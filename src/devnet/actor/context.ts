@@ -1,7 +1,7 @@
 /** The runtime that the miner actor sees during a call. */
 
 import type { ActorId, Epoch, Hex32 } from '../../domain/ids.ts';
-import type { PostStatement, Verdict } from '../../ports/verifier.ts';
+import type { PostStatement, Verification } from '../../ports/verifier.ts';
 import type { Policy } from '../policy.ts';
 import { ensure, exitCode } from './abort.ts';
 import type { Miner } from './state.ts';
@@ -15,8 +15,8 @@ export interface CallContext {
 	commitRandomness(commitEpoch: number): Hex32;
 	/** WindowPoSt challenge randomness of a miner, masked. */
 	postChallenge(miner: ActorId, challengeEpoch: number): Hex32;
-	/** Rejects only if the verifier fails. An invalid proof resolves to a negative verdict. */
-	verify(statement: PostStatement, proof: Uint8Array): Promise<Verdict>;
+	/** Rejects only if the verifier fails. An invalid proof resolves to `ok: false`. */
+	verify(statement: PostStatement, proof: Uint8Array): Promise<Verification>;
 }
 
 /** Aborts unless the caller is the owner, the worker or a control address. */

@@ -47,8 +47,8 @@ export async function disputeWindowedPost(
 	const good = unionOf(partitions.map(activeSectors));
 	const proven = provenPeriodStart(context, miner, params.deadline);
 	const { challenge } = deadlineInfo(policy, proven, params.deadline, epoch);
-	const verdict = await verifyWindowPost(context, miner, challenge, good, post.proof);
-	if (verdict.ok) throw new Abort(exitCode.illegalArgument, VALID_POST);
+	const verification = await verifyWindowPost(context, miner, challenge, good, post.proof);
+	if (verification.ok) throw new Abort(exitCode.illegalArgument, VALID_POST);
 	return punish(
 		context,
 		withDeadline(miner, params.deadline, fault(deadline, params.postIndex, post)),

@@ -46,8 +46,8 @@ export async function submitWindowedPost(
 	const good = unionOf(proven.touched.map(activeSectors));
 	ensure(good.size > 0, exitCode.illegalArgument, 'cannot prove partitions with no active sectors');
 	if (proven.recovered) {
-		const verdict = await verifyWindowPost(context, miner, current.challenge, good, proof);
-		if (!verdict.ok) throw invalidPost(verdict.detail);
+		const verification = await verifyWindowPost(context, miner, current.challenge, good, proof);
+		if (!verification.ok) throw invalidPost(verification.detail);
 		return { miner: withDeadline(miner, current.index, proven.deadline), verified: true };
 	}
 	const recorded = { partitions: Bitfield.of(params.partitions.map(({ index }) => index)), proof };

@@ -6,7 +6,7 @@
 import type { Bitfield } from '../../domain/bitfield.ts';
 import { assert } from '../../domain/errors.ts';
 import { PROOF_BYTES } from '../../domain/proof.ts';
-import type { ProvenSector, Verdict } from '../../ports/verifier.ts';
+import type { ProvenSector, Verification } from '../../ports/verifier.ts';
 import type { CallContext } from './context.ts';
 import { findSector } from './sector-table.ts';
 import type { Miner } from './state.ts';
@@ -18,7 +18,7 @@ export async function verifyWindowPost(
 	challengeEpoch: number,
 	good: Bitfield,
 	proof: Uint8Array,
-): Promise<Verdict> {
+): Promise<Verification> {
 	const sectors = [...good].map((number) => provenSector(miner, number));
 	assert(sectors.length > 0, 'a proof covers at least one sector');
 	const chunks = Math.ceil(sectors.length / miner.partitionSectors);
@@ -28,7 +28,7 @@ export async function verifyWindowPost(
 	}
 	const randomness = context.postChallenge(miner.id, challengeEpoch);
 	for (let i = 0; i < chunks; i++) {
-		const verdict = await context.verify(
+		const verification = await context.verify(
 			{
 				proofType: miner.proofType,
 				miner: miner.id,
@@ -37,7 +37,7 @@ export async function verifyWindowPost(
 			},
 			proof.subarray(i * PROOF_BYTES, (i + 1) * PROOF_BYTES),
 		);
-		if (!verdict.ok) return verdict;
+		if (!verification.ok) return verification;
 	}
 	return { ok: true };
 }

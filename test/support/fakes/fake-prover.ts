@@ -5,7 +5,7 @@ import { isPosterError, PosterError } from '../../../src/domain/errors.ts';
 import { hex32 } from '../../../src/domain/ids.ts';
 import { proofShape } from '../../../src/domain/proof.ts';
 import type { ProofEngine, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../src/ports/prover.ts';
-import type { PostStatement, Verdict, Verifier, VerifyingKey } from '../../../src/ports/verifier.ts';
+import type { PostStatement, Verification, Verifier, VerifyingKey } from '../../../src/ports/verifier.ts';
 import { fakeProof, fakeVanilla, wrongStatement } from './fake-proofs.ts';
 
 const PHASES = ['read', 'params', 'circuit', 'synthesis', 'prove'] as const;
@@ -117,7 +117,7 @@ export class FakeVerifier implements Verifier {
 	/** Errors for the next verifications, one each. */
 	readonly failNext: PosterError[] = [];
 
-	async verifyPost(statement: PostStatement, proof: Uint8Array, signal?: AbortSignal): Promise<Verdict> {
+	async verifyPost(statement: PostStatement, proof: Uint8Array, signal?: AbortSignal): Promise<Verification> {
 		signal?.throwIfAborted();
 		this.#alive();
 		const wrong = wrongStatement(statement);
@@ -131,7 +131,7 @@ export class FakeVerifier implements Verifier {
 		address: Uint8Array,
 		message: Uint8Array,
 		signature: Uint8Array,
-	): Promise<Verdict> {
+	): Promise<Verification> {
 		this.#alive();
 		const ok = message.length > 0 && Buffer.compare(fakeSignature(kind, address, message), signature) === 0;
 		return ok ? { ok } : { ok, detail: 'it is another signature' };

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto';
 import { PosterError } from '../../../src/domain/errors.ts';
 import { hex32 } from '../../../src/domain/ids.ts';
 import { PROOF_BYTES } from '../../../src/domain/proof.ts';
-import type { PostStatement, Verdict, Verifier, VerifyingKey } from '../../../src/ports/verifier.ts';
+import type { PostStatement, Verification, Verifier, VerifyingKey } from '../../../src/ports/verifier.ts';
 import { verifySignature } from '../verify-signature.ts';
 
 /** Returns the only valid proof of a statement. */
@@ -20,7 +20,7 @@ export class TagVerifier implements Verifier {
 	outage: PosterError | undefined;
 	verified = 0;
 
-	async verifyPost(statement: PostStatement, proof: Uint8Array, signal?: AbortSignal): Promise<Verdict> {
+	async verifyPost(statement: PostStatement, proof: Uint8Array, signal?: AbortSignal): Promise<Verification> {
 		this.#check();
 		signal?.throwIfAborted();
 		this.verified++;
@@ -33,7 +33,7 @@ export class TagVerifier implements Verifier {
 		address: Uint8Array,
 		message: Uint8Array,
 		signature: Uint8Array,
-	): Promise<Verdict> {
+	): Promise<Verification> {
 		this.#check();
 		return verifySignature(kind, address, message, signature);
 	}

@@ -7,7 +7,7 @@ import { leadOf, mostUrgent, sectorsOf, severityOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { restartMsOf, tolerableWaitMs } from '../alarms/urgency.ts';
-import { type Announcement, Harms, hasTurnedCritical, unrecoveredIn } from './harm.ts';
+import { type HarmAnnouncement, Harms, hasTurnedCritical, unrecoveredIn } from './harm.ts';
 import { REMINDER_ID, reminderOf } from './loss-reminder.ts';
 import type { Notification } from './notification.ts';
 import { type ReceiptBody, wasSent } from './receipts.ts';
@@ -51,7 +51,7 @@ interface News {
  */
 type State = 'outdated' | 'leaderless' | 'dormant' | 'open' | 'ended' | 'unconfirmed';
 
-function announcementOf({ incident, joined = [], harm, sentWallMs = 0 }: ReceiptBody): Announcement {
+function announcementOf({ incident, joined = [], harm, sentWallMs = 0 }: ReceiptBody): HarmAnnouncement {
 	const { id, severity } = incident;
 	return { id, joined, severity, harm, wallMs: sentWallMs, isOfLoss: endingOf(incident) === 'event' };
 }

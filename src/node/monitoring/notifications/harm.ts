@@ -27,7 +27,7 @@ const NONE: Counts = { atRisk: 0, faulty: 0, total: 0 };
 export const harmSchema = z.record(z.string(), Counts).refine(isSmall);
 export type Harm = z.infer<typeof harmSchema>;
 
-export interface Announcement {
+export interface HarmAnnouncement {
 	readonly id: string;
 	/** The ids of the incidents that it names, apart from one that has its own id. */
 	readonly joined: readonly string[];
@@ -105,7 +105,7 @@ export class Harms {
 	}
 
 	/** The factor by which the group exceeds the announcement, for the miner that fares worst. It is 1 without growth. */
-	growth({ harm }: Announcement, group: readonly Incident[]): number {
+	growth({ harm }: HarmAnnouncement, group: readonly Incident[]): number {
 		if (harm === undefined) return 1;
 		const risks = [...atRiskIn(group)].map(([miner, count]) => count && count / (harm[miner] ?? NONE).atRisk);
 		// Power that is lost without an announcement is never slow growth.
@@ -113,7 +113,7 @@ export class Harms {
 		return isLost ? Infinity : Math.max(1, ...risks);
 	}
 
-	covers(announcement: Announcement, group: readonly Incident[]): boolean {
+	covers(announcement: HarmAnnouncement, group: readonly Incident[]): boolean {
 		return !hasTurnedCritical(announcement, group) && this.growth(announcement, group) === 1;
 	}
 
@@ -130,19 +130,19 @@ export class Harms {
 	 * Sorts the incidents by the id of their announcement, or else of their cause. An incident stays with the announcement
 	 * that names it. Faulty sectors have many causes, so they go by their number alone.
 	 */
-	assign(announcements: readonly Announcement[]): ReadonlyMap<string, readonly Incident[]> {
+	assign(announcements: readonly HarmAnnouncement[]): ReadonlyMap<string, readonly Incident[]> {
 		const oldestFirst = announcements.toSorted((a, b) => a.wallMs - b.wallMs);
 		const naming = new Map(oldestFirst.flatMap((one) => [one.id, ...one.joined].map((id) => [id, one])));
 		const byId = new Map(this.#incidents.map((incident) => [incident.id, incident]));
 		/** Sectors that are no new loss stay with the announcement that names them. */
-		const announcerOf = (faults: Incident): Announcement | undefined => {
+		const announcerOf = (faults: Incident): HarmAnnouncement | undefined => {
 			const { id, severity, raisedSeverity = severity } = faults;
 			const covering = oldestFirst.filter(({ harm }) => this.hasFaults(harm, faults));
 			const known = covering.find((one) => one.id === id || one.joined.includes(id));
 			return known ?? (raisedSeverity === 'critical' ? covering[0] : undefined);
 		};
 		/** A miss is no news if its cause was announced as stopping the miner, or if it takes only announced sectors. */
-		const foretellerOf = (miss: Incident, cause: Incident | undefined): Announcement | undefined => {
+		const foretellerOf = (miss: Incident, cause: Incident | undefined): HarmAnnouncement | undefined => {
 			const [miner = ''] = miss.miners ?? [];
 			if (!isLoss(miss) || miss.component === ONLY_LOST_SECTORS.component) {
 				const faults = this.#incidents.find((one) => isFaulty(one) && one.subject === miner);
@@ -180,6 +180,6 @@ export class Harms {
 }
 
 /** What is already lost counts only by its size. */
-export function hasTurnedCritical({ severity }: Announcement, group: readonly Incident[]): boolean {
+export function hasTurnedCritical({ severity }: HarmAnnouncement, group: readonly Incident[]): boolean {
 	return severity === 'warning' && group.some((one) => one.severity === 'critical' && !isAftermath(one));
 }

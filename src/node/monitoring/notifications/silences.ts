@@ -15,7 +15,7 @@ import { isAftermath, isLoss, membersAtFault } from '../alarms/faults.ts';
 import { alikeIn, type Group, groupsOf, sectorsOf, severityOf } from '../alarms/group.ts';
 import { type Incident, incidentFields } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
-import { type Announcement, Harms, harmSchema } from './harm.ts';
+import { type HarmAnnouncement, Harms, harmSchema } from './harm.ts';
 import { KnownLosses } from './known-losses.ts';
 
 export const silenceSchema = z.object({
@@ -63,7 +63,7 @@ type Mesh = Pick<MeshStatus, 'incidents' | 'delays'>;
 /** A silence with the open incidents that it concerns. */
 interface Scope {
 	readonly silence: Silence;
-	readonly told: Announcement;
+	readonly told: HarmAnnouncement;
 	readonly group: readonly Incident[];
 	/** It silences nothing while they do more harm than it covers. */
 	readonly isExceeded: boolean;
@@ -184,7 +184,7 @@ export class Silences {
 	}
 
 	/** After a restart, a node dates old incidents from its start. */
-	#isBeginning({ id, causedBy, sinceWallMs }: Incident, { joined }: Announcement, { delays }: Mesh): boolean {
+	#isBeginning({ id, causedBy, sinceWallMs }: Incident, { joined }: HarmAnnouncement, { delays }: Mesh): boolean {
 		const ageMs = Math.abs(this.#clock.wallMs() - sinceWallMs);
 		return !causedBy && !joined.includes(id) && ageMs < delays.downMs + delays.togetherMs;
 	}
@@ -276,7 +276,7 @@ function coveredByOlderAck({ id, incident, changedWallMs }: Silence, { incidents
 	return coveredByAck(group, incidents);
 }
 
-function announcementOf(silence: Silence, mesh: Mesh): Announcement {
+function announcementOf(silence: Silence, mesh: Mesh): HarmAnnouncement {
 	const { id, incident, covered = coveredByOlderAck(silence, mesh), changedWallMs } = silence;
 	return {
 		id,

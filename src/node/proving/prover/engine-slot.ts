@@ -176,8 +176,8 @@ export class EngineSlot implements ProverSlot {
 	}
 
 	async #verifies({ job, signal }: Run, { proof }: ProofOutput): Promise<boolean> {
-		const verdict = await this.#ports.verifier.verifyPost(job.statement, proof, signal).catch(expected);
-		return !(verdict instanceof PosterError) && verdict.ok;
+		const verification = await this.#ports.verifier.verifyPost(job.statement, proof, signal).catch(expected);
+		return !(verification instanceof PosterError) && verification.ok;
 	}
 }
 

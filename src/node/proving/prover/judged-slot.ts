@@ -105,8 +105,8 @@ export class JudgedSlot implements ProverSlot {
 			tasks.guard('slot-results', async () => {
 				// Whoever waits for the proof gets the verifier first.
 				await clock.sleep(0, tasks.signal);
-				const verdict = await verifier.verifyPost(job.statement, made.proof).catch(expected);
-				record(!(verdict instanceof PosterError) && verdict.ok, ms);
+				const verification = await verifier.verifyPost(job.statement, made.proof).catch(expected);
+				record(!(verification instanceof PosterError) && verification.ok, ms);
 			})();
 			return made;
 		} catch (error) {

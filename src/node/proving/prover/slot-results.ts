@@ -103,7 +103,7 @@ export class SlotResults {
 		return !this.hasPassed(slot, proofType) && clock.now() >= untilMs + QUIET_EPOCHS * core.shortEpochMs();
 	}
 
-	/** A finished proof awaits its verdict, so no self-test is due. */
+	/** A finished proof awaits its verification, so no self-test is due. */
 	postponeTest(slot: string, proofType: PoStProofType): void {
 		const key = this.#keyOf(slot, proofType);
 		this.#pauses.set(key, { proofs: this.#pauses.get(key)?.proofs ?? 0, untilMs: this.#ports.clock.now() });

@@ -6,7 +6,7 @@ import { type ActorId, type CidText, type Epoch, epoch } from '../../../domain/i
 import type { IncludedMessage } from '../../../domain/message.ts';
 import { PROOF_BYTES } from '../../../domain/proof.ts';
 import type { Chain } from '../../../ports/chain.ts';
-import type { Verdict, Verifier } from '../../../ports/verifier.ts';
+import type { Verification, Verifier } from '../../../ports/verifier.ts';
 import { countOf } from '../../../text/format.ts';
 import { sectorsToProve } from '../../proving/chain/due-partitions.ts';
 import { notRun, type Outcome } from './result.ts';
@@ -97,7 +97,7 @@ async function verifyProof(
 	verifier: Verifier,
 	miner: ActorId,
 	{ post, challenge, executed: { parents: at } }: LandedProof,
-): Promise<Verdict & { readonly sectors: number }> {
+): Promise<Verification & { readonly sectors: number }> {
 	const { windowPoStProofType: proofType, partitionSectors } = await chain.minerInfo(miner, at);
 	const due = (await chain.partitions(miner, post.deadline, at)).map(sectorsToProve);
 	const proven = unionOf(post.partitions.map(({ index, skipped }) => due[index]?.subtract(skipped) ?? Bitfield.empty));
@@ -105,14 +105,14 @@ async function verifyProof(
 	const randomness = await chain.postRandomness(miner, challenge, at);
 	const bytes = Buffer.concat(post.proofs.map((proof) => proof.bytes));
 	const snarks = Math.max(1, Math.ceil(all.length / partitionSectors));
-	let verdict: Verdict = {
+	let verification: Verification = {
 		ok: bytes.length === snarks * PROOF_BYTES,
 		detail: `The proof has ${bytes.length} bytes instead of ${snarks * PROOF_BYTES}.`,
 	};
-	for (let i = 0; verdict.ok && i < snarks; i++) {
+	for (let i = 0; verification.ok && i < snarks; i++) {
 		const sectors = all.slice(i * partitionSectors, (i + 1) * partitionSectors);
 		const snark = bytes.subarray(i * PROOF_BYTES, (i + 1) * PROOF_BYTES);
-		verdict = await verifier.verifyPost({ proofType, miner, randomness, sectors }, snark);
+		verification = await verifier.verifyPost({ proofType, miner, randomness, sectors }, snark);
 	}
-	return { ...verdict, sectors: all.length };
+	return { ...verification, sectors: all.length };
 }
