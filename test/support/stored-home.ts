@@ -19,6 +19,8 @@ import type { Release } from './release.ts';
 import { until } from './until.ts';
 
 const SHIFTED_CLOCK = import.meta.resolve('./fakes/shifted-clock.ts');
+const MOVED_SERVER = import.meta.resolve('./fakes/moved-server.ts');
+const RECORDED_RECEIVER = 'http://127.0.0.1:23506';
 const RESIDENT_CLI = join(import.meta.dirname, 'fakes/resident-cli.ts');
 /** The values of home.json that a backup does not hold. */
 const NOT_IN_BACKUP = ['work', 'invitation', 'mute', 'ack', 'incidents', 'dashboardToken'];
@@ -28,7 +30,8 @@ export const eventually = (what: string, holds: () => Promise<boolean>) => until
 /** Unpacks the home, or restores it from its backup, and starts its chain. Call `start` to run the node. */
 export async function unpackHome(t: TestContext, release: Release, source: 'home' | 'backup' = 'home') {
 	const stored = release.read('home');
-	if (stored.wallMs !== undefined) setChildClocks(t, stored.wallMs);
+	// History and invitations expire, so the processes of this test run at the time of the recording.
+	if (stored.wallMs !== undefined) preloadInChildren(t, `${SHIFTED_CLOCK}?byMs=${stored.wallMs - Date.now()}`);
 	const cli = residentCli(t);
 	const native = await prepareNative(() => undefined);
 	const testParameters = await prepareParameters(native, () => undefined);
@@ -68,7 +71,7 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 		text
 			.replace(/2350[1-4]/g, '0')
 			.replace(/2350[05]/, port)
-			.replace('http://127.0.0.1:23506', receiver.url)
+			.replace(RECORDED_RECEIVER, receiver.url)
 			.replace(`${stored.root}/`, `${folder}/`),
 	);
 	// Each devnet has its own secret.
@@ -115,11 +118,16 @@ function residentCli(t: TestContext) {
 	};
 }
 
-/** History and invitations expire, so the processes of this test run at the time of the recording. */
-function setChildClocks(t: TestContext, wallMs: number) {
-	const before = process.env['NODE_OPTIONS'] ?? '';
-	process.env['NODE_OPTIONS'] = `${before} --import=${SHIFTED_CLOCK}?byMs=${wallMs - Date.now()}`;
+/** Restores the recorded webhook URL, to which the stored receipts belong. Its requests still reach `receiver`. */
+export async function useRecordedWebhook(t: TestContext, { receiver, editConfig }) {
+	await editConfig((text) => text.replace(receiver.url, RECORDED_RECEIVER));
+	preloadInChildren(t, `${MOVED_SERVER}?from=${RECORDED_RECEIVER}&to=${receiver.url}`);
+}
+
+function preloadInChildren(t: TestContext, url: string) {
+	const option = ` --import=${url}`;
+	process.env['NODE_OPTIONS'] = (process.env['NODE_OPTIONS'] ?? '') + option;
 	t.after(() => {
-		process.env['NODE_OPTIONS'] = before;
+		process.env['NODE_OPTIONS'] = process.env['NODE_OPTIONS']?.replace(option, '');
 	});
 }

@@ -1,0 +1,26 @@
+/** Starts the homes that have stored receipts, and reads what their webhook gets after the upgrade. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RELEASES } from '../support/release.ts';
+import { eventually, unpackHome, useRecordedWebhook } from '../support/stored-home.ts';
+
+for (const release of RELEASES.filter((one) => 'receipts' in one.read('home'))) {
+	test(`what ${release.name} has sent is resolved when it ends, and repeated only if it grows`, async (t) => {
+		const home = await unpackHome(t, release);
+		const { open, ended, grown } = home.stored.receipts;
+		const sent = (status) => home.receiver.requests.map(({ body }) => body).filter((body) => body.status === status);
+		await useRecordedWebhook(t, home);
+		await home.start();
+
+		await eventually('the ended incident is resolved', async () => sent('resolved').some(({ id }) => id === ended.id));
+		if (grown !== undefined) {
+			await eventually('the grown harm is sent', async () =>
+				sent('firing').some(({ code, subject }) => code === grown.code && subject === grown.subject),
+			);
+		}
+		assert.deepEqual(
+			sent('firing').filter(({ id }) => open.includes(id)),
+			[],
+		);
+	});
+}
