@@ -7,7 +7,7 @@ import { apiInfo, optionDocs, path, sectionDocs } from './fields.ts';
 /** `$NAME` keeps a token out of the config file. Only `start` needs the variable. */
 export const ENV_REFERENCE = /^\$\{?(\w+)\}?$/;
 
-const endpoint = z
+export const endpoint = z
 	.string()
 	.trim()
 	.refine(
@@ -26,7 +26,7 @@ const minerEndpoints = z
 const MINER_ENDPOINTS = `{ url = URL, token_file = path }, ${ENDPOINTS}`;
 
 /** An entry of these lists in a `Config`. `loadConfig` puts the token of `tokenFile` into `url`. */
-export type EndpointEntry = string | { readonly url: string; readonly tokenFile: string };
+export type EndpointEntry = string | { readonly url: string; readonly tokenFile?: string | undefined };
 
 export const listenAddress = z.string().superRefine((text, context) => {
 	try {

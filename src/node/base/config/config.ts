@@ -80,17 +80,32 @@ async function resolveLayers(layer: Table, file: string, overrides: Table): Prom
 		...config.lotusWorker,
 		apiInfo: await withTokens('lotus_worker.api_info', config.lotusWorker.apiInfo, file),
 	};
-	return { config: { ...config, ...(storage && { storage }), ...(lotusWorker && { lotusWorker }) }, origins };
+	const records = config.minerSoftware?.map(async (record) => ({
+		...record,
+		api: await withTokens('miner_software.api', record.api, file),
+		fullNodes: await withTokens('miner_software.full_nodes', record.fullNodes, file),
+	}));
+	const resolved = {
+		...config,
+		...(storage && { storage }),
+		...(lotusWorker && { lotusWorker }),
+		...(records && { minerSoftware: await Promise.all(records) }),
+	};
+	return { config: resolved, origins };
 }
 
 /** Reads the token files, so that a reload sees a new token as a changed entry. */
-function withTokens(option: string, entries: readonly EndpointEntry[], file: string): Promise<EndpointEntry[]> {
+function withTokens<Entry extends EndpointEntry>(
+	option: string,
+	entries: readonly Entry[],
+	file: string,
+): Promise<Entry[]> {
 	return Promise.all(
 		entries.map(async (entry) => {
-			if (typeof entry === 'string') return entry;
+			if (typeof entry === 'string' || entry.tokenFile === undefined) return entry;
 			await checkReadable(`${option}.token_file`, entry.tokenFile, file);
 			const token = await readToken(entry.tokenFile, 'lotus-miner auth create-token --perm admin');
-			return { ...entry, url: `${token}:${parseApiInfo(entry.url, 'v0').href}` };
+			return Object.assign({}, entry, { url: `${token}:${parseApiInfo(entry.url, 'v0').href}` });
 		}),
 	);
 }

@@ -17,6 +17,28 @@ const addresses = z.strictObject({
 	disable_owner_fallback: z.boolean().default(false),
 });
 
+/** Copies of the settings in Curio's database. [curio] and [[miner_software]] both take them. */
+export const curioSettings = {
+	max_fee_fil: filAmount.optional().register(optionDocs, {
+		what: "A copy of Curio's Fees.MaxWindowPoStGasFee, with which the mesh checks that Curio can pay.",
+		unit: 'FIL',
+		trade: "The mesh cannot read Curio's database, so change both together. Without it, the limit is unknown.",
+		example: '"5 FIL"',
+	}),
+	maximize_fee_cap: z.boolean().optional().register(optionDocs, {
+		what: "A copy of Curio's Fees.MaximizeFeeCap.",
+		unit: 'true or false (default: true, as in Curio)',
+		trade: 'With it, the address that Curio picks needs the whole limit.',
+		example: 'false',
+	}),
+	addresses: z.array(addresses).max(1024).optional().register(optionDocs, {
+		what: "A copy of Curio's [[Addresses]]. reserved lists its PreCommitControl, CommitControl, DealPublishControl and TerminateControl.",
+		unit: '[{ miners = [addresses], reserved = [addresses], disable_worker_fallback = true or false, disable_owner_fallback = true or false }]',
+		trade: 'For a miner without an entry, the mesh expects proofs from any of its addresses.',
+		example: '[{ miners = ["f01000"], reserved = ["f01234"] }]',
+	}),
+};
+
 export const curio = z
 	.strictObject({
 		listen: checked(parseListen).default('127.0.0.1:9820').register(optionDocs, {
@@ -34,24 +56,7 @@ export const curio = z
 				trade: 'Each of them can occupy every proving slot.',
 				example: '["192.0.2.0/24"]',
 			}),
-		max_fee_fil: filAmount.optional().register(optionDocs, {
-			what: "A copy of Curio's Fees.MaxWindowPoStGasFee, with which the mesh checks that Curio can pay.",
-			unit: 'FIL',
-			trade: "The mesh cannot read Curio's database, so change both together. Without it, the limit is unknown.",
-			example: '"5 FIL"',
-		}),
-		maximize_fee_cap: z.boolean().optional().register(optionDocs, {
-			what: "A copy of Curio's Fees.MaximizeFeeCap.",
-			unit: 'true or false (default: true, as in Curio)',
-			trade: 'With it, the address that Curio picks needs the whole limit.',
-			example: 'false',
-		}),
-		addresses: z.array(addresses).max(1024).optional().register(optionDocs, {
-			what: "A copy of Curio's [[Addresses]]. reserved lists its PreCommitControl, CommitControl, DealPublishControl and TerminateControl.",
-			unit: '[{ miners = [addresses], reserved = [addresses], disable_worker_fallback = true or false, disable_owner_fallback = true or false }]',
-			trade: 'For a miner without an entry, the mesh expects proofs from any of its addresses.',
-			example: '[{ miners = ["f01000"], reserved = ["f01234"] }]',
-		}),
+		...curioSettings,
 	})
 	.refine(({ listen, allow }) => allow.length > 0 || isLoopback(parseListen(listen).host), {
 		path: ['allow'],

@@ -8,7 +8,7 @@ import { isTable } from './normalize.ts';
 const URLS = /\b[a-z][a-z\d+.-]{0,15}:\/\/[^\s"'`<>]*[^\s"'`<>.,:;)]/gi;
 const STANDARD_PATH = /^(\/rpc\/v\d|\/ipfs)?\/?$/;
 /** The options whose values are API info strings. */
-const ENDPOINTS = ['url', 'proxy', 'apiInfo', 'managers'];
+const ENDPOINTS = ['url', 'proxy', 'apiInfo', 'managers', 'api', 'fullNodes'];
 const URL_OPTIONS = ['webhook', 'alertmanager', 'heartbeat', 'sources'];
 /** A part of a URL or an argument that could be a secret. Hiding "services" or "--flag" would garble other text. */
 const KEY_LIKE = /^(?=.*\d).{8,}$|^.{16,}$/;
@@ -72,7 +72,7 @@ export class Redaction {
 	}
 
 	#endpoint(name: string, value: string): string {
-		const { href, token } = parseApiInfo(value, name === 'url' ? 'v1' : 'v0');
+		const { href, token } = parseApiInfo(value, ['url', 'fullNodes'].includes(name) ? 'v1' : 'v0');
 		this.addUrl(href);
 		this.add(token ?? '');
 		return `${token === undefined ? '' : `${HIDDEN}:`}${urlText(href)}`;

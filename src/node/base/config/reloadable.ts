@@ -34,6 +34,7 @@ const RELOADABLE = {
 	precheck: null,
 	rehearsal: null,
 	alerts: null,
+	miner_software: null,
 	'storage.paths': HAS_LOCAL_PATHS,
 	'storage.lotus_storage': HAS_LOCAL_PATHS,
 	'storage.lotus_miner': HAS_LOCAL_PATHS,

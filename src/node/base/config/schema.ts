@@ -20,6 +20,7 @@ import {
 	wallet,
 } from './fields.ts';
 import { precheck } from './health-schema.ts';
+import { minerSoftware } from './miner-software-schema.ts';
 import { alerts, dashboard, metrics } from './monitoring-schema.ts';
 import { native, proofs, prover, winning } from './proving-schema.ts';
 import { recovery } from './recovery-schema.ts';
@@ -225,4 +226,5 @@ export const configSchema = z.strictObject({
 	alerts: alerts.prefault({}),
 	metrics: metrics.prefault({}),
 	dashboard: dashboard.prefault({}),
+	miner_software: minerSoftware.optional(),
 });

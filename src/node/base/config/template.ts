@@ -18,6 +18,8 @@ interface Section {
 	readonly name: string;
 	readonly what: string;
 	readonly isOptional: boolean;
+	/** The file can repeat it, as `[[name]]`. */
+	readonly isList: boolean;
 	readonly options: readonly Option[];
 }
 
@@ -32,23 +34,35 @@ const LINE_CHARS = 110;
  * TOML would refuse a second one that the operator appends.
  */
 export function configText(layer: Table): string {
-	const parts = sections().flatMap(({ name, what, isOptional }) => {
-		const table = name === '' ? layer : layer[name];
-		if (!isTable(table)) return [];
-		const lines = Object.entries(table)
-			.filter(([, value]) => value !== undefined && !(name === '' && isTable(value)))
-			.map(([key, value]) => optionLine(key, value));
-		if (lines.length === 0 && !isOptional) return [];
-		return [...(name === '' ? [] : [`# ${what}`, `[${name}]`]), ...lines].join('\n');
+	const all = sections();
+	const lists = all.filter(({ isList }) => isList).map(({ name }) => name);
+	const isOption = ([key, value]: [string, unknown]): boolean => !isTable(value) && !lists.includes(key);
+	const topLevel = Object.fromEntries(Object.entries(layer).filter(isOption));
+	const parts = all.flatMap((section) => {
+		const tables = section.name === '' ? [topLevel] : [layer[section.name]].flat().filter(isTable);
+		return tables.flatMap((table) => tableText(section, table));
 	});
 	return `${[HEADER, ...parts].join('\n\n')}\n`;
+}
+
+function tableText(section: Section, table: Table): string[] {
+	const lines = Object.entries(table)
+		.filter(([, value]) => value !== undefined)
+		.map(([key, value]) => optionLine(key, value));
+	if (lines.length === 0 && !section.isOptional) return [];
+	const heading = section.name === '' ? [] : [`# ${section.what}`, headerOf(section)];
+	return [[...heading, ...lines].join('\n')];
+}
+
+function headerOf({ name, isList }: Section): string {
+	return isList ? `[[${name}]]` : `[${name}]`;
 }
 
 /** Renders all options as Markdown. */
 export function configReference(): string {
 	return sections()
 		.map((section) => {
-			const title = section.name === '' ? '## Top-level options' : `## \`[${section.name}]\`\n\n${section.what}`;
+			const title = section.name === '' ? '## Top-level options' : `## \`${headerOf(section)}\`\n\n${section.what}`;
 			return [`${title}\n`, ...section.options.map((option) => optionReference(section, option))].join('\n');
 		})
 		.join('\n');
@@ -77,18 +91,25 @@ function sections(): Section[] {
 	const top: Option[] = [];
 	const named: Section[] = [];
 	for (const [name, schema] of Object.entries(configSchema.shape)) {
-		const inner = unwrap(schema);
+		const outer = unwrap(schema);
+		const inner = outer instanceof z.ZodArray ? outer.element : outer;
 		const isSection = inner instanceof z.ZodObject;
 		if (!isSection) top.push(optionOf(name, schema));
 		else named.push(sectionOf(name, schema, inner));
 	}
-	return [{ name: '', what: '', isOptional: false, options: top }, ...named];
+	return [{ name: '', what: '', isOptional: false, isList: false, options: top }, ...named];
 }
 
 function sectionOf(name: string, schema: z.ZodType, inner: z.ZodObject): Section {
 	const what = registered(inner, sectionDocs).what;
 	const options = Object.entries(inner.shape).map(([key, option]) => optionOf(key, option as z.ZodType));
-	return { name, what, isOptional: schema instanceof z.ZodOptional, options };
+	return {
+		name,
+		what,
+		isOptional: schema instanceof z.ZodOptional,
+		isList: unwrap(schema) instanceof z.ZodArray,
+		options,
+	};
 }
 
 function optionOf(key: string, schema: z.ZodType): Option {
