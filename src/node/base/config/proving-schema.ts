@@ -241,10 +241,9 @@ export const proofs = z
 		multiples_bytes: byteSize(0, 64 * 1024 * GIB)
 			.default(0)
 			.register(optionDocs, {
-				what: 'Memory per proof type for precomputed multiples of the MSM bases, which speed up the own engine on CPUs.',
-				unit: 'size per CPU slot, in addition to the parameters',
-				trade:
-					'Helps only small circuits on few cores (docs/proving.md), not 32 GiB WindowPoSt, and can be slower with 8 or more threads. Each worker computes them during its first proof, which is then much slower. They are used only with resident parameters.',
+				what: 'Has no effect. It is accepted so that the configs of earlier releases still load.',
+				unit: 'size',
+				trade: 'You can delete it.',
 				example: '"200 MB"',
 			}),
 		test_parameters: path.optional().register(optionDocs, {

@@ -131,11 +131,8 @@ export function proverArguments(commands: NativeCommands): readonly string[] {
 }
 
 /** The worker's arguments for the own engine on a CPU. Defaults are left out, because an older worker may not know them. */
-export function cpuArguments({ proofs: { arithmetic, multiplesBytes } }: Pick<Config, 'proofs'>): readonly string[] {
-	return [
-		...(arithmetic === 'auto' ? [] : ['--arithmetic', arithmetic]),
-		...(multiplesBytes === 0 ? [] : ['--multiples', String(multiplesBytes)]),
-	];
+export function cpuArguments({ proofs: { arithmetic } }: Pick<Config, 'proofs'>): readonly string[] {
+	return arithmetic === 'auto' ? [] : ['--arithmetic', arithmetic];
 }
 
 /** The worker's arguments for parameters and keys. */

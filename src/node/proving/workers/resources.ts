@@ -207,7 +207,7 @@ export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMo
 		`the prover slots (${own.length} for ${names}) need ${bytesText(needed)} of memory, but only ${bytesText(available)} are available`,
 		{
 			advice:
-				'Use fewer slots, limit them to smaller sectors with proof_types, lower [proofs] multiples_bytes, or raise [prover] memory_bytes. For 32 GiB sectors a CPU slot needs 12 GB, a GPU slot 13 GB, and a slot with engine = "stock" 100 GB.',
+				'Use fewer slots, limit them to smaller sectors with proof_types, or raise [prover] memory_bytes. For 32 GiB sectors a CPU slot needs 12 GB, a GPU slot 13 GB, and a slot with engine = "stock" 100 GB.',
 			meta: { needed, available },
 		},
 	);
@@ -215,7 +215,7 @@ export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMo
 
 /** Peak memory when all slots and WinningPoSt prove at once, without spare slots. */
 function neededBytes(workload: Workload, mode: MemoryMode): number {
-	const { engine, multiplesBytes } = workload.config.proofs;
+	const { engine } = workload.config.proofs;
 	const own = ownSlots(workload);
 	const slots = sum(
 		own.map(({ slot, types }) => slotBytes(workload.config, slot.kind, types, slot.reserve ? 'low' : mode)),
@@ -225,25 +225,20 @@ function neededBytes(workload: Workload, mode: MemoryMode): number {
 	// Resident parameters are pages of the file, which all slots share.
 	const resident =
 		mode === 'resident' ? [...new Set(own.flatMap(({ slot, types }) => (slot.reserve ? [] : types)))] : [];
-	return slots + sum(resident.map(pointBytes)) + stockBytes(winning) + winning.length * multiplesBytes;
+	return slots + sum(resident.map(pointBytes)) + stockBytes(winning);
 }
 
 /** The memory that a slot shares with no other. */
 function slotBytes(
-	{ proofs: { engine, multiplesBytes } }: Config,
+	{ proofs: { engine } }: Config,
 	kind: ProverSlotConfig['kind'],
 	types: readonly PoStProofType[],
 	mode: MemoryMode,
 ): number {
 	const stock = stockBytes(types);
-	if (engine === 'stock') return stock;
-	if (mode === 'low') {
-		const base = STREAMING_BASE_BYTES + (kind === 'gpu' ? GPU_HOST_BYTES : 0);
-		return Math.min(stock, base + constraints(largest(types)) * STREAMING_BYTES_PER_CONSTRAINT);
-	}
-	// A table of multiples is private, and it includes the points themselves.
-	const hasTables = mode === 'resident' && kind === 'cpu' && multiplesBytes > 0;
-	return stock + (hasTables ? sum(types.map((type) => pointBytes(type) + multiplesBytes)) : 0);
+	if (engine === 'stock' || mode !== 'low') return stock;
+	const base = STREAMING_BASE_BYTES + (kind === 'gpu' ? GPU_HOST_BYTES : 0);
+	return Math.min(stock, base + constraints(largest(types)) * STREAMING_BYTES_PER_CONSTRAINT);
 }
 
 /** The bytes of the parameter file that one proof of the own engine reads. */

@@ -53,12 +53,6 @@ test('each type is tested once on the processors and once on every device that p
 	assert.deepEqual(plan(program), [], 'a program of its own is no matter of ours');
 });
 
-test('a self-test uses the configured multiples', () => {
-	const [cpu] = plan('[prover]\n[proofs]\nmultiples_bytes = 1000');
-	assert.deepEqual(cpu?.keys.slice(-2), ['--multiples', '1000']);
-	assert.equal(plan('[prover]')[0]?.keys.includes('--multiples'), false);
-});
-
 test('a worker gets the configured arithmetic, and no such argument by default', () => {
 	assert.deepEqual(plan('[prover]\n[proofs]\narithmetic = "blst"')[0]?.keys.slice(-2), ['--arithmetic', 'blst']);
 	assert.equal(plan('[prover]')[0]?.keys.includes('--arithmetic'), false);

@@ -84,19 +84,10 @@ test('a reserve slot fits beside one GPU in 32 GB, unless memory_bytes or the st
 	assert.ok(!fits(`slots = [${GPU}]\n[proofs]\nengine = "stock"`, 128));
 });
 
-test('each CPU slot and the winning prover need memory for their own multiples', () => {
-	const config = (kind: string) =>
-		parseConfig(
-			`[prover]\nslots = [{ kind = "${kind}" }, { kind = "${kind}" }]\n[proofs]\nmultiples_bytes = 4000000000`,
-			'/c',
-		);
-	const cpu = { ...wanted('', [10]), config: config('cpu') };
-	assert.equal(checkResources(cpu, { ...plenty, memoryBytes: 9 * GB }), 'resident');
-	assert.equal(checkResources(cpu, { ...plenty, memoryBytes: 8 * GB }), 'streaming');
-	assert.throws(() => checkResources({ ...cpu, winning: [0] }, { ...plenty, memoryBytes: 4 * GB }), {
-		advice: /multiples_bytes/,
-	});
-	checkResources({ ...cpu, config: config('gpu') }, { ...plenty, memoryBytes: GB });
+test('the released key multiples_bytes is accepted, and reserves no memory', () => {
+	const config = parseConfig('[prover]\n[proofs]\nmultiples_bytes = 4000000000', '/c');
+	const workload = { ...wanted('', [10]), config, winning: [0] };
+	assert.equal(checkResources(workload, { ...plenty, memoryBytes: GB }), 'resident');
 });
 
 test('small-sector slots and external provers need no memory for large sectors', () => {
