@@ -177,6 +177,10 @@ export class FullNodeHost {
 		this.url = `ws://${this.host}:${PORT}/rpc/v1`;
 	}
 
+	get isFollowing(): boolean {
+		return !this.clock.ended.aborted && this.#stalledHead === undefined;
+	}
+
 	start(): void {
 		this.clock = new ProcessClock(this.#parts.time);
 		this.#parts.web.bind(this, `0.0.0.0:${PORT}`, this.#served());

@@ -41,10 +41,11 @@ export async function writeConfig(world: World, machine: Machine): Promise<void>
 		...(has('prover') && { prover: { slots } }),
 		...(layout.hasWinning && (has('storage') || has('prover') || hasAdapter) && { winning: {} }),
 		...(hasAdapter && callers[0].adapterConfig(callers)),
+		...(machine.layout.hasRecord && { miner_software: callers.map((caller) => caller.record()) }),
 	};
 	const merged = Object.entries({ ...sections, ...config }).map(([name, section]) => [
 		name,
-		typeof section === 'object' ? { ...sections[name], ...section } : section,
+		typeof section === 'object' && !Array.isArray(section) ? { ...sections[name], ...section } : section,
 	]);
 	writeFileSync(machine.home.paths.config, stringify(Object.fromEntries(merged)));
 }

@@ -39,8 +39,10 @@ export interface MachineLayout {
 	readonly hasKeyFiles?: boolean;
 	/** The webhooks that it notifies, by name. */
 	readonly receivers?: readonly string[];
-	/** It runs the caller's adapter. */
+	/** It runs the caller's adapter. If no machine does, the caller proves by itself. */
 	readonly hasAdapter?: boolean;
+	/** Its config has the caller in [[miner_software]], as after `init`. */
+	readonly hasRecord?: boolean;
 	/** Applied to the config that follows from the other fields. */
 	readonly config?: ConfigChanges;
 }

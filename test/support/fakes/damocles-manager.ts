@@ -29,6 +29,7 @@ export async function fakeDamoclesManager({ serve = jsonServer, now = () => perf
 	const find = (id: string) => jobs.get(id) ?? assert.fail('key not found');
 	const allows = (list, value) => list.length === 0 || list.includes(value);
 	const methods = {
+		Version: () => 'v0.13.0',
 		WdPoStAllocateJobs: ({ AllowedMiners, AllowedProofTypes }, most, worker) =>
 			[...jobs.values()]
 				.filter(

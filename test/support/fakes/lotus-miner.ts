@@ -27,6 +27,14 @@ export async function callWorker(url: string, method: string, params: unknown[] 
 	return result;
 }
 
+/** A call without a token has read permission (api/permissioned.go:17). */
+function withoutToken(methods, body) {
+	const name = body.method.replace('Filecoin.', '');
+	if (/^(Session|Actor|AuthVerify)/.test(name)) return dispatch('Filecoin', methods, body);
+	const error = { code: 1, message: `missing permission to invoke '${name}' (need 'admin')` };
+	return { status: 200, json: { jsonrpc: '2.0', id: body.id, error } };
+}
+
 export async function fakeLotusMiner({ serve = jsonServer, call = callWorker } = {}) {
 	const methods = {
 		Session: () => miner.session,
@@ -63,6 +71,7 @@ export async function fakeLotusMiner({ serve = jsonServer, call = callWorker } =
 				.map(() => ({ BaseURLs: miner.machines })),
 	};
 	const server = await serve((body, { url, headers }) => {
+		if (headers.authorization === undefined && url === '/rpc/v0') return withoutToken(methods, body);
 		if (headers.authorization !== `Bearer ${miner.token}`) return { status: 401, text: '' };
 		if (url === '/remote/vanilla/single') return miner.vanilla(body);
 		return url === '/rpc/v0' ? dispatch('Filecoin', methods, body) : { status: 404, text: '' };

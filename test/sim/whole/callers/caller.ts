@@ -41,6 +41,7 @@ export interface Post extends Partition {
 	readonly skipped: Bitfield;
 }
 
+export const OWN_BLOCK_MS = 2_000;
 const NO_GAS = { Version: 0, Nonce: 0, Value: '0', GasLimit: 0, GasFeeCap: '0', GasPremium: '0' };
 
 export abstract class Caller implements Process {
@@ -79,6 +80,9 @@ export abstract class Caller implements Process {
 	/** The sections that its adapter needs. `all` are the callers of the layout. */
 	abstract adapterConfig(all: readonly Caller[]): object;
 
+	/** The keys of its [[miner_software]] entry that depend on the program. */
+	protected abstract recordKeys(): object;
+
 	/** Starts its servers and its timers. */
 	protected abstract open(): Promise<void> | void;
 
@@ -90,7 +94,19 @@ export abstract class Caller implements Process {
 	/** Gets a WindowPoSt or a WinningPoSt. */
 	protected abstract prove(wanted: PostStatement): Promise<Answer>;
 
-	get adapter(): Machine {
+	/** Its entry in [[miner_software]]. */
+	record(): object {
+		return { ...this.recordKeys(), miners: this.miners.map(({ id }) => `f0${id}`), full_nodes: [this.daemon.host.url] };
+	}
+
+	/** The prover that Curio and Damocles use if they have no adapter. */
+	protected async proveAlone(wanted: PostStatement): Promise<Answer> {
+		await this.clock.sleep(wanted.proofType === WINDOW_TYPE ? this.world.layout.proveMs : OWN_BLOCK_MS);
+		return { proof: tagProof(wanted), skipped: [] };
+	}
+
+	/** Undefined if it proves by itself. */
+	get adapter(): Machine | undefined {
 		return this.world.machines.find(({ layout }) => layout.hasAdapter);
 	}
 
@@ -111,7 +127,10 @@ export abstract class Caller implements Process {
 		this.isRunning = true;
 		await this.open();
 		const { chain } = this.world;
-		const stop = chain.parts.node.onHeads(() => clock.after(0, () => this.isIdle || this.onHead(chain.height)));
+		const onHead = (): void => {
+			if (!this.isIdle && this.daemon.host.isFollowing) this.onHead(chain.height);
+		};
+		const stop = chain.parts.node.onHeads(() => clock.after(0, onHead));
 		clock.ended.addEventListener('abort', stop);
 	}
 
@@ -139,7 +158,7 @@ export abstract class Caller implements Process {
 		// Behind a split, no member reaches both the holder and the adapter.
 		const isInMesh = (holder: Machine): boolean =>
 			running.includes(holder) &&
-			running.some(({ id }) => !network.isSilent(id, holder.id) && !network.isSilent(id, this.adapter.id));
+			running.some(({ id }) => !network.isSilent(id, holder.id) && !network.isSilent(id, (this.adapter ?? holder).id));
 		if (holders.length > 0 && !holders.some(isInMesh)) this.provedAlone.add(miner);
 		return holders.length > 0;
 	}
@@ -147,7 +166,7 @@ export abstract class Caller implements Process {
 	/** The miner wins the next epoch. Resolves with whether its block is on the chain. */
 	async mine(miner: number, sector: number): Promise<boolean> {
 		const { chain, time, layout } = this.world;
-		if (!this.isRunning) return false;
+		if (!this.isRunning || !this.daemon.host.isFollowing) return false;
 		const height = chain.height + 1;
 		const wanted = this.#statement(WINNING_TYPE, miner, height, [sector]);
 		const late = new AbortController();

@@ -5,6 +5,7 @@ import { proofIn, proveRequest } from '../../../support/curio-client.ts';
 import { fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
 import type { Disk } from '../fakes/disk.ts';
 import { type Answer, Caller, type Partition, type Post } from './caller.ts';
+import { CurioMachine } from './curio-machine.ts';
 import { CurioSender } from './curio-sender.ts';
 import { FIL } from './daemon.ts';
 
@@ -39,6 +40,16 @@ export class Curio extends Caller {
 	/** `MaxWindowPoStGasFee` and `MaximizeFeeCap` in deps/config/types.go:40,43. */
 	maxFee = 5n * FIL;
 	maximizesCap = true;
+	hasDatabase = true;
+	/** `kill` and `start` act on the whole cluster. */
+	readonly machines = [this.host, 'curio-2.invalid'].map(
+		(host) =>
+			new CurioMachine(
+				this,
+				host,
+				this.miners.map(({ id }) => id),
+			),
+	);
 	readonly #sender = new CurioSender(this.daemon);
 	/** `harmony_task` */
 	readonly #tasks = new Set<Task>();
@@ -49,9 +60,22 @@ export class Curio extends Caller {
 
 	/** As after `init --attach`, which copies these settings from Curio's layers. */
 	adapterConfig(): object {
+		return { curio: { listen: `0.0.0.0:${PORT}`, allow: ['192.0.2.0/24'], ...this.#settings() } };
+	}
+
+	protected recordKeys(): object {
+		return { program: 'curio', api: this.machines.map(({ url }) => url), ...this.#settings() };
+	}
+
+	override kill(): void {
+		super.kill();
+		for (const machine of this.machines) machine.kill();
+	}
+
+	#settings(): object {
 		const fees = { max_fee_fil: `${Number(this.maxFee) / 1e18}`, maximize_fee_cap: this.maximizesCap };
 		const addresses = [{ miners: this.miners.map(({ id }) => `f0${id}`) }];
-		return { curio: { listen: `0.0.0.0:${PORT}`, allow: ['192.0.2.0/24'], ...fees, addresses } };
+		return { ...fees, addresses };
 	}
 
 	/** Knows only the two statements that have run against Curio's real schema. Returns the number of changed rows. */
@@ -71,6 +95,7 @@ export class Curio extends Caller {
 	}
 
 	protected open(): void {
+		for (const machine of this.machines) machine.start();
 		for (const task of this.#tasks) void this.#work(task);
 		this.clock.every(REDECLARE_MS, () => {
 			for (const { id } of this.miners) for (const disk of this.stores) this.index.scan(id, disk);
@@ -84,8 +109,10 @@ export class Curio extends Caller {
 
 	/** `EnableWindowPost` starts both tasks (cmd/curio/tasks/tasks.go:193), for the miners of `[[Addresses]]`. */
 	protected onHead(height: number): void {
+		if (!this.hasDatabase) return;
+		const proven = this.attached.filter((miner) => this.machines.some((machine) => machine.proves(miner)));
 		// It looks only at the open deadline, and not at what has landed (compute_task.go:496-526).
-		const open = this.attached.flatMap((miner) => this.windowsOf(miner)).filter(({ info }) => height >= info.open);
+		const open = proven.flatMap((miner) => this.windowsOf(miner)).filter(({ info }) => height >= info.open);
 		for (const partition of open.flatMap((window) => this.partitionsOf(window))) {
 			if (this.#partitions.has(rowOf(partition))) continue;
 			this.#partitions.add(rowOf(partition));
@@ -102,6 +129,7 @@ export class Curio extends Caller {
 	/** With `[Cuzk]` it has no prover of its own (compute_do.go:556). */
 	protected async prove(wanted: PostStatement): Promise<Answer> {
 		if (!wanted.sectors.every(({ number }) => this.canRead(wanted.miner, number))) throw new Error('a read failed');
+		if (this.adapter === undefined) return this.proveAlone(wanted);
 		const vanilla = wanted.sectors.map((sector) => fakeVanilla(wanted, sector));
 		const request = { method: 'POST', headers: {}, body: Buffer.from(proveRequest(wanted, vanilla)) };
 		const { body } = await this.world.web.send(this, new URL(`http://${this.adapter.host}:${PORT}`), request);

@@ -1,5 +1,6 @@
 /** The full node of a caller. Its rules are those of the Lotus daemon, whichever program calls it. */
 import { resolve } from '../../../../src/devnet/actor/apply.ts';
+import type { FullNodeHost } from '../chain.ts';
 import { submits } from '../layout.ts';
 import type { World } from '../world.ts';
 
@@ -40,6 +41,11 @@ export class Daemon {
 
 	constructor(world: World) {
 		this.#world = world;
+	}
+
+	/** A test can also give it to the mesh, by its URL in a machine's `config`. */
+	get host(): FullNodeHost {
+		return this.#world.chain.fullNodes.at(-1);
 	}
 
 	call(method: string, ...params: readonly unknown[]) {

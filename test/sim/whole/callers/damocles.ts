@@ -1,5 +1,5 @@
 /**
- * damocles-manager in its two modes, with `Parallel = true`. Neither falls back to a prover of its own.
+ * damocles-manager in its two modes, with `Parallel = true`. With an adapter, neither falls back to a prover of its own.
  * Files are those of damocles-manager/modules at commit 4235a895.
  */
 import { writeFileSync } from 'node:fs';
@@ -48,6 +48,10 @@ export abstract class Damocles extends Caller {
 		return this.adapter.disks.length === 0 ? {} : { storage: { damocles_config: this.writeConfig() } };
 	}
 
+	protected recordKeys(): object {
+		return { program: 'damocles', api: [`http://${this.host}:${PORT}`], config_file: this.writeConfig() };
+	}
+
 	/** Returns the path of sector-manager.cfg. */
 	writeConfig(): string {
 		const [GasFeeCap, MaxFeeCap] = [this.gasFeeCap, this.maxFeeCap].map((cap) => `${Number(cap) / 1e9} nanoFIL`);
@@ -56,7 +60,7 @@ export abstract class Damocles extends Caller {
 			Actor: id,
 			PoSt: { Enabled: !this.disabled.has(id), Senders: this.senders.get(id), ...common },
 		}));
-		const PersistStores = this.adapter.disks.map(({ path }) => ({ Path: path }));
+		const PersistStores = (this.adapter?.disks ?? []).map(({ path }) => ({ Path: path }));
 		const file = join(this.world.folder, 'sector-manager.cfg');
 		writeFileSync(file, stringify({ Common: { PersistStores }, Miners }));
 		return file;
@@ -133,6 +137,7 @@ export class WorkerProver extends Damocles {
 	}
 
 	protected async prove(wanted: PostStatement): Promise<Answer> {
+		if (this.adapter === undefined) return this.proveAlone(wanted);
 		const { clock } = this;
 		const job = this.server.add(wanted);
 		while (!isFinal(job)) await clock.sleep(POLL_MS);
@@ -143,12 +148,15 @@ export class WorkerProver extends Damocles {
 
 /** The manager runs `poster-node ext-prover` on the adapter's machine, and that program uses the control API. */
 export class ExtProver extends Damocles {
-	protected open(): void {
+	protected async open(): Promise<void> {
+		await fakeDamoclesManager({ serve: this.serveAt(PORT), now: () => this.clock.now() });
+		if (this.adapter === undefined) return;
 		for (const kind of this.world.layout.hasWinning ? ['window', 'winning'] : ['window'])
 			this.clock.every(limits.extProverAnnounceMs, () => this.#post('/ext-prover', { kind }).catch(() => undefined));
 	}
 
 	protected async prove({ sectors, ...challenge }: PostStatement): Promise<Answer> {
+		if (this.adapter === undefined) return this.proveAlone({ sectors, ...challenge });
 		const { kind } = proofShape(challenge.proofType);
 		const task = kind === 'window' ? { sectors } : { sector: sectors[0].number, commR: sectors[0].commR };
 		const ask = () => this.#post(`/${kind}-post`, { ...challenge, ...task });

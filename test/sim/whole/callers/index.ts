@@ -16,7 +16,13 @@ export function callersOf(world: World): readonly Caller[] {
 		case 'damocles':
 			return [new WorkerProver(world, 'damocles.invalid', miners)];
 		case 'ext-prover':
-			return [new ExtProver(world, world.machines.find(({ layout }) => layout.hasAdapter).host, miners)];
+			return [
+				new ExtProver(
+					world,
+					world.machines.find(({ layout }) => layout.hasAdapter)?.host ?? 'damocles.invalid',
+					miners,
+				),
+			];
 		default:
 			return [];
 	}

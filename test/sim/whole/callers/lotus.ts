@@ -11,7 +11,7 @@ import { fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
 import { ADMIN_TOKEN, CALLBACK_TOKEN, fakeLotusMiner } from '../../../support/fakes/lotus-miner.ts';
 import { tagProof } from '../../../support/fakes/tag-verifier.ts';
 import { commROf, type Disk, SECTOR_BYTES } from '../fakes/disk.ts';
-import { type Answer, Caller, type Partition, type Post, type Window } from './caller.ts';
+import { type Answer, Caller, OWN_BLOCK_MS, type Partition, type Post, type Window } from './caller.ts';
 import { FIL } from './daemon.ts';
 import { submitPost } from './lotus-sender.ts';
 
@@ -19,7 +19,6 @@ const PORT = 2345;
 /** `HeartbeatInterval` in storage/paths/index.go. A check may take half of it. */
 const CHECK_MS = 10_000;
 const SEALED_AND_CACHE = 2 | 4;
-const OWN_BLOCK_MS = 2_000;
 /** wdpost_changehandler.go:16-17 */
 const [SUBMIT_CONFIDENCE, CHALLENGE_CONFIDENCE] = [4, 1];
 /** wdpost_run.go:463 */
@@ -68,8 +67,13 @@ export class LotusMiner extends Caller {
 		};
 	}
 
+	protected recordKeys(): object {
+		this.writeRepo();
+		return { program: 'lotus', api: [`http://${this.host}:${PORT}`], repo: this.repo };
+	}
+
 	writeRepo(): void {
-		const paths = this.adapter.disks.flatMap(({ path }) => (this.unlisted.has(path) ? [] : { Path: path }));
+		const paths = (this.adapter?.disks ?? []).flatMap(({ path }) => (this.unlisted.has(path) ? [] : { Path: path }));
 		const fees = this.maximizesCap ? '' : '[Fees]\n  MaximizeWindowPoStFeeCap = false\n';
 		const subsystems = this.disablesWindowPost ? '[Subsystems]\n  DisableWindowPoSt = true\n' : '';
 		const files = {
@@ -162,7 +166,10 @@ export class LotusMiner extends Caller {
 		this.server = Object.assign(server, { token: this.token, vanilla: (body) => this.#vanilla(body) });
 		Object.assign(server.methods, {
 			ActorAddress: () => `f0${id}`,
-			ActorSectorSize: (_address) => SECTOR_BYTES,
+			ActorSectorSize: (_address) => {
+				if (this.daemon.host.clock.ended.aborted) throw new Error('RPCConnectionError');
+				return SECTOR_BYTES;
+			},
 			StorageLocal: () => ({}),
 			StorageList: () => this.#index(id),
 			StorageFindSector: (_id, _files, _size, _fetch) => [{ BaseURLs: server.machines }],
