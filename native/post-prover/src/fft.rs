@@ -11,6 +11,7 @@ use rayon::prelude::*;
 use crate::buffer::prefetch;
 use crate::lanes::{ScalarLanes, LANES_MAX, LAYERS_MAX};
 use crate::shared::SharedSlice;
+use crate::Arithmetic;
 
 /// Values on each side of a square that [`reverse_order`] swaps.
 const SIDE: usize = 8;
@@ -45,6 +46,11 @@ impl Fft {
         evaluate(values, invert(root))?;
         scale(values, per_size(values), invert(self.shift()));
         Ok(())
+    }
+
+    /// Computes this FFT with blst's arithmetic, for a GPU that has no room for it.
+    pub fn run_on_cpu(self, values: &mut [Scalar]) {
+        Arithmetic::Plain.fft(values, self, &|_| {});
     }
 
     fn shift(self) -> Scalar {

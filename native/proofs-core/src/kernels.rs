@@ -11,6 +11,9 @@ use post_prover::{Exponent, Fft, Kernels};
 use rayon::prelude::*;
 use rust_gpu_tools::Device;
 
+/// An allowance for the driver's context and the kernels' code.
+const DRIVER_BYTES: u64 = 1 << 28;
+
 /// Loads each kernel at its first use. A loaded kernel holds no buffers between calls.
 #[derive(Default)]
 pub(crate) struct Bellperson {
@@ -25,6 +28,10 @@ impl Kernels for Bellperson {
     }
 
     fn fft(&mut self, values: &mut [Scalar], fft: Fft) -> Result<(), String> {
+        if !fft_fits(values) {
+            fft.run_on_cpu(values);
+            return Ok(());
+        }
         let kernel = self.fft.get_or_insert_with(|| LockedFftKernel::new(true));
         let log_size = values.len().ilog2();
         fft.run(values, |values, root| {
@@ -44,6 +51,13 @@ impl Kernels for Bellperson {
     fn msm_g2(&mut self, points: &[G2Affine], scalars: Vec<Exponent>) -> Result<blst_p2, String> {
         Ok(*msm(&mut self.g2, points, scalars)?.as_ref())
     }
+}
+
+/// bellperson's FFT holds the values twice, which takes 8 GiB for a full partition. A smaller card can still run the MSMs,
+/// which are most of a proof's work.
+fn fft_fits(values: &[Scalar]) -> bool {
+    let needed = 2 * size_of_val(values) as u64 + DRIVER_BYTES;
+    Device::all().iter().all(|device| device.memory() >= needed)
 }
 
 fn load<G: PrimeCurveAffine + GpuName>() -> Result<CpuGpuMultiexpKernel<'static, G>, String> {

@@ -158,9 +158,9 @@ test("a slot keeps its card when the numbers shift, never takes the sealer's, an
 test('a card that is too small takes out only its slot, and the other one is timed', async () => {
 	const one = { ...complete('one'), ...onCards([0, 1]) };
 	const machines = [{ ...one, config: { ...one.config, rehearsal: { proof_interval_epochs: 0 } } }];
-	using world = await start([], { machines }, ({ driver }) => Object.assign(driver.cards[0], { totalMib: 8_192 }));
+	using world = await start([], { machines }, ({ driver }) => Object.assign(driver.cards[0], { totalMib: 4_096 }));
 	await world.until('the plan fits', async () => (await world.node.get('/plan').catch(() => ({}))).fits, 10);
-	assert.match((await world.out()).join('\n'), /^gpu-0-device-0: .*8192 MiB.*needs 8448 MiB$/);
+	assert.match((await world.out()).join('\n'), /^gpu-0-device-0: .*4096 MiB.*needs 4608 MiB$/);
 	await world.skipTo(open);
 	await untilLanded(world, [1000], DUE);
 });

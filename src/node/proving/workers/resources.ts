@@ -6,6 +6,7 @@ import { readFile } from 'node:fs/promises';
 import { freemem, totalmem } from 'node:os';
 import { tooSmall } from '../../../adapters/native/gpu-texts.ts';
 import type { SlotFilter } from '../../../core/api.ts';
+import { constraints, GPU_DRIVER_BYTES, gpuBytesNeeded, vectorBytes } from '../../../domain/circuit-size.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
@@ -38,19 +39,6 @@ export interface Workload {
 	readonly winning?: readonly PoStProofType[];
 }
 
-/** Constraints per circuit. Memory use is proportional to them. */
-const CONSTRAINTS: ReadonlyMap<PoStProofType, number> = new Map([
-	[0, 90_750],
-	[1, 230_670],
-	[2, 300_630],
-	[3, 370_590],
-	[4, 391_314],
-	[10, 21_866],
-	[11, 64_266],
-	[12, 85_466],
-	[13, 125_279_217],
-	[14, 129_887_900],
-]);
 /**
  * Excludes the mapped parameters, which the kernel can evict. Measured: 2,090,305 constraints peaked at 2.51 GiB with
  * 0.93 GiB of parameters. That extrapolates to 100 GB for a 32 GiB partition.
@@ -69,9 +57,6 @@ const GPU_HOST_BYTES = 1e9;
 const POINT_BYTES_PER_CONSTRAINT = 420;
 /** Optional slots and resident parameters leave the rest of the memory to the node, the system and the page cache. */
 const OPTIONAL_SHARE = 0.9;
-const SCALAR_BYTES = 32;
-/** An allowance for the driver's context and the kernels' code. */
-const GPU_DRIVER_BYTES = 2 ** 28;
 const CORES = '/sys/devices/system/cpu/online';
 /** The cgroup's cpuset, if there is one. */
 const CONTAINER_CORES = '/sys/fs/cgroup/cpuset.cpus.effective';
@@ -118,18 +103,13 @@ export function checkOpenFiles({ config, members }: Workload, { openFiles }: Mac
 	});
 }
 
-/** bellperson's FFT holds two vectors on the device, and every engine may need that FFT. */
-export function gpuBytesNeeded(type: PoStProofType): number {
-	return twoVectorsBytes(type) + GPU_DRIVER_BYTES;
-}
-
 /** By slot. */
 export function gpuNeeds(workload: Workload): ReadonlyMap<string, GpuNeed> {
 	const needs = new Map<string, GpuNeed>();
 	for (const { slot, name, types } of ownSlots(workload)) {
 		const type = largest(types);
 		if (type === undefined) continue;
-		const bytes = gpuBytesNeeded(type);
+		const bytes = gpuBytesNeeded(type, workload.config.proofs.engine);
 		needs.set(name, { circuit: circuitName(type), bytes, freeBytes: slot.lockDir ? GPU_DRIVER_BYTES : bytes });
 	}
 	return needs;
@@ -184,7 +164,7 @@ function hasRoomForSpareSlots(workload: Workload, machine: Machine): boolean {
 /** A witness that waits for its GPU holds the values of A and B. */
 function spareSlotBytes(workload: Workload): number {
 	const spares = ownSlots(workload).filter(({ slot }) => hasSpareSlot(workload.config, slot));
-	return sum(spares.map(({ types }) => twoVectorsBytes(largest(types))));
+	return sum(spares.map(({ types }) => 2 * vectorBytes(largest(types))));
 }
 
 export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMode {
@@ -246,11 +226,6 @@ export function pointBytes(type: PoStProofType): number {
 	return constraints(type) * POINT_BYTES_PER_CONSTRAINT;
 }
 
-/** Two vectors of the FFT domain's size. */
-function twoVectorsBytes(type: PoStProofType | undefined): number {
-	return 2 * SCALAR_BYTES * 2 ** Math.ceil(Math.log2(constraints(type)));
-}
-
 function stockBytes(types: readonly PoStProofType[]): number {
 	return constraints(largest(types)) * STOCK_BYTES_PER_CONSTRAINT;
 }
@@ -276,10 +251,6 @@ function availableBytes({ config }: Workload, { memoryBytes }: Machine): number 
 /** memory_bytes may exceed the RAM. That permits a start, but must not select a larger mode or another slot. */
 function physicalBytes(workload: Workload, machine: Machine): number {
 	return Math.min(availableBytes(workload, machine), machine.memoryBytes);
-}
-
-function constraints(type: PoStProofType | undefined): number {
-	return type === undefined ? 0 : (CONSTRAINTS.get(type) ?? 0);
 }
 
 function sum(values: readonly number[]): number {

@@ -2,10 +2,10 @@
 import { binaryVariable, type GpuBackend, gpuWorkerState } from '../../../adapters/native/build.ts';
 import type { Card } from '../../../adapters/native/cards.ts';
 import { mib } from '../../../adapters/native/gpu-texts.ts';
+import { gpuBytesNeeded } from '../../../domain/circuit-size.ts';
 import { WINDOW_TYPES } from '../../../domain/parameters.ts';
 import type { Config } from '../../base/config/config.ts';
 import { isTable, type Table } from '../../base/config/normalize.ts';
-import { gpuBytesNeeded } from '../../proving/workers/resources.ts';
 import { shareLocks } from './gpu-sharing.ts';
 import { RESERVE_SLOT, readCards } from './gpus.ts';
 import { NVIDIA_SMI, type Survey } from './survey.ts';
@@ -93,7 +93,7 @@ function backendOf({ native }: Config, env: NodeJS.ProcessEnv): GpuBackend {
 /** The reason and the remedy. The parameters may not be installed yet, so the configured sizes count. */
 function tooSmall(card: Card | undefined, { proofs }: Config): string | undefined {
 	const types = (proofs.sectorSizes ?? ['32GiB']).flatMap((size) => WINDOW_TYPES[`window-${size}`] ?? []);
-	const needed = Math.max(...types.map(gpuBytesNeeded));
+	const needed = Math.max(...types.map((type) => gpuBytesNeeded(type, proofs.engine)));
 	if (card?.totalBytes === undefined || card.totalBytes >= needed) return undefined;
 	return `the ${card.name} has ${mib(card.totalBytes)} of memory, and a proof needs ${mib(needed)}. Install a larger card`;
 }

@@ -8,8 +8,8 @@ import type { Clock } from '../../../../src/ports/clock.ts';
 import { answerSmi, type FakeCard, type FakeDriver, freeMibOf, totalMibOf } from '../../../support/fakes/nvidia-smi.ts';
 
 const CONTEXT_MIB = 256;
-/** Two vectors of 2^27 scalars. */
-const FFT_MIB = 8_192;
+/** sppark's FFT of 2^27 scalars, with its tables. */
+const FFT_MIB = 4_132;
 
 /** Each fault returns its repair. */
 export class Cards {

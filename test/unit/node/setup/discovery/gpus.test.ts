@@ -15,7 +15,7 @@ const root = mkdtempSync(join(tmpdir(), 'poster-gpus-'));
 after(() => rmSync(root, { recursive: true }));
 
 const [A, B] = [{ uuid: 'GPU-aa' }, { uuid: 'GPU-bb' }];
-const SMALL = { uuid: 'GPU-cc', name: 'NVIDIA GeForce RTX 3070', totalMib: 8192 };
+const SMALL = { uuid: 'GPU-cc', name: 'NVIDIA GeForce GTX 1650', totalMib: 4096 };
 const [CPU, RESERVE] = [{ kind: 'cpu' }, { kind: 'cpu', reserve: true }];
 const gpu = (device: number, lockDir?: string) => ({ kind: 'gpu', device, ...(lockDir && { lockDir }) });
 const WORKER = { POSTER_NATIVE_CUDA: process.execPath };
@@ -57,7 +57,8 @@ for (const [name, machine, slots, note] of [
 	['a toolkit without Rust', { env: {}, tools: { nvcc: 'sm_90' } }, [CPU], /cargo is not in PATH/],
 	['an old toolkit', { env: {}, tools: { nvcc: 'sm_86', cargo: '' } }, [CPU], /CUDA 11.8/],
 	['all build tools', { env: {}, tools: { nvcc: 'sm_90', cargo: '' } }, [gpu(0), RESERVE], /not built yet/],
-	['a small card beside a large one', { cards: [SMALL, A] }, [gpu(1), RESERVE], /Left out GPU 0: .*RTX 3070 has 8.* needs 8/],
+	['a small card beside a large one', { cards: [SMALL, A] }, [gpu(1), RESERVE], /Left out GPU 0: .*GTX 1650 has 4096 MiB.* needs 4608 MiB/],
+	['cards of 6 and 8 GB', { cards: [{ ...A, totalMib: 6144 }, { ...B, totalMib: 8192 }] }, [gpu(0), gpu(1), RESERVE], /^No Lotus/],
 	['a small card and small sectors', { cards: [SMALL], flags: { sectorSize: ['2KiB'] } }, [gpu(0), RESERVE], /^No Lotus/],
 	['a broken driver', { fault: 'mismatch' }, [CPU], /Driver\/library version mismatch.*Repair/],
 	['a lost card', { cards: [{ ...A, isLost: true }, B] }, [gpu(1), RESERVE], /device handle for GPU0/],
