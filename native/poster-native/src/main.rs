@@ -37,7 +37,7 @@ one-shot commands (JSON lines on stdout):
   params verify --dir DIR [--test]
   seal --out DIR --miner N --size 2KiB|8MiB --sectors 0-7 --seed TEXT [--snap N]
   self-test --params DIR [--test-params] --proof-type N [--gpu]
-  sample-vanilla --proof-type N --out FILE
+  sample-vanilla --proof-type N --out FILE [--sectors N]
   version --json";
 
 fn main() -> ExitCode {
