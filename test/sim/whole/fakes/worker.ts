@@ -47,6 +47,8 @@ export class Hardware {
 	/** The workers that cannot allocate memory. */
 	readonly starved = new Set<WorkerMode>();
 	proofs: 'valid' | 'invalid' | 'endless' = 'valid';
+	/** Each increase kills the running proofs. The worker is back at once. */
+	crashes = 0;
 	proveMs: number;
 	winningMs = WINNING_MS;
 	freeBytes = 256 * GB;
@@ -261,12 +263,14 @@ export class TimedSlot implements ProverSlot {
 			if (!bytes.subarray(at, at + vanillaBytes).equals(fakeVanilla(statement, sector)))
 				throw refusal('bad-vanilla', `the spool lacks sector ${sector.number}`);
 		}
+		const { crashes } = hardware;
 		const startMs = this.#clock.now();
 		onPhase({ phase: 'prove', state: 'start' });
 		for (let step = 0; step < STEPS; ) {
 			await this.#clock.sleep((kind === 'window' ? hardware.proveMs : hardware.winningMs) / STEPS, signal);
 			const cause = hardware.failureOf('prove');
-			if (cause) throw new PosterError('prover-crashed', 'the worker died during a proof', { cause });
+			if (cause || hardware.crashes > crashes)
+				throw new PosterError('prover-crashed', 'the worker died during a proof', { cause });
 			if (this.#gpu) await this.#gpu.launch(step === 0);
 			if (hardware.proofs !== 'endless')
 				onPhase({ phase: 'prove', state: 'progress', permille: (1000 * ++step) / STEPS });
