@@ -53,19 +53,13 @@ export class WindowPost {
 			const statement = await this.#statement(miner, deadline.Challenge, due);
 			const vanilla = await this.#read(statement);
 			if (vanilla.size === 0) continue;
-			const ticket = await this.#call(
-				'StateGetRandomnessFromTickets',
-				CHAIN_COMMIT_TAG,
-				deadline.Challenge,
-				null,
-				null,
-			);
+			const ticket = await this.#draw('Tickets', CHAIN_COMMIT_TAG, deadline.Challenge, null);
 			const params = encodeSubmitWindowedPoSt({
 				deadline: deadline.Index,
 				partitions: [{ index, skipped: due.subtract(Bitfield.of(vanilla.keys())) }],
 				proofs: [{ type: statement.proofType, bytes: await this.#prove(statement, vanilla) }],
 				commitEpoch: deadline.Challenge,
-				commitRandomness: Buffer.from(ticket, 'base64').toString('hex'),
+				commitRandomness: ticket.toString('hex'),
 			});
 			await this.#send(miner, params);
 			pushed++;
@@ -75,14 +69,7 @@ export class WindowPost {
 
 	async #statement(miner: number, challenge: number, due: Bitfield): Promise<PostStatement> {
 		const info = await this.#call('StateMinerInfo', `f0${miner}`, null);
-		const seed = await this.#call(
-			'StateGetRandomnessFromBeacon',
-			CHALLENGE_SEED_TAG,
-			challenge,
-			entropyOf(miner),
-			null,
-		);
-		const randomness = Buffer.from(seed, 'base64');
+		const randomness = await this.#draw('Beacon', CHALLENGE_SEED_TAG, challenge, entropyOf(miner));
 		randomness[31] &= 0x3f;
 		const sectors = [];
 		for (const number of due) {
@@ -155,6 +142,11 @@ export class WindowPost {
 			if (isFunded && (await this.#call('WalletHas', key))) return key;
 		}
 		return this.#call('StateAccountKey', info.Worker, null);
+	}
+
+	async #draw(source: 'Beacon' | 'Tickets', tag: number, epoch: number, entropy: string | null): Promise<Buffer> {
+		const head = await this.#call('ChainHead');
+		return Buffer.from(await this.#call(`StateGetRandomnessFrom${source}`, tag, epoch, entropy, head.Cids), 'base64');
 	}
 
 	#call(method: string, ...params: unknown[]) {
