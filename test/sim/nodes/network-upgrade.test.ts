@@ -21,23 +21,16 @@ async function upgraded(answers: object = {}): Promise<World> {
 	return world;
 }
 
-const statusesOf = ({ notifications }: World): string[] =>
-	notifications.filter(({ text }) => text.includes('nv99')).map(({ status }) => status);
-
-test('an unknown version is notified once, and a proof under it ends the warning for good', async () => {
+test('a new version alone raises no alarm, and the next proof lands', async () => {
 	using world = await upgraded();
-	assert.deepEqual(statusesOf(world), ['firing']);
-	await world.until('the warning ends', () => statusesOf(world).length > 1, 40);
-	await world.machine('first').restart();
-	await world.epochs(30);
-	await world.untilHealthy(1);
-	assert.deepEqual(statusesOf(world), ['firing', 'resolved']);
+	assert.deepEqual(await world.troubles(), []);
+	await world.until('a proof lands under the new version', () => world.chain.hasLanded(MINER, 2), 40);
+	assert.deepEqual(world.notifications, []);
 });
 
-test('a version whose state cannot be read is critical, and its warning stays', async () => {
+test('a version whose state cannot be read is critical', async () => {
 	using world = await upgraded({ StateMinerProvingDeadline: { result: { Changed: true } } });
 	await world.epochs(30);
-	assert.deepEqual(statusesOf(world), ['firing']);
 	assert.ok(world.notifications.some(({ status, severity }) => status === 'firing' && severity === 'critical'));
 	assert.match(world.notifications.map(({ text }) => text).join(), /StateMinerProvingDeadline.*CurrentEpoch/);
 });

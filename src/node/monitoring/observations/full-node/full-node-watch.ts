@@ -1,4 +1,4 @@
-/** Detects a full node that answers but does not keep up with the chain, and a network upgrade that this release predates. */
+/** Detects a full node that answers but does not keep up with the chain. */
 
 import type { TipSet } from '../../../../domain/chain.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -8,7 +8,6 @@ import { coarseDuration, powerText } from '../../../../text/format.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { DeadlineSummary, MinerSummary } from '../sectors/api.ts';
 import type { ReportedAlarm } from '../sectors/sector-alarms.ts';
-import { NetworkVersionCheck } from './network-version.ts';
 
 /** Lower bound on the time of `limits.chainStallEpochs`, for chains with short epochs. */
 const CHAIN_STALL_MIN_MS = 5_000;
@@ -30,16 +29,14 @@ export class FullNodeWatch {
 	readonly head: FullNodeOptions['head'];
 	readonly #clock: Clock;
 	readonly #options: FullNodeOptions;
-	readonly #versionCheck: NetworkVersionCheck;
 	#progress: { readonly height: number; readonly at: number; readonly minMs: number } | undefined;
 	/** The first head of the current network version, if this node saw the version change. */
 	#upgradeEpoch: number | undefined;
-	#version: { readonly value: number; readonly at: TipSet; readonly sinceEpoch: number } | undefined;
+	#version: { readonly value: number; readonly at: TipSet } | undefined;
 
-	constructor({ clock, values }: Needs<'clock' | 'values'>, options: FullNodeOptions) {
+	constructor({ clock }: Needs<'clock'>, options: FullNodeOptions) {
 		this.#clock = clock;
 		this.#options = options;
-		this.#versionCheck = new NetworkVersionCheck(values);
 		this.head = options.head;
 	}
 
@@ -47,19 +44,18 @@ export class FullNodeWatch {
 		return this.head() !== undefined && this.#epochsBehind() === 0;
 	}
 
+	/** A new version is no fault. It only explains a stall, because the full node pauses for the upgrade's migration. */
 	async readVersion(chain: Pick<Chain, 'networkVersion'>): Promise<void> {
 		const at = this.head();
 		if (at === undefined || at === this.#version?.at) return;
 		const value = await chain.networkVersion(at.key);
 		if (value > (this.#version?.value ?? value)) this.#upgradeEpoch = at.height;
-		this.#version = { value, at, sinceEpoch: value === this.#version?.value ? this.#version.sinceEpoch : at.height };
+		this.#version = { value, at };
 	}
 
 	alarms(miners: readonly MinerSummary[]): readonly ReportedAlarm[] {
-		const { value: version = 0, sinceEpoch = 0 } = this.#version ?? {};
 		const behind = this.#epochsBehind();
-		const alarms = behind > 0 ? [this.#stalled(behind, miners)] : [];
-		return [...alarms, ...this.#versionCheck.alarms(version, sinceEpoch, miners)];
+		return behind > 0 ? [this.#stalled(behind, miners)] : [];
 	}
 
 	#stalled(epochsBehind: number, miners: readonly MinerSummary[]): ReportedAlarm {

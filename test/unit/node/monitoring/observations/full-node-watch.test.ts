@@ -12,7 +12,7 @@ function setup({ meshEpoch = -1, isPublic = false, miners = ['f01000'] } = {}) {
 	const chain = { height: 0, version: 28, networkVersion: async () => chain.version };
 	const head = () => ({ height: chain.height, timestamp: (chain.height * EPOCH_MS) / 1000 });
 	const options = { name: () => 'chain', head, meshEpoch: () => meshEpoch, epochMs: () => EPOCH_MS, isPublic };
-	const watch = new FullNodeWatch({ clock, values: { list: () => [] } }, options);
+	const watch = new FullNodeWatch({ clock }, options);
 	/** Returns the alarms of the last epoch. */
 	const pass = async (epochs: number, headsPerEpoch = 1) => {
 		let alarms = [];
@@ -64,10 +64,4 @@ test("a stall that concerns several miners carries no single miner's figures", a
 		[undefined, undefined, undefined, 60],
 	);
 	assert.doesNotMatch(facts.reason, /f0100/);
-});
-
-test('an unknown network version raises a warning', async () => {
-	const { chain, pass } = setup();
-	chain.version = 99;
-	assert.partialDeepStrictEqual(await pass(1), [{ code: 'network-version-unknown', facts: { version: 99 } }]);
 });
