@@ -17,7 +17,7 @@ export function watchTransfer(
 	return (step) => {
 		const what = `${step.what} ${step.file.name}`;
 		if (step.what === 'next-source' || step.what === 'retrying') {
-			line.note(`${step.what === 'retrying' ? 'Retrying' : 'Giving up on'} ${step.source}: ${step.reason}`);
+			line.note(`${step.what === 'retrying' ? 'Will retry' : 'Giving up on'} ${step.source}: ${step.reason}`);
 			return;
 		}
 		const ms = nowMs();

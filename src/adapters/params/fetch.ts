@@ -8,9 +8,11 @@ import type { Clock } from '../../ports/clock.ts';
 import { PartFile } from './part-file.ts';
 import type { ParameterSource } from './source.ts';
 
-/** Attempts per source that may each deliver less than 1 MiB, with exponential backoff between them. */
+/** A source is dropped after this many attempts in a row that made no progress. */
 const PARAMS_TRIES = 5;
+/** An attempt has made progress if it delivered this much. */
 const PARAMS_PROGRESS_BYTES = 1024 * 1024;
+/** The pause after a broken download. The pause between rounds doubles from here. */
 const PARAMS_RETRY_MS = 1_000;
 const PARAMS_RETRY_MAX_MS = 30_000;
 /** A source with less than this share of the estimated size cannot show that a longer partial download is wrong. */
@@ -36,6 +38,7 @@ export interface FetchOptions {
 }
 
 /**
+ * Asks the sources in rounds, each once per round, so that the retries of one that is down do not delay the next.
  * Returns the name of the source that completed the file. Rejects with `params-unavailable`, `params-io` or the
  * signal's reason.
  */
@@ -44,24 +47,22 @@ export async function fetchParameterFile(clock: Clock, file: ParameterFile, opti
 	const resuming = (done: number): void =>
 		onStep({ what: 'resuming', source: '', reason: '', done, total: file.bytes });
 	const part = await PartFile.open(path, file, resuming, signal);
-	const failures: string[] = [];
+	const transfers = sources.map((source) => new Transfer(clock, file, part, source, options));
 	try {
-		for (const source of sources) {
-			try {
-				await new Transfer(clock, file, part, source, options).complete();
+		let remaining = transfers;
+		for (let round = 0; remaining.length > 0; round++) {
+			if (round > 0) await clock.sleep(Math.min(PARAMS_RETRY_MS * 2 ** round, PARAMS_RETRY_MAX_MS), signal);
+			for (const transfer of remaining) {
+				if (!(await transfer.takeTurn())) continue;
 				await part.finish();
-				return source.name;
-			} catch (error) {
-				signal.throwIfAborted();
-				const reason = isPosterError(error) && SOURCE_FAILED.has(error.code) ? error.message : undefined;
-				if (reason === undefined) throw error;
-				failures.push(`${source.name}: ${reason}`);
-				onStep({ what: 'next-source', source: source.name, reason, done: part.bytes, total: file.bytes });
+				return transfer.name;
 			}
+			remaining = remaining.filter(({ droppedFor }) => droppedFor === undefined);
 		}
 	} finally {
 		await part.close();
 	}
+	const failures = transfers.map(({ name, droppedFor }) => `${name}: ${droppedFor}`);
 	throw new PosterError('params-unavailable', `could not fetch ${file.name}\n  ${failures.join('\n  ')}`, {
 		advice: 'Try another --source (a gateway URL or a folder). The download resumes where it stopped.',
 		meta: { file: file.name },
@@ -77,6 +78,10 @@ const SOURCE_FAILED: ReadonlySet<string> = new Set([
 
 /** Downloads one file from one source. */
 class Transfer {
+	/** Why the source is not asked again. Undefined while it may still deliver. */
+	droppedFor: string | undefined;
+	#failedTurns = 0;
+	#hasStartedOver = false;
 	readonly #clock: Clock;
 	readonly #file: ParameterFile;
 	readonly #part: PartFile;
@@ -91,39 +96,60 @@ class Transfer {
 		this.#options = options;
 	}
 
+	get name(): string {
+		return this.#source.name;
+	}
+
+	/** Returns true if the file is now complete, and false if the source has failed. */
+	async takeTurn(): Promise<boolean> {
+		try {
+			await this.#complete();
+			return true;
+		} catch (error) {
+			this.#options.signal.throwIfAborted();
+			if (!isPosterError(error) || !SOURCE_FAILED.has(error.code)) throw error;
+			this.#failedTurns++;
+			const mayRecover = error.code === 'params-source-failed' && this.#failedTurns < PARAMS_TRIES;
+			if (!mayRecover) this.droppedFor = error.message;
+			this.#report(mayRecover ? 'retrying' : 'next-source', error.message);
+			return false;
+		}
+	}
+
+	#report(what: FetchStep['what'], reason: string): void {
+		this.#options.onStep({ what, source: this.name, reason, done: this.#part.bytes, total: this.#file.bytes });
+	}
+
 	/** Resolves when the partial file is complete and has the published digest. */
-	async complete(): Promise<void> {
-		let isMixed = this.#part.bytes > 0;
+	async #complete(): Promise<void> {
+		const isMixed = this.#part.bytes > 0;
 		for (;;) {
 			try {
-				await this.#downloadWithRetries();
+				await this.#downloadWhileProgressing();
 				this.#part.check();
 				return;
 			} catch (error) {
 				if (!isPosterError(error, 'params-digest', 'params-circuit')) throw error;
 				await this.#part.clear();
 				// The bad bytes may have come from an earlier run or another source, so retry once from the start.
-				if (!isMixed) throw error;
-				isMixed = false;
+				if (!isMixed || this.#hasStartedOver) throw error;
+				this.#hasStartedOver = true;
 			}
 		}
 	}
 
-	async #downloadWithRetries(): Promise<void> {
-		const { signal, onStep } = this.#options;
-		let failures = 0;
+	/** A download of 61 GB can break many times. The source keeps its turn then, because a later one is usually slower. */
+	async #downloadWhileProgressing(): Promise<void> {
 		for (;;) {
 			const before = this.#part.bytes;
 			try {
 				return await this.#attempt();
 			} catch (error) {
-				if (!isPosterError(error, 'params-source-failed')) throw error;
-				failures = this.#part.bytes - before >= PARAMS_PROGRESS_BYTES ? 0 : failures + 1;
-				if (failures >= PARAMS_TRIES) throw error;
-				const { bytes: done } = this.#part;
-				const { name: source } = this.#source;
-				onStep({ what: 'retrying', source, reason: error.message, done, total: this.#file.bytes });
-				await this.#clock.sleep(Math.min(PARAMS_RETRY_MS * 2 ** failures, PARAMS_RETRY_MAX_MS), signal);
+				const hasProgressed = this.#part.bytes - before >= PARAMS_PROGRESS_BYTES;
+				if (!isPosterError(error, 'params-source-failed') || !hasProgressed) throw error;
+				this.#failedTurns = 0;
+				this.#report('retrying', error.message);
+				await this.#clock.sleep(PARAMS_RETRY_MS, this.#options.signal);
 			}
 		}
 	}

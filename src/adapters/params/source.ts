@@ -42,10 +42,12 @@ export interface HttpSourceOptions {
 	readonly name: string;
 	readonly urlOf: (file: ParameterFile) => string;
 	readonly headers?: Readonly<Record<string, string>>;
+	/** A request fails after this long without a byte. */
+	readonly silenceMs?: number | undefined;
 }
 
-/** An IPFS gateway. CIDs are appended to the path of `base`, such as `https://proofs.filecoin.io/ipfs/`. */
-export function gatewaySource(clock: Clock, base: string): ParameterSource {
+/** An IPFS gateway. CIDs are appended to the path of `base`, such as `https://mirror.example.net/ipfs/`. */
+export function gatewaySource(clock: Clock, base: string, silenceMs?: number): ParameterSource {
 	// Credentials and the query may be secret. They must stay out of the name, and `fetch` would quote credentials in its error.
 	const url = URL.parse(base);
 	if (url === null) {
@@ -56,12 +58,13 @@ export function gatewaySource(clock: Clock, base: string): ParameterSource {
 	const root = name.endsWith('/') ? name : `${name}/`;
 	const login = percentDecode(`${url.username}:${url.password}`);
 	const headers = login === ':' ? {} : { authorization: `Basic ${Buffer.from(login).toString('base64')}` };
-	return httpSource(clock, { name, urlOf: ({ cid }) => `${root}${cid}${url.search}`, headers });
+	return httpSource(clock, { name, urlOf: ({ cid }) => `${root}${cid}${url.search}`, headers, silenceMs });
 }
 
-export function httpSource(clock: Clock, { name, urlOf, headers = {} }: HttpSourceOptions): ParameterSource {
+export function httpSource(clock: Clock, options: HttpSourceOptions): ParameterSource {
+	const { name, urlOf, headers = {}, silenceMs = limits.paramsSilenceMs } = options;
 	const open = async (file: ParameterFile, offset: number, signal: AbortSignal): Promise<OpenedFile> => {
-		const idle = new IdleTimeout(clock, signal);
+		const idle = new IdleTimeout(clock, silenceMs, signal);
 		try {
 			const response = await fetchThroughProxy(urlOf(file), {
 				// With compression, the reported lengths would not match the file.
@@ -108,12 +111,14 @@ function unreadable(path: string, cause: unknown): PosterError {
 class IdleTimeout {
 	readonly signal: AbortSignal;
 	readonly #clock: Clock;
+	readonly #silenceMs: number;
 	readonly #caller: AbortSignal;
 	readonly #stalled = new AbortController();
 	#cancel: () => void = () => undefined;
 
-	constructor(clock: Clock, caller: AbortSignal) {
+	constructor(clock: Clock, silenceMs: number, caller: AbortSignal) {
 		this.#clock = clock;
+		this.#silenceMs = silenceMs;
 		this.#caller = caller;
 		this.signal = AbortSignal.any([caller, this.#stalled.signal]);
 		caller.addEventListener('abort', () => this.end(), { once: true });
@@ -148,9 +153,9 @@ class IdleTimeout {
 
 	#restart(): void {
 		this.#cancel();
-		this.#cancel = this.#clock.after(limits.paramsSilenceMs, () =>
+		this.#cancel = this.#clock.after(this.#silenceMs, () =>
 			this.#stalled.abort(
-				new PosterError('params-source-failed', `no data received for ${limits.paramsSilenceMs / 1000} s`),
+				new PosterError('params-source-failed', `no data received for ${Math.round(this.#silenceMs / 1000)} s`),
 			),
 		);
 	}

@@ -10,7 +10,7 @@ import { isPublicNetwork } from '../../../domain/network.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { EndpointEntry } from './compat-schema.ts';
 import { endpointsFromEnv, fromEnv } from './environment.ts';
-import { PUBLIC_GATEWAYS } from './fields.ts';
+import { PUBLIC_GATEWAYS, RETIRED_GATEWAY } from './fields.ts';
 import { defaultMessage, explainIssues, redact } from './issues.ts';
 import { overlay, parseLayer, readLayer, withBases, withoutDisabled } from './layers.ts';
 import type { Table } from './normalize.ts';
@@ -167,7 +167,8 @@ function validate(table: Table, file: string, origin: string): Config {
 /** Only downloads use the variable, so a wrong value fails there and does not stop the node. */
 function withOwnGateway(sources: readonly string[]): string[] {
 	const own = fromEnv(process.env, 'IPFS_GATEWAY', String);
-	return [...new Set(sources.map((source) => (PUBLIC_GATEWAYS.includes(source) ? (own ?? source) : source)))];
+	const current = sources.flatMap((source) => (source === RETIRED_GATEWAY ? PUBLIC_GATEWAYS : source));
+	return [...new Set(current.map((source) => (PUBLIC_GATEWAYS.includes(source) ? (own ?? source) : source)))];
 }
 
 /** The other full nodes of FULLNODE_API_INFO come before the configured fallbacks. */

@@ -100,11 +100,14 @@ export const address = parsed(parsePeerAddress).pipe(z.string().max(limits.multi
 export const listenAddress = parsed(parseListenAddress).pipe(z.string().max(limits.multiaddrChars));
 export const path = checked(parsePath);
 export const wallet = checked(parseWallet).transform(parseWallet);
-/** The default gateways of Lotus (go-paramfetch) and of Curio (`lib/fastparamfetch`). Either can be down. */
+/** The two mirrors of Lotus (go-paramfetch) and Forest, and then Curio's (`lib/fastparamfetch`). Any can be down. */
 export const PUBLIC_GATEWAYS: readonly string[] = [
-	'https://proofs.filecoin.io/ipfs/',
+	'https://filecoin-proofs.chainsafe.dev/ipfs/',
+	'https://vault.ezpdpz.net/ipfs/',
 	'https://pub-08ae819c828244bdbe5f615fd8c5e144.r2.dev/ipfs/',
 ];
+/** Releases up to 0.9 wrote this gateway into the config of each joined node. It now stands for the public gateways. */
+export const RETIRED_GATEWAY = 'https://proofs.filecoin.io/ipfs/';
 export const parameterSource = checked(parseParameterSource).transform(parseParameterSource);
 
 /** True if the text of this unwrapped field names a file or directory. The loader makes it absolute. */

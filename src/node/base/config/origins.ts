@@ -1,7 +1,7 @@
 /** Where each setting comes from. A flag wins over the files, and the files win over a variable or a default. */
 import { ENV_REFERENCE } from './compat-schema.ts';
 import { endpointsFromEnv, fromEnv } from './environment.ts';
-import { PUBLIC_GATEWAYS } from './fields.ts';
+import { PUBLIC_GATEWAYS, RETIRED_GATEWAY } from './fields.ts';
 import type { Layer } from './layers.ts';
 import { isTable, type Table } from './normalize.ts';
 
@@ -95,7 +95,7 @@ function* variablesOf(
 	if (!given.has('proofs.params') && isSet('FIL_PROOFS_PARAMETER_CACHE'))
 		yield ['proofs.params', 'FIL_PROOFS_PARAMETER_CACHE'];
 	const sources: unknown[] = [given.get('proofs.sources') ?? PUBLIC_GATEWAYS].flat();
-	if (PUBLIC_GATEWAYS.some((gateway) => sources.includes(gateway)) && isSet('IPFS_GATEWAY'))
+	if ([...PUBLIC_GATEWAYS, RETIRED_GATEWAY].some((gateway) => sources.includes(gateway)) && isSet('IPFS_GATEWAY'))
 		yield ['proofs.sources', 'IPFS_GATEWAY'];
 	for (const [key, entries] of optionsOf(config)) {
 		if (!/\.(proxy|apiInfo|managers)$/.test(key) || !Array.isArray(entries)) continue;

@@ -203,11 +203,11 @@ export const proofs = z
 			.max(PARAMS_SOURCES)
 			.default([...PUBLIC_GATEWAYS])
 			.register(optionDocs, {
-				what: 'Sources that `poster-node params fetch` tries, in order. The defaults are the public gateways of Lotus and Curio. IPFS_GATEWAY replaces both, and HTTPS_PROXY applies.',
+				what: 'Sources that `poster-node params fetch` tries, in order. The defaults are the public gateways of Lotus and Curio. IPFS_GATEWAY replaces them, and HTTPS_PROXY applies.',
 				unit: 'IPFS gateway URLs, directories, or "mesh" for the connected provers',
 				trade:
 					'A local copy is faster. For `params fetch`, "mesh" needs a running node. Every file is checked against its published digest.',
-				example: '["/mnt/share/filecoin-proof-parameters", "https://proofs.filecoin.io/ipfs/"]',
+				example: '["/mnt/share/filecoin-proof-parameters", "https://filecoin-proofs.chainsafe.dev/ipfs/"]',
 			}),
 		sector_sizes: z.array(parsed(parseSectorSize)).min(1).max(5).optional().register(optionDocs, {
 			what: 'Sector sizes to fetch parameters for.',

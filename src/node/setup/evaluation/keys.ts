@@ -32,9 +32,11 @@ export async function provideKeys(
 	await mkdir(folder);
 	for (const { name } of wantedParameters({ proofs }, { proves: true }).filter(isPresent))
 		await symlink(join(proofs.params, name), join(folder, name));
+	// A gateway that never answers may use only its share of the time, so that every gateway is asked.
+	const silenceMs = DOWNLOAD_MS / proofs.sources.filter(isUrl).length;
 	const sources = proofs.sources
 		.filter((source) => source !== MESH_SOURCE)
-		.map((source) => (isUrl(source) ? gatewaySource(clock, source) : folderSource(source)));
+		.map((source) => (isUrl(source) ? gatewaySource(clock, source, silenceMs) : folderSource(source)));
 	const late = new AbortController();
 	const cancel = clock.after(DOWNLOAD_MS, () =>
 		late.abort(new PosterError('params-source-slow', `no source sent the key within ${duration(DOWNLOAD_MS)}`)),

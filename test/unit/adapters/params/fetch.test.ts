@@ -5,6 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { after, type TestContext, test } from 'node:test';
 import { type FetchStep, fetchParameterFile } from '../../../../src/adapters/params/fetch.ts';
 import { folderSource, gatewaySource, type ParameterSource } from '../../../../src/adapters/params/source.ts';
@@ -191,7 +192,32 @@ test('a busy server is retried, but a server without the file is not', async (t)
 	assert.equal(busy.server.ranges.length, 4);
 });
 
-test('a stalled source is abandoned', { timeout: 120_000 }, async (t) => {
+test('each source is asked once per round, for five rounds', async (t) => {
+	const down = await server(t, { status: 503 });
+	const busy = await server(t, { status: 503 }, {});
+	assert.equal(await (await run()).fetch(down.source, busy.source), busy.source.name);
+	assert.equal(down.server.ranges.length, 2);
+	await assert.rejects((await run()).fetch(down.source), { code: 'params-unavailable' });
+	assert.equal(down.server.ranges.length, 2 + 5);
+});
+
+test('a source keeps its turn while its broken downloads make progress', async (t) => {
+	const large = madeParameters('large', 16_000);
+	// An HTTP client may discard the last bytes before a break, so this source has no socket.
+	const flaky: ParameterSource = {
+		name: 'flaky',
+		open: async (_, offset) => {
+			const chunks = Readable.from([large.bytes.subarray(offset, offset + 1_200_000)]);
+			return { total: large.bytes.length, offset, chunks };
+		},
+	};
+	const mirror = await server(t, { bytes: large.bytes });
+	const fetching = await run(large.entry);
+	assert.equal(await fetching.fetch(flaky, mirror.source), 'flaky');
+	await arrived(fetching, large);
+});
+
+test('a stalled source gives way to the next one', { timeout: 120_000 }, async (t) => {
 	const silent = await server(t, { silent: true });
 	const honest = await server(t);
 	const impatient: Clock = { ...hasty, after: (_, call) => systemClock.after(20, call) };
@@ -199,7 +225,7 @@ test('a stalled source is abandoned', { timeout: 120_000 }, async (t) => {
 	const fetching = await run();
 	assert.equal(await fetching.fetch(gatewaySource(impatient, address), honest.source), honest.source.name);
 	await arrived(fetching);
-	assert.match(fetching.steps.find(({ what }) => what === 'next-source')?.reason ?? '', /no data received/);
+	assert.match(fetching.steps.find(({ what }) => what === 'retrying')?.reason ?? '', /no data received/);
 });
 
 test('when all sources fail, each reason is reported and the partial file is kept', async (t) => {

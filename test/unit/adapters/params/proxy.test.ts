@@ -63,10 +63,10 @@ test('a malformed proxy is named without its value', async (t) => {
 	await assert.rejects(download('https://gateway.invalid/'), { message: /^HTTPS_PROXY is not a URL(?!.*s3cret)/ });
 });
 
-test('the default sources are on two hosts', (t) => {
+test('the default sources are on three hosts', (t) => {
 	setEnv(t, { IPFS_GATEWAY: '' });
 	const hosts = parseConfig('', '/config.toml').proofs.sources.map((source) => new URL(source).host);
-	assert.equal(new Set(hosts).size, 2);
+	assert.equal(new Set(hosts).size, 3);
 });
 
 test('IPFS_GATEWAY replaces the public gateways and no other source', (t) => {
@@ -74,6 +74,15 @@ test('IPFS_GATEWAY replaces the public gateways and no other source', (t) => {
 	const sources = (text) => parseConfig(text, '/config.toml').proofs.sources;
 	assert.deepEqual(sources(''), ['https://mirror.invalid/ipfs/']);
 	assert.deepEqual(sources('proofs.sources = ["mesh", "/share"]'), ['mesh', '/share']);
+});
+
+test('a home that joined under an earlier release uses the current gateways, or IPFS_GATEWAY', (t) => {
+	const sources = (text) => parseConfig(text, '/config.toml').proofs.sources;
+	const joined = 'proofs.sources = ["mesh", "https://proofs.filecoin.io/ipfs/"]';
+	setEnv(t, { IPFS_GATEWAY: '' });
+	assert.deepEqual(sources(joined), ['mesh', ...sources('')]);
+	process.env.IPFS_GATEWAY = 'https://mirror.invalid/ipfs/';
+	assert.deepEqual(sources(joined), ['mesh', 'https://mirror.invalid/ipfs/']);
 });
 
 test('a receiver is reached through the proxy, unless it can be reached directly', async (t) => {
