@@ -145,6 +145,7 @@ async function measure(
 		proofTypes,
 		slotFilters,
 		repetitions: repeat,
+		usesKernels: config.proofs.engine !== 'stock',
 		onStep: (step) =>
 			line.show(
 				`${step.slot} ${step.proof} ${step.stock} ${step.kernels} ${step.repetition}`,

@@ -1,6 +1,7 @@
 /** Times the engines and GPU kernels that a slot does not currently use, for the comparison table of `bench prove`. */
 import { isPosterError } from '../../../domain/errors.ts';
 import type { GpuKernels, ProofEngine, ProofJob, ProverSlot } from '../../../ports/prover.ts';
+import { kernelsInOrder } from './engine-choice.ts';
 import type { Spread } from './proof-times.ts';
 
 export type EngineChoice = Pick<ProofJob, 'stock' | 'kernels'>;
@@ -22,6 +23,22 @@ interface Measured {
 	readonly whole: Spread;
 }
 
+/** Makes a slot's first proof with the first kernels that work, as a node does. Without any, the worker chooses. */
+export async function warmUp<Proof>(
+	{ gpu }: ProverSlot,
+	usesKernels: boolean,
+	prove: (choice: EngineChoice) => Promise<Proof>,
+): Promise<{ readonly first: Proof; readonly choice: EngineChoice }> {
+	for (const kernels of usesKernels ? kernelsInOrder(gpu) : []) {
+		try {
+			return { first: await prove({ kernels }), choice: { kernels } };
+		} catch (error) {
+			if (!isPosterError(error, 'prover-failed', 'prover-crashed')) throw error;
+		}
+	}
+	return { first: await prove({}), choice: {} };
+}
+
 /** Returns the selected engine first. A failure of other kernels becomes a row instead of ending the benchmark. */
 export async function compareEngines(
 	{ gpu }: ProverSlot,
@@ -29,7 +46,7 @@ export async function compareEngines(
 	time: (choice: EngineChoice) => Promise<Spread>,
 ): Promise<readonly EngineResult[]> {
 	if (engine === null) return [];
-	const rows: EngineResult[] = [{ engine, kernels: used, selected: false, whole, error: null }];
+	const rows: EngineResult[] = [{ engine, kernels: used, selected: true, whole, error: null }];
 	for (const kernels of gpu?.kernels ?? []) {
 		if (engine === 'own' && kernels === used) continue;
 		const row = { engine: 'own', kernels, selected: false } as const;
@@ -40,9 +57,7 @@ export async function compareEngines(
 			rows.push({ ...row, whole: null, error: error.message });
 		}
 	}
-	const msOf = (row: EngineResult): number => row.whole?.p50Ms ?? Number.MAX_VALUE;
-	if (engine === 'own') rows.sort((a, b) => msOf(a) - msOf(b));
-	return rows.map((row, index) => ({ ...row, selected: index === 0 }));
+	return rows;
 }
 
 export function stockRow(isOnGpu: boolean, whole: Spread): EngineResult {

@@ -17,7 +17,7 @@ import type { Home } from '../../base/home/home.ts';
 import { lockHome } from '../../base/home/lock.ts';
 import { isReserveName } from '../workers/builtin-provers.ts';
 import type { Workers } from '../workers/workers.ts';
-import { compareEngines, type EngineChoice, type EngineResult, stockRow } from './bench-engines.ts';
+import { compareEngines, type EngineChoice, type EngineResult, stockRow, warmUp } from './bench-engines.ts';
 import { ProofTimes, type Spread, spreadOf } from './proof-times.ts';
 import { takesSamples } from './slot-filters.ts';
 
@@ -94,6 +94,8 @@ export interface BenchOptions {
 	readonly proofTypes: readonly PoStProofType[];
 	readonly slotFilters: readonly SlotFilter[];
 	readonly repetitions: number;
+	/** False if the config asks for rust-fil-proofs. @default true */
+	readonly usesKernels?: boolean;
 	readonly onStep: (step: BenchStep) => void;
 	readonly signal: AbortSignal;
 }
@@ -115,7 +117,7 @@ async function benchSlot(
 	clock: Clock,
 	slot: ProverSlot,
 	proofType: PoStProofType,
-	{ workers, repetitions, onStep, signal }: BenchOptions,
+	{ workers, repetitions, usesKernels = true, onStep, signal }: BenchOptions,
 ): Promise<BenchResult> {
 	const proof = circuitName(proofType);
 	const job = await workers.sample(proofType, signal);
@@ -153,27 +155,24 @@ async function benchSlot(
 		return { whole, phases: phasesOf(samples, order), ratio };
 	};
 	try {
-		const first = await one(0);
-		const usual = await inRow(slot);
-		const { engine = null, kernels = null } = usual.at(-1) ?? first;
-		const others = new Map<GpuKernels | undefined, typeof usual>();
-		const measured = { engine, kernels, whole: spreadOf(usual.map(({ ms }) => ms)) };
-		const engines = await compareEngines(slot, measured, async (choice) => {
-			const timed = await timeWith(choice);
-			others.set(choice.kernels, timed.samples);
-			return timed.whole;
-		});
-		const fastest = engines[0]?.engine === 'own' ? engines[0].kernels : null;
-		const samples = (fastest && others.get(fastest)) ?? usual;
+		const { first, choice } = await warmUp(slot, usesKernels, (each) => one(0, slot, each));
+		const samples = await inRow(slot, choice);
+		const { engine = null, kernels = null } = samples.at(-1) ?? first;
 		const whole = spreadOf(samples.map(({ ms }) => ms));
+		const engines = await compareEngines(
+			slot,
+			{ engine, kernels, whole },
+			async (each) => (await timeWith(each)).whole,
+		);
 		const spare = workers.slots.find(({ spareOf }) => spareOf === slot.name);
 		const startedMs = clock.now();
 		const both =
 			engine === 'own' && spare !== undefined
-				? (await Promise.all([slot, spare].map((place) => inRow(place, fastest ? { kernels: fastest } : {})))).flat()
+				? (await Promise.all([slot, spare].map((place) => inRow(place, choice)))).flat()
 				: [];
 		const bothMs = Math.max(1, clock.now() - startedMs);
-		const stock = engine === 'own' && slot.memory !== 'low' ? await compared(whole) : null;
+		const fitsStock = slot.memory !== 'low' && slot.gpu?.kernels.includes('bellperson') !== false;
+		const stock = engine === 'own' && fitsStock ? await compared(whole) : null;
 		return {
 			slot: slot.name,
 			proofType,

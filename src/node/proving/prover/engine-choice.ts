@@ -1,22 +1,33 @@
-/** What one slot has learned about its engines for one proof type, and the order in which they get a job. */
+/**
+ * Which engine gets a slot's next job of one proof type. The order is fixed, and an engine that has failed moves to the
+ * back until it passes a trial, which is one sample proof in idle time.
+ */
 import { z } from 'zod';
 import { assert } from '../../../domain/errors.ts';
-import type { GpuKernels } from '../../../ports/prover.ts';
-import { duration } from '../../../text/format.ts';
+import type { BuiltInWorker, GpuInfo, GpuKernels } from '../../../ports/prover.ts';
 
 /**
  * Delay before a failed engine is tried again. It grows fourfold with each failure, because a trial is a whole proof.
  */
 const ENGINE_RETRY_MS = 60_000;
 const ENGINE_RETRY_MAX_MS = 24 * 3_600_000;
-/** A set of kernels that lost its trial gets another after this long. */
-const ENGINE_COMPARE_MS = 7 * 24 * 3_600_000;
 
 /** A set of kernels stands for the built-in prover on a GPU, and `blst` for that prover without its vector arithmetic. */
 export type EngineName = 'own' | GpuKernels | 'blst' | 'stock';
 
-/** These engines are slower than all others, so they get only the jobs at which those fail. The last is the slowest. */
-export const FALLBACKS: readonly EngineName[] = ['blst', 'stock'];
+/** The kernels that a card gets, in order of preference. */
+export function kernelsInOrder(gpu: GpuInfo | undefined): readonly GpuKernels[] {
+	return (['sppark', 'bellperson'] as const).filter((kernels) => gpu?.kernels.includes(kernels));
+}
+
+/** The engines that a worker can run, in order of preference. */
+export function enginesOf({ gpu, arithmetic = 'blst', memory }: BuiltInWorker): readonly EngineName[] {
+	const kernels = kernelsInOrder(gpu);
+	const stock: readonly EngineName[] = memory === 'low' ? [] : ['stock'];
+	// On a GPU, rust-fil-proofs runs bellperson's kernels, so it needs a card that is large enough for them.
+	if (kernels.length > 0) return kernels.includes('bellperson') ? [...kernels, ...stock] : kernels;
+	return arithmetic === 'blst' ? ['own', ...stock] : ['own', 'blst', ...stock];
+}
 
 export const ENGINE_TITLES: Readonly<Record<EngineName, string>> = {
 	own: 'the built-in prover',
@@ -36,10 +47,6 @@ const STRIKES_TO_YIELD = 2;
 /** The part of an engine's state that outlives a restart. */
 export const Finding = z.object({
 	isVerified: z.boolean().default(false),
-	/** The shortest `prove` phase of a sample. */
-	ms: z.number().nullable().default(null),
-	/** A sample was timed in a worker that had already loaded its parameters. */
-	isWarm: z.boolean().default(false),
 	failure: z.string().nullable().default(null),
 });
 export type Finding = z.infer<typeof Finding>;
@@ -55,15 +62,8 @@ interface Engine {
 	trialMs: number;
 }
 
-/** The engine of the slot's stored timings, which an earlier release may have left. */
-export interface FormerEngine {
-	readonly name: EngineName;
-	readonly p95Ms: number;
-}
-
 export interface Pass {
-	/** Undefined for real work, whose time depends on the job. */
-	readonly sample: { readonly ms: number; readonly isWarm: boolean } | undefined;
+	readonly isSample: boolean;
 	/** The engines that failed at the same job, with their reasons. An engine whose work blst had to repeat is among them. */
 	readonly failed: ReadonlyMap<EngineName, string>;
 }
@@ -72,21 +72,14 @@ const NO_STRIKES = { count: 0, reason: '' };
 
 export class EngineChoice {
 	readonly #engines: readonly Engine[];
-	readonly #former: FormerEngine | undefined;
 	/** The latest attempt failed for lack of memory. rust-fil-proofs needs the most, so it then ranks last. */
 	lacksMemory = false;
 
-	/** `names` are in the order of preference for a slot that knows nothing. */
-	constructor(
-		names: readonly EngineName[],
-		findings: Readonly<Record<string, Finding>>,
-		former: FormerEngine | undefined,
-		nowMs: number,
-	) {
-		this.#former = former;
+	/** `names` are in the order of preference. */
+	constructor(names: readonly EngineName[], findings: Readonly<Record<string, Finding>>, nowMs: number) {
 		this.#engines = names.map((name) => {
 			const finding = Finding.parse(findings[name] ?? {});
-			return { name, finding, strikes: NO_STRIKES, setbacks: 0, trialMs: nextTrialMs(finding, nowMs) };
+			return { name, finding, strikes: NO_STRIKES, setbacks: 0, trialMs: nowMs };
 		});
 	}
 
@@ -111,50 +104,23 @@ export class EngineChoice {
 		return this.#engine(name).finding.isVerified;
 	}
 
-	hasFailed(name: EngineName): boolean {
-		return this.#engine(name).finding.failure !== null;
-	}
-
-	/**
-	 * The usual time of rust-fil-proofs, if the best engine is untried and the slot has proven with that library. Without
-	 * a tried fallback the best engine has the best chance, however little time is left.
-	 */
-	get triedFallbackMs(): number | undefined {
-		const [best, ...others] = this.#ranked();
-		const isUsable =
-			!this.lacksMemory && others.some(({ name, finding }) => name === 'stock' && finding.failure === null);
-		return best?.finding.isVerified === false && isUsable && this.#former?.name === 'stock'
-			? this.#former.p95Ms
-			: undefined;
-	}
-
-	/** The engine that should prove a sample when the slot is idle. */
+	/** A failed engine that should prove a sample when the slot is idle. */
 	dueTrial(nowMs: number): EngineName | undefined {
-		const own = this.#ranked().filter(
-			({ name, finding }) => name !== 'stock' && (name !== 'blst' || finding.failure !== null),
-		);
-		const isOpen = ({ finding }: Engine, rank: number): boolean => {
-			if (finding.failure !== null || rank > 0) return true;
-			return own.length > 1 ? finding.ms === null : this.triedFallbackMs !== undefined;
-		};
-		return own.find((engine, rank) => engine.trialMs <= nowMs && isOpen(engine, rank))?.name;
+		return this.#engines.find(({ finding, trialMs }) => finding.failure !== null && trialMs <= nowMs)?.name;
 	}
 
 	/**
 	 * Records a valid proof. Only such a proof demotes other engines, because it shows that the parameters, the input and
 	 * the machine are sound.
 	 */
-	passed(name: EngineName, { sample, failed }: Pass, nowMs: number): void {
+	passed(name: EngineName, { isSample, failed }: Pass, nowMs: number): void {
 		const engine = this.#engine(name);
 		const { finding } = engine;
 		this.lacksMemory = false;
 		finding.isVerified = true;
 		finding.failure = null;
-		finding.isWarm ||= sample?.isWarm === true;
-		if (sample === undefined) engine.setbacks = 0;
-		else finding.ms = Math.min(finding.ms ?? sample.ms, sample.ms);
+		if (!isSample) engine.setbacks = 0;
 		engine.strikes = NO_STRIKES;
-		engine.trialMs = nextTrialMs(finding, nowMs);
 		for (const other of this.#engines) {
 			const { count, reason } = other.strikes;
 			const failure = failed.get(other.name) ?? (count >= STRIKES_TO_YIELD ? reason : undefined);
@@ -186,30 +152,17 @@ export class EngineChoice {
 		if (failure !== null) return `${failure}; the node tries again when idle`;
 		const struck = others.find(({ strikes }) => strikes.count >= STRIKES_TO_YIELD);
 		if (struck !== undefined) return `${ENGINE_TITLES[struck.name]} failed twice: ${struck.strikes.reason}`;
-		if (this.triedFallbackMs !== undefined) return 'not tried yet, so rust-fil-proofs takes urgent jobs';
-		if (best?.finding.isVerified !== true) return 'not tried yet';
-		const rival = others.find(({ name }) => !FALLBACKS.includes(name));
-		if (rival === undefined) return 'its proofs verify';
-		const [ms, rivalMs] = [best.finding.ms, rival.finding.ms];
-		return ms === null || rivalMs === null
-			? `its proofs verify; the node tries ${ENGINE_TITLES[rival.name]} when idle`
-			: `fastest in the trials: ${duration(ms)} against ${duration(rivalMs)} with ${ENGINE_TITLES[rival.name]}`;
+		return best?.finding.isVerified === true ? 'its proofs verify' : 'not tried yet';
 	}
 
+	/** The sort is stable, so engines with the same record keep their fixed order. */
 	#ranked(): readonly Engine[] {
-		const keyOf = ({ name, finding, strikes }: Engine): readonly number[] => [
-			Number(this.lacksMemory && name === 'stock'),
-			Math.floor(strikes.count / STRIKES_TO_YIELD),
-			Number(finding.failure !== null),
-			FALLBACKS.indexOf(name),
-			Number(!finding.isVerified),
-			finding.ms ?? Number.MAX_SAFE_INTEGER,
-			Number(name !== this.#former?.name),
-		];
-		return this.#engines.toSorted((a, b) => {
-			const other = keyOf(b);
-			return keyOf(a).reduce((order, key, index) => order || key - (other[index] ?? 0), 0);
-		});
+		const isTooLarge = ({ name }: Engine): number => Number(this.lacksMemory && name === 'stock');
+		const turns = ({ strikes }: Engine): number => Math.floor(strikes.count / STRIKES_TO_YIELD);
+		const hasFailed = ({ finding }: Engine): number => Number(finding.failure !== null);
+		return this.#engines.toSorted(
+			(a, b) => isTooLarge(a) - isTooLarge(b) || turns(a) - turns(b) || hasFailed(a) - hasFailed(b),
+		);
 	}
 
 	#engine(name: EngineName): Engine {
@@ -217,9 +170,4 @@ export class EngineChoice {
 		assert(engine !== undefined, 'the slot has this engine');
 		return engine;
 	}
-}
-
-/** A slower engine gets another trial after a long time, because a passing load may have slowed it. */
-function nextTrialMs({ isWarm, failure }: Finding, nowMs: number): number {
-	return isWarm && failure === null ? nowMs + ENGINE_COMPARE_MS : nowMs;
 }

@@ -8,21 +8,13 @@ import type { Store } from '../../../ports/store.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { Needs } from '../../base/node-base.ts';
-import {
-	ENGINE_TITLES,
-	EngineChoice,
-	type EngineName,
-	Finding,
-	type FormerEngine,
-	kernelsOf,
-} from './engine-choice.ts';
+import { ENGINE_TITLES, EngineChoice, enginesOf, Finding, kernelsOf } from './engine-choice.ts';
 import { type Chooser, EngineSlot } from './engine-slot.ts';
 import type { ProofTimes } from './proof-times.ts';
 
 export const ENGINE_PREFIX = 'engine/';
 /** On a CPU, rust-fil-proofs takes at least this many times as long as the built-in prover (benchmarks.md). */
 const STOCK_LEAST_TIMES = 6;
-const SPPARK_SUFFIX = ' (sppark)';
 /** The GPU workers of these releases hold the whole witness, and share no resident parameters. */
 const BEFORE_STREAMING = /^0\.[1-4]\./;
 const CPU_FIX =
@@ -72,7 +64,7 @@ export class Engines {
 	static async load(ports: EnginesPorts): Promise<Engines> {
 		const stored = new Map<string, Stored>();
 		for await (const [key, value] of ports.store.entries(ENGINE_PREFIX)) {
-			// The trials replace an unreadable entry.
+			// The next proof replaces an unreadable entry.
 			const { data } = Stored.safeParse(parseJson(Buffer.from(value).toString('utf8')));
 			if (data !== undefined) stored.set(key, data);
 		}
@@ -138,9 +130,7 @@ export class Engines {
 		const key = `${ENGINE_PREFIX}${encodeURIComponent(slot)}/${proofType}`;
 		const { version, device } = worker.identity;
 		const { arithmetic } = worker;
-		const onCpu: readonly EngineName[] = (arithmetic ?? 'blst') === 'blst' ? ['own'] : ['own', 'blst'];
-		const own = worker.gpu?.kernels.length ? worker.gpu.kernels : onCpu;
-		const names = worker.memory === 'low' ? own : [...own, 'stock' as const];
+		const names = enginesOf(worker);
 		const conditions = JSON.stringify([version, device, names]);
 		const known = this.#choosers.get(key);
 		if (known?.conditions === conditions) return known;
@@ -148,7 +138,7 @@ export class Engines {
 		const isSame =
 			stored?.version === version && stored.device === device && (stored.arithmetic ?? arithmetic) === arithmetic;
 		const findings = isSame ? stored.findings : {};
-		const choice = new EngineChoice(names, findings, this.#former(slot, proofType, device), this.#ports.clock.now());
+		const choice = new EngineChoice(names, findings, this.#ports.clock.now());
 		let [best] = choice.ranking;
 		let failure: string | null | undefined;
 		const changed = (): void => {
@@ -167,7 +157,7 @@ export class Engines {
 			this.#ports.enqueue({ type: 'own-prover', slot, proofType, failure, ...(keepsTimes && { keepsTimes }) });
 		};
 		const stockMs = (): number => this.#stockMs(slot, proofType);
-		const chooser = { conditions, choice, changed, stockMs, isOverruled: false, warmDeaths: undefined };
+		const chooser = { conditions, choice, changed, stockMs, isOverruled: false };
 		this.#choosers.set(key, chooser);
 		// The alarm of a stored failure must return after a restart, and that of a replaced worker must clear.
 		if (known !== undefined || choice.failure !== null) changed();
@@ -178,15 +168,6 @@ export class Engines {
 		const latest = this.#ports.proofTimes.latest(slot, proofType);
 		if (latest === undefined) return 0;
 		return latest.whole.p50Ms * (latest.engine === 'own' && latest.device === 'cpu' ? STOCK_LEAST_TIMES : 1);
-	}
-
-	#former(slot: string, proofType: PoStProofType, device: string): FormerEngine | undefined {
-		const latest = this.#ports.proofTimes.latest(slot, proofType);
-		if (latest === undefined || latest.device.replace(SPPARK_SUFFIX, '') !== device) return undefined;
-		const { p95Ms } = latest.whole;
-		if (latest.engine === 'own') return { name: latest.device.endsWith(SPPARK_SUFFIX) ? 'sppark' : 'own', p95Ms };
-		// With "own" the operator trusts the built-in prover without a trial.
-		return this.#ports.setting === 'own' ? undefined : { name: 'stock', p95Ms };
 	}
 
 	/** A block must not wait for the disk. */

@@ -4,7 +4,7 @@ import { PosterError } from '../../../../../src/domain/errors.ts';
 import { compareEngines } from '../../../../../src/node/proving/prover/bench-engines.ts';
 import { spreadOf } from '../../../../../src/node/proving/prover/proof-times.ts';
 
-test('every engine of a GPU gets one row, even if its kernels fail, and the fastest kernels are selected', async () => {
+test('every engine of a GPU gets one row, even if its kernels fail, and times do not change the selection', async () => {
 	const slot = { gpu: { kernels: ['bellperson', 'sppark'] } };
 	const time = async ({ kernels }) => {
 		if (kernels === 'sppark') throw new PosterError('prover-failed', 'out of memory');
@@ -20,5 +20,5 @@ test('every engine of a GPU gets one row, even if its kernels fail, and the fast
 		'own sppark false out of memory',
 	]);
 	assert.deepEqual(await rows('own', 'sppark'), ['own sppark true 1', 'own bellperson false 2']);
-	assert.deepEqual(await rows('own', 'sppark', 3), ['own bellperson true 2', 'own sppark false 3']);
+	assert.deepEqual(await rows('own', 'sppark', 3), ['own sppark true 3', 'own bellperson false 2']);
 });

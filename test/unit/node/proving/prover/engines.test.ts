@@ -65,56 +65,53 @@ async function world(options = {}) {
 test('a new slot gives even an urgent job to the built-in prover, because no engine is tried', async () => {
 	const cpu = await world();
 	assert.deepEqual([await cpu.prove({ spareMs: 0 }), await cpu.idle()], ['own', []]);
-	assert.equal(await (await world(GPU)).prove({ spareMs: 0 }), 'bellperson');
+	assert.equal(await (await world(GPU)).prove({ spareMs: 0 }), 'sppark');
 });
 
-test('after rust-fil-proofs, the untried prover gets a job only with time for the fallback', async () => {
-	const { prove, idle, row } = await world({ timed: STOCK_TIMED });
-	assert.equal(await prove({ spareMs: 9 * MINUTE }), 'stock');
-	assert.match(row().reason, /not tried yet/);
-	assert.deepEqual([await idle(), await prove({ spareMs: 0 })], [['own'], 'own']);
-	assert.equal(await (await world({ timed: STOCK_TIMED })).prove({ spareMs: 10 * MINUTE }), 'own');
-	assert.equal(await (await world({ timed: STOCK_TIMED, setting: 'own' })).prove({ spareMs: 0 }), 'own');
-});
-
-test('an untried prover is stopped while its fallback still has time', async () => {
-	const { prove, does, clock, alarm } = await world({ timed: STOCK_TIMED });
-	does.own = 'hangs';
-	const proving = prove({ spareMs: 12 * MINUTE });
-	clock.advance(12 * MINUTE);
-	assert.equal(await proving, 'own stock');
-	assert.match(alarm(), /took longer/);
-});
-
-test('a GPU keeps the fastest kernels, and the slower ones lose only with loaded parameters', async () => {
-	const { idle, prove, row, clock, does } = await world(GPU);
-	assert.deepEqual(await idle(), ['bellperson', 'sppark', 'bellperson']);
+test('a card stays on sppark without any trial, and each failure moves it to the next engine', async () => {
+	const { idle, prove, clock, does } = await world(GPU);
+	does.bellperson = 1;
 	assert.equal(await prove(), 'sppark');
-	assert.match(row().reason, /fastest in the trials: 2.*s against 9.*s with bellperson/);
-	does.bellperson = 1_000;
 	clock.advance(WEEK);
-	assert.deepEqual([(await idle())[0], await prove()], ['bellperson', 'bellperson']);
+	assert.deepEqual([await idle(), await prove()], [[], 'sppark']);
+	does.sppark = failed('proof-failed');
+	assert.deepEqual([await prove(), await prove()], ['sppark bellperson', 'bellperson']);
+	does.bellperson = failed('panic');
+	assert.deepEqual([await prove(), await prove()], ['bellperson stock', 'stock']);
 });
 
-test('a restart keeps the choice, an upgrade tests it again, and another card starts anew', async () => {
-	const { store, idle } = await world(GPU);
-	await idle();
-	const timed = { engine: 'own', device: 'RTX (sppark)', whole: { p95Ms: 1 } };
-	const restarted = await world({ ...GPU, store, timed });
-	assert.deepEqual([await restarted.idle(), await restarted.prove()], [[], 'sppark']);
-	const upgraded = await world({ ...GPU, store, timed, version: '0.6.0' });
-	assert.deepEqual([await upgraded.prove(), await upgraded.idle()], ['sppark', ['sppark', 'bellperson']]);
-	assert.equal(await (await world({ ...GPU, store, timed, version: '0.6.0', device: 'A100' })).prove(), 'bellperson');
+test("a card that is too small for bellperson's kernels never gets rust-fil-proofs", async () => {
+	const { prove, does } = await world({ ...GPU, kernels: ['sppark'] });
+	does.sppark = failed('proof-failed');
+	assert.equal(await prove(), 'sppark !');
+});
+
+/** What release 0.9 stored for a card on which sppark had failed. */
+async function storeWithFailure() {
+	const store = new MemoryStore();
+	const findings = {
+		bellperson: { isVerified: true, ms: 9_000, isWarm: true, failure: null },
+		sppark: { isVerified: false, ms: null, isWarm: false, failure: 'ended by SIGSEGV' },
+	};
+	const value = Buffer.from(JSON.stringify({ version: '0.5.0', device: 'RTX', findings }));
+	await store.write([{ type: 'put', key: 'engine/slot/13', value }]);
+	return store;
+}
+
+test('a stored failure holds until the worker or the card changes', async () => {
+	const first = async (change) => (await world({ ...GPU, store: await storeWithFailure(), ...change })).prove();
+	assert.equal(await first({}), 'bellperson');
+	assert.equal(await first({ version: '0.6.0' }), 'sppark');
+	assert.equal(await first({ device: 'A100' }), 'sppark');
 });
 
 test('a start without the GPU does not erase the choice', async () => {
-	const { store, idle } = await world(GPU);
-	await idle();
+	const store = await storeWithFailure();
 	const driverless = await world({ store });
 	driverless.does.own = failed('no-gpu');
 	assert.equal(await driverless.prove(), 'own !');
 	const repaired = await world({ ...GPU, store });
-	assert.deepEqual([await repaired.idle(), await repaired.prove()], [[], 'sppark']);
+	assert.equal(await repaired.prove(), 'bellperson');
 });
 
 test('a failed engine is tried again with backoff, and its alarm clears', async () => {
@@ -220,16 +217,6 @@ test("after two crashes blst's arithmetic is next, and rust-fil-proofs only afte
 	for (const engine of ['own !', 'own !', 'blst !', 'blst !', 'stock']) assert.equal(await prove(), engine);
 });
 
-test('kernels that crash in their trial raise the alarm, and leave the estimates and real work alone', async () => {
-	const { prove, idle, does, alarms } = await world(GPU);
-	does.sppark = crash;
-	assert.deepEqual([await idle(), await prove()], [['bellperson', 'sppark bellperson'], 'bellperson']);
-	assert.partialDeepStrictEqual(alarms.at(-1), {
-		failure: "sppark's kernels failed: ended by SIGSEGV",
-		keepsTimes: true,
-	});
-});
-
 test('with low memory the fallback is the other set of kernels, or none', async () => {
 	const gpu = await world({ ...GPU, memory: 'low' });
 	await gpu.idle();
@@ -242,20 +229,20 @@ test('with low memory the fallback is the other set of kernels, or none', async 
 
 test('after a device error, untried kernels get the job only with time for another slot', async () => {
 	const { prove, does } = await world(GPU);
-	Object.assign(does, { bellperson: failed('gpu-fallback'), sppark: failed('proof-failed') });
-	assert.deepEqual([await prove({ spareMs: 0 }), await prove()], ['bellperson !', 'bellperson sppark !']);
+	Object.assign(does, { sppark: failed('gpu-fallback'), bellperson: failed('proof-failed') });
+	assert.deepEqual([await prove({ spareMs: 0 }), await prove()], ['sppark !', 'sppark bellperson !']);
 });
 
 test('an older worker that keeps to rust-fil-proofs is reported, and gets no further trials', async () => {
 	const { prove, idle, does, row, alarm } = await world({ version: '0.4.0', timed: STOCK_TIMED });
 	does.own = { engine: 'stock' };
-	assert.deepEqual([await idle(), await prove(), alarm(), row().engine], [['own'], 'own', null, 'stock']);
+	assert.deepEqual([await idle(), await prove(), alarm(), row().engine], [[], 'own', null, 'stock']);
 	assert.match(row().fix, /this release's worker/);
 });
 
 test('an older GPU worker is reported, although it runs the kernels that the node asks for', async () => {
 	const { prove, row } = await world({ ...GPU, version: '0.4.0' });
-	assert.deepEqual([await prove(), row().kernels], ['bellperson', 'bellperson']);
+	assert.deepEqual([await prove(), row().kernels], ['sppark', 'sppark']);
 	assert.match(`${row().reason} ${row().fix}`, /needs more memory.*gpu_worker/);
 	for (const version of ['0.5.0', '0.10.0']) assert.equal((await world({ ...GPU, version })).row().fix, null);
 });
@@ -297,14 +284,4 @@ test('a card whose memory was full keeps its best kernels', async () => {
 	for (let attempt = 0; attempt < 5; attempt++) await prove();
 	Object.assign(does, { sppark: 1, bellperson: 9 });
 	assert.deepEqual([await prove(), alarm()], ['sppark', null]);
-});
-
-test('a device error in a trial raises no alarm about the kernels, which win a later trial', async () => {
-	const { prove, idle, does, alarm, clock } = await world(GPU);
-	does.sppark = failed('gpu-fallback');
-	assert.deepEqual([await idle(), alarm()], [['bellperson', 'sppark !'], null]);
-	does.sppark = 1;
-	clock.advance(MINUTE);
-	await idle();
-	assert.equal(await prove(), 'sppark');
 });
