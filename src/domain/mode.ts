@@ -17,12 +17,23 @@ export function sendsNothing(mode: string | undefined): boolean {
 	return mode === 'watch' || mode === 'shadow';
 }
 
-/** How to make the mesh land a deadline that the other system will miss. `miners` is a list such as "f01000,f01001". */
-export function rescueAdvice(miners: string, hasSender: boolean): string {
-	const send = `\`poster-node mode ${miners} active\``;
-	return hasSender
-		? `To let the mesh send the proofs, run ${send} on the operator's machine.`
-		: `To let the mesh send the proofs with a key of the full node, run \`poster-node roster miner senders --miner ${miners} --borrow\` and then ${send} on the operator's machine. If the chain node's machine has no token that can sign, add --token-file FILE to the first.`;
+/** What the mesh has for a deadline that the miner software will miss. */
+export interface RescueState {
+	readonly hasSender: boolean;
+	/** The proofs of the open deadline. Absent if no open deadline lacks a proof, and before release 0.10. */
+	readonly proofs?: { readonly ready: number; readonly due: number };
+}
+
+/** Says whether the mesh's proofs are ready, and gives the command that sends them. `miners` is a list such as "f01000,f01001". */
+export function rescueAdvice(miners: string, { hasSender, proofs }: RescueState): string {
+	const run = `run \`poster-node mode ${miners} active${hasSender ? '' : ' --borrow'}\` on the operator's machine.`;
+	if (proofs === undefined) return `To let the mesh send the next proofs, ${run}`;
+	const { ready, due } = proofs;
+	const all = due === 1 ? 'the proof' : `the ${due} proofs`;
+	const them = due === 1 ? 'it' : 'them';
+	if (ready === due) return `The mesh has ${all} ready. To send ${them}, ${run}`;
+	if (ready > 0) return `The mesh has ${ready} of ${all} ready. To finish and send them, ${run}`;
+	return `The mesh has not made ${all} yet. To make and send ${them}, ${run}`;
 }
 
 /** Standby mode covers the deadline that is open when the other system returns. */

@@ -16,13 +16,17 @@ import { homeFlag } from '../home-flag.ts';
 import { deliveryText, type SigningOptions, sendOperatorCommand } from '../operator.ts';
 import { printJson, printResult, printText } from '../output.ts';
 import { editRoster, known, requireUpgradedMembers } from '../roster-edit.ts';
+import { type Borrowing, borrowKeys } from './roster-borrow.ts';
 
 interface ModeOptions extends SigningOptions, MinersOptions {
 	readonly beforeClose?: number;
+	readonly borrow?: boolean;
+	readonly tokenFile?: string;
 }
 
 /** Release 0.6 is the first that knows watch mode. */
 const WATCH_MINOR = 6;
+const BORROW_EXAMPLE = 'For example: `poster-node mode f01000 active --borrow`.';
 
 /** `words` holds the miners and the mode, in any order. */
 export async function mode(options: ModeOptions, words: readonly string[]): Promise<void> {
@@ -33,13 +37,26 @@ export async function mode(options: ModeOptions, words: readonly string[]): Prom
 		throw usage('the mode must be watch, shadow, standby or active');
 	}
 	if (options.beforeClose !== undefined && name !== 'standby') throw usage('--before-close applies only to standby');
+	if (options.borrow && (name === undefined || sendsNothing(name)))
+		throw usage('--borrow applies only to active and standby', BORROW_EXAMPLE);
+	if (options.tokenFile !== undefined && !options.borrow) throw usage('--token-file needs --borrow', BORROW_EXAMPLE);
 	const wanted = wantedMiners(rest, options.miner);
 	const rows = await chosenMiners(await connectControl(options.home), wanted).catch(toUsageError);
 	if (name === undefined) return printResult(options.json, { miners: rows }, () => describeModes(rows));
 	if (wanted === undefined && rows.length > 1) {
 		throw usage(`name the miners, or all ${rows.length}`, `For example: \`poster-node mode all ${name}\`.`);
 	}
-	await change({ ...options, ...(wanted && { miner: wanted }) }, rows, name);
+	const apply = options.borrow ? borrowAndChange : change;
+	await apply({ ...options, ...(wanted && { miner: wanted }) }, rows, name);
+}
+
+/** This is the rescue of a deadline, so a miner that gets no key does not keep the others from sending. */
+async function borrowAndChange(options: ModeOptions, rows: readonly ModeRow[], name: MinerMode['mode']): Promise<void> {
+	const borrowing = await borrowKeys({ ...options, miner: rows.map(({ miner }) => actorIdOfAddress(miner)) });
+	if (!options.json) for (const line of borrowing.lines) printText(line);
+	const ready = borrowing.rows.filter(({ sender }) => sender !== null);
+	if (ready.length > 0) await change(options, ready, name, borrowing);
+	if (borrowing.failure !== undefined) throw borrowing.failure;
 }
 
 function wantedMiners(words: readonly string[], flag?: readonly ActorId[]): readonly ActorId[] | undefined {
@@ -53,11 +70,16 @@ function toUsageError(error: unknown): never {
 }
 
 /** Checks every miner before it changes one. */
-async function change(options: ModeOptions, rows: readonly ModeRow[], name: MinerMode['mode']): Promise<void> {
+async function change(
+	options: ModeOptions,
+	rows: readonly ModeRow[],
+	name: MinerMode['mode'],
+	borrowing?: Borrowing,
+): Promise<void> {
 	const senderless = rows.flatMap(({ miner, sender }) => (sender === null ? miner : []));
 	if (senderless.length > 0 && !sendsNothing(name)) {
 		const advice =
-			'Nothing was changed. Add senders with `poster-node roster miner senders --miner all`, then repeat this command. In an emergency, add --borrow to use keys of the full node.';
+			'Nothing was changed. Add senders with `poster-node roster miner senders --miner all`, then repeat this command. In an emergency, repeat it with --borrow, which uses keys of the full node.';
 		const verb = senderless.length === 1 ? 'has' : 'have';
 		throw usage(`${name} mode needs a sender, and ${minersText(senderless)} ${verb} none`, advice);
 	}
@@ -70,7 +92,12 @@ async function change(options: ModeOptions, rows: readonly ModeRow[], name: Mine
 		return { ...row, beforeCloseEpochs: null, ...setting, ...returned, ...delivery };
 	});
 	if (sendsNothing(name)) await giveKeysBack(options, rows);
-	if (options.json) return printJson(isSeveral(options) ? { miners: changed } : changed[0]);
+	if (options.json) {
+		const result = isSeveral(options) ? { miners: changed } : changed[0];
+		// A command that fails prints only its error.
+		if (!borrowing?.failure) printJson({ ...result, warnings: borrowing?.warnings, powers: borrowing?.powers });
+		return;
+	}
 	const unreached = [...new Set(changed.flatMap((row) => row.unreached))];
 	const applied = changed[0]?.applied.filter((member) => !unreached.includes(member)) ?? [];
 	printText(describeModes(changed.map((row) => ({ ...row, known: true }))));

@@ -1,4 +1,4 @@
-/** `roster miner senders --borrow` makes keys of the full node's wallet the senders, until `mode` gives them back. */
+/** `--borrow` makes keys of the full node's wallet the senders, until `mode` gives them back. */
 import { readFile } from 'node:fs/promises';
 import { parseToken } from '../../adapters/chain/endpoint-url.ts';
 import { actorIdOfAddress, minerAddress } from '../../codec/chain/address.ts';
@@ -33,7 +33,37 @@ const ANSWER_MS = 4 * limits.callHandlerMs;
 const OLDER_NODE =
 	'This node still runs an older release, whose proofs can replace any message of the key. Restart it first.';
 
+export interface Borrowing {
+	/** The chosen miners, with their new senders. */
+	readonly rows: readonly ModeRow[];
+	/** What has changed, for the operator. */
+	readonly lines: readonly string[];
+	readonly warnings: readonly string[];
+	readonly powers: readonly string[];
+	readonly edited: Edited | undefined;
+	/** Set if a miner got no key. The other miners keep theirs. */
+	readonly failure: PosterError | undefined;
+}
+
+/** `roster miner senders --borrow` */
 export async function borrowSenders(options: BorrowOptions): Promise<void> {
+	const { rows, lines, warnings, powers, edited, failure } = await borrowKeys(options);
+	const ready = rows.flatMap(({ miner, sender }) => (sender === null ? [] : miner)).join();
+	const text = [
+		...lines,
+		`No mode has changed. To send the proofs, run \`poster-node mode ${ready} active${homeFlag(options.home)}\`.`,
+		wayBackAdvice(ready, homeFlag(options.home)),
+	].join('\n');
+	if (failure !== undefined) {
+		if (ready !== '' && !options.json) printText(text);
+		throw failure;
+	}
+	const json = { ...edited?.json, changed: edited !== undefined, miners: rows, warnings, powers };
+	printResult(options.json, json, () => text);
+}
+
+/** Borrows a key for each chosen miner that has no sender. It prints the warnings before it changes the roster. */
+export async function borrowKeys(options: BorrowOptions): Promise<Borrowing> {
 	await requireOperator(options);
 	const node = await connectControl(options.home);
 	const rows = await chosenMiners(node, options.miner);
@@ -47,29 +77,23 @@ export async function borrowSenders(options: BorrowOptions): Promise<void> {
 	for (const warning of warnings) printRemark(`Warning for ${warning}`);
 	const powers = [...new Set(loans.flatMap(({ member, power }) => (power ? safeText(`${member}: ${power}`) : [])))];
 	const edited = loans.length > 0 ? await enterLoans(options, rows, loans) : undefined;
-	const now = await chosenMiners(node, options.miner);
-	const ready = now.flatMap(({ miner, sender }) => (sender === null ? [] : miner)).join();
-	const text = [
+	const lines = [
 		...loans.map(
 			({ miner, sender, member, reason }) => `${minerAddress(miner)} borrows ${sender} on ${member}. ${reason}`,
 		),
 		...powers,
 		...(edited ? [edited.text] : []),
-		`No mode has changed. To send the proofs, run \`poster-node mode ${ready} active${homeFlag(options.home)}\`.`,
-		wayBackAdvice(ready, homeFlag(options.home)),
-	].join('\n');
+	];
 	const left = miners.filter((miner) => !loans.some((loan) => loan.miner === miner));
-	if (left.length === 0)
-		return printResult(
-			options.json,
-			{ ...edited?.json, changed: edited !== undefined, miners: now, warnings, powers },
-			() => text,
-		);
-	if (ready !== '' && !options.json) printText(text);
+	const failure = left.length > 0 ? noKeyError(left, offers) : undefined;
+	return { rows: await chosenMiners(node, options.miner), lines, warnings, powers, edited, failure };
+}
+
+function noKeyError(left: readonly ActorId[], offers: readonly Offer[]): PosterError {
 	const reasons = offers.flatMap(({ miner, member, reason }) =>
 		left.includes(actorId(miner)) ? safeText(`${member}: ${reason}`) : [],
 	);
-	throw new PosterError('wallet-no-key', `cannot borrow a key for ${minersText(left.map(minerAddress))}`, {
+	return new PosterError('wallet-no-key', `cannot borrow a key for ${minersText(left.map(minerAddress))}`, {
 		advice: [...new Set(reasons)].join('\n') || 'Start a chain node, and repeat the command.',
 	});
 }

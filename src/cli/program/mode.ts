@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import { limits } from '../../domain/limits.ts';
-import { count, minersOption, signingCommand } from '../options.ts';
+import { count, minersOption, pathText, signingCommand } from '../options.ts';
 
 /** A deadline is open for this many epochs. */
 const WINDOW_EPOCHS = 60;
@@ -15,7 +15,8 @@ Modes:
 Examples:
   poster-node mode
   poster-node mode f01000 standby --before-close 15
-  poster-node mode all active`;
+  poster-node mode all active
+  poster-node mode f01000 active --borrow    rescue a deadline of a miner that has no sender`;
 
 export function addModeCommand(root: Command): void {
 	signingCommand(root, 'mode', "show or change the miners' modes on the whole mesh, without a restart")
@@ -27,6 +28,8 @@ export function addModeCommand(root: Command): void {
 			`when standby starts to send (default: ${limits.standbyEpochs})`,
 			count(limits.lastEpochs, WINDOW_EPOCHS),
 		)
+		.option('--borrow', "for a miner without a sender, use a control or worker key of the full node's wallet")
+		.option('--token-file <file>', 'with --borrow: a full node token that can sign, if the node finds none', pathText)
 		.addHelpText('after', HELP)
 		.action(async (words, options) => (await import('../commands/mode.ts')).mode(options, words));
 }

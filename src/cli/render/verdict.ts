@@ -1,6 +1,6 @@
 /** Formats the miners' verdicts, the same way for every command. */
 import { styleText } from 'node:util';
-import { rescueSteps, shownState, type Verdict } from '../../node/entry/reports.ts';
+import { jointRescueAdvice, shownState, type Verdict } from '../../node/entry/reports.ts';
 import { compareNames, countOf, duration, powerText } from '../../text/format.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { alike, inScope, isBrief, namesOf, type Scope, total } from './fleet.ts';
@@ -45,7 +45,7 @@ function merged(group: readonly Verdict[]): Verdict {
 		miner: namesOf(group.toSorted((a, b) => compareNames(a.miner, b.miner))),
 		reason: isAlike ? first.reason : summary,
 		...(despite && { despite }),
-		...(first.rescue && { rescue: { ...first.rescue, advice: rescueSteps(group).join(' ') } }),
+		...(first.rescue && { rescue: { ...first.rescue, advice: jointRescueAdvice(group) ?? first.rescue.advice } }),
 		powerBytes: total(group, ({ powerBytes }) => powerBytes ?? 0) || null,
 		warnings: [...new Set(group.flatMap(({ warnings }) => warnings))],
 	};

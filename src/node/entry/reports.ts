@@ -33,7 +33,7 @@ export type {
 	SelectedSectors,
 } from '../monitoring/observations/sectors/reports.ts';
 export { rangesText } from '../monitoring/observations/sectors/text.ts';
-export { rescueSteps, shownState, type Verdict } from '../monitoring/verdict/api.ts';
+export { jointRescueAdvice, shownState, type Verdict } from '../monitoring/verdict/api.ts';
 export type { Interval, MaintenanceReport } from '../monitoring/verdict/planning/maintenance.ts';
 export type { PlannedDeadline, PlanReport } from '../monitoring/verdict/planning/plan.ts';
 export { fixesOf, PROBLEMS, tightestFirst, whyNot } from '../monitoring/verdict/planning/problems.ts';

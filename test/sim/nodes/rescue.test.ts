@@ -109,21 +109,19 @@ async function writeLotusRepo(world: World, url: string): Promise<string> {
 	return token;
 }
 
-test('two commands rescue two miners in the open deadline, and the printed way back is safe', async () => {
+test('one command rescues two miners in the open deadline, and the printed way back is safe', async () => {
 	using world = await attached({ ids: [MINER, OTHER] });
 	await writeLotusRepo(world, world.chain.fullNodes[0].url);
 	for (const caller of world.callers) caller.kill();
 	await world.runTo(open + 30);
 	const commands = await notifiedCommands(world);
-	assert.equal(commands.length, 2);
-	await run(world, commands[0]);
+	assert.equal(commands.length, 1);
+	await assertPaidOnce(world, 0);
+	const [standby, watch] = commandsIn(await run(world, ...commands));
 	assert.deepEqual(
 		await sendersOf(world),
 		[MINER, OTHER].map((id) => world.chain.senderOf(id)),
 	);
-	await world.epochs(10);
-	await assertPaidOnce(world, 0);
-	const [standby, watch] = commandsIn(await run(world, commands[1]));
 	await lands(world);
 	const rescued = world.notifications.length;
 
@@ -142,13 +140,13 @@ test('two commands rescue two miners in the open deadline, and the printed way b
 	);
 });
 
-test('with a prepared sender, one command is enough, and watch mode keeps the sender', async () => {
+test('with a prepared sender, the rescue borrows no key, and watch mode keeps the sender', async () => {
 	using world = await attached({ roles: ['chain', 'submitter'], mode: 'standby' });
 	await run(world, ['mode', 'watch']);
 	world.callers[0].kill();
 	await world.runTo(open + 30);
 	const commands = await notifiedCommands(world);
-	assert.equal(commands.length, 1);
+	assert.deepEqual(commands, [['mode', 'f01100', 'active']]);
 	await assertPaidOnce(world, 0);
 	await run(world, ...commands);
 	await lands(world);
@@ -162,14 +160,13 @@ test("the operator's machine rescues Curio's miner through another node, with a 
 	// The repo belongs to another full node, so the node must not try its token.
 	const token = await writeLotusRepo(world, world.chain.fullNodes[1].url);
 	world.callers[0].kill();
-	const [borrow, activate] = await notifiedCommands(world);
+	const [borrow] = await notifiedCommands(world);
 	const config = readFileSync(node.home.paths.config, 'utf8');
 	assert.match((await world.machine('first').cli(...borrow)).stderr, /--token-file FILE.*--perm sign/);
 	assert.match((await node.cli(...borrow)).stderr, /only the operator/);
 	assert.equal(readFileSync(node.home.paths.config, 'utf8'), config);
 	const output = await run(world, [...borrow, '--token-file', join(world.folder, 'lotus/token')]);
 	assert.match(output, /Warning for f01100: Curio chooses its nonces/);
-	await run(world, activate);
 	await lands(world);
 	assert.ok(
 		!(output + JSON.stringify(world.logs, (_, value) => (typeof value === 'bigint' ? 0 : value))).includes(token),
@@ -324,6 +321,23 @@ test('a blocked, empty, absent or taken key is not borrowed, and the other miner
 	);
 	assert.deepEqual(await sendersOf(world), [chain.workerOf(MINER), null]);
 	await run(world, commandsIn(stdout)[0]);
+});
+
+test('a rescue lands the proofs of one miner although the other gets no key', async () => {
+	using world = await attached({ ids: [MINER, OTHER] });
+	const { chain } = world;
+	const node = world.machine('first');
+	await node.installToken('sign');
+	for (const caller of world.callers) caller.kill();
+	for (const key of [chain.senderOf(OTHER), chain.workerOf(OTHER)]) await chain.call('Devnet.SetKeyHeld', key, false);
+	assert.match((await node.cli('mode', 'all', 'shadow', '--borrow')).stderr, /only to active and standby/);
+	assert.match((await node.cli('mode', 'all', 'active', '--token-file', 'token')).stderr, /needs --borrow/);
+	assert.deepEqual(await sendersOf(world), [null, null]);
+	await world.skipTo(open + 10);
+	const { code, stderr } = await node.cli('mode', 'all', 'active', '--borrow');
+	assert.notEqual(code, 0);
+	assert.match(stderr, /cannot borrow a key for f01101/);
+	await world.until('the proofs land', () => chain.hasLanded(MINER, 1), 10);
 });
 
 test('a key whose messages wait behind a nonce gap is not borrowed', async () => {

@@ -6,7 +6,7 @@ import { minersText } from '../../../text/lists.ts';
 import { endingOf, isAftermath, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
-import { rescueSteps, shownState, type Verdict } from '../verdict/api.ts';
+import { jointRescueAdvice, shownState, type Verdict } from '../verdict/api.ts';
 import type { Judgment } from '../verdict/judge.ts';
 
 /** Consequences that an alarm lists one by one. More get one line for each code. */
@@ -49,20 +49,16 @@ export function withVerdicts(notification: Notification, { verdicts: all, stakes
 	const epochsLeft = Math.min(...known('epochsLeft', endangered.length > 0 ? endangered : group));
 	const figures = { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
 	const repair = incident.title === undefined ? fixOf({ cause: incident, consequences }) : incident.fix;
-	const fix = withRescue(repair, rescueSteps(endangered), group);
+	const fix = withRescue(repair, endangered);
 	return { ...notification, incident: { ...incident, ...figures, fix }, verdicts };
 }
 
 /** In an open deadline the rescue comes first, because the search for the cause may take too long. */
-function withRescue(repair: string, steps: readonly string[], group: readonly Incident[]): string {
-	if (steps.length === 0) return repair;
-	const isOpen = group.some(
-		({ code, component, deadline }) =>
-			code !== 'deadline-missed' && deadline !== undefined && (component === 'deadline' || component === 'caller'),
-	);
-	return isOpen
-		? `The mesh can land the deadline itself. ${steps.join(' ')} Or repair the cause. ${repair}`
-		: `${repair} The mesh can also land the next proofs itself. ${steps.join(' ')}`;
+function withRescue(repair: string, verdicts: readonly Verdict[]): string {
+	const advice = jointRescueAdvice(verdicts);
+	if (advice === undefined) return repair;
+	const isOpen = verdicts.some(({ rescue }) => rescue?.proofs !== undefined);
+	return isOpen ? `${advice} Or repair the cause: ${repair}` : `${repair} ${advice}`;
 }
 
 export function notificationText(notification: Notification): string {
@@ -70,20 +66,30 @@ export function notificationText(notification: Notification): string {
 	if (status === 'resolved') {
 		return [`[resolved] ${headline(incident)}`, ...consequenceLines('Still open', consequences)].join('\n');
 	}
-	return [`[${incident.severity}] ${headline(incident)}`, ...bodyLines(notification), `Fix: ${incident.fix}`].join(
-		'\n',
-	);
+	// The ack comes after the fix, so that the first command that the operator reads is the one that helps.
+	const fix = [`Fix: ${incident.fix}`, ...ackHint(notification)].join(' ');
+	return [`[${incident.severity}] ${headline(incident)}`, ...detailLines(notification), fix].join('\n');
 }
 
-/** The lines between the headline and the fix. */
-export function bodyLines({ incident, cause, consequences = [], why, grownTo, verdicts = [] }: Notification): string[] {
-	const { id, detail, silenced, severity, endangers } = incident;
-	const ack = `\`poster-node alerts ack ${id.slice(0, limits.incidentIdChars)}\` stops the reminders.`;
+/** The description for a receiver that has separate fields for the headline and the fix. */
+export function bodyLines(notification: Notification): string[] {
+	return [...detailLines(notification), ...ackHint(notification)];
+}
+
+/** Empty unless the notification is repeated. */
+function ackHint({ incident, why }: Notification): string[] {
+	const { id, silenced, severity, endangers } = incident;
 	const willRepeat = severity === 'critical' && endangers?.length && !isAftermath(incident) && !silenced;
+	if (!willRepeat && why !== 'reminder') return [];
+	return [`\`poster-node alerts ack ${id.slice(0, limits.incidentIdChars)}\` stops the reminders.`];
+}
+
+function detailLines({ incident, cause, consequences = [], why, grownTo, verdicts = [] }: Notification): string[] {
+	const { detail, silenced } = incident;
 	return [
 		silenced ? `Not repaired, but ${silenced.kind === 'ack' ? 'acknowledged' : 'muted'}.` : '',
 		why === 'grown' ? `This has grown${grownTo === undefined ? '' : ` to ${countOf(grownTo, 'sector')}`}.` : '',
-		why === 'reminder' ? `This is still open. ${ack}` : '',
+		why === 'reminder' ? 'This is still open.' : '',
 		detail,
 		costLine(incident),
 		// Such a fault names no member, and others may not have it.
@@ -91,7 +97,6 @@ export function bodyLines({ incident, cause, consequences = [], why, grownTo, ve
 		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
 		...omittedLines([incident, ...consequences]),
 		...verdictLines(verdicts, [incident, ...consequences]),
-		willRepeat && why !== 'reminder' ? ack : '',
 		...consequenceLines('Also', unnamedIn(incident, consequences)),
 	].filter((line) => line !== '');
 }

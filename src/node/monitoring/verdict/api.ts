@@ -1,5 +1,5 @@
 /** The one answer to "is this miner's power safe?". Every report, the metrics and the notifications show it. */
-import { rescueAdvice } from '../../../domain/mode.ts';
+import { type RescueState, rescueAdvice } from '../../../domain/mode.ts';
 
 export const VERDICT_STATES = ['safe', 'at-risk', 'unknown'] as const;
 
@@ -26,8 +26,8 @@ export interface Verdict {
 	readonly awaitsRequest?: true;
 	/** The headline of a critical incident that concerns a safe miner, but not its next deadline. */
 	readonly despite?: string;
-	/** Set if the other system will not land a deadline that the mesh could. `advice` has the commands. */
-	readonly rescue?: { readonly hasSender: boolean; readonly advice: string };
+	/** Set if the other system will not land a deadline that the mesh could. `advice` has the command. */
+	readonly rescue?: RescueState & { readonly advice: string };
 	/** The ids of the incidents that put the miner at risk. The first is `cause`. */
 	readonly causes: readonly string[];
 	/** The ids of the miner's other incidents. */
@@ -39,10 +39,13 @@ export function shownState({ state, requestsOnly, awaitsRequest }: Verdict): Ver
 	return state === 'safe' && (requestsOnly || awaitsRequest) ? 'ready' : state;
 }
 
-/** One step for all miners that have a sender, and one for those without. */
-export function rescueSteps(verdicts: readonly Verdict[]): string[] {
-	const savable = verdicts.filter(({ rescue }) => rescue !== undefined);
-	return [...Map.groupBy(savable, ({ rescue }) => rescue?.hasSender === true)].map(([hasSender, all]) =>
-		rescueAdvice(all.map(({ miner }) => miner).join(), hasSender),
-	);
+/** One command for all miners that the mesh can rescue. Undefined if there is none. */
+export function jointRescueAdvice(verdicts: readonly Verdict[]): string | undefined {
+	const rescues = verdicts.flatMap(({ miner, rescue }) => (rescue ? { ...rescue, miner } : []));
+	if (rescues.length === 0) return undefined;
+	const total = (key: 'ready' | 'due'): number => rescues.reduce((sum, { proofs }) => sum + (proofs?.[key] ?? 0), 0);
+	return rescueAdvice(rescues.map(({ miner }) => miner).join(), {
+		hasSender: rescues.every(({ hasSender }) => hasSender),
+		...(total('due') > 0 && { proofs: { ready: total('ready'), due: total('due') } }),
+	});
 }

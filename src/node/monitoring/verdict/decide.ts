@@ -2,7 +2,7 @@
 
 import type { Severity } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { rescueAdvice } from '../../../domain/mode.ts';
+import { type RescueState, rescueAdvice } from '../../../domain/mode.ts';
 import { COMPONENTS, type Dependencies } from '../../../domain/path.ts';
 import { brokenBy, hostsOf, isAftermath, stoppedRoles } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
@@ -182,7 +182,15 @@ function rescueOf(
 	// Without a sender of its own, the mesh would meet the same shortfall. Only a shortfall has an error code.
 	const isShortfall = ({ component, error }: Incident): boolean => component === 'caller-sender' && error !== undefined;
 	if (causes.some((one) => one.component === 'capacity' || (isShortfall(one) && !hasSender))) return {};
-	return { rescue: { hasSender, advice: rescueAdvice(address, hasSender) } };
+	const state = { hasSender, ...openProofs(path) };
+	return { rescue: { ...state, advice: rescueAdvice(address, state) } };
+}
+
+function openProofs({ situation, miner, summary }: MinerPath): Pick<RescueState, 'proofs'> {
+	const open = summary?.deadlines[summary.currentDeadline];
+	if (open === undefined || open.provenPartitions >= open.duePartitions) return {};
+	const due = open.duePartitions;
+	return { proofs: { ready: Math.min(due, situation.proofsMade(miner, open.close)), due } };
 }
 
 function conclusion(
