@@ -5,11 +5,17 @@ import type { ItemFilter, ItemView } from '../../../core/api.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { Finding } from '../observations/callers/progress.ts';
+import type { Explanation } from '../observations/callers/caller-watch.ts';
 import { ONLY_LOST_SECTORS } from './miss-cost.ts';
 
-export const closingSoon: ItemFilter = ({ kind }, epochsLeft) =>
-	kind === 'post' && epochsLeft <= limits.atRiskEpochs && epochsLeft > -limits.atRiskEpochs;
+/** Selects the partitions that should have a proof on chain by now. */
+export function overdueFilter(explainLate: OwnStatus['explainLate']): ItemFilter {
+	return ({ id, kind }, epochsLeft) => {
+		if (kind !== 'post' || epochsLeft <= -limits.atRiskEpochs) return false;
+		const explanation = explainLate?.(id);
+		return explanation?.finding.isStopped === true || epochsLeft <= (explanation?.atRiskEpochs ?? limits.atRiskEpochs);
+	};
+}
 
 export interface OwnStatus {
 	readonly self: string;
@@ -17,11 +23,11 @@ export interface OwnStatus {
 	/** Why the full node is unreachable. */
 	readonly chainError?: string | undefined;
 	readonly isStoreStalled: boolean;
-	/** Those that close soon or whose caller has stopped. Only partitions that this node's full node shows as due. */
+	/** Those that `overdueFilter` selects. Only partitions that this node's full node shows as due. */
 	readonly items: readonly ItemView[];
 	readonly alarms: readonly Alarm[];
 	/** Why a partition has no proof on chain, if another system sends it. */
-	readonly explainLate?: (work: WorkId) => Finding | undefined;
+	readonly explainLate?: (work: WorkId) => Explanation | undefined;
 	/** True while the mesh has the proof, and its own message is not overdue. */
 	readonly isOnSchedule?: (item: ItemView) => boolean;
 	/** True if no sector of the partition has a usable copy. */
@@ -45,9 +51,10 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 		const { work, miner, deadline, partition, posted, result } = item;
 		if (posted || reported.has(work)) continue;
 		const reason = result === null ? 'No proof exists yet.' : 'The proof has not landed.';
-		const { isStopped = false, ...late } = status.explainLate?.(work) ?? {};
+		const { finding, isKnownOutage } = status.explainLate?.(work) ?? {};
+		const { isStopped = false, ...late } = finding ?? {};
 		const isCovered = status.isOnSchedule?.(item) === true;
-		if (isCovered && !isStopped) continue;
+		if (isCovered && (!isStopped || isKnownOutage)) continue;
 		const place = { miner: minerAddress(miner), deadline, partition };
 		all.push({
 			code: 'deadline-at-risk',

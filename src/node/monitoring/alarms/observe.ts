@@ -1,6 +1,5 @@
 /** Collects what this node has observed: the alarms of the core and of the features, and who is alive. */
 
-import type { ItemFilter } from '../../../core/api.ts';
 import { type Alarm, alarmOf } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Needs } from '../../base/node-base.ts';
@@ -10,7 +9,7 @@ import { setups } from '../observations/members/setup.ts';
 import type { Health } from '../observations/sectors/api.ts';
 import { crashLoop } from './absence.ts';
 import { delaysFor } from './delays.ts';
-import { closingSoon, type OwnStatus, withDerivedAlarms } from './derived.ts';
+import { type OwnStatus, overdueFilter, withDerivedAlarms } from './derived.ts';
 import { endingOf } from './faults.ts';
 import type { Observation } from './mesh-alarms.ts';
 import { MissCost } from './miss-cost.ts';
@@ -45,9 +44,7 @@ export function observations(
 	return () => {
 		const delays = delaysFor(core.shortEpochMs(), settings.current.alerts.memberDownMs);
 		const isStoreStalled = state().storeStalledMs >= delays.settleMs;
-		const { explainLate } = state();
-		const isLate: ItemFilter = (item, left) =>
-			closingSoon(item, left) || (item.kind === 'post' && left > 0 && explainLate?.(item.id)?.isStopped === true);
+		const isLate = overdueFilter(state().explainLate);
 		const view = nodeView(core, alarms, (item, left) => isLate(item, left) && core.isWatched(item.id));
 		const all = withDerivedAlarms({
 			...view,

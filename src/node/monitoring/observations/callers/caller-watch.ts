@@ -5,6 +5,7 @@ import type { Facts } from '../../../../domain/alarms.ts';
 import type { TipSet } from '../../../../domain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, WorkId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { proofsInMpool } from '../../../proving/modes/pending-posts.ts';
@@ -13,16 +14,28 @@ import type { History } from '../history/history.ts';
 import type { MemberDirectory } from '../members/members.ts';
 import type { Health } from '../sectors/api.ts';
 import { callerOf, type MinerCaller, provingOff } from './callers.ts';
+import { MinerNotes } from './miner-notes.ts';
 import { type ProgramSetup, setupsIn } from './programs/setup.ts';
 import { diagnose, type Finding, STALL_EPOCHS, type Unproven } from './progress.ts';
 import { RequestLog } from './request-log.ts';
-import { SilentCallers, silenceFacts } from './silent-callers.ts';
+import { SilentCaller, silenceFacts } from './silent-callers.ts';
+import { StandbyWatch } from './standby-watch.ts';
+import { lateEpochsLeft, recentLandings } from './usual-time.ts';
 
 export interface CallerSources extends Needs<'core' | 'values' | 'alarms'> {
 	readonly chain: Chain;
 	readonly members: Pick<MemberDirectory, 'list'>;
 	readonly history: Pick<History, 'get'>;
-	readonly health: Pick<Health, 'state' | 'summaries'>;
+	readonly health: Pick<Health, 'state' | 'summaries' | 'check'>;
+}
+
+/** Why an open deadline lacks a proof on chain, and when that becomes an alarm. */
+export interface Explanation {
+	readonly finding: Finding;
+	/** The alarm begins this many epochs before the close, or earlier if the finding says that the caller has stopped. */
+	readonly atRiskEpochs: number;
+	/** True once `standby-sending` reports that the mesh proves in the caller's place. */
+	readonly isKnownOutage: boolean;
 }
 
 /** What this node has seen of an open deadline. */
@@ -33,7 +46,9 @@ interface Seen {
 	posted: number;
 	/** The last epoch in which a proof left the mpool or landed. */
 	sentEpoch?: number;
-	finding?: Finding | undefined;
+	/** The result of `lateEpochsLeft`, and the epoch in which it was computed. */
+	late?: { readonly epochsLeft: number; readonly epoch: number };
+	explanation?: Explanation;
 }
 
 interface Watched extends MinerCaller {
@@ -48,20 +63,22 @@ export class CallerWatch {
 	readonly #seen = new Map<ActorId, Seen>();
 	/** The last epoch in which the miner's caller could have turned to another prover than the mesh. */
 	readonly #bypassEpochs = new Map<ActorId, number>();
-	readonly #silent: SilentCallers;
+	readonly #silent: MinerNotes<SilentCaller>;
+	readonly #standby: StandbyWatch;
 	#mpoolEpoch: number | undefined;
 
 	constructor(sources: CallerSources) {
 		this.#sources = sources;
 		this.#requests = new RequestLog(sources.core, sources.history);
-		this.#silent = new SilentCallers(sources);
+		this.#silent = new MinerNotes(sources, 'silent-caller', SilentCaller);
+		this.#standby = new StandbyWatch(sources);
 	}
 
 	/** Why a partition lacks a proof on chain. Undefined in active mode. */
-	explain(work: WorkId): Finding | undefined {
+	explain(work: WorkId): Explanation | undefined {
 		const { miner, close } = this.#sources.core.partition(work)?.item ?? {};
 		const seen = miner === undefined ? undefined : this.#seen.get(miner);
-		return seen?.close === close ? seen?.finding : undefined;
+		return seen?.close === close ? seen?.explanation : undefined;
 	}
 
 	/** Call this at every head. It reads once per epoch. A failed read keeps the last one. */
@@ -94,6 +111,7 @@ export class CallerWatch {
 			for (const miner of known.keys()) if (!watched.has(miner)) known.delete(miner);
 		}
 		if (views.length > 0) this.#requests.update(values.list(ANSWERED));
+		this.#standby.update([...watched.values()], attached);
 		const silent = [...watched.values()].filter((one) => this.#check(one));
 		if (silent.length + this.#silent.list().size > 0) {
 			const signs = new Map(views.map((view) => [view.miner, this.#lastSign(view)]));
@@ -142,7 +160,7 @@ export class CallerWatch {
 
 	/** Returns true if the caller has made no step for the open deadline, and is overdue. */
 	#check(watched: Watched): boolean {
-		const { view, program: caller, setup } = watched;
+		const { view, program: caller, setup, offers } = watched;
 		const { miner, epoch, baseFee } = view;
 		if (!this.#bypassEpochs.has(miner) || hasOtherProver(watched)) this.#bypassEpochs.set(miner, epoch);
 		const open = unprovenIn(view);
@@ -164,7 +182,10 @@ export class CallerWatch {
 			...(seen.sentEpoch === undefined ? [] : [seen.sentEpoch]),
 		];
 		const stepEpoch = steps.length === 0 ? undefined : Math.max(...steps);
-		const mayBypass = caller.choosesWorker && (this.#bypassEpochs.get(miner) as number) > challenge.challenge;
+		const hadOtherProver = (this.#bypassEpochs.get(miner) as number) > challenge.challenge;
+		const mayBypass = offers.length === 0 || (caller.choosesWorker && hadOtherProver);
+		const lateEpochs = this.#lateEpochsLeft(view, open);
+		const isLate = challenge.close - epoch <= lateEpochs;
 		const busyEpoch = this.#busyEpoch(watched);
 		const unreadable = this.#unreadable(challenge, setup);
 		const finding = diagnose({
@@ -177,11 +198,31 @@ export class CallerWatch {
 			stepEpoch,
 			busyEpoch,
 			mayBypass,
+			isUnusuallyLate: isLate && lateEpochs > limits.atRiskEpochs,
+			epochMs: this.#sources.core.longEpochMs(),
 		});
 		// A caller that has made no step at all will not make one for its next deadline either.
 		const isSilent = finding.isStopped && stepEpoch === undefined && this.#lastSign(view) < challenge.close;
-		seen.finding = { ...finding, isStopped: finding.isStopped && !isSilent };
+		seen.explanation = {
+			finding: { ...finding, isStopped: finding.isStopped && !isSilent },
+			// A full node that lags hides proofs that have landed. So an early alarm waits until its head is that far.
+			atRiskEpochs: isLate ? lateEpochs : Math.min(lateEpochs, limits.atRiskEpochs),
+			isKnownOutage: this.#standby.hasOutage(miner),
+		};
 		return isSilent;
+	}
+
+	/** Reads the history once per epoch. A standby mesh sends at its own time, so the caller's usual time does not matter. */
+	#lateEpochsLeft({ miner, epoch, mode }: ChainView, open: ChallengeView): number {
+		const { health, history } = this.#sources;
+		const state = health.state(miner);
+		if (state === undefined || mode?.mode === 'standby') return limits.atRiskEpochs;
+		const seen = this.#seenOf(open.challenge);
+		if (seen.late?.epoch !== epoch) {
+			const landings = recentLandings(history, state, open);
+			seen.late = { epochsLeft: lateEpochsLeft(landings, open.challenge.deadline), epoch };
+		}
+		return seen.late.epochsLeft;
 	}
 
 	/** Counts only due sectors. A sector may lack both a copy and an index entry. */

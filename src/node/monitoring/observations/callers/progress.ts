@@ -4,6 +4,7 @@ import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { filText, marketPrice, priceText, roundUp } from '../../../../domain/fees.ts';
 import type { Message } from '../../../../domain/message.ts';
 import type { Challenge } from '../../../../domain/work.ts';
+import { coarseDuration } from '../../../../text/format.ts';
 import type { Program } from './programs/program.ts';
 import type { Request } from './request-log.ts';
 
@@ -37,9 +38,14 @@ export interface Progress {
 	readonly busyEpoch: number;
 	/** The caller may get the proof elsewhere: from its own prover, or from another worker. */
 	readonly mayBypass: boolean;
+	/** The caller's recent deadlines had landed well before this time. */
+	readonly isUnusuallyLate: boolean;
+	readonly epochMs: number;
 }
 
 export interface Finding extends Diagnosis {
+	/** Replaces the title of the alarm. */
+	readonly title?: string;
 	/** That of a message which must be replaced. */
 	readonly nonce?: number;
 	/** Set if the fault lies before the caller. */
@@ -139,18 +145,30 @@ function unfinished(progress: Progress): Finding | undefined {
 }
 
 function unrequested(progress: Progress): Finding | undefined {
-	const { caller, challenge, epoch, mayBypass } = progress;
+	const { caller, challenge, epoch, mayBypass, isUnusuallyLate } = progress;
 	const all = partitionsIn(progress, undefined);
 	if (all.length === 0) return undefined;
-	const asking = caller.asking(minerAddress(challenge.miner));
-	if (mayBypass) {
-		const reason = `${caller.name} has not landed ${partitionsText(all)}, which it proves without the mesh.`;
-		return { reason, advice: caller.sending, isStopped: false };
-	}
+	if (mayBypass) return provenElsewhere(progress, all);
 	return {
 		reason: `${caller.name} has not requested ${partitionsText(all)}.`,
-		advice: withRetry(progress, all, asking),
-		isStopped: epoch >= challenge.open + caller.askEpochs && hasStalled(progress),
+		advice: withRetry(progress, all, caller.asking(minerAddress(challenge.miner))),
+		isStopped: isUnusuallyLate || (epoch >= challenge.open + caller.askEpochs && hasStalled(progress)),
+	};
+}
+
+/** The caller proves without the mesh, so nothing shows whether its proof or its message has failed. */
+function provenElsewhere(progress: Progress, all: readonly Unproven[]): Finding {
+	const { caller, challenge, epoch, epochMs, isUnusuallyLate } = progress;
+	const proofs = all.length === 1 ? 'the proof' : `${all.length} proofs`;
+	const deadline = `deadline ${challenge.deadline} of ${minerAddress(challenge.miner)}`;
+	const timeLeft = coarseDuration((challenge.close - epoch) * epochMs);
+	const comparison = isUnusuallyLate ? ' Its recent proofs had landed well before this time.' : '';
+	const advice = 'Check that it runs and that its full node is in sync, and fix any error in its log.';
+	return {
+		title: `${caller.name} is late with a proof`,
+		reason: `${caller.name} has not sent ${proofs} for ${deadline}, which closes in ${timeLeft}.${comparison}`,
+		advice: withRetry(progress, all, advice, 'sendAgain'),
+		isStopped: false,
 	};
 }
 

@@ -1,5 +1,7 @@
 /** Watches the other system of each miner that is not active. */
+import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../core/api.ts';
+import { expected } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { sendsNothing } from '../../../../domain/mode.ts';
 import type { Chain } from '../../../../ports/chain.ts';
@@ -10,18 +12,21 @@ import { CallerFunds } from './caller-funds.ts';
 import { type CallerSources, CallerWatch } from './caller-watch.ts';
 import { PROGRAMS } from './callers.ts';
 import type { SetupPorts } from './programs/setup.ts';
+import { RecoveryWatch } from './recovery-watch.ts';
 
 /** `chain` is undefined without a full node. Returns `CallerWatch.explain`. */
 export function watchCallers(
 	node: Needs<'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'>,
-	observers: Pick<CallerSources, 'members' | 'history'> & Pick<SetupPorts, 'health' | 'adapters'>,
+	observers: Pick<CallerSources, 'members' | 'history' | 'health'> & Pick<SetupPorts, 'health' | 'adapters'>,
 	chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined,
 ): CallerWatch['explain'] {
 	const { core, roster, tasks } = node;
 	for (const program of Object.values(PROGRAMS)) program.shareSetups?.({ ...node, ...observers });
 	if (chain === undefined) return () => undefined;
 	const sources = { ...node, ...observers, chain: chain.client };
-	const [watch, funds] = [new CallerWatch(sources), new CallerFunds(sources)];
+	const watch = new CallerWatch(sources);
+	const funds = new CallerFunds(sources);
+	const recoveries = new RecoveryWatch(sources);
 	let seen: unknown;
 	// The pause is short, because the core forgets a failed request at once.
 	tasks.onChange('callers', limits.requestCheckMs, () => {
@@ -33,16 +38,21 @@ export function watchCallers(
 			);
 		const isActive = (view: ChainView | undefined): boolean =>
 			view !== undefined && (view.mode?.mode ?? 'active') === 'active';
-		watch.update(
-			views,
-			miners.filter((miner) => !isActive(core.chainView(miner))),
-		);
+		const notActive = miners.filter((miner) => !isActive(core.chainView(miner)));
+		watch.update(views, notActive);
 		const { head } = chain.follower;
 		if (head === undefined || head === seen) return;
 		seen = head;
 		const dependent = views.filter(({ mode }) => sendsNothing(mode?.mode));
 		void tasks.run('callers/mpool', () => watch.readMpool(views, head));
 		void tasks.run('callers/funds', () => funds.update(dependent, head.key));
+		recoveries.updateAlarms(notActive);
+		for (const { miner } of views) {
+			void tasks.run(`callers/recoveries/${minerAddress(miner)}`, async (signal) => {
+				// A failed read keeps the last finding. The full node has its own alarms.
+				await recoveries.check(miner, signal).catch(expected);
+			});
+		}
 	});
 	return (work) => watch.explain(work);
 }

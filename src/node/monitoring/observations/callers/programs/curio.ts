@@ -34,6 +34,9 @@ export const curio: Program = {
 	asking: (miner) =>
 		`Check that a Curio machine has EnableWindowPost for ${miner}, that its full node is in sync, and that its [Cuzk] Address names this mesh. Its log shows the error under \`generating window PoSt failed\`.`,
 	sending: "Fix the error of Curio's WdPostSubmit or SendMessage task, such as a low balance.",
+	// It has no command for this. The row outlives its task, and prevents another (recover_task.go, `addTaskToDB`).
+	recovering: ({ miner, periodStart, deadline }) =>
+		`This statement in its database makes Curio check and declare the sectors again: \`DELETE FROM curio.wdpost_recovery_tasks WHERE sp_id = ${miner} AND proving_period_start = ${periodStart} AND deadline_index = ${deadline};\``,
 	requestAgain: (challenge, partitions) =>
 		`If Curio has given up, this statement in its database makes it ask again: ${deleteTasks(challenge, partitions)}`,
 	sendAgain: (challenge, partitions) =>

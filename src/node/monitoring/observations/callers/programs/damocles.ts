@@ -45,6 +45,9 @@ export const damocles: Program = {
 		'Look for `poster` errors in the log of damocles-manager. Check the message in sophon-messager, and the balance of its sender.',
 	// sophon-messager keeps the messages, and their keys are not in the full node.
 	replacing: 'Raise its fee, and that of any earlier message, with `sophon-messager msg replace`.',
+	// `utilSealerProvingRecoverFaultsCmd` in its CLI
+	recovering: ({ miner, deadline }) =>
+		`Run \`damocles-manager util sealer proving recover-faults --miner f0${miner} --deadline ${deadline}\`. It declares every faulty sector of the deadline.`,
 	requestAgain: () => RESTART,
 	sendAgain: () => RESTART,
 };

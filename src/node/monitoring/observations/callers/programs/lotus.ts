@@ -33,6 +33,11 @@ export const lotus: Program = {
 	revealing: 'Add its repo to lotus_worker.repos',
 	asking: () =>
 		'Check that lotus-miner runs without DisableWindowPoSt, that its full node is in sync, and that `lotus-miner proving workers` shows the mesh as enabled. It also requests nothing if it can read none of the sectors.',
+	// The command takes single sector numbers (cli/miner/proving.go:295). `faults` prints deadline, partition and sector.
+	recovering: ({ deadline, sectors }) =>
+		sectors === null
+			? `Run \`lotus-miner proving recover-faults $(lotus-miner proving faults | awk '$1 == ${deadline} {print $3}')\`. It declares every faulty sector of the deadline.`
+			: `Run \`lotus-miner proving recover-faults ${sectors.join(' ')}\`.`,
 	sending:
 		'Look for `wdpost` errors in the log of lotus-miner. Check its balances with `lotus-miner actor control list`.',
 	// Such a partition counts as done (wdpost_run.go:393,503).

@@ -1,6 +1,7 @@
 /** What monitoring needs to know about a miner program. docs/programs.md lists the ways in which each one gives up. */
 import type { Diagnosis } from '../../../../../domain/alarms.ts';
 import type { Prices } from '../../../../../domain/fees.ts';
+import type { ActorId } from '../../../../../domain/ids.ts';
 import type { Challenge } from '../../../../../domain/work.ts';
 import type { ProgramSetup, SetupPorts } from './setup.ts';
 
@@ -50,6 +51,18 @@ export interface Program {
 	requestAgain?(challenge: Challenge, partitions: readonly number[]): string;
 	/** What makes it send their finished proofs again. Absent if it keeps trying. */
 	sendAgain?(challenge: Challenge, partitions: readonly number[]): string;
+	/** What makes it declare these sectors recovered, after its own attempt and before the cutoff. */
+	recovering?(recovery: Recovery): string;
+}
+
+/** The healthy faulty sectors of a coming deadline. */
+export interface Recovery {
+	readonly miner: ActorId;
+	/** The start of the proving period in which the deadline opens next. */
+	readonly periodStart: number;
+	readonly deadline: number;
+	/** Null if they are too many to list. */
+	readonly sectors: readonly number[] | null;
 }
 
 export interface Account {

@@ -1,0 +1,69 @@
+/** Decides when a proof of the miner software is late, from the times at which its earlier proofs landed. */
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import type { ChallengeView } from '../../../../core/api.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { History } from '../history/history.ts';
+import { rowKey } from '../history/row.ts';
+import type { MinerState } from '../sectors/api.ts';
+
+/** The comparison uses at most this many deadlines, from at most this many proving periods. */
+const RECENT_DEADLINES = 48;
+const RECENT_PERIODS = 7;
+/** Fewer deadlines than this are no history. */
+const LEAST_DEADLINES = 3;
+/** Among this many deadlines the slowest is ignored, so that one outage does not delay the page for the next. */
+const OUTLIER_DEADLINES = 10;
+/** A proof is clearly late this long after the usual time. */
+const LATE_EPOCHS = 10;
+/** A miner that always lands near the close gets only this long, because a rescue needs the remaining time. */
+const SLOW_MINER_LATE_EPOCHS = 4;
+/** A smaller deadline is proven sooner. It is comparable if it had this share of the open deadline's sectors. */
+const SIMILAR_SHARE = 0.9;
+
+/** A past deadline that the miner software proved. */
+export interface Landing {
+	readonly deadline: number;
+	/** The epochs that were left when its last proof landed. */
+	readonly marginEpochs: number;
+}
+
+/** The recent deadlines that were about as large as the open one, or larger. The newest comes first. */
+export function recentLandings(
+	history: Pick<History, 'get'>,
+	{ current, deadlines }: MinerState,
+	{ challenge, due }: ChallengeView,
+): readonly Landing[] {
+	const miner = minerAddress(challenge.miner);
+	const dueSectors = due.reduce((sum, { sectorCount }) => sum + sectorCount, 0);
+	const searched = RECENT_PERIODS * deadlines.length;
+	const landings: Landing[] = [];
+	for (let back = 1; back <= searched && landings.length < RECENT_DEADLINES; back++) {
+		const deadline = (challenge.deadline + searched - back) % deadlines.length;
+		const close = challenge.close - back * current.challengeWindow;
+		const rows = (deadlines[deadline]?.partitions ?? [])
+			.flatMap((_, partition) => history.get(rowKey({ work: '', kind: 'post', miner, close, partition })) ?? [])
+			.filter(({ outcome, marginEpochs }) => outcome === 'posted' && marginEpochs !== null);
+		const sectors = rows.reduce((sum, row) => sum + row.sectors, 0);
+		if (rows.length < due.length || sectors < SIMILAR_SHARE * dueSectors) continue;
+		landings.push({ deadline, marginEpochs: Math.min(...rows.flatMap((row) => row.marginEpochs ?? [])) });
+	}
+	return landings;
+}
+
+/**
+ * The number of epochs before the close from which a missing proof of `deadline` is late. A miner that usually lands
+ * with 54 epochs left is late with 44 left, and one that always lands with 15 left is late with 11 left.
+ */
+export function lateEpochsLeft(landings: readonly Landing[], deadline: number): number {
+	if (landings.length < LEAST_DEADLINES) return limits.atRiskEpochs;
+	const slowestFirst = landings.map(({ marginEpochs }) => marginEpochs).sort((a, b) => a - b);
+	const slowest = slowestFirst[landings.length < OUTLIER_DEADLINES ? 0 : 1] as number;
+	// One deadline can be slow every day, for example because its sectors are on a slow disk.
+	const lastTime = landings.find((landing) => landing.deadline === deadline)?.marginEpochs ?? slowest;
+	const usual = Math.min(slowest, lastTime);
+	// A later page leaves less time for a rescue. So most deadlines must have been slow, and not only a few.
+	const median = slowestFirst[Math.floor(landings.length / 2)] as number;
+	const isAlwaysSlow = median - SLOW_MINER_LATE_EPOCHS < limits.atRiskEpochs;
+	if (isAlwaysSlow) return Math.max(usual - SLOW_MINER_LATE_EPOCHS, limits.marginEpochs);
+	return Math.max(usual - LATE_EPOCHS, limits.atRiskEpochs);
+}
