@@ -275,7 +275,7 @@ test('no request is expected from a system that has no adapter', async () => {
 	await world.skipTo(dueOf(world).open + 20);
 	await expectNone(world);
 	const { text } = await expectNext(world, 'critical deadline-at-risk');
-	assert.match(text, /has not landed partitions 0, 1, which it proves without the mesh/);
+	assert.match(text, /has not sent 2 proofs for deadline 5 of f01000/);
 });
 
 test('a proof that the caller does not send is blamed on that step, also after a restart of the node', async () => {

@@ -306,6 +306,8 @@ export function judgeAftermath(plan: Plan, { verdicts, notifications, lostPower 
 	const mayStay = (one: Notification): boolean =>
 		(lingers && !isCritical(one)) ||
 		one.code === 'block-lost' ||
+		// Only a later deadline can show that the miner software proves again, and a seed does not wait for one.
+		one.code === 'standby-sending' ||
 		(LOSS_CODES.includes(one.code) && lostPower.some((miner) => JSON.stringify(one).includes(miner))) ||
 		(old !== undefined &&
 			(names({ ...one, text: headline(one), consequences: [] }, old) || one.epoch < faults[0].epoch));
