@@ -13,11 +13,14 @@ import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roste
 import {
 	type Draft,
 	draftConfig,
+	lacksCurioLayer,
 	MAX_SLOTS,
+	SAVE_LAYER,
 	type SurveyFlags,
 	surveyChain,
 	surveyMachine,
 	surveyMiner,
+	surveySoftware,
 } from '../../node/entry/setup.ts';
 import { safeJson } from '../../text/safe-text.ts';
 import { EXIT, usageError } from '../exit.ts';
@@ -42,6 +45,8 @@ interface Setup extends Draft {
 
 /** The temporary node does not use these choices of `init`. */
 const UNUSED = ['senders', 'roles', 'wallet', 'listen'];
+const FULL_NODE_ADVICE =
+	'Run it as the user of your miner software, or name its repo with --from. For Curio, run `curio config get base > base.toml` and add --from base.toml. Or pass --full-node with the output of `lotus auth api-info --perm read`.';
 
 export async function evaluate(options: EvaluateOptions): Promise<void> {
 	const signal = interruption();
@@ -52,7 +57,7 @@ export async function evaluate(options: EvaluateOptions): Promise<void> {
 	const steps = await runOn(await createWatchingHome(path, setup.roster), setup, signal);
 	const ok = !signal.aborted && steps.every(({ status }) => status !== 'failed');
 	const { roster, chosen, notes } = setup;
-	const next = nextCommand(options, ok, steps);
+	const next = nextCommand(options, steps);
 	const result = { ok, version: programVersion(), network: roster.network, chosen, notes, steps, next };
 	const shared: Evaluation = JSON.parse(safeJson(JSON.stringify(result)));
 	printResult(options.json, shared, () => renderEvaluation(shared));
@@ -75,14 +80,18 @@ async function findSetup(options: EvaluateOptions, file: string): Promise<Setup>
 	const survey = await surveyMachine(options, process.env, file);
 	const { findings } = survey;
 	await surveyMiner(survey);
+	// Without the layer, the steps would see only this machine's disks, and fail a healthy cluster.
+	if (lacksCurioLayer(survey) && (findings.get('miners') ?? options.storage) === undefined)
+		throw usageError('evaluate found Curio, which keeps its miners and full nodes in its database', SAVE_LAYER);
 	if (findings.get('fullNodes') === undefined) {
 		throw usageError(
 			['evaluate found no full node', ...findings.notes].join('\n  '),
-			'Run it as the user of your miner software, or pass --full-node with the output of `lotus auth api-info --perm read`.',
+			lacksCurioLayer(survey) ? SAVE_LAYER : FULL_NODE_ADVICE,
 		);
 	}
 	await surveyChain(survey);
 	const miners = minersOf(survey, 'evaluate').toSorted((a, b) => a.miner - b.miner);
+	await surveySoftware(survey);
 	const hasStorage = (findings.get('storage') ?? findings.get('proxies')) !== undefined;
 	const roles: Role[] = hasStorage ? ['chain', 'storage', 'prover'] : ['chain', 'prover'];
 	const draft = await draftConfig(survey, { file, roles, miners, isGuest: true });

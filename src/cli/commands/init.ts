@@ -19,11 +19,14 @@ import {
 	attachmentFor,
 	draftConfig,
 	isBesideMiner,
+	lacksCurioLayer,
 	MAX_SLOTS,
+	SAVE_LAYER,
 	type Survey,
 	surveyChain,
 	surveyMachine,
 	surveyMiner,
+	surveySoftware,
 } from '../../node/entry/setup.ts';
 import { usageError } from '../exit.ts';
 import { homeFlag } from '../home-flag.ts';
@@ -58,6 +61,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 	await surveyChain(survey);
 	const attachment = attach && (await attachmentFor(attach, survey, root));
 	const miners = minersOf(survey);
+	await surveySoftware(survey);
 	const network = survey.findings.get('network') ?? 'mainnet';
 	const isGuest =
 		attach === undefined && !miners.some(hasSender) && !('prover' in survey.shared) && isBesideMiner(survey);
@@ -168,16 +172,15 @@ function mustFetch(config: Config): boolean {
 }
 
 /** Throws `usage` without a miner, or if the senders do not match the miners. */
-export function minersOf(
-	{ findings, flags: { sender = [], wallet, attach } }: Survey,
-	command = 'init',
-): RosterMiner[] {
+export function minersOf(survey: Survey, command = 'init'): RosterMiner[] {
+	const { findings } = survey;
+	const { sender = [], wallet } = survey.flags;
 	const miner = findings.get('miners') ?? [];
 	if (miner.length === 0) {
 		throw usageError(
 			[`${command} found no miner`, ...findings.notes].join('\n  '),
-			attach === 'curio'
-				? 'Run `curio config get base > base.toml` and pass --from base.toml, or pass --miner.'
+			lacksCurioLayer(survey)
+				? SAVE_LAYER
 				: `Pass --miner, set MINER_API_INFO, or pass --from with a config, a storage path or a list. Example: poster-node ${command} --miner f01000`,
 		);
 	}

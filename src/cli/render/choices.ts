@@ -37,11 +37,18 @@ export function choicesOf(roster: Roster, config: Config, findings: Findings): C
 			: ['test parameters', proofs.testParameters],
 		['listen', network.listen],
 		['shared config', config.extends],
+		['miner software', config.minerSoftware?.map(softwareText)],
 	];
 	return rows.flatMap(([setting, value, fact]) => {
 		const source = fact === undefined ? null : findings.origin(fact);
 		return value === undefined ? [] : { setting, value: safeText([value].flat().join(', ')), source };
 	});
+}
+
+function softwareText({ program, api }: NonNullable<Config['minerSoftware']>[number]): string {
+	const [first] = api;
+	if (api.length > 1) return `${program} on ${api.length} machines`;
+	return typeof first === 'object' ? `${program} at ${parseApiInfo(first.url, 'v0').label}` : program;
 }
 
 export function renderChoices(choices: readonly Choice[], notes: readonly string[]): string {

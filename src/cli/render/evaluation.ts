@@ -41,9 +41,8 @@ export function renderEvaluation({ ok, steps, next }: Evaluation): string {
 			groupLines(steps.filter((one) => one.step === step && one.status === status)),
 		),
 	]);
-	const purpose = canWatch(ok, steps)
-		? 'create a node that only watches (docs/watch.md)'
-		: 'follow the advice, and repeat';
+	const watch = `${ok ? '' : 'follow the advice above, and '}create a node that only watches (docs/watch.md)`;
+	const purpose = canWatch(steps) ? watch : 'follow the advice, and repeat';
 	const hint = next.includes(API_INFO) ? [`Replace ${API_INFO} with the value that you passed.`] : [];
 	return ['', ...answers, '', `Nothing was sent or changed. Next, ${purpose}:`, `  ${next}`, ...hint].join('\n');
 }
@@ -83,13 +82,13 @@ function together(equal: readonly StepResult[]): StepResult {
 	return { ...(equal[0] as StepResult), miner: minersText(equal.flatMap(({ miner }) => miner ?? [])) || null };
 }
 
-/** Watching needs the sectors, but no proof. */
-function canWatch(ok: boolean, steps: readonly StepResult[]): boolean {
-	return ok && steps.some(({ step, status }) => step === 'read' && status === 'passed');
+/** A node can watch once it finds sectors. A failed step is no obstacle: a miner that has lost a sector needs it most. */
+function canWatch(steps: readonly StepResult[]): boolean {
+	return steps.some(({ step, facts }) => step === 'sectors' && Number(facts?.['found']) > 0);
 }
 
 /** Repeats the flags of this run, without a token or an API key. */
-export function nextCommand(flags: SurveyFlags, ok: boolean, steps: readonly StepResult[]): string {
+export function nextCommand(flags: SurveyFlags, steps: readonly StepResult[]): string {
 	const { gpus, slots, epoch } = flags;
 	const setup = {
 		from: flags.from,
@@ -105,9 +104,7 @@ export function nextCommand(flags: SurveyFlags, ok: boolean, steps: readonly Ste
 		epoch: epoch && `${epoch}ms`,
 	};
 	const cards = typeof gpus === 'object' ? (gpus.length === 0 ? 'none' : `device=${gpus.join()}`) : gpus;
-	const [command, own] = canWatch(ok, steps)
-		? ['init', { roles: 'chain,storage' }]
-		: ['evaluate', { gpus: cards, slots }];
+	const [command, own] = canWatch(steps) ? ['init', { roles: 'chain,storage' }] : ['evaluate', { gpus: cards, slots }];
 	const words = Object.entries({ ...own, ...setup }).flatMap(([name, values]) =>
 		[values ?? []].flat().flatMap((value) => [`--${name}`, String(value)]),
 	);

@@ -33,7 +33,7 @@ export async function isOnlyForSealing(rpc: RpcClient, id: string, signal: Abort
 }
 
 export class RemoteIndex {
-	/** By the id of a storage path: the sectors of which it has a file. Only for the miner that `refresh` names. */
+	/** By the id of a storage path: the sectors of which it has a file. Only for the miners that `refresh` names. */
 	stores: ReadonlyMap<string, Bitfield> = new Map();
 	#miners = new Map<number, Pages>();
 	#holdings = new Map<number, Map<number, Bitfield>>();
@@ -68,7 +68,7 @@ export class RemoteIndex {
 		rpc: RpcClient,
 		signal: AbortSignal,
 		nextTurn: () => Promise<void> = setImmediate,
-		storesOf?: ActorId,
+		...storesOf: readonly ActorId[]
 	): Promise<void> {
 		const text = await rpc.send('StorageList', [], signal, limits.proxyListBytes);
 		const { miners, stores } = await parseEntries(text, this.#ignored, nextTurn, storesOf);
@@ -97,7 +97,7 @@ async function parseEntries(
 	text: string,
 	ignored: readonly string[],
 	nextTurn: () => Promise<void>,
-	storesOf: ActorId | undefined,
+	storesOf: readonly number[],
 ): Promise<{ miners: Map<number, Pages>; stores: readonly Store[] }> {
 	const miners = new Map<number, Pages>();
 	const stores: Store[] = [];
@@ -112,7 +112,7 @@ async function parseEntries(
 		}
 		const { Miner: miner, Number: sector, SectorFileType: files } = ENTRY.parse(JSON.parse(token));
 		if ((files & PROVING_FILES) === 0) continue;
-		if (miner === storesOf) stores.at(-1)?.sectors.push(sector);
+		if (storesOf.includes(miner)) stores.at(-1)?.sectors.push(sector);
 		if (isIgnored) continue;
 		const entries = mapAt(mapAt(miners, miner), Math.floor(sector / PAGE_SECTORS));
 		entries.set(sector, (entries.get(sector) ?? stores.length << FILE_BITS) | (files & PROVING_FILES));

@@ -1,10 +1,19 @@
 /** Discovers a machine's setup, and joins a mesh. */
 
 export { attachmentFor } from '../setup/discovery/attach.ts';
+export { SAVE_LAYER } from '../setup/discovery/curio-cluster.ts';
 export { type Draft, draftConfig } from '../setup/discovery/draft.ts';
 export type { Facts, Findings } from '../setup/discovery/findings.ts';
 export { isBesideMiner } from '../setup/discovery/guest.ts';
-export { type Survey, type SurveyFlags, surveyChain, surveyMachine, surveyMiner } from '../setup/discovery/survey.ts';
+export { surveySoftware } from '../setup/discovery/software.ts';
+export {
+	lacksCurioLayer,
+	type Survey,
+	type SurveyFlags,
+	surveyChain,
+	surveyMachine,
+	surveyMiner,
+} from '../setup/discovery/survey.ts';
 export { tokenNotes } from '../setup/discovery/token-notes.ts';
 export { readInviteArgument } from '../setup/join/invite-argument.ts';
 export { MAX_SLOTS } from '../setup/join/messages.ts';

@@ -3,6 +3,7 @@ import { parse } from 'node:path';
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { minersText } from '../../../text/lists.ts';
+import { registerSecret } from '../../../text/safe-text.ts';
 import { apiInfo, miner } from '../../base/config/fields.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { type Findings, feeLimit, type Source } from './findings.ts';
@@ -28,7 +29,7 @@ type Addresses = z.infer<typeof Addresses>;
 const Layer = z.object({
 	// Early layers have one table instead of a list.
 	addresses: z.preprocess((value) => [value].flat(), z.array(Addresses)).optional(),
-	apis: z.object({ chainapiinfo: z.array(apiInfo).optional() }).optional(),
+	apis: z.object({ chainapiinfo: z.array(apiInfo).optional(), storagerpcsecret: z.string().optional() }).optional(),
 	fees: z.object({ maxwindowpostgasfee: feeLimit.optional(), maximizefeecap: z.boolean().optional() }).optional(),
 });
 
@@ -67,11 +68,14 @@ export function readCurioLayers(files: readonly ForeignFile[], findings: Finding
 		layers.map(pick).findLast((value) => value !== undefined);
 	const maxFee = last(({ fees }) => fees?.maxwindowpostgasfee);
 	const addresses = entries.flatMap(addressSettings);
+	const fullNodes = last(({ apis }) => apis?.chainapiinfo)?.map((url) => ({ url }));
 	return {
 		origin: ordered.map(({ file }) => file).join(', '),
 		kind: 'curio',
 		miners: [...miners],
-		fullNodes: last(({ apis }) => apis?.chainapiinfo)?.map((url) => ({ url })),
+		fullNodes,
+		software: { program: 'curio', miners: [...miners], fullNodes },
+		curioSecret: decodeSecret(last(({ apis }) => apis?.storagerpcsecret)),
 		maxFee,
 		curio: compact({
 			// Layers that name no miner lack the base layer, which may set another limit.
@@ -80,6 +84,14 @@ export function readCurioLayers(files: readonly ForeignFile[], findings: Finding
 			addresses: addresses.length > 0 ? addresses : undefined,
 		}),
 	};
+}
+
+/** An operator may have blanked the secret out. The layer's other values are still of use then. */
+function decodeSecret(text = ''): Uint8Array | undefined {
+	const secret = z.base64().safeParse(text.trim()).data;
+	if (!secret) return undefined;
+	registerSecret(secret);
+	return Buffer.from(secret, 'base64');
 }
 
 /** Empty for an entry that has only Curio's defaults. */

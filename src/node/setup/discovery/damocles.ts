@@ -1,5 +1,5 @@
 /** Reads a Damocles manager's sector-manager.cfg and ext-prover.cfg (damocles `modules/config.go`, `pkg/extproc/config.go`). */
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { z } from 'zod';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
@@ -64,11 +64,14 @@ export async function readDamoclesManager(foreign: ForeignFile, findings: Findin
 		);
 	}
 	const stores = common && (await findings.storageFile('the storage paths', () => damoclesPaths(file)));
+	// An entry whose Actor is commented out has the id 0.
+	const own = { miners: miners.flatMap(({ actor }) => actor || []), fullNodes: common?.api && fullNodes(common.api) };
+	// A config from standard input or a pipe cannot be read again.
+	const isFile = statSync(file, { throwIfNoEntry: false })?.isFile();
 	return {
 		origin: file,
-		fullNodes: common?.api && fullNodes(common.api),
-		// An entry whose Actor is commented out has the id 0.
-		miners: miners.flatMap(({ actor }) => actor || []),
+		...own,
+		software: own.miners.length > 0 ? { program: 'damocles', ...own, ...(isFile && { configFile: file }) } : undefined,
 		storage: stores && { section: { damocles_config: file }, paths: stores },
 		prover: proverOf(wdpost, dirname(file)),
 		winning: winpost.length > 0 ? {} : undefined,

@@ -15,6 +15,7 @@ import { fitGpus } from './gpu-fit.ts';
 import { RESERVE_SLOT } from './gpus.ts';
 import { guestLayer, guestNote } from './guest.ts';
 import { chainSection, compact, flagLayer, walletNotes } from './machine-flags.ts';
+import { procFolder } from './programs.ts';
 import { STORAGE_ADVICE } from './sources.ts';
 import type { Survey } from './survey.ts';
 
@@ -39,7 +40,7 @@ export interface DraftOptions {
 	readonly isGuest?: boolean;
 	/** @default this machine */
 	readonly machine?: Machine;
-	/** @default '/proc' */
+	/** @default the mounted proc filesystem */
 	readonly proc?: string;
 }
 
@@ -53,7 +54,7 @@ export interface Draft {
 /** Rejects `usage` if a role lacks its means, and otherwise like `loadConfig`. */
 export async function draftConfig(
 	survey: Survey,
-	{ file, roles, miners, defaults = {}, isGuest = false, machine, proc = '/proc' }: DraftOptions,
+	{ file, roles, miners, defaults = {}, isGuest = false, machine, proc = procFolder(survey.env) }: DraftOptions,
 ): Promise<Draft> {
 	const { flags, shared, env, findings } = survey;
 	if (findings.get('storage') === undefined && (roles?.includes('storage') ?? true))
@@ -104,12 +105,12 @@ export async function draftConfig(
 /** Where the new config does less than the operator may expect from the other system's. */
 function limitNotes(
 	{ findings }: Survey,
-	{ prover, submitter, curio, lotusWorker }: Config,
+	{ prover, submitter, curio, lotusWorker, minerSoftware }: Config,
 	miners: readonly RosterMiner[],
 ): string[] {
 	const notes: string[] = [];
 	const fee = findings.get('maxFee');
-	if (fee !== undefined && (submitter ?? curio ?? lotusWorker) === undefined) {
+	if (fee !== undefined && (submitter ?? curio ?? lotusWorker ?? minerSoftware) === undefined) {
 		notes.push(
 			`MaxWindowPoStGasFee (${fee}) is not taken, because this node sends nothing. A submitter has submitter.max_fee_fil instead.`,
 		);
@@ -143,7 +144,7 @@ async function foundLayer(
 	const storage = proxy === undefined ? local : { ...local, proxy };
 	if (proxy !== undefined) {
 		notes.push(
-			'lotus-miner has sectors outside the storage paths of this machine. They are read through Lotus, with storage.proxy (docs/adapters.md#proxy-storage).',
+			`Some sectors are outside the storage paths of this machine. They are read through ${findings.origin('proxies')}, with storage.proxy (docs/adapters.md#proxy-storage).`,
 		);
 	}
 	const { slots = [], external: wanted = [] } = findings.get('prover') ?? {};
@@ -167,6 +168,7 @@ async function foundLayer(
 		network: { listen: flags.listen ?? (flags.discover === false ? undefined : await freeListenAddress()) },
 		chain,
 		storage,
+		miner_software: findings.get('records'),
 		prover: proves && {
 			slots: slots.length === 0 ? cpuSlots : [...slots, ...reserve],
 			...(external.length > 0 && { external }),

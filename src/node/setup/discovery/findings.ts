@@ -1,4 +1,5 @@
 /** What one source, such as a Lotus repo or an environment variable, says about this machine. */
+import type { Caller } from '../../../compat/adapter-list.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { SectorSizeName } from '../../../domain/parameters.ts';
@@ -18,6 +19,18 @@ export interface Endpoint {
 	readonly tokenFile?: string | undefined;
 }
 
+/** What is known so far of one lotus-miner, Curio cluster or damocles-manager. */
+export interface Software {
+	readonly program: Caller;
+	readonly miners?: readonly ActorId[] | undefined;
+	readonly api?: readonly Endpoint[] | undefined;
+	/** The full nodes that the program itself uses. */
+	readonly fullNodes?: readonly Endpoint[] | undefined;
+	readonly repo?: string;
+	readonly configFile?: string;
+	readonly isRunning?: boolean;
+}
+
 export interface Facts {
 	readonly network: string;
 	readonly miners: readonly ActorId[];
@@ -26,15 +39,20 @@ export interface Facts {
 	readonly minerApis: readonly Endpoint[];
 	/** The [storage] section, and the directories that it names today. */
 	readonly storage: { readonly section: Table; readonly paths: readonly string[] };
-	/** The API info of each lotus-miner that has sectors outside these directories. */
+	/** The API info of each lotus-miner or Curio that has sectors outside these directories. */
 	readonly proxies: readonly string[];
 	readonly prover: { readonly slots: readonly Table[]; readonly external: readonly Table[] };
 	readonly params: string;
 	readonly maxFee: string;
 	/** The repos of lotus-miner. */
 	readonly repos: readonly string[];
-	/** What the [curio] section copies from Curio's layers. */
+	/** The fees and addresses that the config copies from Curio's layers. */
 	readonly curio: Table;
+	/** Curio's StorageRPCSecret. It only signs tokens, and is never saved. */
+	readonly curioSecret: Uint8Array;
+	readonly software: Software;
+	/** The [[miner_software]] entries. */
+	readonly records: readonly Table[];
 	/** The [winning] section. */
 	readonly winning: Table;
 	/** The ext-prover.cfg of a Damocles manager that has ext-provers. */
@@ -69,6 +87,11 @@ export class Findings {
 
 	get<K extends keyof Facts>(key: K): Facts[K] | undefined {
 		return this.#first(key)?.[key] as Facts[K] | undefined;
+	}
+
+	/** What each source says about one fact. */
+	all<K extends keyof Facts>(key: K): Facts[K][] {
+		return this.#sources.map((source) => source[key]).filter((value) => value !== undefined) as Facts[K][];
 	}
 
 	origin(key: keyof Facts): string {

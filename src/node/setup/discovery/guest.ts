@@ -4,7 +4,7 @@ import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { isLoopback } from '../../../compat/listen.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { toml } from '../../base/config/template.ts';
-import { hasMinerRepo } from './sources.ts';
+import { hasMinerRepo } from './repos.ts';
 import type { Survey } from './survey.ts';
 
 const LOWEST_PRIORITY = 19;

@@ -54,6 +54,7 @@ export async function readLotusRepo(
 			origin: repo,
 			kind: isMiner ? 'lotus-miner' : undefined,
 			repos: isMiner ? [repo] : undefined,
+			software: isMiner ? { program: 'lotus', repo, api: endpoint && [endpoint] } : undefined,
 			minerApis: endpoint && [endpoint],
 			maxFee: config.fees?.maxwindowpostgasfee,
 		};

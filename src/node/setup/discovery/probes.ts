@@ -121,6 +121,12 @@ export function refusesAdminToken(endpoint: Endpoint, findings: Findings): Promi
 	});
 }
 
+/** Rejects with `chain-…`. */
+export async function askMinerId(endpoint: Endpoint): Promise<ActorId> {
+	const call = await connectMiner(endpoint);
+	return parseMiner(await call('ActorAddress', [], (result) => readString(result, 'miner address')));
+}
+
 /** The methods are those of lotus `api/api_storage.go`. Only StorageLocal needs an admin token. */
 export async function askMiner(endpoint: Endpoint, findings: Findings, needsPaths: boolean): Promise<Source> {
 	const call = await connectMiner(endpoint);

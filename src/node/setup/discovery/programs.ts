@@ -1,20 +1,34 @@
-/** Finds the running processes of lotus-miner, lotus-worker, Curio and Damocles. */
-import { readdir, readFile } from 'node:fs/promises';
+/** Finds the running processes of lotus-miner, lotus-worker, Curio and Damocles, and how they were started. */
+import { readdir, readFile, readlink } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
 import { existingPaths } from '../../../adapters/native/probe-storage.ts';
 import type { Source } from './findings.ts';
 
 /** Linux keeps 15 characters of a program's name. */
 const PROGRAMS = /^(lotus-miner|lotus-worker|curio|damocles-worker|damocles-manage)/;
-/** Other variables may hold secrets. */
-const VARIABLES =
-	/^(TMPDIR|CUDA_VISIBLE_DEVICES|BELLMAN_NO_GPU|BELLPERSON_GPUS_PER_LOCK|FIL_PROOFS_PARAMETER_CACHE)=(.*)$/s;
 
+export type ProcessName = 'lotus-miner' | 'lotus-worker' | 'curio' | 'damocles-manage';
+
+/** Its arguments and variables can hold secrets, such as the password of Curio's database. Never print them. */
 export interface MinerProcess {
 	readonly pid: number;
 	readonly program: string;
+	readonly args: readonly string[];
 	/** Undefined if this user cannot read it. */
 	readonly env: NodeJS.ProcessEnv | undefined;
+	/** The working directory. Undefined if this user cannot read it. */
+	readonly cwd: string | undefined;
+}
+
+/** The names under which a program takes one setting. A flag wins over a variable. */
+export interface SettingNames {
+	readonly flags: readonly string[];
+	readonly variables: readonly string[];
+}
+
+/** Where the proc filesystem is mounted. */
+export function procFolder(env: NodeJS.ProcessEnv): string {
+	return env['POSTER_PROC'] || '/proc';
 }
 
 /** `proc` is the proc filesystem, which may hide the processes of other users. `known` adds program names by pid. */
@@ -25,16 +39,35 @@ export async function minerProcesses(
 	const pids = (await readdir(proc).catch(() => [])).map(Number).filter(Number.isInteger);
 	const found: MinerProcess[] = [];
 	for (const pid of new Set([...known.keys(), ...pids])) {
+		const folder = join(proc, String(pid));
 		const read = (name: string): Promise<string | undefined> =>
-			readFile(join(proc, String(pid), name), 'utf8').catch(() => undefined);
+			readFile(join(folder, name), 'utf8').catch(() => undefined);
 		const program = [known.get(pid), (await read('comm'))?.trim()].find((name) => PROGRAMS.test(name ?? ''));
 		if (program === undefined) continue;
-		const matches = (await read('environ'))?.split('\0').map((line) => VARIABLES.exec(line));
-		const env =
-			matches && Object.fromEntries(matches.flatMap((match) => (match ? [[String(match[1]), match[2]] as const] : [])));
-		found.push({ pid, program, env });
+		const args = (await read('cmdline'))?.split('\0').slice(1) ?? [];
+		const environ = await read('environ');
+		const cwd = await readlink(join(folder, 'cwd')).catch(() => undefined);
+		found.push({ pid, program, args, env: environ === undefined ? undefined : parseEnviron(environ), cwd });
 	}
 	return found;
+}
+
+function parseEnviron(text: string): NodeJS.ProcessEnv {
+	return Object.fromEntries(text.matchAll(/([^\0=]+)=([^\0]*)/g).map(([, name, value]) => [name, value]));
+}
+
+/** Each of these programs serves with its `run` command. Other processes of the same name are clients or helpers. */
+export function serversOf(processes: readonly MinerProcess[], name: ProcessName): MinerProcess[] {
+	return processes.filter(({ program, args }) => program.startsWith(name) && args.includes('run'));
+}
+
+/** Go takes a flag with one dash or two, and its value after `=` or as the next argument. */
+export function settingOf({ args, env }: MinerProcess, { flags, variables }: SettingNames): string | undefined {
+	for (const [index, arg] of args.entries()) {
+		const [, name = '', value = args[index + 1]] = /^--?([\w-]+)(?:=(.*))?$/s.exec(arg) ?? [];
+		if (flags.includes(name)) return value;
+	}
+	return variables.map((name) => env?.[name]).find(Boolean);
 }
 
 /** The parameter directories that the programs' units set. A worker may have only the parameters for sealing. */

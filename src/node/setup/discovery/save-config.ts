@@ -10,27 +10,19 @@ const MODE = 0o600;
 
 /** Moves each token into a file of its own, which the node reloads when the token is replaced. */
 export async function saveConfig(file: string, layer: Table): Promise<void> {
-	const { chain, storage, lotus_worker: worker } = layer;
-	const tokens = new Map<string, string>();
-	const extract = (entry: Table, name: string, version?: 'v0'): Table => {
-		if (typeof entry['url'] !== 'string') return entry;
-		const { href, token } = parseApiInfo(entry['url'], version);
-		if (token === undefined || entry['token_file'] !== undefined) return { ...entry, url: href };
-		tokens.set(name, token);
-		return { ...entry, url: href, token_file: name };
-	};
-	// Several options can name one lotus-miner, whose token is then renewed in one file.
-	const miners = new Set<string>();
+	const { chain, storage, lotus_worker: worker, miner_software: records } = layer;
+	const tokens = new TokenFiles();
+	const ofFullNode = (entry: Table): Table => tokens.extract(entry, 'chain-token', 'v1');
 	const ofMiner = (given: unknown): unknown => {
 		if (Array.isArray(given)) return given.map((url: unknown) => ofMiner({ url }));
-		if (!isTable(given)) return given;
-		const { href } = parseApiInfo(String(given['url']), 'v0');
-		return extract(given, numbered('miner-token', [...miners.add(href)].indexOf(href)), 'v0');
+		return isTable(given) ? tokens.extract(given, 'miner-token', 'v0') : given;
 	};
-	const [first, ...fallback] = (isTable(chain) ? [chain, chain['fallback']] : [])
-		.flat()
-		.filter(isTable)
-		.map((entry, index) => extract(entry, numbered('chain-token', index)));
+	const ofRecord = (record: Table): Table => ({
+		...record,
+		api: tablesIn(record['api']).map((entry) => tokens.extract(entry, 'miner-read-token', 'v0')),
+		full_nodes: tablesIn(record['full_nodes']).map(ofFullNode),
+	});
+	const [first, ...fallback] = (isTable(chain) ? [chain, ...tablesIn(chain['fallback'])] : []).map(ofFullNode);
 	const text = configText({
 		...layer,
 		...(first && { chain: { ...first, ...(fallback.length > 0 && { fallback }) } }),
@@ -38,11 +30,40 @@ export async function saveConfig(file: string, layer: Table): Promise<void> {
 		...(isTable(storage) && {
 			storage: { ...storage, lotus_miner: ofMiner(storage['lotus_miner']), proxy: ofMiner(storage['proxy']) },
 		}),
+		miner_software: tablesIn(records).map(ofRecord),
 	});
-	for (const [name, token] of tokens) await writeFileAtomic(join(dirname(file), name), `${token}\n`, MODE);
+	for (const [name, token] of tokens.byName) await writeFileAtomic(join(dirname(file), name), `${token}\n`, MODE);
 	await writeFileAtomic(file, text, MODE);
 }
 
-function numbered(name: string, index: number): string {
-	return index === 0 ? name : `${name}-${index + 1}`;
+function tablesIn(list: unknown): Table[] {
+	return [list].flat().filter(isTable);
+}
+
+type TokenKind = 'chain-token' | 'miner-token' | 'miner-read-token';
+
+/** Several options can name one server. They share one file, so that its token is renewed in one place. */
+class TokenFiles {
+	readonly byName = new Map<string, string>();
+	/** The servers of each kind, in the order of their files' numbers. */
+	readonly #servers = new Map<TokenKind, Set<string>>();
+
+	/** Returns the entry with a token file in place of the token in its URL. */
+	extract(entry: Table, kind: TokenKind, version: 'v0' | 'v1'): Table {
+		if (typeof entry['url'] !== 'string') return entry;
+		const { href, token } = parseApiInfo(entry['url'], version);
+		// All machines of a Curio cluster take the same read token.
+		const name = this.#nameOf(kind, kind === 'miner-read-token' ? 'cluster' : href);
+		if (token === undefined || entry['token_file'] !== undefined) return { ...entry, url: href };
+		// The mesh's own token for a full node comes first, and the miner software's must not replace it.
+		if (!this.byName.has(name)) this.byName.set(name, token);
+		return { ...entry, url: href, token_file: name };
+	}
+
+	#nameOf(kind: TokenKind, server: string): string {
+		const servers = (this.#servers.get(kind) ?? new Set<string>()).add(server);
+		this.#servers.set(kind, servers);
+		const index = [...servers].indexOf(server);
+		return index === 0 ? kind : `${kind}-${index + 1}`;
+	}
 }

@@ -1,7 +1,6 @@
-/** Collects what the given files, the environment and the usual repos say about this machine. */
-import { existsSync } from 'node:fs';
+/** Collects what the given files, the environment and the repos say about this machine. */
 import { minerAddress } from '../../../codec/chain/address.ts';
-import type { Caller } from '../../../compat/adapter-list.ts';
+import { CALLERS, type Caller } from '../../../compat/adapter-list.ts';
 import type { Role } from '../../../domain/roster.ts';
 import { minersText } from '../../../text/lists.ts';
 import { endpointsFromEnv, fromEnv } from '../../base/config/environment.ts';
@@ -9,18 +8,9 @@ import { expandPath } from '../../base/config/paths.ts';
 import { type Endpoint, Findings, type Source } from './findings.ts';
 import { addFleet } from './fleet.ts';
 import { SECTOR_FILES } from './probes.ts';
+import { type MinerProcess, serversOf } from './programs.ts';
 import { readPath } from './read-path.ts';
-
-/** Each repo's default location, and the variables that move it (lotus `cli/`, curio `cmd/curio/main.go`, damocles `internal/global.go`). */
-const DAEMON_REPO = ['~/.lotus', 'LOTUS_PATH'] as const;
-const MINER_REPOS = {
-	lotus: [
-		['~/.lotusminer', 'LOTUS_MINER_PATH', 'LOTUS_STORAGE_PATH'],
-		['~/.lotusworker', 'LOTUS_WORKER_PATH', 'WORKER_PATH'],
-	],
-	curio: [['~/.curio', 'CURIO_REPO_PATH']],
-	damocles: [['~/.damocles-manager', 'DAMOCLES_PATH', 'VENUS_SECTOR_MANAGER_PATH', 'VSM_PATH']],
-} as const;
+import { DAEMON_REPO, LOTUS_MINER_REPO, MINER_REPOS, repoOf, repoPath, reposInUse, serverWith } from './repos.ts';
 
 export const STORAGE_ADVICE =
 	'Correct the file or its permissions, name the directories with --storage, or leave storage out of --roles.';
@@ -32,19 +22,27 @@ export interface SourceFlags {
 	readonly join?: string;
 }
 
-function repoPath([usual, ...variables]: readonly [string, ...string[]], env: NodeJS.ProcessEnv): string {
-	return variables.map((name) => fromEnv(env, name, expandPath)).find(Boolean) ?? expandPath(usual);
-}
-
-export function hasMinerRepo(env: NodeJS.ProcessEnv): boolean {
-	return Object.values(MINER_REPOS).some((repos) => repos.some((names) => existsSync(repoPath(names, env))));
-}
-
 /** The full nodes of FULLNODE_API_INFO and of the Lotus daemon's repo. */
-export async function localFullNodes(env: NodeJS.ProcessEnv): Promise<readonly Endpoint[]> {
-	const [findings, repo] = [new Findings(), repoPath(DAEMON_REPO, env)];
-	const { sources = [] } = (await findings.optional(repo, () => readPath(repo, findings, env))) ?? {};
-	return [...(endpointsFromEnv(env, 'FULLNODE_API_INFO') ?? []), ...sources.flatMap(({ fullNodes = [] }) => fullNodes)];
+export async function localFullNodes(
+	env: NodeJS.ProcessEnv,
+	processes: readonly MinerProcess[] = [],
+): Promise<readonly Endpoint[]> {
+	return [
+		...(endpointsFromEnv(env, 'FULLNODE_API_INFO') ?? []),
+		...(await daemonIn(repoPath(DAEMON_REPO, env, processes))),
+	];
+}
+
+/** The full nodes of a running lotus-miner. Its variable wins over its --repo (`GetAPIInfoMulti` in lotus `cli/util`). */
+export async function daemonsOf(server: MinerProcess): Promise<readonly Endpoint[]> {
+	const repo = repoOf(server, DAEMON_REPO);
+	return endpointsFromEnv(server.env ?? {}, 'FULLNODE_API_INFO') ?? (repo === undefined ? [] : daemonIn(repo));
+}
+
+async function daemonIn(repo: string): Promise<readonly Endpoint[]> {
+	const findings = new Findings();
+	const { sources = [] } = (await findings.optional(repo, () => readPath(repo, findings, {}))) ?? {};
+	return sources.flatMap(({ fullNodes = [] }) => fullNodes);
 }
 
 /** Rejects `config-…` if a path in `from` or a variable is unusable. A problem with a default repo is only recorded. */
@@ -52,6 +50,7 @@ export async function addSources(
 	findings: Findings,
 	{ from = [], attach, roles, join }: SourceFlags,
 	env: NodeJS.ProcessEnv,
+	processes: readonly MinerProcess[],
 ): Promise<void> {
 	const needsStorage = findings.get('storage') === undefined && (roles?.includes('storage') ?? true);
 	const needsMiners = findings.get('miners') === undefined && join === undefined;
@@ -68,13 +67,15 @@ export async function addSources(
 	// The machine's default miner may not be the one that --from names. A Curio layer lacks the repo's storage paths.
 	const miners = system === 'lotus' || findings.origin('miners') === SECTOR_FILES ? undefined : findings.get('miners');
 	const hasMiner = (miners ?? findings.get('minerApis')) !== undefined && from.length > 0 && system !== 'curio';
-	const systems = system === undefined ? (['lotus', 'damocles'] as const) : [system];
+	const systems = system === undefined ? usualSystems(processes) : [system];
 	findings.add({
 		origin: 'FULLNODE_API_INFO',
 		fullNodes: findings.get('fullNodes') ?? endpointsFromEnv(env, 'FULLNODE_API_INFO'),
 	});
-	for (const origin of hasMiner || (system ?? 'lotus') !== 'lotus' ? [] : ['MINER_API_INFO', 'STORAGE_API_INFO'])
-		findings.add({ origin, minerApis: endpointsFromEnv(env, origin)?.slice(0, 1) });
+	for (const origin of hasMiner || (system ?? 'lotus') !== 'lotus' ? [] : ['MINER_API_INFO', 'STORAGE_API_INFO']) {
+		const api = endpointsFromEnv(env, origin)?.slice(0, 1);
+		findings.add({ origin, minerApis: api, software: api && { program: 'lotus', api } });
+	}
 	findings.add({
 		origin: 'FIL_PROOFS_PARAMETER_CACHE',
 		params: fromEnv(env, 'FIL_PROOFS_PARAMETER_CACHE', expandPath),
@@ -84,9 +85,32 @@ export async function addSources(
 		...(hasMiner ? [] : systems.flatMap((name) => [...MINER_REPOS[name]])),
 	];
 	for (const names of repos) {
-		const repo = repoPath(names, env);
+		const repo = repoPath(names, env, processes);
 		const read = async (): Promise<readonly Source[]> => (await readPath(repo, findings, env)).sources;
 		const sources = await (names === DAEMON_REPO ? findings.optional(repo, read) : findings.storageFile(repo, read));
 		findings.add(...(sources ?? []));
 	}
+	if (systems.includes('lotus')) await addRunningLotus(findings, processes);
+}
+
+/** A repo can be left over from a change of programs, so those that run come first. */
+function usualSystems(processes: readonly MinerProcess[]): Caller[] {
+	const running = CALLERS.filter((name) =>
+		MINER_REPOS[name].some(({ namedBy }) => serversOf(processes, namedBy).length > 0),
+	);
+	return [...new Set<Caller>([...running, 'lotus', 'damocles'])];
+}
+
+/** A lotus-miner whose daemon is on another machine names it only in its own environment. */
+async function addRunningLotus(findings: Findings, processes: readonly MinerProcess[]): Promise<void> {
+	const taken = findings.get('repos') ?? [];
+	const origin = 'the running lotus-miner';
+	const [server] = taken.flatMap((repo) => serverWith(LOTUS_MINER_REPO, repo, processes) ?? []);
+	if (server !== undefined)
+		findings.add({ origin, fullNodes: await findings.optional(origin, () => daemonsOf(server)) });
+	const others = reposInUse(LOTUS_MINER_REPO, processes).filter((repo) => !taken.includes(repo));
+	if (others.length > 0)
+		findings.notes.push(
+			`Skipped the lotus-miner that runs in ${others.join(', ')}. To include it, name every repo with --from.`,
+		);
 }

@@ -1,16 +1,19 @@
 /** Finds out what this machine has, and which miners and network it belongs to. */
 import { minerAddress } from '../../../codec/chain/address.ts';
+import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { minersText } from '../../../text/lists.ts';
+import { endpointsFromEnv } from '../../base/config/environment.ts';
 import { withBases } from '../../base/config/layers.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { configSchema } from '../../base/config/schema.ts';
+import { addCurioPaths, curioAddresses, findCurioCluster } from './curio-cluster.ts';
 import { Findings, type Source } from './findings.ts';
 import { gpuSlots, listGpus } from './gpus.ts';
 import { flagLayer, type MachineFlags } from './machine-flags.ts';
 import { askFullNode, askMiner, listSectorMiners, readSectorFiles, SECTOR_FILES } from './probes.ts';
-import { type MinerProcess, minerProcesses, parameterSources } from './programs.ts';
+import { type MinerProcess, minerProcesses, parameterSources, procFolder, serversOf } from './programs.ts';
 import { findRemoteStores } from './remote-stores.ts';
 import { addSources, type SourceFlags } from './sources.ts';
 
@@ -38,14 +41,14 @@ export interface Survey {
 }
 
 /**
- * Precedence: flags, the shared config, --from, the environment, the usual repos, the running programs.
+ * Precedence: flags, the shared config, --from, the environment, the repos, the running programs.
  * `file` is the config to be written, and `proc` the proc filesystem.
  */
 export async function surveyMachine(
 	flags: SurveyFlags,
 	env: NodeJS.ProcessEnv,
 	file: string,
-	proc = '/proc',
+	proc = procFolder(env),
 ): Promise<Survey> {
 	const { network, miner: miners, sectorSize: sectorSizes, params, storage: paths } = flags;
 	const findings = new Findings();
@@ -59,8 +62,8 @@ export async function surveyMachine(
 	const { table: shared } = await withBases({ extends: given['extends'] }, file);
 	if (flags.confDir !== undefined) findings.add(sharedSource(shared, String(given['extends'])));
 	if (flags.discover === false) return { flags, env, findings, shared };
-	await addSources(findings, flags, env);
 	const processes = await minerProcesses(proc);
+	await addSources(findings, flags, env, processes);
 	findings.add(...(await parameterSources(processes)));
 	if (findings.get('prover') !== undefined) return { flags, env, findings, shared, processes };
 	const { devices, error: gpuError } = await listGpus(env);
@@ -89,13 +92,44 @@ function sharedSource(shared: Table, origin: string): Source {
 	};
 }
 
-/** Asks lotus-miner for the miner and its storage. */
-export async function surveyMiner({ findings, flags, shared }: Survey): Promise<void> {
+/** Asks lotus-miner and Curio for their miners and storage. */
+export async function surveyMiner(survey: Survey): Promise<void> {
+	const { findings, flags, shared } = survey;
 	await completeFromMiner(findings);
-	// One proxy serves the whole mesh, and each further one would lock Lotus's index once a minute.
+	// One proxy serves the whole mesh, and each further one would list the whole index once a minute.
 	const isFirstNode = (flags.join ?? flags.invite) === undefined;
+	const curio = isFirstNode || findings.get('storage') === undefined ? await completeFromCurio(survey) : undefined;
 	if (isFirstNode && !('storage' in shared) && (flags.roles?.includes('storage') ?? true))
-		await findRemoteStores(findings);
+		await findRemoteStores(findings, curio);
+}
+
+/** True if Curio is in use, but --from names none of its layers. Its miners and full nodes are only in its database. */
+export function lacksCurioLayer({ findings, flags, env, processes = [] }: Survey): boolean {
+	return findings.get('curio') === undefined && (flags.attach === 'curio' || curioAddresses(env, processes).length > 0);
+}
+
+/** Returns a machine of Curio with an admin token, if one answers and the layers have the secret. */
+async function completeFromCurio({ findings, flags, env, processes = [] }: Survey): Promise<RpcTarget | undefined> {
+	if (flags.discover === false || (flags.attach ?? 'curio') !== 'curio') return undefined;
+	const layers = findings.all('software').find(({ program }) => program === 'curio');
+	const addresses = curioAddresses(env, processes);
+	if (layers === undefined && addresses.length === 0) return undefined;
+	const cluster = await findCurioCluster(addresses, findings);
+	if (cluster === undefined) return undefined;
+	const { api, miners, admin } = cluster;
+	// Curio prefers this variable to its layers (`resolveChainAPIInfo` in its deps package).
+	const variables = serversOf(processes, 'curio')[0]?.env ?? {};
+	const named = await findings.optional("Curio's full node", async () =>
+		endpointsFromEnv(variables, 'FULLNODE_API_INFO'),
+	);
+	const fullNodes = named ?? layers?.fullNodes;
+	// A Curio without miners, such as one that serves only PDP, proves nothing.
+	if (miners.length > 0)
+		findings.add({ origin: 'Curio', software: { program: 'curio', api, miners, fullNodes, isRunning: true } });
+	if (layers !== undefined) findings.add({ origin: 'Curio', miners, fullNodes });
+	if (admin !== undefined && findings.get('storage') === undefined)
+		await findings.optional("Curio's storage paths", () => addCurioPaths(admin, findings));
+	return admin;
 }
 
 async function completeFromMiner(findings: Findings): Promise<void> {

@@ -1,17 +1,43 @@
 /** Tells the operator which powers the tokens of a new config carry. */
+import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { Config } from '../../base/config/config.ts';
 import { minerPower, signingPower } from '../../base/config/powers.ts';
 import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
 import { requiredPermission } from '../../proving/chain/wallets.ts';
+import type { Endpoint } from './findings.ts';
 import { askToken } from './probes.ts';
 
 const UNKNOWN = 'A full node did not say what its token permits. `poster-node doctor` shows whether it can sign.';
+const READ_ONLY =
+	"The token in miner-read-token can only read Curio's status. Curio's secret is not saved, so you can delete the file with its layer.";
 
+/** `config` is the draft, whose URLs still contain the tokens. */
 export async function tokenNotes(config: Config): Promise<string[]> {
-	const answers = await Promise.all(fullNodesOf(config).map((endpoint) => askToken(endpoint).catch(expected)));
-	const notes = answers.map((facts) =>
-		isPosterError(facts) ? UNKNOWN : signingPower(facts, requiredPermission(config)),
+	const records = config.minerSoftware ?? [];
+	const own = fullNodesOf(config);
+	const hrefs = own.map(({ url }) => parseApiInfo(url).href);
+	const probed = withToken(records.flatMap(({ fullNodes }) => fullNodes)).filter(
+		({ url }) => !hrefs.includes(parseApiInfo(url).href),
 	);
-	return [...new Set(notes), minerPower(config)].filter((note) => note !== undefined);
+	const notes = await Promise.all([
+		...own.map((endpoint) => fullNodeNote(endpoint, requiredPermission(config))),
+		...probed.map((endpoint) => fullNodeNote(endpoint, 'read')),
+	]);
+	// An entry that names a token file comes from a shared config.
+	const hasReadToken = withToken(records.flatMap(({ api }) => api)).some(({ tokenFile }) => tokenFile === undefined);
+	return [...new Set(notes), minerPower(config), hasReadToken ? READ_ONLY : undefined].filter(
+		(note) => note !== undefined,
+	);
+}
+
+async function fullNodeNote(endpoint: Endpoint, needed: string): Promise<string | undefined> {
+	const facts = await askToken(endpoint).catch(expected);
+	return isPosterError(facts) ? UNKNOWN : signingPower(facts, needed);
+}
+
+function withToken(entries: readonly (string | Endpoint)[]): Endpoint[] {
+	return entries
+		.filter((entry) => typeof entry !== 'string')
+		.filter(({ url }) => parseApiInfo(url).token !== undefined);
 }

@@ -50,9 +50,15 @@ export async function readSectors(
 		facts: { deadline, checked, good, bad: allRanges(bad), ms },
 	};
 	if (bad.size === 0) return { status: 'passed', ...shown };
-	const advice =
-		'Check that this user can read those files. If they are damaged, your own prover will fail on them too: see docs/lost-sectors.md.';
-	return { status: 'failed', advice, ...shown };
+	return { status: 'failed', advice: adviceFor(read), ...shown };
+}
+
+/** Only a file that was reached can be damaged. */
+function adviceFor({ sectors }: DeadlineRead): string {
+	const causes = sectors.flatMap(({ problems }) => problems.map(({ cause }) => cause));
+	if (causes.every((cause) => cause === 'missing' || cause === 'unavailable'))
+		return 'Check that the disks of those sectors are mounted, and that their machines are reachable. If the files are gone, see docs/lost-sectors.md.';
+	return 'Check that this user can read those files. If they are damaged, your own prover will fail on them too: see docs/lost-sectors.md.';
 }
 
 /** One partition at a time, because the miner's next challenge can come in between. `ms` excludes such waits. */

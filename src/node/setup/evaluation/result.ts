@@ -29,7 +29,15 @@ export function notRun(text: string, advice: string): Outcome {
 	return { status: 'not-run', text, advice };
 }
 
-export function fromError(status: 'failed' | 'not-run', { message, advice }: PosterError): Outcome {
+export function fromError(status: 'failed' | 'not-run', { code, message, advice, meta }: PosterError): Outcome {
+	// The message is the full node's own. A lite node, for example, only says that it lacks some block.
+	if (code === 'chain-rpc') {
+		return {
+			status,
+			text: `the full node could not answer ${meta['method'] ?? 'a call'}: ${message}`,
+			advice: "A lite node or a gateway lacks the miner's state. Name a full node that is in sync with --full-node.",
+		};
+	}
 	return { status, text: message, advice: advice ?? 'Fix that, and run the command again.' };
 }
 
