@@ -3,6 +3,7 @@ import { type StdioOptions, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
+import { withoutHost } from '../test/support/host.ts';
 import { FULL_OUTPUT, failedTests, type Output, testCounts } from './stage-output.ts';
 
 export interface Stage {
@@ -37,7 +38,7 @@ export type Outcomes = Readonly<Record<string, Outcome>>;
 
 export const REPOSITORY = resolve(import.meta.dirname, '..');
 /** Without the CLI's compile cache, each test file and each fake process spends seconds on stripping types. */
-const ENV = { NODE_COMPILE_CACHE: join(REPOSITORY, 'node_modules/.cache/poster-node'), ...process.env };
+const ENV = { NODE_COMPILE_CACHE: join(REPOSITORY, 'node_modules/.cache/poster-node'), ...withoutHost(process.env) };
 
 /** Most stages leave a core idle for part of their time, so two run at once. */
 export const LANES = 2;

@@ -2,6 +2,7 @@
 import { type ChildProcess, fork, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
+import { NO_MINER_SOFTWARE } from './host.ts';
 
 export const CLI_MAIN = join(import.meta.dirname, '../../src/cli/main.ts');
 const RESIDENT_CLI = join(import.meta.dirname, 'fakes/resident-cli.ts');
@@ -12,13 +13,8 @@ export interface CliResult {
 	readonly stderr: string;
 }
 
-/** Keeps `init` from finding the Lotus, Damocles or GPUs of the machine that runs the tests. */
-export const NOTHING_TO_DISCOVER = {
-	...{ FULLNODE_API_INFO: '', MINER_API_INFO: '', STORAGE_API_INFO: '', CUDA_VISIBLE_DEVICES: '' },
-	...Object.fromEntries(
-		['LOTUS', 'LOTUS_MINER', 'LOTUS_WORKER', 'DAMOCLES', 'CURIO_REPO'].map((name) => [`${name}_PATH`, '/nonexistent']),
-	),
-};
+/** Keeps `init` from finding the miner software or the GPUs of the machine that runs the tests. */
+export const NOTHING_TO_DISCOVER = { ...NO_MINER_SOFTWARE, CUDA_VISIBLE_DEVICES: '' };
 
 export function cli(...args: readonly string[]): Promise<CliResult> {
 	return cliWith({}, ...args);
