@@ -14,7 +14,9 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import { parameterFiles } from '../../src/domain/parameters.ts';
 import { CLI_MAIN, cliWith, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { alive, descendants } from '../support/descendants.ts';
+import { startCurio } from '../support/fakes/curio/cluster.ts';
 import { FileServer } from '../support/fakes/file-server.ts';
+import { jsonServer, post } from '../support/fakes/json-server.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';
 import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
 import { silentLog } from '../support/silent-log.ts';
@@ -159,9 +161,43 @@ test('evaluate', async (t) => {
 				{ step: 'landed-proof', miner: 'f01001', status: 'failed' },
 				{ step: 'own-proof', miner: 'f01000', status: 'passed', facts: { sectors: 1 } },
 			]);
-			assert.match(next, /^poster-node evaluate /);
+			assert.match(next, /^poster-node init --roles chain,storage /);
 		},
 	);
+
+	await bench.rule(
+		t,
+		'passes a Curio cluster from a machine with some of its disks, and from one with none',
+		async () => {
+			const disks = [
+				await bench.storage('curio-a', { 1000: [0, 2, 4] }),
+				await bench.storage('curio-b', { 1000: [3, 5] }),
+			];
+			const machines = [{ storage: [disks[0]] }, { storage: [disks[1]] }, {}];
+			const curio = await startCurio(t, { miners: [1000], machines, chain });
+			for (const { proc } of [curio.machines[0], curio.machines[2]]) {
+				const report = await evaluate(['--from', curio.layerFile, ...keys], { POSTER_PROC: proc, CURIO_REPO_PATH: '' });
+				assert.equal(report.statuses, 'passed,passed,passed,passed', JSON.stringify(report));
+				assert.equal(report.steps[3].facts.sectors, 2);
+				assert.partialDeepStrictEqual(report.chosen, [{ setting: 'miner software', value: 'curio on 3 machines' }]);
+				assert.ok(report.next.startsWith(`poster-node init --roles chain,storage --from ${curio.layerFile}`));
+			}
+		},
+	);
+
+	await bench.rule(t, 'explains the errors of a lite node, and does not offer to watch through it', async () => {
+		// A lite node asks its gateway for the head and the miner's info, but reads partitions from its own empty store.
+		const lite = await jsonServer(async (call) => {
+			const error = { code: 1, message: 'loading tipset: ipld: could not find bafy2bzace' };
+			if (/StateMiner(Deadlines|Partitions|Sectors)$/.test(call.method))
+				return { status: 200, json: { id: call.id, error } };
+			return { status: 200, text: await (await post(chain.started.url.replace(/^ws/, 'http'), token, call)).text() };
+		});
+		t.after(lite.close);
+		const { code, stdout } = await cliWith(env, 'evaluate', '--full-node', lite.url, ...healthy, ...keys);
+		assert.equal(code, 1);
+		assert.match(stdout, /could not answer StateMiner.*A lite node .*--full-node.*poster-node evaluate /s);
+	});
 
 	await bench.rule(t, 'fails with damaged parameters', async () => {
 		const folder = join(bench.folder, 'damaged-params');

@@ -12,11 +12,19 @@ import {
 	type RosterMiner,
 	withoutSender,
 } from '../../domain/roster.ts';
-import { type Config, checkNetwork, configuredRoles, missingParameters } from '../../node/entry/config.ts';
+import {
+	type Config,
+	checkNetwork,
+	configuredRoles,
+	isTable,
+	missingParameters,
+	verifies,
+} from '../../node/entry/config.ts';
 import { createHome, homePaths, requireNewHome } from '../../node/entry/home.ts';
 import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roster.ts';
 import {
 	attachmentFor,
+	type Draft,
 	draftConfig,
 	isBesideMiner,
 	lacksCurioLayer,
@@ -65,13 +73,14 @@ async function createMesh(options: InitOptions): Promise<void> {
 	const network = survey.findings.get('network') ?? 'mainnet';
 	const isGuest =
 		attach === undefined && !miners.some(hasSender) && !('prover' in survey.shared) && isBesideMiner(survey);
-	const draft = await draftConfig(survey, {
+	const found = await draftConfig(survey, {
 		file,
 		roles: options.roles,
 		miners,
 		isGuest,
 		defaults: attachment?.sections ?? {},
 	});
+	const draft = discover ? withKeyDownload(found, survey) : found;
 	if (isGuest && (options.gpus ?? options.slots) === undefined) survey.findings.drop('prover');
 	checkNetwork(draft.config, network);
 	const config = hasOwnConfig(file) ? undefined : draft.config;
@@ -132,6 +141,19 @@ async function createMesh(options: InitOptions): Promise<void> {
 	if (attachment !== undefined) printText(renderSteps(attachment.steps));
 }
 
+/** A node that does not prove needs only the small verifying keys, so its first start can download them unasked. */
+function withKeyDownload(draft: Draft, { flags }: Survey): Draft {
+	const { layer, config } = draft;
+	if (flags.confDir !== undefined || config.prover !== undefined || !verifies(config) || !mustFetch(config))
+		return draft;
+	const proofs = isTable(layer['proofs']) ? layer['proofs'] : {};
+	return {
+		...draft,
+		layer: { ...layer, proofs: { ...proofs, fetch_on_start: true } },
+		config: { ...config, proofs: { ...config.proofs, fetchOnStart: true } },
+	};
+}
+
 /** What an attached mesh with these roles cannot see or do. */
 function blindSpots(attach: Caller, roles: readonly Role[], { storage }: Config): string[] {
 	const [hasChain, hasStorage] = [roles.includes('chain'), roles.includes('storage')];
@@ -164,7 +186,7 @@ function nextStep({ home, roles }: InitOptions, config: Config | undefined): str
 	const { root, config: file } = homePaths(home);
 	if (config === undefined || roles?.join() === 'bootstrap') return '';
 	if (configuredRoles(config).length === 0) return `configure this machine's roles in ${file}, then run: `;
-	return mustFetch(config) ? `poster-node params fetch${homeFlag(root)} && ` : '';
+	return mustFetch(config) && !config.proofs.fetchOnStart ? `poster-node params fetch${homeFlag(root)} && ` : '';
 }
 
 function mustFetch(config: Config): boolean {

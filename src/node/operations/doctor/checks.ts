@@ -5,6 +5,7 @@ import type { ChainChecks } from './chain.ts';
 import { type CheckResult, type ExaminedNode, ok, run } from './finding.ts';
 import { checkPaths } from './paths.ts';
 import { checkRoles } from './roles.ts';
+import { checkSoftware } from './software.ts';
 import { checkMemory, checkParameters, type StartedWorkers } from './workers.ts';
 
 /** What a running node knows beyond its config file. */
@@ -22,6 +23,7 @@ export async function* checkSettings(
 	// A hung path and a hung full node must not add up their timeouts.
 	const parallel = [run('roles', checkRoles(node, reported)), checkChain(chain), run('storage', checkPaths(node))];
 	yield* (await Promise.all(parallel.map((results) => Array.fromAsync(results)))).flat();
+	yield* run('software', checkSoftware(node));
 	if (started === undefined) return;
 	yield* run('parameters', checkParameters(node.config, started, chain.neededTypes(reported?.miners ?? [])));
 	yield* run('memory', checkMemory(node.config, started));

@@ -24,6 +24,7 @@ export interface SurveyFlags extends MachineFlags, SourceFlags {
 	/** If false, only the flags count. */
 	readonly discover?: boolean;
 	readonly invite?: string;
+	readonly bootstrap?: readonly string[];
 	readonly network?: string;
 	readonly miner?: readonly ActorId[];
 	readonly sender?: readonly string[];
@@ -97,7 +98,7 @@ export async function surveyMiner(survey: Survey): Promise<void> {
 	const { findings, flags, shared } = survey;
 	await completeFromMiner(findings);
 	// One proxy serves the whole mesh, and each further one would list the whole index once a minute.
-	const isFirstNode = (flags.join ?? flags.invite) === undefined;
+	const isFirstNode = (flags.join ?? flags.invite ?? flags.bootstrap) === undefined;
 	const curio = isFirstNode || findings.get('storage') === undefined ? await completeFromCurio(survey) : undefined;
 	if (isFirstNode && !('storage' in shared) && (flags.roles?.includes('storage') ?? true))
 		await findRemoteStores(findings, curio);
