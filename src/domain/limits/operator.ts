@@ -75,7 +75,7 @@ export const operatorLimits = {
 	oldSenderEpochs: 28,
 	/** By default, standby sends this many epochs before the close. That leaves 12 before messages count as urgent. */
 	standbyEpochs: 20,
-	/** A proof that is not on chain this close to the close raises `deadline-at-risk`: 10 minutes on mainnet. */
+	/** A proof that is not on chain this close to the close raises `deadline-at-risk`, unless the miner's history gives another time. */
 	atRiskEpochs: 20,
 	/** Lifetime of a dry run in challenge windows: two hours on mainnet. */
 	dryRunWindows: 4,
