@@ -49,6 +49,18 @@ export interface GpuInfo {
 	readonly memoryBytes: number;
 	/** The kernels that the worker can run on this device. */
 	readonly kernels: readonly GpuKernels[];
+	/** Absent with OpenCL, and for a worker before release 0.10. */
+	readonly cuda?: CudaVersions;
+}
+
+/** CUDA writes version 12.6 as 12060. */
+export interface CudaVersions {
+	/** The version that built the worker. */
+	readonly toolkit: number;
+	/** The newest version that the driver supports. */
+	readonly driver: number;
+	/** The card's major compute capability, such as 8 for Ampere. */
+	readonly capability: number;
 }
 
 /** The worker's codes for a failure of the GPU or its driver. */

@@ -77,7 +77,7 @@ export class NativeProverSlot implements ProverSlot, BuiltInWorker {
 		const { arithmetic, gpuMemory, kernels, version } = hello;
 		this.arithmetic = typeof arithmetic === 'string' ? arithmetic : undefined;
 		if (typeof gpuMemory === 'number' && Array.isArray(kernels)) {
-			this.gpu = { memoryBytes: gpuMemory, kernels: kernels.filter(isKernels) };
+			this.gpu = { memoryBytes: gpuMemory, kernels: kernels.filter(isKernels), ...readCuda(hello) };
 		}
 		const device = readGpus(hello).join(', ');
 		// A GPU that has vanished is no other device.
@@ -258,6 +258,12 @@ function readProof({ header, body }: NativeFrame, hello: FrameHeader): ProofOutp
 
 function readEngine({ engine }: FrameHeader): { readonly engine?: ProofEngine } {
 	return engine === 'own' || engine === 'stock' ? { engine } : {};
+}
+
+function readCuda({ cuda }: FrameHeader): Pick<GpuInfo, 'cuda'> {
+	const { toolkit, driver, capability } = (cuda ?? {}) as Record<string, unknown>;
+	if (typeof toolkit !== 'number' || typeof driver !== 'number' || typeof capability !== 'number') return {};
+	return { cuda: { toolkit, driver, capability } };
 }
 
 function isKernels(name: unknown): name is GpuKernels {
