@@ -10,7 +10,7 @@ export type ProofRequest = {
 	readonly miner: ActorId;
 	/** The service masks byte 31. */
 	readonly randomness: Hex32;
-	/** The caller has another prover. So a WindowPoSt call fails when no slot is offered, or when the mesh stalls. */
+	/** The caller has another prover. So a WindowPoSt call fails if the mesh stalls, keeps failing or cannot finish. */
 	readonly hasFallback?: boolean;
 } & (
 	| {
@@ -71,6 +71,8 @@ export interface ProofService {
 	 */
 	slots(kind: 'window' | 'winning', miner?: ActorId, proofType?: PoStProofType): number;
 	offer(kind: 'window' | 'winning', miner: ActorId, proofType: PoStProofType): Offer;
+	/** How long a WindowPoSt caller should wait for absent provers to return. It is 0 while this node stops. */
+	retryMs(): number;
 	/** False if requests for this miner must supply vanilla proofs, or a source of them. */
 	hasStorage(miner: ActorId): boolean;
 	/** Whether reachable storage nodes list all of the sectors. Otherwise a request may wait minutes for one. */

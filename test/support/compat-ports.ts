@@ -26,6 +26,7 @@ export function compatPorts() {
 			proveWinning: prove,
 			slots: (kind, _miner, proofType = 0) => ([0, 10].includes(proofType) ? slots[kind] : 0),
 			offer: () => ({ state: 'offered', proofEpochs: 1 }),
+			retryMs: () => 20_000,
 			hasStorage: () => true,
 			holds: () => true,
 			miners: () => [MINER],

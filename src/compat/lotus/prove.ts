@@ -23,7 +23,10 @@ export interface ProveContext extends Pick<CompatPorts, 'service' | 'log'> {
 	/** The miner that issued the caller's token. */
 	readonly miner: ActorId | undefined;
 	readonly reader: RemoteReader;
-	readonly registration: Pick<Registration, 'yieldDeadline' | 'onFailure' | 'hasFallback' | 'session'>;
+	readonly registration: Pick<
+		Registration,
+		'yieldDeadline' | 'onFailure' | 'refuseIfHandedBack' | 'hasFallback' | 'session'
+	>;
 }
 
 const RANDOMNESS = z
@@ -41,6 +44,7 @@ const WINNING = z.tuple([z.int(), minerField, SECTORS, RANDOMNESS]);
 export async function generateWindow(context: ProveContext, params: unknown, signal: AbortSignal): Promise<object> {
 	const [proofType, miner, sectors, , randomness] = parseRequest(WINDOW, params);
 	checkRequest(context, 'window', { proofType, miner }, sectors.length);
+	context.registration.refuseIfHandedBack(randomness);
 	const { session } = context.registration;
 	const proving = proveWindow(context, { proofType, miner, randomness }, sectors, signal);
 	proving.catch((error: unknown) => context.registration.onFailure(session, randomness, error));

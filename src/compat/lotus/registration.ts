@@ -13,8 +13,6 @@ import type { CompatPorts } from '../ports.ts';
 import type { RpcClient } from '../rpc-client.ts';
 import type { WorkerKind } from './worker-info.ts';
 
-/** The Lotus WindowPoSt worker disconnects after this long without a prover. A prover's worker restarts faster. */
-export const LOTUS_NO_PROVER_MS = 5_000;
 /** lotus-miner checks a worker every 10 s and waits 5 s for the answer. A gap this long means that a check failed. */
 export const LOTUS_LATE_MS = 14_000;
 /** lotus-miner checks a worker every 10 s. After three missed checks, the worker registers again. */
@@ -45,8 +43,8 @@ export class Registration {
 	#checkedMs = Number.NEGATIVE_INFINITY;
 	#isConnecting = false;
 	#onLeft: (() => void) | undefined;
-	/** The last call that the mesh gave back. */
-	#handedBack: { readonly session: string; readonly randomness: string } | undefined;
+	/** The last deadline that the mesh handed back. */
+	#handedBack: { readonly session: string; readonly randomness: string; readonly error: PosterError } | undefined;
 	#yielded: { readonly randomness: string; readonly reason: PosterError; readonly untilMs: number } | undefined;
 
 	constructor(ports: CompatPorts, rpc: RpcClient, kind: WorkerKind) {
@@ -103,21 +101,29 @@ export class Registration {
 	}
 
 	/**
-	 * Ends the session if the mesh has given a call back. A valid proof brings the worker back, but it stays away after a
-	 * stall or a deadline's second failure. Each failed call makes Lotus discard all its proofs for the deadline
-	 * (storage/wdpost/wdpost_run.go:482).
+	 * Ends the session if the mesh has handed a deadline back. If no slot was on offer, the worker returns with the next
+	 * offer, because that shows a repair. If the mesh failed despite an offer, or twice, an offer shows nothing. The worker
+	 * then stays away, because one more failed call would make Lotus discard the proofs that it has made itself.
 	 */
 	onFailure(session: string, randomness: string, error: unknown): void {
 		if (!isPosterError(error) || session === CLOSED_SESSION) return;
 		const { yieldMs } = error.meta;
-		if (typeof yieldMs !== 'number') return;
+		if (yieldMs === undefined && error.code !== 'request-no-prover') return;
 		const isSecond = this.#handedBack?.randomness === randomness && this.#handedBack.session !== session;
-		if (error.code === 'request-timeout' || isSecond) {
+		if (typeof yieldMs === 'number' && (error.code === 'request-timeout' || isSecond)) {
 			const reason = new PosterError('request-no-prover', error.message, { advice: error.advice });
 			this.#yielded = { randomness, reason, untilMs: this.#ports.clock.now() + yieldMs };
 		}
-		this.#handedBack = { session, randomness };
+		this.#handedBack = { session, randomness, error };
 		this.session = CLOSED_SESSION;
+	}
+
+	/**
+	 * Lotus starts a failed deadline again at the next head, but sees that the worker has left only at its next check. A
+	 * call that arrives in between must fail at once, or Lotus would wait for the same fault a second time.
+	 */
+	refuseIfHandedBack(randomness: string): void {
+		if (this.session === CLOSED_SESSION && this.#handedBack?.randomness === randomness) throw this.#handedBack.error;
 	}
 
 	/** Keeps Lotus from removing the worker during a proof. */
@@ -135,25 +141,36 @@ export class Registration {
 	async update(urlOf: (session: string) => string, signal: AbortSignal): Promise<void> {
 		const { service, clock } = this.#ports;
 		const miner = await this.#identify(signal);
-		const slots =
-			this.enabled && service.miners().includes(miner) ? service.slots(this.kind, miner, this.#proofType) : 0;
+		const isWanted = this.enabled && service.miners().includes(miner);
+		const slots = isWanted ? service.slots(this.kind, miner, this.#proofType) : 0;
 		const now = clock.now();
 		if (this.#yielded !== undefined && now < this.#yielded.untilMs) throw this.#yielded.reason;
 		if (slots > 0) this.#hadProverMs = now;
 		const isClosed = this.session === CLOSED_SESSION;
-		if (slots === 0) {
-			if (!isClosed && this.kind === 'window' && now - this.#hadProverMs < LOTUS_NO_PROVER_MS) return;
-			this.session = CLOSED_SESSION;
-			throw this.#whyIdle(miner);
-		}
-		if (this.hasFallback) this.#requireOffer(miner);
+		if (isClosed || !isWanted || !this.#isRetrying(slots, now)) this.#requireProver(miner, slots);
 		const isForgotten = now - this.#heartbeatMs >= LOTUS_SILENCE_MS;
 		// Without its built-in prover, Lotus waits for a disabled worker. Only a new registration ends that wait.
 		if (isClosed || isForgotten || this.#missedCheck) await this.#connect(urlOf, slots, signal);
 	}
 
+	/**
+	 * True while a registered WindowPoSt worker stays, whatever the mesh offers. Lotus chooses between its workers and its
+	 * own prover anew for each batch of partitions, and cannot take that choice back. So the worker does not leave during
+	 * a call, or while the provers may only be restarting. A block cannot wait for a retry.
+	 */
+	#isRetrying(slots: number, now: number): boolean {
+		const retryMs = this.kind === 'window' ? this.#ports.service.retryMs() : 0;
+		if (retryMs === 0) return false;
+		return this.#calls > 0 || (slots === 0 && now - this.#hadProverMs < retryMs);
+	}
+
 	/** Any enabled worker switches Lotus's own prover off (storage/sealer/manager_post.go:21,82). */
-	#requireOffer(miner: ActorId): void {
+	#requireProver(miner: ActorId, slots: number): void {
+		if (slots === 0) {
+			this.session = CLOSED_SESSION;
+			throw this.#whyIdle(miner);
+		}
+		if (!this.hasFallback) return;
 		const type = this.#proofType;
 		const state = type === undefined ? 'absent' : this.#ports.service.offer(this.kind, miner, type).state;
 		if (state === 'offered') return;

@@ -11,8 +11,8 @@ export const requestLimits = {
 	requestDamoclesMs: 2_100_000,
 	/** Curio starts when the deadline opens, which leaves 60 epochs. */
 	requestCurioMs: 1_800_000,
-	/** A call from Lotus fails after this long without a prover in service. Lotus then uses its own prover. */
-	requestLotusHoldMs: 10_000,
+	/** A call from a Lotus without a fallback fails after this long without a prover. Another node may reach one. */
+	requestLotusHoldMs: 240_000,
 	/** The same for a caller of no known kind. It is enough for a node to restart. */
 	requestNoProverMs: 30_000,
 	/** How often a node checks its open requests, and the least time between two updates of its advertised slots. */
@@ -22,14 +22,14 @@ export const requestLimits = {
 export interface CallerTimes {
 	/** The time from the caller's first request for a deadline to its close. Provers order requests by it. */
 	readonly budgetMs: number;
-	/** How long a call waits while no prover is in service. */
+	/** How long a call waits while no prover is in service, if its caller has no prover of its own. */
 	readonly holdMs: number;
 }
 
 const { requestMs, requestLotusMs, requestDamoclesMs, requestCurioMs, requestLotusHoldMs, requestNoProverMs } =
 	requestLimits;
 
-/** Lotus retries without limit and has its own prover. Curio and Damocles give up after a few errors. */
+/** Lotus retries without limit. Curio and Damocles give up after a few errors. */
 const CALLERS: Readonly<Record<string, CallerTimes>> = {
 	lotus: { budgetMs: requestLotusMs, holdMs: requestLotusHoldMs },
 	damocles: { budgetMs: requestDamoclesMs, holdMs: requestDamoclesMs },

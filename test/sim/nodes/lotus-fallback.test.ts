@@ -38,11 +38,11 @@ test('the worker waits quietly for its first proof, but not again after a restar
 	await attach(world);
 });
 
-test('damaged parameters fail the call at once, and a self-test brings the worker back', async () => {
+test('damaged parameters fail the call after some retries, and a self-test brings the worker back', async () => {
 	using world = await create({}, NO_REHEARSAL);
 	await attach(world);
 	const repair = await inject(world, 'params-damaged one');
-	await world.runTo(CHALLENGE + 2);
+	await world.runTo(CHALLENGE + 12);
 	assert.ok(world.logs.some(({ message }) => message === 'a lotus-miner request failed'));
 	await lands(world);
 	await world.machine('one').restart();

@@ -1,11 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import {
-	CLOSED_SESSION,
-	LOTUS_LATE_MS,
-	LOTUS_NO_PROVER_MS,
-	LOTUS_SILENCE_MS,
-} from '../../../src/compat/lotus/registration.ts';
+import { CLOSED_SESSION, LOTUS_LATE_MS, LOTUS_SILENCE_MS } from '../../../src/compat/lotus/registration.ts';
 import { startLotusWorker } from '../../../src/compat/lotus/worker.ts';
 import { COMPAT_START_MS } from '../../../src/compat/ports.ts';
 import { PosterError } from '../../../src/domain/errors.ts';
@@ -207,13 +202,48 @@ test('a late check makes the worker register again, and the replaced session fin
 	assert.equal(miner.workers.size, 2);
 });
 
-test('without slots the worker takes no new call, finishes the open ones, leaves, and returns with a slot', async (t) => {
+test('the worker stays while its provers may be restarting, and leaves if they do not return', async (t) => {
+	const { miner, ports, tick } = await setUp(t);
+	ports.slots.window = 0;
+	for (const stays of [true, false]) {
+		await tick(ports.service.retryMs() / 2);
+		await miner.heartbeat();
+		assert.equal(miner.worker('window') !== undefined, stays);
+	}
+});
+
+test('a withdrawn offer makes the worker leave only after its open calls', async (t) => {
+	const { miner, ports, tick, prove } = await setUp(t);
+	const proving = prove();
+	const call = await ports.nextCall();
+	ports.service.offer = () => ({ state: 'withdrawn' });
+	await tick();
+	await miner.heartbeat();
+	assert.ok(miner.worker('window'));
+	call.resolve(PROVEN);
+	await proving;
+	await tick();
+	await miner.heartbeat();
+	assert.equal(miner.worker('window'), undefined);
+});
+
+test('a deadline that was handed back is refused at once until Lotus has seen the worker leave', async (t) => {
+	const { ports, prove } = await setUp(t);
+	const failed = assert.rejects(prove(), /no progress/);
+	(await ports.nextCall()).reject(new PosterError('request-timeout', 'no progress', { meta: { yieldMs: 60_000 } }));
+	await failed;
+	ports.service.proveWindow = async () => PROVEN;
+	await assert.rejects(prove(), /no progress/);
+});
+
+test('a worker that cannot wait for slots takes no new call, finishes the open ones, leaves, and returns with a slot', async (t) => {
 	const { miner, ports, tick, prove } = await setUp(t);
 	await tick(COMPAT_START_MS);
 	const proving = prove();
 	const call = await ports.nextCall();
 	ports.slots.window = 0;
-	await tick(LOTUS_NO_PROVER_MS);
+	ports.service.retryMs = () => 0;
+	await tick();
 	const old = miner.worker('window');
 	await miner.heartbeat();
 	assert.deepEqual([old.enabled, miner.workers.has(old.session), call.signal.aborted], [false, true, false]);

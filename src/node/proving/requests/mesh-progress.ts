@@ -1,38 +1,136 @@
 /**
- * Tells from the provers' leases when the mesh last advanced on any partition. A request that waits in a queue sees
- * others advance. A retry counts only once it is further than the attempts before it.
+ * Follows the leases of one miner's provers while a caller waits, and tells whether their work leads anywhere. Work on
+ * other partitions counts too, because the caller's requests may be queued behind them.
  */
-import type { CoreReader } from '../../../core/reader.ts';
-import type { WorkId } from '../../../domain/ids.ts';
+import type { Lease } from '../../../codec/mesh/lease.ts';
+import type { CoreReader, MemberView } from '../../../core/reader.ts';
+import type { NodeId, WorkId } from '../../../domain/ids.ts';
 
-/** The partitions whose furthest attempt is remembered. */
-const MAX_KNOWN = 4_096;
+/** A gather reports no progress, so the first few of a partition count for as long as they run. More are a loop. */
+const COUNTED_GATHERS = 3;
+/** The failed partitions that are remembered. */
+const MAX_FAILED = 256;
+
+/** One run of a proof on one prover. */
+export interface Attempt {
+	readonly holder: NodeId;
+	readonly work: WorkId;
+	readonly startedAt: number;
+	permille: number;
+	/** The end of the last interval over which the pace was measured. */
+	mark: { readonly at: number; readonly permille: number };
+	/** The time of a whole proof at that pace. */
+	paceMs?: number;
+}
+
+export interface ProgressTimes {
+	/** Failures within this time may all come from one short fault. */
+	readonly retryMs: number;
+	/** Some engines report no progress, so an attempt counts as advancing for this long after its start. */
+	readonly silentMs: number;
+	/** The shortest interval over which a pace is measured. */
+	readonly intervalMs: number;
+}
 
 export class MeshProgress {
-	readonly #core: Pick<CoreReader, 'members' | 'requestProgress'>;
-	readonly #furthest = new Map<WorkId, number>();
-	#firstGathers: ReadonlySet<WorkId> = new Set();
-	#advancedMs = -Infinity;
+	/** When an attempt last advanced, or a proof was finished. */
+	advancedAt: number;
+	/** When a trusted attempt last ended without a proof. */
+	endedAt = -Infinity;
+	readonly #core: Pick<CoreReader, 'requestOutcome'>;
+	#attempts = new Map<string, Attempt>();
+	/** The partitions whose attempts have ended without a proof since the last finished proof. */
+	readonly #failed = new Set<WorkId>();
+	#firstFailureAt: number | undefined;
+	#failingSince = Infinity;
 
-	constructor(core: Pick<CoreReader, 'members' | 'requestProgress'>) {
+	constructor(core: Pick<CoreReader, 'requestOutcome'>, now: number) {
 		this.#core = core;
+		this.advancedAt = now;
 	}
 
-	/** Call this periodically. */
-	advancedMs(now: number): number {
-		const gathers = new Set<WorkId>();
-		const leases = this.#core.members('prover').flatMap(({ isUp, record }) => (isUp && record?.leases) || []);
-		for (const { work, phase, permille } of leases) {
-			const [mark, furthest] = [phase === 'gather' ? 0 : 1 + permille, this.#furthest.get(work) ?? -1];
-			// A gather reports no progress, and slow disks would delay the caller's own prover as much.
-			const isFirstGather = mark === 0 && (furthest < 0 || this.#firstGathers.has(work));
-			if (isFirstGather && this.#core.requestProgress(work) !== 'stalled') gathers.add(work);
-			if (mark > furthest || gathers.has(work)) this.#advancedMs = now;
-			this.#furthest.set(work, Math.max(mark, furthest));
-		}
-		this.#firstGathers = gathers;
-		const excess = Math.max(0, this.#furthest.size - MAX_KNOWN);
-		for (const work of this.#furthest.keys().take(excess)) this.#furthest.delete(work);
-		return this.#advancedMs;
+	/** True if attempts have failed for longer than one short fault explains, and no proof has been finished since. */
+	get keepsFailing(): boolean {
+		return this.#failingSince < Infinity;
 	}
+
+	/** True while a proof runs that began before the provers kept failing. It may be on a healthy slot. */
+	get hasTrustedAttempt(): boolean {
+		return this.running.some((attempt) => this.#isTrusted(attempt));
+	}
+
+	get running(): readonly Attempt[] {
+		return [...this.#attempts.values()];
+	}
+
+	/** Call this periodically, with the provers that are up and the caller's open requests. */
+	update(provers: readonly MemberView[], waiting: readonly WorkId[], times: ProgressTimes, now: number): void {
+		const leases = provers.flatMap(({ id, record }) =>
+			(record?.leases ?? []).map((lease) => ({ ...lease, holder: id, key: `${id}/${lease.work}/${lease.term}` })),
+		);
+		// Only its prover's release shows how the proof of another partition has ended, so follow it until then.
+		const proving = leases.filter(
+			({ phase, work }) => phase === 'prove' || (phase === 'verify' && !waiting.includes(work)),
+		);
+		const ended = [...this.#attempts].filter(([key]) => !proving.some((lease) => lease.key === key));
+		for (const [, attempt] of ended) {
+			// The caller's own proof helps only once this node has verified it. Until then it counts as failed.
+			if (waiting.includes(attempt.work) || hasFailed(attempt, provers)) this.#noteFailure(attempt, times, now);
+			else this.#noteProof(now);
+		}
+		if (this.#failed.values().some((work) => this.#core.requestOutcome(work) !== null)) this.#noteProof(now);
+
+		this.#attempts = new Map(proving.map((lease) => [lease.key, this.#follow(lease, times, now)]));
+		const isGathering = leases.some(({ phase, term }) => phase === 'gather' && term <= COUNTED_GATHERS);
+		if (isGathering && !this.keepsFailing) this.advancedAt = now;
+	}
+
+	#follow(lease: Lease & { holder: NodeId; key: string }, times: ProgressTimes, now: number): Attempt {
+		const { holder, work, permille } = lease;
+		const attempt = this.#attempts.get(lease.key) ?? {
+			holder,
+			work,
+			permille,
+			startedAt: now,
+			mark: { at: now, permille },
+		};
+		const hasAdvanced = permille > attempt.permille;
+		const maySilentlyAdvance = now - attempt.startedAt <= times.silentMs;
+		if ((hasAdvanced || maySilentlyAdvance) && this.#isTrusted(attempt)) this.advancedAt = now;
+		if (!hasAdvanced) return attempt;
+
+		attempt.permille = permille;
+		const { mark } = attempt;
+		if (now - mark.at >= times.intervalMs) {
+			attempt.paceMs = Math.ceil(((now - mark.at) * 1000) / (permille - mark.permille));
+			attempt.mark = { at: now, permille };
+		}
+		return attempt;
+	}
+
+	/** An engine that makes invalid proofs advances like any other, so the retries of failing provers count for nothing. */
+	#isTrusted({ startedAt }: Attempt): boolean {
+		return startedAt < this.#failingSince;
+	}
+
+	#noteFailure(attempt: Attempt, { retryMs }: ProgressTimes, now: number): void {
+		if (this.#failed.size < MAX_FAILED) this.#failed.add(attempt.work);
+		this.#firstFailureAt ??= now;
+		if (this.#isTrusted(attempt)) this.endedAt = now;
+		if (!this.keepsFailing && now - this.#firstFailureAt >= retryMs) this.#failingSince = now;
+	}
+
+	#noteProof(now: number): void {
+		this.#failed.clear();
+		this.#firstFailureAt = undefined;
+		this.#failingSince = Infinity;
+		this.advancedAt = now;
+	}
+}
+
+/** True if the prover has gone, or has released the partition because of a fault. */
+function hasFailed({ holder, work }: Attempt, provers: readonly MemberView[]): boolean {
+	const record = provers.find(({ id }) => id === holder)?.record;
+	const reason = record?.ended.find((lease) => lease.work === work)?.reason;
+	return record == null || reason === 'failed' || reason === 'unverified';
 }

@@ -81,6 +81,10 @@ export class RequestService implements ProofService {
 		return this.#parts.slots.offer(kind, proofType, miner);
 	}
 
+	retryMs(): number {
+		return this.#isDraining ? 0 : this.#parts.window.retryMs();
+	}
+
 	hasStorage(miner: ActorId): boolean {
 		return this.#parts.hasStorage(miner);
 	}

@@ -53,7 +53,7 @@ export async function openRequests(
 	const keys = verifies(config) ? await node.workers.verifier.keys() : [];
 	const window = new WindowRequests({
 		...node,
-		hasProver: ({ miner, proofType }) => slots.count('window', [proofType], miner) > 0,
+		slots: ({ miner, proofType }) => slots.count('window', [proofType], miner),
 		offer: ({ miner, proofType }) => slots.offer('window', proofType, miner),
 		onAnswered: tasks.guard('requests/answered', answerPublisher(node.values)),
 	});

@@ -24,26 +24,20 @@ import type { CallerTimes } from '../../../domain/limits/requests.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import { proofShape } from '../../../domain/proof.ts';
-import type { Offer, WindowProgress, WindowProof } from '../../../ports/proof-service.ts';
+import type { WindowProgress, WindowProof } from '../../../ports/proof-service.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { ManifestStore } from '../chain/manifest-store.ts';
 import type { Answered } from './answered.ts';
-import { MeshProgress } from './mesh-progress.ts';
+import { HandBack, type HandBackParts, retryMs } from './hand-back.ts';
 import { invalidRequest, type ParsedRequest } from './parse-request.ts';
 
 /** Later requests for a deadline get the time that remains, but at least this much. */
 const REQUEST_LEAST_MS = 300_000;
 /** How often a node lists the time left again, for provers that have restarted. */
 export const REQUEST_RENEW_MS = 30_000;
-/** The mesh has stalled after this long without progress, plus two proofs, because some engines report none. */
-const STALL_EPOCHS = 10;
-/** How long a caller should do without a mesh that has failed it: half the time from the challenge to the close. */
-const YIELD_EPOCHS = 40;
 
-export interface WindowRequestsParts extends Needs<'core' | 'clock' | 'enqueue'> {
+export interface WindowRequestsParts extends Needs<'core' | 'clock' | 'enqueue'>, Omit<HandBackParts, 'core'> {
 	readonly manifestStore: Pick<ManifestStore, 'put'>;
-	readonly hasProver: (challenge: SectorChallenge) => boolean;
-	readonly offer: (challenge: SectorChallenge) => Offer;
 	readonly onAnswered?: (request: Answered) => void;
 }
 
@@ -63,7 +57,8 @@ interface Pending extends Omit<OpenRequest, 'supplied'> {
 	vanilla: ParsedRequest['vanilla'];
 	/** When a prover was last in service. */
 	proverAt: number;
-	readonly openedAt: number;
+	/** The open requests of one deadline share it. */
+	readonly handBack: HandBack;
 	readonly calls: Set<Call>;
 	readonly outcome: PromiseWithResolvers<RequestOutcome>;
 }
@@ -73,13 +68,11 @@ export class WindowRequests {
 	readonly #pending = new Map<WorkId, Pending>();
 	/** When each recent deadline closes, by miner and randomness. */
 	readonly #closes = new Map<string, number>();
-	readonly #progress: MeshProgress;
 	#checkedList: Extension | undefined;
 	#timesAt = 0;
 
 	constructor(parts: WindowRequestsParts) {
 		this.#parts = parts;
-		this.#progress = new MeshProgress(parts.core);
 	}
 
 	async prove(request: ParsedRequest, caller: Caller): Promise<WindowProof> {
@@ -133,22 +126,25 @@ export class WindowRequests {
 		return this.#pending.size > 0;
 	}
 
+	retryMs(): number {
+		return retryMs(this.#parts.core);
+	}
+
 	/** Settles the requests that have ended. Call it after each new result, and periodically while a request is open. */
 	check(): void {
-		const { core, clock, hasProver } = this.#parts;
+		const { core, clock, slots } = this.#parts;
 		const now = clock.now();
-		const advancedMs = this.#pending.values().some(hasFallback) ? this.#progress.advancedMs(now) : now;
 		for (const [work, pending] of this.#pending) {
 			const outcome = core.requestOutcome(work);
-			if (hasProver(pending)) pending.proverAt = now;
+			const hasProver = slots(pending) > 0;
+			if (hasProver) pending.proverAt = now;
 			const holdMs = Math.max(...pending.calls.values().map((call) => call.holdMs));
-			const handBack = this.#whyHandBack(pending, now - Math.max(advancedMs, pending.openedAt));
 			if (outcome !== null) pending.outcome.resolve(outcome);
-			else if (handBack !== undefined) pending.outcome.reject(handBack);
-			else if (now - pending.proverAt >= holdMs) pending.outcome.reject(noProver(pending));
-			else if (now >= dueAtOf(pending)) pending.outcome.reject(hasProver(pending) ? timedOut() : noProver(pending));
+			else if (!hasFallback(pending) && now - pending.proverAt >= holdMs) pending.outcome.reject(noProver(pending));
+			else if (now >= dueAtOf(pending)) pending.outcome.reject(hasProver ? timedOut() : noProver(pending));
 			else reportProgress(pending, core.requestProgress(work));
 		}
+		this.#handBackDeadlines(now);
 		if (this.#pending.size > 0 && now - this.#timesAt >= REQUEST_RENEW_MS) this.#publishTimes();
 		// The callers of a previous run are gone.
 		const list = core
@@ -158,16 +154,24 @@ export class WindowRequests {
 		this.#checkedList = list;
 	}
 
-	/** Why the caller's own prover should take over now. Its hold covers provers that are absent, as in a restart. */
-	#whyHandBack(pending: Pending, stalledMs: number): PosterError | undefined {
-		if (!hasFallback(pending)) return undefined;
-		const [offer, epochMs] = [this.#parts.offer(pending), this.#parts.core.longEpochMs()];
-		if (offer.state === 'absent') return undefined;
-		const [advice, meta] = ['Run `poster-node alerts` for the cause.', { yieldMs: YIELD_EPOCHS * epochMs }];
-		if (offer.state !== 'offered')
-			return new PosterError('request-no-prover', "no slot's latest proof verified in time", { advice, meta });
-		if (stalledMs < (STALL_EPOCHS + 2 * offer.proofEpochs) * epochMs) return undefined;
-		return new PosterError('request-timeout', 'the provers made no progress with a request', { advice, meta });
+	#handBackDeadlines(now: number): void {
+		const withFallback = [...this.#pending].filter(([, pending]) => hasFallback(pending));
+		for (const [handBack, requests] of Map.groupBy(withFallback, ([, pending]) => pending.handBack)) {
+			const calls = requests.flatMap(([, pending]) => [...pending.calls]);
+			const batch = {
+				waiting: requests.map(([work]) => work),
+				awaitsStorage: calls.some(({ progress }) => progress === 'stalled'),
+				startedAt: Math.max(...calls.map(({ dueAt, budgetMs }) => dueAt - budgetMs)),
+			};
+			const error = handBack.check(batch, now);
+			if (error === undefined) continue;
+			for (const [, { outcome }] of requests) outcome.reject(error);
+		}
+	}
+
+	#handBackOf({ miner, proofType, randomness }: SectorChallenge): HandBack {
+		const sibling = this.#pending.values().find((other) => other.miner === miner && other.randomness === randomness);
+		return sibling?.handBack ?? new HandBack(this.#parts, { miner, proofType, randomness }, this.#parts.clock.now());
 	}
 
 	async #join(request: Omit<OpenRequest, 'supplied'> & ParsedRequest, caller: Caller): Promise<RequestOutcome> {
@@ -177,7 +181,7 @@ export class WindowRequests {
 		const pending = this.#pending.get(id) ?? {
 			...request,
 			proverAt: clock.now(),
-			openedAt: clock.now(),
+			handBack: this.#handBackOf(request),
 			calls: new Set<Call>(),
 			outcome: Promise.withResolvers<RequestOutcome>(),
 		};

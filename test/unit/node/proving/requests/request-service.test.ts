@@ -34,7 +34,7 @@ function requester({ bench = new CoreBench({ self: [], p: ['prover'] }), hasProv
 		manifestStore: { put: async (manifest) => manifestRoot(encodeManifest(manifest)) },
 		clock,
 		enqueue: (event) => bench.give(event),
-		hasProver: () => hasProver,
+		slots: () => Number(hasProver),
 	});
 	const known = { verifiable: [0, 10], miners: () => [MINER], hasStorage: () => true };
 	const service = new RequestService({ window, ...known, clock, log: silentLog, metrics: memoryMetrics(), ...change });
@@ -99,7 +99,7 @@ test("a request fails when it is removed, or has no prover or no proof within it
 	for (const [code, hasProver, ms, source] of [
 		['request-removed', true, 0, 'test'],
 		['request-no-prover', false, limits.requestNoProverMs, 'test'],
-		['request-no-prover', false, 10_000, 'lotus'],
+		['request-no-prover', false, 4 * 60_000, 'lotus'],
 		['request-no-prover', false, 30 * 60_000, 'curio'],
 		['request-no-prover', false, 35 * 60_000, 'damocles'],
 		['request-timeout', true, limits.requestMs, 'test'],
@@ -150,7 +150,7 @@ test('a caller that joins a request adds its vanilla proofs and its longer hold'
 	void service.proveWindow({ ...REQUEST, source: 'lotus', sectors: [sector(1)] }, never);
 	await open();
 	void service.proveWindow({ ...CHALLENGE, source: 'curio', vanilla: [proof] }, never);
-	bench.now += 60_000;
+	bench.now += 5 * 60_000;
 	assert.equal((await open()).length, 1);
 	assert.equal(decodeOpenRequests(statement(OPEN_REQUESTS_KEY))[0].supplied, true);
 });

@@ -4,7 +4,6 @@ import { setImmediate as settle } from 'node:timers/promises';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { JudgedSlot } from '../../../../../src/node/proving/prover/judged-slot.ts';
 import { SlotResults } from '../../../../../src/node/proving/prover/slot-results.ts';
-import { MeshProgress } from '../../../../../src/node/proving/requests/mesh-progress.ts';
 import { RequestSlots } from '../../../../../src/node/proving/requests/request-slots.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
@@ -101,19 +100,4 @@ test('a reserve slot counts only in place of the other slots, and only if it is 
 	core.slots = () => [];
 	assert.deepEqual([state(), slots.count('window', [13])], ['offered', 1]);
 	assert.deepEqual([await prove({ name: 'cpu', minutes: 40 }), slots.count('window', [13])], ['absent', 0]);
-});
-
-test('a long first gather and the proofs of other partitions are progress, and repeated attempts are none', () => {
-	let leases = [];
-	const progress = new MeshProgress({
-		members: () => [{ isUp: true, record: { leases } }],
-		requestProgress: () => null,
-	});
-	const steps = ['a gather 0', 'a gather 0', 'a prove 500', 'a gather 0', 'a prove 400', 'b prove 10', 'b prove 10'];
-	const advanced = steps.map((step, now) => {
-		const [work, phase, permille] = step.split(' ');
-		leases = [{ work, phase, permille: Number(permille) }];
-		return progress.advancedMs(now);
-	});
-	assert.deepEqual(advanced, [0, 1, 2, 2, 2, 5, 5]);
 });
