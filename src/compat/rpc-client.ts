@@ -75,7 +75,7 @@ export class RpcClient {
 	#badToken(problem: string): PosterError {
 		return new PosterError('adapter-token', `${this.label} ${problem}`, {
 			advice:
-				'Use the output of `lotus-miner auth api-info --perm admin`, or set storage.curio_secret_file for Curio. Then run `poster-node reload`. A token in an environment variable needs a restart.',
+				'Use the output of `lotus-miner auth api-info --perm admin`, or for Curio see docs/setup.md#tokens. Then run `poster-node reload`. A token in an environment variable needs a restart.',
 		});
 	}
 }

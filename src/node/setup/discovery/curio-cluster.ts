@@ -3,12 +3,12 @@ import { networkInterfaces } from 'node:os';
 import { z } from 'zod';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { probeStorage } from '../../../adapters/native/probe-storage.ts';
+import { listCurioHosts } from '../../../compat/curio/hosts.ts';
 import { curioToken } from '../../../compat/lotus/auth.ts';
 import { RpcClient, type RpcTarget } from '../../../compat/rpc-client.ts';
 import { minerStores } from '../../../compat/storage/store-paths.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { limits } from '../../../domain/limits.ts';
 import { parseList, parseMiner } from '../../../input/values.ts';
 import { listText } from '../../../text/lists.ts';
 import { fromEnv } from '../../base/config/environment.ts';
@@ -30,7 +30,6 @@ const MAX_MACHINES = 256;
 /** Go's `sql.NullString`, with a comma-separated list. */
 const NullList = z.object({ String: z.string() }).transform(({ String: text }) => parseList(text));
 const Info = z.object({ HostPort: z.string(), Tasks: NullList, Miners: NullList });
-const Services = z.array(z.object({ targets: z.array(apiInfo) }));
 
 interface Machine {
 	readonly target: RpcTarget;
@@ -87,8 +86,8 @@ export async function findCurioCluster(
 	}
 	if (secret === undefined)
 		findings.notes.push(`Sectors on other Curio machines cannot be read without StorageRPCSecret. ${SAVE_LAYER}`);
-	const others = await findings.optional("Curio's other machines", () => otherMachines(first, findings));
-	const machines = [first, ...(others ?? [])].sort((a, b) => Number(b.proves) - Number(a.proves));
+	const others = await otherMachines(first, findings);
+	const machines = [first, ...others].sort((a, b) => Number(b.proves) - Number(a.proves));
 	return {
 		api: machines.slice(0, MAX_MACHINES).map(({ target: { href } }) => ({ url: token ? `${token}:${href}` : href })),
 		miners: [...new Set(machines.flatMap(({ miners }) => miners))],
@@ -121,7 +120,12 @@ async function askMachine(address: string, token: string | undefined): Promise<M
 
 /** A machine that this one cannot reach is left out, because the node would report it as dead for good. */
 async function otherMachines(first: Machine, findings: Findings): Promise<Machine[]> {
-	const hosts = (await listHosts(first.target)).filter((host) => host !== first.hostPort);
+	const listed = await listCurioHosts(first.target.href);
+	if (listed === undefined) {
+		findings.notes.push('Curio did not list its machines. Add the others to miner_software.api in config.toml.');
+		return [];
+	}
+	const hosts = listed.filter((host) => host !== first.hostPort);
 	const answers = await Promise.all(hosts.map((host) => askMachine(host, first.target.token).catch(expected)));
 	const silent = hosts.filter((_, index) => isPosterError(answers[index]));
 	if (silent.length > 0) {
@@ -130,22 +134,6 @@ async function otherMachines(first: Machine, findings: Findings): Promise<Machin
 		);
 	}
 	return answers.flatMap((answer) => (isPosterError(answer) ? [] : answer));
-}
-
-/** No RPC method lists the machines, but the route for Prometheus does. It needs no token. */
-async function listHosts({ href }: RpcTarget): Promise<string[]> {
-	const url = new URL('/debug/service-discovery', href);
-	const body: unknown = await fetch(url, { redirect: 'error', signal: AbortSignal.timeout(limits.discoveryMs) })
-		.then((response) => response.json())
-		.catch(() => undefined);
-	const services = Services.safeParse(body).data;
-	if (services === undefined) {
-		throw new PosterError(
-			'adapter-protocol',
-			`${url} does not list them. Add them to miner_software.api in config.toml.`,
-		);
-	}
-	return [...new Set(services.flatMap(({ targets }) => targets))].sort();
 }
 
 /**

@@ -5,6 +5,7 @@ import { minerAddress } from '../../../codec/chain/address.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { minersText } from '../../../text/lists.ts';
+import { endpointsFromEnv } from '../../base/config/environment.ts';
 import { apiInfo } from '../../base/config/fields.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import type { Endpoint, Findings, Software } from './findings.ts';
@@ -49,12 +50,13 @@ async function candidates(survey: Survey): Promise<Software[]> {
 		}),
 	);
 	// MINER_API_INFO and a repo can name the same lotus-miner, and only the repo has its settings.
-	const first = (has: (software: Software) => unknown) => (a: Software, b: Software) =>
-		Number(!has(a)) - Number(!has(b));
-	return completed
-		.sort(first(({ repo }) => repo))
-		.sort(first(({ miners }) => miners?.length))
-		.sort(first(({ isRunning }) => isRunning));
+	return completed.sort((a, b) => certainty(b) - certainty(a) || Number('repo' in b) - Number('repo' in a));
+}
+
+/** How sure it is that a program proves its miners: it runs, or its files name them, or neither. */
+function certainty({ isRunning, miners = [] }: Software): number {
+	if (isRunning) return 2;
+	return miners.length > 0 ? 1 : 0;
 }
 
 /** The files of a stopped lotus-miner do not name its miner. That is clear only if one miner is left. */
@@ -70,8 +72,9 @@ async function completeLotus(software: Software, { env, findings, processes = []
 	const server = repo === undefined ? undefined : serverWith(LOTUS_MINER_REPO, repo, processes);
 	const findDaemons = async (): Promise<readonly Endpoint[]> => {
 		if (server?.env !== undefined) return daemonsOf(server);
+		if (repo === undefined) return [];
 		// Without its process, assume that a lotus-miner on this machine finds its daemon as this shell would.
-		return repo === undefined ? [] : (await localFullNodes(env, processes)).slice(0, 1);
+		return endpointsFromEnv(env, 'FULLNODE_API_INFO') ?? localFullNodes(env, processes);
 	};
 	return {
 		...software,
