@@ -72,10 +72,12 @@ function verdictLines({ verdicts = [] }: StatusReport, scope: Scope): Line[] {
 
 function modeLines({ modes = [], chainNodes }: StatusReport, scope: Scope, brief: boolean): readonly string[] {
 	if (modes.some(({ known }) => known === false)) return ['not known until this node has synced with a peer'];
-	const groups = alike(inScope(modes, scope), ({ mode }) => mode);
+	const shown = inScope(modes, scope).map((row) => ({ ...row, mode: row.onlyWatched ? 'watch' : row.mode }));
+	const groups = alike(shown, ({ mode }) => mode);
 	if (brief && groups.length > 1) return [groups.map((rows) => `${rows.length} ${rows[0].mode}`).join(', ')];
 	return groups.map((rows) => {
-		const meaning = chainNodes === 0 ? ', which has no effect without a chain node' : MODES[rows[0].mode];
+		const usual = rows.every((row) => row.onlyWatched) ? ', until the mesh has a prover' : MODES[rows[0].mode];
+		const meaning = chainNodes === 0 ? ', which has no effect without a chain node' : usual;
 		return `${brief ? namesOf(rows) : rows.map(({ miner }) => miner).join(', ')}: ${rows[0].mode}${meaning}`;
 	});
 }

@@ -128,7 +128,7 @@ export async function startStatus(
 			const [all, setups] = [members.list(), setupsIn(node.values)];
 			const miners = roster().miners.map((entry): ModeRow => {
 				const off = provingOff(callerOf(all, setups, entry.miner));
-				return { ...modes.row(entry), ...(off && { provingOff: `${off.reason} ${off.advice}` }) };
+				return { ...modes.row(entry, roster()), ...(off && { provingOff: `${off.reason} ${off.advice}` }) };
 			});
 			return { miners };
 		},

@@ -22,6 +22,8 @@ export const MODE: OperatorCommand<MinerMode> = {
 export interface ModeRow {
 	readonly miner: string;
 	readonly mode: MinerMode['mode'];
+	/** Set if the mode is shadow, but the mesh has no prover for the miner yet. Text for humans then says "watch". */
+	readonly onlyWatched?: true;
 	/** Null unless the mode is standby. */
 	readonly beforeCloseEpochs: number | null;
 	readonly sender: string | null;
@@ -69,25 +71,28 @@ export class MinerModes {
 		return hasSender(entry) || setting.mode === 'watch' ? setting : { mode: 'shadow' };
 	}
 
+	minersIn(mode: MinerMode['mode'], roster: Roster): readonly ActorId[] {
+		return roster.miners.filter((entry) => this.#inEffect(entry, roster) === mode).map(({ miner }) => miner);
+	}
+
 	/** A followed miner with neither a sender nor a prover is only watched, so that no sector is read for a shadow proof. */
-	minersIn(mode: MinerMode['mode'], { miners, peers }: Roster): readonly ActorId[] {
-		const modeOf = (entry: RosterMiner): MinerMode['mode'] => {
-			const has = (role: Role): boolean => grantedPeers(peers, role, entry.miner).length > 0;
-			return !hasSender(entry) && has('chain') && !has('prover') ? 'watch' : this.of(entry).mode;
-		};
-		return miners.filter((entry) => modeOf(entry) === mode).map(({ miner }) => miner);
+	#inEffect(entry: RosterMiner, { peers }: Roster): MinerMode['mode'] {
+		const has = (role: Role): boolean => grantedPeers(peers, role, entry.miner).length > 0;
+		return !hasSender(entry) && has('chain') && !has('prover') ? 'watch' : this.of(entry).mode;
 	}
 
-	rows({ miners }: Roster): readonly ModeRow[] {
-		return miners.map((entry) => this.row(entry));
+	rows(roster: Roster): readonly ModeRow[] {
+		return roster.miners.map((entry) => this.row(entry, roster));
 	}
 
-	row(entry: RosterMiner): ModeRow {
+	row(entry: RosterMiner, roster: Roster): ModeRow {
+		const setting = this.of(entry);
 		const sender = hasSender(entry) ? entry.sender : null;
 		return {
 			miner: minerAddress(entry.miner),
 			beforeCloseEpochs: null,
-			...this.of(entry),
+			...setting,
+			...(this.#inEffect(entry, roster) !== setting.mode && { onlyWatched: true }),
 			sender,
 			known: this.#isKnown,
 		};

@@ -6,7 +6,7 @@ import type { FleetPath, Snapshot } from '../api.ts';
 import { legend, Timeline } from './deadlines.ts';
 import { duration, number, size } from './format.ts';
 import { copies, pathTable } from './machines.ts';
-import { daysText, minerFacts, type ShownVerdict, stateText, verdictTag } from './miners.ts';
+import { daysText, minerFacts, modeName, type ShownVerdict, stateText, verdictTag } from './miners.ts';
 import { card, cell, empty, tag, tally, useFirst, useFolded } from './parts.ts';
 import { usePoll } from './poll.ts';
 
@@ -101,7 +101,7 @@ function rowsOf({ verdicts, miners, modes, funds, epoch, epochMs }: Snapshot): R
 		return {
 			verdict,
 			summary,
-			mode: verdict.requestsOnly ? 'on request' : mode?.known ? mode.mode : undefined,
+			mode: verdict.requestsOnly ? 'on request' : mode?.known ? modeName(mode) : undefined,
 			daysLeft: funds.find(isOwn)?.daysLeft ?? undefined,
 			nextMs: summary?.next ? (summary.next.close - epoch) * epochMs : undefined,
 		};

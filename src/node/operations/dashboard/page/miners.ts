@@ -50,7 +50,7 @@ export function minerFacts(verdict: ShownVerdict, { miners, funds, modes, verdic
 			${evidenceAgeMs !== null && html`<p class="muted">Tested within the last ${duration(evidenceAgeMs)}.</p>`}
 		</div>
 		<dl>
-			${requestsOnly ? figure('Mode', 'on request', 'no chain node') : figure('Mode', mode?.known ? mode.mode : null, mode?.known && MODES[mode.mode])}
+			${requestsOnly ? figure('Mode', 'on request', 'no chain node') : figure('Mode', mode?.known ? modeName(mode) : null, mode?.known && (mode.onlyWatched ? 'no prover yet' : MODES[mode.mode]))}
 			${!requestsOnly && figure('Quality-adjusted', adjusted === undefined ? null : size(adjusted), summary && `${size(summary.active * summary.sectorSize)} raw`)}
 			${mode?.sender !== null && figure('Sender pays for', daysText(sender?.daysLeft ?? null), sender && `${number(Number(sender.balanceFil))} FIL`)}
 		</dl>
@@ -64,4 +64,8 @@ export function daysText(days: number | null): string | null {
 
 function figure(label: string, value: string | null, note: ComponentChildren): VNode {
 	return html`<div><dt>${label}</dt><dd><b>${value ?? '–'}</b>${note}</dd></div>`;
+}
+
+export function modeName({ mode, onlyWatched }: Snapshot['modes'][number]): string {
+	return onlyWatched ? 'watch' : mode;
 }

@@ -61,6 +61,14 @@ test('watch mode needs no sender, and outlasts the addition of one', () => {
 	]);
 });
 
+test('a miner without a sender is reported as only watched until the mesh has a prover', () => {
+	const modes = new MinerModes({ handle: () => undefined, known: Promise.resolve() });
+	const rowWith = (...roles: string[]) =>
+		modes.rows({ miners: [withoutSender(MINER)], peers: [{ roles, miners: [], slots: 1 }] })[0];
+	assert.partialDeepStrictEqual(rowWith('chain', 'storage'), { mode: 'shadow', onlyWatched: true });
+	assert.equal(rowWith('chain', 'storage', 'prover').onlyWatched, undefined);
+});
+
 test('a view has no mode until the settings are known', async () => {
 	const known = Promise.withResolvers();
 	const modes = new MinerModes({ handle: () => undefined, known: known.promise });
