@@ -31,8 +31,6 @@ export class AdapterList {
 	readonly #clock: Clock;
 	readonly #setAlarm: SetAlarm;
 	readonly #adapters = new Map<string, Adapter>();
-	/** By caller and miner. */
-	readonly #callerFaults = new Map<string, Problem | undefined>();
 
 	constructor(clock: Clock, setAlarm: SetAlarm) {
 		this.#clock = clock;
@@ -57,17 +55,11 @@ export class AdapterList {
 		if (Math.abs(now - (adapter.lastRequestWallMs ?? Infinity)) >= ADAPTER_REQUEST_MS) adapter.lastRequestWallMs = now;
 	}
 
-	/** A caller that answers but cannot work counts as one that is down. Its adapters' next reports show that. */
-	setCallerFault(caller: Caller, miner: ActorId, fault: Problem | undefined): void {
-		this.#callerFaults.set(`${caller}/${miner}`, fault);
-	}
-
 	/**
 	 * Without a worker, lotus-miner may use its own prover, and the verdict knows whether it can. Curio and Damocles cannot.
 	 * An adapter that withdraws for lack of a prover is not at fault. No deadline depends on one for WinningPoSt.
 	 */
-	report({ caller, name, miners, window }: Adapter, found?: Problem): void {
-		const problem = found?.graceEpochs ? found : (this.#callerFaults.get(`${caller}/${miners?.[0]}`) ?? found);
+	report({ caller, name, miners, window }: Adapter, problem?: Problem): void {
 		const miner = miners && { miner: miners.map((id) => minerAddress(id)).join() };
 		const [own, provers] = window ? (['adapter', 'capacity'] as const) : (['winning-adapter', 'block'] as const);
 		const component = problem?.code === 'request-no-prover' ? provers : own;

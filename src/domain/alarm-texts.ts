@@ -3,7 +3,7 @@
 import { coarseDuration, countOf } from '../text/format.ts';
 import { shellCommand } from '../text/shell.ts';
 import type { Alarm, Code, Diagnosis, Facts } from './alarms.ts';
-import { adviceOf, type Setup, type Step } from './setup.ts';
+import { adviceOf, type Setup, type Step, UNKNOWN_SOFTWARE } from './setup.ts';
 
 /** What a text can name beside the facts. */
 export interface Names {
@@ -73,7 +73,8 @@ function miningFix({ miner, setup }: Facts<'blocks-missing'> & Names): string {
 		sptool: `Check that a running Curio node has EnableWinningPost and the address ${miner} in its layers. \`grep curio/winning /var/log/curio/curio.log\` shows the wins and errors of the packaged service.`,
 		'damocles-manager': `\`sophon-miner address state ${miner}\` shows whether it mines, and its errors. \`sophon-miner address start ${miner}\` starts it.`,
 	};
-	return `${checks[setup.tool ?? 'lotus-miner']} ${run('blocks', '--miner', miner)} shows the requests that reached the mesh.`;
+	const unknown = `Check that the program that mines for ${miner} runs, and read its log. ${UNKNOWN_SOFTWARE}`;
+	return `${setup.tool ? checks[setup.tool] : unknown} ${run('blocks', '--miner', miner)} shows the requests that reached the mesh.`;
 }
 
 // biome-ignore format: one row per alarm
@@ -127,6 +128,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'foreign-message': { title: "Another program uses the mesh's sender", fix: (a) => ending({ step: 'message', target: a.subject }, 'Find the program, and give it or the mesh another control address.', a) },
 	'fee-debt': { title: 'Fee debt stops blocks and the recovery of sectors' },
 	'sectors-at-risk': { title: 'Sectors cannot be proven', fix: (a) => (a.step === 'attach' ? a.advice : after(a, `Then run ${run('check', '--miner', a.miners, '--deadline', a.deadline)}.`)) },
+	'miner-software-down': { title: 'Your miner software cannot work', fix: (a) => after(a, `If you have moved or retired it, correct [[miner_software]] on ${a.reporter} and run \`poster-node reload\`.`) },
 	'requests-missing': { title: 'Your miner software does not request its proofs', fix: (a) => after(a, '`poster-node status` shows the last request of each adapter.') },
 	'plan-does-not-fit': { title: 'A coming deadline will fail unless something changes' },
 	infeasible: { title: 'The provers cannot finish before the close', cause: capacityText, fix: () => 'Restore or add provers or slots. `poster-node plan` shows what is missing.' },

@@ -137,6 +137,7 @@ const ROWS = {
 	'foreign-message': row<Reason & OfMiner & { nonce: number }>({ component: 'sender', ends: 'quiet', severity: 'warning', scope: 'mesh' }),
 	'fee-debt': row<Diagnosis & OfMiner & { debtFil: string }>({ component: 'debt', ends: 'repair', severity: 'critical', scope: 'mesh' }),
 	'sectors-at-risk': row<Diagnosis & Sectors>({ component: 'sectors', ends: 'loss', severity: 'critical', scope: 'mesh', source: 'report', isUnshared: true }),
+	'miner-software-down': row<Diagnosis & OfMiner & { component: Component }>({ component: 'caller-process', breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh' }),
 	'requests-missing': row<Diagnosis & OfMiner>({ component: 'caller', breaks: true, ends: 'repair', severity: 'critical', scope: 'mesh' }),
 	'plan-does-not-fit': row<Diagnosis & OfMiner>({ component: 'plan', ends: 'repair', severity: 'critical', scope: 'mesh', source: 'verdict', isUnshared: true }),
 	infeasible: row<{ close: number; items: number; slots: number; neededMs: number; leftMs: number }>({ component: 'capacity', breaks: true, ends: 'loss', severity: 'critical', scope: 'mesh' }),

@@ -7,6 +7,7 @@ import type { Role } from './roster.ts';
 export type Component =
 	| (typeof CHAIN)[number]
 	| (typeof PROVER)[number]
+	| (typeof SOFTWARE)[number]
 	| 'member'
 	| 'clock'
 	| 'token-file'
@@ -22,6 +23,7 @@ export type Component =
 	| 'debt'
 	| 'sectors'
 	| 'caller'
+	| 'caller-spare'
 	| 'caller-sender'
 	| 'plan'
 	| 'capacity'
@@ -49,6 +51,8 @@ export interface Dependencies {
 
 const CHAIN = ['token', 'full-node', 'head', 'submitter'] as const;
 const PROVER = ['params', 'verifier', 'slot', 'spool', 'link'] as const;
+/** The parts of the miner software that a node probes. */
+export const SOFTWARE = ['caller-process', 'caller-full-node'] as const;
 /** What a proof needs, apart from its sectors. */
 const PROVING = ['member', 'roles', 'reader', 'connection', ...PROVER] as const;
 
@@ -61,9 +65,10 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	/** The node keeps the token that it has read, until it restarts. */
 	'token-file': {},
 	token: { stops: ['chain', 'submitter'] },
-	'full-node': { uses: ['member', 'token'], stops: ['chain', 'submitter'] },
+	/** It is often the one that the miner software uses too, and that outage is the graver one. */
+	'full-node': { uses: ['member', 'token', 'caller-full-node'], stops: ['chain', 'submitter'] },
 	/** The chain state that the full node delivers. */
-	head: { uses: ['token', 'full-node', 'clock'], stops: ['chain', 'submitter'] },
+	head: { uses: ['token', 'full-node', 'caller-full-node', 'clock'], stops: ['chain', 'submitter'] },
 	submitter: { uses: ['token', 'full-node', 'head'], stops: ['submitter'], isForSender: true },
 	params: { stops: ['prover'] },
 	verifier: { uses: ['params'], stops: ['prover', 'submitter'] },
@@ -71,7 +76,8 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	spool: { stops: ['prover'] },
 	/** The worker through which a storage node reads all its paths. */
 	reader: { stops: ['storage'] },
-	path: { uses: ['reader'], stops: [] },
+	/** Proxy storage is a path that needs the miner software. */
+	path: { uses: ['reader'], follows: ['caller-process'], stops: [] },
 	/** The stream from a storage node to a prover. */
 	link: { uses: ['member'], stops: [] },
 	/** The sectors that a prover samples over that link. */
@@ -87,9 +93,15 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	signers: { follows: ['submitter'], isForSender: true },
 	sender: { isForSender: true, isOnChain: true },
 	debt: { isOnChain: true },
-	sectors: { uses: ['member', 'reader', 'path', 'connection'], follows: ['roles'] },
+	sectors: { uses: ['member', 'reader', 'path', 'connection'], follows: ['roles', 'caller-process'] },
+	/** The machines of the miner software, with Curio's database. An adapter loses them first, so its alarm leads. */
+	'caller-process': { uses: ['member', 'adapter', 'winning-adapter'] },
+	/** The full nodes that the miner software uses. Those of the mesh do not replace them. */
+	'caller-full-node': { uses: ['member'] },
+	/** One of those machines or full nodes, while another may still work. */
+	'caller-spare': { uses: ['member'], follows: SOFTWARE },
 	/** The system that requests the proofs. */
-	caller: { follows: [...PROVING, 'adapter', 'capacity'] },
+	caller: { follows: [...PROVING, ...SOFTWARE, 'adapter', 'capacity'] },
 	/** The addresses from which that system sends. */
 	'caller-sender': { isOnChain: true },
 	/** The forecast of the coming deadlines. */
@@ -98,10 +110,10 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	capacity: { follows: [...PROVING, 'plan'], isOutcome: true },
 	proof: { uses: ['connection'], follows: [...PROVING, 'path', 'read', 'sectors'], isForSender: true, isOutcome: true },
 	message: { uses: CHAIN, follows: ['submitter', 'sender'], isOnChain: true },
-	deadline: { follows: [...PROVING, ...CHAIN, 'adapter', 'caller', 'caller-sender', 'signers', 'sender', 'path', 'sectors', 'plan', 'capacity', 'proof', 'message'], isOnChain: true, isOutcome: true },
+	deadline: { follows: [...PROVING, ...CHAIN, ...SOFTWARE, 'adapter', 'caller', 'caller-sender', 'signers', 'sender', 'path', 'sectors', 'plan', 'capacity', 'proof', 'message'], isOnChain: true, isOutcome: true },
 	power: { uses: ['member', 'reader', 'path', 'sectors'], follows: ['proof', 'deadline'], isOnChain: true },
 	/** WinningPoSt. */
-	block: { follows: ['member', 'roles', 'params', 'verifier', 'slot', 'link', 'connection'] },
+	block: { follows: [...SOFTWARE, 'member', 'roles', 'params', 'verifier', 'slot', 'link', 'connection'] },
 	/** What the mesh knows about the miner. */
-	evidence: { follows: [...PROVING, ...CHAIN, 'clock', 'adapter', 'signers', 'sender'] },
+	evidence: { follows: [...PROVING, ...CHAIN, ...SOFTWARE, 'clock', 'adapter', 'signers', 'sender'] },
 };

@@ -20,6 +20,10 @@ export const CONTROL_COMMANDS = {
 };
 export type Tool = keyof typeof CONTROL_COMMANDS;
 
+/** Takes the place of a command that depends on the miner software. */
+export const UNKNOWN_SOFTWARE =
+	'The mesh does not know which miner software you run, so it cannot print its commands. `poster-node doctor` says how to record it.';
+
 const ATTACH_STEPS: Record<Tool, (path: string) => string> = {
 	'lotus-miner': (path) =>
 		`\`lotus-miner storage attach ${path}\` does that. If lotus-miner still has the path, restore it in storage.json.`,
@@ -38,7 +42,7 @@ export const PATH_LISTS = {
 } as const;
 export type PathList = keyof typeof PATH_LISTS;
 
-/** A missing field is unknown. Commands are then those of Lotus, and no setting is named. */
+/** A missing field is unknown. A full node then gets the commands of Lotus, and the miner software gets none. */
 export interface Setup {
 	readonly fullNode?: FullNodeProgram | undefined;
 	/** The program that manages the miner's addresses. */
@@ -56,7 +60,7 @@ export type Step = {
 
 type StepFacts = Omit<Step, 'step'> & { readonly miner?: string; readonly nonce?: number; readonly next?: number };
 
-function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool = 'lotus-miner', pathLists = [] }: Setup) {
+function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool, pathLists = [] }: Setup) {
 	const { target, amountFil, miner = '', nonce, next } = facts;
 	const { cli, wallet, list, send, peers, message } = FULL_NODE_COMMANDS[fullNode];
 	const position = fullNode === 'forest' ? `--from ${target} --nonce ${nonce}` : `${target} ${nonce}`;
@@ -85,8 +89,10 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool = 'lotus-miner',
 		keys: `\`${wallet} ${list}\` lists the full node's keys.`,
 		export: `\`${wallet} export ${target}\` prints the key, on the machine that has it.`,
 		import: `\`${wallet} export ${target}\` prints the key on the machine that has it, and \`${wallet} import\` adds it.`,
-		control: `\`${CONTROL_COMMANDS[tool](miner)} --really-do-it ${target}\` adds it, and keeps the others.`,
-		attach: ATTACH_STEPS[tool](shellCommand([target ?? ''])),
+		control: tool
+			? `\`${CONTROL_COMMANDS[tool](miner)} --really-do-it ${target}\` adds it, and keeps the others.`
+			: `Set the control addresses of ${miner} to ${target}, which keeps the others. ${UNKNOWN_SOFTWARE}`,
+		attach: tool ? ATTACH_STEPS[tool](shellCommand([target ?? ''])) : UNKNOWN_SOFTWARE,
 		paths,
 		unseen: `${paths} If the sectors are on another machine, your miner software may still prove them. To check them, run a storage node there.${proxy}`,
 	};

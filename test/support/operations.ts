@@ -78,6 +78,7 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 		modeOf: () => 'active',
 		hasSender: () => true,
 		setupOf: () => UNKNOWN_SETUP,
+		hasPassedProbe: () => false,
 		incidents: [],
 		summaries,
 		gatherMs: 0,

@@ -12,6 +12,7 @@ import { membershipRoutes } from '../base/membership/routes.ts';
 import { Shutdown } from '../base/runtime/shutdown.ts';
 import { callerOf } from '../monitoring/observations/callers/callers.ts';
 import { setupsIn } from '../monitoring/observations/callers/programs/setup.ts';
+import { watchSoftware } from '../monitoring/observations/callers/software-watch.ts';
 import { watchCallers } from '../monitoring/observations/callers/start.ts';
 import { History } from '../monitoring/observations/history/history.ts';
 import { startHistory } from '../monitoring/observations/history/start.ts';
@@ -159,6 +160,7 @@ export async function runNode(
 	};
 	const checks = tasks.optional('checks', () => listChecks(parts, { ...parts, links }));
 	if (checks) tasks.optional('rehearsal', () => startRehearsal(node, checks));
+	tasks.optional('miner-software', () => watchSoftware({ ...node, members, modes }));
 	tasks.optional('roles', () => watchRoles(node, members, modes));
 	if (checks) tasks.optional('role-checks', () => startRoleChecks(node, members, checks));
 	tasks.optional('clocks', () => watchClocks(node, members));

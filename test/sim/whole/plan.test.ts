@@ -32,6 +32,11 @@ test('200 seeds have every mode, every caller, and 1 to 40 miners', () => {
 	assert.ok(layouts.some(({ miners }) => miners[0].deadlines[1].length === 2349));
 });
 
+test('each program also runs without an adapter', () => {
+	const detached = layouts.filter(({ machines }) => !machines.some(({ hasAdapter }) => hasAdapter));
+	assert.deepEqual(new Set(detached.map(({ caller }) => caller)), new Set([undefined, ...CALLER_KINDS]));
+});
+
 test('every sector is on a disk of a machine that serves its miner', () => {
 	for (const { miners, machines } of layouts) {
 		for (const miner of miners) {

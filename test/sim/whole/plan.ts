@@ -62,7 +62,8 @@ export function drawPlan(seed: number): Plan {
 	const first = last - (FAULTS[kind].flaps ? FLAP_EPOCHS : (gap ?? 0));
 	const mainnet = Random.of(seed, 'mainnet');
 	let layout: Layout;
-	do layout = drawLayout(random, mainnet);
+	const software = Random.of(seed, 'software');
+	do layout = perhapsDetached(software, drawLayout(random, mainnet));
 	while (FAULTS[kind].places(layout).length === 0 || (hasOld && !hasChainNode(layout)));
 	const faults = [{ kind, place: random.pick(FAULTS[kind].places(layout)), epoch: first }];
 	const taken = faults[0].place.split(' ');
@@ -128,6 +129,17 @@ function drawLayout(random: Random, mainnet: Random): Layout {
 	const nullRounds = drawNullRounds(mainnet, [CHALLENGE, OPEN, CLOSE]);
 	const chain = { startEpoch: 0, epochMs: EPOCH_MS, hasManyHeads: true, nullRounds };
 	return { machines, miners, caller, hasWinning, hasNoBuiltin, ...chain };
+}
+
+/**
+ * The guides start without an adapter. The node that would run it has only the record, and the caller proves by itself.
+ * Provers have no work in watch mode then, so those miners get shadow proofs.
+ */
+function perhapsDetached(random: Random, layout: Layout): Layout {
+	if (layout.caller === undefined || !hasChainNode(layout) || !random.chance(350)) return layout;
+	const machines = layout.machines.map((one) => ({ ...one, hasAdapter: false, hasRecord: one.hasAdapter }));
+	const miners = layout.miners.map((one): MinerLayout => (one.mode === 'watch' ? { ...one, mode: 'shadow' } : one));
+	return { ...layout, machines, miners, hasWinning: false, hasNoBuiltin: false };
 }
 
 const ATTACHED_MODES = ['watch', 'watch', 'watch', 'watch', 'shadow', 'standby', 'active'] as const;
@@ -212,7 +224,7 @@ export function describeLayout({ machines, miners, caller, hasWinning, hasNoBuil
 	const holders = machines.flatMap(({ disks = {} }) =>
 		Object.values(disks).filter((disk) => disk[1000]?.includes(first)),
 	);
-	const parts = machines.map(({ name, roles, site, miners: served, disks, receivers, hasAdapter }) => {
+	const parts = machines.map(({ name, roles, site, miners: served, disks, receivers, hasAdapter, hasRecord }) => {
 		const words = [
 			...roles.filter((role) => !name.startsWith(role)),
 			...(site === 'main' ? [] : [site]),
@@ -226,6 +238,7 @@ export function describeLayout({ machines, miners, caller, hasWinning, hasNoBuil
 				: []),
 			...(Object.keys(disks ?? {}).length > 1 ? ['disk per miner'] : []),
 			...(hasAdapter ? ['adapter'] : []),
+			...(hasRecord ? ['record'] : []),
 			...receivers.map((receiver) => `notifies ${receiver}`),
 		];
 		return words.length === 0 ? name : `${name} (${words.join(', ')})`;

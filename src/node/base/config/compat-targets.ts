@@ -69,7 +69,9 @@ export async function readCurioSecret(file: string | undefined): Promise<Uint8Ar
 function invalid(option: string, problem: string): PosterError {
 	const source = option.startsWith('damocles')
 		? "the manager's address, such as /ip4/127.0.0.1/tcp/1789"
-		: 'the output of `lotus-miner auth api-info --perm admin`';
+		: option.startsWith('miner_software')
+			? "the server's address"
+			: 'the output of `lotus-miner auth api-info --perm admin`';
 	return new PosterError('config-invalid', `${option}: ${problem}`, {
 		advice: `Set ${option}, or the variable that it names, to ${source}.`,
 	});

@@ -251,7 +251,9 @@ export class Changes {
 		if (listed.some(({ id }) => this.#awaiting?.has(id))) return true;
 		const ageMs = this.#wallMs + delays.settleMs - lead.sinceWallMs;
 		if (!isCritical(listed) && ageMs < restartMsOf(lead, delays) / 2) return true;
-		const isRestarting = isSettling || incidents.some(({ isInGrace }) => isInGrace);
+		// A consequence can show much later than its cause, and then only looks like the start of a restart.
+		const isRestarting =
+			isSettling || incidents.some((one) => one.isInGrace && (one.causedBy !== lead.id || one.code === lead.code));
 		return isRestarting && tolerableWaitMs(listed, delays) > delays.settleMs;
 	}
 

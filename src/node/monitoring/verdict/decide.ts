@@ -8,6 +8,7 @@ import { brokenBy, hostsOf, isAftermath, stoppedRoles } from '../alarms/faults.t
 import { groupHeadline } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { Verdict } from './api.ts';
+import { isCoveredOutage } from './miner-software.ts';
 import { allOf, type Check, doubtsIn } from './path/checks.ts';
 import { type Doubt, type Evidence, type Unknown, unknown } from './path/evidence.ts';
 import { MinerPath, WINNING } from './path/miner-path.ts';
@@ -76,7 +77,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
 	const threats = standing.inRoster ? seen : [];
 	const isSplit = threats.length > 0 && mayBeProvenElsewhere(path);
-	const isStopped = threats.some(stopsAll);
+	const isStopped = threats.some((one) => stopsAll(path, one));
 	// A fault that stops all proofs also stops some rehearsals, and their old evidence must not make other faults critical.
 	// Nor must sectors that this member cannot see, because another member may see them.
 	const isTested = isStopped || unseen.length > 0 || doubts.length === 0;
@@ -95,9 +96,9 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const lacksChain = uncovered.some((threat) => ['full-node', 'head'].includes(brokenBy(threat) ?? ''));
 	const epoch = situation.epoch + (lacksChain && situation.epoch >= 0 ? standing.stalledEpochs : 0);
 	const stakesWith = (faults: readonly Incident[]): Stakes => {
-		const costly = faults.filter((fault) => !risksNoPower(fault));
+		const costly = faults.filter((fault) => !risksNoPower(fault) && !isCoveredOutage(path, fault));
 		const isBroken = whole.state === 'failed' && costly.some((one) => whole.incidents.includes(one));
-		const lost = costly.some(stopsAll) ? Infinity : isBroken ? whole.sectors : 0;
+		const lost = costly.some((one) => stopsAll(path, one)) ? Infinity : isBroken ? whole.sectors : 0;
 		return costly.length === 0 ? NO_STAKES : stakesOf(path, epoch, costly, lost);
 	};
 	const dangers = [...new Set([...threats, ...doubts.flatMap((one) => one.incidents ?? [])])];
@@ -156,7 +157,7 @@ function costsProofs(path: MinerPath, incident: Incident, whole: Check): boolean
 	}
 	// The plan of a broken path only repeats that.
 	if (component === 'plan') return whole.state !== 'failed';
-	return stopsAll(incident) || component === 'message' || component === 'deadline';
+	return stopsAll(path, incident) || component === 'message' || component === 'deadline';
 }
 
 /** The mesh can send what the other system will not, if nothing else is wrong. Only the operator changes a mode. */
@@ -233,6 +234,8 @@ function faultsOf(path: MinerPath, whole: Check, all: ById): readonly Incident[]
 		.filter(
 			(incident) => incident.severity === 'critical' && !isMemberFault(incident) && !isAcceptedLoss(path, incident),
 		)
+		// In active mode the miner software only mines blocks. In standby it also declares the recoveries.
+		.filter((incident) => !isCoveredOutage(path, incident) || path.situation.modeOf(path.miner) === 'standby')
 		// A block that was lost says nothing about the next deadline.
 		.filter((incident) => incident.component !== 'block');
 	const threats = [...(whole.state === 'failed' ? whole.incidents : []), ...critical]
@@ -328,6 +331,6 @@ function urgencyOf(incident: Incident): number {
 	return brokenBy(incident) !== null ? 4 : incident.component === 'sectors' ? 2 : 3;
 }
 
-function stopsAll(incident: Incident): boolean {
-	return brokenBy(incident) !== null && !isMemberFault(incident);
+function stopsAll(path: MinerPath, incident: Incident): boolean {
+	return brokenBy(incident) !== null && !isMemberFault(incident) && !isCoveredOutage(path, incident);
 }

@@ -2,12 +2,13 @@
 import { isFaulty } from '../alarms/faults.ts';
 import { hasConfig, unreadText } from '../observations/callers/programs/setup.ts';
 import type { Verdict } from './api.ts';
+import { probersOf, softwareOf } from './miner-software.ts';
 import type { Caller, MinerPath } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed } from './path/situation.ts';
 
 const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
-const UNCHECKED =
-	' Your miner software must make and send the proofs. The mesh does not check its process, prover or settings, so their failure shows only as a late proof.';
+const UNKNOWN_PROGRAM =
+	' The mesh does not know which miner software you run, and does not check it, so its failure shows only as a late proof. `poster-node doctor` says how to record it.';
 
 export function safeReason(
 	path: MinerPath,
@@ -22,12 +23,24 @@ export function safeReason(
 }
 
 /** Says what the mesh cannot check about the other system before a deadline. */
-function callerText({ situation, miner }: MinerPath, caller: Caller | undefined): string {
-	if (caller === undefined) return isSubmitting(situation, miner) ? '' : UNCHECKED;
+function callerText(path: MinerPath, caller: Caller | undefined): string {
+	if (caller === undefined) return path.situation.modeOf(path.miner) === 'active' ? '' : softwareText(path);
 	const { name } = caller.program;
 	if (caller.isUntested) return ` ${name} has sent no request since the adapter started, so its setup is untested.`;
 	const unread = hasConfig(caller.setup) ? '' : ` Its settings are unknown.${unreadText(caller.setup)}`;
 	return ` ${name} must request and send the proofs, which only a deadline can test.${unread}`;
+}
+
+/** For a program whose proofs do not depend on the mesh. */
+function softwareText(path: MinerPath): string {
+	const { kind, program, setup } = softwareOf(path);
+	if (kind === undefined) return UNKNOWN_PROGRAM;
+	const sentences = [` ${program.name} must send the proofs, which only a deadline can test.`];
+	if (probersOf(path, 'caller-process').length === 0) sentences.push('No [[miner_software]] entry names its API.');
+	else if (probersOf(path, 'caller-full-node').length === 0)
+		sentences.push('No [[miner_software]] entry names its full node.');
+	if (!hasConfig(setup)) sentences.push(`Its settings are unknown.${unreadText(setup)}`);
+	return sentences.join(' ');
 }
 
 function abilityText(path: MinerPath, canProve: boolean): string {

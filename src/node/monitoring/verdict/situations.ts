@@ -7,6 +7,7 @@ import { hasSender, minerIds } from '../../../domain/roster.ts';
 import type { Needs } from '../../base/node-base.ts';
 import type { MinerModes } from '../../proving/modes/miner-modes.ts';
 import type { Incident } from '../alarms/incident.ts';
+import { passedProbesIn } from '../observations/callers/probe-results.ts';
 import { setupsIn } from '../observations/callers/programs/setup.ts';
 import type { History } from '../observations/history/history.ts';
 import { gatherMs } from '../observations/history/row.ts';
@@ -58,6 +59,7 @@ export function situations(
 			modeOf: (miner) => modeOf.get(miner) ?? 'active',
 			hasSender: (miner) => roster().miners.some((entry) => entry.miner === miner && hasSender(entry)),
 			setupOf: setupsIn(values),
+			hasPassedProbe: passedProbesIn(values),
 			summaries: health.summaries(),
 			gatherMs: gather.ms,
 			proofsMade: (miner, close) => {

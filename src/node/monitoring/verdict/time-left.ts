@@ -5,9 +5,9 @@ import type { Component } from '../../../domain/path.ts';
 import { isAssigned } from '../../../domain/roster.ts';
 import { brokenBy, hostsOf, isAftermath, minersOf } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
-import { callerOf } from '../observations/callers/callers.ts';
 import type { DeadlineSummary, MinerSummary } from '../observations/sectors/api.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
+import { softwareOf } from './miner-software.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import { isSubmitting } from './path/situation.ts';
 
@@ -37,7 +37,7 @@ export class TimeLeft {
 		this.#path = path;
 		this.#summary = summary;
 		this.#due = unproven(summary, epoch);
-		const { program, setup } = callerOf(path.situation.members, path.situation.setupOf, path.miner);
+		const { program, setup } = softwareOf(path);
 		this.#startEpochs = setup.startEpochs ?? program.startEpochs;
 	}
 
@@ -97,9 +97,9 @@ export class TimeLeft {
 
 	#makesCallerGiveUp(cause: Incident): boolean {
 		const { component } = cause;
+		if (component === 'caller-sender') return softwareOf(this.#path).program.givesUpOn.includes('send');
 		return this.#path.callers().some(({ program: { givesUpOn }, needsWindow, adapters, verifierFaults }) => {
 			if (!needsWindow) return false;
-			if (component === 'caller-sender') return givesUpOn.includes('send');
 			if (verifierFaults.includes(cause)) return givesUpOn.includes('proof');
 			const isOnAdapter = adapters.some(({ member }) => hostsOf(cause).includes(member.name));
 			return givesUpOn.includes('call') && isOnAdapter && (component === 'member' || component === 'adapter');

@@ -3,6 +3,7 @@ import type { Role } from '../../../domain/roster.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
 import { areHoldersWithheld } from '../observations/sectors/holders.ts';
+import { probeDoubt, proxyDoubt } from './miner-software.ts';
 import { allOf, anyOf, type Check, type Checks, failedBy } from './path/checks.ts';
 import { fromSummary, unknown } from './path/evidence.ts';
 import { type MinerPath, WINNING } from './path/miner-path.ts';
@@ -17,7 +18,14 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 	const needed: Checks = isIndependent
 		? [checkedStorage(path)]
 		: [anyProver(path, countsReserves, true) ?? missing(path, 'prover'), winning(path)];
-	const proving: Checks = [...needed, ...callers(path), callerReads(path), callerPays(path)];
+	const proving: Checks = [
+		...needed,
+		...callers(path),
+		callerReads(path),
+		callerPays(path),
+		probeDoubt(path),
+		proxyDoubt(path),
+	];
 	const storage = path.members('storage');
 	if (isUnfollowed(situation, miner)) {
 		const nodes = storage.flatMap((member) => path.parts(member, 'storage'));

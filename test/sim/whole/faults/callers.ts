@@ -1,5 +1,6 @@
-/** Faults of the system for which an attached mesh proves. */
+/** Faults of the miner software, with or without an adapter. */
 import type { Caller } from '../callers/caller.ts';
+import type { Curio } from '../callers/curio.ts';
 import { FIL } from '../callers/daemon.ts';
 import { Damocles } from '../callers/damocles.ts';
 import { LotusMiner } from '../callers/lotus.ts';
@@ -21,25 +22,34 @@ const followed = (layout: Layout): MinerLayout[] =>
 const callerOf = ({ callers }: World, miner: string): Caller =>
 	callers.find(({ miners }) => miners.some(({ id }) => id === minerOf(miner)));
 
+const hasAdapter = ({ machines }: Layout): boolean => machines.some((machine) => machine.hasAdapter);
+const hasRecord = ({ machines }: Layout): boolean => machines.some((machine) => machine.hasRecord);
+
+/** Only the layouts with this trait can have the fault. */
+const needing = (has: (layout: Layout) => boolean, kind: FaultKind): FaultKind => ({
+	...kind,
+	places: (layout) => (has(layout) ? kind.places(layout) : []),
+});
+
+/** Without a record, the mesh only takes Curio's calls, and makes none. */
+const isUnprobed = (layout: Layout): boolean => layout.caller === 'curio' && !hasRecord(layout);
+
 function onCaller(inject: (caller: Caller) => Repair | Promise<Repair>, ...kinds: readonly string[]): FaultKind {
-	const minersOf = (layout: Layout) => (layout.caller === 'curio' ? followed(layout) : attached(layout));
+	const minersOf = (layout: Layout) => (isUnprobed(layout) ? followed(layout) : attached(layout));
 	return {
 		places: (layout) =>
 			kinds.length === 0 || kinds.includes(layout.caller) ? minersOf(layout).map((one) => `f0${one.id} caller`) : [],
 		inject: (world, miner) => inject(callerOf(world, miner)),
-		// The mesh only takes Curio's calls, and makes none.
-		showsInDeadline: ({ caller }) => caller === 'curio',
+		showsInDeadline: isUnprobed,
 	};
 }
 
+/** Only the requests at an adapter show these faults early. Without one, the proof is merely late. */
 const inDeadline = (
 	inject: (caller: Caller) => Repair | Promise<Repair>,
 	has: (miner: MinerLayout) => boolean = () => true,
 ): FaultKind => ({
-	places: (layout) =>
-		followed(layout)
-			.filter(has)
-			.map(({ id }) => `f0${id} caller`),
+	places: (layout) => (hasAdapter(layout) ? followed(layout) : []).filter(has).map(({ id }) => `f0${id} caller`),
 	inject: (world, miner) => inject(callerOf(world, miner)),
 	showsInDeadline: () => true,
 });
@@ -67,20 +77,48 @@ function movesOf({ machines }: Layout, miner: number): string[] {
 	);
 }
 
-const TRAITS: Partial<FaultKind> = { codes: ['adapter-disconnected', 'requests-missing', 'deadline-at-risk'] };
+const TRAITS: Partial<FaultKind> = {
+	codes: ['miner-software-down', 'adapter-disconnected', 'requests-missing', 'deadline-at-risk'],
+};
 
 export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 	'caller-killed': onCaller((caller) => {
 		caller.kill();
 		return () => caller.start();
 	}),
+	'caller-daemon-killed': needing(
+		hasRecord,
+		onCaller(({ daemon: { host } }) => {
+			host.kill();
+			return () => host.start();
+		}),
+	),
+	'caller-daemon-stalled': needing(
+		hasRecord,
+		onCaller(({ daemon }) => daemon.host.stall()),
+	),
+	'curio-database-stopped': needing(
+		hasRecord,
+		onCaller((curio: Curio) => set(curio, 'hasDatabase', false), 'curio'),
+	),
+	'curio-window-post-off': needing(
+		hasRecord,
+		onCaller(({ machines }: Curio) => allOf(machines.map((one) => set(one, 'enablesWindowPost', false))), 'curio'),
+	),
+	'curio-machine-killed': needing(
+		hasRecord,
+		onCaller(({ machines: [, second] }: Curio) => {
+			second.kill();
+			return () => second.start();
+		}, 'curio'),
+	),
 	'caller-idle': inDeadline((caller) => set(caller, 'isIdle', true)),
 	'caller-sends-nothing': inDeadline((caller) => set(caller, 'isMute', true)),
 	'caller-wallet-locked': inDeadline(({ daemon }) => set(daemon, 'isLocked', true)),
-	// The setting is left from a take-over. Only an adapter on the program's own machine can read it.
+	// The setting is left from a take-over. Only a node on the program's own machine can read it.
 	'caller-proving-off': {
 		places: (layout) =>
-			layout.caller !== 'curio' && layout.machines.some(({ hasAdapter, disks }) => hasAdapter && disks)
+			layout.caller !== 'curio' && layout.machines.some((one) => one.hasRecord || (one.hasAdapter && one.disks))
 				? followed(layout).map(({ id }) => `f0${id} caller`)
 				: [],
 		async inject(world, miner) {
@@ -115,7 +153,10 @@ export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 		}),
 		codes: ['deadline-at-risk', 'sender-refused', 'low-fee-limit'],
 	},
-	'caller-firewall': onCaller((caller) => caller.world.firewall(caller, caller.adapter), 'lotus', 'curio', 'damocles'),
+	'caller-firewall': needing(
+		hasAdapter,
+		onCaller((caller) => caller.world.firewall(caller, caller.adapter), 'lotus', 'curio', 'damocles'),
+	),
 	'caller-wallet-empty': {
 		codes: ['sender-refused'],
 		places: (layout) => followed(layout).map(addressOf),
@@ -141,7 +182,7 @@ export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 		strikesAtChallenge: true,
 		isSilentIfCovered: true,
 		places: (layout) =>
-			(layout.caller === 'lotus' ? followed(layout) : []).flatMap(({ id }) =>
+			(layout.caller === 'lotus' && hasAdapter(layout) ? followed(layout) : []).flatMap(({ id }) =>
 				movesOf(layout, id).map((paths) => `f0${id} ${paths} caller`),
 			),
 		inject(world, miner, source, target) {
@@ -159,7 +200,7 @@ export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 		strikesAtChallenge: true,
 		isSilentIfCovered: true,
 		places: (layout) =>
-			(layout.caller === 'lotus' ? followed(layout) : []).flatMap(({ id }) =>
+			(layout.caller === 'lotus' && hasAdapter(layout) ? followed(layout) : []).flatMap(({ id }) =>
 				layout.machines
 					.flatMap(({ disks = {} }) => Object.entries(disks))
 					.flatMap(([path, sectors]) => (sectors[id]?.length ? `f0${id} ${path} caller` : [])),
@@ -175,9 +216,12 @@ export const CALLER_FAULTS: FaultKinds = sharing(TRAITS, {
 			return () => restart(() => caller.unlisted.delete(path));
 		},
 	},
-	'lotus-token-changed': onCaller((caller) => {
-		const { server } = caller as LotusMiner;
-		server.restart();
-		return set(server, 'token', `${server.token}new`);
-	}, 'lotus'),
+	'lotus-token-changed': needing(
+		hasAdapter,
+		onCaller((caller) => {
+			const { server } = caller as LotusMiner;
+			server.restart();
+			return set(server, 'token', `${server.token}new`);
+		}, 'lotus'),
+	),
 });

@@ -4,37 +4,65 @@ import type { Caller as Kind } from '../../../../compat/adapter-list.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { isAssigned } from '../../../../domain/roster.ts';
+import { UNKNOWN_SOFTWARE } from '../../../../domain/setup.ts';
 import type { Member } from '../members/members.ts';
 import type { Profile } from '../members/profile.ts';
 import { curio } from './programs/curio.ts';
 import { damocles } from './programs/damocles.ts';
 import { lotus } from './programs/lotus.ts';
 import { anyPayer, lowBalance } from './programs/payment.ts';
-import type { Program } from './programs/program.ts';
+import type { KnownProgram, Program } from './programs/program.ts';
 import { type ProgramSetup, type Setups, UNKNOWN_SETUP } from './programs/setup.ts';
 
-export const PROGRAMS: Readonly<Record<Kind, Program>> = { lotus, curio, damocles };
+export const PROGRAMS: Readonly<Record<Kind, KnownProgram>> = { lotus, curio, damocles };
 
 export type Offer = NonNullable<Profile['adapters']>[number] & { readonly member: Member };
 
 export interface MinerCaller {
+	/** Undefined if no member knows the program. */
+	readonly kind: Kind | undefined;
 	readonly program: Program;
 	readonly setup: ProgramSetup;
-	/** The adapters that take the miner's WindowPoSt. The program's come first. */
+	/** The program's adapters that take the miner's WindowPoSt. Without one, it proves by itself. */
 	readonly offers: readonly Offer[];
 }
 
-/** An adapter that names the miner decides, unless its program is switched off, as after a move to another program. */
+/** A member's statement that a program proves these miners. Null means any miner. */
+interface Claim {
+	readonly program: Kind;
+	readonly miners: readonly number[] | null;
+}
+
 export function callerOf(members: readonly Member[], setups: Setups, miner: ActorId): MinerCaller {
-	const rank = ({ caller, miners }: Offer): number => (setups(caller, miner).isOff ? 2 : Number(miners === null));
-	const offers = members
-		.filter((member) => isAssigned(member, miner))
+	const own = members.filter((member) => isAssigned(member, miner));
+	// A written record names its miners, so it also counts on a member that does not work for them.
+	const claims = [
+		...members.flatMap(({ profile }) => profile?.software ?? []),
+		...impliedClaims(own.flatMap(({ profile }) => profile ?? [])),
+	];
+	const kind = programOf(claims, setups, miner);
+	if (kind === undefined) return { kind, program: unknownProgram(miner), setup: UNKNOWN_SETUP, offers: [] };
+	const offers = own
 		.flatMap((member) => (member.profile?.adapters ?? []).map((adapter) => ({ ...adapter, member })))
-		.filter(({ window, miners }) => window && (miners?.includes(miner) ?? true))
-		.sort((a, b) => rank(a) - rank(b));
-	const kind = offers[0]?.caller;
-	if (kind === undefined) return { program: unknownProgram(miner), setup: UNKNOWN_SETUP, offers };
-	return { program: PROGRAMS[kind], setup: setups(kind, miner), offers };
+		.filter(({ caller, window, miners }) => caller === kind && window && (miners?.includes(miner) ?? true))
+		.sort((a, b) => Number(a.miners === null) - Number(b.miners === null));
+	return { kind, program: PROGRAMS[kind], setup: setups(kind, miner), offers };
+}
+
+/** What the other sections of these members' configs imply. A member before release 0.10 publishes only this. */
+export function impliedClaims(profiles: readonly Profile[]): Claim[] {
+	const adapters = profiles.flatMap((profile) => profile.adapters ?? []).filter(({ window }) => window);
+	const claims = adapters.map(({ caller, miners }): Claim => ({ program: caller, miners }));
+	if (profiles.some(({ pathLists }) => pathLists?.includes('damocles_config')))
+		claims.push({ program: 'damocles', miners: null });
+	return claims;
+}
+
+/** The first claim that names the miner decides, unless its program is switched off, as after a move to another program. */
+export function programOf(claims: readonly Claim[], setups: Setups, miner: ActorId): Kind | undefined {
+	const rank = ({ program, miners }: Claim): number => (setups(program, miner).isOff ? 2 : Number(miners === null));
+	const fitting = claims.filter(({ miners }) => miners?.includes(miner) ?? true);
+	return fitting.sort((a, b) => rank(a) - rank(b))[0]?.program;
 }
 
 /** Undefined unless the program's WindowPoSt is known to be switched off. */
@@ -42,9 +70,9 @@ export function provingOff({ program: { name, off }, setup }: MinerCaller): Diag
 	return off && setup.isOff ? { ...off, reason: `${name} will send no WindowPoSt. ${off.reason}` } : undefined;
 }
 
-/** A system that proves without the mesh. Its limits and its senders are unknown. */
+/** A program that no record names. Its limits and its senders are unknown. */
 function unknownProgram(miner: ActorId): Program {
-	const advice = 'Check that it runs, that its full node is in sync, and that its message is not stuck in the mpool.';
+	const advice = `Check that it runs, that its full node is in sync, and that its message is not stuck in the mpool. ${UNKNOWN_SOFTWARE}`;
 	const name = `The system that proves ${minerAddress(miner)}`;
 	return {
 		name,

@@ -51,6 +51,14 @@ const Adapter = z.object({
 	connecting: z.boolean().optional(),
 });
 
+/** An entry of [[miner_software]], without its addresses and tokens. */
+const Software = z.object({
+	program: z.enum(CALLERS),
+	miners: numbers,
+	/** The parts of the program that the entry lets this node probe. */
+	probes: z.array(text),
+});
+
 const Profile = z.object({
 	version: text,
 	startedWallMs: z.int(),
@@ -70,6 +78,8 @@ const Profile = z.object({
 	reserves: z.array(Reserve).readonly().optional(),
 	/** Absent before release 0.6. */
 	adapters: z.array(Adapter).optional(),
+	/** Absent without such entries, and before release 0.10. */
+	software: z.array(Software).optional(),
 	/** The URLs of its full nodes, without secrets. Absent before release 0.6. */
 	fullNodes: z.array(text).optional(),
 	/** The `FullNodeProgram` in use, and the `PathList`s of [storage]. Absent before release 0.7. */

@@ -13,7 +13,7 @@ import { thisMachine } from '../../../proving/workers/resources.ts';
 import type { MemberDirectory } from './members.ts';
 import { PROFILE, type Profile } from './profile.ts';
 import type { NodeEngine } from './report.ts';
-import { pathListsOf } from './setup.ts';
+import { pathListsOf, softwareIn } from './setup.ts';
 import { WALL_CLOCK } from './wall-clock.ts';
 
 /** `wallet` is undefined without the chain role. */
@@ -44,6 +44,7 @@ export async function startInventory(
 			...(!stopping.aborted && { crashes: crashes() }),
 			engines: engines().slice(0, limits.engineRows),
 			adapters: adapters.list(),
+			...softwareIn(node.settings.current),
 			...(node.chain?.program && { fullNodeProgram: node.chain.program }),
 			pathLists: pathListsOf(node.settings.current, node.workers.local?.listed),
 			droppedPaths: node.workers.local?.dropped.slice(0, limits.riskAlarms) ?? [],

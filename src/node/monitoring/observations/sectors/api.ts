@@ -71,6 +71,8 @@ const Coverage = z.object({
 	atRisk: count,
 	/** No usable copy yet: new or updated, and not due soon. Absent if there are none. */
 	arriving: count.exactOptional(),
+	/** Usable only through proxy storage, which needs the miner software. Absent if there are none. */
+	onlyProxied: count.exactOptional(),
 	/** By node name: the sectors that only this node can serve. */
 	lostWith: z.record(text, count).refine(isSmall),
 });

@@ -24,6 +24,8 @@ export interface PageCopies {
 	readonly storage: Uint16Array;
 	/** The state of the copy at `lastSeen`, as its node last reported it. */
 	readonly last: Uint8Array;
+	/** 1 if a usable copy is read without proxy storage. */
+	readonly direct: Uint8Array;
 }
 
 /** `lost`: the files are gone or damaged. `unavailable`: the path is. */
@@ -67,6 +69,7 @@ export class Copies {
 		const [node, storage] = [new Uint16Array(PAGE_SECTORS), new Uint16Array(PAGE_SECTORS)];
 		const { places, wasUsable } = this.#lastSeenIn(page);
 		const [isListed, states] = [new Uint8Array(PAGE_SECTORS), new Uint8Array(PAGE_SECTORS)];
+		const direct = new Uint8Array(PAGE_SECTORS);
 		const storages = new Map<string, number>();
 		this.inventories.forEach((inventory, position) => {
 			const hasFailed = failedIn(inventory, page);
@@ -81,6 +84,7 @@ export class Copies {
 				}
 				const path = paths.get(index);
 				const state = inventory.paths[index]?.problem === null ? LAST_COPY.sound : LAST_COPY.unavailable;
+				const isDirect = !isProxied(inventory, inventory.paths[index]?.path);
 				for (let offset = first; path !== undefined && offset <= last; offset++) {
 					const isUsable = path.storage !== NONE && !hasFailed.has(offset);
 					// Without a history, a node that is up is taken to have lost its copy later than one that is down.
@@ -94,10 +98,11 @@ export class Copies {
 					wasUsable[offset] = Number(inventory.hasAnswered);
 					add(node, offset, position + 1);
 					add(storage, offset, path.storage);
+					if (isDirect) direct[offset] = 1;
 				}
 			});
 		});
-		return { node, storage, last: states };
+		return { node, storage, last: states, direct };
 	}
 
 	/** Sets the place of a sector's last usable copy, as an earlier run saw it. */
@@ -170,6 +175,11 @@ export const FILES_GONE = 'the replica or the cache is no longer there';
 export function copyAt({ member, paths, outage }: Inventory, index: number): Copy | undefined {
 	const one = paths[index];
 	return one && { node: member.name, path: one.path, id: one.id, problem: outage ?? one.problem };
+}
+
+/** A node lists the sectors of its proxy storage without a path. */
+export function isProxied({ member }: Inventory, path: string | null | undefined): boolean {
+	return path === null && member.hasProxy === true;
 }
 
 /** Equal for paths that are the same storage, such as one NFS export on two nodes. */

@@ -30,7 +30,7 @@ export interface CoverageReport {
 	readonly losses: readonly Loss[];
 }
 
-/** `node`, `storage` and `last` are as in `PageCopies`. */
+/** `node`, `storage`, `last` and `direct` are as in `PageCopies`. */
 type Visit = (
 	sector: number,
 	deadline: number,
@@ -38,6 +38,7 @@ type Visit = (
 	storage: number,
 	partition: PartitionState,
 	last: number,
+	direct: number,
 ) => void;
 
 /** Groups the sectors at risk by the place of their last usable copy. */
@@ -79,15 +80,23 @@ export async function measureCoverage(
 	arrivals: Arrivals,
 ): Promise<CoverageReport> {
 	const { inventories } = copies;
-	const tallies = state.deadlines.map(() => ({ noHolder: 0, oneHolder: 0, due: 0, sole: inventories.map(() => 0) }));
+	const tallies = state.deadlines.map(() => ({
+		noHolder: 0,
+		oneHolder: 0,
+		due: 0,
+		onlyProxied: 0,
+		sole: inventories.map(() => 0),
+	}));
 	const groups = new RiskGroups(copies);
 	/** The sectors whose files may be on their way. New sectors have high numbers, so the last ones are kept. */
 	const candidates: DueSector[] = [];
 	const unusable = new Map<PartitionState, number>();
-	const pages = await forEachLive(clock, state, copies, (sector, deadline, node, storage, partition, last) => {
+	const pages = await forEachLive(clock, state, copies, (sector, deadline, node, storage, partition, last, direct) => {
 		const tally = tallies[deadline] as (typeof tallies)[number];
 		if (node !== NONE) {
 			arrivals.noteUsable(state, sector);
+			// The index of the miner software also lists lost sectors. One that stays faulty needs no proof.
+			if (direct === 0 && isDue(partition, sector)) tally.onlyProxied++;
 			if (storage !== SEVERAL) tally.oneHolder++;
 			if (node !== SEVERAL) tally.sole[node - 1] = (tally.sole[node - 1] as number) + 1;
 			return;
@@ -96,7 +105,7 @@ export async function measureCoverage(
 		// Without storage nodes, another system reads the sectors, or `role-missing` is raised.
 		if (inventories.length === 0) return;
 		unusable.set(partition, (unusable.get(partition) ?? 0) + 1);
-		if (partition.faulty.has(sector) && !partition.recovering.has(sector)) return;
+		if (!isDue(partition, sector)) return;
 		tally.due++;
 		if (last !== LAST_COPY.lost || !arrivals.isCandidate(sector)) groups.add({ sector, deadline }, last);
 		else if (candidates.push({ sector, deadline }) > AWAITED_SECTORS)
@@ -108,8 +117,9 @@ export async function measureCoverage(
 		if (awaited.has(one.sector)) arriving[one.deadline] = (arriving[one.deadline] ?? 0) + 1;
 		else groups.add(one, LAST_COPY.lost);
 	}
-	const deadlines = tallies.map(({ sole, due, ...counts }, index) => ({
+	const deadlines = tallies.map(({ sole, due, onlyProxied, ...counts }, index) => ({
 		...counts,
+		...(onlyProxied > 0 && { onlyProxied }),
 		atRisk: due - (arriving[index] ?? 0),
 		...(arriving[index] !== undefined && { arriving: arriving[index] }),
 		...unreadableIn(state.deadlines[index]?.partitions ?? [], unusable),
@@ -123,6 +133,10 @@ export async function measureCoverage(
 		risks: [...groups.risks.values()],
 		losses: groups.losses(),
 	};
+}
+
+function isDue({ faulty, recovering }: PartitionState, sector: number): boolean {
+	return !faulty.has(sector) || recovering.has(sector);
 }
 
 /** `unusable` counts each partition's live sectors without a usable copy. */
@@ -211,14 +225,22 @@ async function forEachLive(
 	for (const [page, partitions] of byPage) {
 		if (isDone?.()) break;
 		await ownTurn(clock);
-		const { node, storage, last } = copies.page(page);
+		const { node, storage, last, direct } = copies.page(page);
 		const range = pageRange(page);
 		for (const [deadline, partition] of partitions) {
 			const { bounds } = partition.live.intersect(range);
 			for (let i = 0; i < bounds.length; i += 2) {
 				for (let sector = bounds[i] as number; sector < (bounds[i + 1] as number); sector++) {
 					const offset = sector - page * PAGE_SECTORS;
-					visit(sector, deadline, node[offset] as number, storage[offset] as number, partition, last[offset] as number);
+					visit(
+						sector,
+						deadline,
+						node[offset] as number,
+						storage[offset] as number,
+						partition,
+						last[offset] as number,
+						direct[offset] as number,
+					);
 				}
 			}
 		}

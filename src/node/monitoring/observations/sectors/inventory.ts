@@ -109,9 +109,10 @@ export class Inventory {
 	/** Returns true if anything changed. */
 	async poll(queries: Queries, wanted: Wanted, member: StorageMember, signal: AbortSignal): Promise<boolean> {
 		const isCurrent = member.version !== undefined && member.version === this.#version;
-		if (isCurrent && member.reachable && member.name === this.member.name && !wanted.fresh) return false;
+		const isSame = member.name === this.member.name && member.hasProxy === this.member.hasProxy;
+		if (isCurrent && member.reachable && isSame && !wanted.fresh) return false;
 		this.#version = undefined;
-		const facts = (): unknown => [this.member.name, this.paths, this.failed, this.outage, this.#cursor];
+		const facts = (): unknown => [this.paths, this.failed, this.outage, this.#cursor];
 		const before = facts();
 		const isRelisted = !this.hasAnswered && member.listed !== this.member.listed;
 		if (isRelisted) this.#pages.clear();
@@ -122,7 +123,7 @@ export class Inventory {
 		this.outage = member.reachable
 			? await this.#fetch(queries, { ...wanted, speeds }, signal)
 			: 'the node is not connected';
-		return isRelisted || !isDeepStrictEqual(before, facts());
+		return isRelisted || !isSame || !isDeepStrictEqual(before, facts());
 	}
 
 	/** Returns the outage. */

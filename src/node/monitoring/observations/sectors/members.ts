@@ -15,6 +15,8 @@ export interface StorageMember {
 	readonly id: NodeId;
 	readonly name: string;
 	readonly reachable: boolean;
+	/** Its config has `storage.proxy`. */
+	readonly hasProxy?: boolean;
 	/** A request may first have to wait for a handshake. */
 	readonly mayNeedDial: boolean;
 	/** The version of its inventory. See `Notices`. */

@@ -5,7 +5,7 @@ import { limits } from '../../../../domain/limits.ts';
 import { coarseDuration, countOf, powerText } from '../../../../text/format.ts';
 import { permissionAdvice } from '../../../proving/storage/path-alarms.ts';
 import type { DeadlineSummary, MinerState, MinerSummary, SectorProblem } from './api.ts';
-import { type Copies, type Copy, copyAt, type Place } from './copies.ts';
+import { type Copies, type Copy, copyAt, isProxied, type Place } from './copies.ts';
 import type { Risk } from './coverage.ts';
 import type { Faults } from './fault-watch.ts';
 import { PAUSE_SHARE } from './read-pause.ts';
@@ -207,6 +207,10 @@ function fixFor(situation: MinerSectors, sectors: readonly number[], count: numb
 	const repair = repairAdvice(situation, sectors, count, copy);
 	if (blocker !== undefined)
 		return { advice: `Restore the mount or disk of ${blocker} on ${node}. The copy on ${path} also failed. ${repair}` };
+	if (cause === 'unavailable' && isProxied(inventory, path)) {
+		const advice = `Start or repair your miner software, through which ${node} reads these sectors. A storage node on the machine that has them would not depend on it.`;
+		return { advice };
+	}
 	if (cause === 'denied' && path !== null) return { advice: permissionAdvice(node, path) };
 	if (cause === 'unavailable') return { advice: `Restore the mount or disk of ${where}.` };
 	if (cause === 'unreadable') return { advice: `Check the disk of ${where} for errors (dmesg).` };

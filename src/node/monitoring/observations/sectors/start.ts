@@ -3,7 +3,7 @@ import { minerAddress } from '../../../../codec/chain/address.ts';
 import { CALLERS } from '../../../../compat/adapter-list.ts';
 import type { MemberView } from '../../../../core/reader.ts';
 import { expected } from '../../../../domain/errors.ts';
-import type { ActorId } from '../../../../domain/ids.ts';
+import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { isLargeMesh } from '../../../../domain/neighbours.ts';
 import { isPublicNetwork } from '../../../../domain/network.ts';
@@ -21,7 +21,7 @@ import { lotusPathsOf } from '../callers/programs/lotus-setup.ts';
 import { setupsIn } from '../callers/programs/setup.ts';
 import { FullNodeWatch } from '../full-node/full-node-watch.ts';
 import type { MemberDirectory } from '../members/members.ts';
-import { PROFILE } from '../members/profile.ts';
+import { PROFILE, type Profile } from '../members/profile.ts';
 import { LocalMiners } from './local-miners.ts';
 import type { MinerMembers, Unindexed } from './members.ts';
 import type { WatchPorts } from './miner-watch.ts';
@@ -148,6 +148,8 @@ function minerMembers(
 		const { program, setup } = callerOf(members, setups, miner);
 		return { sectors: setup.unindexed, undeclared: { stores: setup.undeclared ?? [], advice: program.redeclaring } };
 	};
+	const profileOf = (id: NodeId): Profile | undefined =>
+		values.list(PROFILE).find(({ author }) => author === id)?.value;
 	const chainNodes = (miner: ActorId): MemberView[] =>
 		core.members('chain', miner).filter(({ self, isReachable }) => !self && isReachable);
 	return {
@@ -158,6 +160,7 @@ function minerMembers(
 				id,
 				name,
 				reachable: isReachable,
+				hasProxy: profileOf(id)?.pathLists?.includes('proxy') ?? false,
 				mayNeedDial: isLargeMesh(roster().peers),
 				version: notices.versionOf(id, 'inventory', REFRESH_EPOCHS),
 				listed: core.holdingsOf(id, miner),

@@ -22,6 +22,7 @@ export function summarize(
 	);
 	const nodes = new Set(deadlines.flatMap(({ lostWith }) => Object.keys(lostWith)));
 	const arriving = deadlines.reduce((sum, deadline) => sum + (deadline.arriving ?? 0), 0);
+	const onlyProxied = deadlines.reduce((sum, deadline) => sum + (deadline.onlyProxied ?? 0), 0);
 	return {
 		miner: minerAddress(miner),
 		minerId: miner,
@@ -34,6 +35,7 @@ export function summarize(
 		currentDeadline: current.index,
 		...totals([...SECTOR_SETS, 'noHolder', 'oneHolder', 'atRisk'], deadlines, (deadline, key) => deadline[key]),
 		...(arriving > 0 && { arriving }),
+		...(onlyProxied > 0 && { onlyProxied }),
 		lostWith: totals([...nodes], deadlines, ({ lostWith }, node) => lostWith[node] ?? 0),
 		deadlines,
 		paths: coverage.paths,

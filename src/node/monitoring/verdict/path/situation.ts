@@ -3,6 +3,7 @@ import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import type { MinerMode } from '../../../../domain/mode.ts';
 import { isGranted } from '../../../../domain/roster.ts';
 import type { Incident } from '../../alarms/incident.ts';
+import type { HasPassed } from '../../observations/callers/probe-results.ts';
 import type { Setups } from '../../observations/callers/programs/setup.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
@@ -23,6 +24,7 @@ export interface Situation {
 	modeOf(miner: ActorId): MinerMode['mode'];
 	hasSender(miner: ActorId): boolean;
 	readonly setupOf: Setups;
+	readonly hasPassedProbe: HasPassed;
 	/** The number of proofs that the mesh already has for the deadline with this close. */
 	proofsMade(miner: ActorId, close: number): number;
 	/** What the member has rehearsed for the miner. */

@@ -7,17 +7,18 @@ import { filText } from '../../../../../domain/fees.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import type { Challenge } from '../../../../../domain/work.ts';
 import { parseFil } from '../../../../../input/values.ts';
-import { servedMinerIds } from '../../../../base/config/served-miners.ts';
 import { bySettings, funding, lowBalance, lowLimit } from './payment.ts';
 import { estimatedFee, FULL_NODE_MAX_FEE, pickAddress } from './pick-address.ts';
-import type { Payment, PaymentFault, Program } from './program.ts';
-import { publishSetup, type SetupPorts } from './setup.ts';
+import { probeCurio } from './probe-api.ts';
+import type { KnownProgram, Payment, PaymentFault } from './program.ts';
+import { publishSetup, recordsByMiner, type SetupPorts } from './setup.ts';
 
 /** deps/config/types.go:40. Line 43 turns `MaximizeFeeCap` on. */
 const DEFAULT_MAX_FEE = parseFil('5');
 
-export const curio: Program = {
+export const curio: KnownProgram = {
 	name: 'Curio',
+	probe: probeCurio,
 	shareSetups,
 	servesMany: true,
 	// It adds tasks only for the open deadline (compute_task.go:496).
@@ -29,8 +30,8 @@ export const curio: Program = {
 	choosesWorker: false,
 	suppliesVanilla: 'always',
 	paymentFault,
-	feeSetting: "Fees.MaxWindowPoStGasFee (and its copy, curio.max_fee_fil on the adapter's node)",
-	revealing: 'Copy its settings into curio.max_fee_fil, curio.maximize_fee_cap and curio.addresses',
+	feeSetting: 'Fees.MaxWindowPoStGasFee (and its copy, max_fee_fil in [[miner_software]] or [curio])',
+	revealing: 'Copy its settings into max_fee_fil, maximize_fee_cap and addresses',
 	asking: (miner) =>
 		`Check that a Curio machine has EnableWindowPost for ${miner}, that its full node is in sync, and that its [Cuzk] Address names this mesh. Its log shows the error under \`generating window PoSt failed\`.`,
 	sending: "Fix the error of Curio's WdPostSubmit or SendMessage task, such as a low balance.",
@@ -72,18 +73,17 @@ function paymentFault(payment: Payment): PaymentFault | null {
 		return bySettings(curio, payment, { reason, severity: 'warning', ...funding(payer, funds) });
 	}
 	const limit = fee === maxFee ? ', its whole Fees.MaxWindowPoStGasFee' : '';
-	const source = setup.maxFee === null ? '' : " The mesh has these settings from [curio] on the adapter's node.";
+	const source = setup.maxFee === null ? '' : ' The mesh has these settings from their copies in its config.';
 	const reason = `Curio can pick ${payer.address}, which has ${filText(payer.balance)} FIL. It then needs ${filText(fee)} FIL there${limit}, whatever its other addresses have.${source}`;
 	return bySettings(curio, payment, { reason, ...funding(payer, funds) });
 }
 
-/** `init` copies the settings from Curio's layers into [curio]. */
-function shareSetups({ settings, tasks, values, roster, core }: SetupPorts): void {
+/** `init` copies the settings from Curio's layers into the record. */
+function shareSetups(ports: SetupPorts): void {
+	const { settings, tasks, values } = ports;
 	settings.follow(['curio.max_fee_fil', 'curio.maximize_fee_cap', 'curio.addresses']);
-	if (settings.current.curio === undefined) return;
 	tasks.every('curio-setup', limits.healthPollMaxMs, () => {
-		const { maxFeeFil, maximizeFeeCap, addresses = [] } = settings.current.curio ?? {};
-		for (const miner of servedMinerIds(roster(), core.self)) {
+		for (const [miner, { maxFeeFil, maximizeFeeCap, addresses = [] }] of recordsByMiner(ports, 'curio')) {
 			// A later entry replaces an earlier one (lib/multictladdr/address.go:79).
 			const entry = addresses.findLast(({ miners }) => miners.includes(miner));
 			publishSetup(values, 'curio', miner, {

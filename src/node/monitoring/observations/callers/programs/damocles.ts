@@ -7,10 +7,17 @@ import { filText, marketPrice, min, pricesText, priceText, roundUp } from '../..
 import { limits } from '../../../../../domain/limits.ts';
 import { decodeText, parseFil } from '../../../../../input/values.ts';
 import { mounts } from '../../../../../mounts/index.ts';
-import { servedMinerIds } from '../../../../base/config/served-miners.ts';
 import { anyPayer, bySettings, funding, lowBalance, PROOF_GAS, proofCost, richest } from './payment.ts';
-import type { Account, Payment, PaymentFault, Program } from './program.ts';
-import { hasConfig, type ProgramSetup, publishSetup, reportConfigError, type SetupPorts } from './setup.ts';
+import { probeDamocles } from './probe-api.ts';
+import type { Account, KnownProgram, Payment, PaymentFault } from './program.ts';
+import {
+	hasConfig,
+	type ProgramSetup,
+	publishSetup,
+	recordsByMiner,
+	reportConfigError,
+	type SetupPorts,
+} from './setup.ts';
 
 /** Per unit of gas (config.go:345). */
 const DEFAULT_FEE_CAP = parseFil('5 nanoFIL');
@@ -18,8 +25,9 @@ const DEFAULT_FEE_CAP = parseFil('5 nanoFIL');
 const MESSAGER_MAX_FEE = parseFil('0.07');
 const RESTART = 'If it has given up, a restart of damocles-manager makes it start the open deadline again.';
 
-export const damocles: Program = {
+export const damocles: KnownProgram = {
 	name: 'Damocles',
+	probe: probeDamocles,
 	shareSetups,
 	servesMany: true,
 	// `DefaultChallengeConfidence` (poster/poster.go:25, poster/scheduler.go:39)
@@ -38,7 +46,7 @@ export const damocles: Program = {
 		reason: 'Its sector-manager.cfg has Enabled = false under [Miners.PoSt].',
 		advice: 'Set Enabled = true there, and restart damocles-manager.',
 	},
-	revealing: 'Set storage.damocles_config',
+	revealing: 'Set config_file',
 	asking: (miner) =>
 		`Check that damocles-manager runs with --poster, with PoSt enabled and a sender for ${miner}, and that its full node is in sync. Its log shows errors under \`poster\`.`,
 	sending:
@@ -108,29 +116,45 @@ const ConfigFile = z.object({
 	miners: z.array(z.object({ actor: z.int().default(0), post: Post.prefault({}) })).default([]),
 });
 
-/** Other storage nodes may have an old copy of the file. A miner that it lacks may belong to another manager. */
+/** The last content of a file holds while the file cannot be read. */
+interface Reading extends Pick<ProgramSetup, 'configError'> {
+	readonly config?: z.infer<typeof ConfigFile>;
+}
+
+/** A miner that the file lacks may belong to another manager. */
 function shareSetups(ports: SetupPorts): void {
-	const { settings, tasks, values, roster, core, adapters } = ports;
-	if (settings.current.storage?.damoclesConfig === undefined) return;
-	/** The last reading holds while the file cannot be read. */
-	let config: z.infer<typeof ConfigFile> | undefined;
-	let unread: Pick<ProgramSetup, 'configError'> = {};
-	tasks.every('damocles-setup', limits.healthPollMaxMs, async () => {
-		let file = settings.current.storage?.damoclesConfig;
-		if (file === undefined || !adapters.list().some(({ caller }) => caller === 'damocles')) return;
-		try {
-			if ((await mounts.stat(file)).kind === 'directory') file = join(file, 'sector-manager.cfg');
-			const text = decodeText(await mounts.readFile(file));
-			config = ConfigFile.parse(lowerKeys(parseToml(text, { integersAsBigInt: 'asNeeded' })));
-			unread = {};
-		} catch (error) {
-			unread = { configError: reportConfigError(ports, file, error, unread.configError) };
-		}
-		for (const miner of servedMinerIds(roster(), core.self)) {
+	let readings = new Map<string, Reading>();
+	ports.tasks.every('damocles-setup', limits.healthPollMaxMs, async () => {
+		const before = readings;
+		readings = new Map();
+		for (const [miner, { configFile, miners }] of recordsByMiner(ports, 'damocles')) {
+			if (configFile === undefined || (miners === null && mayHaveOldCopy(ports))) continue;
+			const reading = readings.get(configFile) ?? (await readConfig(ports, configFile, before.get(configFile)));
+			readings.set(configFile, reading);
+			const { config, ...unread } = reading;
 			const entry = config?.miners.find(({ actor }) => actor === miner);
-			publishSetup(values, 'damocles', miner, entry === undefined ? unread : setupOf(entry.post));
+			publishSetup(ports.values, 'damocles', miner, entry === undefined ? unread : setupOf(entry.post));
 		}
 	});
+}
+
+/**
+ * A storage node may name an old copy of the file in storage.damocles_config, only to find its paths. Without a written
+ * record, we therefore trust that file only on a node that the manager works with.
+ */
+function mayHaveOldCopy({ adapters }: SetupPorts): boolean {
+	return !adapters.list().some(({ caller }) => caller === 'damocles');
+}
+
+async function readConfig(ports: SetupPorts, path: string, before: Reading = {}): Promise<Reading> {
+	let file = path;
+	try {
+		if ((await mounts.stat(file)).kind === 'directory') file = join(file, 'sector-manager.cfg');
+		const text = decodeText(await mounts.readFile(file));
+		return { config: ConfigFile.parse(lowerKeys(parseToml(text, { integersAsBigInt: 'asNeeded' }))) };
+	} catch (error) {
+		return { ...before, configError: reportConfigError(ports, file, error, before.configError) };
+	}
 }
 
 function setupOf(post: z.infer<typeof Post>): Partial<ProgramSetup> {

@@ -1,4 +1,4 @@
-/** Reads what the API and the repo of each attached lotus-miner tell about its next proof, and shares it with the mesh. */
+/** Reads what the API and the repo of each recorded lotus-miner tell about its next proof, and shares it with the mesh. */
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
@@ -6,17 +6,24 @@ import { z } from 'zod';
 import { TASK_TYPES, WORKER_PREFIX } from '../../../../../compat/lotus/worker-info.ts';
 import { RpcClient, type RpcTarget } from '../../../../../compat/rpc-client.ts';
 import { lowerKeys, minerStores } from '../../../../../compat/storage/store-paths.ts';
-import { expected } from '../../../../../domain/errors.ts';
+import { expected, isPosterError } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import { decodeText, parseFil, parseMiner } from '../../../../../input/values.ts';
 import { mounts } from '../../../../../mounts/index.ts';
-import { lotusWorkerMiners } from '../../../../base/config/live-targets.ts';
+import { rpcTargets } from '../../../../base/config/compat-targets.ts';
+import { minerSoftwareOf } from '../../../../base/config/miner-software.ts';
 import { fitStatement } from '../../../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
-import { watchDaemon } from './lotus-daemon.ts';
 import { LotusIndex } from './lotus-index.ts';
-import { type ProgramSetup, publishSetup, reportConfigError, type SetupPorts, setupsIn } from './setup.ts';
+import {
+	type ProgramSetup,
+	publishSetup,
+	recordsByMiner,
+	reportConfigError,
+	type SetupPorts,
+	setupsIn,
+} from './setup.ts';
 
 /**
  * `StorageList` is large, and `WorkerStats` calls every sealing worker. So the pause between two readings doubles up to
@@ -59,18 +66,32 @@ const ConfigFile = z.object({
 		.prefault({}),
 });
 
-/** Only a node with [lotus_worker] can ask a miner. The Lotus worker reports one that does not answer. */
+/** The probe reports a lotus-miner that does not answer. */
 export function shareLotusSetups(node: SetupPorts): void {
 	node.settings.follow(['lotus_worker.repos']);
-	for (const target of lotusWorkerMiners(node.settings)) {
-		watchDaemon(node, new RpcClient(target, node.http));
-		const reader = new SetupReader(node, target);
-		node.tasks.every(
-			`lotus-setup/${target.label}`,
-			limits.healthPollMaxMs,
-			async (signal) => void (await reader.share(signal).catch(expected)),
+	let readers = new Map<string, SetupReader>();
+	node.tasks.every('lotus-setup', limits.healthPollMaxMs, () => {
+		const records = minerSoftwareOf(node.settings.current).filter(({ program }) => program === 'lotus');
+		const targets = rpcTargets(
+			'miner_software.api',
+			records.flatMap(({ api }) => api),
 		);
-	}
+		const before = readers;
+		readers = new Map();
+		// A record and [lotus_worker] can name one lotus-miner by two addresses. The last one has the admin token.
+		const taken = new Set<ActorId>();
+		for (const target of targets.toReversed()) {
+			const key = `${target.token}:${target.href}`;
+			const reader = before.get(key) ?? new SetupReader(node, target);
+			readers.set(key, reader);
+			if (reader.miner !== undefined) {
+				if (taken.has(reader.miner)) continue;
+				taken.add(reader.miner);
+			}
+			const share = async (signal: AbortSignal): Promise<void> => void (await reader.share(signal).catch(expected));
+			void node.tasks.run(`lotus-setup/${target.label}`, share);
+		}
+	});
 }
 
 export function lotusPathsOf(values: Pick<SharedValues, 'list'>, miner: ActorId): readonly string[] {
@@ -85,6 +106,8 @@ class SetupReader {
 	readonly #index: LotusIndex;
 	/** The running process. It reads its config only at its start, so an edit does not switch its proving on. */
 	#process: { readonly session: string; readonly miner: ActorId; startedOff?: boolean } | undefined;
+	/** Its paths, its index and its workers need an admin token. Lotus logs each refused call, so we do not repeat one. */
+	#isAdmin = false;
 	#repo: string | undefined;
 	#config: z.infer<typeof ConfigFile> | undefined;
 	#configError: string | undefined;
@@ -101,20 +124,29 @@ class SetupReader {
 		this.#index = new LotusIndex(ports, this.#rpc);
 	}
 
+	get miner(): ActorId | undefined {
+		return this.#process?.miner;
+	}
+
 	async share(signal: AbortSignal): Promise<void> {
 		const session = await this.#rpc.call('Session', [], z.string(), signal);
 		if (this.#process?.session !== session) {
 			this.#process = { session, miner: parseMiner(await this.#rpc.call('ActorAddress', [], z.string(), signal)) };
 			this.#config = undefined;
+			this.#isAdmin = this.#target.token !== undefined;
 		}
 		const { miner } = this.#process;
 		if (setupsIn(this.#ports.values)('lotus', miner).offSession === session) this.#process.startedOff = true;
-		this.#config = (await this.#readConfig()) ?? this.#config;
+		this.#config = (await this.#readConfig(miner)) ?? this.#config;
 		if (this.#config !== undefined) this.#process.startedOff ??= this.#config.subsystems.disablewindowpost;
-		await this.#sharePaths(miner, signal).catch(expected);
+		if (this.#isAdmin) {
+			const error = await this.#sharePaths(miner, signal).catch(expected);
+			this.#isAdmin = !isPosterError(error, 'adapter-token');
+		}
 		const isDue = this.#isDue([session, ...this.#paths, ...this.#index.lostStores(miner)].join());
-		const parts = [this.#index.update(miner, isDue, signal)];
-		if (isDue) parts.push(this.#readAddresses(signal), this.#readWorkers(signal));
+		const parts = this.#isAdmin ? [this.#index.update(miner, isDue, signal)] : [];
+		if (isDue) parts.push(this.#readAddresses(signal));
+		if (isDue && this.#isAdmin) parts.push(this.#readWorkers(signal));
 		await Promise.all(parts.map((part) => part.catch(expected)));
 		publishSetup(this.#ports.values, 'lotus', miner, this.#setup());
 	}
@@ -173,20 +205,24 @@ class SetupReader {
 			.map(({ Tasks }) => Tasks ?? []);
 	}
 
-	/** No method of the API returns the config. The miner's repo is the one that has the same token. */
-	async #readConfig(): Promise<z.infer<typeof ConfigFile> | undefined> {
+	/** No method of the API returns the config. Unless the record names the repo, it is the one that has the same token. */
+	async #readConfig(miner: ActorId): Promise<z.infer<typeof ConfigFile> | undefined> {
 		const { storage, lotusWorker } = this.#ports.settings.current;
 		const files = storage?.lotusStorage ?? [];
 		const usual = process.env['LOTUS_MINER_PATH'] ?? join(homedir(), '.lotusminer');
-		const repos = [...(lotusWorker?.repos ?? []), ...files, ...files.map(dirname), usual];
+		const recorded = recordsByMiner(this.#ports, 'lotus').get(miner)?.repo;
+		const repos = recorded ? [recorded] : [...(lotusWorker?.repos ?? []), ...files, ...files.map(dirname), usual];
 		let failure: { readonly file: string; readonly error: unknown } | undefined;
 		for (const repo of new Set([...repos.filter((one) => one === this.#repo), ...repos])) {
 			const read = async (name: string): Promise<string> => decodeText(await mounts.readFile(join(repo, name)));
-			const token = await read('token').catch((error: unknown) => {
-				// The other places are only guesses.
-				if (lotusWorker?.repos?.includes(repo)) failure ??= { file: join(repo, 'token'), error };
-			});
-			if (token === undefined || token.trim() !== this.#target.token) continue;
+			if (repo !== recorded) {
+				if (this.#target.token === undefined) continue;
+				const token = await read('token').catch((error: unknown) => {
+					// The other places are only guesses.
+					if (lotusWorker?.repos?.includes(repo)) failure ??= { file: join(repo, 'token'), error };
+				});
+				if (token === undefined || token.trim() !== this.#target.token) continue;
+			}
 			this.#repo = repo;
 			try {
 				const config = ConfigFile.parse(

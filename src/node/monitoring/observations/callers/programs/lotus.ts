@@ -4,13 +4,15 @@ import { parseFil } from '../../../../../input/values.ts';
 import { shareLotusSetups } from './lotus-setup.ts';
 import { bySettings, funding, lowBalance, lowLimit, proofCost } from './payment.ts';
 import { addressToFund, estimatedFee, FULL_NODE_MAX_FEE, pickAddress } from './pick-address.ts';
-import type { Payment, PaymentFault, Program } from './program.ts';
+import { probeLotus } from './probe-api.ts';
+import type { KnownProgram, Payment, PaymentFault } from './program.ts';
 
 /** node/config/def.go:199. Line 203 turns `MaximizeWindowPoStFeeCap` on. */
 const DEFAULT_MAX_FEE = parseFil('5');
 
-export const lotus: Program = {
+export const lotus: KnownProgram = {
 	name: 'lotus-miner',
+	probe: probeLotus,
 	shareSetups: shareLotusSetups,
 	servesMany: false,
 	// wdpost_changehandler.go:17,238
@@ -28,9 +30,9 @@ export const lotus: Program = {
 	off: {
 		reason: 'DisableWindowPoSt is set under [Subsystems] in its config.toml, or was when it started.',
 		advice:
-			'Set DisableWindowPoSt = false, and restart lotus-miner. If another program proves without the mesh, set lotus_worker.window = false instead.',
+			'Set DisableWindowPoSt = false, and restart lotus-miner. If another program proves this miner, name that one in [[miner_software]] instead.',
 	},
-	revealing: 'Add its repo to lotus_worker.repos',
+	revealing: 'Set repo',
 	asking: () =>
 		'Check that lotus-miner runs without DisableWindowPoSt, that its full node is in sync, and that `lotus-miner proving workers` shows the mesh as enabled. It also requests nothing if it can read none of the sectors.',
 	// The command takes single sector numbers (cli/miner/proving.go:295). `faults` prints deadline, partition and sector.

@@ -67,7 +67,7 @@ export function bySettings({ name, revealing }: Program, { setup }: Payment, fau
 	if (hasConfig(setup)) return fault;
 	const fix = setup.configError
 		? 'Repair that file.'
-		: `${revealing} on the adapter's node, and run \`poster-node reload\`.`;
+		: `${revealing} in its [[miner_software]] entry, and run \`poster-node reload\`.`;
 	const reason = `The settings of ${name} are unknown.${unreadText(setup)} With its defaults, ${fault.reason} ${fix}`;
 	return { ...fault, reason, severity: 'warning' };
 }

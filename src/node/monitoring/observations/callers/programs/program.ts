@@ -3,12 +3,11 @@ import type { Diagnosis } from '../../../../../domain/alarms.ts';
 import type { Prices } from '../../../../../domain/fees.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import type { Challenge } from '../../../../../domain/work.ts';
+import type { ProbeApi } from './probe-api.ts';
 import type { ProgramSetup, SetupPorts } from './setup.ts';
 
 export interface Program {
 	readonly name: string;
-	/** Starts to publish its `ProgramSetup` for each miner, if this node is attached to it. */
-	shareSetups?(node: SetupPorts): void;
 
 	// When it works.
 	/** One process proves several miners, so they stop together. */
@@ -37,7 +36,7 @@ export interface Program {
 	// What repairs it.
 	/** What switches its proving off, and how to undo that. Absent if the mesh cannot read it. */
 	readonly off?: Pick<Diagnosis, 'reason' | 'advice'>;
-	/** The edit of the adapter's config that lets the mesh read its settings. */
+	/** The edit of [[miner_software]] that lets the mesh read its settings. */
 	readonly revealing?: string;
 	/** What to do if it requests no proof. */
 	asking(miner: string): string;
@@ -63,6 +62,13 @@ export interface Recovery {
 	readonly deadline: number;
 	/** Null if they are too many to list. */
 	readonly sectors: readonly number[] | null;
+}
+
+/** A program that a record can name. */
+export interface KnownProgram extends Program {
+	readonly probe: ProbeApi;
+	/** Starts to publish its `ProgramSetup` for each miner of this node's records. */
+	shareSetups(node: SetupPorts): void;
 }
 
 export interface Account {

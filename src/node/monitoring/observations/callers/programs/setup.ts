@@ -1,4 +1,4 @@
-/** What an adapter's node has read about the program that proves a miner. It shares that with every member. */
+/** What a node with a record has read about the program that proves a miner. It shares that with every member. */
 import { basename } from 'node:path';
 import { z } from 'zod';
 import type { AdapterList, Caller } from '../../../../../compat/adapter-list.ts';
@@ -7,6 +7,9 @@ import { Bitfield } from '../../../../../domain/bitfield.ts';
 import { isPosterError } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
+import { minerIds } from '../../../../../domain/roster.ts';
+import { type MinerSoftware, minerSoftwareOf } from '../../../../base/config/miner-software.ts';
+import { servedMinerIds } from '../../../../base/config/served-miners.ts';
 import { bitfield } from '../../../../base/messaging/fields.ts';
 import type { SharedValues, ValueType } from '../../../../base/messaging/shared-values.ts';
 import type { Needs } from '../../../../base/node-base.ts';
@@ -66,7 +69,7 @@ export const UNKNOWN_SETUP: ProgramSetup = {
 
 export type SetupPorts = Needs<'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values'> & {
 	readonly health: Pick<Health, 'summaries' | 'state'> & Stores;
-	readonly adapters: Pick<AdapterList, 'list' | 'setCallerFault'>;
+	readonly adapters: Pick<AdapterList, 'list'>;
 };
 
 export type Setups = (kind: Caller, miner: ActorId) => ProgramSetup;
@@ -74,6 +77,17 @@ export type Setups = (kind: Caller, miner: ActorId) => ProgramSetup;
 /** The subject is the miner's actor id. */
 function valueType(kind: Caller): ValueType<ProgramSetup> {
 	return { name: `${kind}-setup`, schema: ProgramSetup, epochs: limits.retentionEpochs, renew: true };
+}
+
+/** This node's record for each miner of the roster that the program proves. A written record replaces an implied one. */
+export function recordsByMiner({ settings, roster, core }: SetupPorts, kind: Caller): Map<ActorId, MinerSoftware> {
+	const byMiner = new Map<ActorId, MinerSoftware>();
+	for (const record of minerSoftwareOf(settings.current).filter(({ program }) => program === kind)) {
+		const listed = minerIds(roster());
+		for (const miner of record.miners ?? servedMinerIds(roster(), core.self))
+			if (listed.includes(miner) && !byMiner.has(miner)) byMiner.set(miner, record);
+	}
+	return byMiner;
 }
 
 export function publishSetup(values: SharedValues, kind: Caller, miner: ActorId, known: Partial<ProgramSetup>): void {
@@ -85,13 +99,27 @@ export function setupsIn(values: Pick<SharedValues, 'list'>): Setups {
 	return (kind, miner) => {
 		const all = values.list(valueType(kind)).filter(({ subject }) => subject === String(miner));
 		const newestFirst = all.sort((a, b) => b.epoch - a.epoch).map(({ value }) => value);
-		return (
+		const setup =
 			newestFirst.find(hasConfig) ??
 			newestFirst.find(({ configError }) => configError) ??
 			newestFirst[0] ??
-			UNKNOWN_SETUP
-		);
+			UNKNOWN_SETUP;
+		const admin = hasAdminParts(setup) ? undefined : newestFirst.find(hasAdminParts);
+		return admin === undefined ? setup : withAdminParts(setup, admin);
 	};
+}
+
+function hasAdminParts({ window }: ProgramSetup): boolean {
+	return window.otherWorkers >= 0;
+}
+
+/** One member may have lotus-miner's repo, while another has the admin token that shows its workers and its index. */
+function withAdminParts(setup: ProgramSetup, admin: ProgramSetup): ProgramSetup {
+	const fallback = (kind: 'window' | 'winning'): ProgramSetup['window'] => ({
+		hasBuiltin: admin[kind].hasBuiltin ?? setup[kind].hasBuiltin,
+		otherWorkers: admin[kind].otherWorkers,
+	});
+	return { ...admin, ...setup, window: fallback('window'), winning: fallback('winning'), unindexed: admin.unindexed };
 }
 
 export function hasConfig({ maximizesCap }: ProgramSetup): boolean {

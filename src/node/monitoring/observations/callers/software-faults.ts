@@ -1,0 +1,82 @@
+/**
+ * Decides what a probe means for each miner. A program needs two parts: a machine that works for the miner, and a full
+ * node. Only the program's own servers can replace each other. A second full node of the mesh does not help it.
+ */
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import type { SOFTWARE } from '../../../../domain/path.ts';
+import type { Probe, Server } from './probe.ts';
+import type { Problem } from './programs/probe-api.ts';
+
+export type Part = (typeof SOFTWARE)[number];
+
+export interface Fault extends Problem {
+	readonly host: string;
+	/** It has already lasted longer than a restart takes. */
+	readonly isStalled?: boolean;
+	/** The program itself cannot use the server, so it does not help that a member can. */
+	readonly isSelfReported?: boolean;
+}
+
+export interface PartState {
+	/** `unknown` if a server may work although the probe cannot tell. */
+	readonly state: 'works' | 'down' | 'unknown';
+	/** They can stand beside a server that works. */
+	readonly faults: readonly Fault[];
+}
+
+/**
+ * Undefined if the record names no API. In active mode the program only mines blocks, and the operator has switched its
+ * WindowPoSt off, so `needsWindow` is false.
+ */
+export function processState(
+	name: string,
+	{ machines }: Probe,
+	miner: ActorId,
+	needsWindow: boolean,
+): PartState | undefined {
+	if (machines.length === 0) return undefined;
+	const faults = faultsOf(machines);
+	const running = machines.filter(({ problem }) => problem === undefined);
+	const own = running.filter(({ miners }) => miners?.includes(miner) ?? true);
+	if (own.some(({ idle }) => idle === undefined || !needsWindow)) return { state: 'works', faults };
+	if (machines.some(({ isRefusing }) => isRefusing)) return { state: 'unknown', faults };
+	const idle = own.flatMap(({ host, idle: problem }) => (problem === undefined ? [] : { host, ...problem }));
+	if (faults.length + idle.length > 0) return { state: 'down', faults: [...faults, ...idle] };
+	const address = minerAddress(miner);
+	const unlisted = running.map(({ host }) => ({
+		host,
+		title: `${name} does not work for a miner`,
+		reason: `${name} on ${host} does not list ${address}.`,
+		advice: `Add ${address} to the config of ${name}.`,
+	}));
+	return { state: 'down', faults: unlisted };
+}
+
+/** Undefined if nothing tells about the program's full node. */
+export function fullNodeState(name: string, { machines, fullNodes }: Probe): PartState | undefined {
+	const faults = faultsOf(fullNodes);
+	const cutOff = machines.find(({ hasFullNode }) => hasFullNode === false);
+	if (cutOff !== undefined) {
+		const fault = {
+			host: cutOff.host,
+			isSelfReported: true,
+			title: `${name} cannot use its full node`,
+			reason: `${name} on ${cutOff.host} answers, but its calls to its daemon fail.`,
+			advice: `Start or repair the daemon in the FULLNODE_API_INFO of ${name}.`,
+		};
+		return { state: 'down', faults: [fault, ...faults] };
+	}
+	if (fullNodes.length === 0) return undefined;
+	if (faults.length < fullNodes.length) return { state: 'works', faults };
+	// If lotus-miner reaches a daemon and we reach none, the fault lies between us and that daemon.
+	const isOnlyHidden = machines.some(({ hasFullNode }) => hasFullNode) && !faults.some(({ isStalled }) => isStalled);
+	const mayWork = isOnlyHidden || fullNodes.some(({ isRefusing }) => isRefusing);
+	return { state: mayWork ? 'unknown' : 'down', faults };
+}
+
+function faultsOf(servers: readonly Server[]): Fault[] {
+	return servers.flatMap(({ host, problem, height }) =>
+		problem === undefined ? [] : { host, ...problem, isStalled: height !== undefined },
+	);
+}

@@ -1,0 +1,222 @@
+/** Probes the miner software of this node's records, shares the result, and raises `miner-software-down`. */
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import type { Facts } from '../../../../domain/alarms.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { SOFTWARE } from '../../../../domain/path.ts';
+import { minersText } from '../../../../text/lists.ts';
+import type { Config } from '../../../base/config/config.ts';
+import { type MinerSoftware, minerSoftwareOf } from '../../../base/config/miner-software.ts';
+import { servedMinerIds } from '../../../base/config/served-miners.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
+import type { MemberDirectory } from '../members/members.ts';
+import { callerOf, PROGRAMS } from './callers.ts';
+import { type Heads, type Probe, probeProgram, type Server, targetsOf } from './probe.ts';
+import { PASSED_PROBES, passedProbesIn } from './probe-results.ts';
+import { setupsIn } from './programs/setup.ts';
+import { type Fault, fullNodeState, type Part, type PartState, processState } from './software-faults.ts';
+
+/** A head must stay for at least this long to count as stalled, because a test chain has short epochs and can pause. */
+const STALL_MIN_MS = 60_000;
+/** The servers that one alarm describes. */
+const NAMED_SERVERS = 3;
+
+type Ports = Needs<'settings' | 'clock' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'> & {
+	readonly members: Pick<MemberDirectory, 'list'>;
+	readonly modes: Pick<MinerModes, 'isKnown' | 'of'>;
+};
+
+/** The state of one part for one miner. */
+interface Result extends PartState {
+	readonly record: MinerSoftware;
+	/** Names the record in the same way on every member, so that their alarms become one incident. */
+	readonly subject: string;
+	readonly part: Part;
+	readonly miner: ActorId;
+}
+
+type Alarms = Map<string, Facts<'miner-software-down'>>;
+
+/** Throws `config-invalid` if a record names an environment variable that is not set. */
+export function watchSoftware(ports: Ports): void {
+	const { settings, tasks, core } = ports;
+	const checkTargets = (config: Config): void => {
+		for (const record of config.minerSoftware ?? []) targetsOf(record);
+	};
+	checkTargets(settings.current);
+	settings.follow(['miner_software'], (next) => {
+		checkTargets(next);
+		return () => undefined;
+	});
+	const watch = new SoftwareWatch(ports);
+	const pauseMs = (): number =>
+		minerSoftwareOf(settings.current).length === 0
+			? limits.healthPollMaxMs
+			: Math.max(limits.healthPollMinMs, Math.min(core.shortEpochMs(), limits.healthPollMaxMs));
+	tasks.every('miner-software', pauseMs, (signal) => watch.round(signal));
+}
+
+class SoftwareWatch {
+	readonly #ports: Ports;
+	/** By host: a full node's head, and when we first saw it. */
+	readonly #heads = new Map<string, { readonly height: number; readonly sinceMs: number }>();
+	/** By host: the miners that a machine named in its last answer. */
+	readonly #miners = new Map<string, readonly ActorId[]>();
+	/** What the previous round found. */
+	#alarms: Alarms = new Map();
+	#results: readonly Result[] = [];
+
+	constructor(ports: Ports) {
+		this.#ports = ports;
+	}
+
+	/** One call can fail by chance, so only a fault that two rounds in a row have found counts. */
+	async round(signal: AbortSignal): Promise<void> {
+		const results = await this.#probeAll(signal);
+		const { core, values } = this.#ports;
+		// A node whose record was removed must withdraw its passes, or they would hide an outage from the other members.
+		if (results.length === 0 && !values.list(PASSED_PROBES).some(({ author }) => author === core.self)) return;
+		const passed = [...results, ...this.#results].filter(({ state }) => state === 'works');
+		const minersOf = (part: Part): ActorId[] => minersIn(passed.filter((one) => one.part === part));
+		const shared = Object.fromEntries(SOFTWARE.map((part) => [part, minersOf(part)]));
+		values.publish(PASSED_PROBES, '', shared);
+		const alarms = this.#alarmsOf(results);
+		const confirmed = [...alarms].filter(([subject]) => this.#alarms.has(subject));
+		this.#ports.alarms.replace('miner-software-down', new Map(confirmed));
+		this.#alarms = alarms;
+		this.#results = results;
+	}
+
+	async #probeAll(signal: AbortSignal): Promise<Result[]> {
+		const { settings, http, core } = this.#ports;
+		// The chain moves on while a slow server answers, so the heads are compared with the epoch from before the calls.
+		const epoch = core.epoch();
+		const heads: Heads = new Map();
+		const probes = minerSoftwareOf(settings.current).map(async (record) => {
+			const { machines, fullNodes } = await probeProgram(record, http, signal, heads);
+			const judged = fullNodes.map((server) => this.#withStall(PROGRAMS[record.program].name, server, epoch));
+			return this.#resultsOf(record, { machines, fullNodes: judged });
+		});
+		return (await Promise.all(probes)).flat();
+	}
+
+	/** If the mesh follows the same stalled full node, its epoch stalls too. Then only the clock shows the lag. */
+	#withStall(name: string, server: Server, meshEpoch: number): Server {
+		const { clock, core } = this.#ports;
+		const { host, height } = server;
+		if (height === undefined) return server;
+		const known = this.#heads.get(host);
+		const sinceMs = known?.height === height ? known.sinceMs : clock.now();
+		this.#heads.set(host, { height, sinceMs });
+		const quietMs = clock.now() - sinceMs;
+		const quietEpochs = quietMs < STALL_MIN_MS ? 0 : Math.floor(quietMs / core.longEpochMs());
+		if (Math.max(quietEpochs, meshEpoch - height) < limits.chainStallEpochs) return server;
+		const problem = {
+			title: `The full node of ${name} has stalled`,
+			reason: `The full node on ${host} is still at epoch ${height}.`,
+			advice: `Check the peers, the disk and the version of the full node on ${host}. Do not restart it while it migrates for a network upgrade.`,
+		};
+		return { ...server, problem };
+	}
+
+	#resultsOf(record: MinerSoftware, probe: Probe): Result[] {
+		const { roster, modes } = this.#ports;
+		const { name } = PROGRAMS[record.program];
+		const miners = record.miners ?? this.#impliedMiners(record, probe);
+		const entries = roster().miners.filter(({ miner }) => miners.includes(miner));
+		const subject = minersText(entries.map(({ miner }) => minerAddress(miner)));
+		const fullNode = fullNodeState(name, probe);
+		const results: Result[] = [];
+		for (const entry of entries) {
+			const common = { record, subject, miner: entry.miner };
+			const process = processState(name, probe, entry.miner, modes.isKnown && modes.of(entry).mode !== 'active');
+			if (process !== undefined) results.push({ ...common, ...process, part: 'caller-process' });
+			if (fullNode !== undefined) results.push({ ...common, ...fullNode, part: 'caller-full-node' });
+		}
+		return results;
+	}
+
+	/** An implied record names no miners. It covers those of its program that no written record of this node probes. */
+	#impliedMiners({ program }: MinerSoftware, { machines: [machine] }: Probe): readonly ActorId[] {
+		const { settings, roster, core, members, values } = this.#ports;
+		if (machine === undefined) return [];
+		if (machine.miners !== undefined) this.#miners.set(machine.host, machine.miners);
+		const possible = PROGRAMS[program].servesMany ? servedMinerIds(roster(), core.self) : [];
+		const written = settings.current.minerSoftware?.flatMap(({ api, miners }) => (api.length > 0 ? miners : []));
+		return (this.#miners.get(machine.host) ?? possible).filter(
+			(miner) =>
+				!written?.includes(miner) && (callerOf(members.list(), setupsIn(values), miner).kind ?? program) === program,
+		);
+	}
+
+	#alarmsOf(results: readonly Result[]): Alarms {
+		const alarms: Alarms = new Map();
+		const outages = results.filter((result) => result.state === 'down' && !this.#worksForOthers(result));
+		const outageSubject = ({ subject, part }: Result): string =>
+			part === 'caller-process' ? subject : `${subject} (full node)`;
+		for (const [subject, group] of Map.groupBy(outages, outageSubject)) alarms.set(subject, outageFacts(group));
+		// The adapter reports the lesser faults of an implied record, such as a refused token.
+		const faults = results
+			.filter(({ record }) => record.miners !== null)
+			.flatMap((result) => result.faults.map((fault) => ({ result, fault })));
+		for (const [host, group] of Map.groupBy(faults, ({ fault }) => fault.host)) {
+			const affected = group.map(({ result }) => result);
+			// An outage names its servers itself. But an earlier warning must stay, because its end would announce a repair.
+			if (affected.some((result) => outages.includes(result)) && !this.#alarms.has(host)) continue;
+			alarms.set(host, warningFacts(affected, group[0]?.fault as Fault));
+		}
+		return alarms;
+	}
+
+	/** If another member's probe passes, only our own link is broken, or that member knows a further machine. */
+	#worksForOthers({ part, miner, faults }: Result): boolean {
+		const { members, values } = this.#ports;
+		if (faults.some(({ isSelfReported }) => isSelfReported)) return false;
+		const hasPassed = passedProbesIn(values);
+		return members.list().some(({ id, self, state }) => !self && state !== 'down' && hasPassed(id, part, miner));
+	}
+}
+
+function minersIn(results: readonly Result[]): ActorId[] {
+	return [...new Set(results.map(({ miner }) => miner))].sort((a, b) => a - b);
+}
+
+function addressesIn(results: readonly Result[]): string {
+	return minersIn(results)
+		.map((miner) => minerAddress(miner))
+		.join();
+}
+
+/** No server is left for this part. */
+function outageFacts(results: readonly Result[]): Facts<'miner-software-down'> {
+	const { record, part, faults } = results[0] as Result;
+	const { title, advice, isStalled, sparesBlocks } = faults[0] as Fault;
+	const reasons = faults.slice(0, NAMED_SERVERS).map(({ reason }) => reason);
+	const lost = sparesBlocks
+		? 'sends no proofs and declares no recoveries'
+		: 'mines no blocks, sends no proofs and declares no recoveries';
+	return {
+		component: part,
+		miner: addressesIn(results),
+		title,
+		reason: `${reasons.join(' ')} Until this is fixed, ${PROGRAMS[record.program].name} ${lost}.`,
+		advice,
+		...(!isStalled && { graceEpochs: limits.restartEpochs }),
+	};
+}
+
+/** One server fails, and the program may still work. */
+function warningFacts(results: readonly Result[], { reason, advice }: Fault): Facts<'miner-software-down'> {
+	const { record, part } = results[0] as Result;
+	const server = part === 'caller-process' ? 'machine' : 'full node';
+	return {
+		component: 'caller-spare',
+		severity: 'warning',
+		miner: addressesIn(results),
+		title: `A ${server} of ${PROGRAMS[record.program].name} fails its probe`,
+		reason,
+		advice,
+		graceEpochs: limits.restartEpochs,
+	};
+}

@@ -1,0 +1,63 @@
+/** What a verdict requires of the miner software itself, with or without an adapter. */
+import { type Component, SOFTWARE } from '../../../domain/path.ts';
+import { countOf } from '../../../text/format.ts';
+import type { Incident } from '../alarms/incident.ts';
+import { callerOf, type MinerCaller } from '../observations/callers/callers.ts';
+import type { Part } from '../observations/callers/software-faults.ts';
+import type { Member } from '../observations/members/members.ts';
+import type { Check } from './path/checks.ts';
+import { unknown } from './path/evidence.ts';
+import type { MinerPath } from './path/miner-path.ts';
+import { isSubmitting } from './path/situation.ts';
+
+/** An adapter notices the death of its program first, so its alarm can stand for the outage. */
+const OUTAGE: readonly (Component | null)[] = [...SOFTWARE, 'adapter'];
+
+export function softwareOf({ situation, miner }: MinerPath): MinerCaller {
+	return callerOf(situation.members, situation.setupOf, miner);
+}
+
+/** The members whose record lets them probe this part, whether they run or not. */
+export function probersOf({ situation, miner }: MinerPath, part: Part): readonly Member[] {
+	return situation.members.filter(({ profile }) =>
+		profile?.software?.some(({ miners, probes }) => miners.includes(miner) && probes.includes(part)),
+	);
+}
+
+/** True for an outage of the miner software while the mesh sends the proofs that it omits. */
+export function isCoveredOutage({ situation, miner }: MinerPath, { component }: Incident): boolean {
+	return OUTAGE.includes(component) && isSubmitting(situation, miner);
+}
+
+/** A probe that nobody runs any more raises no alarm, so "safe" needs a pass from a member that is up. */
+export function probeDoubt(path: MinerPath): Check | undefined {
+	const { situation, miner } = path;
+	const hasOutage = SOFTWARE.some((part) => path.faults(part).length > 0);
+	if (situation.modeOf(miner) === 'active' || hasOutage) return undefined;
+	for (const part of SOFTWARE) {
+		const probers = probersOf(path, part);
+		const running = probers.filter(({ state }) => state !== 'down');
+		const first = running[0] ?? probers[0];
+		if (first === undefined || running.some(({ id }) => situation.hasPassedProbe(id, part, miner))) continue;
+		const { name } = softwareOf(path).program;
+		const what = part === 'caller-process' ? name : `the full node of ${name}`;
+		if (running.length === 0) {
+			const advice = `Start ${first.name}, or copy its [[miner_software]] to another member.`;
+			return unknown('member-absent', `No member checks ${what} while ${first.name} is down.`, advice);
+		}
+		const advice = `If this lasts, run \`poster-node doctor\` on ${first.name}.`;
+		return unknown('unconfirmed', `${first.name} has not confirmed that ${what} works.`, advice);
+	}
+	return undefined;
+}
+
+/** Standby exists for the day when the miner software dies, and sectors that we read through it vanish with it. */
+export function proxyDoubt(path: MinerPath): Check | undefined {
+	const count = path.summary?.onlyProxied ?? 0;
+	if (count === 0 || path.situation.modeOf(path.miner) !== 'standby') return undefined;
+	const { kind, program } = softwareOf(path);
+	const name = kind === undefined ? 'your miner software' : program.name;
+	const reason = `The mesh reads ${countOf(count, 'sector')} only through ${name}, so it cannot stand in if ${name} dies.`;
+	const advice = 'Run a storage node on each machine that has these sectors, or mount their disks on a storage node.';
+	return unknown('state-unread', reason, advice);
+}
