@@ -24,7 +24,10 @@ export function constraints(type: PoStProofType | undefined): number {
 
 /** The values of one FFT: 4 GiB for a partition of 32 or 64 GiB sectors. */
 export function vectorBytes(type: PoStProofType | undefined): number {
-	return SCALAR_BYTES * 2 ** Math.ceil(Math.log2(constraints(type)));
+	if (type === undefined) return 0;
+	let length = 1;
+	while (length < constraints(type)) length *= 2;
+	return SCALAR_BYTES * length;
 }
 
 /**
