@@ -1,7 +1,4 @@
-/**
- * A pid lock file for a home or another directory. Two processes can race to replace a stale file. For a home,
- * LevelDB's own lock then stops one of them.
- */
+/** A pid lock file for a home or another directory. */
 import { link, readFile, rename, rm } from 'node:fs/promises';
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
@@ -60,11 +57,23 @@ async function place(temporary: string, path: string, inUse: (holder: LockHolder
 		const content = await readSmallFile(path, limits.keyFileBytes);
 		const holder = await holderIn(content);
 		if (holder !== undefined) throw inUse(holder);
-		// A holder that has just ended has released the lock, and another process may have taken it.
-		if (content !== undefined && (await readSmallFile(path, limits.keyFileBytes))?.equals(content)) break;
+		if (content !== undefined) await removeStale(path, content, inUse);
 	}
-	// The lock is stale. Replace it atomically.
 	await rename(temporary, path);
+}
+
+/**
+ * Several waiters can find the same stale lock. If each removed the file, a slow one would remove the lock that a fast
+ * one has just taken. So they take a second lock first, and remove the file only if it is still the stale one.
+ */
+async function removeStale(path: string, stale: Buffer, inUse: (holder: LockHolder) => PosterError): Promise<void> {
+	const takeover = await takeLock(`${path}.takeover`, inUse);
+	try {
+		const content = await readSmallFile(path, limits.keyFileBytes);
+		if (content?.equals(stale)) await rm(path, { force: true });
+	} finally {
+		await takeover.release();
+	}
 }
 
 async function linked(temporary: string, path: string): Promise<boolean> {

@@ -74,3 +74,16 @@ test('exactly one of many concurrent processes gets the lock', async () => {
 	assert.deepEqual(all.map(({ said }) => said).sort(), ['home-in-use', 'home-in-use', 'home-in-use', 'locked']);
 	for (const { child } of all) child.kill();
 });
+
+test('exactly one of many waiters replaces a stale lock, even if an earlier waiter was killed at that', async () => {
+	for (const suffixes of [[''], ['', '.takeover']]) {
+		const path = newPath();
+		await (await lockHome(path)).release();
+		const stale = JSON.stringify({ pid: process.pid, started: 'an earlier run' });
+		for (const suffix of suffixes) await writeFile(path + suffix, stale);
+		const attempts = await Promise.allSettled(Array.from({ length: 5 }, () => lockHome(path)));
+		const refusals = attempts.flatMap(({ reason }) => reason?.code ?? []);
+		assert.deepEqual(refusals, Array(4).fill('home-in-use'));
+		assert.deepEqual(await readdir(join(path, '..')), ['lock']);
+	}
+});
