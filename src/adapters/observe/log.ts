@@ -1,10 +1,12 @@
-/** Implements `Log` with pino: one JSON object per line on stderr. Command output uses stdout. */
+/** Implements `Log` with pino: one JSON object per line on stderr, or readable lines on a terminal. Command output uses stdout. */
+import { isatty } from 'node:tty';
 import { pino } from 'pino';
 import { PosterError } from '../../domain/errors.ts';
 import type { Log } from '../../ports/log.ts';
 import { safeJson } from '../../text/safe-text.ts';
 import { createClock } from './clock.ts';
 import { LineWriter } from './line-writer.ts';
+import { readableLine } from './readable-line.ts';
 
 export type LogLevel = 'debug' | 'info' | 'warn' | 'error';
 
@@ -34,13 +36,14 @@ export function createLog(options: LogOptions): NodeLog {
 	const writer = new LineWriter(createClock(), options.destination, (lines) =>
 		log.warn({ lines }, 'log lines could not be written'),
 	);
+	const forTerminal = (json: string): string => readableLine(safeJson(json), Object.keys(options.base));
 	const logger = pino(
 		{
 			level: 'debug',
 			base: options.base,
 			timestamp: pino.stdTimeFunctions.isoTime,
 			formatters: { level: (level) => ({ level }) },
-			hooks: { streamWrite: safeJson },
+			hooks: { streamWrite: isatty(options.destination) ? forTerminal : safeJson },
 			serializers: { error: errorFacts, cause: errorFacts },
 		},
 		writer,

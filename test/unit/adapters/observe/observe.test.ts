@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import tty from 'node:tty';
 import { createClock } from '../../../../src/adapters/observe/clock.ts';
 import { createLog } from '../../../../src/adapters/observe/log.ts';
 import { LOOP_BLOCK_MS, monitorLoop } from '../../../../src/adapters/observe/loop-delay.ts';
@@ -45,6 +47,31 @@ test('log lines are JSON with level, base facts and message; a coded error shows
 	assert.equal(first.error.stack, undefined);
 	assert.match(first.error.cause.message, /deep/);
 	assert.match(second.error.stack, /observe\.test/);
+});
+
+test('a terminal gets the sentence first and the advice below it, without secrets or control characters', async (t) => {
+	const file = join(root, 'terminal');
+	const fd = openSync(file, 'w');
+	const isatty = t.mock.method(tty, 'isatty', (asked) => asked === fd);
+	syncBuiltinESMExports();
+	const log = createLog({ level: 'info', base: { node: 'n1' }, destination: fd });
+	isatty.mock.restore();
+	syncBuiltinESMExports();
+	const error = new PosterError('store-io', 'the disk is full', { advice: 'Free space.' });
+	log.warn({ error, work: 'ab'.repeat(32), url: 'ws://me:password@host' }, 'cannot\nsave\u001b[2J');
+	await log.flush();
+	closeSync(fd);
+	assert.deepEqual(
+		readFileSync(file, 'utf8')
+			.replace(/^\d\d:\d\d:\d\d/, '12:00:00')
+			.split('\n'),
+		[
+			'12:00:00 warn  cannot save\\u001b[2J  (work=abababab url=ws://[hidden]@host)',
+			'               the disk is full',
+			'               Free space.',
+			'',
+		],
+	);
 });
 
 test('counters, gauges and histograms come out as Prometheus text, in a registry of their own', async () => {
