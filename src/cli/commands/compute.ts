@@ -58,8 +58,11 @@ async function run(node: ControlClient, options: ComputeOptions): Promise<Comput
 /** Shows progress on stderr if it is a terminal. */
 function progressTable(): (state: ComputeState) => void {
 	if (!process.stderr.isTTY) {
-		printRemark('Proving. Press Ctrl-C to cancel.');
-		return () => undefined;
+		let isAnnounced = false;
+		return () => {
+			if (!isAnnounced) printRemark('Proving. Press Ctrl-C to cancel.');
+			isAnnounced = true;
+		};
 	}
 	const update = liveText(process.stderr);
 	return (state) => update(safeScreen(renderCompute(state, process.stderr.columns)));

@@ -25,6 +25,8 @@ export function renderCompute(state: ComputeState, width?: number): string {
 	if (state.state === 'running' && check?.total && check.ms === 0)
 		return `Deadline ${deadline} of ${miner}: ${check.checked} of ${countOf(check.total, 'sector')} checked`;
 	if (state.state === 'empty') return `Deadline ${deadline} of ${miner} has nothing to prove.`;
+	if (state.error !== null && partitions.length === 0 && badSectors.length === 0)
+		return `Deadline ${deadline} of ${miner} was not proven.\n\n${state.error}`;
 	const proven = partitions.filter(({ proof }) => proof !== null).length;
 	const head = `Deadline ${deadline} of ${miner}: ${proven} of ${countOf(partitions.length, 'partition')} proven, ${duration(wallMs)} (${state.state})`;
 	const foot = state.submit ? 'The submitters send these proofs to the chain.' : 'Dry run: nothing was sent.';

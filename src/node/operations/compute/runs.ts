@@ -34,6 +34,8 @@ export interface ComputeParts extends Needs<'clock' | 'log' | 'streams' | 'roste
 	readonly dryRuns: DryRunClient;
 	readonly checkDeadline: CheckDeadline;
 	readonly hasFullNode: boolean;
+	/** True if a member has the prover role for the miner, even one that is down and may be restarting. */
+	readonly hasProver: (miner: ActorId) => boolean;
 	/** Returns a unique run number. */
 	readonly nonce: () => number;
 }
@@ -126,6 +128,8 @@ export class ComputeRuns {
 		return this.#add(request, miner, async (run) => {
 			if (planned.due.length === 0) return finish(run, 'empty');
 			run.challenge = planned.challenge;
+			// Reading the sectors can take minutes, and nobody would prove them afterwards.
+			if (!this.#parts.hasProver(miner)) return fail(run, addProverText(run));
 			const excluded = await run.diagnosis.before(planned.challenge, request);
 			run.wallMs = this.#parts.clock.now() - run.startedMs;
 			run.diagnosis.check.ms = run.wallMs;
@@ -213,7 +217,9 @@ export class ComputeRuns {
 				finish(run, 'done');
 				break;
 			}
-			if (!seen && run.wallMs - announcedMs > COMPUTE_SEEN_MS)
+			const needsProof = !seen || items.some(({ result, posted }) => result === null && !posted);
+			if (needsProof && !this.#parts.hasProver(run.miner)) fail(run, addProverText(run));
+			else if (!seen && run.wallMs - announcedMs > COMPUTE_SEEN_MS)
 				fail(run, 'this node never received the announced partitions');
 			else if (items.some(({ cancelled }) => cancelled)) this.cancel(run.id);
 			else if (this.#lacksProver(run, view)) fail(run, NO_PROVER);
@@ -276,6 +282,16 @@ export class ComputeRuns {
 		}
 		this.#runs.delete(over.id);
 	}
+}
+
+function addProverText({ miner, request }: Run): string {
+	const address = minerAddress(miner);
+	return [
+		`The mesh has no prover for ${address}.`,
+		'To add one, run `poster-node start --bootstrap ADDRESS` on another machine, with the address that this node printed at its start.',
+		'To prove on this machine, see docs/watch.md#shadow.',
+		`To test only the sectors, run \`poster-node check --miner ${address} --deadline ${request.deadline}\`.`,
+	].join('\n');
 }
 
 function isWanted({ request }: Run, item: WorkItem): boolean {

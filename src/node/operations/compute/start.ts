@@ -7,6 +7,7 @@ import { accepted, serve, withBody } from '../../base/control/routes.ts';
 import { type ControlServer, errorBody } from '../../base/control/server.ts';
 import type { RequestOf } from '../../base/messaging/fields.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { MemberDirectory, serves } from '../../monitoring/observations/members/members.ts';
 import { notFollowed } from '../../monitoring/observations/sectors/local-miners.ts';
 import type { HealthMonitor } from '../../monitoring/observations/sectors/monitor.ts';
 import { checkDeadline } from '../../monitoring/observations/sectors/reports.ts';
@@ -20,17 +21,30 @@ import { CANCEL_DRY_RUN, ComputeRequest, DRY_RUN } from './wire.ts';
 /** `chain` is undefined without a full node. */
 export function startCompute(
 	node: Needs<
-		'clock' | 'random' | 'log' | 'streams' | 'roster' | 'core' | 'enqueue' | 'times' | 'queries' | 'control' | 'stack'
+		| 'clock'
+		| 'random'
+		| 'log'
+		| 'streams'
+		| 'roster'
+		| 'core'
+		| 'enqueue'
+		| 'times'
+		| 'queries'
+		| 'values'
+		| 'control'
+		| 'stack'
 	>,
 	health: HealthMonitor,
 	chain: { readonly client: Chain; readonly partitions: DuePartitions } | undefined,
 ): ComputeRuns {
 	const { roster, core, enqueue, queries } = node;
+	const members = new MemberDirectory(node);
 	const runs = new ComputeRuns({
 		...node,
 		dryRuns: dryRunClient(node, health),
 		checkDeadline: (check) => checkDeadline(health, check),
 		hasFullNode: chain !== undefined,
+		hasProver: (miner) => members.list().some((member) => serves(member, 'prover', miner)),
 		nonce: () => 1 + node.random.below(2 ** 32 - 1),
 	});
 	node.stack.defer(() => runs.stop());

@@ -35,6 +35,7 @@ function runsWith(miners, { view: shown = () => view([]), members = [], announce
 		roster: () => roster,
 		times: new StepTimes(),
 		hasFullNode: announce !== undefined,
+		hasProver: () => true,
 		nonce: () => 1,
 		...change,
 	};
@@ -136,6 +137,14 @@ test('a run fails and is retracted when no prover is available', async () => {
 	assert.equal(await isGivenUp({ ...idle, slots: [{ name: 'cpu-0', work: null }] }), false, 'this one has');
 	assert.equal(await isGivenUp({ ...idle, items: [held] }), false, 'somebody is at work');
 	assert.equal(await isGivenUp({ ...idle, items: [{ ...waiting, result }] }), false, 'it is proven');
+});
+
+test('a run fails without a wait if the miner has no prover, and says how to add one', async () => {
+	const clock = { ...systemClock, sleep: () => assert.fail('the run waits') };
+	const { runs, events } = announcing({ clock, hasProver: () => false });
+	const id = await runs.start(asked);
+	await until('it was taken back', () => events.length > 0);
+	assert.match(runs.state(id).error, /no prover for f01000.*start --bootstrap/s);
 });
 
 test('an unexpected error fails and retracts only its run', async () => {
