@@ -1,11 +1,19 @@
 /** Client for a running node's control API. It reads the address and token from control.json in the home. */
 
+import { existsSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { z } from 'zod';
 import { parseJson } from '../codec/json-read.ts';
 import { isPosterError, PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
-import { ControlErrorBody, ControlFile, homePaths, lockHolder, readSecretFile } from '../node/entry/home.ts';
+import {
+	ControlErrorBody,
+	ControlFile,
+	emptyHomeAdvice,
+	homePaths,
+	lockHolder,
+	readSecretFile,
+} from '../node/entry/home.ts';
 import type { ControlEvent } from '../node/entry/reports.ts';
 import type { Routes } from '../node/entry/routes.ts';
 import { shellCommand } from '../text/shell.ts';
@@ -204,16 +212,21 @@ async function* jsonLines<T>(body: AsyncIterable<Uint8Array>, prefix: string): A
 }
 
 function notRunning(home: string, cause?: unknown): PosterError {
-	return new PosterError('node-not-running', `no running node found in ${homePaths(home).root}`, {
+	const { root, identityKey, roster } = homePaths(home);
+	const isEmpty = !existsSync(identityKey) && !existsSync(roster);
+	return new PosterError('node-not-running', `no running node found in ${root}`, {
 		cause,
-		advice: `Start it with \`poster-node start --home ${shellCommand([homePaths(home).root])}\`, or pass another --home.`,
+		advice: isEmpty
+			? emptyHomeAdvice(root)
+			: `Start it with \`poster-node start --home ${shellCommand([root])}\`, or pass another --home.`,
 		meta: { home, silence: 'stopped' },
 	});
 }
 
 function notListening(home: string, pid: number): PosterError {
 	return new PosterError('node-not-running', `process ${pid} uses ${homePaths(home).root}, but does not answer`, {
-		advice: 'The node may be starting or stopping, or a benchmark runs. Try again, and check its log.',
+		advice:
+			'The node may be starting, waiting to be admitted or stopping, or a benchmark runs. Try again, and check its log.',
 		meta: { home, silence: 'starting' },
 	});
 }

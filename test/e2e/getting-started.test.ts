@@ -10,14 +10,13 @@ import { DevnetClient } from '../../src/cli/demo/devnet-client.ts';
 import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation.ts';
 import { shellCommand } from '../../src/text/shell.ts';
 import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
-import { freePort } from '../support/free-port.ts';
 import { applySnippet, blocksOf, needOf } from '../support/guides.ts';
 import { page } from '../support/pages.ts';
 import { until } from '../support/until.ts';
 
 const REPOSITORY = join(import.meta.dirname, '../..');
 const HELD_PROVER = join(REPOSITORY, 'test/support/fakes/held-prover.ts');
-const [prepare, devnet, firstNode, provers, look, kill, outcome, cleanUp, ...install] = blocksOf(
+const [prepare, devnet, firstNode, prover, look, kill, outcome, cleanUp, ...install] = blocksOf(
 	page('getting-started'),
 	'sh',
 );
@@ -48,13 +47,13 @@ async function startChain(t: TestContext) {
 	const parameters = await prepareParameters(native, () => undefined);
 	const home = await mkdtemp(join(tmpdir(), 'poster-trial-'));
 	const env = { ...process.env, ...NOTHING_TO_DISCOVER, HOME: home, POSTER_NATIVE: native };
-	const [first, type] = [openTerminal(t, env), openTerminal(t, env)];
+	const type = openTerminal(t, env);
 	t.after(() => rm(home, { recursive: true, force: true, maxRetries: 3 }));
-	await Promise.all([first(prepare), type(prepare)]);
+	await type(prepare);
 	// With mainnet's epochs a deadline lasts half an hour, so load costs only time. The test mines to get ahead.
 	const flags = `--port 0 --epoch-ms 30000 --sectors 12 --json --test-parameters '${parameters}'`;
 	const event = /\{"event":"started".*\n/;
-	const started = JSON.parse(event.exec(await first(`TMPDIR=~ ${devnet.trim()} ${flags} &`, event))[0]);
+	const started = JSON.parse(event.exec(await type(`TMPDIR=~ ${devnet.replace('&', `${flags} &`)}`, event))[0]);
 	const chain = await DevnetClient.open(started);
 	const mineTo = async (height: number) => chain.call('Devnet.Mine', [Math.max(0, height - (await chain.height())), 0]);
 	const land = async () => {
@@ -68,15 +67,24 @@ async function startChain(t: TestContext) {
 
 test('the first guide lands a proof, and another one although its prover is killed', async (t) => {
 	const { home, native, started, chain, type, shows, mineTo, land } = await startChain(t);
-	const address = `127.0.0.1:${await freePort()}`;
-	await type(firstNode.replace(/.*…/, `${started.init} --listen ${address}`), /is running/);
+	const printed = async (lines: string, command: RegExp) => command.exec(await type(lines, command))[0];
+	const init = firstNode.replace(/.*…/, `${started.init} --listen 127.0.0.1:0`);
+	const joinLine = await printed(init, /poster-node start --bootstrap .*(?=\n)/);
+	await shows('poster-node compute --deadline 4 || echo exit $?', /no prover for f01000.*--bootstrap.*exit 1/s);
 	// The provers withhold their proofs on demand, so the kill comes in time on any machine.
 	const [held, worker] = [join(home, 'held'), join(home, 'worker')];
 	await writeFile(worker, `#!/bin/sh\nexec ${shellCommand([process.execPath, HELD_PROVER, held, native])} "$@"`, {
 		mode: 0o755,
 	});
 	await type(`POSTER_NATIVE='${worker}'`);
-	await type(provers.replaceAll('127.0.0.1:4101', `${address} --listen 127.0.0.1:0`), /is running.*is running/s);
+	const addProver = async (name: string) => {
+		const lines = prover.replace(/.*…/, `${joinLine} --listen 127.0.0.1:0`).replaceAll('prover-1', name);
+		await type(await printed(lines, /poster-node roster add .*(?=\n)/), /is running/);
+	};
+	await addProver('prover-1');
+	// It took `init`, `start`, `start --bootstrap` and one admission until the second machine proves.
+	assert.match(await type('poster-node compute --deadline 4'), /1 of 1 partition proven.*prover-1/s);
+	await addProver('prover-2');
 	await mineTo(26);
 	await land();
 	await shows('poster-node claims', /prover-\d +done/);
@@ -110,7 +118,10 @@ test('a node climbs from evaluate over watching and shadowing to standby, and la
 	const shadow = page('watch').split('## Shadow')[1];
 	const config = join(home, '.poster-node/config.toml');
 	await writeFile(config, applySnippet(await readFile(config, 'utf8'), blocksOf(shadow, 'toml')[0]));
-	await type(blocksOf(shadow, 'sh')[0].replace(/sudo .*/, 'poster-node stop; wait; poster-node start &'), /is running/);
+	await type(
+		blocksOf(shadow, 'sh')[0].replace(/sudo .*/, 'poster-node stop; wait $!; poster-node start &'),
+		/is running/,
+	);
 	await shows('poster-node claims', /chain-1 +proven/);
 	assert.ok(!(await chain.call('Filecoin.MpoolPending', [[]]))?.length);
 

@@ -117,7 +117,7 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 		1,
 		/not a regular file\n.*embedded-chain\.md/,
 	],
-	[() => ['start', '--home', newHome()], 3, /is not initialized.*\n.*poster-node init/],
+	[() => ['start', '--home', newHome()], 3, /is not initialized.*poster-node init.*demo --keep.*devnet/s],
 	[(home) => ['start', '--home', home, '--config', '/none'], 3, /does not exist/],
 	[(home) => ['start', '--home', home, '--bootstrap', '/ip4/127.0.0.1'], 2, /Expected a multiaddr/],
 	[(home) => ['start', '--home', home, '--bootstrap', address.slice(0, -4)], 2, /peer id is incomplete/],
@@ -127,6 +127,7 @@ const refused: readonly (readonly [args: (home: string) => readonly string[], co
 		/already exists and is not an invitation/,
 	],
 	[(home) => ['claims', '--home', home], 4, /no running node found in.*\n.*poster-node start/],
+	[() => ['claims', '--home', newHome()], 4, /poster-node init.*--bootstrap.*demo --keep.*devnet/s],
 	[(home) => ['status', '--home', home], 4, /no running node/],
 	[(home) => ['roster', 'remove', 'nobody', '--home', home], 3, /no peer nobody\n.*op/],
 	[

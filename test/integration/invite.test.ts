@@ -49,7 +49,7 @@ const keeper = new RosterKeeper({ home, log, enqueue: ignore, moved: ignore }, s
 keeper.onChange(({ peers }) => host.mesh.setMembers(peers.map(({ id }) => ({ id, addresses: [] }))));
 const clock = { wallMs: () => Date.now() };
 const settings = async () => ({ sectorSizes: ['64GiB'], testParameters: false, winning: true, epochMs: 4000 });
-await host.serveGuests(admission({ home, keeper, clock, log, settings }));
+await host.serveGuests(admission({ home, keeper, clock, log, settings, hasRun: () => true }));
 await host.start();
 after(async () => {
 	await host.stop();
@@ -234,9 +234,11 @@ test('a manual join writes the config for its flags and prints the matching rost
 	assert.deepEqual(configuredRoles(await configOf('manual')), ['storage', 'prover']);
 });
 
-test('start --bootstrap on a fresh machine names both commands to run', async () => {
-	const { code, stderr } = await cli('start', '--home', join(root, 'fresh'), '--bootstrap', host.mesh.addresses()[0]);
+test('an address without a peer does not join a fresh machine, and the error names both ways to join', async () => {
+	const [address] = host.mesh.addresses()[0].split('/p2p/');
+	const { code, stderr } = await cli('start', '--home', join(root, 'fresh'), '--bootstrap', address);
 	assert.equal(code, 3);
+	assert.match(stderr, /ends in \/p2p\//);
 	assert.match(
 		stderr,
 		/roster invite --name \S+ --roles prover\n.*\n.*start --home \S+ --bootstrap \/ip4\S+ --invite /,

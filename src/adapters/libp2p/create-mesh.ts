@@ -139,7 +139,10 @@ export async function createLibp2pMesh(
 		streams,
 		directory,
 		keys,
-		serveGuests: (handler) => guests.serve(node, handler),
+		serveGuests: (handler) => {
+			keys.acceptKeyless((id) => handler.isAwaited(id));
+			return guests.serve(node, handler);
+		},
 		stop: () => mesh.stop(),
 	};
 }

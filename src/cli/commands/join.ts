@@ -1,13 +1,10 @@
-/** Creates a home from an invitation, for `start --invite` and `init --join`. */
-import { existsSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
 import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { type MeshKey, meshKeyId, meshKeyOf } from '../../codec/mesh/mesh-key.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { hasSender, type Role, type Roster } from '../../domain/roster.ts';
-import { addressFile, type Config, configuredRoles, loadConfig } from '../../node/entry/config.ts';
+import type { Role } from '../../domain/roster.ts';
+import { addressFile, configuredRoles, loadConfig } from '../../node/entry/config.ts';
 import {
 	createHome,
 	type Home,
@@ -15,15 +12,12 @@ import {
 	homePaths,
 	isCurrentKey,
 	lockHome,
-	MESH_SOURCE,
-	makeFolder,
 	openHome,
 	pendingIdentity,
 	readKeyring,
 	readSmallFile,
 	requireNewHome,
 	saveMeshKey,
-	servedMiners,
 	writeFileAtomic,
 } from '../../node/entry/home.ts';
 import {
@@ -37,42 +31,28 @@ import {
 	ticketDigest,
 } from '../../node/entry/roster.ts';
 import {
-	type Draft,
 	draftConfig,
-	MAX_SLOTS,
 	readInviteArgument,
 	redeem,
 	type Survey,
 	surveyMachine,
 	surveyMiner,
-	type Welcome,
 } from '../../node/entry/setup.ts';
 import { shellCommand } from '../../text/shell.ts';
 import { usageError } from '../exit.ts';
 import { homeFlag } from '../home-flag.ts';
-import { hasOwnConfig, hostName, isManualSetup, type NewHomeOptions, writeConfig } from '../new-home.ts';
+import { hasOwnConfig, hostName, isManualSetup, writeConfig } from '../new-home.ts';
+import {
+	addRoster,
+	checkMachine,
+	createMember,
+	flagRoles,
+	type JoinOptions,
+	type JoinReport,
+	rosterSlots,
+} from '../new-member.ts';
 import { printRemark } from '../output.ts';
-import { type Choice, renderChoices } from '../render/choices.ts';
-
-export interface JoinOptions extends NewHomeOptions {
-	readonly bootstrap?: readonly string[];
-	/** A config outside the home. */
-	readonly config?: string;
-}
-
-export interface JoinReport {
-	readonly home: string;
-	readonly id: string;
-	readonly operator: string;
-	readonly name: string;
-	readonly roles: readonly Role[];
-	/** The command that the operator still has to run. Null after a one-step invitation. */
-	readonly rosterAdd: string | null;
-	readonly chosen: readonly Choice[];
-	readonly notes: readonly string[];
-	/** The report for a terminal. */
-	readonly text: string;
-}
+import { renderChoices } from '../render/choices.ts';
 
 export async function joinMesh(options: JoinOptions, fileOrText: string, signal: AbortSignal): Promise<JoinReport> {
 	await requireNewHome(options.home);
@@ -160,63 +140,12 @@ async function joinAtOnce(
 ): Promise<JoinReport> {
 	const paths = homePaths(options.home);
 	const { bootstrap = [] } = options;
-	// Check this machine first, so that a wrong flag does not use up the invitation. The miners are not known yet.
-	const own = options.config ?? (hasOwnConfig(paths.config) ? paths.config : undefined);
-	const drafted = own === undefined ? ticket.roles : [];
-	const trial = await draftConfig(survey, {
-		file: paths.config,
-		roles: drafted.filter((role) => role !== 'submitter'),
-		miners: [],
-	});
-	const absent = options.wallet?.find((wallet) => wallet !== 'node' && !existsSync(wallet));
-	if (absent !== undefined)
-		throw usageError(`--wallet ${absent} does not exist`, 'Give a file from `lotus wallet export`, or "node".');
-	const slots = rosterSlots(own === undefined ? trial.config : await loadConfig(own), ticket.roles);
-
+	const machine = await checkMachine(options, survey, ticket.roles);
 	const identity = await pendingIdentity(paths);
-	const welcome = await redeem(ticket, { identity, slots, bootstrap, clock: createClock(), signal });
-	const { roster } = welcome.roster;
-	const { id, name, roles, site } = ownEntry(roster, identity.id);
-	// The flag's default cannot be told from a typed value.
-	if (![undefined, 'main', site].includes(options.site))
-		survey.findings.notes.push(`--site ${options.site} is not taken, because the invitation names the site ${site}.`);
-	const draft = await draftMember(survey, paths, welcome, { id, roles: drafted, sources: trial.config.proofs.sources });
-	const { chosen, notes } =
-		options.config === undefined ? await writeConfig(paths.config, draft, roster, survey) : { chosen: [], notes: [] };
-	const home = await createHome(paths.root, { identity, ...meshKeyOf(ticket), operator: { id: welcome.operator } });
-	await saveRoster(home, welcome.roster);
+	const welcome = await redeem(ticket, { identity, slots: machine.slots, bootstrap, clock: createClock(), signal });
+	const report = await createMember(options, machine, identity, { ...welcome, ...meshKeyOf(ticket) });
 	await remember(paths, ticket, bootstrap);
-	await rm(paths.pendingKey);
-	const text = `Joined the mesh as ${name} (${id}). The home is ${paths.root}.\n${renderChoices(chosen, notes)}`;
-	return { home: paths.root, id, operator: welcome.operator, name, roles, rosterAdd: null, chosen, notes, text };
-}
-
-async function draftMember(
-	survey: Survey,
-	paths: HomePaths,
-	{ roster: { roster }, settings }: Welcome,
-	{ id, roles, sources }: { readonly id: string; readonly roles: readonly Role[]; readonly sources: readonly string[] },
-): Promise<Draft> {
-	const { sectorSizes, testParameters, winning, epochMs } = settings;
-	addRoster(survey, roster);
-	survey.findings.add({ origin: 'the mesh', sectorSizes });
-	if (testParameters) await makeFolder(paths.testParameters);
-	const defaults = {
-		...(epochMs !== null && { epoch_ms: epochMs }),
-		...(winning && (roles.includes('storage') || roles.includes('prover')) && { winning: {} }),
-		proofs: {
-			fetch_on_start: true,
-			...(testParameters ? { test_parameters: paths.testParameters } : { sources: [MESH_SOURCE, ...sources] }),
-		},
-	};
-	const miners = servedMiners(roster, id);
-	const usable = roles.filter((role) => role !== 'submitter' || miners.some(hasSender));
-	if (usable.length < roles.length) {
-		survey.findings.notes.push(
-			'The submitter role is not enabled yet, because no miner of this node has a sender. To enable it, see docs/miners.md#create-the-senders.',
-		);
-	}
-	return draftConfig(survey, { file: paths.config, roles: usable, miners, defaults });
+	return report;
 }
 
 async function joinManually(options: JoinOptions, invite: Invite, survey: Survey): Promise<JoinReport> {
@@ -249,27 +178,6 @@ async function joinManually(options: JoinOptions, invite: Invite, survey: Survey
 		`If this machine lacks the proof parameters, run \`poster-node params fetch${homeFlag(paths.root)}\`. The node works once the roster lists it.`,
 	].join('\n');
 	return { home: paths.root, id: identity.id, operator, name, roles, rosterAdd, chosen, notes, text };
-}
-
-function flagRoles({ fullNode, storage, gpus, slots, wallet }: JoinOptions): Role[] {
-	const flags = { chain: fullNode ?? wallet, storage, prover: gpus ?? slots, submitter: wallet };
-	return Object.entries(flags).flatMap(([role, flag]) => (flag === undefined ? [] : [role as Role]));
-}
-
-function addRoster({ flags, findings }: Survey, { network, miners }: Roster): void {
-	if ((flags.network ?? network) !== network)
-		findings.notes.push(`--network ${flags.network} is not taken, because the mesh is on ${network}.`);
-	findings.override({ origin: 'the mesh', network, miners: miners.map(({ miner }) => miner) });
-}
-
-/** A GPU can hold a second lease for the proof that it prepares. */
-function rosterSlots({ prover }: Config, roles: readonly Role[]): number {
-	if (!roles.includes('prover')) return 0;
-	const counts = [
-		...(prover?.slots ?? []).filter(({ reserve }) => !reserve).map(({ kind }) => (kind === 'gpu' ? 2 : 1)),
-		...(prover?.external ?? []).map(({ concurrency }) => concurrency),
-	];
-	return Math.min(MAX_SLOTS, counts.reduce((sum, count) => sum + count, 0) || 1);
 }
 
 async function remember(paths: HomePaths, ticket: Ticket, bootstrap: readonly string[]): Promise<void> {

@@ -1,10 +1,11 @@
 /** `start` runs the node until shutdown. */
 import '../young-generation.ts';
+import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
-import { isPosterError, PosterError } from '../../domain/errors.ts';
+import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
-import { ROLES, type Roster, type RosterPeer } from '../../domain/roster.ts';
+import { ROLES, type Role, type Roster, type RosterPeer } from '../../domain/roster.ts';
 import {
 	type Config,
 	type ConfigSource,
@@ -20,6 +21,7 @@ import {
 	optionsOf,
 	overridesOf,
 	overrideText,
+	type RunningNode,
 	readAddresses,
 	type StartOptions,
 	type Table,
@@ -38,8 +40,7 @@ import {
 import { loadRoster, ownEntry } from '../../node/entry/roster.ts';
 import { secondSignal, untilShutdown } from '../end-signals.ts';
 import { onHangup, surviveHangups } from '../hangups.ts';
-import { homeFlag } from '../home-flag.ts';
-import { hasOwnConfig, hostName } from '../new-home.ts';
+import { hasOwnConfig } from '../new-home.ts';
 import { type CommonOptions, ignoreClosedStdout, printRemark, printResult } from '../output.ts';
 import { openLine } from '../progress-line.ts';
 import { fileTitle } from '../render/transfer.ts';
@@ -51,6 +52,8 @@ export interface StartCommandOptions extends MachineFlags, CommonOptions {
 	readonly invite?: string;
 	readonly config?: string;
 	readonly bootstrap?: readonly string[];
+	readonly name?: string;
+	readonly roles?: readonly Role[];
 }
 
 interface Loaded extends LoadedConfig {
@@ -77,36 +80,43 @@ async function run(options: StartCommandOptions, signal: AbortSignal): Promise<v
 		hurry: secondSignal(signal),
 		onRejection: (listener) => process.on('unhandledRejection', listener),
 	});
-	const { id } = prepared.home.identity;
-	printResult(options.json, { event: 'started', id, addresses: node.addresses, control: node.controlUrl }, () =>
-		[`Node ${id} is running.`, ...node.addresses.map((address) => `  ${address}`)].join('\n'),
-	);
+	announce(options, prepared.home, node);
 	await Promise.all([node.ended, notify('Running', '--ready')]);
 }
 
+function announce({ json }: StartCommandOptions, home: Home, { addresses, controlUrl }: RunningNode): void {
+	const { id } = home.identity;
+	const lines = [`Node ${id} is running.`, ...addresses.map((address) => `  ${address}`)];
+	// The first address is the one that another machine is most likely to reach.
+	if (addresses.length > 0 && existsSync(home.paths.operatorKey)) {
+		lines.push('To add a machine, run this on it:', `  poster-node start --bootstrap ${addresses[0]}`);
+	}
+	printResult(json, { event: 'started', id, addresses, control: controlUrl }, () => lines.join('\n'));
+}
+
 async function ensureHome(options: StartCommandOptions, signal: AbortSignal): Promise<void> {
-	const { invite, bootstrap: [address] = [] } = options;
-	const { root, config } = homePaths(options.home);
-	const exists = await isHome(root);
+	const { invite, bootstrap = [] } = options;
+	const paths = homePaths(options.home);
+	const exists = await isHome(paths.root);
+	const writesConfig = options.config === undefined && !hasOwnConfig(paths.config);
 	if (invite !== undefined) {
 		const { joinMesh, rejoinMesh } = await import('./join.ts');
 		if (exists) return rejoinMesh(options, invite, signal);
-		const writesConfig = options.config === undefined && !hasOwnConfig(config);
 		printRemark((await joinMesh(options, invite, signal)).text);
-		if (!writesConfig) return;
-		const home = await openHome(root);
-		return rememberFlags(home.paths, await flagsOf(options, home, (await loadRoster(home)).roster, process.env));
+	} else {
+		// A home with a roster but no identity is damaged, and `openHome` says how to repair it.
+		if (exists || bootstrap.length === 0 || existsSync(paths.roster)) return;
+		const { joinByAddress } = await import('./join-by-address.ts');
+		printRemark((await joinByAddress(options, signal)).text);
 	}
-	if (exists || address === undefined) return;
-	throw new PosterError('home-missing', `${root} is not initialized, and a new machine needs an invitation to join`, {
-		advice: [
-			'1. On the machine where `poster-node init` created the mesh, run this with the roles that you want:',
-			`     poster-node roster invite --name ${hostName()} --roles ${options.storage === undefined ? 'prover' : 'storage'}`,
-			'2. Repeat your command here with the invitation that it prints:',
-			`     poster-node start${homeFlag(root)} --bootstrap ${address} --invite INVITATION`,
-		].join('\n  '),
-		meta: { home: root },
-	});
+	if (!writesConfig) return;
+	const home = await openHome(paths.root);
+	await rememberFlags(home.paths, await flagsOf(options, home, (await loadRoster(home)).roster, process.env));
+}
+
+/** True if this may be the command line that created the home. Only a join by invitation leaves the file `joined`. */
+function isJoinCommand({ invite, bootstrap }: StartCommandOptions, { paths }: Home): boolean {
+	return invite !== undefined || (bootstrap !== undefined && !existsSync(paths.joined));
 }
 
 /** A GPU driver that is down must not stop the node. A reload reuses `flags`, and looks for no GPUs. */
@@ -154,7 +164,7 @@ async function configOf(
 ): Promise<Loaded> {
 	const file = resolve(options.config ?? home.paths.config);
 	const given = await flagsOf(options, home, roster, env);
-	const mayRepeat = options.invite !== undefined && file === home.paths.config;
+	const mayRepeat = isJoinCommand(options, home) && file === home.paths.config;
 	const overrides = mayRepeat ? await withoutSavedFlags(home.paths, given) : given;
 	const kept = optionsOf(overrides);
 	const released = [...optionsOf(given).keys()].filter((key) => !kept.has(key));
@@ -170,6 +180,14 @@ function remarkOnSources({ origins, released }: Loaded, { paths }: Home): void {
 	if (released.length === 0) return;
 	const flags = [...new Set(released.map(flagOf))].join(', ');
 	printRemark(`These flags only created the home, so ${paths.config} decides their settings: ${flags}.`);
+}
+
+function remarkOnJoinFlags(options: StartCommandOptions, entry: RosterPeer): void {
+	const { name = entry.name, roles = entry.roles } = options;
+	if (name === entry.name && roles.toSorted().join() === entry.roles.toSorted().join()) return;
+	printRemark(
+		`The roster lists this node as ${entry.name} (${entry.roles.join(', ')}), which --name and --roles do not change. Use \`poster-node roster set\` on the operator's machine.`,
+	);
 }
 
 function remarkOnRoles({ name, roles, slots }: RosterPeer, config: Config): void {
@@ -218,7 +236,9 @@ async function prepare(options: StartCommandOptions, signal: AbortSignal): Promi
 	checkNetwork(config, roster.roster.network);
 	try {
 		for (const note of walletNotes(options, servedMiners(roster.roster, home.identity.id))) printRemark(note);
-		remarkOnRoles(ownEntry(roster.roster, home.identity.id), config);
+		const entry = ownEntry(roster.roster, home.identity.id);
+		remarkOnJoinFlags(options, entry);
+		remarkOnRoles(entry, config);
 	} catch (error) {
 		if (!isPosterError(error, 'not-in-roster')) throw error;
 		// A newly invited node has an old roster. Members with the newer one will accept it and send that roster.

@@ -35,11 +35,15 @@ Examples:
   poster-node init --network calibnet --miner f01000 --sector-size 32GiB --gpus all`;
 
 const START_HELP = `
-When --invite creates the home, the machine flags are saved in its config, and repeating that command does not undo
+On an empty machine, --bootstrap with the address that the first node prints joins its mesh. It prints the command
+that admits the machine, and waits for it. Scripts can use --invite instead.
+
+When a join creates the home, the machine flags are saved in its config, and repeating that command does not undo
 later edits. Other machine flags override the config for this run. \`poster-node config show\` prints the result.
 
 Examples:
   poster-node start
+  poster-node start --bootstrap /ip4/192.0.2.1/tcp/4101/p2p/12D3KooW…
   poster-node start --bootstrap /ip4/192.0.2.1/tcp/4101 --invite gpu-1.invite --gpus all`;
 
 export function addHomeCommands(root: Command): void {
@@ -65,10 +69,16 @@ export function addHomeCommands(root: Command): void {
 		.addOption(new Option('--join <file>', 'invitation from `roster invite`').conflicts(['miner', 'sender']))
 		.addHelpText('after', INIT_HELP)
 		.action(async (options) => (await import('../commands/init.ts')).init(options));
-	const start = command(root, 'start', 'run the node; with an invitation, join a mesh first')
+	const start = command(root, 'start', 'run the node; on an empty machine, join a mesh first')
 		.option('--config <file>', 'config file (default: config.toml in the home)', pathText)
-		.option('--bootstrap <multiaddr>', 'peer to dial first, or its host:port (repeatable)', peerAddresses)
+		.option(
+			'--bootstrap <multiaddr>',
+			'member to join through or to dial first, or its host:port (repeatable)',
+			peerAddresses,
+		)
 		.option('--invite <file or string>', 'invitation from `roster invite`')
+		.option('--name <name>', 'name to join with (default: the host name)', nameText)
+		.option('--roles <list>', 'roles to join with (default: those of the machine flags, or prover)', roleList)
 		.addHelpText('after', START_HELP)
 		.action(async (options) => (await import('../commands/start.ts')).start(options));
 	[addDiscoveryFlags(init), addMachineFlags(start)].forEach(addMemberFlags);

@@ -20,7 +20,7 @@ export { Redaction } from '../base/config/redaction.ts';
 export { PATH_KEYS } from '../base/config/reloadable.ts';
 export { grantedPeers, notGranted, ownRoles, requiredRoles, takesRequests } from '../base/config/roles.ts';
 export { listSettings, type Setting, type SettingsReport } from '../base/config/settings.ts';
-export type { ConfigSource, StartOptions } from '../base/config/start-options.ts';
+export type { ConfigSource, RunningNode, StartOptions } from '../base/config/start-options.ts';
 export { optionLine } from '../base/config/template.ts';
 export { addressFile, readAddresses } from '../base/home/address-file.ts';
 export { missingParameters, wantedParameters } from '../proving/params/required.ts';

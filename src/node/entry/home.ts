@@ -17,6 +17,7 @@ export {
 export {
 	createHome,
 	defaultHome,
+	emptyHomeAdvice,
 	type Home,
 	type HomePaths,
 	homeFlag,

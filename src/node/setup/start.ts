@@ -1,6 +1,7 @@
-/** Lets invited machines join through this node, follows rotations of the mesh key, and shares the node's parameters. */
+/** Lets new machines join through this node, follows rotations of the mesh key, and shares the node's parameters. */
 
 import { isPosterError } from '../../domain/errors.ts';
+import type { NodeId } from '../../domain/ids.ts';
 import { sectorSizeOf } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import type { Chain } from '../../ports/chain.ts';
@@ -35,7 +36,9 @@ export async function startSetup(node: JoinParts): Promise<void> {
 	serveParams(streams, proofs.testParameters ?? proofs.params);
 	paramsRoute(node.control, { roster, pull: (...request) => pullParams(streams, ...request) });
 	await startRotation(node);
-	await net.serveGuests(admission({ home, keeper, clock, log, settings }));
+	const hasRun = (id: NodeId): boolean =>
+		node.core.members().some((member) => member.id === id && member.record !== null);
+	await net.serveGuests(admission({ home, keeper, clock, log, settings, hasRun }));
 }
 
 /** The miners' proof types. Without a full node, the types that this node can prove. */

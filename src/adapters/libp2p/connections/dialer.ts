@@ -20,6 +20,7 @@ import { patientTimeout } from '../patient-clock.ts';
 import type { AddressBook } from './address-book.ts';
 import { bestFirst, hostOf, isHostOnly, parseAddress, peerOf, signedFirst, withoutPeer } from './addresses.ts';
 import { dialFirst } from './dial-first.ts';
+import { isKeyless } from './keyless.ts';
 import type { Membership } from './membership.ts';
 
 /** Redials in progress. A request does not wait for them. */
@@ -318,7 +319,8 @@ export class Dialer {
 	}
 
 	#connectionTo(id: NodeId): Connection | undefined {
-		return this.#components.node.getConnections(peerIdFromString(id)).find(isUsable);
+		const connections = this.#components.node.getConnections(peerIdFromString(id));
+		return connections.find((connection) => isUsable(connection) && !isKeyless(connection));
 	}
 
 	/** True for a bootstrap address that this node listens on. */

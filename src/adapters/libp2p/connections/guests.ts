@@ -1,6 +1,7 @@
 /**
- * `/poster/join/1`. An invited machine is not a member yet. It connects as a guest, with the key in its invitation, and
- * can use only this protocol. Noise authenticates both sides, so the request carries no secret.
+ * `/poster/join/1`. A joining machine connects as a guest, and can use only this protocol. An invited machine connects
+ * with the keys in its invitation. A machine that the roster already lists connects with its own identity and no mesh
+ * key. Noise authenticates both sides, so the request carries no secret.
  */
 
 import { privateKeyFromProtobuf } from '@libp2p/crypto/keys';
@@ -18,9 +19,10 @@ import { FrameReader, writeFrame } from '../streams/frames.ts';
 import { parseAddress, peerOf, withoutPeer } from './addresses.ts';
 import { dialFirst } from './dial-first.ts';
 import { encrypterOf, isKeyRefusal } from './handshake-keys.ts';
+import { isKeyless, keylessEncrypter } from './keyless.ts';
 import type { Membership } from './membership.ts';
 
-/** Concurrent connections of invited machines, and the lifetime of each. Further ones are closed and retry. */
+/** Concurrent connections of joining machines, and the lifetime of each. Further ones are closed and retry. */
 const GUEST_CONNECTIONS = 32;
 const GUEST_MS = 15_000;
 export const JOIN_PROTOCOL = '/poster/join/1';
@@ -28,6 +30,10 @@ export const JOIN_PROTOCOL = '/poster/join/1';
 export interface GuestHandler {
 	isInvited(guest: NodeId): Promise<boolean>;
 	answer(guest: NodeId, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+	/** True for a member that may still need the mesh key. */
+	isAwaited(id: NodeId): boolean;
+	/** The response for such a member. */
+	welcome(id: NodeId): Promise<Uint8Array>;
 }
 
 export class Guests {
@@ -48,12 +54,15 @@ export class Guests {
 	async serve(node: Libp2p, handler: GuestHandler): Promise<void> {
 		this.#handler = handler;
 		// libp2p resets the stream if this handler rejects.
-		const answer = async (stream: Stream, { remotePeer }: Connection): Promise<void> => {
-			const guest = nodeId(remotePeer.toString());
-			if (!this.#isGuest(guest)) throw new PosterError('mesh-refused', 'only a guest can join');
+		const answer = async (stream: Stream, connection: Connection): Promise<void> => {
+			const guest = nodeId(connection.remotePeer.toString());
+			if (!this.#isGuest(connection)) throw new PosterError('mesh-refused', 'only a guest can join');
 			const signal = AbortSignal.timeout(GUEST_MS);
 			const request = await new FrameReader(stream).readOnly(limits.joinRequestBytes, signal);
-			if (request !== undefined) await writeFrame(stream, await handler.answer(guest, request, signal), signal);
+			if (request !== undefined) {
+				const response = isKeyless(connection) ? handler.welcome(guest) : handler.answer(guest, request, signal);
+				await writeFrame(stream, await response, signal);
+			}
 			await stream.close({ signal });
 		};
 		await node.handle(JOIN_PROTOCOL, answer, { maxInboundStreams: 1 });
@@ -77,7 +86,7 @@ export class Guests {
 
 	/** Refuses every other stream to or from a guest. */
 	readonly confine: StreamMiddleware = (stream, connection, next) => {
-		if (stream.protocol !== JOIN_PROTOCOL && this.#isGuest(nodeId(connection.remotePeer.toString()))) {
+		if (stream.protocol !== JOIN_PROTOCOL && this.#isGuest(connection)) {
 			throw new PosterError('mesh-refused', 'a guest can only join');
 		}
 		next(stream, connection);
@@ -85,7 +94,7 @@ export class Guests {
 
 	/** Bounds the number and lifetime of guests' connections. Returns false for any other connection. */
 	adopt(connection: Connection): boolean {
-		if (!this.#isGuest(nodeId(connection.remotePeer.toString()))) return false;
+		if (!this.#isGuest(connection)) return false;
 		const close = (): void => connection.abort(new PosterError('mesh-refused', 'a limit for guests was exceeded'));
 		if (this.#connections >= GUEST_CONNECTIONS) {
 			this.#metrics.count('poster_mesh_refused_total', { reason: 'connections' });
@@ -102,12 +111,14 @@ export class Guests {
 		return true;
 	}
 
-	#isGuest(id: NodeId): boolean {
-		return this.#known.has(id) && !this.#membership.has(id);
+	#isGuest(connection: Connection): boolean {
+		const id = nodeId(connection.remotePeer.toString());
+		return isKeyless(connection) || (this.#known.has(id) && !this.#membership.has(id));
 	}
 }
 
-export interface GuestCall extends MeshKey {
+/** Without a mesh key, `guestKey` must be the identity of a new member. */
+export interface GuestCall extends Partial<MeshKey> {
 	/** An Ed25519 key in libp2p's protobuf encoding. */
 	readonly guestKey: Uint8Array;
 	readonly host: NodeId;
@@ -116,23 +127,24 @@ export interface GuestCall extends MeshKey {
 }
 
 /**
- * Sends one request to the node that created an invitation. Rejects with `mesh-key-refused`, `mesh-unreachable` or the
- * signal's reason.
+ * Sends one request to the host. Rejects with `mesh-key-refused`, `mesh-unreachable` or the signal's reason. The error's
+ * `meta.wasReached` is true if the host proved its identity, and then gave no response.
  */
 export async function callAsGuest(
-	{ guestKey, host, addresses, ...key }: GuestCall,
+	{ guestKey, host, addresses, meshKey, keyGeneration }: GuestCall,
 	request: Uint8Array,
 	stop: AbortSignal,
 ): Promise<Uint8Array> {
 	const node = await createLibp2p({
 		privateKey: privateKeyFromProtobuf(guestKey),
 		transports: [tcp()],
-		connectionEncrypters: [encrypterOf(key)],
+		connectionEncrypters: [meshKey === undefined ? keylessEncrypter : encrypterOf({ meshKey, keyGeneration })],
 		streamMuxers: [yamux()],
 		connectionMonitor: { enabled: false },
 	});
 	const candidates = addresses.map(parseAddress).filter((address) => (peerOf(address) ?? host) === host);
 	let tried = [...new Set(candidates.map((candidate) => withoutPeer(candidate).toString()))];
+	let wasReached = false;
 	try {
 		const connection = await dialFirst(
 			node,
@@ -141,6 +153,7 @@ export async function callAsGuest(
 		);
 		tried = [withoutPeer(connection.remoteAddr).toString()];
 		if (connection.remotePeer.toString() !== host) throw new Error('another node answered');
+		wasReached = true;
 		const signal = AbortSignal.any([stop, AbortSignal.timeout(GUEST_MS)]);
 		return await exchange(await connection.newStream(JOIN_PROTOCOL, { signal }), request, signal);
 	} catch (error) {
@@ -148,7 +161,7 @@ export async function callAsGuest(
 		const errors: readonly unknown[] = error instanceof AggregateError ? error.errors : [error];
 		const failures = errors.map((each, index) => `${tried[index]}: ${failureText(each)}`);
 		const code = errors.some(isKeyRefusal) ? 'mesh-key-refused' : 'mesh-unreachable';
-		throw new PosterError(code, failures.join('\n  ') || 'none of its addresses is known');
+		throw new PosterError(code, failures.join('\n  ') || 'none of its addresses is known', { meta: { wasReached } });
 	} finally {
 		await node.stop();
 	}

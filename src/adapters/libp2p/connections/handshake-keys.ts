@@ -10,6 +10,7 @@ import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import { KEYLESS_PROTOCOL, keylessListener, NO_COMMON_HANDSHAKE } from './keyless.ts';
 
 /** How long a dial that found no common mesh key counts. It spans two redials. */
 const KEY_REFUSAL_MS = 60_000;
@@ -35,9 +36,7 @@ export function encrypterOf(key: MeshKey): (components: NoiseComponents) => Conn
 /** True if a dial failed because the remote has none of the offered keys. libp2p keeps only the message of the cause. */
 export function isKeyRefusal(error: unknown): boolean {
 	return (
-		error instanceof Error &&
-		error.name === 'EncryptionFailedError' &&
-		error.message.startsWith('Protocol selection failed')
+		error instanceof Error && error.name === 'EncryptionFailedError' && error.message.startsWith(NO_COMMON_HANDSHAKE)
 	);
 }
 
@@ -55,6 +54,12 @@ export class HandshakeKeys {
 		this.#components = components;
 	}
 
+	/** Lets the machines for which `isAwaited` is true connect without a key. */
+	acceptKeyless(isAwaited: (id: NodeId) => boolean): void {
+		const components = this.#components;
+		components?.upgrader.getConnectionEncrypters().set(KEYLESS_PROTOCOL, keylessListener(components, isAwaited));
+	}
+
 	/**
 	 * Replaces the keys for new connections, with the preferred key first. Open connections go on. The upgrader reads its
 	 * map for every handshake.
@@ -64,6 +69,9 @@ export class HandshakeKeys {
 		if (components === undefined) return;
 		const encrypters = components.upgrader.getConnectionEncrypters();
 		const next = keys.map((key) => encrypters.get(protocolOf(key)) ?? encrypterOf(key)(components));
+		// A dial takes the first handshake that both sides have, so the keyless one comes last.
+		const keyless = encrypters.get(KEYLESS_PROTOCOL);
+		if (keyless !== undefined) next.push(keyless);
 		encrypters.clear();
 		for (const encrypter of next) encrypters.set(encrypter.protocol, encrypter);
 	}

@@ -31,7 +31,7 @@ export interface HomePaths {
 	readonly rosterEdits: string;
 	/** The operator's signed settings, such as modes. They outlive a lost store. */
 	readonly settings: string;
-	/** Bootstrap multiaddrs from the invitation, one per line. */
+	/** Bootstrap multiaddrs from the join, one per line. */
 	readonly addresses: string;
 	/** The members' last known multiaddrs, one per line. */
 	readonly knownAddresses: string;
@@ -41,7 +41,7 @@ export interface HomePaths {
 	readonly pendingKey: string;
 	/** Digest of the invitation that this node used. */
 	readonly joined: string;
-	/** Digests of the flags that `start --invite` saved in the config. */
+	/** Digests of the flags that a joining `start` saved in the config. */
 	readonly savedFlags: string;
 	/** Test parameters from the mesh. */
 	readonly testParameters: string;
@@ -78,6 +78,17 @@ export function defaultHome(): string {
 /** The --home flag of a printed command, or nothing for the default home. */
 export function homeFlag(root: string): string {
 	return root === defaultHome() ? '' : ` --home ${shellCommand([root])}`;
+}
+
+/** The ways to a first running node. */
+export function emptyHomeAdvice(root: string): string {
+	const flag = homeFlag(root);
+	return [
+		`To create a mesh for your miner, run \`poster-node init${flag}\`, then \`poster-node start${flag}\`.`,
+		`To join a mesh, run \`poster-node start${flag} --bootstrap ADDRESS\` with the address that its first node prints.`,
+		'To try it without a miner, run `poster-node demo --keep` for a whole mesh, or `poster-node devnet` for a chain.',
+		'If your node has another home, pass it with --home.',
+	].join('\n  ');
 }
 
 export function homePaths(folder: string): HomePaths {
@@ -127,7 +138,7 @@ export async function requireNewHome(root: string): Promise<void> {
 	}
 }
 
-/** Saved before an invitation is redeemed, so that an interrupted join resumes as the same member. */
+/** Saved before the mesh is asked, so that an interrupted join resumes as the same member. */
 export async function pendingIdentity({ pendingKey }: HomePaths): Promise<Ed25519Identity> {
 	if ((await readSmallFile(pendingKey, limits.keyFileBytes)) === undefined) {
 		await writeFileAtomic(pendingKey, keyText(Ed25519Identity.generate()), SECRET);
@@ -152,12 +163,9 @@ export async function createHome(root: string, keys: HomeKeys): Promise<Home> {
 export async function openHome(root: string): Promise<Home> {
 	const paths = homePaths(root);
 	if (!(await isHome(root))) {
-		const flag = homeFlag(paths.root);
 		throw new PosterError('home-missing', `${paths.root} is not initialized: identity.key is missing`, {
 			// `init` refuses a directory that has a roster.
-			advice: existsSync(paths.roster)
-				? identityAdvice(paths.identityKey)
-				: `Run \`poster-node init${flag}\`, or join a mesh with \`poster-node start${flag} --invite INVITATION\`.`,
+			advice: existsSync(paths.roster) ? identityAdvice(paths.identityKey) : emptyHomeAdvice(paths.root),
 			meta: { home: paths.root },
 		});
 	}

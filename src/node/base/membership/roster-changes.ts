@@ -17,7 +17,7 @@ export interface PeerChange extends Partial<Omit<RosterPeer, 'id'>> {
 export function withPeer(roster: Roster, peer: RosterPeer): Roster {
 	if (publicKeyOf(peer.id) === undefined) {
 		throw new PosterError('roster-bad', `${peer.id} is not an Ed25519 peer id`, {
-			advice: 'A new machine prints its peer id with `poster-node init --join FILE`.',
+			advice: 'Copy the whole command that `start --bootstrap` or `init --join` printed on the new machine.',
 		});
 	}
 	const taken = roster.peers.find(({ id, name }) => id === peer.id || name === peer.name);

@@ -1,4 +1,7 @@
-/** The host's side of a join: it checks the invitation and signs a roster with the new member. */
+/**
+ * The host's side of a join. For an invited machine, it checks the invitation and signs a roster with the new member.
+ * To a machine that the operator has added to the roster, it gives the mesh key.
+ */
 
 import type { z } from 'zod';
 import type { GuestHandler } from '../../../adapters/libp2p/connections/guests.ts';
@@ -12,6 +15,7 @@ import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import type { Home } from '../../base/home/home.ts';
+import { readCurrentKey } from '../../base/home/mesh-key.ts';
 import { readSigningKey } from '../../base/home/operator-key-file.ts';
 import { withPeer } from '../../base/membership/roster-changes.ts';
 import { signRoster } from '../../base/membership/roster-file.ts';
@@ -26,6 +30,8 @@ export interface AdmissionParts {
 	readonly clock: Pick<Clock, 'wallMs'>;
 	readonly log: Log;
 	readonly settings: () => Promise<MeshSettings>;
+	/** True if this node has received a heartbeat of the member. */
+	readonly hasRun: (id: NodeId) => boolean;
 }
 
 export function admission(parts: AdmissionParts): GuestHandler {
@@ -33,6 +39,8 @@ export function admission(parts: AdmissionParts): GuestHandler {
 	// One join at a time, so that each builds on the previous roster. `GUEST_CONNECTIONS` bounds the queue.
 	const turn = new Semaphore(1);
 	return {
+		isAwaited: (id) => isAwaited(parts, id),
+		welcome: (id) => welcome(parts, id),
 		// A used or expired invitation can still connect, to learn why it is refused.
 		isInvited: async (guest) => (await readInvitation(home, guest)) !== undefined,
 		async answer(guest, bytes, signal) {
@@ -51,6 +59,28 @@ export function admission(parts: AdmissionParts): GuestHandler {
 			}
 		},
 	};
+}
+
+/** A member that has run already has the mesh key. Whoever asks for it again may have stolen that member's identity. */
+function isAwaited({ keeper, hasRun }: AdmissionParts, id: NodeId): boolean {
+	return keeper.current.roster.peers.some((peer) => peer.id === id) && !hasRun(id);
+}
+
+async function welcome(parts: AdmissionParts, id: NodeId): Promise<Uint8Array> {
+	const { home, keeper, log } = parts;
+	const settings = await parts.settings();
+	// The operator may have removed the machine since its handshake. One roster decides both the member and the key.
+	const { roster, bytes } = keeper.current;
+	const member = roster.peers.find((peer) => peer.id === id);
+	if (member === undefined) throw new PosterError('mesh-refused', 'the peer is no longer a member');
+	try {
+		const key = await readCurrentKey(home, roster);
+		log.info({ peer: id, member: member.name }, `this node gave the mesh key to the new member ${member.name}`);
+		return encodeCbor({ operator: home.operatorId, roster: bytes, settings, ...key });
+	} catch (error) {
+		if (!isPosterError(error)) throw error;
+		return encodeCbor({ code: error.code, message: error.message, advice: error.advice ?? '' });
+	}
 }
 
 async function admit(

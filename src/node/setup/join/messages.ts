@@ -30,7 +30,13 @@ const MeshSettings = z.object({
 });
 export type MeshSettings = z.infer<typeof MeshSettings>;
 
-export const JoinResponse = z.union([
-	z.object({ operator: z.string().transform(nodeId), roster: bytesField, settings: MeshSettings }),
-	z.object({ code: z.string(), message: z.string(), advice: z.string() }),
+const Admitted = z.object({ operator: z.string().transform(nodeId), roster: bytesField, settings: MeshSettings });
+const Refused = z.object({ code: z.string(), message: z.string(), advice: z.string() });
+
+export const JoinResponse = z.union([Admitted, Refused]);
+
+/** A machine without an invitation also needs the mesh key. */
+export const KeylessResponse = z.union([
+	Admitted.extend({ meshKey: bytesField, keyGeneration: z.int().min(1).optional() }),
+	Refused,
 ]);
