@@ -126,6 +126,7 @@ const silence = { id: incident.id, kind: 'mute', reason: '', by: 'a', untilWallM
 const TABLE = {
 	'alert-silence': [MEMBERS, () => silence],
 	attempts: [MEMBERS, () => 1000],
+	waits: [MEMBERS, () => null],
 	batch: [MEMBERS, () => []],
 	clock: [MEMBERS, () => null],
 	'dial-back': [MEMBERS, () => ['/ip4/127.0.0.1/tcp/0']],

@@ -1,4 +1,4 @@
-/** `claims` lists due partitions, their provers, and why this node has not claimed them. */
+/** `claims` lists due partitions, their provers, and why they wait. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expected, isPosterError } from '../../domain/errors.ts';
@@ -20,7 +20,7 @@ export async function claims(options: ClaimsOptions): Promise<void> {
 	const { all = false, detail = false } = options;
 	const print = options.watch ? liveTable() : printText;
 	const show = async (from: ControlClient): Promise<void> => {
-		const report = await from.get('/claims', { all, detail });
+		const report = await from.get('/claims', { all, detail, waits: true });
 		if (options.json) return printJson(report);
 		print(renderClaims(report, process.stdout.columns, await incidentsOf(from)));
 	};

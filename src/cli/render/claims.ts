@@ -102,7 +102,7 @@ const columns: readonly Column<ClaimRow>[] = [
 	{ title: 'Phase', align: 'left', cell: ({ phase }) => ({ text: phase, style: PHASE_STYLE[phase] }) },
 	{ title: 'Progress', align: 'right', cell: progress },
 	{ title: 'Left', align: 'right', cell: left },
-	{ title: 'On this node', align: 'left', cell: (row) => ({ text: reason(row), style: 'dim' }) },
+	{ title: 'Reason', align: 'left', cell: (row) => ({ text: reason(row), style: 'dim' }) },
 ];
 
 const attemptColumns: readonly Column<Attempt>[] = [
@@ -192,11 +192,28 @@ function left({ kind, leftMs, phase, result }: ClaimRow): Cell | string {
 }
 
 /** For a proven but unsent partition, shows why it is unsent rather than why it is unclaimed. */
-function reason({ phase, result, submission, why }: ClaimRow): string {
+function reason({ phase, result, submission, why, meshWait }: ClaimRow): string {
 	if (typeof result?.heldUntil === 'number' && !SENT.includes(phase)) {
 		const until = result.heldFor === 'sectors-arriving' ? 'their files finish arriving' : 'they return';
 		return `held: skips ${result.skipped}, sent at epoch ${result.heldUntil} unless ${until}`;
 	}
-	if (result === null || submission === null || SENT.includes(phase)) return WHY[why] ?? why;
-	return `not sent: ${UNSENT[submission.reason] ?? submission.reason}`;
+	if (meshWait !== undefined) return meshWaitText(meshWait);
+	if (result !== null && submission !== null && !SENT.includes(phase)) {
+		return `not sent: ${UNSENT[submission.reason] ?? submission.reason}`;
+	}
+	// Once a partition has a prover, it does not matter that this node is none.
+	if (why === 'no-prover-role' && phase !== 'open') return '-';
+	return WHY[why] ?? why;
+}
+
+function meshWaitText({ role, node, reason: code }: NonNullable<ClaimRow['meshWait']>): string {
+	const texts: Readonly<Record<string, string>> = {
+		...(role === 'prover' ? WHY : UNSENT),
+		'no-member': `this miner has no ${role}`,
+		'members-down': `every ${role} is down`,
+		'no-answer': `no ${role} has given a reason`,
+	};
+	const text = texts[code] ?? code;
+	if (role === 'submitter') return node === null ? `not sent: ${text}` : `not sent by ${node}: ${text}`;
+	return node === null ? text : `${node}: ${text}`;
 }

@@ -148,6 +148,7 @@ export async function serveFakeControl(
 		hasRole: () => true,
 		members: () => [],
 		ownSectorCount: () => null,
+		watchedMiners: () => [],
 	};
 	const node = {
 		...host,

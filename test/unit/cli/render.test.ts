@@ -36,7 +36,7 @@ test('the claims table shows holder, progress, time left and wait reason', () =>
 	assert.deepEqual(lines(renderClaims(report)), [
 		'prover-1 on testing, epoch 120, 1 of 1 other member connected',
 		'',
-		'ID        Miner       Deadline  Partition  Sectors  Prover       Phase      Progress    Left  On this node',
+		'ID        Miner       Deadline  Partition  Sectors  Prover       Phase      Progress    Left  Reason',
 		'abababab  f01000             7          0     2349  -            open              -  20m00s  no free slot',
 		'abababab  f01000             7          1     2349  prover-1     gather    1200/2349  20m00s  in progress',
 		'abababab  f01000             7          2     2349  prover-2 +1  prove           62%  20m00s  another prover has it',

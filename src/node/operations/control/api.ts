@@ -69,6 +69,14 @@ export interface StatusReport extends NodeFacts, MeshFacts, Partial<Connections>
 	readonly counters: View['counters'];
 }
 
+/** Why the members with a role have not done a partition's next step (docs/reason-codes.md). */
+export interface MeshWait {
+	readonly role: 'prover' | 'submitter';
+	/** The member that gave the reason, if one did. */
+	readonly node: string | null;
+	readonly reason: string;
+}
+
 export interface ClaimRow {
 	readonly work: string;
 	readonly kind: 'post' | 'dry' | 'request';
@@ -87,6 +95,8 @@ export interface ClaimRow {
 	readonly leftMs: number;
 	/** Why this node has not claimed the job, or `own`. */
 	readonly why: string;
+	/** Only with `?waits`, and only if this node cannot do the next step itself. */
+	readonly meshWait?: MeshWait;
 	readonly result: {
 		readonly prover: string;
 		readonly proveMs: number;

@@ -13,13 +13,14 @@ import type { Monitors } from '../../monitoring/start.ts';
 import { nextDeadline } from '../../monitoring/verdict/planning/forecast.ts';
 import { ATTEMPTS, AttemptLog, collectAttempts, detailOf } from '../claims/attempts.ts';
 import { REMOVE_CLAIMS, RESET_CLAIMS } from '../claims/commands.ts';
+import { explainWaits, reportWaits, WAITS } from '../claims/waits.ts';
 import type { ClaimRow, ClaimsReport } from './api.ts';
 import { claimsReport, shownItems, withOutcome } from './views.ts';
 
 /** `claims --detail` without `--all` fetches attempts up to this age, which exceeds the life of any listed job. */
 const ATTEMPTS_SHOWN_MS = 3 * 3_600_000;
 
-const ClaimsQuery = z.object({ all: queryFlag, detail: queryFlag });
+const ClaimsQuery = z.object({ all: queryFlag, detail: queryFlag, waits: queryFlag });
 
 type ClaimsParts = Needs<
 	'clock' | 'core' | 'enqueue' | 'hub' | 'alarms' | 'tasks' | 'queries' | 'operator' | 'control' | 'stack'
@@ -64,14 +65,16 @@ export function startClaims(
 			next: nextDeadline({ ...view, summaries: health.summaries() }),
 		};
 	};
+	queries.handle(WAITS, () => reportWaits(claims(false).claims));
 	claimsRoutes(node, members, claims);
 	return claims;
 }
 
 export function claimsRoutes(node: ClaimsParts, members: Monitors['members'], claims: (all: boolean) => ClaimsReport) {
 	return serve(node.control, {
-		'GET /claims': withQuery(ClaimsQuery, async ({ all, detail }): Promise<ClaimsReport> => {
-			const report = claims(all);
+		'GET /claims': withQuery(ClaimsQuery, async ({ all, detail, waits }): Promise<ClaimsReport> => {
+			const local = claims(all);
+			const report = waits ? { ...local, claims: await explainWaits(node, members.list(), local.claims) } : local;
 			if (!detail || report.claims.length === 0) return report;
 			const details = await collectAttempts(node, members.list(), all ? limits.historyMs : ATTEMPTS_SHOWN_MS);
 			const rows = report.claims.map((row) => ({ ...row, detail: details.get(row.work) ?? detailOf([]) }));
