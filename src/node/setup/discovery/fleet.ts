@@ -1,5 +1,5 @@
 /** Reads the paths that an operator names for `init` or `roster miner import`. Their miners and storage paths add up. */
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { PosterError } from '../../../domain/errors.ts';
@@ -134,6 +134,13 @@ function combineStorage(all: readonly Facts['storage'][]): Facts['storage'] {
 }
 
 function unknownPath(path: string): PosterError {
+	const stats = existsSync(path) ? statSync(path) : undefined;
+	if (stats?.isFile() && stats.size === 0) {
+		return new PosterError('config-missing', `${path} is empty`, {
+			advice:
+				"The command that wrote it may have failed. `curio config get` needs Curio's database login, which is usually in /etc/curio.env.",
+		});
+	}
 	const problem = path === STDIN || existsSync(path) ? 'is not a config of Lotus, Curio or Damocles' : 'does not exist';
 	return new PosterError('config-missing', `${path === STDIN ? 'standard input' : path} ${problem}`, {
 		advice:

@@ -223,6 +223,13 @@ test('a Curio that cannot be asked is named with the reason, and no address is g
 	await check(curio.layerFile, 0, /Info failed/);
 });
 
+test('the empty file that a failed `curio config get` leaves is named as such', async (t) => {
+	const machine = await openMachine(t);
+	await machine.write({ 'base.toml': '' });
+	const { error } = await machine.run('evaluate', '--from', machine.at('base.toml'));
+	assert.match(`${error.message} ${error.advice}`, /base\.toml is empty .*database login/);
+});
+
 test('doctor gives a home without an entry one to paste, and no warning', async (t) => {
 	const machine = await openMachine(t);
 	const created = await machine.init('--miner', 'f01001', '--full-node', await openFullNode(t));
