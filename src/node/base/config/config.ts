@@ -104,10 +104,22 @@ function withTokens<Entry extends EndpointEntry>(
 		entries.map(async (entry) => {
 			if (typeof entry === 'string' || entry.tokenFile === undefined) return entry;
 			await checkReadable(`${option}.token_file`, entry.tokenFile, file);
-			const token = await readToken(entry.tokenFile, 'lotus-miner auth create-token --perm admin');
+			const token = await readToken(entry.tokenFile, 'lotus-miner auth create-token --perm admin').catch(
+				(error: unknown) => {
+					throw option.startsWith('miner_software') ? withProbeAdvice(error) : error;
+				},
+			);
 			return Object.assign({}, entry, { url: `${token}:${parseApiInfo(entry.url, 'v0').href}` });
 		}),
 	);
+}
+
+/** A record can name any program, and needs no admin token. */
+function withProbeAdvice(error: unknown): unknown {
+	if (!isPosterError(error, 'chain-token')) return error;
+	const advice =
+		'Save a token with read permission in this file. For Lotus and Curio, you can remove token_file instead.';
+	return new PosterError(error.code, error.message, { advice, meta: error.meta });
 }
 
 /** Adds the paths that the files of Lotus and Damocles list now. Rejects `config-path`. */

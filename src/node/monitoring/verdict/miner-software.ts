@@ -45,7 +45,7 @@ export function probeDoubt(path: MinerPath): Check | undefined {
 			const advice = `Start ${first.name}, or copy its [[miner_software]] to another member.`;
 			return unknown('member-absent', `No member checks ${what} while ${first.name} is down.`, advice);
 		}
-		const advice = `If this lasts, run \`poster-node doctor\` on ${first.name}.`;
+		const advice = 'If this lasts, `poster-node alerts` shows the cause.';
 		return unknown('unconfirmed', `${first.name} has not confirmed that ${what} works.`, advice);
 	}
 	return undefined;

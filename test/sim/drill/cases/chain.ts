@@ -53,7 +53,20 @@ export const dismissedSender = (tool: string): Fault => ({
 	},
 });
 
+/** Only a record lets the mesh print the commands of lotus-miner. */
+const BESIDE_LOTUS = {
+	...LEAN,
+	caller: 'lotus',
+	machines: LEAN.machines.with(0, { ...LEAN.machines[0], hasRecord: true }),
+} as const;
+
 export const CHAIN_FAULTS: Record<string, Fault> = {
+	'miner-daemon-killed': {
+		layout: { ...BESIDE_LOTUS, miners: [{ ...LEAN.miners[0], mode: 'standby' }] },
+		codes: ['miner-software-down'],
+		names: [MINER, /cannot use its full node/],
+		inject: simulated('caller-daemon-killed', MINER, /Start or repair the daemon/),
+	},
 	'full-node-stalled': {
 		codes: ['chain-stalled'],
 		names: ['chain-1'],
@@ -105,7 +118,7 @@ export const CHAIN_FAULTS: Record<string, Fault> = {
 	// The node keeps its old token until it restarts.
 	'token-read-only': { ...badToken('token-read-only'), isHarmless: true },
 	'token-emptied': { ...badToken('token-emptied'), isHarmless: true },
-	'sender-dismissed': dismissedSender(`lotus-miner --actor ${MINER}`),
+	'sender-dismissed': { ...dismissedSender(`lotus-miner --actor ${MINER}`), layout: BESIDE_LOTUS },
 	'sender-empty': emptySender(MINER),
 	'wallet-key-deleted': { ...refusedSender(MINER), inject: simulated('wallet-key-deleted', MINER, /import/i) },
 };

@@ -39,9 +39,12 @@ export function processState(
 	const faults = faultsOf(machines);
 	const running = machines.filter(({ problem }) => problem === undefined);
 	const own = running.filter(({ miners }) => miners?.includes(miner) ?? true);
-	if (own.some(({ idle }) => idle === undefined || !needsWindow)) return { state: 'works', faults };
+	// If every machine answers and none mines, the operator has left the blocks to another program.
+	const doesJob = ({ idle, minesBlocks = true }: Server): boolean =>
+		needsWindow ? idle === undefined : minesBlocks || faults.length === 0;
+	if (own.some(doesJob)) return { state: 'works', faults };
 	if (machines.some(({ isRefusing }) => isRefusing)) return { state: 'unknown', faults };
-	const idle = own.flatMap(({ host, idle: problem }) => (problem === undefined ? [] : { host, ...problem }));
+	const idle = own.flatMap(({ host, idle: problem }) => (needsWindow && problem ? { host, ...problem } : []));
 	if (faults.length + idle.length > 0) return { state: 'down', faults: [...faults, ...idle] };
 	const address = minerAddress(miner);
 	const unlisted = running.map(({ host }) => ({

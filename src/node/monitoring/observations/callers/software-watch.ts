@@ -63,6 +63,8 @@ class SoftwareWatch {
 	readonly #heads = new Map<string, { readonly height: number; readonly sinceMs: number }>();
 	/** By host: the miners that a machine named in its last answer. */
 	readonly #miners = new Map<string, readonly ActorId[]>();
+	/** The hosts that this run has seen ready for WindowPoSt. */
+	readonly #provingHosts = new Set<string>();
 	/** What the previous round found. */
 	#alarms: Alarms = new Map();
 	#results: readonly Result[] = [];
@@ -95,6 +97,7 @@ class SoftwareWatch {
 		const heads: Heads = new Map();
 		const probes = minerSoftwareOf(settings.current).map(async (record) => {
 			const { machines, fullNodes } = await probeProgram(record, http, signal, heads);
+			for (const { host, problem, idle } of machines) if (!problem && !idle) this.#provingHosts.add(host);
 			const judged = fullNodes.map((server) => this.#withStall(PROGRAMS[record.program].name, server, epoch));
 			return this.#resultsOf(record, { machines, fullNodes: judged });
 		});
@@ -155,11 +158,14 @@ class SoftwareWatch {
 		const outages = results.filter((result) => result.state === 'down' && !this.#worksForOthers(result));
 		const outageSubject = ({ subject, part }: Result): string =>
 			part === 'caller-process' ? subject : `${subject} (full node)`;
-		for (const [subject, group] of Map.groupBy(outages, outageSubject)) alarms.set(subject, outageFacts(group));
+		for (const [subject, group] of Map.groupBy(outages, outageSubject))
+			alarms.set(subject, outageFacts(group, this.#provingHosts));
 		// The adapter reports the lesser faults of an implied record, such as a refused token.
 		const faults = results
 			.filter(({ record }) => record.miners !== null)
-			.flatMap((result) => result.faults.map((fault) => ({ result, fault })));
+			.flatMap((result) => result.faults.map((fault) => ({ result, fault })))
+			// A machine without the WindowPoSt task is healthy if another one has it.
+			.filter(({ fault }) => !fault.sparesBlocks);
 		for (const [host, group] of Map.groupBy(faults, ({ fault }) => fault.host)) {
 			const affected = group.map(({ result }) => result);
 			// An outage names its servers itself. But an earlier warning must stay, because its end would announce a repair.
@@ -188,9 +194,10 @@ function addressesIn(results: readonly Result[]): string {
 		.join();
 }
 
-/** No server is left for this part. */
-function outageFacts(results: readonly Result[]): Facts<'miner-software-down'> {
-	const { record, part, faults } = results[0] as Result;
+/** No server is left for this part. A cluster's sealing machines may have been off for weeks, so they are named last. */
+function outageFacts(results: readonly Result[], provingHosts: ReadonlySet<string>): Facts<'miner-software-down'> {
+	const { record, part, faults: all } = results[0] as Result;
+	const faults = all.toSorted((a, b) => Number(provingHosts.has(b.host)) - Number(provingHosts.has(a.host)));
 	const { title, advice, isStalled, sparesBlocks } = faults[0] as Fault;
 	const reasons = faults.slice(0, NAMED_SERVERS).map(({ reason }) => reason);
 	const lost = sparesBlocks

@@ -493,3 +493,18 @@ test('a member from which the holders are withheld cannot know', () => {
 	const mesh = meshOf(undefined, [{ ...minerWith(1000, { 0: 1 }), paths: [], lostWith: {} }]);
 	assert.equal(mesh.verdict().state, 'unknown');
 });
+
+test('in standby, sectors that the mesh reads only through the miner software are not safe', () => {
+	const mesh = meshOf(undefined, [{ ...minerWith(1000, { 0: 1 }), onlyProxied: 107 }]);
+	assert.equal(mesh.verdict().state, 'safe');
+	mesh.state.modeOf = () => 'standby';
+	assert.equal(mesh.verdict().state, 'unknown');
+	assert.match(mesh.verdict().reason, /107 sectors only through your miner software/);
+	assert.deepEqual(mesh.after(30 * MINUTE), ['verdict-unknown']);
+});
+
+test('missing blocks of an unknown program get the commands of none', () => {
+	const { fix } = meshOf().raise('chain', 'blocks-missing', 'f01000');
+	assert.match(fix, /does not know which miner software/);
+	assert.doesNotMatch(fix, /lotus|curio|sophon/i);
+});

@@ -22,6 +22,8 @@ export interface ApiAnswer {
 	readonly problem?: Problem;
 	/** Why it makes no WindowPoSt, although it runs. */
 	readonly idle?: Problem;
+	/** False for a machine of a cluster that has only other tasks. */
+	readonly minesBlocks?: boolean;
 	/** Whether it reaches its full node. Absent if it does not tell. */
 	readonly hasFullNode?: boolean;
 }
@@ -60,16 +62,16 @@ export const probeCurio: ProbeApi = async (target, http, signal) => {
 		return { problem: { title: 'Curio cannot use its database', reason: `${info.message}.`, advice } };
 	}
 	const { host } = new URL(target.label);
-	const miners = info.Miners.map(parseMiner);
+	const work = { miners: info.Miners.map(parseMiner), minesBlocks: info.Tasks.includes('WinPost') };
 	if (!info.Tasks.includes('WdPost')) {
 		const reason = `Curio on ${host} lacks the task WdPost.`;
 		const advice = `Give Curio on ${host} a layer with EnableWindowPost, and restart it.`;
-		return { miners, idle: { title: NO_WINDOW_POST, reason, advice, sparesBlocks: true } };
+		return { ...work, idle: { title: NO_WINDOW_POST, reason, advice, sparesBlocks: true } };
 	}
 	// A cordoned machine starts no task, not even a WindowPoSt (harmony/harmonytask/harmonytask.go:455).
 	if (info.Unschedulable) {
 		const reason = `Curio on ${host} is cordoned.`;
-		return { miners, idle: { title: NO_WINDOW_POST, reason, advice: `Run \`curio uncordon\` on ${host}.` } };
+		return { ...work, idle: { title: NO_WINDOW_POST, reason, advice: `Run \`curio uncordon\` on ${host}.` } };
 	}
-	return { miners };
+	return work;
 };
