@@ -1,5 +1,5 @@
 /**
- * `node scripts/test-unit.ts [OPTION…] PATTERN…` runs in-process tests in one shard per core. The files of a shard share one
+ * `node scripts/test-unit.ts [OPTION…] PATTERN…` runs in-process tests in a few shards. The files of a shard share one
  * process, so they load and optimize the sources only once. Exits with 1 if any shard fails.
  */
 import { spawn } from 'node:child_process';
@@ -8,6 +8,8 @@ import { availableParallelism } from 'node:os';
 
 /** Only a hung test reaches this timeout. */
 const HUNG_MS = 900_000;
+/** The machine may be that of a miner, whose proofs need most of its many cores. */
+const MOST_SHARDS = 4;
 
 async function run(shard: number, shards: number): Promise<boolean> {
 	const options = [
@@ -27,6 +29,6 @@ async function run(shard: number, shards: number): Promise<boolean> {
 	return code === 0;
 }
 
-const shards = availableParallelism();
+const shards = Math.min(availableParallelism(), MOST_SHARDS);
 const passed = await Promise.all(Array.from({ length: shards }, (_, index) => run(index + 1, shards)));
 process.exitCode = passed.every(Boolean) ? 0 : 1;

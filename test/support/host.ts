@@ -20,8 +20,11 @@ export const NO_MINER_SOFTWARE = {
 const MINER_VARIABLE =
 	/^(LOTUS|CURIO|DAMOCLES|VENUS|VSM|FIL_PROOFS|BELLMAN|BELLPERSON|EC_GPU)_|^(WORKER_PATH|IPFS_GATEWAY)$/;
 
+/** With these, the program would color its output, report to systemd, or look for the home of sudo's caller. */
+const SHELL_VARIABLE = /^(FORCE_COLOR|NOTIFY_SOCKET|INVOCATION_ID|POSTER_WATCHDOG_SEC|SUDO_USER)$/;
+
 /** The environment in which the tests run. */
 export function withoutHost(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-	const kept = Object.entries(env).filter(([name]) => !MINER_VARIABLE.test(name));
+	const kept = Object.entries(env).filter(([name]) => !MINER_VARIABLE.test(name) && !SHELL_VARIABLE.test(name));
 	return { ...Object.fromEntries(kept), ...NO_MINER_SOFTWARE };
 }

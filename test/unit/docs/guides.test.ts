@@ -66,6 +66,9 @@ test('the snippets for Curio and Damocles are TOML, and the CLI accepts their ar
 test('every config snippet can be applied to a config that init wrote', async (t) => {
 	const root = await mkdtemp(join(tmpdir(), 'poster-snippets-'));
 	t.after(() => rm(root, { recursive: true }));
+	// Later tests share this process, and must not find the address of a real lotus-miner in it.
+	const { MINER_API_INFO = '' } = process.env;
+	t.after(() => Object.assign(process.env, { MINER_API_INFO }));
 	process.env.MINER_API_INFO = 'a.b.c:/ip4/127.0.0.1/tcp/2345/http';
 	const files = {
 		'mnt/sectors/sectorstore.json': '{}',
