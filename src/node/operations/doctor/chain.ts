@@ -1,6 +1,6 @@
 /** Checks the full nodes, their tokens, the miners and their senders. */
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
+import { LotusChain, SOCKETS } from '../../../adapters/chain/lotus-chain.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -14,6 +14,7 @@ import { sectorSizeOf } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import { hasSender } from '../../../domain/roster.ts';
 import { adviceOf, type Setup } from '../../../domain/setup.ts';
+import type { Http } from '../../../ports/http.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import { duration } from '../../../text/format.ts';
 import { configuredEpochMs } from '../../base/config/config.ts';
@@ -48,6 +49,11 @@ export class ChainChecks implements AsyncDisposable {
 		this.#node = node;
 		this.#served = servedMiners(node.roster, node.home.identity.id);
 		this.#ports = ports;
+	}
+
+	/** The connections of the examined node. */
+	get http(): Pick<Http, 'post'> {
+		return this.#ports.http ?? SOCKETS;
 	}
 
 	get head(): TipSet | undefined {

@@ -22,9 +22,13 @@ export async function* checkSettings(
 	reported: Reported | undefined,
 ): AsyncGenerator<CheckResult> {
 	// A hung path and a hung full node must not add up their timeouts.
-	const parallel = [run('roles', checkRoles(node, reported)), checkChain(chain), run('storage', checkPaths(node))];
+	const parallel = [
+		run('roles', checkRoles(node, reported)),
+		checkChain(chain),
+		run('storage', checkPaths(node)),
+		run('software', checkSoftware(node, chain.http)),
+	];
 	yield* (await Promise.all(parallel.map((results) => Array.fromAsync(results)))).flat();
-	yield* run('software', checkSoftware(node));
 	if (started === undefined) return;
 	yield* run('parameters', checkParameters(node.config, started, chain.neededTypes(reported?.miners ?? [])));
 	yield* run('memory', checkMemory(node.config, started));

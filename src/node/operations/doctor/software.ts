@@ -1,26 +1,22 @@
-/** Checks that the config names the program that proves each miner, and an API at which to probe it. */
+/** Checks that the config names the program that proves each miner, and probes it once. */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import type { Http } from '../../../ports/http.ts';
 import { minersText } from '../../../text/lists.ts';
+import type { Config } from '../../base/config/config.ts';
 import { servedMiners } from '../../base/config/served-miners.ts';
-import { type ExaminedNode, type Finding, type Findings, ok } from './finding.ts';
+import { PROGRAMS } from '../../monitoring/observations/callers/callers.ts';
+import { probeProgram } from '../../monitoring/observations/callers/probe.ts';
+import { fullNodeState, type PartState, processState } from '../../monitoring/observations/callers/software-faults.ts';
+import { type ExaminedNode, type Finding, type Findings, ok, warn } from './finding.ts';
 
 const MANUAL = 'docs/setup.md#the-miner-software';
 
-/** A gap is no warning: another member may have the entry, and a miner that only the mesh proves needs none. */
-export function* checkSoftware({ home, config, roster }: ExaminedNode): Findings {
+type Entry = NonNullable<Config['minerSoftware']>[number];
+
+export async function* checkSoftware({ home, config, roster }: ExaminedNode, http: Pick<Http, 'post'>): Findings {
 	const records = config.minerSoftware ?? [];
-	for (const { program, miners, api, fullNodes } of records) {
-		const entry = `the ${program} entry for ${namesOf(miners)}`;
-		if (api.length === 0) {
-			yield gap(`${entry} has no api to probe`, `Add the program's address to miner_software.api`);
-		} else if (fullNodes.length === 0) {
-			yield gap(
-				`${entry} has no full_nodes, so nothing notices when its full node stops syncing`,
-				"Add the program's full node to miner_software.full_nodes",
-			);
-		} else yield ok(`${entry} has an api and full_nodes`);
-	}
+	yield* (await Promise.all(records.map((record) => checkEntry(record, http)))).flat();
 	if (config.chain === undefined) return;
 	const named = new Set(records.flatMap(({ miners }) => miners));
 	const served = servedMiners(roster, home.identity.id).map(({ miner }) => miner);
@@ -34,6 +30,38 @@ export function* checkSoftware({ home, config, roster }: ExaminedNode): Findings
 	yield { ...finding, fix: `${finding.fix}\n${example(first)}` };
 }
 
+async function checkEntry(record: Entry, http: Pick<Http, 'post'>): Promise<Finding[]> {
+	const { program, miners, api, fullNodes } = record;
+	const { name } = PROGRAMS[program];
+	const subject = namesOf(miners.toSorted((a, b) => a - b));
+	const probe = await probeProgram(record, http, new AbortController().signal);
+	// Only a running node knows whether the program must run WindowPoSt, so its alarm reports a missing task.
+	const faults = [
+		...miners.flatMap((miner) => warningsOf(processState(name, probe, miner, false), subject)),
+		...warningsOf(fullNodeState(name, probe), `${subject} (full node)`),
+	];
+	// A dead machine is a fault of each of its miners.
+	const findings = [...new Map(faults.map((fault) => [fault.message, fault])).values()];
+	const entry = `the ${program} entry for ${subject}`;
+	if (api.length === 0)
+		findings.push(gap(`${entry} has no api to probe`, "Add the program's address to miner_software.api"));
+	if (fullNodes.length === 0) {
+		const message = `${entry} has no full_nodes, so nothing notices when its full node stops syncing`;
+		findings.push(gap(message, "Add the program's full node to miner_software.full_nodes"));
+	}
+	return findings.length > 0 ? findings : [ok(`${name} and its full node answer for ${subject}`)];
+}
+
+/** The program may only be restarting. If the fault lasts, its alarm makes the finding a failure. */
+function warningsOf(part: PartState | undefined, outageSubject: string): Finding[] {
+	if (part === undefined) return [];
+	return part.faults.map(({ host, title, reason, advice }) => ({
+		...warn(`${title}. ${reason}`, advice),
+		alarm: { code: 'miner-software-down', subject: part.state === 'down' ? outageSubject : host },
+	}));
+}
+
+/** A gap is no warning: another member may have the entry, and a miner that only the mesh proves needs none. */
 function gap(message: string, edit: string): Finding {
 	return { status: 'skip', message, fix: `${edit}, and run \`poster-node reload\` (${MANUAL}).` };
 }

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parse } from 'smol-toml';
+import { SOCKETS } from '../../../../../src/adapters/chain/lotus-chain.ts';
 import { loadConfig } from '../../../../../src/node/base/config/config.ts';
 import { openHome } from '../../../../../src/node/base/home/home.ts';
 import { loadRoster } from '../../../../../src/node/base/membership/roster-file.ts';
@@ -61,7 +62,11 @@ type Machine = Awaited<ReturnType<typeof openMachine>>;
 
 /** Lotus answers reads without a token. Venus needs one. */
 async function openFullNode(t: TestContext, token?: string): Promise<string> {
-	const methods = { StateNetworkName: () => 'calibrationnet', StateMinerInfo: (_miner, _at) => recordedResult('026') };
+	const methods = {
+		ChainHead: () => recordedResult('000'),
+		StateNetworkName: () => 'calibrationnet',
+		StateMinerInfo: (_miner, _at) => recordedResult('026'),
+	};
 	const server = await jsonServer((call, { headers }) =>
 		token === undefined || headers.authorization === `Bearer ${token}`
 			? dispatch('Filecoin', methods, call)
@@ -230,21 +235,35 @@ test('the empty file that a failed `curio config get` leaves is named as such', 
 	assert.match(`${error.message} ${error.advice}`, /base\.toml is empty .*database login/);
 });
 
-test('doctor gives a home without an entry one to paste, and no warning', async (t) => {
+test('doctor gives a home without an entry one to paste, and then probes what it names', async (t) => {
 	const machine = await openMachine(t);
-	const created = await machine.init('--miner', 'f01001', '--full-node', await openFullNode(t));
+	const fullNode = await openFullNode(t);
+	const created = await machine.init('--miner', 'f01001', '--full-node', fullNode);
 	assert.match(created.notes, /Found no program that proves f01001/);
 	const home = await openHome(created.home);
 	const { roster } = await loadRoster(home);
-	const examine = async () =>
-		Array.fromAsync(checkSoftware({ home, roster, config: await loadConfig(home.paths.config), isStopped: true }));
-	const [{ status, fix }] = await examine();
-	assert.equal(status, 'skip');
-	await appendFile(home.paths.config, fix.slice(fix.indexOf('\n')));
-	assert.deepEqual(
-		(await examine()).map((finding) => finding.status),
-		['ok'],
-	);
+	const onlyFinding = async () => {
+		const node = { home, roster, config: await loadConfig(home.paths.config), isStopped: true };
+		const findings = await Array.fromAsync(checkSoftware(node, SOCKETS));
+		assert.equal(findings.length, 1);
+		return findings[0];
+	};
+	const { status, fix } = await onlyFinding();
+	assert.equal(status, 'skip', 'a warning would fail `doctor --strict` after an upgrade');
+
+	const [curio] = (await startCurio(t, { miners: [1001], machines: [{}] })).machines;
+	const entry = fix
+		.slice(fix.indexOf('\n'))
+		.replace('lotus', 'curio')
+		.replace('http://HOST:2345', curio.url)
+		.replace('http://HOST:1234', fullNode);
+	assert.doesNotMatch(entry, /HOST/);
+	await appendFile(home.paths.config, entry);
+	assert.equal((await onlyFinding()).status, 'ok');
+	await curio.kill();
+	const dead = await onlyFinding();
+	assert.equal(dead.status, 'warn');
+	assert.ok(dead.fix.includes(`Start Curio on ${curio.hostPort}`));
 });
 
 test('a first node fetches a missing verifying key at its start, but never the 61 GB of a prover', async (t) => {
