@@ -51,13 +51,26 @@ test('damaged parameters fail the call after some retries, and a self-test bring
 	await world.until('the worker returns', () => isWorker(world), 10);
 });
 
-for (const kind of ['proofs-invalid', 'prover-hangs', 'spool-full', 'verifier-out-of-memory']) {
-	test(`Lotus lands its deadline if ${kind} strikes at the challenge`, async () => {
-		using world = await create();
-		await attach(world);
+for (const kind of ['proofs-invalid', 'prover-hangs', 'spool-full', 'verifier-out-of-memory', 'prover-too-slow']) {
+	test(`Lotus has time for its own proofs, and starts the next deadline alone, if ${kind} lasts`, async () => {
+		const miners = [{ id: 1000, mode: 'watch', partitionSectors: 2, deadlines: { [DUE]: SECTORS } }];
+		using world = await create({ miners, epochMs: 2000, proveMs: 44 * 2000, startEpoch: CHALLENGE - 22 });
+		const node = world.machine('one');
+		node.hardware.proveMs = 12 * 2000;
+		await node.start();
 		await world.runTo(CHALLENGE);
-		await inject(world, `${kind} one`);
-		await lands(world);
+		assert.ok(isWorker(world));
+		if (kind === 'prover-too-slow') node.hardware.proveMs *= 5;
+		else await inject(world, `${kind} one`);
+		await world.runTo(CHALLENGE + 61);
+		const [{ fallback, reason }] = await world.verdicts();
+		assert.equal(fallback, 'in-use');
+		assert.match(reason, /lotus-miner now proves without the mesh/);
+		await lands(world, 18);
+		assert.ok(!isWorker(world));
+		const pages = world.notifications.filter(({ status, severity }) => status === 'firing' && severity === 'critical');
+		assert.notEqual(pages.length, 0);
+		for (const { text } of pages) assert.match(text, /lotus-miner.*its own prover/);
 	});
 }
 

@@ -19,14 +19,16 @@ interface Setup {
 	readonly mode: Mode;
 	/** lotus-miner requests its proofs from the mesh. Without it, no other system sends a proof. */
 	readonly isAttached: boolean;
+	/** The time between two moments of the sweep. */
+	readonly stepEpochs: number;
 }
 
 export const SETUPS = {
-	active: { mode: 'active', isAttached: false },
-	standby: { mode: 'standby', isAttached: false },
-	attached: { mode: 'watch', isAttached: true },
+	active: { mode: 'active', isAttached: false, stepEpochs: 4 },
+	standby: { mode: 'standby', isAttached: false, stepEpochs: 5 },
+	attached: { mode: 'watch', isAttached: true, stepEpochs: 3 },
 	/** The manual's cover for the faults that close lotus-miner's connection. */
-	'attached-standby': { mode: 'standby', isAttached: true },
+	'attached-standby': { mode: 'standby', isAttached: true, stepEpochs: 14 },
 } satisfies Record<string, Setup>;
 
 interface ShortFault {

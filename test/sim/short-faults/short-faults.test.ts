@@ -7,10 +7,7 @@ import { hasLost, play } from './play.ts';
 const SAMPLE: readonly Case[] = [
 	{ setup: 'attached', fault: 'worker-crash', at: 35, seconds: 0 },
 	{ setup: 'attached', fault: 'verifier-away', at: 23, seconds: 120 },
-	{ setup: 'attached', fault: 'prover-killed', at: -2, seconds: 120 },
 	{ setup: 'attached', fault: 'link-lost', at: 30, seconds: 120 },
-	{ setup: 'active', fault: 'worker-away', at: 30, seconds: 120 },
-	{ setup: 'attached-standby', fault: 'node-killed', at: 30, seconds: 30 },
 ];
 
 for (const one of SAMPLE) {

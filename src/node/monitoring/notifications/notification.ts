@@ -6,7 +6,7 @@ import { minersText } from '../../../text/lists.ts';
 import { endingOf, isAftermath, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
-import { jointRescueAdvice, shownState, type Verdict } from '../verdict/api.ts';
+import { FALLBACK_TEXTS, jointRescueAdvice, shownState, type Verdict } from '../verdict/api.ts';
 import type { Judgment } from '../verdict/judge.ts';
 
 /** Consequences that an alarm lists one by one. More get one line for each code. */
@@ -97,6 +97,7 @@ function detailLines({ incident, cause, consequences = [], why, grownTo, verdict
 		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
 		...omittedLines([incident, ...consequences]),
 		...verdictLines(verdicts, [incident, ...consequences]),
+		...fallbackLines(verdicts),
 		...consequenceLines('Also', unnamedIn(incident, consequences)),
 	].filter((line) => line !== '');
 }
@@ -142,6 +143,12 @@ export function omittedLines(incidents: readonly Incident[]): string[] {
 		return count > 0 ? `${count} more ${code}` : [];
 	});
 	return counts.length === 0 ? [] : [`Too many alarms to list: at least ${counts.join(', ')}.`];
+}
+
+function fallbackLines(verdicts: readonly Verdict[]): string[] {
+	return [...Map.groupBy(verdicts, ({ fallback }) => fallback)].flatMap(([fallback, group]) =>
+		fallback === undefined ? [] : `${minersText(group.map(({ miner }) => miner))}: ${FALLBACK_TEXTS[fallback]}`,
+	);
 }
 
 /** One line for each state. */

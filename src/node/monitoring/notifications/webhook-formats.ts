@@ -61,7 +61,7 @@ const INCIDENT_FIELDS: readonly (keyof Incident)[] = [
 // biome-ignore format: a list
 const VERDICT_FIELDS: readonly (keyof Verdict)[] = [
 	'miner', 'state', 'cause', 'reason', 'advice', 'powerBytes', 'epochsLeft', 'leftMs', 'evidenceAgeMs', 'requestsOnly',
-	'awaitsRequest', 'despite', 'rescue', 'causes', 'warnings',
+	'awaitsRequest', 'despite', 'rescue', 'fallback', 'causes', 'warnings',
 ];
 
 const pick = <T extends object>(value: T, keys: readonly (keyof T)[]): object =>

@@ -3,6 +3,12 @@ import { type RescueState, rescueAdvice } from '../../../domain/mode.ts';
 
 export const VERDICT_STATES = ['safe', 'at-risk', 'unknown'] as const;
 
+export const FALLBACK_TEXTS = {
+	'in-use':
+		'lotus-miner now proves without the mesh. It loses no power if its own prover is enabled and fast enough, which the mesh cannot test.',
+	available: 'If this lasts, lotus-miner falls back to its own prover, which the mesh cannot test.',
+} as const;
+
 /** Plain JSON. */
 export interface Verdict {
 	/** Such as `f01000`. */
@@ -28,6 +34,8 @@ export interface Verdict {
 	readonly despite?: string;
 	/** Set if the other system will not land a deadline that the mesh could. `advice` has the command. */
 	readonly rescue?: RescueState & { readonly advice: string };
+	/** Set on a verdict other than safe if lotus-miner now proves without the mesh, or will do so if the fault lasts. */
+	readonly fallback?: keyof typeof FALLBACK_TEXTS;
 	/** The ids of the incidents that put the miner at risk. The first is `cause`. */
 	readonly causes: readonly string[];
 	/** The ids of the miner's other incidents. */

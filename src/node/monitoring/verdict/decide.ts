@@ -7,7 +7,8 @@ import { COMPONENTS, type Dependencies } from '../../../domain/path.ts';
 import { brokenBy, hostsOf, isAftermath, stoppedRoles } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
-import type { Verdict } from './api.ts';
+import { FALLBACK_TEXTS, type Verdict } from './api.ts';
+import { fallbackOf, handBackDoubt } from './fallback.ts';
 import { isCoveredOutage } from './miner-software.ts';
 import { allOf, type Check, doubtsIn } from './path/checks.ts';
 import { type Doubt, type Evidence, type Unknown, unknown } from './path/evidence.ts';
@@ -73,7 +74,8 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const { seen = [], unseen = [] } = Object.groupBy(faultsOf(path, whole, byId), (one) =>
 		isUnseen(path, one, whole) ? 'unseen' : 'seen',
 	);
-	const doubts = doubtsIn([ownDoubt(standing), unseenSectors(unseen), ...checks]);
+	const handedBack = whole.state === 'passed' ? handBackDoubt(path) : undefined;
+	const doubts = doubtsIn([ownDoubt(standing), unseenSectors(unseen), ...checks, handedBack]);
 	// Other members ignore a node that is not in the roster, so its incidents describe only itself.
 	const threats = standing.inRoster ? seen : [];
 	const isSplit = threats.length > 0 && mayBeProvenElsewhere(path);
@@ -118,9 +120,12 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 		? splitDoubt(path, threats)
 		: (doubts[0] ?? (path.isIndependent() ? undefined : standing.planDoubt));
 	const evidence = doubt ?? (whole.state === 'failed' ? UNCONFIRMED : whole);
+	const concluded = conclusion(path, causes[0], evidence, standing);
+	const fallback = concluded.state === 'safe' ? undefined : fallbackOf(path, stopping);
 	const verdict: Verdict = {
 		miner: path.address,
-		...conclusion(path, causes[0], evidence, standing),
+		...concluded,
+		...(fallback && { fallback, reason: `${concluded.reason} ${FALLBACK_TEXTS[fallback]}` }),
 		...stakesOfFaults(ordered.slice(0, 1).map(({ id }) => id)),
 		powerBytes: stakesWith(threats).powerBytes,
 		...rescueOf(path, causes, stopping, standing),

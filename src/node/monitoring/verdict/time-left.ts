@@ -7,6 +7,7 @@ import { brokenBy, hostsOf, isAftermath, minersOf } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { DeadlineSummary, MinerSummary } from '../observations/sectors/api.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
+import { usesKnownFallback } from './fallback.ts';
 import { softwareOf } from './miner-software.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import { isSubmitting } from './path/situation.ts';
@@ -168,7 +169,7 @@ function unproven({ deadlines, provingPeriod }: MinerSummary, epoch: number): re
 /** The time that all the miner's provers need for the deadline. Other miners' deadlines that close sooner come first. */
 function workEpochs(path: MinerPath, { proofType }: MinerSummary, deadline: DeadlineSummary, epoch: number): number {
 	// The speed of the miner software's own prover is unknown.
-	if (path.isIndependent()) return 0;
+	if (path.isIndependent() || usesKnownFallback(path)) return 0;
 	const { summaries, epochMs, gatherMs } = path.situation;
 	const provers = path.members('prover');
 	const rivals = summaries

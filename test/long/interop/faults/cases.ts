@@ -46,6 +46,7 @@ const kind = 'winning';
 
 export const CASES: readonly Case[] = [
 	...cases('lotusWorker', [...NODE_FAULTS, 'kill', ...STORAGE_LOSSES]),
+	...cases('lotusWorker', ['prover-outage'], { setUp: 'slow-fallback', needsMesh: true }),
 	...cases('lotusWorker', ['kill', 'frozen-storage', ...STORAGE_LOSSES], { kind }),
 	...cases('lotusWorker', ['slow-prover'], { kind, unoffered: true }),
 	...cases('lotusWorker', ['freeze'], {

@@ -1,4 +1,4 @@
-/** How lotus-miner b835fab70 gets its proofs, with the default config. Its own disks and prover always work. */
+/** How lotus-miner b835fab70 gets its proofs, with the default config. Its own disks and prover work, unless `needsMesh` is set. */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { encodeSector } from '../../../../src/compat/lotus/wire.ts';
@@ -9,7 +9,10 @@ import { type Caller, type Duty, EPOCH_MS, partitionsOf, without } from './calle
 import { MinerPanic, PostScheduler } from './lotus-scheduler.ts';
 import { quietPort } from './quiet-port.ts';
 
-export async function lotusCaller({ shared, stack, note }, { kind, section = {}, unoffered = false }): Promise<Caller> {
+export async function lotusCaller(
+	{ shared, stack, note },
+	{ kind, section = {}, unoffered = false, needsMesh = false },
+): Promise<Caller> {
 	const miner = await fakeLotusMiner();
 	const ending = new AbortController();
 	stack.defer(() => {
@@ -43,6 +46,7 @@ export async function lotusCaller({ shared, stack, note }, { kind, section = {},
 			current = duty;
 			const started = performance.now();
 			for (;;) {
+				if (needsMesh && !scheduler.hasWorker) throw new Error('Lotus turned to its own prover, which is too slow');
 				try {
 					return await (kind === 'window' ? proveDeadline : proveBlock)(scheduler, duty, note);
 				} catch (error) {

@@ -27,6 +27,8 @@ export interface Caller {
 	readonly setup: ProgramSetup;
 	/** Without the mesh, a running lotus-miner may have its own prover or other workers. Curio and Damocles have neither. */
 	readonly provesItself: boolean;
+	/** Every adapter runs, but none is registered with it. */
+	readonly hasLeft: boolean;
 	/** It does not answer the mesh's calls. */
 	readonly isSilent: boolean;
 	/** Curio keeps no session, so only a request shows that it is set up to use the mesh. */
@@ -257,6 +259,7 @@ export class MinerPath {
 						program,
 						setup,
 						provesItself: program.choosesWorker && !isSilent && !lacksFallback(setup, kind),
+						hasLeft: all.every(({ member, connecting }) => member.state === 'up' && connecting === true),
 						isSilent,
 						isUntested: used.length === 0,
 						needsWindow: kind === 'window',
