@@ -52,7 +52,7 @@ test('damaged parameters fail the call after some retries, and a self-test bring
 });
 
 for (const kind of ['proofs-invalid', 'prover-hangs', 'spool-full', 'verifier-out-of-memory', 'prover-too-slow']) {
-	test(`Lotus has time for its own proofs, and starts the next deadline alone, if ${kind} lasts`, async () => {
+	test(`Lotus has time for its own proofs, and the pages name its prover, if ${kind} lasts`, async () => {
 		const miners = [{ id: 1000, mode: 'watch', partitionSectors: 2, deadlines: { [DUE]: SECTORS } }];
 		using world = await create({ miners, epochMs: 2000, proveMs: 44 * 2000, startEpoch: CHALLENGE - 22 });
 		const node = world.machine('one');
@@ -62,12 +62,13 @@ for (const kind of ['proofs-invalid', 'prover-hangs', 'spool-full', 'verifier-ou
 		assert.ok(isWorker(world));
 		if (kind === 'prover-too-slow') node.hardware.proveMs *= 5;
 		else await inject(world, `${kind} one`);
-		await world.runTo(CHALLENGE + 61);
+		await world.runTo(CHALLENGE + 40);
 		const [{ fallback, reason }] = await world.verdicts();
 		assert.equal(fallback, 'in-use');
 		assert.match(reason, /lotus-miner now proves without the mesh/);
-		await lands(world, 18);
-		assert.ok(!isWorker(world));
+		await lands(world, 39);
+		// A full spool is no fault of a slot, so the worker returns after its pause.
+		assert.equal(isWorker(world), kind === 'spool-full', 'whether the next deadline goes to the mesh');
 		const pages = world.notifications.filter(({ status, severity }) => status === 'firing' && severity === 'critical');
 		assert.notEqual(pages.length, 0);
 		for (const { text } of pages) assert.match(text, /lotus-miner.*its own prover/);

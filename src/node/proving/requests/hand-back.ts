@@ -21,11 +21,8 @@ const REPORT_EPOCHS = 2;
 const SILENT_PROOFS = 1.5;
 /** Lotus starts one epoch after the challenge, and the deadline closes this much later. */
 const DEADLINE_EPOCHS = 79;
-/**
- * A worker that stays away returns this long before the close. By then a Lotus that was in time has begun the next
- * deadline with its own prover. One that was too slow begins it at the close, and gets the mesh again.
- */
-const RETURN_EPOCHS = 2;
+/** How long a caller should do without a mesh that has failed it: half the time from the challenge to the close. */
+const YIELD_EPOCHS = 40;
 /** A test network can have shorter epochs, but nodes do not react faster there. */
 const LEAST_EPOCH_MS = 2_000;
 
@@ -84,7 +81,7 @@ export class HandBack {
 		if (reason === undefined) return undefined;
 		return new PosterError(offer.state === 'offered' ? 'request-timeout' : 'request-no-prover', reason, {
 			advice: 'Run `poster-node alerts` for the cause.',
-			meta: { yieldMs: batch.startedAt + epochsToMs(core, DEADLINE_EPOCHS - RETURN_EPOCHS) - now },
+			meta: { yieldMs: YIELD_EPOCHS * core.longEpochMs() },
 		});
 	}
 
