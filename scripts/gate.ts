@@ -16,9 +16,9 @@ const ARM64: Need = {
 		test -d "$(rustc --print target-libdir --target aarch64-unknown-linux-gnu)"`,
 	what: 'the Debian packages qemu-user, gcc-aarch64-linux-gnu and libc6-dev-arm64-cross, and `rustup target add aarch64-unknown-linux-gnu`',
 };
-const POCL: Need = {
-	probe: 'test -e /etc/OpenCL/vendors/pocl.icd && command -v g++',
-	what: 'the Debian packages g++, pocl-opencl-icd and ocl-icd-opencl-dev',
+const GPU_TOOLS: Need = {
+	probe: `test -e /etc/OpenCL/vendors/pocl.icd && command -v g++ && command -v make && nvcc --version | grep 'release 12[.]'`,
+	what: 'the Debian packages g++, make, pocl-opencl-icd and ocl-icd-opencl-dev, and the nvcc of CUDA 12 in PATH (`micromamba create -p DIR -c conda-forge cuda-nvcc-impl=12.6` installs it in DIR/bin)',
 };
 
 /** The longest stages come first, so that the last ones to end are short. */
@@ -27,7 +27,8 @@ export const STAGES: Stages = {
 	service: { command: 'node test/long/service/main.ts', needs: SYSTEMD },
 	bench: { command: 'npm run bench -- --short' },
 	native: { command: 'node scripts/test-native.ts --ignored' },
-	whole: { command: 'npm run sim -- --whole --seeds 77' },
+	whole: { command: 'npm run sim -- --whole --seeds 82' },
+	'short-faults': { command: 'node test/sim/short-faults/main.ts' },
 	'ordinary-day': tests('test/long/ordinary-day.check.ts'),
 	'bad-week': { command: 'node test/long/bad-week.ts' },
 	install: tests('test/long/install.check.ts'),
@@ -40,7 +41,7 @@ export const STAGES: Stages = {
 	scenarios: { command: 'node --max-semi-space-size=32 test/sim/scenario-main.ts' },
 	attached: { command: 'npm run sim -- --seeds 50 --jobs 2 --attached --recoveries' },
 	borrowed: { command: 'npm run sim -- --seeds 50 --jobs 2 --borrowed --recoveries' },
-	gpu: { command: 'node scripts/test-gpu.ts', needs: POCL },
+	gpu: { command: 'node scripts/test-gpu.ts', needs: GPU_TOOLS },
 	arm64: { ...tests('test/long/arm64.check.ts'), needs: ARM64 },
 	prometheus: { ...tests('test/long/{alert-rules,prometheus}.check.ts'), needs: PROMETHEUS },
 	conformance: { command: 'node test/conformance/main.ts' },
