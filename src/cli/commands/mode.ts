@@ -139,6 +139,7 @@ export function describeMode({
 	borrowed,
 	known: isKnown,
 	provingOff,
+	onlyWatched,
 }: ModeRow): string {
 	if (isKnown === false) return `${miner}: not known yet. This node sends nothing until it has synced with a peer.`;
 	const meaning = {
@@ -148,7 +149,8 @@ export function describeMode({
 		active: 'sends every proof',
 	};
 	const warning = provingOff === undefined || name === 'active' ? '' : `\nWarning: ${provingOff}`;
-	return `${miner}: ${name}. The mesh ${meaning[name]}.${borrowed ? ' The sender is borrowed.' : ''}${warning}`;
+	const shown = onlyWatched && name === 'shadow' ? 'watch, until the mesh has a prover' : name;
+	return `${miner}: ${shown}. The mesh ${meaning[name]}.${borrowed ? ' The sender is borrowed.' : ''}${warning}`;
 }
 
 function usage(message: string, advice = 'For example: `poster-node mode f01000 standby`.'): PosterError {

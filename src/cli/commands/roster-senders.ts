@@ -72,7 +72,10 @@ export async function rosterMinerSenders(options: SendersOptions): Promise<void>
 	const keys = resolve(options.keys ?? keyFolders(config)[0] ?? join(paths.root, 'keys'));
 	const { call } = await connectFullNode(fullNodesOf(config));
 	const program = await call('Version', [], programOf);
-	const miners = await senderRows(chosen, keys, call, options.tool ?? toolOf(config), program);
+	// Another member may have the record of the miner software. A node before release 0.10 reports no tool.
+	const toolFor = (miner: ActorId): Tool | undefined =>
+		options.tool ?? modes.find((row) => row.miner === minerAddress(miner))?.tool ?? toolOf(config, miner);
+	const miners = await senderRows(chosen, keys, call, toolFor, program);
 	const { isConfigured, changes, steps } = miners.some(({ keyFile }) => keyFile !== null)
 		? await prepareSubmitter(mesh, node, config, keys, program)
 		: { isConfigured: false, changes: [], steps: [] };
@@ -111,7 +114,7 @@ async function senderRows(
 	chosen: readonly RosterMiner[],
 	folder: string,
 	call: Call,
-	tool: Tool,
+	toolFor: (miner: ActorId) => Tool | undefined,
 	program: FullNodeProgram,
 ): Promise<SenderRow[]> {
 	const held = await Promise.all(chosen.map(({ miner }) => addressIn(keyFileOf(folder, miner))));
@@ -124,8 +127,9 @@ async function senderRows(
 			continue;
 		}
 		const sender = held[i] ?? (await createKeyFile(keyFile));
+		const tool = toolFor(entry.miner);
 		const steps = await ownerSteps(call, { ...entry, sender }, tool, program);
-		rows.push({ miner, sender, keyFile, created: held[i] === undefined, inRoster: false, ...steps });
+		rows.push({ miner, sender, keyFile, created: held[i] === undefined, inRoster: false, tool, ...steps });
 	}
 	return rows;
 }

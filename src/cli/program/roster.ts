@@ -114,7 +114,7 @@ Examples:
 
 const SENDERS_HELP = `
 Run it on the node that will submit, and repeat it when the owners are done. It sends no funds, and no miner starts to send.
-With --borrow, run it once on the machine that has the operator key. Watch mode gives the keys back.
+--borrow changes no mode. To rescue a deadline, run \`poster-node mode f01000 active --borrow\` instead.
 
 Examples:
   poster-node roster miner senders --miner all
@@ -142,7 +142,7 @@ function addFleetCommands(miner: Command): void {
 		.addOption(minersOption('miners, or "all"').makeOptionMandatory())
 		.option('--keys <dir>', "directory of the key files (default: the submitter's, or keys/ in the home)", pathText)
 		.addOption(
-			new Option('--tool <name>', "program in the owners' commands (default: that of the attached system)").choices([
+			new Option('--tool <name>', "program in the owners' commands (default: that of each miner's software)").choices([
 				'lotus-miner',
 				'sptool',
 				'damocles-manager',

@@ -1,8 +1,10 @@
 /** The output of `roster miner senders`. */
 
-import { FIRST_FUNDS_FIL, type OwnerSteps } from '../../node/entry/miners.ts';
+import type { Tool } from '../../domain/setup.ts';
+import { firstFundsFil, type OwnerSteps } from '../../node/entry/miners.ts';
 import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
+import { shellCommand } from '../../text/shell.ts';
 
 export interface SenderRow extends Partial<OwnerSteps> {
 	readonly miner: string;
@@ -11,6 +13,8 @@ export interface SenderRow extends Partial<OwnerSteps> {
 	readonly keyFile: string | null;
 	readonly created: boolean;
 	readonly inRoster: boolean;
+	/** The tool of the miner software. Absent if that is unknown. */
+	readonly tool?: Tool | undefined;
 }
 
 export interface SendersReport {
@@ -46,14 +50,33 @@ function ownerLines(rows: readonly SenderRow[]): string[] {
 	const notes = [...Map.groupBy(rows, ({ warning }) => warning)].flatMap(([warning, group]) =>
 		warning ? `Note on ${minersText(group.map(({ miner }) => miner))}: ${warning}` : [],
 	);
-	const block = (title: string, commands: readonly string[]): string[] =>
-		commands.length === 0 ? [] : ['', title, ...commands.map((command) => `  ${command}`)];
+	const totalFil = rows.reduce((sum, { fund, tool }) => sum + (fund ? firstFundsFil(tool) : 0), 0);
 	return [
-		...block(
-			`Send ${funds.length * FIRST_FUNDS_FIL} FIL in all, from any wallet, and wait until it has arrived:`,
-			funds,
-		),
+		...block(`Send ${totalFil} FIL in all, from any wallet, and wait until it has arrived:`, funds),
+		...curioLines(rows.filter(({ tool, control }) => tool === 'sptool' && control)),
 		...block('Let each owner add its senders as control addresses. The commands keep the current ones:', controls),
 		...notes,
 	];
+}
+
+/**
+ * Curio alerts for every control address that its full node's wallet lacks (`balanceCheck` in alertmanager/alerts.go).
+ * With the key, it would send proofs from that address, and choose the same nonces as the mesh. It sends no proof from
+ * an address in `TerminateControl`, and none of its tasks uses that list (lib/multictladdr/multiaddresses.go:45,59).
+ */
+function curioLines(rows: readonly SenderRow[]): string[] {
+	return [
+		...block(
+			'Import the keys into every full node that Curio uses, or Curio alerts that they are missing:',
+			rows.flatMap(({ keyFile }) => (keyFile ? shellCommand(['lotus', 'wallet', 'import', keyFile]) : [])),
+		),
+		...block(
+			"Keep Curio from sending with them. Run `curio config edit base`, and add each to TerminateControl in its miner's [[Addresses]].\nAlso add each to `reserved` in the mesh's copy of those addresses (docs/stand-by.md#beside-curio):",
+			rows.map(({ sender, miner }) => `"${sender}",    # ${miner}`),
+		),
+	];
+}
+
+function block(title: string, lines: readonly string[]): string[] {
+	return lines.length === 0 ? [] : ['', title, ...lines.map((line) => `  ${line}`)];
 }

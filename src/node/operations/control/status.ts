@@ -14,6 +14,7 @@ import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { Loop } from '../../base/runtime/loop.ts';
 import { callerOf, provingOff } from '../../monitoring/observations/callers/callers.ts';
 import { setupsIn } from '../../monitoring/observations/callers/programs/setup.ts';
+import { TOOLS } from '../../monitoring/observations/members/setup.ts';
 import type { Monitors } from '../../monitoring/start.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';
@@ -127,8 +128,13 @@ export async function startStatus(
 		'GET /modes': () => {
 			const [all, setups] = [members.list(), setupsIn(node.values)];
 			const miners = roster().miners.map((entry): ModeRow => {
-				const off = provingOff(callerOf(all, setups, entry.miner));
-				return { ...modes.row(entry, roster()), ...(off && { provingOff: `${off.reason} ${off.advice}` }) };
+				const caller = callerOf(all, setups, entry.miner);
+				const off = provingOff(caller);
+				return {
+					...modes.row(entry, roster()),
+					...(caller.kind && { tool: TOOLS[caller.kind] }),
+					...(off && { provingOff: `${off.reason} ${off.advice}` }),
+				};
 			});
 			return { miners };
 		},

@@ -4,6 +4,7 @@ import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { MinerMode } from '../../../domain/mode.ts';
 import { hasSender, type Role, type Roster, type RosterMiner } from '../../../domain/roster.ts';
+import type { Tool } from '../../../domain/setup.ts';
 import { grantedPeers } from '../../base/config/roles.ts';
 import type { OperatorCommand, OperatorCommands } from '../../base/messaging/operator-commands.ts';
 
@@ -32,6 +33,8 @@ export interface ModeRow {
 	readonly known: boolean;
 	/** Set by `GET /modes` if the miner software has its WindowPoSt switched off. It names the setting and the fix. */
 	readonly provingOff?: string;
+	/** Set by `GET /modes` if any member knows the miner software. It is that software's tool for control addresses. */
+	readonly tool?: Tool;
 }
 
 export class MinerModes {

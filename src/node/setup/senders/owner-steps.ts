@@ -14,11 +14,20 @@ import type { Call } from '../discovery/probes.ts';
 const MAX_CONTROL_ADDRESSES = 10;
 const CHANGE_WORKER_ADDRESS = 3;
 /** The amount that the `sender-refused` alarm suggests too. */
-export const FIRST_FUNDS_FIL = 1;
+const FIRST_FUNDS_FIL = 1;
+/** By default, Curio alerts for a control address with 5 FIL or less (curio `alertmanager/alerts.go`, `balanceCheck`). */
+const CURIO_FIRST_FUNDS_FIL = 6;
 
 /** The limit is from glif `cmd/agent_miners_change_worker.go`. */
 const CONTRACT_NOTE =
 	'The owner is a contract. The command is for a GLIF agent, and takes at most 3 control addresses. The worker stays, so skip confirm-worker. Any other contract must call ChangeWorkerAddress with these addresses.';
+
+const UNKNOWN_PROGRAM_NOTE =
+	"The miner software is unknown, so the command calls the miner actor directly. Add --tool to get your program's command, and any further steps that it needs.";
+
+export function firstFundsFil(tool: Tool | undefined): number {
+	return tool === 'sptool' ? CURIO_FIRST_FUNDS_FIL : FIRST_FUNDS_FIL;
+}
 
 export interface OwnerSteps {
 	readonly owner: string;
@@ -28,11 +37,11 @@ export interface OwnerSteps {
 	readonly warning: string | null;
 }
 
-/** Rejects `chain-…`. */
+/** `tool` is undefined if the miner software is unknown. Rejects `chain-…`. */
 export async function ownerSteps(
 	call: Call,
 	{ miner, sender }: RosterMiner,
-	tool: Tool,
+	tool: Tool | undefined,
 	program: FullNodeProgram = 'lotus',
 ): Promise<OwnerSteps> {
 	const address = minerAddress(miner);
@@ -42,7 +51,7 @@ export async function ownerSteps(
 	// For an unknown actor, Forest returns null and Lotus returns an error.
 	const read = (result: unknown) => (result === null ? undefined : actorFromJson(result));
 	const actor = await unless(/actor not found/, call('StateGetActor', [sender, []], read));
-	const fund = actor?.balance ? null : `${FULL_NODE_COMMANDS[program].send} ${sender} ${FIRST_FUNDS_FIL}`;
+	const fund = actor?.balance ? null : `${FULL_NODE_COMMANDS[program].send} ${sender} ${firstFundsFil(tool)}`;
 	const id = actor && (await ask('StateLookupID', sender));
 	if (id !== undefined && [owner, worker, ...controlAddresses].includes(id))
 		return { owner, fund, control: null, warning: null };
@@ -57,11 +66,15 @@ export async function ownerSteps(
 		const command = `glif agent miners change-worker ${address} ${worker} ${control.join(' ')}`;
 		return { owner, fund, control: command, warning: warning ?? CONTRACT_NOTE };
 	}
-	if (key !== undefined)
+	if (key !== undefined && tool !== undefined)
 		return { owner, fund, control: `${CONTROL_COMMANDS[tool](address)} --really-do-it ${control.join(' ')}`, warning };
-	// The three tools send from the owner, which a multisig cannot do.
 	const bytes = (text: string): Uint8Array => addressBytes(parseAddress(text));
 	const params = toHex(encodeCbor([bytes(worker), control.map(bytes)]));
+	if (key !== undefined) {
+		const command = `lotus send --from ${key} --method ${CHANGE_WORKER_ADDRESS} --params-hex ${params} ${address} 0`;
+		return { owner, fund, control: command, warning: warning ?? UNKNOWN_PROGRAM_NOTE };
+	}
+	// The three tools send from the owner, which a multisig cannot do.
 	return {
 		...{ owner, fund, control: `lotus msig propose ${owner} ${address} 0 ${CHANGE_WORKER_ADDRESS} ${params}` },
 		warning: warning ?? 'The owner is a multisig. A signer proposes each change, and the others approve it.',

@@ -163,11 +163,12 @@ function provenElsewhere(progress: Progress, all: readonly Unproven[]): Finding 
 	const deadline = `deadline ${challenge.deadline} of ${minerAddress(challenge.miner)}`;
 	const timeLeft = coarseDuration((challenge.close - epoch) * epochMs);
 	const comparison = isUnusuallyLate ? ' Its recent proofs had landed well before this time.' : '';
-	const advice = 'Check that it runs and that its full node is in sync, and fix any error in its log.';
+	const check = 'Check that it runs and that its full node is in sync, and fix any error in its log.';
 	return {
 		title: `${caller.name} is late with a proof`,
 		reason: `${caller.name} has not sent ${proofs} for ${deadline}, which closes in ${timeLeft}.${comparison}`,
-		advice: withRetry(progress, all, advice, 'sendAgain'),
+		// A program that gives up must be made to try again after the repair.
+		advice: caller.sendAgain ? withRetry(progress, all, check, 'sendAgain') : caller.sending,
 		isStopped: false,
 	};
 }

@@ -13,7 +13,7 @@ import { PROFILE, type Profile } from './profile.ts';
 /** `names` are the members that the fix concerns. Where they lack a part, such as a full node, the other members' applies. */
 export type SetupOf = (names: readonly string[], miner?: string) => Setup;
 
-const TOOLS: Record<Caller, Tool> = { lotus: 'lotus-miner', curio: 'sptool', damocles: 'damocles-manager' };
+export const TOOLS: Record<Caller, Tool> = { lotus: 'lotus-miner', curio: 'sptool', damocles: 'damocles-manager' };
 
 /** Reads the profiles once, at the first call. */
 export function setups({ core, values }: Needs<'core' | 'values'>): SetupOf {

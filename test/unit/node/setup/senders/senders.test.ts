@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { renderSenders } from '../../../../../src/cli/render/senders.ts';
 import { addressBytes, addressText, parseAddress } from '../../../../../src/codec/chain/address.ts';
 import { toHex } from '../../../../../src/codec/hex.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
@@ -65,8 +66,26 @@ test("each owner's command keeps the control addresses", async () => {
 	const params = `824200658242006655${toHex(addressBytes(parseAddress(SENDER)))}`;
 	const { control } = await ownerSteps(fullNode(['f0102'], true), entry, 'sptool');
 	assert.equal(control, `lotus msig propose f0100 f01000 0 3 ${params}`);
+	const unknown = await ownerSteps(fullNode(['f0102']), entry, undefined);
+	assert.equal(unknown.control, `lotus send --from ${SENDER} --method 3 --params-hex ${params} f01000 0`);
+	assert.match(unknown.warning, /software is unknown.*--tool/);
 	const full = Array.from({ length: 10 }, (_, i) => `f0${200 + i}`);
 	assert.match((await ownerSteps(fullNode(full), entry, 'sptool')).warning, /maximum of 10/);
+});
+
+test("only Curio's miners get the steps that keep it quiet, and those come before the owner's command", async () => {
+	const textFor = async (tool) => {
+		const row = { miner: 'f01000', sender: SENDER, keyFile: '/my keys/a.key', created: true, inRoster: false, tool };
+		return renderSenders(
+			{ keys, miners: [{ ...row, ...(await ownerSteps(fullNode([]), entry, tool)) }], steps: [] },
+			[],
+		);
+	};
+	const curio = await textFor('sptool');
+	assert.match(curio, /Send 6 FIL.*lotus wallet import '\/my keys\/a.key'.*TerminateControl.*sptool --actor/s);
+	assert.doesNotMatch(curio, /lotus-miner/);
+	assert.doesNotMatch(await textFor('lotus-miner'), /Curio|sptool|import/);
+	assert.doesNotMatch(await textFor(undefined), /Curio|sptool|lotus-miner|damocles/);
 });
 
 test("a contract gets GLIF's command, and Forest's answers are read", async () => {
@@ -79,7 +98,7 @@ test("a contract gets GLIF's command, and Forest's answers are read", async () =
 	assert.partialDeepStrictEqual(
 		await onForest(() => addressText({ protocol: 4, payload: new Uint8Array(21).fill(10) })),
 		{
-			fund: `forest-wallet --remote-wallet send ${SENDER} 1`,
+			fund: `forest-wallet --remote-wallet send ${SENDER} 6`,
 			control: `glif agent miners change-worker f01000 f0101 f0102 ${SENDER}`,
 		},
 	);
