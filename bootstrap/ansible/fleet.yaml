@@ -37,6 +37,7 @@
       ansible.builtin.shell: |
         if test -d {{ fleet_release }}; then echo unpacked; fi
         if test -e {{ fleet_home | quote }}/identity.key; then echo joined; fi
+        if test -e {{ fleet_baseline_file }}; then echo unchecked; fi
         program=$(readlink "/proc/$(systemctl show --value -p MainPID poster-node)/exe") && echo running
         case $program in *{{ fleet_release | basename }}/*) echo current; esac
       register: fleet_state
@@ -85,9 +86,13 @@
         - name: Join and start
           ansible.builtin.import_tasks: tasks/start.yaml
 
-    - name: Rank the nodes, those with [alerts] first and then the chain nodes
+    # A node that failed its check in an earlier run must pass before any other restarts.
+    - name: Rank the nodes, an unchecked one first, then those with [alerts] and then the chain nodes
       ansible.builtin.set_fact:
-        fleet_rank: "{{ [fleet_name not in fleet_notifiers, 'chain' not in fleet_member.roles | default([])] }}"
+        fleet_rank:
+          - "{{ 'unchecked' not in fleet_state.stdout }}"
+          - "{{ fleet_name not in fleet_notifiers }}"
+          - "{{ 'chain' not in fleet_member.roles | default([]) }}"
 
     - name: Put the nodes in that order
       ansible.builtin.add_host:
@@ -131,15 +136,6 @@
       until: fleet_health is success
       retries: 60
 
-    - name: Wait until doctor finds no new failure
-      ansible.builtin.command: "{{ fleet_cli | format('doctor') }}"
-      register: fleet_after
-      failed_when: >-
-        fleet_after.stdout is not search('"checks"') or
-        (fleet_after.stdout | from_json).checks | selectattr('status', '==', 'fail') | map(attribute='check') |
-        difference((fleet_before.stdout | from_json).checks | selectattr('status', '==', 'fail') | map(attribute='check')) != []
-      until: fleet_after is success
-      retries: 30
-      delay: 10
-      changed_when: false
-      when: fleet_before is defined
+    - name: Check a node that this run or an earlier one has restarted
+      ansible.builtin.include_tasks: tasks/check.yaml
+      when: fleet_baseline_saved is defined or 'unchecked' in fleet_state.stdout

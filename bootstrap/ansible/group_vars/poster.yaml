@@ -17,3 +17,15 @@ fleet_peers: "{{ (fleet_mesh.results[0].stdout | from_json).peers }}"
 fleet_nodes: "{{ (fleet_mesh.results[1].stdout | from_json).nodes }}"
 fleet_notifiers: "{{ (fleet_mesh.results[2].stdout | from_json).notifiers }}"
 fleet_member: "{{ fleet_peers | selectattr('name', '==', fleet_name) | first | default({}) }}"
+fleet_critical_at_start: >-
+  {{ (fleet_mesh.results[2].stdout | from_json).incidents | selectattr('severity', '==', 'critical') | map(attribute='id') | list }}
+# The faults that a node had before its restart. The file exists until the node has passed its check.
+fleet_baseline_file: "{{ fleet_drop_ins }}/baseline.json"
+fleet_check_retries: 30
+# These follow the latest answers of `alerts` and `doctor`. A check counts once per miner, so that one miner hides no other.
+fleet_critical: >-
+  {{ (fleet_alerts.stdout | from_json).incidents | selectattr('severity', '==', 'critical') | map(attribute='id') | list }}
+fleet_failures: >-
+  {{ (fleet_doctor.stdout | from_json).checks | selectattr('status', '==', 'fail') | rejectattr('check', '==', 'alarms') | list }}
+fleet_failed_checks: >-
+  {{ fleet_failures | map(attribute='check') | zip(fleet_failures | map(attribute='miner', default='-')) | map('join', ' ') | list }}

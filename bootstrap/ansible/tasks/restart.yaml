@@ -1,12 +1,39 @@
-# An old fault must not block an upgrade.
+# This can take minutes, so it comes before the safe interval.
 - name: Record what doctor finds before the restart
   ansible.builtin.command: "{{ fleet_cli | format('doctor') }}"
-  register: fleet_before
-  failed_when: fleet_before.stdout is not search('"checks"')
+  register: fleet_doctor
+  failed_when: fleet_doctor.stdout is not search('"checks"')
   changed_when: false
 
-- name: Ask maintenance
-  when: not poster_force | default(false) | bool
+- name: Read the modes and the adapters of the mesh
+  ansible.builtin.command: "{{ fleet_first_cli | format('status') }}"
+  delegate_to: "{{ poster_first }}"
+  register: fleet_status
+  failed_when: fleet_status.stdout is not search('"modes"')
+  changed_when: false
+
+# The other settings must not reach the output.
+- name: Ask whether the miner software reads sectors through the node # noqa: risky-shell-pipe
+  ansible.builtin.shell: "{{ fleet_cli | format('config show') }} | grep -q remote_vanilla.listen"
+  register: fleet_remote_vanilla
+  failed_when: fleet_remote_vanilla.rc > 1
+  changed_when: false
+
+# `maintenance` plans for a machine that is switched off, and so keeps its disks up for the miner software. A restart stops
+# only our process. No proof needs that process if the mesh sends nothing and the miner software does not call it.
+# The playbook decides this itself, because the node that it asks still runs the old release.
+- name: Ask maintenance, unless the node only watches
+  vars:
+    # The miners for which the mesh sends, by number as in the roster.
+    fleet_sending: >-
+      {{ (fleet_status.stdout | from_json).modes | rejectattr('mode', 'in', ['watch', 'shadow']) |
+      map(attribute='miner') | map('regex_replace', '^[ft]0', '') | map('int') | list }}
+    # A member without a list of miners serves them all.
+    fleet_only_watches: >-
+      {{ fleet_member.miners | default(fleet_sending, true) | intersect(fleet_sending) | length == 0
+      and (fleet_status.stdout | from_json).adapters | default(none) == []
+      and fleet_remote_vanilla.rc == 1 }}
+  when: not (poster_force | default(false) | bool or fleet_only_watches | bool)
   block:
     - name: Wait until no deadline needs the node
       ansible.builtin.command: >-
@@ -25,6 +52,36 @@
         msg: >-
           {{ fleet_name }} was not restarted. `poster-node maintenance {{ fleet_name }} --minutes {{ poster_down_minutes | default(5) }}`
           shows why. Lower poster_down_minutes, or accept the risk with `poster_force: true`, for this host or its inventory group.
+
+# An alarm can appear minutes after the restart that caused it, when that node has already passed its check.
+- name: Look for alarms that began during this run
+  block:
+    - name: Check that the first node has no new critical alarm
+      ansible.builtin.command: "{{ fleet_first_cli | format('alerts') }}"
+      delegate_to: "{{ poster_first }}"
+      register: fleet_alerts
+      failed_when: fleet_alerts.rc != 0 or fleet_critical is not subset(fleet_critical_at_start)
+      changed_when: false
+  rescue:
+    - name: Stop at the new alarm
+      ansible.builtin.fail:
+        msg: >-
+          {{ fleet_name }} was not restarted, because a critical alarm began during this run. `poster-node alerts` shows it.
+          Fix it before you repeat this command, which would count it as an old fault.
+
+- name: Record the node's alarms before the restart
+  ansible.builtin.command: "{{ fleet_cli | format('alerts') }}"
+  register: fleet_alerts
+  changed_when: false
+
+# A node that has not passed since an earlier restart keeps that baseline. Its new faults would otherwise count as old.
+- name: Save the baseline, so that an old fault does not block the upgrade
+  ansible.builtin.copy:
+    dest: "{{ fleet_baseline_file }}"
+    content: "{{ {'checks': fleet_failed_checks, 'alarms': fleet_critical + fleet_critical_at_start} | to_json }}"
+    mode: "0644"
+    force: false
+  register: fleet_baseline_saved
 
 - name: Find the previous program
   ansible.builtin.command: readlink -f /usr/local/bin/poster-node

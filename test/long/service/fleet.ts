@@ -71,11 +71,17 @@ async function landDeadline() {
 	landed++;
 }
 
+interface PlayOptions {
+	readonly hasDeadlines?: boolean;
+	readonly flags?: readonly string[];
+	readonly onRestart?: () => Promise<void>;
+}
+
 /**
  * With `hasDeadlines`, each host's turn starts too close to a challenge for a restart. The deadline lands only after the
- * playbook has started to wait. Ansible is paused while the chain skips ahead.
+ * playbook has started to wait. Ansible is paused while the chain skips ahead, and during `onRestart`.
  */
-async function play(archive: string, { hasDeadlines = false, flags = [] as string[] } = {}) {
+async function play(archive: string, { hasDeadlines = false, flags = [], onRestart }: PlayOptions = {}) {
 	const entries = hosts.map(({ name, address }) => [name, { ansible_host: address, ...variables[name] }]);
 	const vars = {
 		poster_first: 'main',
@@ -92,17 +98,19 @@ async function play(archive: string, { hasDeadlines = false, flags = [] as strin
 	const child = spawn('bash', [...words, ...flags, PLAYBOOK], { stdio: ['ignore', 'pipe', 'inherit'], detached: true });
 	const group = -Number(child.pid);
 	const exited = once(child, 'exit');
+	const whilePaused = async (action: () => Promise<void>) => {
+		process.kill(group, 'SIGSTOP');
+		await action();
+		process.kill(group, 'SIGCONT');
+	};
 	const waited: string[] = [];
 	let output = '';
 	try {
 		for await (const line of createInterface(child.stdout)) {
 			output += `${line}\n`;
 			appendFileSync(log, `${line}\n`);
-			if (hasDeadlines && line.startsWith('PLAY [Update')) {
-				process.kill(group, 'SIGSTOP');
-				await skipTo(-29);
-				process.kill(group, 'SIGCONT');
-			}
+			if (hasDeadlines && line.startsWith('PLAY [Update')) await whilePaused(() => skipTo(-29));
+			if (onRestart && line.startsWith('TASK [Link the program')) await whilePaused(onRestart);
 			const name = /RETRYING: \[(\w+).*Wait until no deadline/.exec(line)?.[1];
 			if (name === undefined || waited.includes(name)) continue;
 			waited.push(name);
@@ -218,14 +226,58 @@ async function reimage() {
 	await landDeadline();
 }
 
-/** The archive's program exits when it is to start a node. */
-async function failUpgrade() {
-	const broken = join(folder, 'broken.tar.gz');
-	const script = `cd "$0"; tar -xzf "$1"; sed -i '2i test "$1" != start || exit 3' poster-node-*/bin/poster-node
+/** A copy of the new archive, with one more line in the script that starts its program. */
+async function repack(name: string, line: string): Promise<string> {
+	const archive = join(folder, `${name}.tar.gz`);
+	const script = `cd "$0"; tar -xzf "$1"; sed -i "2i $3" poster-node-*/bin/poster-node
 		tar -c poster-node-* | gzip -1 >"$2"`;
-	await run('sh', '-ec', script, folder, newArchive, broken);
+	await run('sh', '-ec', script, folder, newArchive, archive, line);
+	return archive;
+}
+
+async function failUpgrade() {
+	const broken = await repack('broken', 'test "$1" != start || exit 3');
 	assert.deepEqual((await play(broken)).outcome, { ok: false, restarted: ['main'] });
 	await landDeadline();
+}
+
+/** The next challenge is too close for a safe interval, but no proof needs the nodes. */
+async function upgradeWatchers() {
+	await cli('mode f01000 shadow');
+	const options = { hasDeadlines: true, flags: ['-e', 'poster_wait_minutes=0'] };
+	const { outcome, waited } = await play(await repack('next', '# another release'), options);
+	assert.deepEqual({ ...outcome, waited }, { ok: true, restarted: ['disks', 'gpu', 'main'], waited: [] });
+}
+
+/** Mines the changes to the chain, and waits until the mesh has a critical alarm with this code, or no longer has one. */
+async function waitForAlarm(code: string, isActive = true) {
+	await chainCall('Devnet.Mine', 2, 0);
+	await wait(`${code} is ${isActive ? 'raised' : 'cleared'}`, async () => {
+		const { incidents } = await cli('alerts');
+		return incidents.some((one) => one.code === code && one.severity === 'critical') === isActive;
+	});
+}
+
+/** A lost sector is the old fault. A fee debt begins during the first restart. */
+async function stopAtNewAlarm() {
+	await disks.sh('rm /mnt/a/sealed/s-t01000-0');
+	await chainCall('Devnet.FaultSectors', 'f01000', [0, 1]);
+	await waitForAlarm('sectors-faulty');
+	const onRestart = async () => {
+		await chainCall('Devnet.SetFeeDebt', 'f01000', `${10n ** 18n}`);
+		await waitForAlarm('fee-debt');
+	};
+	const flags = ['-e', 'fleet_check_retries=1'];
+	const first = await play(newArchive, { flags, onRestart });
+	// Both chain nodes notify by now, so the order of their names decides.
+	assert.deepEqual(first.outcome, { ok: false, restarted: ['gpu'] });
+	const repeated = await play(newArchive, { flags });
+	assert.deepEqual(repeated.outcome, { ok: false, restarted: [] });
+	assert.match(repeated.output, /gpu has a failed check or a critical alarm/);
+
+	await chainCall('Devnet.SetFeeDebt', 'f01000', '0');
+	await waitForAlarm('fee-debt', false);
+	assert.deepEqual((await play(newArchive)).outcome, { ok: true, restarted: ['disks', 'main'] });
 }
 
 Object.assign(process.env, {
@@ -246,6 +298,8 @@ try {
 		'a typo in the settings stops at the first node, and is undone': () => refuseSettings(newArchive, 'all'),
 		'a broken archive stops at the first node, which returns to the previous one': failUpgrade,
 		'a reimaged machine rejoins': reimage,
+		'a mesh that only watches is upgraded without a wait': upgradeWatchers,
+		'a new critical alarm stops each run until it is fixed, and an old one does not': stopAtNewAlarm,
 	})) {
 		console.error(name);
 		await action();
