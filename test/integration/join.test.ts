@@ -5,8 +5,10 @@ import { cp, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { callAsGuest } from '../../src/adapters/libp2p/connections/guests.ts';
+import { encodeCbor } from '../../src/codec/cbor.ts';
 import { secpAddress } from '../../src/codec/chain/address.ts';
-import { homePaths } from '../../src/node/base/home/home.ts';
+import { homePaths, openHome } from '../../src/node/base/home/home.ts';
 import type { StatusReport } from '../../src/node/operations/control/api.ts';
 import { CLI_MAIN, cli, residentCli } from '../support/cli.ts';
 import { configured, found, succeeds } from '../support/founder.ts';
@@ -80,6 +82,16 @@ test('an invited node waits, is added and is removed, and both nodes shut down g
 		async () => (await status(first)).connected === 1 && (await status(second)).connected === 1,
 	);
 	assert.equal((await status(second)).name, 'p1');
+
+	const host = await status(first);
+	const guestKey = (await openHome(second)).identity.toProtobuf();
+	const call = { guestKey, host: host.id, addresses: host.addresses };
+	await until('the identity of a member that runs no longer fetches the mesh key', () =>
+		callAsGuest(call, encodeCbor({}), new AbortController().signal).then(
+			() => false,
+			({ meta }) => meta.wasReached,
+		),
+	);
 
 	const hungUp = () => [operator, newcomer].map((child) => child.told().split('peer disconnected').length);
 	const before = hungUp();

@@ -7,6 +7,7 @@ import type { PoStProofType } from '../../domain/proof.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { RosterKeeper } from '../base/membership/roster-keeper.ts';
 import type { Needs } from '../base/node-base.ts';
+import { PROFILE } from '../monitoring/observations/members/profile.ts';
 import { pullParams, serveParams } from '../proving/params/exchange.ts';
 import { listParameters, PARAMETER_LIST } from '../proving/params/listing.ts';
 import { paramsRoute } from '../proving/params/route.ts';
@@ -36,9 +37,13 @@ export async function startSetup(node: JoinParts): Promise<void> {
 	serveParams(streams, proofs.testParameters ?? proofs.params);
 	paramsRoute(node.control, { roster, pull: (...request) => pullParams(streams, ...request) });
 	await startRotation(node);
-	const hasRun = (id: NodeId): boolean =>
-		node.core.members().some((member) => member.id === id && member.record !== null);
-	await net.serveGuests(admission({ home, keeper, clock, log, settings, hasRun }));
+	await net.serveGuests(admission({ home, keeper, clock, log, settings, hasRun: (id) => hasRun(node, id) }));
+}
+
+/** A node forgets heartbeats when it restarts. It keeps profiles for weeks, but a member may not have published one yet. */
+function hasRun({ core, values }: JoinParts, id: NodeId): boolean {
+	const hasHeartbeat = core.members().some((member) => member.id === id && member.record !== null);
+	return hasHeartbeat || values.list(PROFILE).some(({ author }) => author === id);
 }
 
 /** The miners' proof types. Without a full node, the types that this node can prove. */

@@ -30,7 +30,7 @@ export interface AdmissionParts {
 	readonly clock: Pick<Clock, 'wallMs'>;
 	readonly log: Log;
 	readonly settings: () => Promise<MeshSettings>;
-	/** True if this node has received a heartbeat of the member. */
+	/** True if this node knows that the member has run. */
 	readonly hasRun: (id: NodeId) => boolean;
 }
 
