@@ -26,11 +26,12 @@ function valueText(value: unknown): string {
 	return PEER_ID.test(value) ? `…${value.slice(-SHOWN_CHARS)}` : value;
 }
 
-/** Only a bug has a stack trace, which begins with its message. */
+/** An error that has no code may be a bug, so it keeps its stack trace, which begins with its message. */
 function errorTexts(error: unknown): string[] {
 	if (error === undefined || error === null) return [];
-	const { stack, message, advice, cause }: Record<string, unknown> = Object(error);
+	const { code, stack, message, advice, cause }: Record<string, unknown> = Object(error);
 	if (typeof message !== 'string') return [valueText(error)];
 	const causeMessage: unknown = Object(cause).message;
-	return [stack ?? message, causeMessage, advice].filter((text) => typeof text === 'string');
+	const description = code === undefined ? (stack ?? message) : message;
+	return [description, causeMessage, advice].filter((text) => typeof text === 'string');
 }
