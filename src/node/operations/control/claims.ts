@@ -13,9 +13,9 @@ import type { Monitors } from '../../monitoring/start.ts';
 import { nextDeadline } from '../../monitoring/verdict/planning/forecast.ts';
 import { ATTEMPTS, AttemptLog, collectAttempts, detailOf } from '../claims/attempts.ts';
 import { REMOVE_CLAIMS, RESET_CLAIMS } from '../claims/commands.ts';
-import { explainWaits, reportWaits, WAITS } from '../claims/waits.ts';
 import type { ClaimRow, ClaimsReport } from './api.ts';
 import { claimsReport, shownItems, withOutcome } from './views.ts';
+import { explainWaits, reportWaits, WAITS } from './waits.ts';
 
 /** `claims --detail` without `--all` fetches attempts up to this age, which exceeds the life of any listed job. */
 const ATTEMPTS_SHOWN_MS = 3 * 3_600_000;

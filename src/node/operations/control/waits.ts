@@ -11,7 +11,7 @@ import { list, text } from '../../base/messaging/bounds.ts';
 import { query } from '../../base/messaging/fields.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { type Member, serves } from '../../monitoring/observations/members/members.ts';
-import type { ClaimRow, MeshWait } from '../control/api.ts';
+import type { ClaimRow, MeshWait } from './api.ts';
 
 /** `claims --watch` repeats its queries, so it asks only a few of a miner's provers or submitters. */
 const MEMBERS_ASKED = 3;
