@@ -6,6 +6,7 @@ import { DISK_FAULTS } from './disks.ts';
 import { LINK_FAULTS } from './links.ts';
 import { MACHINE_FAULTS } from './machines.ts';
 import { NETWORK_FAULTS } from './network.ts';
+import { RESULT_FAULTS } from './results.ts';
 import { ROSTER_FAULTS } from './roster.ts';
 import { ROUTINES } from './routines.ts';
 import { SETUP_FAULTS } from './setups.ts';
@@ -20,4 +21,5 @@ export const CASES: Readonly<Record<string, Case>> = {
 	...ROSTER_FAULTS,
 	...SETUP_FAULTS,
 	...ATTACHED_FAULTS,
+	...RESULT_FAULTS,
 };
