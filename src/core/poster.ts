@@ -286,8 +286,7 @@ const HANDLERS: { readonly [T in Event['type']]: (state: State, event: EventOf<T
 	},
 	measured: slots.onMeasured,
 	'slot-time': slots.onSlotTime,
-	'measure-passed': (state, { slot }) => slots.noteSlotSuccess(state, slot),
-	'measure-failed': slots.onMeasureFailed,
+	'slot-state': slots.onSlotState,
 	'own-prover': slots.onOwnProver,
 
 	'holders-found': leases.onHoldersFound,

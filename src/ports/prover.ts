@@ -1,5 +1,4 @@
 import type { PosterError } from '../domain/errors.ts';
-import type { PoStProofType } from '../domain/proof.ts';
 import type { Spool } from './vanilla.ts';
 import type { PostStatement } from './verifier.ts';
 
@@ -65,6 +64,9 @@ export interface CudaVersions {
 
 /** The worker's codes for a failure of the GPU or its driver. */
 export const DEVICE_FAULTS: ReadonlySet<unknown> = new Set(['no-gpu', 'gpu-fallback']);
+
+/** The code in the `meta` of a slot's `lockWait`. */
+export const GPU_LOCKED = 'gpu-locked';
 
 /** The device memory for a GPU slot's largest circuit. */
 export interface GpuNeed {
@@ -152,8 +154,6 @@ export interface ProverSlot {
 	 * undefined, if the worker cannot pause.
 	 */
 	pause?(): (() => void) | undefined;
-	/** Whether an engine waits for a sample with `isTrial`. */
-	hasTrial?(proofType: PoStProofType): boolean;
 	close(): Promise<void>;
 }
 

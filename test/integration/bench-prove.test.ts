@@ -50,6 +50,7 @@ test('fails immediately if the benchmark cannot run', async () => {
 	};
 	await refused(2, /no-home is not initialized/);
 	await refused(2, /no parameters of that size/, '--test-parameters', params, '--size', '32GiB');
+	await refused(2, /no GPU slot/, '--test-parameters', params, '--check');
 	await refused(1, /does not exist/, '--params', join(root, 'none'));
 	await ofConfig(3, /need [\d.]+ .B of memory/, 'memory_bytes = 1048576');
 	await ofConfig(1, /worker: .*none cannot be read/, `slots = [{ worker = ["${join(root, 'none')}"] }]`);

@@ -2,6 +2,7 @@
  * A proof can lose its shared worker when another job ends. The wait must not count as a hang, and the first attempt
  * must not affect progress or time estimates.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GpuDevice } from '../../src/adapters/native/gpu-device.ts';
@@ -16,10 +17,10 @@ import { ManifestStore } from '../../src/node/proving/chain/manifest-store.ts';
 import { ProofTimes } from '../../src/node/proving/prover/proof-times.ts';
 import { Proving } from '../../src/node/proving/prover/proving.ts';
 import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../src/ports/prover.ts';
-import { FakeVerifier } from '../support/fakes/fake-prover.ts';
 import { MemoryStore } from '../support/fakes/memory-store.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { memoryLog } from '../support/memory-log.ts';
+import { supervised } from '../support/supervised.ts';
 import { until } from '../support/until.ts';
 import { fakeManifest, workOf } from '../support/work-items.ts';
 
@@ -75,8 +76,10 @@ async function setUp() {
 	const events: Event[] = [];
 	const proving = new Proving(
 		{
-			slots: new GpuDevice([first, spare], new GpuWatch(FIRST, NO_PROBES, clock, 30_000)).slots,
-			verifier: new FakeVerifier(),
+			...(await supervised(new GpuDevice([first, spare], new GpuWatch(FIRST, NO_PROBES, clock, 30_000)).slots, {
+				clock,
+				proofTimes,
+			})),
 			manifestStore,
 			clock,
 			log: memoryLog(),

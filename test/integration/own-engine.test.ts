@@ -30,7 +30,8 @@ test('auto starts with the own engine, falls back with an alarm, and returns aft
 	for (const name of [`${STEM}.params`, `${STEM}.vk`]) await copyFile(join(shared, name), join(folder, name));
 	const keys = ['--params', folder, '--test-params'];
 	const decoded = join(folder, 'decoded');
-	const job = await makeSample([native], folder, WINDOW_2KIB, never);
+	const job = await makeSample([native], folder, WINDOW_2KIB, never, 2);
+	assert.equal(new Set(job.statement.sectors.map(({ commR }) => commR)).size, 2);
 	const verifier = new NativeVerifier(await nativeChild('verify', '--params', shared, '--test-params'));
 	t.after(() => verifier.close());
 	const child = await nativeChild('prove', ...keys, '--engine', 'auto', '--own-dir', decoded);
@@ -39,7 +40,7 @@ test('auto starts with the own engine, falls back with an alarm, and returns aft
 	await worker.gpus();
 	const [clock, failures] = [new ManualClock(), []];
 	const engines = await Engines.load({
-		...{ clock, log: silentLog, store: new MemoryStore(), verifier, setting: 'auto' },
+		...{ clock, log: silentLog, store: new MemoryStore(), setting: 'auto' },
 		proofTimes: { latest: () => undefined },
 		builtIn: new Map([[worker, worker]]),
 		enqueue: ({ failure }) => failures.push(failure),
@@ -49,6 +50,7 @@ test('auto starts with the own engine, falls back with an alarm, and returns aft
 		const reports = [];
 		const made = await slot.prove({ ...job, ...fields }, (report) => reports.push(report), never);
 		assert.deepEqual(await verifier.verifyPost(job.statement, made.proof), { ok: true });
+		made.onValid?.();
 		return { ...made, reports, phases: reports.filter(({ state }) => state === 'start').map(({ phase }) => phase) };
 	};
 	const first = await prove({ spareMs: 0 });

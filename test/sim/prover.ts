@@ -1,5 +1,14 @@
-/** A machine's prover processes, with their timing and failure modes. */
+/** A machine's prover processes, with their timing and failure modes. It applies the supervisor's own rules to them. */
 import type { EffectOf } from '../../src/core/api.ts';
+import {
+	blameOf,
+	type Evidence,
+	HUNG,
+	nextHealth,
+	type SlotHealth,
+	UNTESTED,
+} from '../../src/node/proving/prover/slot-health.ts';
+import { hungAfterMs, TIMEOUTS } from '../../src/node/proving/prover/timeouts.ts';
 import type { SimNode } from './node.ts';
 import type { Machine, SlotKind } from './plan.ts';
 import { makeProof } from './proofs.ts';
@@ -20,6 +29,7 @@ const CANCEL_MS = 50;
 interface Attempt {
 	readonly effect: EffectOf<'prove'>;
 	readonly startedAt: number;
+	reports: number;
 }
 
 export class SimProver {
@@ -27,6 +37,7 @@ export class SimProver {
 	readonly #random: Random;
 	readonly #medianMs: number;
 	readonly #running = new Map<string, Attempt>();
+	readonly #health = new Map<string, SlotHealth>();
 	#attempts = 0;
 	/** Active faults. */
 	straggling = 0;
@@ -73,9 +84,10 @@ export class SimProver {
 
 	begin(effect: EffectOf<'prove'>): void {
 		const { work, slot, skipped } = effect;
-		const attempt = { effect, startedAt: this.#node.world.heap.now };
+		const attempt = { effect, startedAt: this.#node.world.heap.now, reports: 0 };
 		const number = this.#attempts++;
 		this.#running.set(slot, attempt);
+		this.#watchForHang(attempt);
 		this.#node.world.watch.proofStarted(this.#node, work);
 		const { strayPermille = 0 } = this.#node.world.plan;
 		const strays = this.straggling > 0 || (strayPermille > 0 && this.#random.chance(strayPermille));
@@ -90,7 +102,9 @@ export class SimProver {
 			if (!this.#moves(attempt)) return;
 			this.#end(slot);
 			const proof = makeProof(work.id, skipped, `${this.#node.id}/${this.#node.life}/${number}`);
-			if (this.wrong > 0 && slot !== RESERVE) proof[0] = ((proof[0] ?? 0) + 1) & 0xff;
+			const isWrong = this.wrong > 0 && slot !== RESERVE;
+			this.#judge(slot, isWrong ? { type: 'broken' } : { type: 'verified', ms });
+			if (isWrong) proof[0] = ((proof[0] ?? 0) + 1) & 0xff;
 			else this.#node.world.watch.proofMade(this.#node, work);
 			if (kind !== undefined) this.#tellTime(slot, ms);
 			this.#node.give({ type: 'proved', work: work.id, slot, proof, proveMs: this.#node.clock.localMs(ms) });
@@ -100,8 +114,28 @@ export class SimProver {
 	#progress(ms: number, attempt: Attempt, phase: string, permille: number): void {
 		const { slot, work } = attempt.effect;
 		this.#node.later(ms, () => {
-			if (this.#moves(attempt)) this.#node.give({ type: 'prove-progress', work: work.id, slot, phase, permille });
+			if (!this.#moves(attempt)) return;
+			this.#watchForHang(attempt);
+			this.#node.give({ type: 'prove-progress', work: work.id, slot, phase, permille });
 		});
+	}
+
+	#watchForHang(attempt: Attempt): void {
+		const { slot, usualMs, attempts, spareMs } = attempt.effect;
+		const reports = ++attempt.reports;
+		// The core of an earlier release sends no time, and detects hangs itself.
+		if (usualMs == null) return;
+		this.#node.later(Math.max(hungAfterMs(usualMs, attempts), TIMEOUTS.hungLeastMs), () => {
+			const isSilent = this.#running.get(slot) === attempt && attempt.reports === reports;
+			if (isSilent && this.#node.world.heap.now - attempt.startedAt < spareMs) this.fail(HUNG, [slot]);
+		});
+	}
+
+	#judge(slot: string, evidence: Evidence): void {
+		const health = nextHealth(this.#health.get(slot) ?? UNTESTED, evidence);
+		this.#health.set(slot, health);
+		// The core of an earlier release does not know the event.
+		if (this.#node.state?.slots?.states) this.#node.give({ type: 'slot-state', slot, state: health.state });
 	}
 
 	/** True if the proof is running and not hung. */
@@ -110,9 +144,10 @@ export class SimProver {
 		return this.#running.get(slot) === attempt && (slot === RESERVE ? this.reserveHanging : this.hanging) === 0;
 	}
 
-	cancel({ work, slot }: EffectOf<'prove-cancel'>): void {
+	cancel({ work, slot, hung }: EffectOf<'prove-cancel'>): void {
 		if (this.#running.get(slot)?.effect.work.id !== work) return;
 		this.#end(slot);
+		if (hung) this.#node.later(CANCEL_MS, () => this.#judge(slot, { type: 'broken' }));
 		this.#node.answer(CANCEL_MS, { type: 'prove-failed', work, slot, code: 'prover-cancelled' });
 	}
 
@@ -121,12 +156,15 @@ export class SimProver {
 		for (const [slot, { effect }] of [...this.#running]) {
 			if (!slots.includes(slot)) continue;
 			this.#end(slot);
+			const blame = blameOf({ code, meta: {} });
+			if (blame !== undefined) this.#judge(slot, { type: blame });
 			this.#node.give({ type: 'prove-failed', work: effect.work.id, slot, code });
 		}
 	}
 
 	/** The machine is gone. */
 	stop(): void {
+		this.#health.clear();
 		for (const slot of [...this.#running.keys()]) this.#end(slot);
 	}
 

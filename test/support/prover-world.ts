@@ -1,4 +1,5 @@
 /** Runs one prover through deadlines second by second, with slow or absent holders and hung proofs. */
+
 import type { Objection } from '../../src/codec/mesh/record.ts';
 import { workItem } from '../../src/codec/mesh/work-id.ts';
 import type { Effect, Event } from '../../src/core/api.ts';
@@ -18,6 +19,7 @@ import {
 } from '../../src/domain/ids.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { Challenge, DuePartition, WorkItem } from '../../src/domain/work.ts';
+import { hungAfterMs } from '../../src/node/proving/prover/timeouts.ts';
 import { CoreBench, DUE_CHALLENGE, idleRecord, MINER } from './core.ts';
 
 /** Sectors per partition. */
@@ -64,6 +66,8 @@ export class ProverWorld {
 	readonly #proven = new Set<WorkId>();
 	#at: number;
 	#isFarHere = false;
+	/** The hung proof, and when its supervisor gives it up. */
+	#hung: { readonly work: WorkId; readonly slot: string; readonly endsAt: number } | undefined;
 
 	constructor(options: WorldOptions) {
 		this.#options = options;
@@ -205,6 +209,11 @@ export class ProverWorld {
 	}
 
 	#prove(): void {
+		if (this.#hung !== undefined && this.bench.now >= this.#hung.endsAt) {
+			const { work, slot } = this.#hung;
+			this.#hung = undefined;
+			this.give({ type: 'prove-failed', work, slot, code: 'prover-hung' });
+		}
 		const { proofMs } = this.#options;
 		for (const [work, { slot, beganAt }] of [...this.#proofs]) {
 			const permille = Math.floor(((this.bench.now - beganAt) * 1_000) / proofMs);
@@ -239,6 +248,12 @@ export class ProverWorld {
 			case 'prove':
 				if (this.begun++ !== this.#options.hangs)
 					this.#proofs.set(effect.work.id, { slot: effect.slot, beganAt: bench.now });
+				else if (hungAfterMs(effect.usualMs, effect.attempts) < effect.spareMs)
+					this.#hung = {
+						work: effect.work.id,
+						slot: effect.slot,
+						endsAt: bench.now + hungAfterMs(effect.usualMs, effect.attempts),
+					};
 				return [];
 			case 'prove-cancel': {
 				const { work, slot, hung } = effect;

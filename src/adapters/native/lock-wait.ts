@@ -1,6 +1,7 @@
 /** Finds the process for whose file lock a GPU worker waits (proc_locks(5)). */
 import { readFileSync } from 'node:fs';
 import { PosterError } from '../../domain/errors.ts';
+import { GPU_LOCKED } from '../../ports/prover.ts';
 
 /** Undefined if the worker does not wait, or without Linux's /proc. A waiter has the number of the lock's own line. */
 export function lockWaitOf(pid: number | undefined): PosterError | undefined {
@@ -14,6 +15,7 @@ export function lockWaitOf(pid: number | undefined): PosterError | undefined {
 		`waiting for the GPU lock in lock_dir, which ${program} (pid ${holder}) holds`,
 		{
 			advice: 'Let that program finish its proof, or restart it if it hangs. The node keeps trying.',
+			meta: { code: GPU_LOCKED },
 		},
 	);
 }

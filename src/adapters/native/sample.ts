@@ -1,4 +1,4 @@
-/** Creates a benchmark job: one synthetic sector, which the prover pads to a full partition. */
+/** Creates a benchmark job of synthetic sectors, which the prover pads to a full partition. */
 import { execFile } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { mkdir, rm } from 'node:fs/promises';
@@ -12,6 +12,9 @@ import type { ProofJob } from '../../ports/prover.ts';
 import { type FrameHeader, numberField, textField } from './frame.ts';
 
 const run = promisify(execFile);
+/** What each sector may add to the worker's time and output. */
+const SECTOR_MS = 100;
+const SECTOR_BYTES = 80;
 
 /** `command` is the worker without a mode. The caller removes the spool file. Rejects with `sample-failed`. */
 export async function makeSample(
@@ -19,29 +22,38 @@ export async function makeSample(
 	folder: string,
 	proofType: PoStProofType,
 	signal: AbortSignal,
+	count = 1,
 ): Promise<ProofJob> {
 	const path = join(folder, `${proofType}-${randomUUID()}.vanilla`);
 	const [file, ...args] = [...command, 'sample-vanilla', '--proof-type', String(proofType), '--out', path];
+	// A worker before release 0.10 does not know this argument.
+	if (count > 1) args.push('--sectors', String(count));
 	try {
 		await mkdir(folder, { recursive: true, mode: 0o700 });
-		const options = { signal, timeout: limits.nativeAnswerMs, maxBuffer: limits.nativeHeaderBytes };
+		const options = {
+			signal,
+			timeout: limits.nativeAnswerMs + count * SECTOR_MS,
+			maxBuffer: limits.nativeHeaderBytes + count * SECTOR_BYTES,
+		};
 		const { stdout } = await run(file, args, options);
 		const line = JSON.parse(stdout) as FrameHeader;
+		const first = numberField(line, 'sector');
+		const commRs = count > 1 ? (line['commRs'] as readonly string[]) : [textField(line, 'commR')];
 		return {
 			statement: {
 				proofType,
 				// No circuit constrains the miner.
 				miner: actorId(0),
 				randomness: hex32(textField(line, 'randomness')),
-				sectors: [{ number: sectorNumber(numberField(line, 'sector')), commR: hex32(textField(line, 'commR')) }],
+				sectors: commRs.map((commR, index) => ({ number: sectorNumber(first + index), commR: hex32(commR) })),
 			},
-			spool: { path, slotOf: () => 0 },
+			spool: { path, slotOf: (sector) => sector - first },
 		};
 	} catch (cause) {
 		await rm(path, { force: true }).catch(() => undefined);
 		throw new PosterError('sample-failed', `no sample of proof type ${proofType} could be made`, {
 			cause,
-			advice: `Check that ${file} is executable, that ${folder} is writable, and that its disk and the memory are not full.`,
+			advice: `Check that ${file} is executable and from this release, that ${folder} is writable, and that its disk and the memory are not full.`,
 		});
 	}
 }

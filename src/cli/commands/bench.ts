@@ -10,6 +10,8 @@ import type { PoStProofType } from '../../domain/proof.ts';
 import {
 	type BenchResult,
 	benchProve,
+	type CardCheck,
+	checkCards,
 	checkCores,
 	checkGpuLocks,
 	checkGpuMemory,
@@ -27,11 +29,18 @@ import { type Config, gpuCommand, loadConfig, parseConfig } from '../../node/ent
 import { defaultHome, homePaths, isHome, openHome, takeLock } from '../../node/entry/home.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { onEnd } from '../end-signals.ts';
-import { usageError } from '../exit.ts';
+import { EXIT, usageError } from '../exit.ts';
 import { nativeWorker } from '../native-worker.ts';
 import { type CommonOptions, printJson, printText } from '../output.ts';
 import { openLine } from '../progress-line.ts';
-import { type DeviceSelfTest, renderBench, renderBenchStep, renderSelfTest } from '../render/bench.ts';
+import {
+	cardCheckTitle,
+	type DeviceSelfTest,
+	renderBench,
+	renderBenchStep,
+	renderCardCheck,
+	renderSelfTest,
+} from '../render/bench.ts';
 import { openScratch } from '../scratch.ts';
 
 const STDERR = 2;
@@ -46,14 +55,20 @@ export interface BenchProveOptions extends CommonOptions {
 	readonly keep: boolean;
 	/** Run the built-in prover's self-test first. */
 	readonly selfTest?: boolean;
+	/** Only check the GPUs. */
+	readonly check?: boolean;
 }
 
 interface Measured {
+	/** Set with --check. */
+	readonly checks?: readonly CardCheck[];
 	readonly selfTests: readonly DeviceSelfTest[];
 	readonly results: readonly BenchResult[];
 }
 
 export async function benchProveCommand(options: BenchProveOptions): Promise<void> {
+	if (options.check && options.selfTest)
+		throw usageError('--check and --self-test exclude each other', 'Pass one of them.');
 	const clock = createClock();
 	const log = createLog({ level: 'error', base: {}, destination: STDERR });
 	const home = (await isHome(options.home)) ? await openHome(options.home) : undefined;
@@ -74,7 +89,8 @@ export async function benchProveCommand(options: BenchProveOptions): Promise<voi
 	);
 	const config = await configOf(options, home !== undefined);
 	const parts = { clock, log, signal: stop.signal, decoded: home?.paths.decoded };
-	const { selfTests, results } = await measure(config, options, parts);
+	const { checks, selfTests, results } = await measure(config, options, parts);
+	if (checks !== undefined) return reportChecks(checks, options);
 	if (keeps) await saveBench(home, results, log);
 	if (options.json) printJson({ kept: keeps, selfTests, results: results.map(withoutSamples) });
 	else {
@@ -82,6 +98,22 @@ export async function benchProveCommand(options: BenchProveOptions): Promise<voi
 		printText([...tables, kept(keeps, options.home)].join('\n\n'));
 	}
 	await log.flush();
+}
+
+function reportChecks(checks: readonly CardCheck[], { json }: BenchProveOptions): void {
+	if (checks.length === 0)
+		throw usageError(
+			'no GPU slot proves these sector sizes',
+			'Add one to [prover] slots, or leave out --check to measure the CPU.',
+		);
+	if (json) printJson({ kept: false, checks });
+	else printText(checks.map(renderCardCheck).join('\n'));
+	if (checks.every(({ error }) => error === null)) return;
+	if (!json)
+		printText(
+			'Run `poster-node doctor` and `poster-node params verify`. If one set of kernels passed, the node can prove with it.',
+		);
+	process.exitCode = EXIT.failed;
 }
 
 /** The JSON output has percentiles instead of raw samples. */
@@ -100,7 +132,7 @@ interface MeasureParts {
 
 async function measure(
 	config: Config,
-	{ size, repeat, selfTest: wantsTest = false }: BenchProveOptions,
+	{ size, repeat, check, selfTest: wantsTest = false }: BenchProveOptions,
 	{ clock, log, signal, decoded }: MeasureParts,
 ): Promise<Measured> {
 	const machine = await thisMachine();
@@ -123,6 +155,15 @@ async function measure(
 	checkGpuMemory(workers.slots, wanted);
 	const memory = checkResources(wanted, machine);
 	workers.setMemoryMode(memory);
+	if (check) {
+		const checks = await checkCards(clock, {
+			...wanted,
+			workers,
+			signal,
+			onStart: (one) => line.show(cardCheckTitle(one), `${cardCheckTitle(one)}: proving`, 0),
+		});
+		return { checks, selfTests: [], results: [] };
+	}
 	const selfTests: DeviceSelfTest[] = [];
 	const winning = config.winning && (await readWinningTypes(config, workers.verifier, log)).provable;
 	const plan = planSelfTests({
@@ -212,7 +253,7 @@ function nodeRuns(pid: number): PosterError {
 		`the node of this home is running (process ${pid}), and would distort the timings`,
 		{
 			advice:
-				'A running node needs no self-test or benchmark: it tries and times its engines itself, and `poster-node nodes` shows the result. To measure anyway, stop the node, or pass --no-keep if the memory and the GPU are enough for both.',
+				'A running node needs no self-test or benchmark: it tests and times its slots itself, and `poster-node nodes` shows the result. To measure anyway, stop the node, or pass --no-keep if the memory and the GPU are enough for both.',
 			meta: { pid },
 		},
 	);

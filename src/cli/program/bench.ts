@@ -14,6 +14,7 @@ export function addBenchCommands(root: Command): void {
 		.option('--test-parameters <dir>', 'directory with test parameters', pathText)
 		.option('--size <size>', 'sector size (repeatable; default: every size with installed parameters)', sectorSizes)
 		.option('--repeat <count>', 'proofs per size and slot, after one warm-up proof', count(1, 64), 3)
+		.option('--check', 'only check each GPU, with one verified proof per set of kernels')
 		.option('--self-test', 'first compare a proof of the built-in prover with that of rust-fil-proofs')
 		.option('--no-keep', 'do not save the timings')
 		.action(async (options) => (await import('../commands/bench.ts')).benchProveCommand(options));

@@ -2,7 +2,15 @@
 
 import type { SelfTestResult } from '../../adapters/native/self-test.ts';
 import { circuitName } from '../../domain/parameters.ts';
-import type { BenchResult, BenchStep, EngineResult, InFlight, Spread, StockResult } from '../../node/entry/bench.ts';
+import type {
+	BenchResult,
+	BenchStep,
+	CardCheck,
+	EngineResult,
+	InFlight,
+	Spread,
+	StockResult,
+} from '../../node/entry/bench.ts';
 import { countOf, duration } from '../../text/format.ts';
 import { type Column, renderTable } from './table.ts';
 
@@ -29,6 +37,15 @@ export interface DeviceSelfTest extends SelfTestResult {
 export function renderSelfTest({ on, proofType, stockMs, ownMs, sppark }: DeviceSelfTest): string {
 	const times = `${duration(ownMs)} (rust-fil-proofs: ${duration(stockMs)})`;
 	return `${circuitName(proofType)} on ${on}: the built-in prover passed the self-test. Its first proof took ${times}.${spparkVerdict(sppark)}`;
+}
+
+export function cardCheckTitle({ slot, proof, kernels }: Omit<CardCheck, 'ms' | 'error'>): string {
+	return `${proof} in ${slot}${kernels === null ? '' : ` with ${kernels}'s kernels`}`;
+}
+
+export function renderCardCheck(check: CardCheck): string {
+	const result = check.error === null ? `a valid proof in ${duration(check.ms)}` : `FAILED: ${check.error}`;
+	return `${cardCheckTitle(check)}: ${result}`;
 }
 
 function spparkVerdict(sppark: SelfTestResult['sppark']): string {

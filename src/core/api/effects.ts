@@ -58,6 +58,10 @@ export type Effect =
 			readonly spareMs: number;
 			/** How long the proof may take before it, or one that waits behind it, is too late. */
 			readonly leftMs: number;
+			/** How long each proof of this node may take, if all the waiting partitions are to land. */
+			readonly fitMs: number;
+			/** How long a proof in this slot should take at most. Null if nothing has been timed. */
+			readonly usualMs: number | null;
 	  }
 	/** `hung` means that the proof has stalled and its process may never respond. */
 	| { readonly type: 'prove-cancel'; readonly work: WorkId; readonly slot: string; readonly hung?: true }

@@ -69,10 +69,8 @@ export type Event =
 	  }
 	/** The slot's proof times. Sent at startup and after each valid proof. */
 	| { readonly type: 'slot-time'; readonly slot: string; readonly estimate: ProofEstimate }
-	/** The slot made a sample proof that verifies. */
-	| { readonly type: 'measure-passed'; readonly slot: string }
-	/** The slot's startup proof failed or was invalid. */
-	| { readonly type: 'measure-failed'; readonly slot: string; readonly reason: string; readonly advice?: string }
+	/** The slot's supervisor has judged a proof. The state also applies to its spare slot. */
+	| { readonly type: 'slot-state'; readonly slot: string; readonly state: SlotState }
 
 	/** A new head of the full node. It may skip null rounds, or be lower after a reorg. */
 	| {
@@ -149,8 +147,6 @@ export type Event =
 			readonly slot: string;
 			readonly phase: string;
 			readonly permille: number;
-			/** The slot may have changed engines, so earlier timings do not apply. */
-			readonly engineChanged?: true;
 	  }
 	/**
 	 * Answer to `prove`. A partition that was released and claimed again can briefly run in two slots, and each answers.
@@ -296,3 +292,6 @@ export interface SectorFault {
 }
 
 export type EventOf<T extends Event['type']> = Extract<Event, { readonly type: T }>;
+
+/** See docs/development/slots.md. */
+export type SlotState = 'untested' | 'healthy' | 'retrying' | 'failing' | 'slow' | 'recovering';

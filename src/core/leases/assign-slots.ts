@@ -15,9 +15,10 @@ import {
 	spareMs,
 	speedRank,
 	timelySlots,
+	watchdogEstimate,
 } from '../slots/index.ts';
 import { hasPriority, jobsByUrgency } from './capacity.ts';
-import { isLatestStart, type Load, neededMs, needsEverySlot } from './load.ts';
+import { isLatestStart, type Load, neededMs, needsEverySlot, ownRounds } from './load.ts';
 import { preempt } from './preemption.ts';
 import { keepsCrashing } from './quarantine.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
@@ -48,8 +49,9 @@ export function assignSlots(state: LeasesContext, load: Load): void {
 				job.reserve === null ? undefined : slotEstimate(state, partition.item.proofType, slot),
 			),
 			leftMs: allowedMs(state, partition, load),
+			fitMs: fitMs(state, partition, load),
+			usualMs: watchdogEstimate(state, partition, slot)?.p95Ms ?? null,
 		});
-		job.engineChanged = false;
 		logDecision(state, 'prove', slot, { work: job.work, facts: { skipped: job.skipped.size } });
 	}
 }
@@ -59,9 +61,21 @@ export function assignSlots(state: LeasesContext, load: Load): void {
  * need not leave time for the others, because a slower engine may be its only chance.
  */
 function allowedMs(state: LeasesContext, partition: Partition, load: Load): number {
-	const leftMs = timeLeftMs(state, partition) + (limits.marginEpochs - limits.lastEpochs) * shortEpochMs(state.clock);
+	const leftMs = untilLastChanceMs(state, partition);
 	const othersMs = neededMs(state, partition, load) - proofEstimate(state, partition.item.proofType).p99Ms;
 	return keepsCrashing(state, partition) ? leftMs : leftMs - Math.max(0, othersMs);
+}
+
+/** The time until a proof can no longer land, which includes most of the safety margin. */
+function untilLastChanceMs(state: LeasesContext, partition: Partition): number {
+	return timeLeftMs(state, partition) + (limits.marginEpochs - limits.lastEpochs) * shortEpochMs(state.clock);
+}
+
+/** How long each of this node's proofs may take. A reserve slot answers only for the partition that it has taken. */
+function fitMs(state: LeasesContext, partition: Partition, load: Load): number {
+	const leftMs = untilLastChanceMs(state, partition);
+	const isReserve = state.jobs.get(partition.item.id)?.reserve !== null;
+	return isReserve ? leftMs : Math.floor(leftMs / ownRounds(state, partition, load, leftMs));
 }
 
 /** True if the free slots must be kept for more urgent jobs that are still gathering and cannot wait for this proof. */
@@ -105,7 +119,7 @@ export function pickSlot(state: LeasesContext, partition: Partition, load: Load)
 }
 
 /** Local hangs plus long attempts by peers. Each one doubles the time before a proof counts as hung. */
-export function attemptsBefore(state: Uses<'claims'>, partition: Partition): number {
+function attemptsBefore(state: Uses<'claims'>, partition: Partition): number {
 	const { hangs, slowProvers } = claimOf(state, partition);
 	return hangs + slowProvers.length;
 }

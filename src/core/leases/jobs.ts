@@ -8,7 +8,7 @@ import type { EventOf } from '../api.ts';
 import type { Partition } from '../deadlines/index.ts';
 import { wasPaused } from '../membership/index.ts';
 import { emit, logDecision, longEpochMs, markRecordChanged, SortedMap } from '../runtime/index.ts';
-import { eligibleSlots, noteFailedAttempt, noteSlotFailure, raiseSlotEstimate } from '../slots/index.ts';
+import { eligibleSlots, raiseSlotEstimate } from '../slots/index.ts';
 import { claimOf, type Job, type LeasesContext, type Uses } from './state.ts';
 
 /** Failure codes of a proof attempt. See also ports/prover.ts. */
@@ -16,7 +16,7 @@ export const CRASHED = 'prover-crashed';
 const REFUSED = 'prover-failed';
 export const HUNG = 'prover-hung';
 export const INVALID_PROOF = 'own-proof-does-not-verify';
-/** Failures that suggest a broken device. Crashes are counted separately (quarantine.ts). */
+/** After these failures the partition prefers another slot. Crashes are counted separately (quarantine.ts). */
 const SLOT_FAULTS: readonly string[] = [REFUSED, HUNG, INVALID_PROOF];
 /** After these releases the gathered vanilla proofs are still good, and a later job resumes from them. */
 const SPOOL_KEPT: readonly ReleaseReason[] = ['incomplete', 'withdrawn', 'shutdown'];
@@ -103,10 +103,8 @@ export function releaseJob(
 		const maxMs = Math.max(limits.failedMs, longEpochMs(state.clock));
 		claim.retryAt = state.now + Math.min(limits.failedMs * 2 ** doublings, maxMs);
 		if (why === HUNG) claim.hangs++;
-		if (slot !== null) noteFailedAttempt(state, slot);
 		if (slot !== null && SLOT_FAULTS.includes(why)) {
 			claim.failedIn = [...claim.failedIn, slot].slice(-limits.crashesKept);
-			noteSlotFailure(state, slot, why, why === HUNG, device);
 		}
 	}
 }

@@ -83,7 +83,7 @@ function ownProviders(state: LeasesContext, outlook: Outlook): readonly Provider
 	const stalled = names.filter((slot) => isStalled(state, slot)).map((slot) => mainSlotOf(state, slot));
 	const isCounted = (slot: string): boolean =>
 		outlook === 'hopeful'
-			? !(hasFailedLast(state, slot) && isFailing(state, slot))
+			? !isFailing(state, slot)
 			: !hasFailedLast(state, slot) && !stalled.includes(mainSlotOf(state, slot));
 	return names
 		.filter(isCounted)

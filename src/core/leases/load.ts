@@ -219,6 +219,26 @@ export function neededMs(state: LeasesContext, partition: Partition, load: Load)
 	return ms;
 }
 
+/**
+ * How many proofs in a row each local slot must make within `leftMs`, for all partitions that close no later than this
+ * one. The peers take as many as they can finish in that time. At least one.
+ */
+export function ownRounds(state: LeasesContext, partition: Partition, load: Load, leftMs: number): number {
+	const tally = tallyOf(state, load);
+	const { close, proofType } = partition.item;
+	const peerRounds = Math.max(0, Math.floor(leftMs / proofEstimate(state, proofType).p95Ms));
+	const rounds = poolsOf(tally, demandOf(state, tally, partition)).map(({ suppliers, demands }) => {
+		const due = demands.flatMap(({ byClose }) => [...byClose].filter(([by]) => by <= close));
+		// The proof that has just left the slot is still being verified, and needs no further round.
+		const waiting = due
+			.flatMap(([, { partitions }]) => partitions)
+			.filter(({ item }) => state.jobs.get(item.id)?.phase !== 'verify');
+		const peerSlots = countSlots(suppliers.filter(({ own }) => own === null));
+		return Math.ceil((waiting.length - peerSlots * peerRounds) / Math.max(1, countSlots(suppliers) - peerSlots));
+	});
+	return Math.max(1, ...rounds);
+}
+
 /** Assumes that peers' slots are as fast as this node's, so that no single peer's report decides. */
 export function provingMs(
 	state: Uses<'peers' | 'slots' | 'durations'>,

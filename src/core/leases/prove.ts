@@ -8,37 +8,25 @@ import { publish } from '../membership/index.ts';
 import { acceptResult, type BestResult, hasUnbackedSkip } from '../proofs/index.ts';
 import { clearAlarm, emit, isReached, markRecordChanged, type Runtime } from '../runtime/index.ts';
 import { refusalsToAttach } from '../sectors/index.ts';
-import {
-	eligibleSlots,
-	freeSlot,
-	isTimed,
-	learnDuration,
-	noteSlotSuccess,
-	pastNoReturn,
-	resetDurations,
-	watchdogEstimate,
-} from '../slots/index.ts';
-import { attemptsBefore } from './assign-slots.ts';
+import { eligibleSlots, freeSlot, isTimed, learnDuration, pastNoReturn, resetDurations } from '../slots/index.ts';
 import { allLeasesStalled } from './copies.ts';
 import { liveLeases } from './expiry.ts';
-import { CRASHED, HUNG, INVALID_PROOF, noteUnfinishedProof, releaseJob, stopJob } from './jobs.ts';
+import { CRASHED, INVALID_PROOF, noteUnfinishedProof, releaseJob, stopJob } from './jobs.ts';
 import type { Load } from './load.ts';
 import { noteCrash } from './quarantine.ts';
 import { claimOf, forgetShortfall, type Job, type LeasesContext, type Uses } from './state.ts';
 
 const PERMILLE = 1_000;
-const HUNG_TIMES = 2;
 /** A proof can still be restarted this many tenths of T95 after the point of no return. */
 const IN_TIME_TENTHS = 4;
 
 export function onProveProgress(state: Uses<'jobs'>, event: EventOf<'prove-progress'>): void {
-	const { work, slot, permille, engineChanged = false } = event;
+	const { work, slot, permille } = event;
 	const job = state.jobs.get(work);
 	if (job?.phase !== 'prove' || job.slot !== slot) return;
 	// Proving time counts from the prover's first progress report.
 	job.proveAt ??= state.now;
 	job.progressAt = state.now;
-	job.engineChanged ||= engineChanged;
 	const bounded = Math.max(0, Math.min(PERMILLE, Math.floor(permille)));
 	if (bounded > job.permille) {
 		job.permille = bounded;
@@ -96,7 +84,6 @@ export function onOwnProofVerified(
 		return;
 	}
 	learnProofTime(state, partition, job);
-	if (job.slot !== null) noteSlotSuccess(state, job.slot);
 	// End the lease and publish the result in the same step, so that peers do not see an unclaimed partition.
 	// A better proof needs the same vanilla proofs again.
 	stopJob(state, job.work, job.skipped.size > 0);
@@ -147,30 +134,14 @@ export function onProveFailed(state: LeasesContext, event: EventOf<'prove-failed
 	if (job?.phase === 'prove' && job.slot === slot) releaseJob(state, work, 'failed', code, device);
 }
 
-/**
- * Cancels proofs that report no progress for twice their slot's T95. The limit doubles with each earlier hang, so
- * that a slow machine or partition eventually succeeds. A proof is left running if no estimate exists, if the slot has
- * changed provers, or past the point of no return, when a restart would be too late and backups are running.
- */
-export function releaseHung(state: LeasesContext, load: Load): void {
+/** Releases the proofs that an untimed slot may not finish, so that an idle timed slot can take them. */
+export function moveToTimedSlots(state: LeasesContext, load: Load): void {
 	for (const [id, job] of state.jobs) {
 		const partition = state.partitions.get(id);
 		if (job.phase !== 'prove' || partition === undefined) continue;
 		if (job.reserve === null && shouldMoveToTimedSlot(state, partition, job, load)) {
 			noteUnfinishedProof(state, partition, job);
 			releaseJob(state, id, 'withdrawn', 'idle-slot-first');
-			continue;
-		}
-		const own = watchdogEstimate(state, partition, job.slot);
-		if (
-			own === undefined ||
-			job.engineChanged ||
-			pastNoReturn(state, partition, 0, job.reserve === null ? undefined : own)
-		)
-			continue;
-		const timeout = HUNG_TIMES * own.p95Ms * 2 ** Math.min(attemptsBefore(state, partition), limits.failedDoublings);
-		if (isReached(state, job.progressAt + Math.max(timeout, limits.hedgeLeastMs) + 1)) {
-			releaseJob(state, id, 'failed', HUNG);
 		}
 	}
 }

@@ -6,7 +6,7 @@ import { planGathers } from './gather.ts';
 import { hedgePartitions } from './hedge.ts';
 import { currentLoad } from './load.ts';
 import { noteImprovements } from './missing-sectors.ts';
-import { releaseHung } from './prove.ts';
+import { moveToTimedSlots } from './prove.ts';
 import { publishReports } from './request-reports.ts';
 import { followSources } from './requests.ts';
 import { scheduleReserves } from './reserve.ts';
@@ -17,7 +17,7 @@ export function scheduleJobs(state: LeasesContext, partitions: readonly Partitio
 	const load = currentLoad(state, partitions);
 	followSources(state);
 	yieldLeases(state);
-	releaseHung(state, load);
+	moveToTimedSlots(state, load);
 	const { claimed, hadUnclaimed } = claimPartitions(state, partitions, load);
 	const hedged = !hadUnclaimed && hedgePartitions(state, partitions, load);
 	const reserved = scheduleReserves(state, load);

@@ -91,7 +91,7 @@ export interface Job {
 	slot: string | null;
 	proveAt: number | null;
 	progressAt: number;
-	/** The slot may have fallen back to the stock prover, so earlier timings do not apply. */
+	/** The slot has fallen back to the stock prover, so earlier timings do not apply. */
 	engineChanged: boolean;
 	/** The proof's duration is a valid sample. */
 	timed: boolean;

@@ -27,12 +27,9 @@ export {
 	hasFailedLast,
 	isFailing,
 	mainSlotOf,
-	noteFailedAttempt,
-	noteSlotFailure,
-	noteSlotSuccess,
 	occupySlot,
-	onMeasureFailed,
 	onOwnProver,
+	onSlotState,
 	onSlots,
 	ownCapacity,
 } from './status.ts';

@@ -2,7 +2,7 @@ import type { ProofEstimate } from '../../codec/mesh/record.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
-import type { CoreConfig, SlotOut } from '../api.ts';
+import type { CoreConfig, SlotOut, SlotState } from '../api.ts';
 import type { DeadlinesState } from '../deadlines/index.ts';
 import type { ExtensionsState } from '../extensions/index.ts';
 import type { MembershipState } from '../membership/index.ts';
@@ -27,11 +27,9 @@ export interface Slots {
 	/** No slot returns to service. Running proofs continue. */
 	draining: boolean;
 	readonly busy: SortedMap<string, WorkId>;
-	/** Consecutive failed or invalid proofs in each slot. */
-	readonly failures: SortedMap<string, number>;
-	/** The devices whose latest proof failed or crashed, each named by its main slot. */
-	readonly failedLast: SortedMap<string, true>;
-	/** A first measurement has failed, so some proof type may never be timed. */
+	/** What the supervisors have reported, by main slot. The core reads these states and never changes them. */
+	readonly states: SortedMap<string, SlotState>;
+	/** A slot has been failing, so some proof type may never be timed. */
 	measureFailed: boolean;
 	/** Proof times by `slot/proof type`. */
 	readonly times: SortedMap<string, ProofEstimate>;
@@ -71,8 +69,7 @@ export function createSlotsState(config: CoreConfig): SlotsState {
 			out: [],
 			draining: false,
 			busy: new SortedMap(),
-			failures: new SortedMap(),
-			failedLast: new SortedMap(),
+			states: new SortedMap(),
 			measureFailed: false,
 			times: new SortedMap(),
 		},

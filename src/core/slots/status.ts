@@ -7,9 +7,6 @@ import type { EventOf } from '../api.ts';
 import { clearAlarm, del, keys, markRecordChanged, type Runtime, raiseAlarm } from '../runtime/index.ts';
 import { isReserve, splitReserves, type Uses } from './state.ts';
 
-/** One failure may be caused by the partition. Two in a row point to the slot. */
-const FAILURES_TO_ALARM = 2;
-
 const FALLBACK_ADVICE =
 	'The slot proves this sector size with another engine, which `poster-node nodes` shows. The node tries the failed engine again when it is idle. After a hang, check the disk or share of the parameters. If the alarm stays, test the memory of the machine. On a GPU, check the driver. On a CPU, set arithmetic = "blst" in [proofs] and restart the node.';
 
@@ -48,7 +45,7 @@ export function freeSlot(state: Uses<'slots'>, work: WorkId, slot: string): void
 }
 
 export function isFailing(state: Uses<'slots'>, slot: string): boolean {
-	return (state.slots.failures.get(slot) ?? 0) >= FAILURES_TO_ALARM;
+	return state.slots.states.get(mainSlotOf(state, slot)) === 'failing';
 }
 
 /** The slot itself, or the main slot of a spare one. */
@@ -57,43 +54,14 @@ export function mainSlotOf({ config }: Runtime, name: string): string {
 }
 
 export function hasFailedLast(state: Uses<'slots'>, slot: string): boolean {
-	return state.slots.failedLast.has(mainSlotOf(state, slot));
+	return isFailing(state, slot) || state.slots.states.get(mainSlotOf(state, slot)) === 'retrying';
 }
 
-/** Any attempt that ended in the slot without a valid proof, even if the partition may be the cause. */
-export function noteFailedAttempt(state: Uses<'slots'>, slot: string): void {
-	state.slots.failedLast.set(mainSlotOf(state, slot), true);
-}
-
-/** No partition makes a prover hang, and a second hang could take until the close to show. */
-export function noteSlotFailure(
-	state: Uses<'slots'>,
-	slot: string,
-	why: string,
-	isHung: boolean,
-	device?: EventOf<'prove-failed'>['device'],
-): void {
-	const failures = (state.slots.failures.get(slot) ?? 0) + 1;
-	state.slots.failures.set(slot, failures);
-	if (failures < FAILURES_TO_ALARM && !isHung) return;
-	raiseAlarm(state, 'slot-fails', slot, { failures, code: why, ...device, ...(isHung && { severity: 'critical' }) });
-}
-
-/** A main slot and its spare one share a worker, so a valid proof clears both. */
-export function noteSlotSuccess(state: Uses<'slots'>, slot: string): void {
-	const main = mainSlotOf(state, slot);
-	state.slots.failedLast.delete(main);
-	for (const name of state.slots.failures.keys().filter((failed) => mainSlotOf(state, failed) === main)) {
-		state.slots.failures.delete(name);
-		clearAlarm(state, 'slot-fails', name);
-	}
-}
-
-export function onMeasureFailed(state: Uses<'slots'>, { slot, reason, advice }: EventOf<'measure-failed'>): void {
-	state.slots.failures.set(slot, FAILURES_TO_ALARM);
+export function onSlotState(state: Uses<'slots'>, event: EventOf<'slot-state'>): void {
+	state.slots.states.set(event.slot, event.state);
+	if (event.state !== 'failing' || state.slots.measureFailed) return;
 	state.slots.measureFailed = true;
 	markRecordChanged(state);
-	raiseAlarm(state, 'slot-fails', slot, { reason, ...(advice !== undefined && { advice }) });
 }
 
 /**

@@ -14,14 +14,11 @@ import { Gatherer } from '../proving/gather/gatherer.ts';
 import { HolderQuestions } from '../proving/gather/holder-questions.ts';
 import { SpoolFolder } from '../proving/gather/spool-folder.ts';
 import type { LocalVanilla } from '../proving/gather/work-gather.ts';
-import { startEngineTrials } from '../proving/prover/engine-trials.ts';
 import { type EngineRow, Engines } from '../proving/prover/engines.ts';
-import { JudgedSlot, type JudgedSlotPorts } from '../proving/prover/judged-slot.ts';
-import { SlotBenchmark } from '../proving/prover/measure.ts';
-import type { PausedMs } from '../proving/prover/proof-stopwatch.ts';
 import { Proving } from '../proving/prover/proving.ts';
+import { SampleScheduler } from '../proving/prover/sample-scheduler.ts';
 import { takesSamples } from '../proving/prover/slot-filters.ts';
-import { SlotResults } from '../proving/prover/slot-results.ts';
+import { Supervisors } from '../proving/prover/supervisors.ts';
 import type { RequestService } from '../proving/requests/request-service.ts';
 import { RequestSlots } from '../proving/requests/request-slots.ts';
 import { openRequests } from '../proving/requests/start.ts';
@@ -30,7 +27,6 @@ import { serveVanilla } from '../proving/storage/vanilla-server.ts';
 import { ObservedSlot } from '../proving/winning/observed-slot.ts';
 import { openWinning } from '../proving/winning/start.ts';
 import { WindowPause } from '../proving/winning/window-pause.ts';
-import { reserveSlotNames } from '../proving/workers/builtin-provers.ts';
 import type { ChainParts } from './build-chain.ts';
 import { type EffectParts, Effects } from './effects.ts';
 import type { Node } from './open-base.ts';
@@ -42,10 +38,8 @@ export interface ProvingPath {
 	/** Registers the protocol handlers and starts background work. The loop must be running. */
 	readonly start: () => RequestService;
 	readonly engines: () => readonly EngineRow[];
-	/** Starts the trials of engines, and returns what the checks of this path use. */
-	readonly startIdleWork: (
-		health: HealthMonitor,
-	) => Pick<MeshParts, 'gatherer' | 'measuring' | 'winningSlot' | 'slots'>;
+	/** Lets samples use the idle time between deadlines, and returns what the checks of this path use. */
+	readonly startIdleWork: (health: HealthMonitor) => Pick<MeshParts, 'gatherer' | 'winningSlot' | 'slots'>;
 }
 
 /** Rejects `spool-io`. */
@@ -53,15 +47,19 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 	const { clock, log, streams, core, times, stack, workers, manifestStore, inbound, keeper, enqueue, fatal } = node;
 	const { identity } = node.home;
 	const storage = workers.source && startStorage(node, workers.source, manifestStore);
-	const results = await SlotResults.load(node);
-	const judge = { clock, core, tasks: node.tasks, verifier: workers.verifier, results };
-	const requestSlots = new RequestSlots(core, node.values, results);
-	const needsTest = requestSlots.needsTest.bind(requestSlots);
+	const engines = await Engines.load({ ...node, ...workers, setting: node.config.proofs.engine });
+	const pause: WindowPause = new WindowPause(clock, workers.slots, (slots) => proving.onPaused(slots));
+	const supervisors = await Supervisors.load({ ...node, engines, pausedMs: (slot) => pause.pausedMs(slot) });
+	const requestSlots = new RequestSlots(core, node.values, supervisors);
+	const wantsOffers = (): boolean => requestSlots.areOffersWanted();
+	const samples = new SampleScheduler({ ...node, supervisors, wantsOffers });
+	stack.defer(() => samples.stop());
+	const needsTest = (slot: string, type: PoStProofType): boolean =>
+		supervisors.of(slot).needsTest(type, true) && wantsOffers();
 	const requests = await openRequests(node, requestSlots, storage?.vanilla);
 	const { gatherer, questions } = await buildGathering(node, requests.vanilla);
-	const engines = await Engines.load({ ...node, ...workers, setting: node.config.proofs.engine });
-	const { proving, pause, measuring, startSlots } = buildSlots(node, engines, judge, gatherer);
-	const winningSlot = workers.winning && new ObservedSlot(new JudgedSlot(engines.manage(workers.winning), judge));
+	const proving = buildProver(node, supervisors, samples, gatherer);
+	const winningSlot = supervisors.winning && new ObservedSlot(supervisors.winning);
 	const winning = await openWinning(
 		{ ...node, needsTest, workers: { ...workers, winning: winningSlot } },
 		storage,
@@ -111,12 +109,14 @@ export async function buildProving(node: Node, chain: ChainParts | undefined): P
 		const service = requests.start(winning);
 		winning?.serve(fatal);
 		// Start last, because slot events cause effects that may need any component.
-		startSlots();
+		supervisors.watchService();
+		node.proofTimes.watch((slot, estimate) => enqueue({ type: 'slot-time', slot, estimate }));
+		samples.start();
 		return service;
 	};
 	const startIdleWork: ProvingPath['startIdleWork'] = (health) => {
-		const slots = startEngineTrials({ ...node, health, measuring, needsTest });
-		return { gatherer, measuring, winningSlot, slots };
+		samples.followDeadlines(() => health.summaries());
+		return { gatherer, winningSlot, slots: samples.targets };
 	};
 	return { effects, storage, start, engines: () => engineRows(node, engines), startIdleWork };
 }
@@ -148,43 +148,19 @@ async function buildGathering(node: Node, local: LocalVanilla): Promise<Pick<Eff
 	return { gatherer, questions };
 }
 
-/** Builds the prover role: slots, their benchmarks, and the pause for WinningPoSt. */
-function buildSlots(
+function buildProver(
 	node: Node,
-	engines: Engines,
-	judge: JudgedSlotPorts,
+	supervisors: Supervisors,
+	samples: SampleScheduler,
 	gatherer: Gatherer | undefined,
-): { proving: Proving; pause: WindowPause; measuring: SlotBenchmark; startSlots: () => void } {
-	const { clock, log, metrics, core, hub, times, enqueue, manifestStore, workers, proofTimes } = node;
-	const pause: WindowPause = new WindowPause(clock, workers.slots, (slots) => proving.onPaused(slots));
-	const pausedMs: PausedMs = (slot) => pause.pausedMs(slot);
-	const judged = workers.slots.map((slot) => new JudgedSlot(engines.manage(slot), { ...judge, pausedMs }));
-	const measuring = new SlotBenchmark(
-		{ ...workers, slots: judged, clock, log, metrics },
-		{
-			proofTypes: node.proofTypes,
-			known: core.timedProofTypes(),
-			// The rehearsal times the reserve slots, whose times must not become the node's.
-			takes: (slot, proofType) =>
-				!reserveSlotNames(node.config).includes(slot) && takesSamples(node.slotFilters, slot, proofType),
-			learn: (slot, proofType, done) => proofTimes.learn(slot, proofType, done),
-			pausedMs,
-			enqueue,
-		},
-	);
-	node.stack.defer(() => measuring.stop());
+): Proving {
+	const { clock, log, hub, times, enqueue, manifestStore, workers, proofTimes } = node;
 	const spool = async (work: WorkItem, signal: AbortSignal): Promise<Spool> => {
 		if (gatherer === undefined) throw new PosterError('spool-missing', 'this node has no prover role');
 		return gatherer.spool(work, signal);
 	};
-	const proving = new Proving(
-		{ slots: measuring.slots, verifier: workers.verifier, manifestStore, clock, log },
-		{ spool, times, proofTimes, enqueue, pausedMs, progressed: hub, judged: measuring.judged.bind(measuring) },
+	return new Proving(
+		{ slots: workers.slots, supervisors, samples, verifier: workers.verifier, manifestStore, clock, log },
+		{ spool, times, proofTimes, enqueue, progressed: hub },
 	);
-	const startSlots = (): void => {
-		proving.watchSlots();
-		proofTimes.watch((slot, estimate) => enqueue({ type: 'slot-time', slot, estimate }));
-		measuring.start(node.fatal);
-	};
-	return { proving, pause, measuring, startSlots };
 }

@@ -10,6 +10,7 @@ export {
 	type StockResult,
 	saveBench,
 } from '../proving/prover/bench-prove.ts';
+export { type CardCheck, checkCards } from '../proving/prover/card-check.ts';
 export { ENGINE_PREFIX } from '../proving/prover/engines.ts';
 export { ProofTimes, type Spread } from '../proving/prover/proof-times.ts';
 export { planSelfTests } from '../proving/prover/self-tests.ts';

@@ -15,6 +15,7 @@ const DIRECT: Readonly<Record<string, string>> = {
 	'node/proving/params/params.ts': 'downloads, before the node starts',
 	'node/proving/params/required.ts': 'before the node starts',
 	'node/proving/prover/bench-prove.ts': 'a command',
+	'node/proving/prover/card-check.ts': 'a command',
 	'node/proving/workers/gpu-locks.ts': 'at startup',
 	'node/proving/workers/resources.ts': '/proc and /sys',
 	'node/proving/workers/shortages.ts': '/proc',

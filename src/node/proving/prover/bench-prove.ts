@@ -18,6 +18,7 @@ import { lockHome } from '../../base/home/lock.ts';
 import { isReserveName } from '../workers/builtin-provers.ts';
 import type { Workers } from '../workers/workers.ts';
 import { compareEngines, type EngineChoice, type EngineResult, stockRow, warmUp } from './bench-engines.ts';
+import { fitsStock } from './engine-choice.ts';
 import { ProofTimes, type Spread, spreadOf } from './proof-times.ts';
 import { takesSamples } from './slot-filters.ts';
 
@@ -171,8 +172,7 @@ async function benchSlot(
 				? (await Promise.all([slot, spare].map((place) => inRow(place, choice)))).flat()
 				: [];
 		const bothMs = Math.max(1, clock.now() - startedMs);
-		const fitsStock = slot.memory !== 'low' && slot.gpu?.kernels.includes('bellperson') !== false;
-		const stock = engine === 'own' && fitsStock ? await compared(whole) : null;
+		const stock = engine === 'own' && fitsStock(slot, proofType) ? await compared(whole) : null;
 		return {
 			slot: slot.name,
 			proofType,

@@ -3,8 +3,10 @@
  * back until it passes a trial, which is one sample proof in idle time.
  */
 import { z } from 'zod';
+import { gpuBytesNeeded } from '../../../domain/circuit-size.ts';
 import { assert } from '../../../domain/errors.ts';
-import type { BuiltInWorker, GpuInfo, GpuKernels } from '../../../ports/prover.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { BuiltInWorker, GpuInfo, GpuKernels, ProverSlot } from '../../../ports/prover.ts';
 
 /**
  * Delay before a failed engine is tried again. It grows fourfold with each failure, because a trial is a whole proof.
@@ -20,12 +22,19 @@ export function kernelsInOrder(gpu: GpuInfo | undefined): readonly GpuKernels[] 
 	return (['sppark', 'bellperson'] as const).filter((kernels) => gpu?.kernels.includes(kernels));
 }
 
+/** rust-fil-proofs needs more memory than the built-in prover, both on the host and on a card. */
+export function fitsStock({ gpu, memory }: Pick<ProverSlot, 'gpu' | 'memory'>, proofType: PoStProofType): boolean {
+	return memory !== 'low' && (gpu?.memoryBytes ?? Infinity) >= gpuBytesNeeded(proofType, 'stock');
+}
+
 /** The engines that a worker can run, in order of preference. */
-export function enginesOf({ gpu, arithmetic = 'blst', memory }: BuiltInWorker): readonly EngineName[] {
+export function enginesOf(
+	{ gpu, arithmetic = 'blst', memory }: BuiltInWorker,
+	proofType: PoStProofType,
+): readonly EngineName[] {
 	const kernels = kernelsInOrder(gpu);
-	const stock: readonly EngineName[] = memory === 'low' ? [] : ['stock'];
-	// On a GPU, rust-fil-proofs runs bellperson's kernels, so it needs a card that is large enough for them.
-	if (kernels.length > 0) return kernels.includes('bellperson') ? [...kernels, ...stock] : kernels;
+	const stock: readonly EngineName[] = fitsStock({ gpu, memory }, proofType) ? ['stock'] : [];
+	if (kernels.length > 0) return [...kernels, ...stock];
 	return arithmetic === 'blst' ? ['own', ...stock] : ['own', 'blst', ...stock];
 }
 

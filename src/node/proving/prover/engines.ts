@@ -1,15 +1,15 @@
 /** Keeps the engine choice of each built-in slot and proof type, stores it, and reports it. */
 import { z } from 'zod';
 import { parseJson } from '../../../codec/json-read.ts';
+import type { Event } from '../../../core/api.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { BuiltInWorker, GpuKernels, ProofEngine, ProverSlot } from '../../../ports/prover.ts';
+import type { BuiltInWorker, GpuKernels, ProofEngine, ProofOutput, ProverSlot } from '../../../ports/prover.ts';
 import type { Store } from '../../../ports/store.ts';
-import type { Verifier } from '../../../ports/verifier.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { ENGINE_TITLES, EngineChoice, enginesOf, Finding, kernelsOf } from './engine-choice.ts';
-import { type Chooser, EngineSlot } from './engine-slot.ts';
+import { type Chooser, EngineRunner, type Runner } from './engine-runner.ts';
 import type { ProofTimes } from './proof-times.ts';
 
 export const ENGINE_PREFIX = 'engine/';
@@ -35,7 +35,6 @@ type Stored = z.infer<typeof Stored>;
 
 export interface EnginesPorts extends Needs<'clock' | 'log' | 'enqueue'> {
 	readonly store: Store;
-	readonly verifier: Verifier;
 	readonly proofTimes: Pick<ProofTimes, 'latest'>;
 	readonly setting: Config['proofs']['engine'];
 	readonly builtIn: ReadonlyMap<ProverSlot, BuiltInWorker>;
@@ -77,10 +76,10 @@ export class Engines {
 	}
 
 	/** Makes a built-in slot choose its engines. Other slots stay as they are. */
-	manage(slot: ProverSlot): ProverSlot {
+	manage(slot: ProverSlot): Runner {
 		const worker = this.#ports.builtIn.get(slot);
 		if (worker === undefined || this.#ports.setting === 'stock') return slot;
-		return new EngineSlot(slot, worker, (proofType) => this.#chooser(slot, worker, proofType), this.#ports);
+		return new EngineRunner(slot, (proofType) => this.#chooser(slot, worker, proofType), this.#ports.clock);
 	}
 
 	/** Empty for an external prover, a spare slot, or a worker that has never started. */
@@ -118,7 +117,7 @@ export class Engines {
 		}
 		return {
 			...engine,
-			reason: worker.memory === 'low' ? `${reason}; rust-fil-proofs does not fit in memory` : reason,
+			reason: ranking.includes('stock') ? reason : `${reason}; rust-fil-proofs does not fit in memory`,
 			fix: failure === null ? null : worker.gpu === undefined ? CPU_FIX : GPU_FIX,
 		};
 	}
@@ -130,7 +129,7 @@ export class Engines {
 		const key = `${ENGINE_PREFIX}${encodeURIComponent(slot)}/${proofType}`;
 		const { version, device } = worker.identity;
 		const { arithmetic } = worker;
-		const names = enginesOf(worker);
+		const names = enginesOf(worker, proofType);
 		const conditions = JSON.stringify([version, device, names]);
 		const known = this.#choosers.get(key);
 		if (known?.conditions === conditions) return known;
@@ -157,7 +156,7 @@ export class Engines {
 			this.#ports.enqueue({ type: 'own-prover', slot, proofType, failure, ...(keepsTimes && { keepsTimes }) });
 		};
 		const stockMs = (): number => this.#stockMs(slot, proofType);
-		const chooser = { conditions, choice, changed, stockMs, isOverruled: false };
+		const chooser = { conditions, choice, changed, stockMs, isOverruled: false, hasSpparkFailed: false };
 		this.#choosers.set(key, chooser);
 		// The alarm of a stored failure must return after a restart, and that of a replaced worker must clear.
 		if (known !== undefined || choice.failure !== null) changed();
@@ -179,4 +178,15 @@ export class Engines {
 			.write([{ type: 'put', key, value: Buffer.from(text) }])
 			.catch((error: unknown) => this.#ports.log.warn({ error, key }, 'the choice of engine could not be stored'));
 	}
+}
+
+/** The events that raise or clear the `own-prover` alarm after a proof by a worker that chooses its engine itself. */
+export function engineEvents(
+	slot: string,
+	proofType: PoStProofType,
+	{ engine, alarm, isSelected }: ProofOutput,
+): readonly Event[] {
+	if (isSelected !== undefined) return [];
+	if (alarm !== undefined) return [{ type: 'own-prover', slot, proofType, failure: alarm }];
+	return engine === 'own' ? [{ type: 'own-prover', slot, proofType, failure: null }] : [];
 }

@@ -2,23 +2,21 @@
  * Detects a hung proof: a phase that reports no progress for twice its usual p95 in this slot.
  *
  * There is no timeout without earlier timings, or after a fallback to the stock engine. Short phases vary widely on a
- * busy machine, so they time out before `limits.hedgeLeastMs` only if the worker was idle for the second half of the
+ * busy machine, so they time out before `TIMEOUTS.hungLeastMs` only if the worker was idle for the second half of the
  * wait.
  */
-import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { ProofEngine, ProofPhase } from '../../../ports/prover.ts';
 import { isReading, type Spread } from './proof-times.ts';
-
-/** Shortest idle time that counts as a hang. Shorter waits can be normal thread synchronization. */
-export const HUNG_LEAST_MS = 1_000;
-const HUNG_TIMES = 2;
-/** The longest delay that setTimeout accepts. */
-const LONGEST_TIMER_MS = 2 ** 31 - 1;
+import { hungAfterMs, TIMEOUTS } from './timeouts.ts';
 
 export interface PhaseWatchOptions {
 	/** Usual phase durations for an engine in this slot. */
 	readonly known: (engine: ProofEngine | undefined) => Readonly<Record<string, Spread>>;
+	/** The usual duration to assume until the first report. For a prover that reports no phases, that is the whole proof. */
+	readonly wholeMs?: number | null;
+	/** The same for a phase that `known` lacks, and between two phases. */
+	readonly otherPhaseMs?: number | undefined;
 	/** Earlier hangs of this job. Each doubles the timeout, because the machine may only be slow. */
 	readonly attempts: number;
 	/** As `ProverSlot.activity`. @default not known */
@@ -33,12 +31,13 @@ export class PhaseWatch {
 	readonly #options: PhaseWatchOptions;
 	readonly #begun = new Set<string>();
 	/** Usual duration of the current phase. */
-	#usual: Spread | undefined;
+	#usualMs: number | undefined;
 	#cancel: () => void = () => undefined;
 
 	constructor(clock: Clock, options: PhaseWatchOptions) {
 		this.#clock = clock;
 		this.#options = options;
+		this.#waitForPhase('start', options.wholeMs ?? undefined);
 	}
 
 	/** True once the worker has restarted the proof with the stock engine. */
@@ -51,18 +50,24 @@ export class PhaseWatch {
 			this.hasFallenBack = false;
 			return;
 		}
-		const { known, attempts } = this.#options;
-		if (state === 'start') this.#usual = known(engine)[phase];
-		const spread = this.#usual;
+		const { known, attempts, otherPhaseMs } = this.#options;
+		if (state === 'start') this.#usualMs = known(engine)[phase]?.p95Ms ?? otherPhaseMs;
 		if (state === 'start' && engine !== undefined && this.#begun.has(phase)) this.hasFallenBack = true;
 		this.#begun.add(phase);
-		if (state === 'end' || spread === undefined || this.hasFallenBack) return;
-		const factor = HUNG_TIMES * 2 ** Math.min(attempts, limits.failedDoublings);
-		const timeoutMs = Math.min(factor * spread.p95Ms, LONGEST_TIMER_MS);
+		if (this.hasFallenBack) return;
+		if (state === 'end') this.#waitForPhase(phase, otherPhaseMs);
+		if (state === 'end' || this.#usualMs === undefined) return;
+		const timeoutMs = hungAfterMs(this.#usualMs, attempts);
 		const hung = (): void => this.#options.hung(phase);
-		if (timeoutMs >= limits.hedgeLeastMs || isReading(phase))
-			this.#wait(Math.max(timeoutMs, limits.hedgeLeastMs), hung);
-		else this.#waitAwake(Math.max(timeoutMs, HUNG_LEAST_MS), hung);
+		if (timeoutMs >= TIMEOUTS.hungLeastMs || isReading(phase))
+			this.#wait(Math.max(timeoutMs, TIMEOUTS.hungLeastMs), hung);
+		else this.#waitAwake(Math.max(timeoutMs, TIMEOUTS.hungAsleepMs), hung);
+	}
+
+	#waitForPhase(after: string, usualMs: number | undefined): void {
+		const { attempts, hung } = this.#options;
+		if (usualMs === undefined) return;
+		this.#wait(Math.max(hungAfterMs(usualMs, attempts), TIMEOUTS.hungLeastMs), () => hung(after));
 	}
 
 	#waitAwake(ms: number, hung: () => void): void {
@@ -72,7 +77,7 @@ export class PhaseWatch {
 			this.#wait(ms / 2, () => {
 				const slept = before !== undefined && activity() === before;
 				if (slept) hung();
-				else this.#wait(limits.hedgeLeastMs - ms, hung);
+				else this.#wait(TIMEOUTS.hungLeastMs - ms, hung);
 			});
 		});
 	}

@@ -1,6 +1,6 @@
 /**
  * Decides which of the mesh's slots a caller gets. A caller with a prover of its own is offered a slot only while that
- * slot's latest proof verified in time. For any other caller, every slot in service keeps trying.
+ * slot's supervisor allows it. For any other caller, every slot in service keeps trying.
  *
  * Provers advertise their slots, because a heartbeat record shows neither the WinningPoSt slot, nor slot filters, nor
  * whether its author is newer than release 0.1.
@@ -12,7 +12,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Offer } from '../../../ports/proof-service.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
-import type { SlotResults } from '../prover/slot-results.ts';
+import type { Supervisors } from '../prover/supervisors.ts';
 import type { WinningSlot } from '../winning/start.ts';
 
 type Kind = 'window' | 'winning';
@@ -44,12 +44,12 @@ const WANTED = 'wanted';
 export class RequestSlots {
 	readonly #core: CoreReader;
 	readonly #values: SharedValues;
-	readonly #results: SlotResults;
+	readonly #supervisors: Supervisors;
 
-	constructor(core: CoreReader, values: SharedValues, results: SlotResults) {
+	constructor(core: CoreReader, values: SharedValues, supervisors: Supervisors) {
 		this.#core = core;
 		this.#values = values;
-		this.#results = results;
+		this.#supervisors = supervisors;
 	}
 
 	/** Publishes this node's slots in service if they have changed. */
@@ -63,10 +63,9 @@ export class RequestSlots {
 		this.#values.publish(SLOTS, WANTED, []);
 	}
 
-	/** A slot that is not offered gets no request that could bring it back, so it must prove a sample. */
-	needsTest(slot: string, proofType: PoStProofType): boolean {
-		const isWanted = this.#values.list(SLOTS).some(({ subject }) => subject === WANTED);
-		return isWanted && this.#results.needsTest(slot, proofType);
+	/** Whether some member has called `wantOffers`. */
+	areOffersWanted(): boolean {
+		return this.#values.list(SLOTS).some(({ subject }) => subject === WANTED);
 	}
 
 	/** Counts the slots in service that accept the miner and any of the proof types. */
@@ -106,11 +105,9 @@ export class RequestSlots {
 	#windowSlots(): readonly AdvertisedSlot[] {
 		const slots = this.#core.slots();
 		const isUncovered = (type: PoStProofType): boolean =>
-			!slots.some(({ name }) => this.#results.hasPassed(name, type));
+			!slots.some(({ name }) => typeof this.#supervisors.of(name).offeredEpochs(type) === 'number');
 		const reserves = this.#core.reserveSlots().flatMap(({ name, miners, proofTypes }) => {
-			const usable = proofTypes.filter(
-				(type) => (this.#results.latest(name, type)?.ms ?? Infinity) <= this.#results.requestMs(),
-			);
+			const usable = proofTypes.filter((type) => this.#supervisors.of(name).fitsRequest(type));
 			const results = this.#resultsOf(name, usable.filter(isUncovered));
 			return results.length === 0 ? [] : { miners, proofTypes: slots.length === 0 ? usable : [], results };
 		});
@@ -124,10 +121,8 @@ export class RequestSlots {
 
 	#resultsOf(slot: string, types: readonly PoStProofType[]): readonly Result[] {
 		return types.flatMap((proofType) => {
-			const latest = this.#results.latest(slot, proofType);
-			if (latest === undefined) return [];
-			const epochs = this.#results.hasPassed(slot, proofType) ? Math.ceil(latest.ms / this.#core.longEpochMs()) : null;
-			return { proofType, epochs };
+			const epochs = this.#supervisors.of(slot).offeredEpochs(proofType);
+			return epochs === undefined ? [] : { proofType, epochs };
 		});
 	}
 }

@@ -1,41 +1,33 @@
-/** Wraps the WinningPoSt slot and keeps its latest result of each proof type, which the rehearsal verifies. */
+/** Runs the WinningPoSt prover's jobs through its supervisor, and keeps the latest results for the rehearsal. */
 import { isPosterError, type PosterError } from '../../../domain/errors.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
-import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
-import type { PostStatement } from '../../../ports/verifier.ts';
+import type { ProofJob, ProofOutput, ProofPhase } from '../../../ports/prover.ts';
+import type { SlotSupervisor } from '../prover/supervisor.ts';
 
-interface Latest {
-	readonly statement: PostStatement;
-	readonly made: ProofOutput | PosterError;
-}
-
-export class ObservedSlot implements ProverSlot {
+export class ObservedSlot {
 	readonly name: string;
-	readonly latest = new Map<PoStProofType, Latest>();
+	/** A result without an error is a proof that has verified. */
+	readonly latest = new Map<PoStProofType, { readonly error: PosterError | undefined }>();
 	/** The types of which the rehearsal needs a newer result. */
 	readonly wanted = new Set<PoStProofType>();
-	readonly #slot: ProverSlot;
+	readonly #supervisor: SlotSupervisor;
 	#coolings = 0;
 
-	constructor(slot: ProverSlot) {
-		this.name = slot.name;
-		this.#slot = slot;
-	}
-
-	get lockWait(): ProverSlot['lockWait'] {
-		return this.#slot.lockWait;
+	constructor(supervisor: SlotSupervisor) {
+		this.name = supervisor.name;
+		this.#supervisor = supervisor;
 	}
 
 	get activity(): string | undefined {
-		return this.#slot.activity;
+		return this.#supervisor.slot.activity;
 	}
 
 	get deaths(): number {
-		return (this.#slot.deaths ?? 0) + this.#coolings;
+		return (this.#supervisor.slot.deaths ?? 0) + this.#coolings;
 	}
 
 	hasTrial(proofType: PoStProofType): boolean {
-		return this.#slot.hasTrial?.(proofType) === true;
+		return this.#supervisor.hasTrial(proofType);
 	}
 
 	/** Reports the loaded parameters as lost, so that the prover warms up again. */
@@ -44,28 +36,27 @@ export class ObservedSlot implements ProverSlot {
 	}
 
 	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
-		// A trial says nothing about the engine in use.
-		if (job.isTrial === true) return this.#slot.prove(job, onPhase, signal);
-		const { statement } = job;
+		const { proofType } = job.statement;
+		const keep = (error: PosterError | undefined): void => {
+			// A trial says nothing about the engine in use.
+			if (job.isTrial !== true) this.latest.set(proofType, { error });
+		};
 		try {
-			const made = await this.#slot.prove(job, onPhase, signal);
-			this.latest.set(statement.proofType, { statement, made });
+			const made = await this.#supervisor.prove({
+				job,
+				purpose: { kind: 'winning' },
+				signal,
+				onPhase,
+				onVerified: (_, error) => keep(error),
+			});
+			// After a fallback, the verification changes the engine, and the next warm-up proof should use the new one.
+			if (made.alarm !== undefined && job.spareMs === undefined) await Promise.allSettled([made.verify()]);
 			return made;
 		} catch (error) {
-			const made: unknown = signal.aborted ? signal.reason : error;
-			if (isPosterError(made) && made.code !== 'prover-cancelled')
-				this.latest.set(statement.proofType, { statement, made });
+			if (isPosterError(error) && error.code !== 'prover-cancelled') keep(error);
 			throw error;
 		} finally {
-			this.wanted.delete(statement.proofType);
+			if (job.isTrial !== true) this.wanted.delete(proofType);
 		}
-	}
-
-	watch(changed: Parameters<ProverSlot['watch']>[0]): void {
-		this.#slot.watch(changed);
-	}
-
-	close(): Promise<void> {
-		return this.#slot.close();
 	}
 }

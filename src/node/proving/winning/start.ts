@@ -12,6 +12,7 @@ import type { ProofTimes } from '../prover/proof-times.ts';
 import type { Storage } from '../storage/start.ts';
 import type { Workers } from '../workers/workers.ts';
 import { EpochBudget } from './epoch-budget.ts';
+import type { ObservedSlot } from './observed-slot.ts';
 import type { WindowPause } from './window-pause.ts';
 import { WinningProver } from './winning-prover.ts';
 import { WinningRequests } from './winning-requests.ts';
@@ -39,7 +40,7 @@ export interface WinningParts
 	extends Needs<
 		'home' | 'config' | 'clock' | 'log' | 'metrics' | 'streams' | 'roster' | 'core' | 'enqueue' | 'stack' | 'alarms'
 	> {
-	readonly workers: Workers;
+	readonly workers: Omit<Workers, 'winning'> & { readonly winning: ObservedSlot | undefined };
 	readonly winningTypes: WinningTypes | undefined;
 	readonly proofTimes: ProofTimes;
 	readonly needsTest: (slot: string, proofType: PoStProofType) => boolean;

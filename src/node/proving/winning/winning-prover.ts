@@ -15,22 +15,22 @@ import { Semaphore } from '../../../ports/semaphore.ts';
 import type { VanillaChecker } from '../../../ports/vanilla.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { dropJob } from '../prover/drop-job.ts';
+import { engineEvents } from '../prover/engines.ts';
 import { PhaseWatch } from '../prover/phase-watch.ts';
 import type { ProofTimes } from '../prover/proof-times.ts';
-import { engineEvents } from '../prover/proving.ts';
+import { TIMEOUTS } from '../prover/timeouts.ts';
 import { BlockSpeed } from './block-speed.ts';
 import { withChecked } from './checked-spool.ts';
 import type { ObservedSlot } from './observed-slot.ts';
 import { mostAhead } from './prover-queues.ts';
 import type { WindowPause } from './window-pause.ts';
 
-/** A WinningPoSt is hung after this long without progress. The first one reads 200 MB. */
-const WINNING_PROOF_MS = 120_000;
 /** Retry interval after a failed warm-up. */
 const WINNING_WARM_MS = 60_000;
 
 export interface WinningProverPorts extends Needs<'clock' | 'log' | 'alarms'> {
-	readonly slot: ProverSlot & Partial<Pick<ObservedSlot, 'wanted'>>;
+	readonly slot: Pick<ProverSlot, 'name' | 'prove' | 'activity' | 'deaths'> &
+		Partial<Pick<ObservedSlot, 'wanted' | 'hasTrial'>>;
 	readonly checker: VanillaChecker;
 	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
 	readonly pause: WindowPause;
@@ -190,7 +190,7 @@ export class WinningProver {
 		const hung = new AbortController();
 		const giveUp = (): void =>
 			hung.abort(new PosterError('prover-hung', 'the WinningPoSt prover hung', { advice: HUNG }));
-		let cancelTimeout = clock.after(WINNING_PROOF_MS, giveUp);
+		let cancelTimeout = clock.after(TIMEOUTS.winningHungMs, giveUp);
 		// The timings apply only to a warm worker that has the CPU to itself. A slow measurement must not kill it.
 		const hasTimeouts = isBlock && pause.isOn && this.#isWarm(proofType);
 		const watch = new PhaseWatch(clock, {
@@ -207,7 +207,7 @@ export class WinningProver {
 			watch.onPhase(phase);
 			if (phase.state !== 'progress') return;
 			cancelTimeout();
-			cancelTimeout = clock.after(WINNING_PROOF_MS, giveUp);
+			cancelTimeout = clock.after(TIMEOUTS.winningHungMs, giveUp);
 		};
 		const startedMs = clock.now();
 		try {

@@ -178,7 +178,3 @@ export function deviceEnv({ kind, device }: Pick<ProverSlotConfig, 'kind' | 'dev
 		...(device !== undefined && { CUDA_VISIBLE_DEVICES: String(device), GPU_DEVICE_ORDINAL: String(device) }),
 	};
 }
-
-export function cpuSlotNames({ prover }: Config): readonly string[] {
-	return (prover?.slots ?? []).flatMap((slot, index) => (slot.kind === 'cpu' ? slotName(slot, index) : []));
-}

@@ -28,7 +28,7 @@ export interface Workers {
 	/** The slots that run the native worker, including that for WinningPoSt. */
 	readonly builtIn: ReadonlyMap<ProverSlot, BuiltInWorker>;
 	/** Creates a benchmark job. The caller removes its spool file. Rejects with `sample-failed`. */
-	readonly sample: (proofType: PoStProofType, signal: AbortSignal) => Promise<ProofJob>;
+	readonly sample: (proofType: PoStProofType, signal: AbortSignal, sectors?: number) => Promise<ProofJob>;
 	/** Checks vanilla proofs from peers for the prover, the submitter and WinningPoSt. Starts on first use. */
 	readonly checker: VanillaChecker | undefined;
 	/** Undefined without the storage role. */
@@ -91,7 +91,7 @@ export function startWorkers(components: NativeComponents, options: WorkersOptio
 		slots,
 		winning: winningSlot,
 		builtIn,
-		sample: (proofType, signal) => makeSample(command, join(scratch, 'sample'), proofType, signal),
+		sample: (proofType, signal, sectors) => makeSample(command, join(scratch, 'sample'), proofType, signal, sectors),
 		checker,
 		source,
 		local: source,

@@ -1,9 +1,8 @@
-/** Answers from the prover, and the detection of hung proofs. */
+/** Answers from the prover, and the times that its supervisor gets. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Effect, EffectOf } from '../../../../src/core/api.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
-import { limits } from '../../../../src/domain/limits.ts';
 import { ClaimBench, decided, itemOf, leaseOf } from '../../../support/claim-bench.ts';
 
 const item = itemOf(0);
@@ -74,23 +73,17 @@ test('when a slot goes out of service, its queued job is released and a running 
 	assert.deepEqual(decided(seconds(bench, 10), 'claim'), []);
 });
 
-test('a proof stalled for twice its usual time is cancelled, and the next attempt gets twice as long', () => {
+test('a hung proof is released, and the next attempt counts it', () => {
 	const bench = new ClaimBench();
 	measured(bench);
 	bench.announce(item);
-	let limitMs = 2 * P95_MS;
-	for (let attempt = 0; attempt < 3; attempt++, limitMs *= 2) {
-		const { slot } = begin(bench);
-		assert.deepEqual(decided(seconds(bench, limitMs / 1_000 - 5), 'release'), []);
-		// Any progress restarts the timer.
-		bench.give({ type: 'prove-progress', work: item.id, slot, phase: 'groth16', permille: 500 });
-		assert.deepEqual(decided(seconds(bench, limitMs / 1_000 - 5), 'release'), []);
-		const effects = seconds(bench, 10);
-		assert.equal(decided(effects, 'release')[0]?.reason, 'prover-hung', `attempt ${attempt}`);
-		assert.equal(decided(effects, 'release')[0]?.facts?.['reason'], 'failed');
-		const cancels = effects.filter(({ type }) => type === 'prove-cancel');
-		assert.deepEqual(cancels, [{ type: 'prove-cancel', work: item.id, slot, hung: true }], 'its process is of no use');
-		bench.give({ type: 'prove-failed', work: item.id, slot, code: 'prover-hung' });
+	for (let attempt = 0; attempt < 3; attempt++) {
+		const { slot, attempts, usualMs } = begin(bench);
+		assert.deepEqual([attempts, usualMs], [attempt, P95_MS]);
+		const effects = bench.give({ type: 'prove-failed', work: item.id, slot, code: 'prover-hung' });
+		assert.partialDeepStrictEqual(decided(effects, 'release'), [
+			{ reason: 'prover-hung', facts: { reason: 'failed' } },
+		]);
 	}
 });
 
@@ -100,11 +93,10 @@ test("the hang timeout uses the slot's own estimate, and is longer for an untime
 	bench.timeSlot('slot0', P95_MS);
 	bench.give({ type: 'slots', slots: ['slot1'] });
 	bench.announce(item);
-	begin(bench);
-	assert.deepEqual(decided(seconds(bench, (4 * P95_MS) / 1_000 - 5), 'release'), []);
+	assert.equal(begin(bench).usualMs, 2 * P95_MS);
 	bench.timeSlot('slot1', 5 * P95_MS);
-	assert.deepEqual(decided(seconds(bench, (5 * P95_MS) / 1_000), 'release'), []);
-	assert.equal(decided(seconds(bench, (2 * P95_MS) / 1_000), 'release')[0]?.reason, 'prover-hung');
+	bench.give({ type: 'prove-failed', work: item.id, slot: 'slot1', code: 'prover-hung' });
+	assert.equal(begin(bench).usualMs, 5 * P95_MS);
 });
 
 test("a peer's long failed attempt doubles the local hang timeout", () => {
@@ -119,43 +111,14 @@ test("a peer's long failed attempt doubles the local hang timeout", () => {
 		bench.beacon('p');
 		const { attempts } = begin(bench);
 		assert.equal(attempts, limitMs === 4 * P95_MS ? 1 : 0);
-		assert.deepEqual(decided(seconds(bench, limitMs / 1_000 - 5), 'release'), []);
-		assert.equal(decided(seconds(bench, 10), 'release')[0]?.reason, 'prover-hung');
 	}
-});
-
-test('a stalled proof keeps running past the point of no return', () => {
-	const bench = new ClaimBench();
-	measured(bench);
-	bench.announce(item);
-	const { slot, spareMs } = begin(bench);
-	assert.ok(spareMs > 0, 'there is time for another attempt');
-	for (const end = bench.now + spareMs; bench.now < end; ) {
-		bench.give({ type: 'prove-progress', work: item.id, slot, phase: 'groth16', permille: 500 });
-		assert.deepEqual(decided(seconds(bench, P95_MS / 1_000), 'release'), []);
-	}
-	assert.deepEqual(decided(seconds(bench, (4 * P95_MS) / 1_000), 'release'), []);
-	assert.equal(bench.state.jobs.get(item.id)?.phase, 'prove');
 });
 
 test('no proof counts as hung before one has been timed', () => {
 	const bench = new ClaimBench({ others: 1 });
 	bench.beacon('p', [], { estimates: [{ proofType: item.proofType, device: 'cpu', p50Ms: 1, p95Ms: 1, p99Ms: 1 }] });
 	bench.announce(item);
-	begin(bench);
-	assert.deepEqual(decided(seconds(bench, (10 * limits.hedgeLeastMs) / 1_000), 'release'), []);
-});
-
-test('a proof that fell back to the stock engine does not count as hung', () => {
-	const bench = new ClaimBench();
-	measured(bench);
-	bench.announce(item);
-	const { slot } = begin(bench);
-	bench.give({ type: 'prove-progress', work: item.id, slot, phase: 'params', permille: 0, engineChanged: true });
-	assert.deepEqual(decided(seconds(bench, (4 * P95_MS) / 1_000), 'release'), []);
-	bench.give({ type: 'prove-failed', work: item.id, slot, code: 'prover-failed' });
-	begin(bench);
-	assert.equal(decided(seconds(bench, (5 * P95_MS) / 1_000), 'release')[0]?.reason, 'prover-hung', 'the next one is');
+	assert.equal(begin(bench).usualMs, null);
 });
 
 test('the duration of an invalid proof is not learned', () => {

@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { encodeCbor } from '../../../../src/codec/cbor.ts';
 import type { ProofEstimate } from '../../../../src/codec/mesh/record.ts';
 import type { Effect, SlotFilter, SlotOut } from '../../../../src/core/api.ts';
-import type { Partition } from '../../../../src/core/deadlines/index.ts';
 import { retire } from '../../../../src/core/deadlines/retention.ts';
 import { currentLoad, whyNotClaim } from '../../../../src/core/leases/index.ts';
 import { TAKERS_MS } from '../../../../src/core/leases/peer-leases.ts';
@@ -156,24 +155,17 @@ test('an invalid proof is retried in the other slot', () => {
 	assert.equal(prove(on, item), 'slot1');
 });
 
-test('a repeatedly failing slot raises an alarm and is used last until it succeeds', () => {
-	const on = bench([], 2);
-	const names = (): readonly string[] => [...on.state.alarms.keys()];
-	for (const partition of [0, 1]) {
-		assert.deepEqual(names(), []);
-		const item = itemOf(partition);
-		on.announce(item);
-		assert.equal(fail(on, item, 'prover-failed'), 'slot0');
-		updateDeadlines(on.state, () =>
-			retire(on.state, [on.state.partitions.get(item.id) as Partition], 'past-retention'),
-		);
+test('a slot is used last while its supervisor reports it as failing', () => {
+	for (const [state, slot] of [
+		['failing', 'slot1'],
+		['healthy', 'slot0'],
+	] as const) {
+		const on = bench([], 2);
+		on.give({ type: 'slot-state', slot: 'slot0', state: 'failing' });
+		on.give({ type: 'slot-state', slot: 'slot0', state });
+		on.announce(itemOf(0));
+		assert.equal(prove(on, itemOf(0)), slot);
 	}
-	assert.deepEqual(names(), ['slot-fails/slot0']);
-	const next = itemOf(2);
-	on.announce(next);
-	assert.equal(fail(on, next, 'prover-failed'), 'slot1');
-	assert.equal(prove(on, next), 'slot0');
-	assert.deepEqual(names(), []);
 });
 
 for (const [when, ms] of [
@@ -240,20 +232,6 @@ test('a lost spool does not count as a slot failure', () => {
 	on.announce(item);
 	for (let i = 0; i < 3; i++) assert.equal(fail(on, item, 'spool-missing'), 'slot0');
 	assert.deepEqual([...on.state.alarms.keys()], []);
-});
-
-test('a slot that fails its startup proof raises slot-fails at once', () => {
-	const on = bench([], 2);
-	on.give({ type: 'measure-failed', slot: 'slot0', reason: 'not on curve', advice: 'Check it.' });
-	const [raised] = on.state.alarms.values();
-	assert.deepEqual(raised?.alarm, {
-		code: 'slot-fails',
-		subject: 'slot0',
-		facts: { reason: 'not on curve', advice: 'Check it.' },
-	});
-	const item = itemOf(0);
-	on.announce(item);
-	assert.equal(prove(on, item), 'slot1');
 });
 
 test('two crashes in the only slot cause quarantine, and ordinary failures do not', () => {

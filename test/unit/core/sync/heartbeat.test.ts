@@ -138,8 +138,8 @@ test('a node publishes no estimates until all its proof types are measured', () 
 test('after a failed measurement, a node publishes the estimates that it has', () => {
 	const bench = new CoreBench({ self: ['prover'] }, { proofTypes: [13, 10] });
 	bench.give({ type: 'measured', proofType: 13, sectors: 2, ms: 1_000 });
-	bench.give({ type: 'measure-failed', slot: 'slot0', reason: 'out of memory' });
-	bench.give({ type: 'measure-passed', slot: 'slot0' });
+	bench.give({ type: 'slot-state', slot: 'slot0', state: 'failing' });
+	bench.give({ type: 'slot-state', slot: 'slot0', state: 'healthy' });
 	assert.partialDeepStrictEqual(buildRecord(bench.state).estimates, [{ proofType: 13, p95Ms: 1_000 }]);
 });
 

@@ -2,9 +2,8 @@
 
 import type { Wallets } from '../../../proving/chain/wallets.ts';
 import type { Gatherer } from '../../../proving/gather/gatherer.ts';
-import type { IdleSlot } from '../../../proving/prover/idle-slot.ts';
+import type { SampleTarget } from '../../../proving/prover/sample-scheduler.ts';
 import type { ObservedSlot } from '../../../proving/winning/observed-slot.ts';
-import { cpuSlotNames } from '../../../proving/workers/builtin-provers.ts';
 import { homeSteps } from './home.ts';
 import { keyFileSteps } from './key-files.ts';
 import { linkSteps } from './link-step.ts';
@@ -26,7 +25,7 @@ export type MeshParts = Omit<
 	'storage' | 'gatherer' | 'spool' | 'pools'
 > & {
 	readonly gatherer: Gatherer | undefined;
-	readonly slots: readonly IdleSlot[];
+	readonly slots: readonly SampleTarget[];
 	readonly winningSlot: ObservedSlot | undefined;
 	readonly wallet: Wallets | undefined;
 	readonly submission: SubmissionParts | undefined;
@@ -39,13 +38,8 @@ export function listChecks(local: LocalParts, mesh?: MeshParts): readonly Rehear
 	const spool = new SpoolStep(local, mesh?.gatherer);
 	const storage =
 		mesh?.gatherer && new StorageStep({ ...mesh, gatherer: mesh.gatherer, spool, pools: new SectorPools(mesh) });
-	const cpu = { overdueAtMs: Infinity };
-	const cpus = new Map(cpuSlotNames(local.config).map((name) => [name, cpu]));
 	const proofs =
-		storage &&
-		mesh.slots.map(
-			(idle) => new ProofStep({ ...mesh, storage }, idle, params.of(idle.proofType), cpus.get(idle.slot.name)),
-		);
+		storage && mesh.slots.map((target) => new ProofStep({ ...mesh, storage }, target, params.of(target.proofType)));
 	const winning = mesh?.winningTypes?.provable.flatMap((type) =>
 		mesh.winningSlot ? new WinningStep(mesh, mesh.winningSlot, type, params.of(type)) : [],
 	);

@@ -1,152 +1,104 @@
-/** A slot that has made no verified proof lately proves a sample, which gives way to real work. */
+/** Reports what a slot's supervisor has found, and names the cause if its samples fail. */
 import { findReplicas } from '../../../../adapters/native/replica-files.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
-import { limits } from '../../../../domain/limits.ts';
-import type { PoStProofType } from '../../../../domain/proof.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
 import type { ProofJob } from '../../../../ports/prover.ts';
-import type { Needs } from '../../../base/node-base.ts';
-import { dropJob } from '../../../proving/prover/drop-job.ts';
-import type { ConfiguredSlot, IdleSlot } from '../../../proving/prover/idle-slot.ts';
-import type { SlotBenchmark } from '../../../proving/prover/measure.ts';
-import type { ProofTimes } from '../../../proving/prover/proof-times.ts';
-import { engineEvents } from '../../../proving/prover/proving.ts';
-import { takesSamples } from '../../../proving/prover/slot-filters.ts';
+import type { Rehearsal, SampleTarget } from '../../../proving/prover/sample-scheduler.ts';
 import type { ParamsStep } from './params-step.ts';
 import { minersOfSize, type StepParts } from './parts.ts';
-import { checkProof } from './proof-check.ts';
-import type { Attempt, Step, StepResult } from './step.ts';
+import { diagnose } from './proof-check.ts';
+import type { Attempt, Problem, Step, StepResult } from './step.ts';
 import type { StorageStep } from './storage-step.ts';
 
-/** A sample that takes this many usual proof times may hang. The alarm waits much longer, because it may be a cold start. */
-const OVERDUE_PROOFS = 4;
 const NO_SPOOL: ProofJob['spool'] = { path: '', slotOf: () => 0 };
 
-export interface ProofStepParts extends StepParts, Needs<'enqueue'> {
-	readonly measuring: Pick<SlotBenchmark, 'recordOf'>;
-	readonly proofTimes: Pick<ProofTimes, 'learn'>;
+export interface ProofStepParts extends StepParts {
 	readonly storage: Pick<StorageStep, 'ownSample'>;
 }
 
-/** The slots of one device slow down together, so an overdue sample in one of them puts all in doubt. */
-interface Device {
-	overdueAtMs: number;
-}
-
-export class ProofStep {
+export class ProofStep implements Rehearsal {
 	readonly #parts: ProofStepParts;
-	readonly #idle: IdleSlot;
-	readonly #slot: ConfiguredSlot;
-	readonly #proofType: PoStProofType;
+	readonly #target: SampleTarget;
 	readonly #files: ParamsStep;
-	readonly #device: Device;
-	#waitingSinceMs: number | undefined;
-	/** The time of the last valid sample. A node's further slots have no other timing until they get real work. */
-	#sampleMs = Infinity;
-	#isTooSlow = false;
-	/** When the slot was last seen out of service. It proves again after its return. */
-	#outMs: number | undefined;
+	#fileChanges: number;
+	/** What kept the latest sample from starting. */
+	#obstacles: readonly Problem[] | undefined;
+	/** The failure that the runner has received. It takes a repeated result as a confirmation, so it gets each only once. */
+	#reported: object | undefined;
 
-	constructor(parts: ProofStepParts, idle: IdleSlot, files: ParamsStep, device: Device = { overdueAtMs: Infinity }) {
-		this.#device = device;
+	constructor(parts: ProofStepParts, target: SampleTarget, files: ParamsStep) {
 		this.#parts = parts;
-		this.#idle = idle;
-		this.#slot = idle.slot;
-		this.#proofType = idle.proofType;
+		this.#target = target;
 		this.#files = files;
+		this.#fileChanges = files.changes;
+		target.rehearsal = this;
 	}
 
 	steps(): readonly Step[] {
-		const { clock, settings, measuring, workers } = this.#parts;
-		const { name } = this.#slot;
-		const miners = minersOfSize(this.#parts, this.#proofType).filter((miner) => this.#idle.accepts(miner));
-		if (miners.length === 0 || this.#isTooSlow || settings.current.rehearsal.proofIntervalEpochs === 0) return [];
-		const { passedMs, failures } = measuring.recordOf(name, this.#proofType);
-		if ((passedMs ?? -1) > (this.#waitingSinceMs ?? Number.POSITIVE_INFINITY)) this.#waitingSinceMs = undefined;
-		if ((passedMs ?? -1) > this.#device.overdueAtMs) this.#device.overdueAtMs = Infinity;
-		const step = { step: 'proof', target: name, variant: String(this.#proofType), miners, passedMs, isCostly: true };
-		if (!this.#isInService()) this.#outMs = clock.now();
-		const crashes = workers.slots.find((slot) => slot.name === name)?.idleCrashes;
-		const inputs = [this.#files.changes, failures, this.#outMs, crashes];
-		return [
-			{
-				...step,
-				inputs,
-				isOverdue: clock.now() >= this.#device.overdueAtMs,
-				everyEpochs: settings.current.rehearsal.proofIntervalEpochs,
-				run: (attempt) => this.#run(attempt),
-			},
-		];
+		const { supervisor, proofType, isRetired } = this.#target;
+		const everyEpochs = this.#parts.settings.current.rehearsal.proofIntervalEpochs;
+		const miners = this.#miners();
+		if (everyEpochs === 0 || miners.length === 0 || isRetired) return [];
+		this.#followFiles();
+		const { passedMs, failedSamples } = supervisor.record(proofType);
+		const step: Step = {
+			step: 'proof',
+			target: supervisor.name,
+			variant: String(proofType),
+			miners,
+			everyEpochs,
+			passedMs,
+			failingSinceMs: failedSamples?.sinceMs,
+			inputs: [failedSamples, this.#obstacles],
+			isOverdue: supervisor.isOverdue,
+			isCostly: true,
+			run: (attempt) => this.#findProblems(attempt),
+		};
+		return [step];
 	}
 
-	#isInService(): boolean {
-		const { core } = this.#parts;
-		return [...core.slots(), ...core.reserveSlots()].some(({ name }) => name === this.#slot.name);
+	everyEpochs(): number {
+		const { enabled, proofIntervalEpochs } = this.#parts.settings.current.rehearsal;
+		return enabled && this.#miners().length > 0 ? proofIntervalEpochs : 0;
 	}
 
-	async #run(attempt: Attempt): Promise<StepResult> {
-		const { clock, log, enqueue } = this.#parts;
-		const { name: slot, program } = this.#slot;
-		// The slot has its own alarm, and a sample would compete with a sealer for the memory of a full GPU.
-		if (!this.#isInService()) return 'later';
-		this.#waitingSinceMs ??= clock.now();
-		const isAlone = this.#idle.wantsIdleNode(this.#waitingSinceMs);
-		if (!this.#idle.isIdle(isAlone)) return 'later';
-		const problems = await this.#files.check(attempt);
-		if (problems.length > 0) return problems;
-		const job = await this.#job(attempt);
-		if (job === undefined) return 'later';
-		await using cleanup = new AsyncDisposableStack();
-		if (job.spool !== NO_SPOOL) cleanup.defer(() => dropJob(job, log));
-		const startedMs = clock.now();
-		const usualMs = this.#slot.sharesGpu ? Infinity : (this.#idle.usualMs() ?? this.#sampleMs);
-		// Another slot may have begun its sample meanwhile.
-		if (!this.#idle.isIdle(isAlone)) return 'later';
-		const device = this.#device;
-		const allowedMs = Math.max(OVERDUE_PROOFS * usualMs, attempt.timeoutMs);
-		device.overdueAtMs = Math.min(device.overdueAtMs, startedMs + allowedMs);
-		const made = await this.#idle.prove(job, isAlone, attempt);
-		// An overdue sample that gives way to real work leaves the doubt until a proof ends.
-		if (made !== undefined || clock.now() < device.overdueAtMs) device.overdueAtMs = Infinity;
-		const ms = clock.now() - startedMs;
-		if (made === undefined) return 'later';
-		this.#waitingSinceMs = undefined;
-		if (made instanceof PosterError && (await this.#retireIfTooSlow(ms))) return 'later';
-		const result = await checkProof(
-			this.#parts,
-			this.#files,
-			{ slot, program, statement: job.statement, made },
-			attempt,
-		);
-		if (made instanceof PosterError || result === 'later' || result.length > 0) return result;
-		this.#sampleMs = ms;
-		enqueue({ type: 'measure-passed', slot });
-		for (const event of engineEvents(slot, this.#proofType, made)) enqueue(event);
-		// A reserve slot rarely makes a real proof, so its samples are its timings.
-		if (this.#slot.isReserve) await this.#parts.proofTimes.learn(slot, this.#proofType, { ...made, ms });
-		else await this.#idle.followEngine(made);
-		return result;
+	async isReady(signal: AbortSignal): Promise<boolean> {
+		const problems = await this.#files.check({ signal, timeoutMs: this.#target.supervisor.patienceMs });
+		this.#followFiles();
+		this.#obstacles = problems.length > 0 ? problems : undefined;
+		return problems.length === 0;
 	}
 
-	/** A weak CPU beside a GPU is no fault, and each retry would occupy it for as long as a deadline. */
-	async #retireIfTooSlow(ms: number): Promise<boolean> {
-		const { log, proofTimes } = this.#parts;
-		const { name: slot, isReserve } = this.#slot;
-		if (!isReserve || Math.min(ms, this.#idle.usualMs() ?? ms) < limits.measureMs) return false;
-		this.#isTooSlow = true;
-		log.warn({ slot, proofType: this.#proofType }, 'the reserve slot is too slow for any deadline');
-		await proofTimes.learn(slot, this.#proofType, { ms, phaseMs: {}, device: 'cpu' });
-		return true;
+	#followFiles(): void {
+		if (this.#fileChanges !== this.#files.changes) this.#target.supervisor.markStale(this.#target.proofType);
+		this.#fileChanges = this.#files.changes;
 	}
 
-	/** The `spool` step reports a sample that cannot be made. */
-	async #job({ signal }: Attempt): Promise<ProofJob | undefined> {
-		const { workers, slotFilters, storage, settings } = this.#parts;
-		if (takesSamples(slotFilters, this.#slot.name, this.#proofType)) {
-			const job = await workers.sample(this.#proofType, signal).catch(expected);
-			return job instanceof PosterError ? undefined : job;
-		}
-		// A prover that reads the files itself gets a challenge that this node's storage has just passed.
-		const sample = storage.ownSample(this.#proofType);
+	#miners(): readonly ActorId[] {
+		return minersOfSize(this.#parts, this.#target.proofType).filter(this.#target.accepts);
+	}
+
+	/** It never returns a pass, which the runner takes from `passedMs`. */
+	async #findProblems(attempt: Attempt): Promise<StepResult> {
+		const { supervisor, proofType } = this.#target;
+		const obstacles = this.#obstacles;
+		this.#obstacles = undefined;
+		if (obstacles !== undefined && supervisor.needsTest(proofType, false)) return obstacles;
+		const { health, failedSamples, passedMs } = supervisor.record(proofType);
+		if (failedSamples === undefined || failedSamples === this.#reported) return 'later';
+		// One failed sample is a retry.
+		if (health.state !== 'failing' && failedSamples.count === 1) return 'later';
+		this.#reported = failedSamples;
+		const failure = { slot: supervisor.name, program: supervisor.traits.program, error: failedSamples.error };
+		const problems = await diagnose(this.#parts, this.#files, failure, attempt);
+		// Hashing the parameters takes minutes, in which a proof may have verified.
+		return supervisor.record(proofType).passedMs === passedMs ? problems : 'later';
+	}
+
+	/** The job is a challenge that this node's storage has just passed. */
+	async localJob(): Promise<ProofJob | undefined> {
+		const { storage, settings } = this.#parts;
+		const sample = storage.ownSample(this.#target.proofType);
 		const sector = sample?.sectors[0];
 		if (sample === undefined || sector === undefined) return undefined;
 		for (const updated of [true, false]) {

@@ -157,7 +157,7 @@ export class RehearsalRunner {
 	#fail(progress: Progress, problems: readonly Problem[], startedMs: number): void {
 		const { clock, log } = this.#ports;
 		const now = clock.now();
-		const { count = 0, sinceMs = startedMs } = progress.failures ?? {};
+		const { count = 0, sinceMs = progress.step.failingSinceMs ?? startedMs } = progress.failures ?? {};
 		progress.failures = { count: count + 1, sinceMs, lastTookMs: now - startedMs };
 		const { step, target } = progress.step;
 		if (count === 0) log.info({ step, target, reason: problems[0]?.facts.reason }, 'a rehearsal failed and is retried');

@@ -35,6 +35,8 @@ export interface Step {
 	readonly everyEpochs?: number;
 	/** When real work last showed that the step passes, by `Clock.now`. That counts as a run. */
 	readonly passedMs?: number | undefined;
+	/** When the failure began, for a step that only reads the results of other work. @default the attempt's start */
+	readonly failingSinceMs?: number | undefined;
 	/** The running attempt takes so long that the last pass no longer counts. */
 	readonly isOverdue?: boolean;
 	/** One long attempt confirms a failure, because a second one would delay the alarm too much. `runChecks` omits it. */

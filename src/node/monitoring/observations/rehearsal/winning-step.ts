@@ -1,5 +1,5 @@
 /**
- * The WinningPoSt prover proves a sample by itself after a start and every hour. This step verifies those proofs, and
+ * The WinningPoSt prover proves a sample by itself after a start and every hour. This step reports those results, and
  * asks for another if the step is due sooner. It makes the prover start over when its parameters change.
  */
 import { PosterError } from '../../../../domain/errors.ts';
@@ -7,7 +7,7 @@ import type { PoStProofType } from '../../../../domain/proof.ts';
 import type { ObservedSlot } from '../../../proving/winning/observed-slot.ts';
 import type { ParamsStep } from './params-step.ts';
 import { minersOfSize, type StepParts } from './parts.ts';
-import { checkProof } from './proof-check.ts';
+import { diagnose } from './proof-check.ts';
 import type { Attempt, Step, StepResult } from './step.ts';
 
 const HUNG_ADVICE = 'Check the load and the memory of the machine, and restart the node.';
@@ -45,17 +45,18 @@ export class WinningStep {
 		if (this.#changes !== this.#files.changes) this.#proveAgain();
 		const latest = this.#slot.latest.get(this.#proofType);
 		if (latest === undefined) return 'later';
-		const proof = { ...latest, slot: this.#slot.name, program: this.#parts.config.winning?.worker?.[0] };
+		const proof = { slot: this.#slot.name, program: this.#parts.config.winning?.worker?.[0] };
 		const now = this.#parts.clock.now();
 		const passed = latest === this.#passed?.result ? this.#passed : undefined;
 		if (passed !== undefined && now - passed.atMs >= everyEpochs * this.#parts.core.shortEpochMs()) {
 			this.#slot.wanted.add(this.#proofType);
 			passed.askedMs ??= now;
 			if (now - passed.askedMs < attempt.timeoutMs) return 'later';
-			const made = new PosterError('prover-hung', 'its sample proof does not end', { advice: HUNG_ADVICE });
-			return checkProof(this.#parts, this.#files, { ...proof, made }, attempt);
+			const error = new PosterError('prover-hung', 'its sample proof does not end', { advice: HUNG_ADVICE });
+			return diagnose(this.#parts, this.#files, { ...proof, error }, attempt);
 		}
-		const result = await checkProof(this.#parts, this.#files, proof, attempt);
+		const { error } = latest;
+		const result = error === undefined ? [] : await diagnose(this.#parts, this.#files, { ...proof, error }, attempt);
 		if (result === 'later') return result;
 		if (result.length === 0) this.#passed = passed ?? { result: latest, atMs: now };
 		// Blame for the verifier or its key must not take a working prover out of use.

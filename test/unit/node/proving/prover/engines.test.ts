@@ -19,7 +19,13 @@ async function world(options = {}) {
 	const { store = new MemoryStore(), version = '0.5.0', device = 'cpu', kernels, memory, timed, arithmetic } = options;
 	const clock = new ManualClock();
 	const does = { own: 1, bellperson: 9_000, sppark: 2_000, blst: 3, stock: 30_000 };
-	const worker = { identity: { version, device }, memory, gpu: kernels && { kernels }, deaths: 0, arithmetic };
+	const worker = {
+		identity: { version, device },
+		memory,
+		gpu: kernels && { kernels, memoryBytes: options.cardBytes },
+		deaths: 0,
+		arithmetic,
+	};
 	let asked = [];
 	const raw = {
 		name: 'slot',
@@ -40,7 +46,6 @@ async function world(options = {}) {
 	const alarms = [];
 	const engines = await Engines.load({
 		...{ clock, log, store, setting: options.setting ?? 'auto' },
-		verifier: { verifyPost: async (_, proof) => ({ ok: proof !== 'wrong' }) },
 		proofTimes: { latest: () => timed },
 		builtIn: new Map([[raw, worker]]),
 		enqueue: (event) => alarms.push(event),
@@ -49,7 +54,12 @@ async function world(options = {}) {
 	/** Returns the engines that got the job, and `!` if it failed. */
 	const prove = async (fields = { spareMs: 20 * MINUTE }, signal = never) => {
 		asked = [];
-		await slot.prove({ statement: { proofType: 13 }, ...fields }, () => undefined, signal).catch(() => asked.push('!'));
+		await slot
+			.prove({ statement: { proofType: 13 }, ...fields }, () => undefined, signal)
+			.then(
+				(made) => made.proof === 'wrong' || made.onValid?.(),
+				() => asked.push('!'),
+			);
 		return asked.join(' ');
 	};
 	/** Runs every trial that is due. */
@@ -80,10 +90,18 @@ test('a card stays on sppark without any trial, and each failure moves it to the
 	assert.deepEqual([await prove(), await prove()], ['bellperson stock', 'stock']);
 });
 
-test("a card that is too small for bellperson's kernels never gets rust-fil-proofs", async () => {
-	const { prove, does } = await world({ ...GPU, kernels: ['sppark'] });
+test('a card of 6 GB never gets rust-fil-proofs', async () => {
+	const { prove, does } = await world({ ...GPU, cardBytes: 6e9 });
+	Object.assign(does, { sppark: failed('proof-failed'), bellperson: failed('proof-failed') });
+	assert.equal(await prove(), 'sppark bellperson !');
+});
+
+test("the device error that follows a fault of sppark does not count against bellperson's kernels", async () => {
+	const { prove, does } = await world(GPU);
+	const answers = [failed('gpu-fallback')];
 	does.sppark = failed('proof-failed');
-	assert.equal(await prove(), 'sppark !');
+	Object.defineProperty(does, 'bellperson', { get: () => answers.shift() ?? 1 });
+	assert.deepEqual([await prove({ spareMs: 0 }), await prove()], ['sppark bellperson bellperson', 'bellperson']);
 });
 
 /** What release 0.9 stored for a card on which sppark had failed. */
@@ -118,7 +136,7 @@ test('a failed engine is tried again with backoff, and its alarm clears', async 
 	const { prove, idle, does, clock, alarm, alarms, row } = await world();
 	does.own = failed('proof-failed');
 	assert.deepEqual([await prove(), await prove(), await idle()], ['own stock', 'stock', []]);
-	assert.deepEqual(alarms, [{ type: 'own-prover', slot: 'slot', proofType: 13, failure: alarm() }]);
+	assert.deepEqual(alarms.at(-1), { type: 'own-prover', slot: 'slot', proofType: 13, failure: alarm() });
 	assert.match(`${row().engine} ${row().reason}`, /^stock the built-in prover failed: it says proof-failed/);
 	clock.advance(MINUTE);
 	assert.deepEqual(await idle(), ['own !']);

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
-import { HUNG_LEAST_MS, PhaseWatch } from '../../../../../src/node/proving/prover/phase-watch.ts';
+import { PhaseWatch } from '../../../../../src/node/proving/prover/phase-watch.ts';
 import { trackProgress } from '../../../../../src/node/proving/prover/proof-progress.ts';
 import { ProofTimes } from '../../../../../src/node/proving/prover/proof-times.ts';
+import { TIMEOUTS } from '../../../../../src/node/proving/prover/timeouts.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
 import type { ProofEngine } from '../../../../../src/ports/prover.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
@@ -95,7 +96,7 @@ test('a short phase times out after twice its p95 only if the worker was idle', 
 	);
 	assert.equal(
 		hungAfter(() => 'asleep', 1),
-		HUNG_LEAST_MS,
+		TIMEOUTS.hungAsleepMs,
 	);
 	assert.equal(
 		hungAfter(() => `${ticks++}`),
@@ -133,7 +134,7 @@ test('a phase may take twice its p95, at least some seconds; each attempt twice 
 	watchOf(2).onPhase({ phase: 'prove', state: 'start' });
 	assert.deepEqual(
 		timers.map(({ ms }) => ms),
-		[HUNG_LEAST_MS / 2, 120_000, 480_000],
+		[TIMEOUTS.hungAsleepMs / 2, 120_000, 480_000],
 	);
 	assert.deepEqual(
 		timers.map(({ cancelled }) => cancelled),

@@ -10,37 +10,22 @@ import { PosterError } from '../../../../../src/domain/errors.ts';
 import { StepTimes } from '../../../../../src/node/base/runtime/step-times.ts';
 import { ManifestStore } from '../../../../../src/node/proving/chain/manifest-store.ts';
 import { ProofTimes } from '../../../../../src/node/proving/prover/proof-times.ts';
-import { Proving, type ProvingOptions } from '../../../../../src/node/proving/prover/proving.ts';
+import { Proving } from '../../../../../src/node/proving/prover/proving.ts';
 import type { Clock } from '../../../../../src/ports/clock.ts';
 import { fakeVanilla } from '../../../../support/fakes/fake-proofs.ts';
 import { FakeProverSlot, FakeVerifier } from '../../../../support/fakes/fake-prover.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
+import { holdNext, supervised } from '../../../../support/supervised.ts';
 import { systemClock } from '../../../../support/system-clock.ts';
 import { until } from '../../../../support/until.ts';
 import { fakeManifest, workOf } from '../../../../support/work-items.ts';
 
 /** The slot events sent to the core. */
 async function watched(slots: readonly FakeProverSlot[]): Promise<readonly Event[]> {
-	const events: Event[] = [];
-	const proving = new Proving(
-		{
-			slots,
-			verifier: new FakeVerifier(),
-			manifestStore: new ManifestStore(new MemoryStore()),
-			clock: systemClock,
-			log: memoryLog(),
-		},
-		{
-			spool: () => Promise.reject(new PosterError('spool-missing', 'none')),
-			times: new StepTimes(),
-			proofTimes: await ProofTimes.load(new MemoryStore(), memoryLog()),
-			enqueue: (event) => events.push(event),
-			progressed: { emit: () => undefined },
-		},
-	);
-	proving.watchSlots();
+	const { supervisors, events } = await supervised(slots);
+	supervisors.watchService();
 	return events;
 }
 
@@ -89,8 +74,7 @@ test('a proof cancelled while waiting for its spool ends at once', async () => {
 	const work = workOf(fakeManifest(1, 2));
 	const proving = new Proving(
 		{
-			slots: [new FakeProverSlot('a')],
-			verifier: new FakeVerifier(),
+			...(await supervised([new FakeProverSlot('a')])),
 			manifestStore: new ManifestStore(new MemoryStore()),
 			clock: systemClock,
 			log,
@@ -120,11 +104,7 @@ test('a proof cancelled while waiting for its spool ends at once', async () => {
 });
 
 /** One slot with a gathered job, and the events sent to the core. */
-async function oneSlot(
-	t: TestContext,
-	clock: Clock,
-	{ others = [], ...options }: Pick<ProvingOptions, 'pausedMs'> & { readonly others?: readonly FakeProverSlot[] } = {},
-) {
+async function oneSlot(t: TestContext, clock: Clock, options = {}) {
 	const events: Event[] = [];
 	const manifest = fakeManifest(1, 2);
 	const work = workOf(manifest);
@@ -136,22 +116,22 @@ async function oneSlot(
 	t.after(() => rm(folder, { recursive: true, force: true }));
 	const spool = { path: join(folder, 'spool'), slotOf: (sector: number) => sector - 1 };
 	await writeFile(spool.path, Buffer.concat(manifest.map((sector) => fakeVanilla(work, sector))));
+	const node = await supervised([slot], { clock, proofTimes, ...options });
 	const proving = new Proving(
-		{ slots: [slot, ...others], verifier: new FakeVerifier(), manifestStore, clock, log: memoryLog() },
+		{ ...node, manifestStore },
 		{
 			spool: async () => spool,
 			times: new StepTimes(),
 			proofTimes,
 			enqueue: (event) => events.push(event),
 			progressed: { emit: () => undefined },
-			...options,
 		},
 	);
 	/** Verifies the proof, as the core would. */
 	const prove = async (spareMs = Number.MAX_SAFE_INTEGER, attempts = 0): Promise<void> => {
 		const told = events.length;
 		const job = { work, slot: 'a', skipped: Bitfield.empty } as const;
-		await proving.prove({ type: 'prove', ...job, attempts, spareMs });
+		await proving.prove({ type: 'prove', ...job, attempts, spareMs, usualMs: 60_000 });
 		const proved = events.slice(told).find((event) => event.type === 'proved');
 		if (proved === undefined) return;
 		const { proof } = proved;
@@ -163,51 +143,50 @@ async function oneSlot(
 			skipped: Bitfield.empty,
 		});
 	};
-	return { events, work, slot, proofTimes, proving, prove };
-}
-
-/** A clock that fires timers at once and records their delays. */
-function hastyClock() {
-	const waits: number[] = [];
-	const clock: Clock = {
-		...systemClock,
-		after: (ms, run) => {
-			waits.push(ms);
-			const timer = setImmediate(run);
-			return () => clearImmediate(timer);
-		},
-	};
-	return { clock, waits };
+	return { events, work, slot, proofTimes, proving, prove, alarms: node.alarms, verifier: node.verifier };
 }
 
 test('a phase that hangs when another attempt would come too late is left to run', async (t) => {
-	const { clock, waits } = hastyClock();
+	const clock = new ManualClock();
 	const { slot, proofTimes, work, events, prove } = await oneSlot(t, clock);
-	slot.hold();
 	await proofTimes.learn('a', work.proofType, { ms: 60_000, phaseMs: { prove: 60_000 }, device: 'cpu' });
+	const held = holdNext(slot);
 	const ended = prove(0);
-	await until('its patience is over', () => waits.length === 1);
-	await new Promise(setImmediate);
+	await held;
+	clock.advance(600_000);
 	slot.release();
 	await ended;
-	assert.deepEqual(
-		events.slice(-2).map(({ type }) => type),
-		['proved', 'verified'],
-	);
+	assert.equal(events.at(-1).verdict, 'good');
 });
 
-test('a hung proof is aborted, frees its slot, and doubles the next timeout', async (t) => {
-	const { clock, waits } = hastyClock();
-	const { slot, proofTimes, work, events, prove } = await oneSlot(t, clock);
-	slot.hold();
-	await proofTimes.learn('a', work.proofType, { ms: 60_000, phaseMs: { prove: 60_000 }, device: 'cpu' });
-	for (const attempts of [0, 1]) await prove(undefined, attempts);
-	const ends = events.filter(({ type }) => type !== 'prove-progress');
-	assert.deepEqual(
-		ends.map((event) => (event.type === 'prove-failed' ? event.code : event.type)),
-		['prover-hung', 'prover-hung'],
-	);
-	assert.deepEqual(waits, [120_000, 240_000]);
+for (const reportsPhases of [true, false]) {
+	test(`a hung proof ${reportsPhases ? 'with' : 'without'} phases is aborted, and each attempt gets twice as long`, async (t) => {
+		const clock = new ManualClock();
+		const { slot, proofTimes, work, events, prove, alarms } = await oneSlot(t, clock);
+		await proofTimes.learn('a', work.proofType, { ms: 60_000, phaseMs: { prove: 60_000 }, device: 'cpu' });
+		for (const [attempts, limitMs] of [120_000, 240_000].entries()) {
+			const held = holdNext(slot);
+			const { prove: make } = slot;
+			if (!reportsPhases) slot.prove = (job, _, signal) => make(job, () => undefined, signal);
+			const ended = prove(undefined, attempts);
+			await held;
+			clock.advance(limitMs - 1);
+			assert.equal(slot.deaths, attempts);
+			clock.advance(1);
+			await ended;
+			assert.deepEqual([events.at(-1).code, alarms.list()[0].facts.severity], ['prover-hung', 'critical']);
+		}
+	});
+}
+
+test('a proof is verified once, for the supervisor and the core', async (t) => {
+	const clock = new ManualClock();
+	const { verifier, prove } = await oneSlot(t, clock);
+	const { mock } = t.mock.method(verifier, 'verifyPost');
+	await prove();
+	clock.advance(1);
+	await clock.nextTurn();
+	assert.equal(mock.callCount(), 1);
 });
 
 test('the own engine’s timings do not apply to a stock proof', async (t) => {
@@ -219,10 +198,10 @@ test('the own engine’s timings do not apply to a stock proof', async (t) => {
 	await prove();
 	assert.deepEqual(engineChanged(), []);
 	await prove();
-	assert.deepEqual(new Set(engineChanged()), new Set(['prove-progress']), 'only its end tells who made it');
+	assert.deepEqual(new Set(engineChanged()), new Set());
 	slot.prove = async (...job) => ({ ...(await make.apply(slot, job)), engine: 'stock' });
 	await prove();
-	assert.deepEqual(new Set(engineChanged()), new Set(['prove-progress', 'proved']));
+	assert.deepEqual(new Set(engineChanged()), new Set(['proved']));
 	assert.equal(proofTimes.isOwn('a', work.proofType), false);
 	await prove();
 	assert.deepEqual(engineChanged(), []);
@@ -237,18 +216,6 @@ test('timings are saved only after the proof verifies', async (t) => {
 	slot.prove = make;
 	await prove();
 	assert.equal(proofTimes.whole('a', work.proofType)?.proofs, 1);
-});
-
-test('with several slots, the core leaves hang detection to each slot', async (t) => {
-	for (const [others, hasTimeouts] of [
-		[[], true],
-		[[new FakeProverSlot('b')], false],
-	] as const) {
-		const { events, prove } = await oneSlot(t, systemClock, { others });
-		await prove();
-		const told = events.filter((event) => event.type === 'prove-progress');
-		assert.ok(told.length > 0 && told.every((event) => (event.engineChanged === undefined) === hasTimeouts));
-	}
 });
 
 test('a pause is reported to the core and excluded from timings', async (t) => {
@@ -282,15 +249,14 @@ test('a pause is reported to the core and excluded from timings', async (t) => {
 });
 
 test('a damaged parameter file raises the slot’s alarm at the first failure, and a bad job does not', async (t) => {
-	const { slot, events, prove } = await oneSlot(t, systemClock);
+	const { slot, alarms, prove } = await oneSlot(t, systemClock);
 	for (const code of ['bad-vanilla', 'bad-params']) {
 		slot.failNext.push(new PosterError('prover-failed', `reason of ${code}`, { advice: 'fix it', meta: { code } }));
 		await prove();
 	}
-	assert.deepEqual(
-		events.filter(({ type }) => type === 'measure-failed'),
-		[{ type: 'measure-failed', slot: 'a', reason: 'reason of bad-params', advice: 'fix it' }],
-	);
+	assert.partialDeepStrictEqual(alarms.list(), [
+		{ code: 'slot-fails', subject: 'a', facts: { reason: 'reason of bad-params', advice: 'fix it', failures: 1 } },
+	]);
 });
 
 test('a fast proof of a partly filled partition never lowers the estimates', async (t) => {

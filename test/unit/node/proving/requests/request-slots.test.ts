@@ -1,14 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
-import { PosterError } from '../../../../../src/domain/errors.ts';
-import { JudgedSlot } from '../../../../../src/node/proving/prover/judged-slot.ts';
-import { SlotResults } from '../../../../../src/node/proving/prover/slot-results.ts';
+import { expected, PosterError } from '../../../../../src/domain/errors.ts';
 import { RequestSlots } from '../../../../../src/node/proving/requests/request-slots.ts';
 import { MemoryStore } from '../../../../support/fakes/memory-store.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
-import { silentLog as log } from '../../../../support/silent-log.ts';
-import { strictTasks } from '../../../../support/tasks.ts';
+import { supervised } from '../../../../support/supervised.ts';
 
 const MINUTE_MS = 60_000;
 const slotOf = (name) => ({ name, miners: null, proofTypes: [13] });
@@ -17,7 +14,8 @@ const failure = (code, meta = {}) => new PosterError(code, 'test', { meta });
 async function prover({ store = new MemoryStore(), timedMs } = {}) {
 	const clock = new ManualClock();
 	const core = {
-		config: { spareSlots: [{ slot: 'spare', spareOf: 'gpu' }] },
+		nameOf: () => 'p',
+		shortEpochMs: () => 30_000,
 		slots: () => ['gpu', 'spare'].map(slotOf),
 		reserveSlots: () => [slotOf('cpu')],
 		members: () => [{ id: 'p', slots: 9, isUp: true, isReachable: true }],
@@ -28,13 +26,10 @@ async function prover({ store = new MemoryStore(), timedMs } = {}) {
 		publish: ({ schema }, subject, value) => published.set(subject, schema.encode(value)),
 		list: () => [...published].map(([subject, value]) => ({ author: 'p', subject, value })),
 	};
-	const ports = { clock, log, core, store, tasks: strictTasks(clock) };
-	const results = await SlotResults.load({
-		...ports,
-		config: {},
-		proofTimes: { whole: () => timedMs && { p95Ms: timedMs } },
-	});
-	const slots = new RequestSlots(core, values, results);
+	const workers = [{ name: 'gpu' }, { name: 'spare', spareOf: 'gpu' }, { name: 'cpu' }];
+	const { supervisors, verifier, proofTimes } = await supervised(workers, { clock, core, store });
+	if (timedMs) await proofTimes.learn('gpu', 13, { ms: timedMs, phaseMs: {}, device: 'GPU' });
+	const slots = new RequestSlots(core, values, supervisors);
 	const state = () => {
 		slots.advertise(undefined);
 		return slots.offer('window', 13, 1000).state;
@@ -44,12 +39,13 @@ async function prover({ store = new MemoryStore(), timedMs } = {}) {
 			clock.advance(minutes * MINUTE_MS);
 			if (permille) onPhase({ phase: 'prove', state: 'progress', permille });
 			if (error ?? abort) throw error ?? failure('prover-cancelled');
-			return {};
+			return { proof: new Uint8Array(192) };
 		};
-		const verifier = { verifyPost: async () => ({ ok }) };
+		verifier.verifyPost = async () => (ok === null ? Promise.reject(failure('verifier-unavailable')) : { ok });
 		const signal = abort ? AbortSignal.abort(failure(abort)) : new AbortController().signal;
-		const slot = new JudgedSlot({ name, prove: run }, { ...ports, results, verifier });
-		await Promise.allSettled([slot.prove({ statement: { proofType: 13 }, ...job }, () => undefined, signal)]);
+		const purpose = { kind: 'partition', attempts: 0, usualMs: null, fitMs: 35 * MINUTE_MS };
+		const order = { slot: { name, prove: run }, job: { statement: { proofType: 13 }, ...job }, purpose, signal };
+		await supervisors.of(name).prove(order).catch(expected);
 		clock.advance(1);
 		await settle();
 		return state();
@@ -65,21 +61,30 @@ test("only a slot's own fault withdraws it, also after a restart, and callers wi
 		['withdrawn', { name: 'spare', ok: false }],
 		['withdrawn', { minutes: 36 }],
 		['withdrawn', { error: failure('prover-failed', { code: 'bad-params' }) }],
-		['withdrawn', { error: failure('prover-crashed') }],
+		['offered', { error: failure('prover-crashed') }],
+		['offered', { error: failure('prover-unavailable') }],
+		['offered', { ok: null }],
 		['withdrawn', { abort: 'prover-hung' }],
 		['withdrawn', { abort: 'prover-cancelled', minutes: 9 }],
-		['offered', { abort: 'prover-cancelled', minutes: 5 }],
+		['offered', { abort: 'prover-cancelled', minutes: 1 }],
 		['offered', { abort: 'prover-cancelled', minutes: 9, permille: 900 }],
 		['withdrawn', { abort: 'prover-cancelled', minutes: 5, permille: 100 }],
 		['offered', { abort: 'prover-cancelled', minutes: 5, permille: 200 }],
-		['offered', { abort: 'prover-cancelled', minutes: 40, job: { background: true } }],
 		['offered', { error: failure('prover-failed', { code: 'bad-vanilla' }) }],
-		['offered', { error: failure('prover-crashed'), job: { isTrial: true } }],
+		['offered', { ok: false, job: { isTrial: true } }],
 	]) {
 		const states = [await prove(), await prove(proof), (await prover({ store })).state()];
 		assert.deepEqual(states, ['offered', expected, expected], JSON.stringify(proof));
 		assert.equal(slots.count('window', [13]), 2);
 	}
+});
+
+test('the second crash in a row withdraws a slot until a proof verifies', async () => {
+	const { prove } = await prover();
+	const crash = { error: failure('prover-crashed') };
+	const states = [];
+	for (const proof of [{}, crash, {}, crash, crash, {}]) states.push(await prove(proof));
+	assert.deepEqual(states, ['offered', 'offered', 'offered', 'offered', 'withdrawn', 'offered']);
 });
 
 test('the saved timings and the advertised slots of an earlier release count', async () => {

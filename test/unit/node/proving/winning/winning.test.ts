@@ -1,4 +1,5 @@
 /** WinningPoSt requests with faulty, busy or missing peers. */
+
 import assert from 'node:assert/strict';
 import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -22,6 +23,7 @@ import { ProofTimes } from '../../../../../src/node/proving/prover/proof-times.t
 import { VanillaServer } from '../../../../../src/node/proving/storage/vanilla-server.ts';
 import { WINNING_MEASURE_MAX_MS, WINNING_MEASURE_MS } from '../../../../../src/node/proving/winning/block-speed.ts';
 import { EpochBudget } from '../../../../../src/node/proving/winning/epoch-budget.ts';
+import { ObservedSlot } from '../../../../../src/node/proving/winning/observed-slot.ts';
 import { WindowPause } from '../../../../../src/node/proving/winning/window-pause.ts';
 import { WinningProver } from '../../../../../src/node/proving/winning/winning-prover.ts';
 import { WINNING_OFFER_MS, WinningRequests } from '../../../../../src/node/proving/winning/winning-requests.ts';
@@ -35,6 +37,7 @@ import { MemoryStreams } from '../../../../support/fakes/memory-streams.ts';
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 import { memoryMetrics } from '../../../../support/memory-metrics.ts';
+import { supervised } from '../../../../support/supervised.ts';
 import { hurried, systemClock } from '../../../../support/system-clock.ts';
 import { until } from '../../../../support/until.ts';
 
@@ -517,7 +520,7 @@ test('repeated crashes switch to the stock engine, and a trial between blocks sw
 			builtIn: new Map([[slot, Object.assign(slot, { engine: 'own', identity: { version: '0.5.0', device: 'cpu' } })]]),
 			enqueue: ({ failure }) => failures.push(failure),
 		});
-		return engines.manage(slot);
+		return new ObservedSlot((await supervised([], { clock, engines, winning: slot })).supervisors.winning);
 	};
 	let skippedMs = 0;
 	const now = clock.now.bind(clock);

@@ -1,12 +1,12 @@
-/** A built-in slot that gives each job to its best engine, and to the next one if that fails. */
+/** Gives each job of a built-in slot to its best engine, and to the next one if that fails. */
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import type { BuiltInWorker, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
-import type { Verifier } from '../../../ports/verifier.ts';
+import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
 import { lacksMemory } from '../workers/lacks-memory.ts';
 import { type EngineChoice, type EngineName, kernelsOf } from './engine-choice.ts';
+import { HUNG } from './slot-health.ts';
 
 /** The state that the slots of one worker share for one proof type. */
 export interface Chooser {
@@ -17,6 +17,8 @@ export interface Chooser {
 	readonly stockMs: () => number;
 	/** A worker before release 0.5 runs rust-fil-proofs unless it has a record of its self-test. */
 	isOverruled: boolean;
+	/** The latest attempt ended with an error of sppark's kernels. */
+	hasSpparkFailed: boolean;
 }
 
 interface Run {
@@ -28,63 +30,42 @@ interface Run {
 	readonly failed: Map<EngineName, PosterError>;
 }
 
-const HUNG = 'prover-hung';
 /** The GPU failed. The kernels are blamed only if others then prove the same job. */
 const DEVICE_ERROR = 'gpu-fallback';
 /** The worker's codes for failures that another engine may not have. */
 const ENGINE_ERRORS: ReadonlySet<unknown> = new Set(['proof-failed', 'panic', DEVICE_ERROR]);
 
-export class EngineSlot implements ProverSlot {
-	readonly name: string;
-	readonly spareOf: string | undefined;
+export interface EngineOutput extends ProofOutput {
+	/** Call this when the proof has verified. */
+	readonly onValid?: () => void;
+}
+
+export interface Runner {
+	prove(...order: Parameters<ProverSlot['prove']>): Promise<EngineOutput>;
+	/** Whether a failed engine waits for a sample with `isTrial`. */
+	hasTrial?(proofType: PoStProofType): boolean;
+}
+
+export class EngineRunner implements Runner {
 	readonly #slot: ProverSlot;
-	readonly #worker: BuiltInWorker;
 	readonly #chooserOf: (proofType: PoStProofType) => Chooser | undefined;
-	readonly #ports: { readonly clock: Clock; readonly verifier: Verifier };
+	readonly #clock: Clock;
 
-	constructor(
-		slot: ProverSlot,
-		worker: BuiltInWorker,
-		chooserOf: (proofType: PoStProofType) => Chooser | undefined,
-		ports: { readonly clock: Clock; readonly verifier: Verifier },
-	) {
-		this.name = slot.name;
-		this.spareOf = slot.spareOf;
+	constructor(slot: ProverSlot, chooserOf: (proofType: PoStProofType) => Chooser | undefined, clock: Clock) {
 		this.#slot = slot;
-		this.#worker = worker;
 		this.#chooserOf = chooserOf;
-		this.#ports = ports;
-	}
-
-	get lockWait(): ProverSlot['lockWait'] {
-		return this.#slot.lockWait;
-	}
-
-	get activity(): string | undefined {
-		return this.#slot.activity;
-	}
-
-	get deaths(): number {
-		return this.#worker.deaths;
-	}
-
-	watch(changed: Parameters<ProverSlot['watch']>[0]): void {
-		this.#slot.watch(changed);
-	}
-
-	close(): Promise<void> {
-		return this.#slot.close();
+		this.#clock = clock;
 	}
 
 	hasTrial(proofType: PoStProofType): boolean {
 		const chooser = this.#chooserOf(proofType);
-		return chooser?.isOverruled === false && chooser.choice.dueTrial(this.#ports.clock.now()) !== undefined;
+		return chooser?.isOverruled === false && chooser.choice.dueTrial(this.#clock.now()) !== undefined;
 	}
 
-	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
+	async prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<EngineOutput> {
 		const chooser = this.#chooserOf(job.statement.proofType);
 		if (chooser === undefined) return this.#slot.prove(job, onPhase, signal);
-		const { clock } = this.#ports;
+		const clock = this.#clock;
 		const { choice } = chooser;
 		const run: Run = { chooser, job, onPhase, signal, startedMs: clock.now(), failed: new Map() };
 		const candidate = job.isTrial === true ? choice.dueTrial(clock.now()) : undefined;
@@ -99,11 +80,11 @@ export class EngineSlot implements ProverSlot {
 	}
 
 	/** If no engine succeeds, the first error is the one to report. */
-	async #inTurn(run: Run, order: readonly EngineName[]): Promise<ProofOutput> {
+	async #inTurn(run: Run, order: readonly EngineName[]): Promise<EngineOutput> {
 		const { chooser, signal, failed } = run;
 		for (const name of order) {
 			if (!this.#mayFollow(run, name)) continue;
-			const made = await this.#attempt(run, name).catch(expected);
+			const made = await this.#attempt(run, name);
 			if (!(made instanceof PosterError)) return this.#accept(run, name, made);
 			if (!signal.aborted) chooser.choice.lacksMemory = lacksMemory(made);
 			const hasCrashed = made.code === 'prover-crashed';
@@ -121,17 +102,26 @@ export class EngineSlot implements ProverSlot {
 		if (name === 'stock' && [...failed.values()].some(lacksMemory)) return false;
 		if (![...failed.values()].some(({ meta }) => meta['code'] === DEVICE_ERROR)) return true;
 		// rust-fil-proofs would run the same kernels. Untried ones must leave time for another slot, as the GPU may be dead.
-		const hasTime = this.#ports.clock.now() - startedMs < (job.spareMs ?? Number.POSITIVE_INFINITY);
+		const hasTime = this.#clock.now() - startedMs < (job.spareMs ?? Number.POSITIVE_INFINITY);
 		return name !== 'stock' && (hasTime || chooser.choice.isVerified(name));
 	}
 
-	#attempt({ job, onPhase, signal }: Run, name: EngineName): Promise<ProofOutput> {
+	/**
+	 * A fault inside one of sppark's kernels leaves the CUDA context unusable. The next attempt then gets a device error,
+	 * whatever its engine, and the worker restarts. So that attempt is repeated, and its engine gets no blame.
+	 */
+	async #attempt(run: Run, name: EngineName): Promise<ProofOutput | PosterError> {
+		const { chooser, job, onPhase, signal } = run;
 		const kernels = kernelsOf(name);
 		const engine = { ...(kernels !== null && { kernels }), blst: name === 'blst', stock: name === 'stock' };
-		return this.#slot.prove({ ...job, ...engine, fallback: false }, onPhase, signal);
+		const made = await this.#slot.prove({ ...job, ...engine, fallback: false }, onPhase, signal).catch(expected);
+		const code = made instanceof PosterError ? made.meta['code'] : undefined;
+		const isAfterEffect = chooser.hasSpparkFailed && code === DEVICE_ERROR;
+		chooser.hasSpparkFailed = name === 'sppark' && code === 'proof-failed';
+		return isAfterEffect ? this.#attempt(run, name) : made;
 	}
 
-	async #accept(run: Run, asked: EngineName, made: ProofOutput): Promise<ProofOutput> {
+	#accept(run: Run, asked: EngineName, made: ProofOutput): EngineOutput {
 		const { chooser, job } = run;
 		const { choice } = chooser;
 		const failed = new Map([...run.failed].map(([name, error]) => [name, reasonOf(error)]));
@@ -139,17 +129,20 @@ export class EngineSlot implements ProverSlot {
 		if (made.alarm !== undefined) failed.set(asked, made.alarm.slice(0, limits.engineReasonChars));
 		else if (asked !== 'stock') chooser.isOverruled = made.engine !== 'own';
 		const name = made.engine === 'own' ? asked : 'stock';
-		// The worker verifies the proofs of the built-in prover.
-		const isValid = name !== 'stock' || (choice.ranking.includes(name) && (await this.#verifies(run, made)));
-		if (isValid) choice.passed(name, { isSample: job.spareMs === undefined, failed }, this.#ports.clock.now());
-		else if (job.isTrial === true) for (const each of failed.keys()) choice.postpone(each, this.#ports.clock.now());
 		const [alarm] = failed.values();
-		return { ...made, ...(alarm !== undefined && { alarm }), isSelected: name === choice.ranking[0] };
-	}
-
-	async #verifies({ job, signal }: Run, { proof }: ProofOutput): Promise<boolean> {
-		const verification = await this.#ports.verifier.verifyPost(job.statement, proof, signal).catch(expected);
-		return !(verification instanceof PosterError) && verification.ok;
+		const output = { ...made, ...(alarm !== undefined && { alarm }) };
+		const pass = (): void => {
+			choice.passed(name, { isSample: job.spareMs === undefined, failed }, this.#clock.now());
+			chooser.changed();
+		};
+		// The worker has verified a proof of the built-in prover. One of rust-fil-proofs demotes nothing until it verifies.
+		if (name !== 'stock') {
+			pass();
+			return { ...output, isSelected: name === choice.ranking[0] };
+		}
+		if (job.isTrial === true) choice.postpone(asked, this.#clock.now());
+		const isSelected = failed.size > 0 || name === choice.ranking[0];
+		return { ...output, isSelected, ...(choice.ranking.includes(name) && { onValid: pass }) };
 	}
 }
 

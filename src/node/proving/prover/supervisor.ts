@@ -1,0 +1,374 @@
+/** Runs and verifies every proof of one slot, and decides from them whether it is healthy (docs/development/slots.md). */
+import type { EffectOf } from '../../../core/api.ts';
+import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
+import type { Verification, Verifier } from '../../../ports/verifier.ts';
+import { duration } from '../../../text/format.ts';
+import type { Needs } from '../../base/node-base.ts';
+import type { EngineOutput } from './engine-runner.ts';
+import type { Engines } from './engines.ts';
+import type { PausedMs } from './proof-stopwatch.ts';
+import type { ProofTimes } from './proof-times.ts';
+import { ProofWatch } from './proof-watch.ts';
+import { blameOf, type Evidence, HUNG, INVALID, isWithdrawn, nextHealth, type SlotHealth } from './slot-health.ts';
+import { failureAlarm, type Processor, type SlotAlarm, type SlotRecord, slowAlarm } from './slot-record.ts';
+import { TIMEOUTS } from './timeouts.ts';
+
+export interface SupervisorPorts extends Needs<'clock' | 'log' | 'core' | 'tasks'> {
+	readonly verifier: Pick<Verifier, 'verifyPost'>;
+	readonly engines: Pick<Engines, 'manage'>;
+	readonly proofTimes: ProofTimes;
+	readonly pausedMs: PausedMs;
+	/** The health that the previous run left. */
+	readonly restore: (proofType: PoStProofType) => SlotHealth;
+	readonly changed: (proofType: PoStProofType, health: SlotHealth) => void;
+}
+
+export interface SlotTraits {
+	/** Set for an external prover. */
+	readonly program: string | undefined;
+	/** A sample may have to wait for a sealing job. */
+	readonly sharesGpu: boolean;
+	readonly isReserve: boolean;
+	readonly processor: Processor;
+}
+
+interface ForPartition extends Pick<EffectOf<'prove'>, 'attempts' | 'usualMs' | 'fitMs'> {
+	readonly kind: 'partition';
+	readonly isRequest: boolean;
+}
+
+/** With `isRehearsed`, the rehearsal finds the cause of a failure and raises the alarm. */
+type Purpose = ForPartition | { readonly kind: 'winning' } | { readonly kind: 'sample'; readonly isRehearsed: boolean };
+
+export interface ProofOrder {
+	readonly job: ProofJob;
+	readonly purpose: Purpose;
+	readonly signal: AbortSignal;
+	/** The main slot or its spare one. @default the main slot */
+	readonly slot?: ProverSlot;
+	readonly onPhase?: (phase: ProofPhase) => void;
+	/** Learns the verifier's answer, however late it comes. */
+	readonly onVerified?: (proof: MadeProof, error: PosterError | undefined) => void | Promise<void>;
+}
+
+export interface MadeProof extends ProofOutput {
+	/** The duration without pauses. */
+	readonly ms: number;
+	readonly wasPaused: boolean;
+	/** Whether the proof is valid. It is verified once. Rejects while the verifier is absent, and may be called again. */
+	readonly verify: () => Promise<Verification>;
+}
+
+interface Run extends ProofOrder {
+	readonly slot: ProverSlot;
+	readonly proofType: PoStProofType;
+	readonly startedMs: number;
+	readonly watch: ProofWatch;
+	/** Ends the proof when a time limit has passed. */
+	readonly late: AbortController;
+	/** The limit that the proof was predicted to exceed, if any. */
+	exceededMs?: number;
+}
+
+export class SlotSupervisor {
+	readonly name: string;
+	readonly slot: ProverSlot;
+	readonly traits: SlotTraits;
+	readonly #ports: SupervisorPorts;
+	readonly #records = new Map<PoStProofType, SlotRecord>();
+	/** A valid proof of any type clears this, because a sector size that no miner uses may never be proven again. */
+	#failureAlarm: SlotAlarm | undefined;
+
+	constructor(slot: ProverSlot, traits: SlotTraits, ports: SupervisorPorts) {
+		this.name = slot.name;
+		this.slot = slot;
+		this.traits = traits;
+		this.#ports = ports;
+	}
+
+	get alarm(): SlotAlarm | undefined {
+		return this.#failureAlarm ?? this.traits.processor.slow?.alarm;
+	}
+
+	/** A sample takes so long that the last valid proof no longer shows that the slot works. */
+	get isOverdue(): boolean {
+		return this.#ports.clock.now() >= this.traits.processor.overdueAtMs;
+	}
+
+	get patienceMs(): number {
+		return Math.max(limits.rehearsalPatienceMs, TIMEOUTS.patienceEpochs * this.#ports.core.longEpochMs());
+	}
+
+	record(proofType: PoStProofType): Readonly<SlotRecord> {
+		return this.#record(proofType);
+	}
+
+	/** The epochs that a caller should expect a proof to take. Null if the slot is withdrawn, undefined if it is untested. */
+	offeredEpochs(proofType: PoStProofType): number | null | undefined {
+		const { clock, core } = this.#ports;
+		const { health, unverified } = this.#record(proofType);
+		const waitedMs = clock.now() - (unverified?.sinceMs ?? Infinity);
+		if (isWithdrawn(health) || this.traits.processor.slow !== undefined) return null;
+		if (waitedMs > Math.max(this.patienceMs, TIMEOUTS.unverifiedEpochs * core.longEpochMs())) return null;
+		if (health.proofMs === undefined) return undefined;
+		return this.fitsRequest(proofType) ? Math.ceil(health.proofMs / core.longEpochMs()) : null;
+	}
+
+	/** Whether the last valid proof took no longer than a request may. */
+	fitsRequest(proofType: PoStProofType): boolean {
+		const { proofMs = Infinity } = this.#record(proofType).health;
+		return proofMs <= TIMEOUTS.requestEpochs * this.#ports.core.longEpochMs();
+	}
+
+	/** Whether a sample should settle the slot's state now. A slot that is not offered gets no request that could. */
+	needsTest(proofType: PoStProofType, wantsOffer: boolean): boolean {
+		const { health, staleMs, unverified, restsUntilMs, passedMs = -Infinity } = this.#record(proofType);
+		const now = this.#ports.clock.now();
+		if (unverified !== undefined || now < restsUntilMs) return false;
+		if (staleMs !== undefined || health.state !== 'healthy') return true;
+		const pauseMs = TIMEOUTS.latePauseSamples * (health.proofMs ?? 0);
+		return wantsOffer && !this.fitsRequest(proofType) && now >= passedMs + pauseMs;
+	}
+
+	/** Asks for a new test of one type or of all, because something has changed that may break or repair the slot. */
+	markStale(proofType?: PoStProofType): void {
+		const { clock, core } = this.#ports;
+		for (const record of proofType === undefined ? this.#records.values() : [this.#record(proofType)]) {
+			record.staleMs = clock.now();
+			record.restsUntilMs = Math.min(record.restsUntilMs, clock.now() + core.shortEpochMs());
+		}
+	}
+
+	hasTrial(proofType: PoStProofType): boolean {
+		return this.#ports.engines.manage(this.slot).hasTrial?.(proofType) === true;
+	}
+
+	/** Rejects like a slot, or with `prover-hung`. The proof is verified in the background, also if nobody asks. */
+	async prove(order: ProofOrder): Promise<MadeProof> {
+		const { clock, engines, pausedMs } = this.#ports;
+		const { job, purpose, slot = this.slot } = order;
+		using timers = new DisposableStack();
+		const watch = timers.use(new ProofWatch(clock, slot.name, pausedMs));
+		const late = new AbortController();
+		const signal = AbortSignal.any([order.signal, late.signal]);
+		const run: Run = {
+			...order,
+			slot,
+			signal,
+			watch,
+			late,
+			proofType: job.statement.proofType,
+			startedMs: clock.now(),
+		};
+		if (purpose.kind === 'partition') {
+			this.#watchForHang(run, purpose);
+			this.#watchPace(run, purpose);
+		}
+		if (purpose.kind === 'sample') timers.defer(this.#watchSample(run, order.signal));
+		const onPhase = (phase: ProofPhase): void => {
+			watch.onPhase(phase);
+			order.onPhase?.(phase);
+		};
+		const made = await engines.manage(slot).prove(job, onPhase, signal).catch(expected);
+		if (!(made instanceof PosterError)) return this.#verifySoon(run, made);
+		// A slot reports every abort as a cancel, so the signal has the real reason.
+		const error = isPosterError(signal.reason, HUNG, 'prover-failed') ? signal.reason : made;
+		if (error.code === 'prover-cancelled') this.#onCancelled(run);
+		else this.#onFailed(run, error, blameFor(purpose, error));
+		throw error;
+	}
+
+	#watchForHang({ slot, job, proofType, watch, late, startedMs }: Run, { attempts, usualMs }: ForPartition): void {
+		const { clock, log, proofTimes } = this.#ports;
+		watch.watchForHang({
+			known: (engine) => proofTimes.bounds(slot.name, proofType, engine),
+			wholeMs: usualMs,
+			// A phase that the built-in prover lacks belongs to rust-fil-proofs, which is many times slower.
+			otherPhaseMs: proofTimes.isOwn(slot.name, proofType) ? undefined : proofTimes.whole(slot.name, proofType)?.p95Ms,
+			attempts,
+			activity: () => slot.activity,
+			hung: (phase) => {
+				// A wait for another program is no fault of the engine, but another slot may still be free.
+				const { lockWait } = slot;
+				const why = `the phase ${phase} made no progress for twice its usual duration in ${slot.name}`;
+				if (clock.now() - startedMs < (job.spareMs ?? 0)) return late.abort(lockWait ?? hung(why));
+				log.warn({ slot: slot.name, phase }, 'a proof seems hung, but it is too late to restart it');
+				if (lockWait !== undefined) this.#apply(proofType, { type: 'broken' }, lockWait);
+			},
+		});
+	}
+
+	#watchPace(run: Run, { fitMs, isRequest }: ForPartition): void {
+		const { core, tasks } = this.#ports;
+		const usualMs = this.#usualMs(run);
+		const requestMs = Math.max(TIMEOUTS.slowRequestTimes * usualMs, fitMs / TIMEOUTS.hiddenPartitions);
+		const limitMs = Math.max(TIMEOUTS.slowTimes * usualMs, isRequest ? Math.min(fitMs, requestMs) : fitMs);
+		const tooSlow = (endMs: number): void => {
+			run.exceededMs = limitMs;
+			this.traits.processor.slow = { alarm: slowAlarm(core.nameOf(core.self), endMs, usualMs), limitMs };
+			this.#apply(run.proofType, { type: 'too-slow' });
+		};
+		if (limitMs < Infinity) run.watch.watchPace(usualMs, limitMs, tasks.guard('slot-pace', tooSlow));
+	}
+
+	/** Returns a function to call at the sample's end. */
+	#watchSample(run: Run, cancelled: AbortSignal): () => void {
+		const { processor, isReserve } = this.traits;
+		const usualMs = this.#usualMs(run);
+		const overdueMs = Math.max(TIMEOUTS.sampleOverdueTimes * usualMs, this.patienceMs);
+		processor.overdueAtMs = Math.min(processor.overdueAtMs, run.startedMs + overdueMs);
+		const hungMs = Math.max(TIMEOUTS.sampleHungTimes * usualMs, this.patienceMs, TIMEOUTS.hungLeastMs);
+		const limitMs = Math.min(hungMs, TIMEOUTS.sampleMostMs);
+		// Neither a wait for a sealing job nor a weak CPU beside a GPU is a fault.
+		const isExcused = this.#mayWait(run) || (isReserve && usualMs >= limitMs);
+		const why = `no proof in ${duration(limitMs)}`;
+		const giveUp = (): void => run.late.abort(isExcused ? new PosterError('prover-cancelled', why) : hung(why));
+		const cancel = this.#ports.clock.after(limitMs, giveUp);
+		return () => {
+			cancel();
+			if (!cancelled.aborted || !this.isOverdue) processor.overdueAtMs = Infinity;
+		};
+	}
+
+	#mayWait({ job }: Run): boolean {
+		return this.traits.sharesGpu && job.background === true;
+	}
+
+	/** Infinity if nothing says how long this proof should take. */
+	#usualMs(run: Run): number {
+		if (run.job.isTrial === true || this.#mayWait(run)) return Infinity;
+		const timedMs = (slot: string): number => this.#ports.proofTimes.whole(slot, run.proofType)?.p95Ms ?? 0;
+		const { proofMs = 0 } = this.#record(run.proofType).health;
+		// The plan relies on the timings, which a slow sample does not change. So a partition is compared with those.
+		const lastMs = run.purpose.kind === 'partition' ? 0 : proofMs;
+		return Math.max(lastMs, timedMs(this.name), timedMs(run.slot.name)) || proofMs || Infinity;
+	}
+
+	/**
+	 * A hung proof is often cancelled before its time limit: a sample by the next deadline, and a request by its caller.
+	 * So a proof that is both silent and late when it is cancelled counts as hung. If it is only silent, a sample decides.
+	 */
+	#onCancelled(run: Run): void {
+		run.watch.checkPace?.();
+		const { silentMs } = run.watch;
+		if (silentMs <= this.patienceMs) return;
+		const usualMs = this.#usualMs(run);
+		if (run.purpose.kind === 'sample') {
+			const error = hung(`no progress in ${duration(silentMs)}`);
+			if (silentMs > TIMEOUTS.hungTimes * usualMs) this.#onFailed(run, error, 'failed');
+		} else if (run.watch.stopwatch.ms > TIMEOUTS.slowTimes * usualMs) this.#apply(run.proofType, { type: 'broken' });
+		else this.markStale(run.proofType);
+	}
+
+	#onFailed(run: Run, error: PosterError, blame: 'failed' | 'broken' | undefined): void {
+		const { clock, core } = this.#ports;
+		const { job, purpose, proofType, startedMs } = run;
+		const record = this.#record(proofType);
+		// A trial says nothing about the engine in use.
+		if (job.isTrial === true) return;
+		// The job may have been at fault. A sample shows whether the slot refuses good input too.
+		if (error.code === 'prover-failed') record.staleMs = clock.now();
+		if (purpose.kind !== 'partition') {
+			const { count = 0, sinceMs = startedMs } = record.failedSamples ?? {};
+			record.failedSamples = { count: count + 1, error, sinceMs };
+			const pauseMs = Math.min(count, TIMEOUTS.failedPauseSamples) * (clock.now() - startedMs);
+			record.restsUntilMs = clock.now() + Math.max(core.shortEpochMs(), pauseMs);
+		}
+		if (blame === undefined || (blame === 'failed' && startedMs < (record.failedMs ?? -Infinity))) return;
+		record.failedMs = clock.now();
+		// The hang explains why the proof was slow.
+		if (error.code === HUNG && run.exceededMs !== undefined) this.traits.processor.slow = undefined;
+		this.#apply(proofType, { type: blame }, purpose.kind === 'sample' && purpose.isRehearsed ? undefined : error);
+	}
+
+	/** The one place where a slot's proofs are verified. An absent verifier says nothing about the proof, so we ask again. */
+	#verifySoon(run: Run, { onValid, ...output }: EngineOutput): MadeProof {
+		const { clock, tasks, verifier } = this.#ports;
+		const record = this.#record(run.proofType);
+		const { ms, pausedMs } = run.watch.stopwatch;
+		const ask = async (): Promise<Verification> => {
+			const verification = await verifier.verifyPost(run.job.statement, made.proof);
+			if (record.unverified?.proof === made.proof) record.unverified = undefined;
+			const error = verification.ok ? undefined : invalid(verification.detail);
+			if (error === undefined) {
+				onValid?.();
+				this.#onValid(run, ms);
+			} else this.#onFailed(run, error, 'broken');
+			tasks.guard('slot-timings', () => run.onVerified?.(made, error))();
+			return verification;
+		};
+		let answer: Promise<Verification> | undefined;
+		const verify = (): Promise<Verification> => {
+			answer ??= ask().catch((error: unknown) => {
+				answer = undefined;
+				throw error;
+			});
+			return answer;
+		};
+		const made: MadeProof = { ...output, ms, wasPaused: pausedMs > 0, verify };
+		record.unverified = { proof: made.proof, sinceMs: record.unverified?.sinceMs ?? clock.now() };
+		tasks.guard('slot-verification', async () => {
+			// A block's requester gets the verifier first.
+			await clock.sleep(0, tasks.signal);
+			while ((await verify().catch(expected)) instanceof PosterError && record.unverified?.proof === made.proof)
+				await clock.sleep(TIMEOUTS.verifyRetryMs, tasks.signal);
+		})();
+		return made;
+	}
+
+	#onValid({ job, purpose, proofType, startedMs, exceededMs }: Run, ms: number): void {
+		if (job.isTrial === true) return;
+		const record = this.#record(proofType);
+		const { processor } = this.traits;
+		record.passedMs = this.#ports.clock.now();
+		record.failedSamples = undefined;
+		if (startedMs >= (record.staleMs ?? Infinity)) record.staleMs = undefined;
+		this.#failureAlarm = undefined;
+		if (this.isOverdue) processor.overdueAtMs = Infinity;
+		const isSample = purpose.kind === 'sample';
+		const isTooSlow = ms > ((isSample ? processor.slow?.limitMs : exceededMs) ?? Infinity);
+		record.restsUntilMs = record.passedMs + (isSample && isTooSlow ? TIMEOUTS.failedPauseSamples * ms : 0);
+		if (!isTooSlow) processor.slow = undefined;
+		this.#apply(proofType, { type: 'verified', ms, isTooSlow });
+	}
+
+	/** `reason` raises the alarm if the slot is now failing. */
+	#apply(proofType: PoStProofType, evidence: Evidence, reason?: PosterError): void {
+		// A node that stops ends its workers, which says nothing about them.
+		if (this.#ports.tasks.signal.aborted) return;
+		const record = this.#record(proofType);
+		record.health = nextHealth(record.health, evidence);
+		const { state, failures } = record.health;
+		if (state === 'failing' && reason !== undefined) this.#failureAlarm ??= failureAlarm(reason, failures);
+		this.#ports.changed(proofType, record.health);
+	}
+
+	#record(proofType: PoStProofType): SlotRecord {
+		const known = this.#records.get(proofType);
+		if (known !== undefined) return known;
+		const record = { health: this.#ports.restore(proofType), restsUntilMs: -Infinity };
+		this.#records.set(proofType, record);
+		return record;
+	}
+}
+
+function blameFor({ kind }: Purpose, error: PosterError): 'failed' | 'broken' | undefined {
+	const blame = blameOf(error);
+	// A block has no time for a retry, so the caller should prove the next one itself.
+	return kind === 'winning' && blame !== undefined ? 'broken' : blame;
+}
+
+function hung(message: string): PosterError {
+	return new PosterError(HUNG, message, {
+		advice: 'Check the load of the machine, the disk of the parameters and the GPU.',
+	});
+}
+
+function invalid(detail = 'it is wrong'): PosterError {
+	return new PosterError(INVALID, `a proof does not verify: ${detail}`, {
+		advice: "Test the memory and the GPU, and check the prover's parameters.",
+	});
+}

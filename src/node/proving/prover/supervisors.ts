@@ -1,0 +1,140 @@
+/** Creates a node's supervisors, stores their states, and reports them to the core and as alarms. */
+import { z } from 'zod';
+import { parseJson } from '../../../codec/json-read.ts';
+import type { SlotOut } from '../../../core/api.ts';
+import { assert } from '../../../domain/errors.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { ProverSlot } from '../../../ports/prover.ts';
+import type { Store } from '../../../ports/store.ts';
+import type { Config } from '../../base/config/config.ts';
+import type { Needs } from '../../base/node-base.ts';
+import { slotName } from '../workers/builtin-provers.ts';
+import { externalSlotNames } from '../workers/external-provers.ts';
+import type { Workers } from '../workers/workers.ts';
+import { isWithdrawn, type SlotHealth, UNTESTED } from './slot-health.ts';
+import { explain, type Processor } from './slot-record.ts';
+import { SlotSupervisor, type SlotTraits, type SupervisorPorts } from './supervisor.ts';
+
+const PREFIX = 'slot-result/';
+const Stored = z.object({ isValid: z.boolean(), ms: z.number() });
+type Stored = z.infer<typeof Stored>;
+
+export interface SupervisorsPorts
+	extends Omit<SupervisorPorts, 'restore' | 'changed' | 'verifier'>,
+		Needs<'config' | 'alarms' | 'enqueue'> {
+	readonly store: Store;
+	readonly workers: Pick<Workers, 'slots' | 'winning' | 'verifier'>;
+}
+
+export class Supervisors {
+	/** One for each WindowPoSt slot. A spare slot has none of its own, because it shares the worker of its main slot. */
+	readonly window: readonly SlotSupervisor[];
+	readonly winning: SlotSupervisor | undefined;
+	readonly #ports: SupervisorsPorts;
+	/** The slots that are out of service. An undefined value raises no alarm. */
+	readonly #out = new Map<string, SlotOut | undefined>();
+
+	static async load(ports: SupervisorsPorts): Promise<Supervisors> {
+		const stored = new Map<string, Stored>();
+		for await (const [key, value] of ports.store.entries(PREFIX)) {
+			const { data } = Stored.safeParse(parseJson(Buffer.from(value).toString('utf8')));
+			if (data !== undefined) stored.set(key, data);
+		}
+		return new Supervisors(ports, stored);
+	}
+
+	private constructor(ports: SupervisorsPorts, stored: ReadonlyMap<string, Stored>) {
+		this.#ports = ports;
+		const { slots, winning, verifier } = ports.workers;
+		const cpu: Processor = { overdueAtMs: Infinity };
+		const supervise = (slot: ProverSlot): SlotSupervisor =>
+			new SlotSupervisor(slot, traitsOf(ports.config, slot.name, cpu), {
+				...ports,
+				verifier,
+				restore: (type) => restored(stored.get(keyOf(slot.name, type)), ports.proofTimes.whole(slot.name, type)?.p95Ms),
+				changed: (type, health) => this.#report(slot.name, type, health),
+			});
+		this.window = slots.filter(({ spareOf }) => spareOf === undefined).map(supervise);
+		this.winning = winning && supervise(winning);
+	}
+
+	of(slot: string): SlotSupervisor {
+		const main = this.#ports.workers.slots.find(({ name }) => name === slot)?.spareOf ?? slot;
+		const supervisor = [...this.window, this.winning].find((one) => one?.name === main);
+		assert(supervisor !== undefined, 'every slot has a supervisor');
+		return supervisor;
+	}
+
+	isInService(slot: string): boolean {
+		return !this.#out.has(slot);
+	}
+
+	/** Tells the core which slots have a worker and a usable device, now and after each change. */
+	watchService(): void {
+		const { workers, log } = this.#ports;
+		for (const slot of workers.slots) {
+			const { name } = slot;
+			slot.watch((inService, why) => {
+				if (!inService && this.#out.get(name) !== undefined) {
+					// An alarm keeps its first reason, so clear it before raising it with the new one.
+					this.#out.set(name, undefined);
+					this.#reportService();
+				}
+				if (!inService) this.#out.set(name, why === undefined ? undefined : { slot: name, ...explain(why) });
+				else if (this.#out.delete(name) && slot.spareOf === undefined) this.of(name).markStale();
+				const reason = this.#out.get(name)?.reason;
+				const level = reason === undefined ? 'info' : 'warn';
+				log[level]({ slot: name, inService, reason }, `slot ${name} is ${inService ? 'in' : 'out of'} service`);
+				this.#reportService();
+			});
+		}
+	}
+
+	#reportService(): void {
+		const { workers, enqueue } = this.#ports;
+		const slots = workers.slots.map(({ name }) => name).filter((name) => this.isInService(name));
+		enqueue({ type: 'slots', slots, out: [...this.#out.values()].filter((slot) => slot !== undefined) });
+	}
+
+	#report(slot: string, proofType: PoStProofType, health: SlotHealth): void {
+		const { alarms, enqueue, tasks } = this.#ports;
+		this.#save(slot, proofType, health);
+		if (slot !== this.winning?.name) enqueue({ type: 'slot-state', slot, state: health.state });
+		for (const { name, alarm } of this.window) {
+			if (alarm === undefined) alarms.clear('slot-fails', name);
+			else alarms.raise('slot-fails', name, alarm);
+		}
+		tasks.changed();
+	}
+
+	#save(slot: string, proofType: PoStProofType, health: SlotHealth): void {
+		const { store, log } = this.#ports;
+		if (health.state === 'retrying') return;
+		const stored: Stored = { isValid: !isWithdrawn(health), ms: health.proofMs ?? 0 };
+		store
+			.write([{ type: 'put', key: keyOf(slot, proofType), value: Buffer.from(JSON.stringify(stored)) }])
+			.catch((error: unknown) => log.warn({ error, slot }, 'the result of a slot could not be stored'));
+	}
+}
+
+function keyOf(slot: string, proofType: PoStProofType): string {
+	return `${PREFIX}${encodeURIComponent(slot)}/${proofType}`;
+}
+
+/** `bench prove` and releases before 0.9 save only timings, which all come from valid proofs. */
+function restored(stored: Stored | undefined, timedMs: number | undefined): SlotHealth {
+	if (stored?.isValid === false) return { state: 'recovering', failures: 0, proofMs: timedMs };
+	const proofMs = stored?.ms ?? timedMs;
+	return proofMs === undefined ? UNTESTED : { state: 'healthy', failures: 0, proofMs };
+}
+
+function traitsOf({ prover }: Config, name: string, cpu: Processor): SlotTraits {
+	const own = prover?.slots.find((slot, index) => slotName(slot, index) === name);
+	const external = prover?.external?.find((entry, index) => externalSlotNames(entry, index).includes(name));
+	return {
+		program: own?.worker?.[0] ?? external?.bin,
+		sharesGpu: own?.lockDir !== undefined,
+		isReserve: own?.reserve === true,
+		processor: own?.kind === 'cpu' ? cpu : { overdueAtMs: Infinity },
+	};
+}

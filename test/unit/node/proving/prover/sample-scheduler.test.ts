@@ -1,0 +1,181 @@
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { test } from 'node:test';
+import { PosterError } from '../../../../../src/domain/errors.ts';
+import { limits } from '../../../../../src/domain/limits.ts';
+import { MINER } from '../../../../support/core.ts';
+import { FakeProverSlot } from '../../../../support/fakes/fake-prover.ts';
+import { EPOCH_MS, holdNext, supervised } from '../../../../support/supervised.ts';
+import { until } from '../../../../support/until.ts';
+
+const slotsOf = (...names: string[]) => names.map((name) => new FakeProverSlot(name));
+const measured = ({ events }) => events.filter(({ type }) => type === 'measured');
+const stateOf = ({ supervisors }, slot = 'a') => supervisors.of(slot).record(10).health.state;
+const realJob = ({ samples, supervisors }, slot: string) => samples.makeRoom(supervisors.of(slot));
+
+/** A timed node beside a lotus-miner, so that each untested slot gets a test. */
+async function attached(slots, more = {}) {
+	const node = await supervised(slots, { timed: [10], wantsOffers: () => true, ...more });
+	const deadlines = [];
+	node.samples.followDeadlines(() => [{ minerId: MINER, proofType: 10, deadlines }]);
+	return { ...node, deadlines };
+}
+
+/** Starts a round whose first sample stays in the first slot. */
+async function heldRound({ slots, samples }) {
+	const held = holdNext(slots[0]);
+	const round = samples.runDue();
+	return { ...(await held), round };
+}
+
+test('every untimed type is measured once, as a full partition, and its spool is removed', async () => {
+	const node = await supervised(slotsOf('a', 'b'), { proofTypes: [10, 11, 13], timed: [11] });
+	await node.samples.runDue();
+	await node.samples.runDue();
+	assert.partialDeepStrictEqual(measured(node), [{ proofType: 10 }, { proofType: 13, sectors: 2349 }]);
+	assert.deepEqual(
+		node.jobs.map(({ spool }) => existsSync(spool.path)),
+		[false, false],
+	);
+});
+
+test('a real job in a spare slot cancels the first timing, which moves to another worker', async () => {
+	const node = await supervised([...slotsOf('a', 'b'), new FakeProverSlot('spare', 'a')]);
+	const { round } = await heldRound(node);
+	await realJob(node, 'spare');
+	await round;
+	assert.deepEqual([stateOf(node), stateOf(node, 'b'), measured(node).length], ['untested', 'healthy', 1]);
+});
+
+test('a sample never shares a process with a real proof', async () => {
+	const program = {};
+	const node = await supervised(slotsOf('a', 'b').map((slot) => Object.assign(slot, { program })));
+	const job = await realJob(node, 'b');
+	await node.samples.runDue();
+	assert.deepEqual(node.jobs, []);
+	job[Symbol.dispose]();
+	await node.samples.runDue();
+	assert.equal(measured(node).length, 1);
+});
+
+test('the first estimate excludes pauses, and allows for two jobs in flight on a GPU', async () => {
+	for (const [engine, pauseMs, expected] of [
+		['own', 0, [1400, 700]],
+		['stock', 0, [700, 700]],
+		['stock', 200, [500, undefined]],
+	]) {
+		let pausedMs = 0;
+		const node = await supervised([...slotsOf('a'), new FakeProverSlot('spare', 'a')], { pausedMs: () => pausedMs });
+		node.slots[0].engine = engine;
+		const { round } = await heldRound(node);
+		node.clock.advance(700);
+		pausedMs = pauseMs;
+		node.slots[0].release();
+		await round;
+		assert.deepEqual([measured(node)[0].ms, node.proofTimes.whole('a', 10)?.p95Ms], expected);
+	}
+});
+
+test('a first timing that crashes is tried once more, and then raises the alarm', async () => {
+	const { slots, samples, alarms, metrics } = await supervised(slotsOf('a'));
+	slots[0].failNext.push(...Array(3).fill(new PosterError('prover-crashed', 'gone')));
+	for (const count of [0, 1, 1]) {
+		await samples.runDue();
+		assert.equal(alarms.list().length, count);
+	}
+	assert.equal(metrics.total('poster_measurements_failed_total'), 2);
+});
+
+test('a sample waits for an absent verifier, and is neither repeated nor blamed', async () => {
+	const node = await supervised(slotsOf('a'));
+	node.verifier.failNext.push(...Array(3).fill(new PosterError('verifier-unavailable', 'away')));
+	await until('it is measured', async () => {
+		await node.samples.runDue();
+		node.clock.advance(limits.verifyRetryMs);
+		return measured(node).length > 0;
+	});
+	assert.deepEqual([node.jobs.length, stateOf(node), node.alarms.list()], [1, 'healthy', []]);
+});
+
+test('a stop ends the running sample without blame, and removes its spool', async () => {
+	const node = await supervised(slotsOf('a'));
+	const { job } = await heldRound(node);
+	await node.samples.stop();
+	assert.deepEqual([stateOf(node), existsSync(job.spool.path)], ['untested', false]);
+});
+
+test('real work in any slot cancels a test, until the node has been busy for too long', async () => {
+	const node = await attached(slotsOf('a', 'b'));
+	const { round, job } = await heldRound(node);
+	await realJob(node, 'b');
+	await round;
+	node.slots[0].release();
+	await node.samples.runDue();
+	assert.deepEqual([stateOf(node), job.background], ['untested', true]);
+	node.clock.advance(120 * EPOCH_MS);
+	await node.samples.runDue();
+	assert.deepEqual([stateOf(node), measured(node)], ['healthy', []]);
+});
+
+test('a trial waits if it would run into a challenge, and is timed only if it changes the engine', async () => {
+	const node = await attached(slotsOf('a'));
+	const [slot] = node.slots;
+	await node.proofTimes.learn('a', 10, { ms: 10 * EPOCH_MS, phaseMs: {}, engine: 'stock', device: 'fake' });
+	const prove = slot.prove.bind(slot);
+	let isSelected = false;
+	slot.prove = async (...job) => ({ ...(await prove(...job)), engine: 'own', isSelected });
+	slot.hasTrial = () => true;
+	node.deadlines.push({ duePartitions: 1, challenge: 105 });
+	await node.samples.runDue();
+	assert.deepEqual(node.jobs, []);
+	node.deadlines[0].challenge = 115;
+	await node.samples.runDue();
+	assert.deepEqual([node.jobs.length, measured(node)], [1, []]);
+	isSelected = true;
+	await node.samples.runDue();
+	assert.equal(measured(node)[0].engineChanged, true);
+});
+
+test('a sample that never ends is a hang, except on a shared GPU or in a weak reserve slot', async () => {
+	for (const [name, slot, expected] of [
+		['gpu-0', { kind: 'gpu' }, ['failing', 1, undefined]],
+		['gpu-0', { kind: 'gpu', lockDir: '/locks' }, ['untested', 0, undefined]],
+		['reserve-0', { kind: 'cpu', reserve: true }, ['untested', 0, true]],
+	]) {
+		const node = await attached(slotsOf(name), { config: { prover: { slots: [slot] } } });
+		const { round } = await heldRound(node);
+		node.clock.advance(limits.measureMs);
+		await round;
+		assert.deepEqual([stateOf(node, name), node.alarms.list().length, node.samples.targets[0].isRetired], expected);
+	}
+});
+
+test("a sample times a reserve slot, but never becomes the node's estimate", async () => {
+	const node = await attached(slotsOf('reserve-0'), { timed: [], config: { prover: { slots: [{ reserve: true }] } } });
+	await node.samples.runDue();
+	assert.deepEqual([node.proofTimes.whole('reserve-0', 10).proofs, measured(node)], [1, []]);
+});
+
+for (const isHung of [true, false]) {
+	test(`with real work in every deadline, a ${isHung ? 'hung slot fails' : 'slow sample only casts doubt on the CPU'}`, async () => {
+		const node = await attached(slotsOf('cpu-0', 'cpu-1'), {
+			config: { prover: { slots: [{ kind: 'cpu' }, { kind: 'cpu' }] } },
+		});
+		for (const { name } of node.slots)
+			await node.proofTimes.learn(name, 10, { ms: 9 * EPOCH_MS, phaseMs: {}, device: 'fake' });
+		node.supervisors.of('cpu-0').markStale(10);
+		for (const state of isHung ? ['retrying', 'failing'] : ['healthy', 'healthy']) {
+			const { round, onPhase } = await heldRound(node);
+			node.clock.advance(40 * EPOCH_MS);
+			if (!isHung) onPhase({ phase: 'prove', state: 'progress' });
+			using _job = await realJob(node, 'cpu-1');
+			await round;
+			assert.deepEqual([stateOf(node, 'cpu-0'), node.supervisors.of('cpu-1').isOverdue], [state, true]);
+			node.clock.advance(20 * EPOCH_MS);
+		}
+		node.slots[0].release();
+		node.clock.advance(40 * EPOCH_MS);
+		await node.samples.runDue();
+		assert.deepEqual([stateOf(node, 'cpu-0'), node.supervisors.of('cpu-1').isOverdue], ['healthy', false]);
+	});
+}
