@@ -87,6 +87,25 @@ test("a proof that is later than the miner's recent ones pages then, and the pag
 	await expectNext(world, 'resolved deadline-at-risk');
 });
 
+test('an attached Curio that requests nothing pages once, as soon as it is later than usual', async () => {
+	const disks = { '/disk': { 1000: Object.values(DEADLINES).flat() } };
+	using world = await startHealthy(
+		[{ ...complete('one'), roles: ['chain', 'storage', 'prover'], disks, hasAdapter: true }],
+		{
+			caller: 'curio',
+			miners: [{ id: 1000, mode: 'watch', deadlines: DEADLINES }],
+			startEpoch: epochsOf(1).challenge - 20,
+		},
+	);
+	await buildHistory(world, 4);
+	world.callers[0].isIdle = true;
+	await world.skipTo(epochsOf(4).open + 5);
+	const { text, epoch } = await expectNext(world, 'critical requests-missing');
+	assert.ok(epoch <= epochsOf(4).open + 20, `at ${epoch}`);
+	assert.match(text, /^Fix: The mesh has not made the proof yet\./m);
+	await expectNone(world);
+});
+
 test('a miner that is always slow stays quiet, and still pages before the close if it stops', async () => {
 	using world = await beside('lotus', [{ id: 1000, mode: 'watch', deadlines: DEADLINES }], ['chain', 'storage']);
 	const pagedDeadlines = () =>
