@@ -18,7 +18,7 @@ use crate::parameters::Loaded;
 use crate::params_file::Query;
 use crate::terms::Blocks;
 use crate::windows::Windows;
-use crate::{Circuit, Density, Signed};
+use crate::{Circuit, Density, Memory, Signed};
 
 /// What the chunks of one proof share.
 pub(crate) struct ChunkSums<'a> {
@@ -26,6 +26,7 @@ pub(crate) struct ChunkSums<'a> {
     pub(crate) density: &'a Density,
     /// Determines the form of the points.
     pub(crate) arithmetic: Arithmetic,
+    pub(crate) memory: Memory,
     pub(crate) gpu: Option<Gpu<'a>>,
     /// The number of blocks before the padding.
     pub(crate) distinct: usize,
@@ -80,15 +81,17 @@ impl ChunkSums<'_> {
         Ok(sum)
     }
 
-    /// Copies the chunk's points into blst's form, without their multiples, and checks them. Resident points must keep their form.
+    /// Copies the chunk's points into blst's form, and checks them. Resident points must keep their form.
     fn bases_for_blst<P: Curve>(&self, chunk: &Chunk, points: &[P]) -> Loaded {
         let arithmetic = self.arithmetic;
         let mut bases = Buffer::new::<P>(chunk.points.len())?;
-        let rows = points.par_chunks(chunk.windows.multiples);
-        rows.zip(bases.view_mut::<P>()).for_each(|(row, base)| {
-            *base = row[0];
-            arithmetic.export(base);
-        });
+        points
+            .par_iter()
+            .zip(bases.view_mut::<P>())
+            .for_each(|(point, base)| {
+                *base = *point;
+                arithmetic.export(base);
+            });
         match bases.view::<P>().par_iter().all(P::is_on_curve) {
             true => Ok(Arc::new(bases)),
             false => Err(bad_parameters(format!(
@@ -112,7 +115,6 @@ impl ChunkSums<'_> {
         let len = self.circuit.block_aux();
         let blocks = Blocks {
             points,
-            multiples: points.len() / chunk.points.len(),
             variables: values[range.start * len..range.end * len]
                 .chunks(len)
                 .collect(),
@@ -158,40 +160,24 @@ impl ChunkSums<'_> {
         work: fn(&Chunk) -> usize,
     ) -> Result<P::Sum, ProveError> {
         let advance = self.advance;
-        let mut sum = P::infinity();
         let mut shared = None;
         for chunk in span {
             let points = load(chunk)?;
             let terms = self.terms::<P>(chunk, points.view(), values, Some(arithmetic));
-            // Merged terms have no multiples, so they need other windows.
-            let (precomputed, plain): (Vec<_>, Vec<_>) =
-                terms.into_iter().partition(|terms| terms.multiples > 1);
-            let mut unreported = work(chunk);
-            if !precomputed.is_empty() {
-                let mut msm = Msm::new(arithmetic, chunk.windows, 1);
-                P::add(
-                    &mut sum,
-                    &msm.add(&precomputed, &|pieces| advance(unreported / pieces)),
-                );
-                unreported = 0;
-            }
             let msm = shared.get_or_insert_with(|| {
                 // The other chunks merge about as well as the first.
-                let terms = plain.par_iter().map(Terms::non_zero).sum::<usize>() * span.len();
+                let count = terms.par_iter().map(Terms::non_zero).sum::<usize>() * span.len();
+                let threads = rayon::current_num_threads();
                 Msm::new(
                     arithmetic,
-                    Windows::without_multiples::<P>(terms),
-                    span.len(),
+                    Windows::new(count, size_of::<P>(), threads, self.memory),
                 )
             });
-            P::add(
-                &mut sum,
-                &msm.add(&plain, &|pieces| advance(unreported / pieces)),
-            );
+            msm.add(&terms, &|pieces| advance(work(chunk) / pieces));
             // Returning this much memory to the system is too slow for one thread.
-            precomputed.into_par_iter().chain(plain).for_each(drop);
+            terms.into_par_iter().for_each(drop);
         }
-        Ok(sum)
+        Ok(shared.expect("a span has a chunk").sum(&|| advance(0)))
     }
 }
 

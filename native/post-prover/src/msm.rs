@@ -1,16 +1,12 @@
 //! Multi-scalar multiplication (MSM): Σ scalar · base by Pippenger's bucket method with signed digits.
 //!
-//! A round is one window. With precomputed multiples of the bases, several windows share a round and its bucket reduction.
-//! Each thread that works on a round has its own buckets and takes pieces of the terms until none is left. It then joins the round
-//! that needs help most. Small pieces thus balance the threads with few sets of buckets.
+//! A round adds one window of every scalar to its buckets. The threads share the rounds as [`Schedule`] describes.
 //!
 //! The terms arrive in parts, and the buckets stay filled from one part to the next. So a large MSM pays for its bucket reductions
 //! once, and can use wider windows than one part could.
 
 use std::borrow::Cow;
-use std::iter::from_fn;
-use std::mem::take;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::cmp::Reverse;
 use std::sync::{Mutex, MutexGuard};
 
 use blst::{blst_p1, blst_p2};
@@ -20,10 +16,11 @@ use crate::arithmetic::{Arithmetic, Curve};
 use crate::bucket_set::BucketSet;
 use crate::buckets::Buckets;
 use crate::lanes::{Kernel, Lanes};
-use crate::windows::Windows;
-use crate::{Affine, Signed, G1, G2};
+use crate::schedule::Schedule;
+use crate::windows::{Window, Windows};
+use crate::{Affine, Memory, Signed, G1, G2};
 
-/// Terms that a thread takes at a time. The longest piece lasts a few milliseconds, so a pause waits only for reductions.
+/// Terms between two reports of progress. The longest piece lasts a few milliseconds, so a pause waits only for reductions.
 const PIECE_MIN: usize = 64;
 const PIECE_MAX: usize = 1 << 14;
 /// Pieces per round, within those limits.
@@ -31,10 +28,7 @@ const PIECES: usize = 256;
 
 /// Bases and their scalars.
 pub(crate) struct Terms<'a, P: Clone> {
-    /// Each base is followed by its multiples.
     pub(crate) points: Cow<'a, [P]>,
-    /// Points per base.
-    pub(crate) multiples: usize,
     pub(crate) scalars: Cow<'a, [Signed]>,
 }
 
@@ -42,7 +36,6 @@ impl<'a, P: Clone> Terms<'a, P> {
     pub(crate) fn borrowed(points: &'a [P], scalars: &'a [Signed]) -> Self {
         Self {
             points: points.into(),
-            multiples: points.len() / scalars.len().max(1),
             scalars: scalars.into(),
         }
     }
@@ -50,7 +43,6 @@ impl<'a, P: Clone> Terms<'a, P> {
     pub(crate) fn owned((points, scalars): (Vec<P>, Vec<Signed>)) -> Self {
         Self {
             points: points.into(),
-            multiples: 1,
             scalars: scalars.into(),
         }
     }
@@ -79,48 +71,72 @@ fn standalone<P: Curve>(mut points: Vec<P>, scalars: &[Signed]) -> P::Sum {
     points
         .par_iter_mut()
         .for_each(|point| arithmetic.import(point));
-    let windows = Windows::without_multiples::<P>(points.len());
-    Msm::new(arithmetic, windows, 1).add(&[Terms::borrowed(&points, scalars)], &|_| {})
+    let threads = rayon::current_num_threads();
+    let windows = Windows::new(points.len(), size_of::<P>(), threads, Memory::default());
+    let mut msm = Msm::new(arithmetic, windows);
+    msm.add(&[Terms::borrowed(&points, scalars)], &|_| {});
+    msm.sum(&|| {})
 }
 
 /// One MSM, between its parts.
 pub(crate) struct Msm<P> {
     arithmetic: Arithmetic,
     windows: Windows,
-    parts_left: usize,
-    /// Each round's sets of buckets that are not reduced yet, and that no thread is using.
-    kept: Vec<Mutex<Vec<BucketSet<P>>>>,
+    /// Each round's sets of buckets that no thread is using. A set is allocated when it is first needed.
+    free_sets: Vec<Mutex<Vec<BucketSet<P>>>>,
 }
 
 impl<P: Curve> Msm<P> {
-    /// The caller must call [`Msm::add`] `parts` times, and sum the results.
-    pub(crate) fn new(arithmetic: Arithmetic, windows: Windows, parts: usize) -> Self {
+    pub(crate) fn new(arithmetic: Arithmetic, windows: Windows) -> Self {
         Self {
             arithmetic,
             windows,
-            parts_left: parts,
-            kept: (0..windows.rounds).map(|_| Mutex::default()).collect(),
+            free_sets: (0..windows.rounds).map(|_| Mutex::default()).collect(),
         }
     }
 
-    /// Adds one part, whose points must be in the form of the arithmetic. Returns the sum of the buckets that are not kept for the
-    /// next part. Calls `on_piece` after each piece with their total number.
-    pub(crate) fn add(
-        &mut self,
-        terms: &[Terms<'_, P>],
-        on_piece: &(dyn Fn(usize) + Sync),
-    ) -> P::Sum {
-        self.parts_left -= 1;
-        let mut sums = self.fill(terms, on_piece);
-        if self.parts_left == 0 {
-            let rounds = (0..self.windows.rounds).into_par_iter().with_max_len(1);
-            let sets = rounds.flat_map(|round| {
-                take(&mut *self.kept(round))
-                    .into_par_iter()
-                    .map(move |set| (round, set))
-            });
-            sums.par_extend(sets.map(|(round, set)| (round, self.arithmetic.run(Reduction(set)))));
+    /// Adds one part, whose points must be in the form of the arithmetic. Calls `on_piece` after each piece with their total number.
+    pub(crate) fn add(&mut self, terms: &[Terms<'_, P>], on_piece: &(dyn Fn(usize) + Sync)) {
+        let windows = self.windows;
+        let len: usize = terms.iter().map(|terms| terms.scalars.len()).sum();
+        let piece = (len / PIECES).clamp(PIECE_MIN, PIECE_MAX);
+        let pieces: Vec<_> = terms
+            .iter()
+            .flat_map(|terms| terms.points.chunks(piece).zip(terms.scalars.chunks(piece)))
+            .collect();
+        let threads = rayon::current_num_threads();
+        let schedule = Mutex::new(Schedule::new(windows.rounds, pieces.len(), piece, threads));
+        (0..threads).into_par_iter().with_max_len(1).for_each(|_| {
+            let mut next = lock(&schedule).next(None);
+            while let Some(turn) = next {
+                let free_sets = &self.free_sets[turn.round];
+                let set = lock(free_sets).pop();
+                let set = self.arithmetic.run(Fill {
+                    window: windows.of_round(turn.round),
+                    set: set.unwrap_or_else(|| BucketSet::new(windows.buckets(turn.round))),
+                    pieces: &pieces[turn.pieces.clone()],
+                    on_piece: &|| on_piece(windows.rounds * pieces.len()),
+                });
+                lock(free_sets).push(set);
+                next = lock(&schedule).next(Some(turn));
+            }
+        });
+    }
+
+    /// Reduces the buckets, and returns the sum of all parts. Calls `on_set` after each set of buckets.
+    pub(crate) fn sum(self, on_set: &(dyn Fn() + Sync)) -> P::Sum {
+        let mut sets = Vec::new();
+        for (round, free_sets) in self.free_sets.iter().enumerate() {
+            sets.extend(lock(free_sets).drain(..).map(|set| (round, set)));
         }
+        // The largest sets go first, so that the last thread does not start one when the others are done.
+        sets.sort_by_key(|(_, set)| Reverse(set.count));
+        let reduce = |(round, set)| {
+            let sum = self.arithmetic.run(Reduction(set));
+            on_set();
+            (round, sum)
+        };
+        let sums: Vec<(usize, P::Sum)> = sets.into_iter().par_bridge().map(reduce).collect();
         let mut total = P::infinity();
         for round in (0..self.windows.rounds).rev() {
             P::double(&mut total, self.windows.bits(round));
@@ -130,127 +146,29 @@ impl<P: Curve> Msm<P> {
         }
         total
     }
-
-    /// Adds the terms to the buckets of all rounds. Returns the round and the sum of each set that it reduced.
-    fn fill(
-        &self,
-        terms: &[Terms<'_, P>],
-        on_piece: &(dyn Fn(usize) + Sync),
-    ) -> Vec<(usize, P::Sum)> {
-        let windows = &self.windows;
-        let len: usize = terms.iter().map(|terms| terms.scalars.len()).sum();
-        let piece = (len / PIECES).clamp(PIECE_MIN, PIECE_MAX);
-        let pieces = terms.iter().flat_map(|terms| {
-            let points = terms.points.chunks(piece * windows.multiples);
-            points.zip(terms.scalars.chunks(piece))
-        });
-        let pieces: Vec<_> = pieces.collect();
-        let additions = (len * windows.multiples).div_ceil(pieces.len().max(1));
-        let rounds = Rounds::new(
-            windows.rounds,
-            pieces.len(),
-            windows.reduction().div_ceil(additions.max(1)),
-        );
-        let run = |round| {
-            let kept = self.kept(round).pop();
-            let set = self.arithmetic.run(Round {
-                windows,
-                round,
-                set: kept.unwrap_or_else(|| BucketSet::new(windows.buckets(round))),
-                pieces: &mut from_fn(|| rounds.take(round)).map(|index| pieces[index]),
-                on_piece: &|| on_piece(windows.rounds * pieces.len()),
-            });
-            Some((round, self.keep_or_reduce(round, set)?))
-        };
-        let threads = (0..rayon::current_num_threads())
-            .into_par_iter()
-            .with_max_len(1);
-        threads
-            .flat_map_iter(|_| from_fn(|| rounds.join()).filter_map(run))
-            .collect()
-    }
-
-    /// Returns the set's sum, unless the set is kept for the next part.
-    fn keep_or_reduce(&self, round: usize, set: BucketSet<P>) -> Option<P::Sum> {
-        let mut kept = self.kept(round);
-        if self.parts_left > 0
-            && kept.len() < self.windows.sets_per_round(rayon::current_num_threads())
-        {
-            kept.push(set);
-            return None;
-        }
-        drop(kept);
-        Some(self.arithmetic.run(Reduction(set)))
-    }
-
-    fn kept(&self, round: usize) -> MutexGuard<'_, Vec<BucketSet<P>>> {
-        self.kept[round]
-            .lock()
-            .expect("no thread panics under this lock")
-    }
 }
 
-/// Distributes the pieces of all rounds.
-struct Rounds {
-    pieces: usize,
-    /// A smaller share of a round would take less time than the helper's bucket reduction.
-    share_min: usize,
-    /// The next piece of each round.
-    next: Vec<AtomicUsize>,
-    /// The threads that have joined each round.
-    threads: Mutex<Vec<usize>>,
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().expect("no thread panics under this lock")
 }
 
-impl Rounds {
-    fn new(rounds: usize, pieces: usize, share_min: usize) -> Self {
-        Self {
-            pieces,
-            share_min,
-            next: (0..rounds).map(|_| AtomicUsize::new(0)).collect(),
-            threads: Mutex::new(vec![0; rounds]),
-        }
-    }
-
-    /// The round in which the calling thread gets the largest share, if any is worth joining.
-    fn join(&self) -> Option<usize> {
-        let mut threads = self
-            .threads
-            .lock()
-            .expect("no thread panics under this lock");
-        let left = |round: usize| self.pieces.saturating_sub(self.next[round].load(Relaxed));
-        let share = |round: usize| left(round) / (threads[round] + 1);
-        let round = (0..threads.len())
-            .filter(|&round| threads[round] == 0 || share(round) >= self.share_min)
-            .max_by_key(|&round| share(round))?;
-        threads[round] += 1;
-        Some(round)
-    }
-
-    fn take(&self, round: usize) -> Option<usize> {
-        Some(self.next[round].fetch_add(1, Relaxed)).filter(|&index| index < self.pieces)
-    }
-}
-
-/// Adds some of the terms to the buckets of one round.
-struct Round<'a, 't, P> {
-    windows: &'a Windows,
-    round: usize,
+/// Adds some of the terms to one set of a round's buckets.
+struct Fill<'a, P> {
+    window: Window,
     set: BucketSet<P>,
-    pieces: &'a mut dyn Iterator<Item = (&'t [P], &'t [Signed])>,
+    pieces: &'a [(&'a [P], &'a [Signed])],
     on_piece: &'a dyn Fn(),
 }
 
-impl<P: Affine> Kernel<P> for Round<'_, '_, P> {
+impl<P: Affine> Kernel<P> for Fill<'_, P> {
     type Output = BucketSet<P>;
 
     unsafe fn run<L: Lanes<Point = P>>(self) -> BucketSet<P> {
-        let windows = self.windows.of_round(self.round);
+        let window = self.window;
         let mut buckets = Buckets::<L>::new(self.set);
-        for (points, scalars) in self.pieces {
-            for (multiple, &window) in windows.iter().enumerate() {
-                for (row, scalar) in points.chunks_exact(windows.len()).zip(scalars) {
-                    buckets.add(&row[multiple], window.digit(scalar));
-                }
+        for &(points, scalars) in self.pieces {
+            for (point, scalar) in points.iter().zip(scalars) {
+                buckets.add(point, window.digit(scalar));
             }
             (self.on_piece)();
         }
@@ -271,12 +189,10 @@ impl<P: Affine> Kernel<P> for Reduction<P> {
 
 /// Adds up the bases of equal scalars. That costs one addition per term instead of one per window.
 ///
-/// Returns one new term without multiples for each repeated scalar, and sets the scalars of the replaced terms to zero.
+/// Returns one new term for each repeated scalar, and sets the scalars of the replaced terms to zero.
 pub(crate) struct MergeEqual<'a, P> {
     /// Points and their scalars.
     pub(crate) runs: Vec<(&'a [P], &'a mut [Signed])>,
-    /// Points per scalar.
-    pub(crate) multiples: usize,
 }
 
 impl<P: Affine> Kernel<P> for MergeEqual<'_, P> {
@@ -287,8 +203,7 @@ impl<P: Affine> Kernel<P> for MergeEqual<'_, P> {
         let (groups, repeated) = group_equal(&scalars);
         let mut buckets = Buckets::<L>::new(BucketSet::new(repeated.len()));
         let runs = self.runs.into_iter();
-        let terms =
-            runs.flat_map(|(points, scalars)| points.iter().step_by(self.multiples).zip(scalars));
+        let terms = runs.flat_map(|(points, scalars)| points.iter().zip(scalars));
         for ((point, scalar), group) in terms.zip(groups) {
             if group != 0 {
                 buckets.add(point, group);
@@ -359,18 +274,15 @@ mod tests {
         windows: Windows,
         merge: bool,
     ) -> usize {
-        let power = |multiple| Scalar::from(2).pow_vartime([(multiple * windows.shift()) as u64]);
         let mut points: Vec<G1> = terms
             .iter()
-            .flat_map(|(base, _)| (0..windows.multiples).map(move |i| base * power(i)))
-            .map(|log| times_generator(log).unwrap())
+            .map(|(log, _)| times_generator(*log).unwrap())
             .collect();
         points.iter_mut().for_each(|point| arithmetic.import(point));
         let mut scalars: Vec<Signed> = terms.iter().map(|(_, scalar)| scalar.into()).collect();
         let merged = match merge {
             true => arithmetic.run(MergeEqual {
                 runs: vec![(&points, &mut scalars)],
-                multiples: 1,
             }),
             false => Default::default(),
         };
@@ -380,20 +292,20 @@ mod tests {
             .iter()
             .map(|(base, scalar)| base * scalar)
             .sum::<Scalar>();
-        let sum = Msm::new(arithmetic, windows, 1).add(&all, &|_| {});
+        let mut msm = Msm::new(arithmetic, windows);
+        msm.add(&all, &|_| {});
         assert_eq!(
-            G1::to_affine(&sum),
+            G1::to_affine(&msm.sum(&|| {})),
             times_generator(expected),
             "{arithmetic:?}, {windows:?}"
         );
         // Each term comes twice, and the last part has none.
-        let mut msm = Msm::new(arithmetic, windows, 4);
-        let mut sum = G1::infinity();
+        let mut msm = Msm::new(arithmetic, windows);
         for part in [&all[..1], &all[..], &all[1..], &[]] {
-            G1::add(&mut sum, &msm.add(part, &|_| {}));
+            msm.add(part, &|_| {});
         }
         assert_eq!(
-            G1::to_affine(&sum),
+            G1::to_affine(&msm.sum(&|| {})),
             times_generator(expected.double()),
             "{arithmetic:?}, {windows:?} in parts"
         );
@@ -408,13 +320,13 @@ mod tests {
 
     #[test]
     fn sums_are_right_for_any_length_round_count_and_thread_count() {
-        for (rounds, threads) in [(1, 2), (3, 64), (20, 1), (Windows::ROUNDS_MAX, 64)] {
+        for (rounds, threads) in [(20, 1), (29, 2), (29, 64), (51, 64)] {
             let pool = rayon::ThreadPoolBuilder::new()
                 .num_threads(threads)
                 .build()
                 .unwrap();
             for count in [1, 2, 9, 200] {
-                let windows = Windows::new(count as usize, 96, rounds, threads);
+                let windows = Windows { rounds };
                 pool.install(|| check(&terms(count), windows, false));
             }
         }
@@ -425,44 +337,19 @@ mod tests {
         for threads in [1, 2, 16] {
             check(
                 &terms(1500),
-                Windows::new(11_000_000, 96, Windows::ROUNDS_MAX, threads),
+                Windows::new(11_000_000, 96, threads, Memory::Streaming),
                 false,
             );
         }
-    }
-
-    #[test]
-    fn threads_of_unequal_speed_finish_together_with_few_reductions() {
-        let (count, pieces, threads) = (15, 600, 64);
-        let rounds = Rounds::new(count, pieces, 6);
-        let mut current: Vec<_> = (0..threads).map(|_| rounds.join()).collect();
-        let (mut steps, mut taken) = (0, 0);
-        while current.iter().any(Option::is_some) {
-            steps += 1;
-            // The first 16 threads run at half speed.
-            for round in current.iter_mut().skip(16 * (steps % 2)) {
-                match round.map(|round| rounds.take(round)) {
-                    Some(Some(_)) => taken += 1,
-                    Some(None) => *round = rounds.join(),
-                    None => {}
-                }
-            }
-        }
-        assert_eq!(taken, count * pieces);
-        assert!(steps * 56 < taken * 11 / 10, "{steps} steps");
-        let reductions: usize = rounds.threads.into_inner().unwrap().iter().sum();
-        assert!(reductions < 2 * threads, "{reductions} reductions");
     }
 
     #[test]
     fn the_bucket_reduction_doubles_a_lone_term() {
-        for rounds in [1, Windows::ROUNDS_MAX] {
-            check(
-                &[(Scalar::ONE, Scalar::from(2))],
-                Windows::at_least(37, rounds),
-                false,
-            );
-        }
+        check(
+            &[(Scalar::ONE, Scalar::from(2))],
+            Windows { rounds: 37 },
+            false,
+        );
     }
 
     #[test]
@@ -471,7 +358,7 @@ mod tests {
         let (cancelled, doubled, frequent) = (terms[3], terms[4], terms[5].1);
         terms.extend([(-cancelled.0, cancelled.1), doubled]);
         terms.extend((1..5000).map(|base| (Scalar::from(base), frequent)));
-        let windows = Windows::at_least(29, Windows::ROUNDS_MAX);
+        let windows = Windows { rounds: 29 };
         assert_eq!(check(&terms, windows, true), 2);
         check(&terms, windows, false);
     }

@@ -2,15 +2,26 @@
 
 use crate::Arithmetic;
 
+/// How much memory a proof may use. The node chooses, because only it knows all slots of the machine.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Memory {
+    /// Like `Streaming`, but the points stay in memory between proofs.
+    Resident,
+    /// Each proof reads the points from the parameter file. It may use as much memory as rust-fil-proofs would.
+    #[default]
+    Streaming,
+    /// Streaming, on a machine too small for rust-fil-proofs. A full partition must fit into 12 GB.
+    Low,
+}
+
 /// How a prover holds its points.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Options {
     /// The field arithmetic to use.
     pub arithmetic: Arithmetic,
-    /// Keep the points in memory between proofs.
-    pub resident: bool,
-    /// Memory for precomputed multiples of resident points. Multiples speed up small MSMs.
-    pub multiples_bytes: u64,
+    /// Decides whether the points are kept, and how large the buckets of an MSM may be.
+    pub memory: Memory,
     /// Largest chunk. Streaming holds three chunks. On a GPU, each chunk is an MSM of its own.
     pub chunk_bytes: usize,
 }
@@ -19,8 +30,7 @@ impl Default for Options {
     fn default() -> Self {
         Self {
             arithmetic: Arithmetic::detect(),
-            resident: false,
-            multiples_bytes: 0,
+            memory: Memory::default(),
             chunk_bytes: 1 << 30,
         }
     }

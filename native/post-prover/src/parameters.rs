@@ -2,24 +2,20 @@
 //!
 //! Other threads read and decode the next chunks while the prover works on the current one. A streaming prover keeps nothing.
 //! A resident WindowPoSt prover pins the file's pages, so all provers of a machine share one copy and decode it for each proof.
-//! Only tables of multiples and the few points of WinningPoSt, which cannot wait for a disk, stay decoded in private memory.
+//! Only the few points of WinningPoSt, which cannot wait for a disk, stay decoded in private memory.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
 use memmap2::Mmap;
-use rayon::prelude::*;
 
-use crate::buffer::{Buffer, Pod};
+use crate::buffer::Buffer;
 use crate::chunks::{plan, Chunk};
 use crate::error::ProveError;
-use crate::group::{Affine, G1, G2};
+use crate::group::{G1, G2};
 use crate::params_file::{Key, ParamsFile, Query};
 use crate::read_ahead::read_ahead;
-use crate::{Arithmetic, Circuit, Options};
-
-/// Points whose multiples one task computes.
-const TASK_POINTS: usize = 1024;
+use crate::{Circuit, Memory, Options};
 
 /// The parameters of one circuit.
 pub(crate) struct Parameters {
@@ -51,13 +47,13 @@ impl Parameters {
         options: Options,
     ) -> Result<Self, ProveError> {
         let file = ParamsFile::open(path, &circuit)?;
-        let chunks = plan(&circuit, &options);
+        let chunks = plan(&circuit, options.chunk_bytes);
         Ok(Self {
             path: path.to_path_buf(),
             circuit,
             options,
             key: file.key()?,
-            pinned: options.resident.then(|| Arc::new(file)),
+            pinned: (options.memory == Memory::Resident).then(|| Arc::new(file)),
             kept: chunks.iter().map(|_| OnceLock::new()).collect(),
             chunks,
         })
@@ -102,49 +98,23 @@ impl Parameters {
             return Ok(Arc::clone(points));
         }
         let file = file.expect("the file is open while a chunk needs it");
+        let arithmetic = self.options.arithmetic;
         let points = Arc::new(match chunk.query {
-            Query::BG2 => self.read::<G2>(file, chunk, on_progress)?,
-            _ => self.read::<G1>(file, chunk, on_progress)?,
+            Query::BG2 => file.read::<G2>(chunk.query, &chunk.points, arithmetic, on_progress)?,
+            _ => file.read::<G1>(chunk.query, &chunk.points, arithmetic, on_progress)?,
         });
-        if self.options.resident {
+        if self.options.memory == Memory::Resident {
             kept.get_or_init(|| self.keep(file, chunk, &points));
         }
         Ok(points)
     }
 
     fn keep(&self, file: &ParamsFile, chunk: &Chunk, points: &Arc<Buffer>) -> Kept {
-        if self.circuit.is_winning() || chunk.windows.multiples > 1 {
+        if self.circuit.is_winning() {
             return Kept::Points(Arc::clone(points));
         }
         Kept::Pages {
             _pinned: file.pin(chunk.query, &chunk.points),
         }
-    }
-
-    /// Returns the chunk's points, each followed by its multiples.
-    fn read<P: Affine + Pod>(
-        &self,
-        file: &ParamsFile,
-        chunk: &Chunk,
-        on_progress: &(dyn Fn() + Sync),
-    ) -> Result<Buffer, ProveError> {
-        let arithmetic = self.options.arithmetic;
-        let multiples = chunk.windows.multiples;
-        if multiples == 1 {
-            return file.read::<P>(chunk.query, &chunk.points, arithmetic, on_progress);
-        }
-        let bases = file.read::<P>(chunk.query, &chunk.points, Arithmetic::Plain, on_progress)?;
-        let mut table = Buffer::new::<P>(chunk.points.len() * multiples)?;
-        let tasks = bases.view::<P>().par_chunks(TASK_POINTS);
-        let rows = table
-            .view_mut::<P>()
-            .par_chunks_mut(TASK_POINTS * multiples);
-        tasks.zip(rows).try_for_each(|(bases, rows)| {
-            chunk.fill_multiples(bases, rows)?;
-            rows.iter_mut().for_each(|point| arithmetic.import(point));
-            on_progress();
-            Ok::<(), ProveError>(())
-        })?;
-        Ok(table)
     }
 }

@@ -12,7 +12,7 @@ use blstrs::Scalar;
 use crate::assignment::synthesize_into;
 use crate::buffer::Buffer;
 use crate::chunk_sum::{work, ChunkSource, ChunkSums};
-use crate::chunks::{multiples_bytes, Chunk, Scalars};
+use crate::chunks::{Chunk, Scalars};
 use crate::error::{bad_parameters, ProveError};
 use crate::group::{Affine, G1, G2};
 use crate::kernels::{Gpu, Kernels};
@@ -74,11 +74,6 @@ impl Prover {
         self.parameters.options
     }
 
-    /// Memory that precomputed multiples take.
-    pub fn multiples_bytes(&self) -> u64 {
-        multiples_bytes(&self.parameters.chunks)
-    }
-
     /// Proves the blocks, padded with the last one. The result depends only on the blocks, the parameters and the randomisers.
     ///
     /// `on_phase` is called when a phase starts. `on_progress` is called from any thread after each piece of work, including reads,
@@ -108,8 +103,7 @@ impl Prover {
         self.run(sums, file, assignment, blocks, randomisers, on_phase)
     }
 
-    /// Makes the same proof as [`Prover::prove`]. `assignment` must belong to `blocks`. The points must be in blst's form, without
-    /// multiples.
+    /// Makes the same proof as [`Prover::prove`]. `assignment` must belong to `blocks`. The points must be in blst's form.
     ///
     /// `before_step` is called with the finished permille while no kernel runs, and may block. `on_activity` is called from any thread
     /// while parameters are read or the CPU repeats a chunk.
@@ -127,7 +121,7 @@ impl Prover {
         before_step: &mut dyn FnMut(usize),
         on_activity: &(dyn Fn() + Sync),
     ) -> Result<Proof, ProveError> {
-        assert!(!self.options().arithmetic.has_ifma_form() && self.multiples_bytes() == 0);
+        assert!(!self.options().arithmetic.has_ifma_form());
         let mut steps = 0;
         let before_step = &mut || {
             before_step(steps * 1000 / (FFTS + self.parameters.chunks.len()));
@@ -157,6 +151,7 @@ impl Prover {
             circuit: &self.circuit,
             density: &self.density,
             arithmetic: self.options().arithmetic,
+            memory: self.options().memory,
             gpu,
             distinct,
             advance,

@@ -21,10 +21,7 @@ const ACROSS_COLUMNS: usize = 128;
 
 /// Consecutive sector blocks in one query.
 pub(crate) struct Blocks<'a, 'd, P> {
-    /// Each base is followed by its multiples.
     pub(crate) points: &'a [P],
-    /// Points per base.
-    pub(crate) multiples: usize,
     /// Each block's private variables.
     pub(crate) variables: Vec<&'a [Signed]>,
     /// The variables of a block that have a point. `None` means all.
@@ -52,7 +49,6 @@ impl<'a, P: Curve> Blocks<'a, '_, P> {
                 false => self.block(index),
             };
             let merged = arithmetic.run(MergeEqual {
-                multiples: block.multiples,
                 runs: vec![(&block.points, block.scalars.to_mut())],
             });
             [block, Terms::owned(merged)]
@@ -70,18 +66,11 @@ impl<'a, P: Curve> Blocks<'a, '_, P> {
         blocks
             .par_iter_mut()
             .for_each(|block| _ = block.scalars.to_mut());
-        let multiples = self.multiples;
-        let task = || MergeEqual {
-            runs: Vec::new(),
-            multiples,
-        };
+        let task = || MergeEqual { runs: Vec::new() };
         let count = blocks[0].scalars.len().div_ceil(ACROSS_COLUMNS);
         let mut tasks: Vec<_> = std::iter::repeat_with(task).take(count).collect();
-        for Terms {
-            points, scalars, ..
-        } in &mut blocks
-        {
-            let points = points.chunks(ACROSS_COLUMNS * multiples);
+        for Terms { points, scalars } in &mut blocks {
+            let points = points.chunks(ACROSS_COLUMNS);
             let runs = points.zip(scalars.to_mut().chunks_mut(ACROSS_COLUMNS));
             tasks
                 .iter_mut()
@@ -96,7 +85,7 @@ impl<'a, P: Curve> Blocks<'a, '_, P> {
         blocks
     }
 
-    /// Points per block, with their multiples.
+    /// Points per block.
     fn width(&self) -> usize {
         self.points.len() / self.variables.len()
     }
@@ -105,7 +94,6 @@ impl<'a, P: Curve> Blocks<'a, '_, P> {
         let variables = self.variables[index];
         Terms {
             points: self.points[index * self.width()..][..self.width()].into(),
-            multiples: self.multiples,
             scalars: match self.offsets {
                 Some(offsets) => offsets.iter().map(|&i| variables[i as usize]).collect(),
                 None => Cow::Borrowed(variables),
@@ -116,17 +104,19 @@ impl<'a, P: Curve> Blocks<'a, '_, P> {
     fn sum_from(&self, first: usize, arithmetic: Arithmetic) -> Terms<'a, P> {
         let width = self.width();
         let points = &self.points[first * width..];
-        let step = PADDING_COLUMNS * self.multiples;
         let sum = |start| {
-            let columns = start..width.min(start + step);
+            let columns = start..width.min(start + PADDING_COLUMNS);
             arithmetic.run(SumColumns {
                 points,
                 width,
                 columns,
-                multiples: self.multiples,
             })
         };
-        let sums: Vec<_> = (0..width).into_par_iter().step_by(step).map(sum).collect();
+        let sums: Vec<_> = (0..width)
+            .into_par_iter()
+            .step_by(PADDING_COLUMNS)
+            .map(sum)
+            .collect();
         let scalars = self.block(first).scalars;
         let terms = sums.into_iter().flatten().zip(&*scalars);
         Terms::owned(
@@ -142,17 +132,15 @@ struct SumColumns<'a, P> {
     points: &'a [P],
     width: usize,
     columns: Range<usize>,
-    /// Only the bases are summed.
-    multiples: usize,
 }
 
 impl<P: Affine> Kernel<P> for SumColumns<'_, P> {
     type Output = Vec<Option<P>>;
 
     unsafe fn run<L: Lanes<Point = P>>(self) -> Self::Output {
-        let mut buckets = Buckets::<L>::new(BucketSet::new(self.columns.len() / self.multiples));
+        let mut buckets = Buckets::<L>::new(BucketSet::new(self.columns.len()));
         for row in self.points.chunks(self.width) {
-            let bases = row[self.columns.clone()].iter().step_by(self.multiples);
+            let bases = row[self.columns.clone()].iter();
             for (point, bucket) in bases.zip(1..) {
                 buckets.add(point, bucket);
             }

@@ -1,90 +1,63 @@
 //! How an MSM cuts its scalars into signed digits.
 
 use crate::scalar::SIGN;
-use crate::Signed;
+use crate::schedule::sets_per_round;
+use crate::{Memory, Signed};
 
 /// Bits of a magnitude, plus one for the carry of signed digits.
 const SCALAR_BITS: usize = 255;
-/// Windows of 22 bits. The buckets of wider ones exceed [`BUCKET_BYTES_MAX`].
-const COUNT_MIN: usize = 12;
-/// Buckets that each thread may have however few the terms are.
-const BUCKETS_FREE: usize = 1 << 16;
-/// Memory for all buckets of an MSM, if each set has the mean size. Larger sets can add a third, which still fits into the 4.3 GB
-/// that the prover frees after the FFTs of a full partition.
-const BUCKET_BYTES_MAX: usize = 2 << 30;
+/// Windows of 22 bits. Wider ones would need several times the memory.
+const ROUNDS_MIN: usize = 12;
+/// Windows of five bits.
+const ROUNDS_MAX: usize = SCALAR_BITS.div_ceil(5);
+/// The buckets may take this much in every memory mode. It fits into the 4.3 GB that the prover frees after the FFTs of a full
+/// partition, beside one more chunk of points and its scalars.
+const BUCKET_BYTES_LOW: usize = 2 << 30;
+/// More threads need more sets of buckets. With this much for each thread, they can keep the widest windows.
+const BUCKET_BYTES_PER_THREAD: usize = 384 << 20;
+/// A third of what the node reserves for a full partition outside the `low` mode.
+const BUCKET_BYTES_MAX: usize = 32 << 30;
 
-/// A scalar is cut into one part per multiple of its base, and each part into one window per round. Widths differ by at most one bit.
+/// The memory that all buckets of an MSM may take.
+fn bucket_budget(memory: Memory, threads: usize) -> usize {
+    match memory {
+        Memory::Low => BUCKET_BYTES_LOW,
+        Memory::Streaming | Memory::Resident => {
+            (threads * BUCKET_BYTES_PER_THREAD).clamp(BUCKET_BYTES_LOW, BUCKET_BYTES_MAX)
+        }
+    }
+}
+
+/// A scalar is cut into one window per round. Widths differ by at most one bit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Windows {
-    /// Points per base, including the base itself.
-    pub(crate) multiples: usize,
+pub struct Windows {
     pub(crate) rounds: usize,
 }
 
 impl Windows {
-    /// With this many rounds, windows have five bits and need no multiples.
-    pub(crate) const ROUNDS_MAX: usize = SCALAR_BITS.div_ceil(5);
-
-    /// Chooses the fastest layout with at most `rounds` rounds. Wide windows may have one bucket in use per base.
-    pub(crate) fn new(terms: usize, point_bytes: usize, rounds: usize, threads: usize) -> Self {
-        let cost = |windows: &Self| {
-            // Every round and every thread needs a reduction. If they do not divide evenly, some threads also help in another round.
-            let (fewer, more) = (windows.rounds.min(threads), windows.rounds.max(threads));
-            let reductions = more + if more % fewer == 0 { 0 } else { fewer };
-            windows.rounds * windows.multiples * terms + reductions * windows.reduction()
-        };
-        (COUNT_MIN..=Self::ROUNDS_MAX)
-            .map(|count| Self::at_least(count, rounds))
-            .filter(|windows| windows.buckets_max() <= BUCKETS_FREE.max(terms / threads))
-            .filter(|windows| windows.buckets_held(threads) * point_bytes <= BUCKET_BYTES_MAX)
-            .min_by_key(cost)
-            .expect("there is a layout")
+    /// Chooses the fastest windows whose buckets fit. Wider windows need fewer rounds, but each further bit doubles the buckets.
+    pub fn new(terms: usize, point_bytes: usize, threads: usize, memory: Memory) -> Self {
+        (ROUNDS_MIN..=ROUNDS_MAX)
+            .map(|rounds| Self { rounds })
+            .filter(|windows| {
+                windows.all_buckets(threads) * point_bytes <= bucket_budget(memory, threads)
+            })
+            // Clearing a bucket and copying its first term take about half the time of an addition.
+            .min_by_key(|windows| {
+                windows.additions(terms, threads) + windows.all_buckets(threads) / 2
+            })
+            .expect("the narrowest windows fit")
     }
 
-    /// The fastest layout for plain bases on this process's threads.
-    pub(crate) fn without_multiples<P>(terms: usize) -> Self {
-        Self::new(
-            terms,
-            size_of::<P>(),
-            Self::ROUNDS_MAX,
-            rayon::current_num_threads(),
-        )
+    /// The point additions of an MSM. Reducing a bucket takes two, but its first term takes none.
+    pub fn additions(&self, terms: usize, threads: usize) -> usize {
+        self.rounds * terms + self.all_buckets(threads)
     }
 
-    /// The layout with the fewest multiples that has `count` windows or more.
-    pub(crate) fn at_least(count: usize, rounds_max: usize) -> Self {
-        let multiples = count.div_ceil(rounds_max);
-        Self {
-            multiples,
-            rounds: count.div_ceil(multiples),
-        }
-    }
-
-    /// The mean cost of one set of buckets, in additions. The reduction takes two per bucket, but a bucket's first term is nearly free.
-    pub(crate) fn reduction(&self) -> usize {
-        3 * self.buckets_mean() / 2
-    }
-
-    /// The sets of buckets that a round keeps between the parts of an MSM: enough for all threads to work.
-    pub(crate) fn sets_per_round(&self, threads: usize) -> usize {
-        threads.div_ceil(self.rounds)
-    }
-
-    /// The most buckets that exist at once. Each thread may hold one set beside those that are kept.
-    fn buckets_held(&self, threads: usize) -> usize {
-        (self.rounds * self.sets_per_round(threads) + threads) * self.buckets_mean()
-    }
-
-    fn buckets_mean(&self) -> usize {
-        (0..self.rounds)
-            .map(|round| self.buckets(round))
-            .sum::<usize>()
-            / self.rounds
-    }
-
-    /// log2 of the ratio between consecutive multiples.
-    pub(crate) fn shift(&self) -> usize {
-        SCALAR_BITS.div_ceil(self.multiples)
+    /// The buckets in all sets of all rounds. They exist at the same time.
+    pub fn all_buckets(&self, threads: usize) -> usize {
+        let one_set_each: usize = (0..self.rounds).map(|round| self.buckets(round)).sum();
+        one_set_each * sets_per_round(self.rounds, threads)
     }
 
     pub(crate) fn bits(&self, round: usize) -> usize {
@@ -95,27 +68,18 @@ impl Windows {
         1 << (self.bits(round) - 1)
     }
 
-    /// The last round has the widest windows.
-    fn buckets_max(&self) -> usize {
-        self.buckets(self.rounds - 1)
-    }
-
     fn start(&self, round: usize) -> usize {
-        round * self.shift() / self.rounds
+        round * SCALAR_BITS / self.rounds
     }
 
-    /// The windows of a round, one for each multiple.
-    pub(crate) fn of_round(&self, round: usize) -> Vec<Window> {
-        let window = |multiple| {
-            let position = SCALAR_BITS.min(multiple * self.shift() + self.start(round));
-            let byte = (position.saturating_sub(1) / 8).min(24);
-            Window {
-                byte,
-                shift: position - 8 * byte,
-                bits: self.bits(round),
-            }
-        };
-        (0..self.multiples).map(window).collect()
+    pub(crate) fn of_round(&self, round: usize) -> Window {
+        let position = self.start(round);
+        let byte = (position.saturating_sub(1) / 8).min(24);
+        Window {
+            byte,
+            shift: position - 8 * byte,
+            bits: self.bits(round),
+        }
     }
 }
 
@@ -164,44 +128,46 @@ mod tests {
             third,
             power(253) - Scalar::ONE,
         ];
-        for count in COUNT_MIN..=Windows::ROUNDS_MAX {
-            for rounds in [1, 2, 7, Windows::ROUNDS_MAX] {
-                let windows = Windows::at_least(count, rounds);
-                let mut sums = [Scalar::ZERO; 6];
-                for round in 0..windows.rounds {
-                    for (multiple, window) in windows.of_round(round).iter().enumerate() {
-                        let weight = power(multiple * windows.shift() + windows.start(round));
-                        for (sum, scalar) in sums.iter_mut().zip(&scalars) {
-                            let digit = window.digit(&scalar.into());
-                            assert!(digit.unsigned_abs() as usize <= windows.buckets(round));
-                            let term = Scalar::from(u64::from(digit.unsigned_abs())) * weight;
-                            *sum += if digit < 0 { -term } else { term };
-                        }
-                    }
+        for rounds in ROUNDS_MIN..=ROUNDS_MAX {
+            let windows = Windows { rounds };
+            for scalar in &scalars {
+                let mut sum = Scalar::ZERO;
+                for round in 0..rounds {
+                    let digit = windows.of_round(round).digit(&scalar.into());
+                    assert!(digit.unsigned_abs() as usize <= windows.buckets(round));
+                    let term =
+                        Scalar::from(u64::from(digit.unsigned_abs())) * power(windows.start(round));
+                    sum += if digit < 0 { -term } else { term };
                 }
-                assert_eq!(sums, scalars, "{windows:?}");
+                assert_eq!(sum, *scalar, "{windows:?}");
             }
         }
     }
 
     #[test]
-    fn a_full_partition_gets_wide_windows_whose_buckets_fit_beside_one_vector() {
-        let windows =
-            |point_bytes, threads| Windows::new(1 << 27, point_bytes, Windows::ROUNDS_MAX, threads);
-        assert_eq!(
-            [2, 16, 64].map(|threads| windows(96, threads).rounds),
-            [12, 13, 14]
-        );
-        for (point_bytes, threads) in [96, 192]
-            .into_iter()
-            .flat_map(|bytes| (1..=512).map(move |n| (bytes, n)))
-        {
-            let windows = windows(point_bytes, threads);
-            let kept: usize = (0..windows.rounds)
-                .map(|round| windows.buckets(round) * windows.sets_per_round(threads))
-                .sum();
-            let bytes = (kept + threads * windows.buckets_max()) * point_bytes;
-            assert!(bytes < 3_000_000_000, "{threads} threads: {bytes} bytes");
+    fn many_threads_keep_the_widest_windows_unless_memory_is_low() {
+        let rounds =
+            |memory| [2, 32, 64].map(|threads| Windows::new(1 << 27, 96, threads, memory).rounds);
+        assert_eq!(rounds(Memory::Streaming), [12, 12, 12]);
+        assert_eq!(rounds(Memory::Low), [12, 13, 14]);
+    }
+
+    #[test]
+    fn the_buckets_of_a_full_partition_fit_into_each_memory_mode() {
+        for (memory, limit) in [
+            (Memory::Low, 2_200_000_000),
+            (Memory::Streaming, 35_000_000_000),
+        ] {
+            for point_bytes in [96, 192] {
+                for threads in 1..=512 {
+                    let windows = Windows::new(1 << 27, point_bytes, threads, memory);
+                    let bytes = windows.all_buckets(threads) * point_bytes;
+                    assert!(
+                        bytes < limit,
+                        "{memory:?}, {threads} threads: {bytes} bytes"
+                    );
+                }
+            }
         }
     }
 }

@@ -6,53 +6,42 @@ use std::path::Path;
 
 use common::kernels::{prove_on_faulty, prove_on_reference};
 use common::{comparable, mapped, shape, Sample};
-use post_prover::{Arithmetic, Circuit, Options, Padding, Prover, Randomisers};
+use post_prover::{Arithmetic, Circuit, Memory, Options, Padding, Prover, Randomisers};
 
 /// With a real setup, the proofs must be equal and verify.
 fn is_bit_equal(sample: &Sample) {
-    let proof = same_proof(sample, &sample.parameters(), &[]);
+    let proof = same_proof(sample, &sample.parameters());
     assert!(sample.verifies(&proof));
 }
 
 /// With arbitrary points, the proofs must still be equal.
 fn is_bit_equal_without_setup(sample: &Sample) {
-    same_proof(sample, &sample.points_without_setup(), &[]);
+    same_proof(sample, &sample.points_without_setup());
 }
 
-/// Some multiples and all of them give the same proof. They are slow to compute.
-fn is_bit_equal_with_multiples(sample: &Sample) {
-    let path = sample.parameters();
-    let limits = [3 * path.metadata().unwrap().len(), u64::MAX];
-    assert!(sample.verifies(&same_proof(sample, &path, &limits)));
-}
-
-fn same_proof(sample: &Sample, path: &Path, multiples: &[u64]) -> Vec<u8> {
+fn same_proof(sample: &Sample, path: &Path) -> Vec<u8> {
     let expected = sample.stock(&mapped(path.to_path_buf()), comparable().s);
     let streaming = Options {
         chunk_bytes: 3 * 96 * sample.circuit.block_aux(),
         ..Options::default()
     };
-    let resident = |multiples_bytes| Options {
-        resident: true,
-        multiples_bytes,
+    let resident = Options {
+        memory: Memory::Resident,
         ..Options::default()
     };
-    let mut all = vec![
+    let all = [
         streaming,
         Options {
             arithmetic: Arithmetic::Plain,
+            memory: Memory::Low,
             chunk_bytes: 100_000,
-            ..streaming
         },
-        resident(0),
+        resident,
     ];
-    all.extend(multiples.iter().copied().map(resident));
     for options in all {
         let prover = Prover::open(path, sample.circuit, options).unwrap();
-        assert!(prover.multiples_bytes() <= options.multiples_bytes);
-        assert_eq!(prover.multiples_bytes() > 0, options.multiples_bytes > 0);
         // A resident prover's second proof uses the points that it kept.
-        for _ in 0..=usize::from(options.resident) {
+        for _ in 0..=usize::from(options.memory == Memory::Resident) {
             let proof = sample.prove(&prover, &comparable()).unwrap();
             assert_eq!(proof[..], expected[..], "{options:?}");
         }
@@ -79,22 +68,19 @@ fn base_trees() {
 }
 
 #[test]
-fn every_arithmetic_makes_the_same_proof_also_with_padding_and_multiples() {
+fn every_arithmetic_makes_the_same_proof_also_with_padding() {
     let sample = window(3, 2, shape(1, false, false), 1);
     let path = sample.parameters();
     let expected = sample.stock(&mapped(path.clone()), comparable().s);
     for arithmetic in Arithmetic::testable() {
-        for multiples_bytes in [0, 2 * path.metadata().unwrap().len()] {
-            let options = Options {
-                arithmetic,
-                resident: true,
-                multiples_bytes,
-                ..Options::default()
-            };
-            let prover = Prover::open(&path, sample.circuit, options).unwrap();
-            let proof = sample.prove(&prover, &comparable()).unwrap();
-            assert_eq!(proof[..], expected[..], "{options:?}");
-        }
+        let options = Options {
+            arithmetic,
+            memory: Memory::Resident,
+            ..Options::default()
+        };
+        let prover = Prover::open(&path, sample.circuit, options).unwrap();
+        let proof = sample.prove(&prover, &comparable()).unwrap();
+        assert_eq!(proof[..], expected[..], "{options:?}");
     }
 }
 
@@ -141,7 +127,7 @@ fn full_32_gib_paths_in_chunks_of_several_sectors() {
 
 #[test]
 fn base_trees_padded() {
-    is_bit_equal_with_multiples(&window(3, 2, shape(1, false, false), 1));
+    is_bit_equal(&window(3, 2, shape(1, false, false), 1));
 }
 
 #[test]
@@ -191,14 +177,6 @@ fn winning_merges_the_hashes_that_its_blocks_share() {
     });
     // A hash has over 1,000 terms. Blocks merge within each chunk, so at least two root hashes are saved.
     assert!(one_tree + 2 * 1000 < five_trees, "{one_tree}, {five_trees}");
-}
-
-#[test]
-#[ignore = "50 CPU seconds"]
-fn multiples_in_every_tree_shape() {
-    is_bit_equal_with_multiples(&window(2, 2, shape(2, false, false), 2));
-    is_bit_equal_with_multiples(&window(2, 1, shape(2, true, false), 2));
-    is_bit_equal_with_multiples(&window(2, 1, shape(2, true, true), 2));
 }
 
 #[test]

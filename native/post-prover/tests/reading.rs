@@ -8,7 +8,7 @@ use std::path::Path;
 
 use common::kernels::prove_in_steps;
 use common::{comparable, shape, Sample};
-use post_prover::{Circuit, Options, Padding, ProveError, Prover};
+use post_prover::{Circuit, Memory, Options, Padding, ProveError, Prover};
 use tempfile::NamedTempFile;
 
 fn window(blocks: usize) -> Sample {
@@ -28,7 +28,7 @@ fn copy_of_points(sample: &Sample) -> NamedTempFile {
 
 fn resident(sample: &Sample, path: &Path) -> Prover {
     let options = Options {
-        resident: true,
+        memory: Memory::Resident,
         ..Options::default()
     };
     Prover::open(path, sample.circuit, options).unwrap()

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use frames::ProofType;
-use post_prover::{Arithmetic, Circuit, Options, Prover};
+use post_prover::{Arithmetic, Circuit, Memory, Options, Prover};
 use proofs_core::{guarded, Gpu};
 
 use crate::arguments::Arguments;
@@ -80,8 +80,6 @@ impl OpenProver {
 /// The open provers of one process.
 pub struct OwnEngine {
     engine: Engine,
-    /// Memory for multiples of one circuit's points, in bytes.
-    multiples: u64,
     /// `None` on a GPU.
     arithmetic: Option<Arithmetic>,
     provers: BTreeMap<u64, Arc<OpenProver>>,
@@ -89,10 +87,9 @@ pub struct OwnEngine {
 
 impl OwnEngine {
     /// Nothing is loaded yet.
-    pub fn new(engine: Engine, arithmetic: Arithmetic, multiples: u64, gpus: &[Gpu]) -> Self {
+    pub fn new(engine: Engine, arithmetic: Arithmetic, gpus: &[Gpu]) -> Self {
         Self {
             engine,
-            multiples,
             arithmetic: gpus.is_empty().then_some(arithmetic),
             provers: BTreeMap::new(),
         }
@@ -109,19 +106,18 @@ impl OwnEngine {
     }
 
     /// Opens the parameter file, unless a prover with the same options is already open. `blst` is the fallback from a vector
-    /// arithmetic. It precomputes no multiples, because a job is waiting.
+    /// arithmetic.
     pub fn load(
         &mut self,
         proof_type: ProofType,
         keys: &KeyFolder,
-        resident: bool,
+        memory: Memory,
         blst: bool,
     ) -> Result<Arc<OpenProver>, JobError> {
         let arithmetic = self.arithmetic.filter(|_| !blst);
         let options = Options {
             arithmetic: arithmetic.unwrap_or(Arithmetic::Plain),
-            resident,
-            multiples_bytes: arithmetic.map_or(0, |_| self.multiples),
+            memory,
             ..Options::default()
         };
         let open = self.provers.get(&proof_type.number());

@@ -3,7 +3,7 @@
 //! The circuits are WindowPoSt partitions with `--sectors` sectors of `--shape 2KiB`, `32GiB` or `64GiB`. Each sector's paths belong
 //! to one tree of random values. Parameters come from the test setup and are cached in `POSTER_TEST_PARAMS`; `--prepare` stops there.
 //!
-//! - `own` has its points resident. `--multiples BYTES` adds precomputed multiples, which `peakMb` leaves out.
+//! - `own` has its points resident.
 //! - `tenthFull` is `own` with nine tenths padding. Its ratios are relative to bellperson's full partition, which has as many terms.
 //! - `streaming` starts each proof with a cold page cache. Its ratios are relative to `own`.
 //! - `peakMb` is measured in a child process. `--no-memory` skips it.
@@ -17,23 +17,30 @@
 //!
 //! With `--once`, `--cold` drops the parameters from the page cache before each proof. `--sectors 157,2300 --shape 32GiB,64GiB` gives
 //! each circuit its own shape, and `ratioPerConstraint` compares its CPU time per constraint with that of the first.
+//!
+//! `--baseline PATH` compares the CPU time with another build of this program, such as that of the last release.
+//! `--count --threads 2,32` counts the multiplications of a full partition.
 
 #[path = "../../tests/common/mod.rs"]
 mod common;
 mod concurrency;
+mod count;
 mod once;
 #[path = "../stopwatch/mod.rs"]
 mod stopwatch;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use common::{comparable, mapped, shape, Sample};
-use post_prover::{Arithmetic, Circuit, Padding, Phase, Prover};
+use post_prover::{Arithmetic, Circuit, Memory, Padding, Phase, Prover};
 use stopwatch::{cores, cpu_ms, median, rounded as round, Cost, Stopwatch};
 
 fn main() {
     let mut options = Options::parse();
+    if options.count {
+        return count::report(&options.threads);
+    }
     let shapes = options.shape.clone();
     let mut first_per_constraint = None;
     for (sectors, shape) in options
@@ -48,6 +55,8 @@ fn main() {
             println!("{}", child(which, &sample, &options));
         } else if options.prepare {
             println!("{}", sample.fast_parameters().display());
+        } else if let Some(baseline) = &options.baseline {
+            once::compare_builds(&sample, &options, baseline);
         } else if options.once || options.winning {
             if !once::compare(&sample, &options, &mut first_per_constraint) {
                 std::process::exit(1);
@@ -66,8 +75,8 @@ struct Options {
     json: bool,
     memory: bool,
     in_flight: bool,
-    /// Bytes for multiples of the points.
-    multiples: u64,
+    count: bool,
+    baseline: Option<PathBuf>,
     once: bool,
     cold: bool,
     winning: bool,
@@ -88,7 +97,8 @@ impl Options {
             json: false,
             memory: true,
             in_flight: true,
-            multiples: 0,
+            count: false,
+            baseline: None,
             once: false,
             cold: false,
             winning: false,
@@ -117,7 +127,8 @@ impl Options {
                 "--json" => options.json = true,
                 "--no-memory" => options.memory = false,
                 "--no-in-flight" => options.in_flight = false,
-                "--multiples" => options.multiples = value().parse().unwrap(),
+                "--count" => options.count = true,
+                "--baseline" => options.baseline = Some(value().into()),
                 "--child" => options.child = Some(value()),
                 other => panic!("unknown option {other}"),
             }
@@ -160,11 +171,14 @@ fn sample(sectors: usize, options: &Options) -> Sample {
     Sample::window(circuit, sectors)
 }
 
-fn open(sample: &Sample, options: &Options, resident: bool, multiples_bytes: u64) -> Prover {
+fn open(sample: &Sample, options: &Options, resident: bool) -> Prover {
     let options = post_prover::Options {
         arithmetic: options.arithmetics[0],
-        resident,
-        multiples_bytes,
+        memory: if resident {
+            Memory::Resident
+        } else {
+            Memory::Streaming
+        },
         ..Default::default()
     };
     Prover::open(&sample.fast_parameters(), sample.circuit, options).unwrap()
@@ -226,8 +240,8 @@ fn compare(sample: &Sample, options: &Options) -> (serde_json::Value, String) {
     let mut tenth = Vec::new();
     let path = sample.fast_parameters();
     let arithmetic = options.arithmetics[0];
-    let prover = open(sample, options, true, options.multiples);
-    let streamer = open(sample, options, false, 0);
+    let prover = open(sample, options, true);
+    let streamer = open(sample, options, false);
     let mut streaming = Vec::new();
     // The first proof makes the points resident.
     let unmerged = padded
@@ -333,7 +347,6 @@ fn compare(sample: &Sample, options: &Options) -> (serde_json::Value, String) {
         "repetitions": repetitions,
         "threads": cores(),
         "arithmetic": arithmetic.name(),
-        "multiplesBytes": prover.multiples_bytes(),
     });
     let megabytes = |peak: Option<u64>| peak.map_or("-".to_string(), |peak| peak.to_string());
     let mut text = format!(
@@ -408,7 +421,7 @@ fn child(which: &str, sample: &Sample, options: &Options) -> serde_json::Value {
         "timed-stock" => return once::stock(sample),
         "stock" => drop(once::stock(sample)),
         _ => {
-            let prover = open(sample, options, which != "streaming", 0);
+            let prover = open(sample, options, which != "streaming");
             own_proof(sample, &prover);
             if which == "two" {
                 both(sample, &prover);

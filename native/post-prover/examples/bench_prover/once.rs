@@ -1,5 +1,8 @@
 //! `--once` and `--winning`: one proof by bellperson, and ours with each thread count and arithmetic. Every prover has a process of its own.
 
+use std::path::Path;
+use std::process::{Command, Stdio};
+
 use post_prover::Arithmetic;
 use serde_json::{json, Value};
 
@@ -81,6 +84,36 @@ pub fn compare(sample: &Sample, options: &Options, first_per_constraint: &mut Op
     is_equal && verified
 }
 
+/// Makes one proof with this build and one with `baseline`. They run at the same time, because the speed of a virtual machine varies
+/// more between two runs than most changes gain.
+pub fn compare_builds(sample: &Sample, options: &Options, baseline: &Path) {
+    warm(&sample.fast_parameters());
+    let start = |program: &Path| {
+        Command::new(program)
+            .args(["--child", "timed", "--shape", &options.shape])
+            .args(["--sectors", &sample.circuit.blocks.to_string()])
+            .args(["--arithmetic", options.arithmetics[0].name()])
+            .args(options.winning.then_some("--winning"))
+            .env("RAYON_NUM_THREADS", options.threads[0].to_string())
+            .stdout(Stdio::piped())
+            .spawn()
+            .unwrap()
+    };
+    let children = [start(&std::env::current_exe().unwrap()), start(baseline)];
+    let [own, baseline] = children.map(|child| {
+        let output = child.wait_with_output().unwrap();
+        serde_json::from_slice::<Value>(&output.stdout).expect("the child process reports")
+    });
+    assert_eq!(own["proof"], baseline["proof"], "the proofs are bit-equal");
+    let summary = json!({
+        "own": { "cpuMs": own["cpuMs"], "peakMb": own["peakMb"] },
+        "baseline": { "cpuMs": baseline["cpuMs"], "peakMb": baseline["peakMb"] },
+        "ratioCpu": rounded(own["cpuMs"].as_f64().unwrap() / baseline["cpuMs"].as_f64().unwrap()),
+        "target": 1.0,
+    });
+    println!("{summary}");
+}
+
 /// The most CPU time that we aim for, relative to bellperson.
 fn target(sample: &Sample, arithmetic: Arithmetic) -> Option<f64> {
     match arithmetic {
@@ -103,7 +136,7 @@ pub fn stock(sample: &Sample) -> Value {
 /// The child process of our prover. As in a node, WindowPoSt streams its points, and WinningPoSt is resident and warm.
 pub fn own(sample: &Sample, options: &Options) -> Value {
     let watch = Stopwatch::start();
-    let prover = open(sample, options, sample.winning, options.multiples);
+    let prover = open(sample, options, sample.winning);
     let warm_up = sample.winning.then(|| {
         own_proof(sample, &prover);
         times(watch.stop())
@@ -127,7 +160,6 @@ pub fn own(sample: &Sample, options: &Options) -> Value {
     }
     report["warmUp"] = json!(warm_up);
     report["concurrency"] = concurrency;
-    report["multiplesBytes"] = json!(prover.multiples_bytes());
     report["arithmetic"] = json!(prover.options().arithmetic.name());
     report
 }

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use frames::{ProofType, Randomness};
-use post_prover::{Circuit, Padding, Randomisers, PROOF_BYTES};
+use post_prover::{Circuit, Memory, Padding, Randomisers, PROOF_BYTES};
 use proofs_core::{sample_vanilla, PartitionCircuit};
 use rayon::prelude::*;
 use serde_json::json;
@@ -28,8 +28,8 @@ const MINER: u64 = 1000;
 
 type Proof = [u8; PROOF_BYTES];
 
-/// `--params DIR [--test-params] --proof-type N [--threads N] [--arithmetic NAME] [--multiples BYTES] [--gpu]`.
-/// With `--gpu`, both proofs must run on a GPU. `--own-dir` is ignored.
+/// `--params DIR [--test-params] --proof-type N [--threads N] [--arithmetic NAME] [--gpu]`.
+/// With `--gpu`, both proofs must run on a GPU. `--own-dir` and `--multiples` are ignored.
 pub fn run(words: &[String]) -> Result<(), Failure> {
     take_over_locking()?;
     let (arguments, threads) = prepare(
@@ -52,10 +52,8 @@ pub fn run(words: &[String]) -> Result<(), Failure> {
     } else {
         Vec::new()
     };
-    let multiples = arguments.number("multiples").map_err(Failure::arguments)?;
-    let multiples = multiples.unwrap_or(0);
-    let open = OwnEngine::new(Engine::Own, arithmetic(&arguments)?, multiples, &devices)
-        .load(proof_type, &keys, !on_gpu && multiples > 0, false)
+    let open = OwnEngine::new(Engine::Own, arithmetic(&arguments)?, &devices)
+        .load(proof_type, &keys, Memory::Low, false)
         .map_err(failure)?;
 
     let randomness = Randomness::from_bytes(RANDOMNESS).expect("the constant is masked");

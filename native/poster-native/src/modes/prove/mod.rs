@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use frames::limits::PAUSE_MAX;
-use post_prover::{Arithmetic, Padding};
+use post_prover::{Arithmetic, Memory, Padding};
 use proofs_core::start_prover_threads;
 use serde::Deserialize;
 use serde_json::{json, Map};
@@ -30,7 +30,7 @@ use device::Devices;
 use pause::Pause;
 use phases::Phases;
 use prover::Prover;
-use queue::{Job, Memory, Queue};
+use queue::{Job, Queue};
 
 struct Prove {
     output: Arc<Output>,
@@ -63,7 +63,7 @@ struct ProveFields {
 }
 
 /// Starts the mode: `--params DIR [--test-params] [--threads N] [--engine auto|stock|own] [--arithmetic NAME]
-/// [--multiples BYTES] [--gpu]`. `--own-dir` is ignored. Nodes pass it for the workers of releases up to 0.4.
+/// [--gpu]`. `--own-dir` and `--multiples` are ignored. They belong to earlier releases, and nodes may still pass them.
 pub fn start(words: &[String], output: &Arc<Output>) -> Result<Started, Failure> {
     take_over_locking()?;
     let (arguments, threads) = prepare(
@@ -78,13 +78,7 @@ pub fn start(words: &[String], output: &Arc<Output>) -> Result<Started, Failure>
     let folder = arguments.required("params").map_err(Failure::arguments)?;
     let folder = KeyFolder::open(Path::new(folder), arguments.has("test-params"))?;
     let devices = Devices::open(arguments.has("gpu"));
-    let multiples = arguments.number("multiples").map_err(Failure::arguments)?;
-    let own = OwnEngine::new(
-        engine,
-        arithmetic(&arguments)?,
-        multiples.unwrap_or(0),
-        devices.gpus(),
-    );
+    let own = OwnEngine::new(engine, arithmetic(&arguments)?, devices.gpus());
     let names: Vec<_> = devices.gpus().iter().map(|gpu| &gpu.name).collect();
     let memory = devices.gpus().iter().map(|gpu| gpu.memory).min();
     let ready = Map::from_iter([

@@ -12,14 +12,14 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use frames::ProofType;
-use post_prover::{Arithmetic, Assignment, Proof};
+use post_prover::{Arithmetic, Assignment, Memory, Proof};
 use proofs_core::{verify_proof, MappedParameters, PartitionCircuit, HAS_GPU_CODE, PROOF_BYTES};
 use serde_json::json;
 
 use super::device::{Devices, Watch};
 use super::own_proof::{on_cpu, on_gpu, partition};
 use super::phases::millis;
-use super::queue::{Job, Memory, Queue};
+use super::queue::{Job, Queue};
 use super::spool::read_vanilla;
 use crate::gpu_lock::GpuLock;
 use crate::job_error::{Code, JobError};
@@ -231,12 +231,7 @@ impl Prover {
     fn open_own(&self, job: &Job, blst: bool) -> Result<Arc<OpenProver>, JobError> {
         // The key verifies the proof at the end. A missing key must fail now.
         lock(&self.folder).key(job.proof_type)?;
-        lock(&self.own).load(
-            job.proof_type,
-            &lock(&self.folder),
-            job.memory == Memory::Resident,
-            blst,
-        )
+        lock(&self.own).load(job.proof_type, &lock(&self.folder), job.memory, blst)
     }
 
     fn prove_own(&self, job: &Job, vanilla: &[Vec<u8>], blst: bool) -> Result<Proven, JobError> {

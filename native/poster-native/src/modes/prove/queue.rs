@@ -7,26 +7,13 @@ use std::sync::{Arc, Condvar, Mutex, MutexGuard};
 
 use frames::limits::PROVE_QUEUE_MAX;
 use frames::{ProofType, Randomness, Sector};
-use post_prover::Padding;
+use post_prover::{Memory, Padding};
 use serde_json::json;
 
 use super::phases::Phases;
 use crate::job_error::{Code, JobError};
 use crate::kernel_engine::KernelSet;
 use crate::output::Output;
-
-/// How much memory a proof may use. The node chooses, because only it knows all slots of the machine.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Memory {
-    /// The own engine keeps its points in memory between proofs.
-    Resident,
-    /// The own engine streams its points from the parameter file.
-    #[default]
-    Streaming,
-    /// Streaming, on a machine too small for the stock engine.
-    Low,
-}
 
 /// One proof to make.
 pub struct Job {

@@ -75,7 +75,7 @@ fn the_stock_engine_runs_without_our_buffers_in_memory() {
     let randomness = Randomness::from_bytes([0x35; 32]).unwrap();
     let written = Written::default();
     let output = Arc::new(Output::to(Box::new(written.clone())));
-    let own = OwnEngine::new(Engine::Own, Arithmetic::detect(), 0, &[]);
+    let own = OwnEngine::new(Engine::Own, Arithmetic::detect(), &[]);
     let prover = Prover::new(
         open_keys().unwrap(),
         own,
@@ -85,7 +85,9 @@ fn the_stock_engine_runs_without_our_buffers_in_memory() {
     let (sector, vanilla) = sample_vanilla(window, &randomness, 1);
     let vanilla = vec![vanilla];
 
-    lock(&prover.own).load(window, &keys, true, false).unwrap();
+    lock(&prover.own)
+        .load(window, &keys, Memory::Resident, false)
+        .unwrap();
     assert!(lock(&prover.own).is_loaded());
 
     let queue = Queue::default();
