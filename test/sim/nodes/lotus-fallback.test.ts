@@ -54,9 +54,11 @@ test('damaged parameters fail the call after some retries, and a self-test bring
 for (const kind of ['proofs-invalid', 'prover-hangs', 'spool-full', 'verifier-out-of-memory', 'prover-too-slow']) {
 	test(`Lotus has time for its own proofs, and the pages name its prover, if ${kind} lasts`, async () => {
 		const miners = [{ id: 1000, mode: 'watch', partitionSectors: 2, deadlines: { [DUE]: SECTORS } }];
-		using world = await create({ miners, epochMs: 2000, proveMs: 44 * 2000, startEpoch: CHALLENGE - 22 });
+		// A slot's pace is judged against the time that a request has on mainnet.
+		const epochMs = kind === 'prover-too-slow' ? 30_000 : 2000;
+		using world = await create({ miners, epochMs, proveMs: 44 * epochMs, startEpoch: CHALLENGE - 22 });
 		const node = world.machine('one');
-		node.hardware.proveMs = 12 * 2000;
+		node.hardware.proveMs = 12 * epochMs;
 		await node.start();
 		await world.runTo(CHALLENGE);
 		assert.ok(isWorker(world));
