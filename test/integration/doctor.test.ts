@@ -110,7 +110,7 @@ const CASES = [
 	['a token that cannot push', { wallet: at('chain/key-f01001'), chain: { token_file: at('chain/token-read') } }, 'token', /write/],
 	['a miner that does not exist', { miner: 4711, sender: SENDER }, 'miner', /f04711/],
 	['a sender that was never funded', { sender: SENDER }, 'sender', /does not exist.*Fund/],
-	['a sender that is no control address', { sender: devnet.faucet }, 'sender', /actor control set/],
+	['a sender that is no control address', { sender: devnet.faucet }, 'sender', /Set the control addr/],
 	['an empty sender', { miner: POOR }, 'sender', /does not pay/],
 	['the key of another address', { wallet: at('chain/key-f01002') }, 'sender', /key/],
 	['a missing storage path', { storage: { paths: [at('none')] } }, 'storage', /none.*Mount/],
