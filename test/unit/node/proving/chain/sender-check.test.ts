@@ -68,7 +68,8 @@ test('a sender that the miner drops is a fault at the next head, and the fix kee
 	assert.equal((await senders.read(ask(worker))).fault, null);
 	world.info = { owner: 'f07', worker: 'f07', controlAddresses: ['f08', 'f09'] };
 	const { fault } = await senders.read(ask(worker));
-	assert.match(adviceOf(fault, {}), new RegExp(`control set --really-do-it f08 f09 ${worker}\``));
+	assert.match(adviceOf(fault, { tool: 'lotus-miner' }), new RegExp(`control set --really-do-it f08 f09 ${worker}\``));
+	assert.doesNotMatch(adviceOf(fault, {}), /lotus-miner/);
 });
 
 test('a pending change of the worker is a fault only if the sender would lose control', async (t) => {
