@@ -152,7 +152,10 @@ export class ChainChecks implements AsyncDisposable {
 			const query = { miner: id, sender, periodStart: head.height, at: head.key, baseFee: head.parentBaseFee };
 			const { fault, balance } = await check.read(query);
 			if (fault !== null)
-				return findingOf({ code: 'sender-refused', subject: miner, facts: { ...fault, miner, sender } }, this.#setup);
+				return findingOf(
+					{ code: 'sender-refused', subject: miner, facts: { ...fault, miner, sender } },
+					{ ...this.#setup, tool: toolOf(this.#node.config, id) },
+				);
 			if (!wallet.signs(id))
 				return { ...skip(`this node has no key for ${sender}, so others must send for ${miner}`), miner };
 			return { ...ok(`${sender} can send for ${miner} and has ${filText(balance)} FIL`), miner };
@@ -160,7 +163,7 @@ export class ChainChecks implements AsyncDisposable {
 	}
 
 	get #setup(): Setup {
-		return { fullNode: this.#reachable[0]?.chain.program, tool: toolOf(this.#node.config) };
+		return { fullNode: this.#reachable[0]?.chain.program };
 	}
 
 	#failure(error: unknown, url: string, fix?: string): Finding {
