@@ -135,7 +135,8 @@ export class SimProver {
 		const health = nextHealth(this.#health.get(slot) ?? UNTESTED, evidence);
 		this.#health.set(slot, health);
 		// The core of an earlier release does not know the event.
-		if (this.#node.state?.slots?.states) this.#node.give({ type: 'slot-state', slot, state: health.state });
+		if (this.#node.state?.slots?.states)
+			this.#node.give({ type: 'slot-state', slot, state: health.state, failures: health.failures });
 	}
 
 	/** True if the proof is running and not hung. */

@@ -7,7 +7,7 @@ import { isReserveLease } from '../../codec/mesh/lease.ts';
 import type { NodeId, WorkId } from '../../domain/ids.ts';
 import { type Partition, timeLeftMs, urgency } from '../deadlines/index.ts';
 import { isPeerPresent, type Peer } from '../membership/index.ts';
-import { hasFailedLast, isFailing, mainSlotOf, ownCapacity, proofEstimate, slotEstimate } from '../slots/index.ts';
+import { hasFailedLast, hasFailedRetry, mainSlotOf, ownCapacity, proofEstimate, slotEstimate } from '../slots/index.ts';
 import { canProve } from './capacity.ts';
 import { ownLease } from './conflicts.ts';
 import { isOnPace, isReserveOnTime, isSlowProof, liveLeases } from './expiry.ts';
@@ -83,7 +83,7 @@ function ownProviders(state: LeasesContext, outlook: Outlook): readonly Provider
 	const stalled = names.filter((slot) => isStalled(state, slot)).map((slot) => mainSlotOf(state, slot));
 	const isCounted = (slot: string): boolean =>
 		outlook === 'hopeful'
-			? !isFailing(state, slot)
+			? !hasFailedRetry(state, slot)
 			: !hasFailedLast(state, slot) && !stalled.includes(mainSlotOf(state, slot));
 	return names
 		.filter(isCounted)

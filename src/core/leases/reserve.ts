@@ -11,7 +11,7 @@ import {
 	eligibleReserves,
 	eligibleSlots,
 	hasFailedLast,
-	isFailing,
+	hasFailedRetry,
 	isInTime,
 	isTimed,
 	measuredIn,
@@ -118,7 +118,7 @@ function choose(state: LeasesContext, slot: string, late: readonly LatePartition
 function mayReplaceJob(state: LeasesContext, partition: Partition, reserve: string): boolean {
 	const slot = state.jobs.get(partition.item.id)?.slot;
 	if (slot === undefined || (isTimed(state, partition, reserve) && !hasFailedLast(state, reserve))) return true;
-	return slot !== null && (isFailing(state, slot) || isStalled(state, slot));
+	return slot !== null && (hasFailedRetry(state, slot) || isStalled(state, slot));
 }
 
 /** Provers start in rank order, so that the reserve slots of two nodes do not both cover one missing proof. */

@@ -25,6 +25,7 @@ export {
 	drainSlots,
 	freeSlot,
 	hasFailedLast,
+	hasFailedRetry,
 	isFailing,
 	mainSlotOf,
 	occupySlot,

@@ -28,7 +28,7 @@ export interface Slots {
 	draining: boolean;
 	readonly busy: SortedMap<string, WorkId>;
 	/** What the supervisors have reported, by main slot. The core reads these states and never changes them. */
-	readonly states: SortedMap<string, SlotState>;
+	readonly states: SortedMap<string, { readonly state: SlotState; readonly failures: number }>;
 	/** A slot has been failing, so some proof type may never be timed. */
 	measureFailed: boolean;
 	/** Proof times by `slot/proof type`. */

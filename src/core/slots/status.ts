@@ -45,7 +45,12 @@ export function freeSlot(state: Uses<'slots'>, work: WorkId, slot: string): void
 }
 
 export function isFailing(state: Uses<'slots'>, slot: string): boolean {
-	return state.slots.states.get(mainSlotOf(state, slot)) === 'failing';
+	return state.slots.states.get(mainSlotOf(state, slot))?.state === 'failing';
+}
+
+/** A GPU that has hung once is failing, but its retry usually still ends long before a reserve slot's proof would. */
+export function hasFailedRetry(state: Uses<'slots'>, slot: string): boolean {
+	return (state.slots.states.get(mainSlotOf(state, slot))?.failures ?? 0) > 1;
 }
 
 /** The slot itself, or the main slot of a spare one. */
@@ -54,11 +59,11 @@ export function mainSlotOf({ config }: Runtime, name: string): string {
 }
 
 export function hasFailedLast(state: Uses<'slots'>, slot: string): boolean {
-	return isFailing(state, slot) || state.slots.states.get(mainSlotOf(state, slot)) === 'retrying';
+	return isFailing(state, slot) || state.slots.states.get(mainSlotOf(state, slot))?.state === 'retrying';
 }
 
 export function onSlotState(state: Uses<'slots'>, event: EventOf<'slot-state'>): void {
-	state.slots.states.set(event.slot, event.state);
+	state.slots.states.set(event.slot, { state: event.state, failures: event.failures });
 	if (event.state !== 'failing' || state.slots.measureFailed) return;
 	state.slots.measureFailed = true;
 	markRecordChanged(state);

@@ -99,7 +99,8 @@ export class Supervisors {
 	#report(slot: string, proofType: PoStProofType, health: SlotHealth): void {
 		const { alarms, enqueue, tasks } = this.#ports;
 		this.#save(slot, proofType, health);
-		if (slot !== this.winning?.name) enqueue({ type: 'slot-state', slot, state: health.state });
+		if (slot !== this.winning?.name)
+			enqueue({ type: 'slot-state', slot, state: health.state, failures: health.failures });
 		for (const { name, alarm } of this.window) {
 			if (alarm === undefined) alarms.clear('slot-fails', name);
 			else alarms.raise('slot-fails', name, alarm);

@@ -435,7 +435,7 @@ function releaseOfUntimed(hasPeerCopy: boolean): string | undefined {
 		['slot0', slow === first ? second : first],
 		['slot1', slow],
 	] as const)
-		on.give({ type: 'prove-progress', work: id, slot, phase: 'synthesis', permille: 0, engineChanged: true });
+		on.give({ type: 'prove-progress', work: id, slot, phase: 'synthesis', permille: 0 });
 	prove(on, slow === first ? second : first);
 	const told: Effect[] = [];
 	while (on.now < 200_000) {
