@@ -28,7 +28,7 @@ const [KEY, PARAMETERS] = parameterFiles([10], true);
 
 /**
  * Lands one message for both partitions of f01000, which skips sector 1. A stranger's message fails in the same tipset.
- * f01001 sends a SNARK of other sectors, which the chain accepts optimistically.
+ * f01001 also sends two partitions, but its second SNARK is of other sectors. The chain accepts that optimistically.
  */
 async function landProofs(bench) {
 	const { chain } = bench.cluster;
@@ -37,17 +37,18 @@ async function landProofs(bench) {
 	const ports = { clock: systemClock, log: silentLog, metrics: memoryMetrics() };
 	const client = new LotusChain(ports, { endpoints: [{ url: chain.started.url }] });
 	const { key } = await client.head();
-	const randomness = await client.postRandomness(1000, challenge, key);
 	const commit = { commitEpoch: challenge, commitRandomness: await client.commitRandomness(challenge, key) };
-	await client.close();
-	const { dir: storage, sectors: sealed } = bench.sealedOf(1000);
-	const snarks = [];
-	for (const numbers of [[0, 2], [3]]) {
+	const prove = async (miner, numbers) => {
+		const { dir: storage, sectors: sealed } = bench.sealedOf(miner);
 		const scratch = await mkdtemp(join(bench.folder, 'prover-'));
 		const sectors = provenSectors(sealed).filter(({ number }) => numbers.includes(number));
+		const randomness = await client.postRandomness(miner, challenge, key);
 		const prover = { ...bench, scratch, storage, log: silentLog, nice: 0 };
-		snarks.push(await proveDirectly(prover, { proofType: 10, miner: 1000, randomness, sectors }));
-	}
+		return proveDirectly(prover, { proofType: 10, miner, randomness, sectors });
+	};
+	const snarks = [await prove(1000, [0, 2]), await prove(1000, [3])];
+	const halfValid = [await prove(1001, [0, 1]), snarks[1]];
+	await client.close();
 	const send = (from, miner, skips, bytes) => {
 		const partitions = skips.map((skipped, index) => ({ index, skipped: Bitfield.of(skipped) }));
 		const post = { deadline: 1, partitions, proofs: [{ type: 10, bytes }], ...commit };
@@ -57,7 +58,7 @@ async function landProofs(bench) {
 	const receipts = Promise.all([
 		send(chain.started.faucet, 1000, [[]], snarks[1]),
 		send(first, 1000, [[1], []], Buffer.concat(snarks)),
-		send(second, 1001, [[]], snarks[0]),
+		send(second, 1001, [[], []], Buffer.concat(halfValid)),
 	]);
 	await bench.waitFor('three messages', async () => (await chain.call('Filecoin.MpoolPending', [null]))?.length === 3);
 	await chain.call('Devnet.Mine', [2, 3]);
@@ -90,12 +91,12 @@ async function listeningSockets(pids) {
 test('evaluate', async (t) => {
 	const bench = await MeshBench.start(t, [
 		{ id: 1000, deadlines: { 1: [0, 1, 2, 3], 5: [4, 5] } },
-		{ id: 1001, deadlines: { 1: [0, 1] } },
+		{ id: 1001, deadlines: { 1: [0, 1, 2] } },
 	]);
 	const { chain } = bench.cluster;
 	await landProofs(bench);
 	const token = (await readFile(join(chain.started.dir, 'token-read'), 'utf8')).trim();
-	const storage = await bench.storage('whole', { 1000: [0, 2, 3, 4, 5], 1001: [0, 1] });
+	const storage = await bench.storage('whole', { 1000: [0, 2, 3, 4, 5], 1001: [0, 1, 2] });
 	const user = await mkdtemp(join(bench.folder, 'user-'));
 	const env = { HOME: user, TMPDIR: user, POSTER_NATIVE: bench.native };
 	const fullNode = ['--full-node', `${token}:${chain.started.url}`];
@@ -121,6 +122,14 @@ test('evaluate', async (t) => {
 		assert.equal(code, report.ok ? 0 : 1);
 		return { ...report, statuses: report.steps.map(({ status }) => status).join() };
 	};
+
+	await bench.rule(t, 'verifies every SNARK of a message with several partitions', async () => {
+		const { steps } = await evaluate(['--miner', 'f01000,f01001', ...keys]);
+		assert.partialDeepStrictEqual(steps, [
+			{ step: 'landed-proof', miner: 'f01000', status: 'passed', facts: { sectors: 3 } },
+			{ step: 'landed-proof', miner: 'f01001', status: 'failed', facts: { sectors: 3 } },
+		]);
+	});
 
 	await bench.rule(t, 'passes a miner with an old fault, and its next command works', async () => {
 		const before = await readdir(storage, { recursive: true });
@@ -148,7 +157,7 @@ test('evaluate', async (t) => {
 		t,
 		'names lost and damaged sectors and an invalid proof, and proves one partition in all',
 		async () => {
-			const damaged = await bench.storage('damaged', { 1000: [0, 3, 4, 5], 1001: [0, 1] });
+			const damaged = await bench.storage('damaged', { 1000: [0, 3, 4, 5], 1001: [0, 1, 2] });
 			await writeFile(join(damaged, 'sealed/s-t01000-5'), Buffer.alloc(2048, 1));
 			const { ok, steps, next } = await evaluate(['--storage', damaged, ...keys]);
 			assert.deepEqual([ok, steps.length], [false, 7]);
