@@ -16,6 +16,9 @@ const DEVICE_ERRORS: [&str; 4] = [
     "unknown error",
 ];
 
+/// The lowest compute capability that sppark accepts.
+const VOLTA: u32 = 7;
+
 /// Whose FFTs and MSMs run on the GPU.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "lowercase")]
@@ -32,7 +35,7 @@ impl KernelSet {
     pub fn available(gpus: &[Gpu]) -> &'static [Self] {
         match gpus.first() {
             None => &[],
-            Some(gpu) if gpu.has_cuda => &[Self::Bellperson, Self::Sppark],
+            Some(gpu) if gpu.cuda_capability >= Some(VOLTA) => &[Self::Bellperson, Self::Sppark],
             Some(_) => &[Self::Bellperson],
         }
     }

@@ -14,8 +14,8 @@ pub struct Gpu {
     pub id: String,
     /// Total memory in bytes.
     pub memory: u64,
-    /// False if only OpenCL can use the device.
-    pub has_cuda: bool,
+    /// The major compute capability, such as 8 for Ampere. `None` if only OpenCL can use the device.
+    pub cuda_capability: Option<u32>,
 }
 
 /// The GPUs in driver order. Empty without GPU code, without a working driver, or with `BELLMAN_NO_GPU`. The first call
@@ -30,9 +30,9 @@ pub fn gpus() -> Vec<Gpu> {
                 id: device.unique_id().to_string(),
                 memory: device.memory(),
                 #[cfg(feature = "cuda")]
-                has_cuda: device.cuda_device().is_some(),
+                cuda_capability: device.cuda_device().map(|cuda| cuda.compute_capability().0),
                 #[cfg(not(feature = "cuda"))]
-                has_cuda: false,
+                cuda_capability: None,
             })
             .collect();
     }

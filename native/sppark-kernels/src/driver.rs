@@ -1,5 +1,5 @@
-//! Asks NVIDIA's driver why it offers no device. rust-gpu-tools only logs that error, and turns every code above 801 into
-//! "unknown error". That includes a version mismatch.
+//! Asks NVIDIA's driver for its version, and why it offers no device. rust-gpu-tools only logs that error, and turns every
+//! code above 801 into "unknown error". That includes a version mismatch.
 
 use std::ffi::{c_char, c_int, c_uint, c_void, CStr};
 use std::ptr;
@@ -11,6 +11,15 @@ extern "C" {
     fn cuCtxCreate_v2(context: &mut *mut c_void, flags: c_uint, device: c_int) -> c_int;
     fn cuCtxDestroy_v2(context: *mut c_void) -> c_int;
     fn cuGetErrorString(code: c_int, text: &mut *const c_char) -> c_int;
+    fn cuDriverGetVersion(version: &mut c_int) -> c_int;
+}
+
+/// The newest CUDA version that the driver supports, such as 12040 for 12.4.
+pub fn driver_version() -> Option<i32> {
+    let mut version = 0;
+    // SAFETY: the call only writes `version`.
+    check(unsafe { cuDriverGetVersion(&mut version) }).ok()?;
+    Some(version)
 }
 
 /// Opens and closes a context on the first visible GPU. Fails with the driver's code and text.

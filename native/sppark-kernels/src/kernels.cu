@@ -12,6 +12,9 @@
 // An exception must not unwind into Rust. Selecting the GPU also restores the CUDA context, which bellperson replaces.
 template <class Call> static RustError on_gpu(Call call) {
     try {
+        // sppark reports every error of this call as a missing device, even a driver that is too old.
+        int devices;
+        CUDA_OK(cudaGetDeviceCount(&devices));
         return call(select_gpu(0));
     } catch (const std::exception& error) {
         return RustError{-1, error.what()};
@@ -42,4 +45,8 @@ extern "C" RustError::by_value poster_fft(fr_t* values, uint32_t log_size, bool 
         return NTT::Base(gpu, values, log_size, NTT::InputOutputOrder::NN, inverse ? NTT::Direction::inverse : NTT::Direction::forward,
                          coset ? NTT::Type::coset : NTT::Type::standard);
     });
+}
+
+extern "C" int poster_cuda_toolkit() {
+    return CUDART_VERSION;
 }

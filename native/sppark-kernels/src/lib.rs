@@ -9,9 +9,10 @@ use blstrs::{G1Affine, G2Affine, Scalar};
 use post_prover::{Exponent, Fft, Kernels};
 use sppark::Error;
 
-pub use driver::check_driver;
+pub use driver::{check_driver, driver_version};
 
 extern "C" {
+    fn poster_cuda_toolkit() -> i32;
     fn poster_fft(values: *mut blst_fr, log_size: u32, inverse: bool, coset: bool) -> Error;
     fn poster_msm_g1(
         sum: &mut blst_p1,
@@ -27,11 +28,18 @@ extern "C" {
     ) -> Error;
 }
 
+/// The CUDA version that compiled the kernels, such as 12060 for 12.6.
+pub fn toolkit_version() -> i32 {
+    // SAFETY: the function returns a constant.
+    unsafe { poster_cuda_toolkit() }
+}
+
 /// Runs on the first visible GPU, which must be Volta or newer.
 pub struct Sppark;
 
 impl Kernels for Sppark {
-    /// These MSMs take about as long per term as the host needs to merge one.
+    /// These MSMs take about as long per term as the host needs to merge one. Unmerged padding repeats its scalars, which
+    /// fills the buckets unevenly and leaves threads idle. So a padded sample overstates the time of a full partition.
     fn wants_merged_terms(&self) -> bool {
         false
     }

@@ -5,6 +5,7 @@ use std::process;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use proofs_core::{gpus, Gpu};
+use serde_json::Value;
 
 use crate::job_error::{Code, JobError};
 use crate::logger::LibraryLine;
@@ -41,6 +42,19 @@ impl Devices {
     /// In the driver's order.
     pub fn gpus(&self) -> &[Gpu] {
         &self.gpus
+    }
+
+    /// What the node needs to tell whether the driver is new enough for this build. Null without a CUDA device.
+    pub fn cuda_versions(&self) -> Value {
+        #[cfg(feature = "cuda")]
+        if let Some(capability) = self.gpus.first().and_then(|gpu| gpu.cuda_capability) {
+            return serde_json::json!({
+                "toolkit": sppark_kernels::toolkit_version(),
+                "driver": sppark_kernels::driver_version(),
+                "capability": capability,
+            });
+        }
+        Value::Null
     }
 
     /// Fails if a GPU is required but missing.

@@ -90,6 +90,7 @@ pub fn start(words: &[String], output: &Arc<Output>) -> Result<Started, Failure>
         ("testParams".to_string(), json!(folder.is_test())),
         ("gpus".to_string(), json!(names)),
         ("gpuMemory".to_string(), json!(memory)),
+        ("cuda".to_string(), devices.cuda_versions()),
         ("gpuError".to_string(), json!(devices.error())),
         (
             "kernels".to_string(),
