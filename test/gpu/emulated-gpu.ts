@@ -25,6 +25,9 @@ assert.ok(RUN, 'run these tests with `npm run gate -- gpu`');
 const native = await ensureNative();
 const parameters = await prepareParameters(native, () => undefined);
 
+/** A card that is too old for sppark. Tests of the driver use it, because bellperson's kernels need no interpreter. */
+export const PASCAL = { capability: 6 };
+
 export const eventually = (what, holds) => until(what, holds, PATIENCE_MS, 50);
 
 /** Adds a line to the input of the run's summary. */
@@ -38,7 +41,8 @@ export class EmulatedGpu {
 	readonly command: string[];
 	#parameters = parameters;
 
-	constructor(backend: string) {
+	/** `card` has the numbers that libcuda.c and cudart/card.h list. */
+	constructor(backend: string, card: Record<string, number> = {}) {
 		const device = {
 			opencl: [`LD_PRELOAD=${join(LIBRARIES, 'pocl-as-gpu.so')}`, 'OCL_ICD_VENDORS=pocl.icd'],
 			cuda: ['EMULATED_GPUS=1'],
@@ -51,11 +55,29 @@ export class EmulatedGpu {
 			'OMP_WAIT_POLICY=passive',
 		];
 		this.command = ['env', `EMULATION_CONTROL=${this.folder}`, ...common, ...(device ?? []), WORKER];
-		this.set('launches');
+		for (const log of ['launches', 'faults', 'memory-used']) this.set(log);
+		for (const [name, value] of Object.entries(card)) writeFileSync(join(this.folder, name), String(value));
+	}
+
+	lines(log: 'launches' | 'faults' | 'memory-used') {
+		return readFileSync(join(this.folder, log), 'utf8').split('\n').slice(0, -1);
 	}
 
 	get launches() {
-		return readFileSync(join(this.folder, 'launches'), 'utf8').split('\n').length - 1;
+		return this.lines('launches').length;
+	}
+
+	/** Switches to a copy of the worker, in whose PTX the first `intact` of a kernel has become `damaged`. */
+	damageKernel(name: string, intact: string, damaged: string) {
+		assert.ok(damaged.length <= intact.length);
+		const binary = readFileSync(WORKER);
+		const start = binary.indexOf(`.entry _Z${name.length}${name}`);
+		const position = binary.indexOf(intact, start);
+		assert.ok(start > 0 && position > start && position < binary.indexOf('.entry', start + 1), `${name} has ${intact}`);
+		binary.write(damaged.padEnd(intact.length), position);
+		const copy = join(this.folder, 'damaged-worker');
+		writeFileSync(copy, binary, { mode: 0o755 });
+		this.command.splice(-1, 1, copy);
 	}
 
 	/** Sets a flag of the emulators, and returns a function that clears it. */
@@ -70,6 +92,14 @@ export class EmulatedGpu {
 		const result = start();
 		await eventually('a kernel runs', () => this.launches > before);
 		return { release, result };
+	}
+
+	/** An interpreted proof can outlast the usual patience on a busy machine, so each launch renews it. */
+	async worksUntil(what: string, holds: () => Promise<boolean>) {
+		while (!(await holds())) {
+			const before = this.launches;
+			await until(what, async () => this.launches > before || holds(), PATIENCE_MS, 1000);
+		}
 	}
 
 	/** Gives later workers a copy of the parameters that no other test uses. Returns the WindowPoSt file. */

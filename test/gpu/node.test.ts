@@ -1,15 +1,13 @@
-/** A GPU slot from its self-test to a proof on chain, on the back end POSTER_GPU_BACKEND. */
+/** A GPU slot from its self-test to a proof on chain, with bellperson's kernels on the back end POSTER_GPU_BACKEND. */
 import assert from 'node:assert/strict';
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { WindowPause } from '../../src/node/proving/winning/window-pause.ts';
 import { ManualClock } from '../support/manual-clock.ts';
-import { epochsOf, MeshBench } from '../support/mesh-bench.ts';
-import { EmulatedGpu, eventually, report } from './emulated-gpu.ts';
+import { proveDeadline } from './deadline.ts';
+import { EmulatedGpu, eventually, PASCAL } from './emulated-gpu.ts';
 
-const MINER = 1100;
-const DEADLINE = 1;
-const gpu = new EmulatedGpu(process.env['POSTER_GPU_BACKEND'] ?? 'opencl');
+const gpu = new EmulatedGpu(process.env['POSTER_GPU_BACKEND'] ?? 'opencl', PASCAL);
 
 test('the self-test passes on bellperson’s kernels', async () => {
 	await gpu.selfTest();
@@ -55,25 +53,5 @@ test('a read error and a cancel end a proof, and the next one yields to our Winn
 });
 
 test('a node proves a deadline in its GPU slot, and the proof survives a dispute', async (t) => {
-	const bench = await MeshBench.start(t, [{ id: MINER, deadlines: { [DEADLINE]: [0, 1] } }]);
-	const { cluster } = bench;
-	const config = {
-		...bench.chainConfig(),
-		storage: { paths: [await bench.storage('node', { [MINER]: [0, 1] })] },
-		prover: { slots: [{ kind: 'gpu' }] },
-		proofs: { decoded: gpu.folder },
-		native: { gpu_worker: gpu.command },
-	};
-	const roles = ['chain', 'submitter', 'storage', 'prover'] as const;
-	await bench.createMesh(bench.mesh([{ name: 'node', example: 'chain-submitter', roles, slots: 2, config }]));
-	// The start-up benchmark stays in its first kernel until the real partition cancels it.
-	await (await gpu.hold(() => cluster.startNodes(['node'], []))).result;
-	(await gpu.hold(() => bench.mineTo(epochsOf(DEADLINE).challenge))).release();
-	await bench.closed('node', DEADLINE, 1);
-	await bench.assertProven(MINER, DEADLINE, 1);
-	assert.deepEqual(await bench.faults(MINER), []);
-	const [{ slot, engine, device }] = (await cluster.node('node').status()).proofTimes;
-	report({ device, verified: true });
-	assert.deepEqual([slot, engine], ['gpu-0', 'own']);
-	bench.finish();
+	await proveDeadline(t, gpu);
 });

@@ -7,7 +7,7 @@ import { installSmi } from '../support/fakes/nvidia-smi.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { epochsOf, MeshBench } from '../support/mesh-bench.ts';
 import { systemClock } from '../support/system-clock.ts';
-import { EmulatedGpu, eventually } from './emulated-gpu.ts';
+import { EmulatedGpu, eventually, PASCAL } from './emulated-gpu.ts';
 
 const BIN = join(process.env['POSTER_GPU_RUN'], 'bin');
 process.env['PATH'] = `${BIN}:${process.env['PATH']}`;
@@ -18,7 +18,7 @@ const NEED = { bytes: 2 ** 30, freeBytes: 2 ** 30, circuit: 'the test' };
 
 function newGpu() {
 	installSmi(BIN, { cards: [CARD] });
-	return new EmulatedGpu('cuda');
+	return new EmulatedGpu('cuda', PASCAL);
 }
 
 /** Shows a fault in the driver and in nvidia-smi. Returns the repair. */
@@ -43,7 +43,7 @@ async function startSlot(t, gpu: EmulatedGpu, clock = systemClock) {
 		isOut: (why: RegExp) => eventually(`out of service with ${why}`, () => why.test(reason)),
 		async provesAgain() {
 			await eventually('back in service', () => reason === undefined);
-			assert.match((await prove({ kernels: 'sppark' })).device, /^emulated GPU/);
+			assert.match((await prove()).device, /^emulated GPU/);
 		},
 	};
 }

@@ -10,8 +10,10 @@ use rayon::prelude::*;
 
 use crate::arithmetic::Curve;
 use crate::buffer::Buffer;
+use crate::chunks::plan;
 use crate::msm::Terms;
-use crate::{Exponent, Fft, ProveError, G1, G2};
+use crate::params_file::Query;
+use crate::{Circuit, Exponent, Fft, Options, ProveError, G1, G2};
 
 /// The operations that run on a GPU. An error is the driver's message.
 pub trait Kernels {
@@ -23,6 +25,21 @@ pub trait Kernels {
     fn msm_g1(&mut self, points: &[G1Affine], scalars: Vec<Exponent>) -> Result<blst_p1, String>;
     /// The same in G2.
     fn msm_g2(&mut self, points: &[G2Affine], scalars: Vec<Exponent>) -> Result<blst_p2, String>;
+}
+
+impl Circuit {
+    /// The number of terms in each MSM that a GPU gets, in G1 and in G2, if no terms are merged.
+    pub fn gpu_msm_lengths(&self) -> (Vec<usize>, Vec<usize>) {
+        let mut in_g1 = Vec::new();
+        let mut in_g2 = Vec::new();
+        for chunk in plan(self, Options::default().chunk_bytes) {
+            match chunk.query {
+                Query::BG2 => in_g2.push(chunk.points.len()),
+                _ => in_g1.push(chunk.points.len()),
+            }
+        }
+        (in_g1, in_g2)
+    }
 }
 
 /// A group that has an MSM kernel.

@@ -10,6 +10,12 @@
  *   fail-launch   a kernel raises an exception
  *   lost          the card has fallen off the bus
  *
+ * These hold a number that describes the card:
+ *
+ *   memory-mib    its memory
+ *   capability    its major compute capability
+ *   driver        the newest CUDA version that its driver supports, such as 12040 for 12.4
+ *
  * The codes are those of CUresult in cuda.h. NVIDIA documents none for a lost card; its users report 999.
  */
 #include <dlfcn.h>
@@ -19,9 +25,11 @@
 enum {
 	SUCCESS = 0,
 	OUT_OF_MEMORY = 2,
+	INSUFFICIENT_DRIVER = 35,
 	NO_DEVICE = 100,
 	NO_BINARY_FOR_GPU = 209,
 	NOT_FOUND = 500,
+	ILLEGAL_ADDRESS = 700,
 	LAUNCH_FAILED = 719,
 	SYSTEM_DRIVER_MISMATCH = 803,
 	UNKNOWN = 999,
@@ -35,6 +43,20 @@ static _Atomic Result sticky;
 static Result status(void) {
 	if (is_set("lost")) sticky = UNKNOWN;
 	return sticky;
+}
+
+/* The runtime in cudart/ shares that error through these two functions. */
+Result emulated_status(void) {
+	return status();
+}
+
+void emulated_kernel_fault(Result code) {
+	sticky = code;
+}
+
+Result cuDriverGetVersion(int *version) {
+	*version = setting("driver", 13000);
+	return SUCCESS;
 }
 
 static int gpus(void) {
@@ -72,7 +94,7 @@ Result cuDeviceGetUuid(unsigned char *uuid, int device) {
 
 Result cuDeviceTotalMem_v2(size_t *bytes, int device) {
 	(void)device;
-	*bytes = (size_t)1 << (is_set("small") ? 20 : 33);
+	*bytes = (size_t)setting("memory-mib", 8192) << 20;
 	return SUCCESS;
 }
 
@@ -82,7 +104,7 @@ Result cuDeviceGetAttribute(int *value, int attribute, int device) {
 	case 16: *value = 1; return SUCCESS;
 	case 33: *value = 1 + device; return SUCCESS;
 	case 34: *value = 0; return SUCCESS;
-	case 75: *value = 9; return SUCCESS;
+	case 75: *value = compute_capability(); return SUCCESS;
 	case 76: *value = 0; return SUCCESS;
 	default: return UNKNOWN;
 	}
@@ -174,7 +196,10 @@ Result cuGetErrorString(int error, const char **text) {
 	case NO_BINARY_FOR_GPU: *text = "no kernel image is available for execution on the device"; break;
 	case LAUNCH_FAILED: *text = "unspecified launch failure"; break;
 	case SYSTEM_DRIVER_MISMATCH: *text = "system has unsupported display driver / cuda driver combination"; break;
-	default: *text = "unknown error";
+	case INSUFFICIENT_DRIVER: *text = "CUDA driver version is insufficient for CUDA runtime version"; break;
+	case ILLEGAL_ADDRESS: *text = "an illegal memory access was encountered"; break;
+	case UNKNOWN: *text = "unknown error"; break;
+	default: *text = "see the emulator's file `faults`";
 	}
 	return SUCCESS;
 }
