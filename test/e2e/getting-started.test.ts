@@ -114,6 +114,7 @@ test('a node climbs from evaluate over watching and shadowing to standby, and la
 	await type(`${init.replace('token-read', 'token-sign')} --name chain-1 --listen 127.0.0.1:0`);
 	await type('poster-node params fetch\nposter-node start &', /is running/);
 	await shows('poster-node status', /f01000: safe/);
+	await shows('poster-node status', /f01000: watch, until the mesh has a prover/);
 
 	const shadow = page('watch').split('## Shadow')[1];
 	const config = join(home, '.poster-node/config.toml');
