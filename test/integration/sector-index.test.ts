@@ -102,3 +102,24 @@ test('a damaged index is rebuilt, without the sectors that were deleted meanwhil
 	await restart();
 	await expect([1, 2]);
 });
+
+test('a sector whose only cache is on an unmounted path is listed under that path until it returns', async (t) => {
+	const { a, b, source, expect } = await storage(t);
+	for (const sector of [3, 4]) addIndexedSector(a, MINER, sector);
+	renameSync(join(a, 'cache/s-t01000-3'), join(b, 'cache/s-t01000-3'));
+	// Sector 4 has a cache on both paths, so it does not need `b`.
+	addIndexedSector(b, MINER, 4);
+	rmSync(join(b, 'sealed/s-t01000-4'));
+	const sectors = [1, 2, 3, 4, 70_000];
+	const runs = async () => [...((await source.holdings(MINER)).copies?.get(0) ?? [])];
+	await expect(sectors);
+	const healthy = await runs();
+
+	renameSync(b, `${b}-away`);
+	await expect(sectors, [b]);
+	assert.deepEqual(await runs(), [1, 1, 0, 2, 3, 1, 4, 4, 0]);
+
+	renameSync(`${b}-away`, b);
+	await expect(sectors);
+	assert.deepEqual(await runs(), healthy);
+});

@@ -9,6 +9,9 @@ use super::storage::Held;
 /// Sector numbers per page, so that an offset fits a u16.
 const PAGE_SECTORS: u64 = 1 << 16;
 
+/// The positions of the replica and cache directories in a path's contents: sealed, then Snap.
+const KIND_DIRECTORIES: [(usize, usize); 2] = [(0, 1), (2, 3)];
+
 /// The first offset, the last offset and the storage path of consecutive sectors.
 type Run = [u16; 3];
 
@@ -37,6 +40,41 @@ pub fn sectors(paths: &Held) -> impl Iterator<Item = (u64, usize)> + '_ {
         }
         bits(word).map(move |bit| (index * 64 + bit, positions[bit as usize]))
     })
+}
+
+/// A sector is listed under the path of its replica, but its cache may be on another path. If that
+/// path fails, the sector would still look readable. So a replica whose caches are all on
+/// `unavailable` paths is listed under those paths until one of them is back.
+pub fn with_outages(mut paths: Arc<Held>, unavailable: &[usize]) -> Arc<Held> {
+    if !paths.keys().any(|position| unavailable.contains(position)) {
+        return paths;
+    }
+    for (replica, cache) in KIND_DIRECTORIES {
+        let union = |directory: usize, has_failed: bool| {
+            let chosen = paths
+                .iter()
+                .filter(|(position, _)| unavailable.contains(position) == has_failed);
+            SectorSet::from_words(chosen.flat_map(|(_, path)| path.0[directory].words()))
+        };
+        let lost_caches = union(cache, true).without(&union(cache, false));
+        let unreadable = intersection(&union(replica, false), &lost_caches);
+        if unreadable.is_empty() {
+            continue;
+        }
+        for (position, path) in Arc::make_mut(&mut paths) {
+            path.0[replica] = if unavailable.contains(position) {
+                let moved = intersection(&path.0[cache], &unreadable);
+                SectorSet::from_words(path.0[replica].words().chain(moved.words()))
+            } else {
+                path.0[replica].without(&unreadable)
+            };
+        }
+    }
+    paths
+}
+
+fn intersection(a: &SectorSet, b: &SectorSet) -> SectorSet {
+    SectorSet::from_words(a.words().map(|(i, word)| (i, word & b.word(i))))
 }
 
 /// The sectors that are complete in one path although an earlier path has their replica, by path.

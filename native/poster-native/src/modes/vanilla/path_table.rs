@@ -3,7 +3,7 @@
 use frames::limits::HEADER_BYTES_MAX;
 use serde_json::{json, Value};
 
-use super::storage::{Problem, Storage};
+use super::storage::{Problem, ProblemKind, Storage};
 
 /// A longer list of paths is omitted from a header, which leaves room for problems.
 const HEADER_PATHS_BYTES_MAX: usize = 40 * 1024;
@@ -16,6 +16,8 @@ pub struct PathTable {
     text: String,
     /// Changes with `text`.
     tag: String,
+    /// The positions of the paths that are unavailable.
+    pub unavailable: Vec<usize>,
 }
 
 impl PathTable {
@@ -40,11 +42,23 @@ impl PathTable {
         problems.dedup_by(|a, b| a.path == b.path);
         let text = format!(r#"{{"paths":{paths},"problems":{}}}"#, json!(problems));
         let tag = blake2b_simd::blake2b(text.as_bytes()).to_hex()[..16].to_string();
+        let position_of = |problem: &Problem| {
+            storage
+                .roots
+                .iter()
+                .position(|root| root.to_string_lossy() == problem.path)
+        };
+        let unavailable = problems
+            .iter()
+            .filter(|problem| problem.kind == ProblemKind::Unavailable)
+            .filter_map(position_of)
+            .collect();
         Self {
             paths,
             problems,
             text,
             tag,
+            unavailable,
         }
     }
 

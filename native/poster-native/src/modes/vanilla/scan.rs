@@ -125,6 +125,7 @@ impl Scanner {
         scan.version += 1;
         header["version"] = json!(scan.version);
         header["delta"] = json!(is_delta);
+        let contents = holdings::with_outages(contents, &self.table.unavailable);
         let mut body = scan.pages.changes(contents, request.copies);
         match &request.table {
             Some(known) => self.table.add_to_body(known, &mut header, &mut body),
