@@ -6,6 +6,7 @@ import { diskOf, fired, pages, START } from '../sim/nodes/old-trouble.ts';
 import { allOf, type Repair, set } from '../sim/whole/faults/fault.ts';
 import { forkSimulator } from '../sim/whole/fork.ts';
 import { type Layout, type Mode, range } from '../sim/whole/layout.ts';
+import { lossText, recordLosses, unannounced } from '../sim/whole/lost-power.ts';
 import { VERDICT_EPOCHS } from '../sim/whole/plan.ts';
 import type { Notification } from '../sim/whole/receivers.ts';
 import { commit, declareReadable, store } from '../sim/whole/sectors.ts';
@@ -195,8 +196,11 @@ async function passes(mode: Mode): Promise<boolean> {
 	using world = await World.start(layoutOf(mode));
 	await world.untilHealthy();
 	const week = new Week(world);
+	const losses = recordLosses(world);
 	await week.play();
-	const [{ problems }, all] = [week, pages(world)];
+	const { problems } = week;
+	for (const loss of unannounced(losses, world.notifications)) problems.push(`no page counted ${lossText(loss)}`);
+	const all = pages(world);
 	const counts = FAULTS.map((fault) => {
 		const [{ place, from }, own] = [fault, all.filter((page) => faultOf(page) === fault)];
 		if (own.length > PAGES_PER_FAULT) problems.push(`${place} paged ${own.length} times`);

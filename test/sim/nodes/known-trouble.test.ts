@@ -67,7 +67,7 @@ for (const [share, sectors, { caller, partitionSectors }] of [
 }
 
 for (const [when, epochs, code] of [
-	['before', 0, 'deadline-missed'],
+	['before', 0, 'sectors-faulty'],
 	['after', 18, 'member-down'],
 ] as const) {
 	test(`a server that is muted ${when} its page and then costs a partition pages once`, async () => {

@@ -1,6 +1,7 @@
 /** Every rule of the oracle must be able to fail. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { unannounced } from './lost-power.ts';
 import { countMessages, isFailure, judgeAftermath, judgeHarm, judgeKnownLoss, RULES } from './oracle.ts';
 
 const planOf = (...kinds) => ({
@@ -154,4 +155,23 @@ test('when acknowledged harm happens, only the lost power may page, and only onc
 	assert.deepEqual(judgeKnownLoss([loss, { ...loss, receiver: 'team' }, page({ severity: 'warning' })]), []);
 	for (const fired of [[loss, loss], [page({ code: 'deadline-at-risk' })]])
 		assert.equal(judgeKnownLoss(fired).length, 1);
+});
+
+test('a lost sector needs an open critical page that counts it, at most ten epochs later', () => {
+	const loss = { miner: 'f01000', sector: 1, deadline: 7, epoch: 50, places: ['/mnt/a'], faulty: 2, active: 8 };
+	const losses = [loss, { ...loss, sector: 2 }];
+	const isAnnounced = (fields, ...later) =>
+		unannounced(losses, [page({ miners: ['f01000'], ...fields }), ...later]).length === 0;
+	const stake = (sectors) => ({ verdicts: [{ miner: 'f01000', powerBytes: sectors * 2 ** 35 }] });
+	for (const [right, ...flaws] of [
+		[{ code: 'sectors-at-risk', path: '/mnt/a', count: 2 }, { path: '/mnt/b' }, { count: 1 }],
+		[{ code: 'deadline-at-risk', deadline: 7 }, { deadline: 6 }, { miners: ['f01001'] }],
+		[{ code: 'sectors-faulty', count: 2, epoch: 60 }, { count: 1 }, { epoch: 5 }],
+		[{ code: 'member-down', ...stake(8) }, stake(7)],
+	]) {
+		assert.ok(isAnnounced(right), right.code);
+		for (const flaw of [...flaws, { severity: 'warning' }, { epoch: 61 }])
+			assert.ok(!isAnnounced({ ...right, ...flaw }), JSON.stringify(flaw));
+	}
+	assert.ok(!isAnnounced({ code: 'member-down', ...stake(8) }, resolve(40)));
 });

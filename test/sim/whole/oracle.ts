@@ -5,6 +5,7 @@
 import type { Verdict } from '../../../src/node/monitoring/verdict/api.ts';
 import type { FaultKind } from './faults/fault.ts';
 import { FAULTS, isOnlyInMesh } from './faults/index.ts';
+import { type Loss, lossText, unannounced } from './lost-power.ts';
 import { OLD_TROUBLES } from './old-trouble.ts';
 import { OLD_EPOCHS, type Plan, type PlannedFault, VERDICT_EPOCHS } from './plan.ts';
 import type { Notification } from './receivers.ts';
@@ -20,6 +21,7 @@ export const RULES = [
 	'needlessLoss',
 	'worseThanAlone',
 	'repeatedPage',
+	'unannouncedLoss',
 ] as const;
 
 export interface Finding {
@@ -286,6 +288,28 @@ function judgeCount(plan: Plan, harm: Harm): Finding[] {
 		const all = firstMessages(plan, harm, name);
 		const detail = `${name} got ${all.length} notifications for ${events} events: ${all.map(headline).join(' | ')}`;
 		return all.length > events * sides ? [{ rule: 'extraNotifications', detail }] : [];
+	});
+}
+
+/** A mesh can report a loss only while it sees the chain. If the faults may have prevented that, its time begins with the repair. */
+export function judgeLosses(
+	plan: Plan,
+	harm: Harm,
+	losses: readonly Loss[],
+	notifications: readonly Notification[],
+): Finding[] {
+	const { layout } = plan;
+	const chainNodes = layout.machines.filter(({ roles }) => roles.includes('chain'));
+	if (chainNodes.length === 0) return [];
+	const hitsFullNode = kindsOf(plan).some(({ codes = [] }) => codes.some((code) => code.startsWith('chain-')));
+	const seesChain = !hitsFullNode && chainNodes.every(({ name }) => harm.informed.includes(name));
+	const sightEpoch = seesChain ? 0 : harm.repairEpoch + HANDOVER_EPOCHS;
+	return Object.keys(harm.sides).flatMap((name): Finding[] => {
+		const messages = notifications.filter(({ receiver }) => receiver === name);
+		const [first] = unannounced(losses, messages, sightEpoch);
+		if (first === undefined) return [];
+		const detail = `no page to ${name} counted ${lossText(first)}: ${messages.map(headline).join(' | ')}`;
+		return [{ rule: 'unannouncedLoss', detail }];
 	});
 }
 

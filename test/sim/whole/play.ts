@@ -5,6 +5,7 @@ import { Curio } from './callers/curio.ts';
 import { allOf, type Repair } from './faults/fault.ts';
 import { FAULTS } from './faults/index.ts';
 import { unusedNumber } from './layout.ts';
+import { ANNOUNCE_EPOCHS, recordLosses } from './lost-power.ts';
 import type { Machine } from './machine.ts';
 import { LATER, OLD_TROUBLES } from './old-trouble.ts';
 import {
@@ -16,6 +17,7 @@ import {
 	judgeAftermath,
 	judgeHarm,
 	judgeKnownLoss,
+	judgeLosses,
 	printedEnd,
 } from './oracle.ts';
 import { DUE, OLD_EPOCHS, type Plan, START_EPOCHS } from './plan.ts';
@@ -52,6 +54,7 @@ export async function play(plan: Plan): Promise<Played> {
 async function judge(world: World, plan: Plan): Promise<Omit<Played, 'digest' | 'trace'>> {
 	const unready = await settle(world, { ...plan, old: undefined }, START_EPOCHS - 1, 'at the start');
 	if (unready.length > 0) return { findings: unready };
+	const losses = recordLosses(world);
 	await age(world, plan);
 	const harm = await watch(world, plan, await inject(world, plan));
 	const epochs = REPAIR_EPOCHS + (plan.faults.some(({ kind }) => FAULTS[kind].flaps) ? 2 * PATIENT_EPOCHS : 0);
@@ -59,6 +62,11 @@ async function judge(world: World, plan: Plan): Promise<Omit<Played, 'digest' | 
 	const [findings, messages] = [[...judgeHarm(plan, harm), ...left], countMessages(plan, harm)];
 	const isKnownThreat = plan.old?.answer === 'ack' && OLD_TROUBLES[plan.old.kind].costs === 'later';
 	const fired = isKnownThreat && left.length === 0 ? await passOldDeadline(world) : undefined;
+	// The latest loss may still have time for its page.
+	const lossesSoFar = [...losses];
+	const unpaged = (): Finding[] => judgeLosses(plan, harm, lossesSoFar, world.notifications);
+	await world.find(() => unpaged().length === 0, HANDOVER_EPOCHS + ANNOUNCE_EPOCHS);
+	findings.push(...unpaged());
 	if (fired === undefined) return { findings, messages };
 	const lossMessages = fired.length / Object.keys(sidesOf(world)).length;
 	return { findings: [...findings, ...judgeKnownLoss(fired)], messages, lossMessages };

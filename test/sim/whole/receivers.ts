@@ -7,16 +7,26 @@ export const RECEIVER_HOST = 'pager.invalid';
 
 export const webhookOf = (receiver: string): string => `http://${RECEIVER_HOST}/${receiver}`;
 
+/** An incident in a message. */
+export interface Listed {
+	readonly code: string;
+	readonly miners?: readonly string[];
+	readonly node?: string;
+	readonly path?: string;
+	readonly deadline?: number;
+	readonly count?: number;
+}
+
 /** The body of a webhook request, with its receiver and the epoch of its arrival. */
-export interface Notification {
+export interface Notification extends Listed {
 	readonly receiver: string;
 	readonly epoch: number;
 	readonly status: 'firing' | 'resolved';
 	readonly id: string;
-	readonly code: string;
 	readonly severity: Severity;
 	readonly epochsLeft?: number;
-	readonly consequences?: readonly { readonly code: string }[];
+	readonly consequences?: readonly Listed[];
+	readonly verdicts?: readonly { readonly miner: string; readonly powerBytes: number | null }[];
 	readonly fix: string;
 	readonly text: string;
 }

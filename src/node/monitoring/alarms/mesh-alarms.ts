@@ -1,6 +1,7 @@
 /** Shares this node's alarms with every member, and merges theirs into one list of incidents. */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
+import { minerAddress } from '../../../codec/chain/address.ts';
 import { ALARMS, type Alarm, rowOf } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -44,6 +45,8 @@ export interface MeshAlarmsOptions {
 }
 
 export interface MeshStatus {
+	/** The addresses of the roster's miners. */
+	readonly miners: readonly string[];
 	readonly incidents: readonly Incident[];
 	/** The `member-down` incidents that follow unless the absent members return. */
 	readonly impending: readonly Incident[];
@@ -171,6 +174,7 @@ export class MeshAlarms {
 			isObserved(incident, open, silent, starting) && (isRetested?.(incident, open) ?? true);
 		const incidents = this.#recurrence.update(open, clock.now(), delays, hasEnded);
 		return {
+			miners: roster.miners.map(({ miner }) => minerAddress(miner)),
 			incidents,
 			impending: this.#impending.filter(({ id }) => !incidents.some((one) => one.id === id)),
 			delays,

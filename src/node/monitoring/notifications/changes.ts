@@ -1,4 +1,17 @@
-/** Compares the incidents with what one receiver was told, and lists what would bring it up to date. */
+/**
+ * Compares the open incidents with the receipts of one receiver, and lists the messages that would bring it up to date.
+ * It has no state: notifier.ts builds the list again at each tick, and sends a change once it has been listed long enough.
+ *
+ * Invariant: every open incident belongs to one notification. That is sent again only if it gets worse or a reminder is
+ * due, and is resolved only when a check has shown the repair. Acks and mutes hold back everything but unannounced lost power.
+ *
+ * Example: a disk fails.
+ *
+ *     20 sectors are unreadable    fire      the receipt counts 20 sectors
+ *     5 of them become faulty      note      the receipt now names the faults, and nothing is sent
+ *     30 more are unreadable       fire      the notification has grown
+ *     the disk is repaired         resolve   a warning follows for the 5 faulty sectors
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { Severity } from '../../../domain/alarms.ts';
 import { explain } from '../alarms/causes.ts';
@@ -7,13 +20,17 @@ import { leadOf, mostUrgent, sectorsOf, severityOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { restartMsOf, tolerableWaitMs } from '../alarms/urgency.ts';
-import { type HarmAnnouncement, Harms, hasTurnedCritical, unrecoveredIn } from './harm.ts';
+import type { Unannounced } from './announced-losses.ts';
+import { assign } from './assign.ts';
+import { Harms, hasTurnedCritical, unrecoveredIn } from './harm.ts';
 import { REMINDER_ID, reminderOf } from './loss-reminder.ts';
 import type { Notification } from './notification.ts';
-import { type ReceiptBody, wasSent } from './receipts.ts';
+import { coverageOf, type ReceiptBody, wasSent } from './receipts.ts';
 
-/** Harm that grows by a smaller factor grows slowly. */
+/** Growth by a smaller factor is collected for longer before it is sent. */
 const FAST_GROWTH = 2;
+/** The partitions of a deadline land one by one, so a further loss waits until the last page is this old. */
+const LOSS_GAP_EPOCHS = 3;
 
 export interface Change {
 	/** `note` only records the receipt. `silence` ends the alert in Alertmanager, and is a note for a webhook. */
@@ -35,7 +52,7 @@ interface News {
 	readonly listed: Listed;
 	readonly old?: ReceiptBody;
 	readonly why?: Notification['why'];
-	/** The notification of a cause that is now repaired has announced these losses. */
+	/** An earlier page has announced these losses, so a warning is enough. */
 	readonly isLeftOver?: boolean;
 }
 
@@ -50,11 +67,6 @@ interface News {
  * - `unconfirmed`: its incident is gone, but no check has passed yet.
  */
 type State = 'outdated' | 'leaderless' | 'dormant' | 'open' | 'ended' | 'unconfirmed';
-
-function announcementOf({ incident, joined = [], harm, sentWallMs = 0 }: ReceiptBody): HarmAnnouncement {
-	const { id, severity } = incident;
-	return { id, joined, severity, harm, wallMs: sentWallMs, isOfLoss: endingOf(incident) === 'event' };
-}
 
 const needsRepair = (one: Incident): boolean => !isAftermath(one) && !one.isPaused;
 /** True while a person can still save something. */
@@ -71,23 +83,31 @@ export class Changes {
 	readonly #mesh: MeshStatus;
 	readonly #wallMs: number;
 	readonly #minSeverity: Severity;
+	readonly #unannounced: Unannounced;
 	readonly #harms: Harms;
 	readonly #sent: ReadonlyMap<string, ReceiptBody>;
 	readonly #resolved: readonly ReceiptBody[];
 	readonly #news: News[] = [];
 	#awaiting: ReadonlySet<string> | undefined;
 
-	constructor(mesh: MeshStatus, receipts: readonly ReceiptBody[], minSeverity: Severity, wallMs: number) {
+	constructor(
+		mesh: MeshStatus,
+		receipts: readonly ReceiptBody[],
+		unannounced: Unannounced,
+		minSeverity: Severity,
+		wallMs: number,
+	) {
 		this.#mesh = mesh;
 		this.#wallMs = wallMs;
 		this.#minSeverity = minSeverity;
-		this.#harms = new Harms(mesh.incidents);
+		this.#unannounced = unannounced;
+		this.#harms = this.#harmsWith([]);
 		const sent = new Map(receipts.filter(wasSent).map((receipt) => [receipt.incident.id, receipt]));
 		const reminder = sent.get(REMINDER_ID);
 		sent.delete(REMINDER_ID);
 		this.#sent = sent;
 		this.#resolved = receipts.filter(({ status }) => status === 'resolved');
-		const groups = this.#harms.assign([...sent.values()].map(announcementOf));
+		const groups = assign(mesh.incidents, [...sent.values()].map(coverageOf), this.#harms, unannounced.faults);
 		for (const [id, group] of groups) if (!sent.has(id)) this.#begin(id, group);
 		for (const [id, receipt] of sent) this.#follow(receipt, groups.get(id) ?? []);
 		this.#remind(reminder, groups);
@@ -95,53 +115,53 @@ export class Changes {
 		for (const receipt of receipts.filter((one) => one.status === 'firing' && !wasSent(one)))
 			if (!this.#isListed(receipt)) this.#note({ ...receipt, status: 'resolved' }, mesh.delays.settleMs);
 		// Losses that are found together share one notification.
-		const keyOf = ({ listed: [lead], isLeftOver }: News): string =>
-			isLeftOver ? 'left over' : isLoss(lead) || isFaulty(lead) ? lead.code + lead.severity : lead.id;
+		const keyOf = ({ listed: [lead], isLeftOver }: News): string => {
+			if (isLeftOver) return 'left over';
+			return isLoss(lead) || isFaulty(lead) ? lead.code + lead.severity : lead.id;
+		};
 		for (const all of Map.groupBy(this.#news, keyOf).values()) {
 			const [first, ...others] = all as [News, ...News[]];
 			this.#fire({ ...first, listed: [...first.listed, ...others.flatMap(({ listed }) => listed)] });
 		}
 	}
 
-	/** An ack stops repeats only. So a receiver that got a resolve learns of the return. */
+	/**
+	 * Handles a group without an open notification. An acknowledged threat is sent too: it may have come back while its ack
+	 * still runs, after the receiver was told that it had ended.
+	 */
 	#begin(id: string, group: readonly Incident[]): void {
-		const heard = group.filter(({ silenced }) => silenced?.kind !== 'mute');
-		const lead = heard.find((one) => one.id === id) ?? heard[0];
-		if (lead === undefined || !this.#isWanted(heard) || this.#isCollected(lead)) return;
-		const isLeftOver = heard.every((one) => this.#isLeftOver(one));
-		this.#news.push({ listed: ledBy(mostUrgent(lead, heard), heard), isLeftOver });
+		const active = group.filter((one) => one.silenced?.kind !== 'mute' || this.#isUnannounced(one));
+		const lead = active.find((one) => one.id === id) ?? active[0];
+		if (lead === undefined || !this.#isWanted(active)) return;
+		// The operator has acknowledged these losses, and there is nothing to repair.
+		if (active.every((one) => isAftermath(one) && this.#isSilenced(one))) return;
+		const isLeftOver = active.every((one) => this.#isLeftOver(one));
+		this.#news.push({ listed: ledBy(mostUrgent(lead, active), active), isLeftOver });
 	}
 
+	/** True for a loss that remains after the notification that announced it has been resolved. */
 	#isLeftOver(loss: Incident): boolean {
-		const hasLeft = ({ joined = [], harm, sentWallMs = 0 }: ReceiptBody): boolean =>
+		if (isFaulty(loss)) return !this.#isUnannounced(loss);
+		const hasNamed = ({ joined = [], sentWallMs = 0 }: ReceiptBody): boolean =>
 			joined.includes(loss.id) &&
 			loss.sinceWallMs <= sentWallMs &&
-			this.#wallMs - sentWallMs < this.#mesh.delays.collectMs &&
-			(!isFaulty(loss) || this.#harms.hasFaults(harm, loss));
-		return isAftermath(loss) && this.#resolved.some(hasLeft);
-	}
-
-	/** A muted fault that stops 40 miners misses a deadline every minute. After the first, those misses are slow growth. */
-	#isCollected(lead: Incident): boolean {
-		const { collectMs, settleMs } = this.#mesh.delays;
-		const isRecent = ({ incident: { code, causedBy }, sentWallMs = 0 }: ReceiptBody): boolean =>
-			code === lead.code && causedBy === lead.causedBy && this.#wallMs - sentWallMs < collectMs - settleMs;
-		return this.#causeOf(lead) !== undefined && this.#sent.values().some(isRecent);
+			this.#wallMs - sentWallMs < this.#mesh.delays.collectMs;
+		return isAftermath(loss) && this.#resolved.some(hasNamed);
 	}
 
 	/** A notification lasts while an incident with its code remains in it, such as the last member of a lost rack. */
 	#follow(old: ReceiptBody, group: readonly Incident[]): void {
 		const { id, code, severity } = old.incident;
-		const heard = group.filter(({ silenced }) => !silenced);
-		const lead = heard.find((one) => one.id === id) ?? heard.find((one) => one.code === code);
+		const active = group.filter((one) => !this.#isSilenced(one));
+		const lead = active.find((one) => one.id === id) ?? active.find((one) => one.code === code);
 		if (old.quiet === undefined) {
-			const incident = lead === undefined ? old.incident : { ...incidentOf(ledBy(lead, heard), old), severity };
-			this.firing.push({ ...old, incident, consequences: heard.filter((one) => one !== lead) });
+			const incident = lead === undefined ? old.incident : { ...incidentOf(ledBy(lead, active), old), severity };
+			this.firing.push({ ...old, incident, consequences: active.filter((one) => one !== lead) });
 		}
-		const why = this.#isWanted(heard) ? this.#whyAgain(old, heard, group) : undefined;
+		const why = this.#isWanted(active) ? this.#whyAgain(old, active, group) : undefined;
 		switch (this.#stateOf(old, group, lead, why)) {
 			case 'outdated':
-				this.#news.push({ listed: ledBy(lead as Incident, heard), old, why });
+				this.#news.push({ listed: ledBy(lead as Incident, active), old, why });
 				break;
 			case 'leaderless':
 				this.#note({ ...old, joined: [], harm: {} });
@@ -172,35 +192,40 @@ export class Changes {
 		return isSilenced || isAccepted ? 'dormant' : 'open';
 	}
 
-	#whyAgain(old: ReceiptBody, heard: readonly Incident[], group: readonly Incident[]): Notification['why'] {
-		const [told, { delays }] = [announcementOf(old), this.#mesh];
-		const own = heard.find(({ id }) => id === told.id);
-		const isBack = old.leftFaults && own !== undefined && own.sinceWallMs > told.wallMs;
-		if (isBack || hasTurnedCritical(told, heard)) return 'changed';
-		const growth = heard.some((one) => isUnnamed(one, old)) ? Infinity : this.#harms.growth(told, heard);
-		const ageMs = this.#wallMs - told.wallMs;
-		const isDue =
-			ageMs >= Math.min(growth < FAST_GROWTH ? delays.collectMs : delays.restartMs, tolerableWaitMs(heard, delays));
-		if (growth > 1 && (isDue || old.quiet || told.severity === 'warning')) return 'grown';
+	/** Undefined if the notification need not be sent again. `active` is the part of its group that is not silenced. */
+	#whyAgain(old: ReceiptBody, active: readonly Incident[], group: readonly Incident[]): Notification['why'] {
+		const { delays } = this.#mesh;
+		const sent = coverageOf(old);
+		const ageMs = this.#wallMs - sent.wallMs;
+		const own = active.find(({ id }) => id === sent.id);
+		const isBack = old.leftFaults && own !== undefined && own.sinceWallMs > sent.wallMs;
+		if (isBack || hasTurnedCritical(sent, active)) return 'changed';
+		if (this.#hasNewLoss(active) && ageMs >= LOSS_GAP_EPOCHS * delays.epochMs) return 'grown';
+
+		const growth = active.some((one) => isFurtherFault(one, old)) ? Infinity : this.#harms.growth(sent, active);
+		const gapMs = growth < FAST_GROWTH ? delays.collectMs : delays.restartMs;
+		const isDue = ageMs >= Math.min(gapMs, tolerableWaitMs(active, delays));
+		if (growth > 1 && (isDue || old.quiet || sent.severity === 'warning')) return 'grown';
+
 		const hasReturned = (own?.returns ?? 0) > (old.incident.returns ?? 0);
-		if (heard.some(isThreat))
+		if (active.some(isThreat))
 			return old.quiet || ageMs >= delays.repeatMs || (hasReturned && isDue) ? 'reminder' : undefined;
-		// The daily reminder covers lost power, and with it a cause that threatens no more.
-		return old.quiet && heard.some(needsRepair) && !group.some(isAftermath) ? 'reminder' : undefined;
+		// A warning is sent again when its ack or mute ends. If it has cost power, the daily reminder does that instead.
+		return old.quiet && active.some(needsRepair) && !group.some(isAftermath) ? 'reminder' : undefined;
 	}
 
 	/** One warning a day lists the lost power of all miners. */
 	#remind(old: ReceiptBody | undefined, groups: ReadonlyMap<string, readonly Incident[]>): void {
 		const { incidents, delays, hasEnded } = this.#mesh;
 		const all = incidents.filter(isFaulty);
-		const heard = all.filter((one) => isLostPower(one) && !one.silenced);
+		const active = all.filter((one) => isLostPower(one) && !one.silenced);
 		const isDayOld = ({ sentWallMs = 0 }: ReceiptBody): boolean => this.#wallMs - sentWallMs >= delays.dayMs;
 		const isDue = (one: ReceiptBody): boolean =>
-			isDayOld(one) && heard.some((faults) => isKnownLoss(faults) && groups.get(one.incident.id)?.includes(faults));
+			isDayOld(one) && active.some((faults) => isKnownLoss(faults) && groups.get(one.incident.id)?.includes(faults));
 		if (old !== undefined && old.quiet === undefined) this.firing.push(old);
 		if (this.#minSeverity === 'warning' && (old === undefined || isDayOld(old)) && this.#sent.values().some(isDue)) {
-			const receipt = { status: 'firing', incident: reminderOf(heard), harm: {}, sentWallMs: this.#wallMs } as const;
-			this.list.push({ kind: 'fire', receipt, consequences: heard, delayMs: delays.settleMs });
+			const receipt = { status: 'firing', incident: reminderOf(active), harm: {}, sentWallMs: this.#wallMs } as const;
+			this.list.push({ kind: 'fire', receipt, consequences: active, delayMs: delays.settleMs });
 		} else if (old !== undefined && all.length === 0) {
 			if (hasEnded(old.incident)) this.#resolve(old, []);
 		} else if (old !== undefined && old.quiet === undefined && all.every(({ silenced }) => silenced))
@@ -208,48 +233,70 @@ export class Changes {
 	}
 
 	#fire({ listed: own, old, why, isLeftOver }: News): void {
-		// The notification will cover its miners' faulty sectors, so it names those that are news. A miss names them all.
-		const harm = this.#harms.of(own);
-		const news = isLoss(own[0]) ? this.#mesh.incidents : this.#news.flatMap((one) => one.listed);
-		const faults = news.filter((one) => isFaulty(one) && one.subject in harm && !isLeftOver);
-		const listed: Listed = [...own, ...faults.filter((one) => !own.includes(one))];
+		const listed = isLeftOver ? own : this.#withLosses(own);
+		const hasNewLoss = this.#hasNewLoss(listed);
 		const [lead, ...consequences] = listed;
 		const { delays } = this.#mesh;
 		const sectors = sectorsOf(listed);
 		const { grownTo, updates } = why === 'grown' ? { grownTo: sectors, updates: (old?.updates ?? 0) + 1 } : (old ?? {});
 		const incident = incidentOf(listed, old);
-		const isCalm = isLeftOver || (why === 'reminder' && !listed.some(isThreat));
+		const isWarning = !hasNewLoss && (isLeftOver || (why === 'reminder' && !listed.some(isThreat)));
+		const usualSeverity = isWarning ? 'warning' : incident.severity;
 		const receipt: ReceiptBody = {
 			status: 'firing',
-			incident: isCalm ? { ...incident, severity: 'warning' } : incident,
+			incident: { ...incident, severity: hasNewLoss ? 'critical' : usualSeverity },
 			joined: [...new Set([...listed.map(({ id }) => id), ...(old?.joined ?? [])])].filter(
 				(id) => id !== (old?.incident ?? lead).id,
 			),
-			harm,
+			harm: this.#harmsWith(listed).of(listed),
 			sentWallMs: this.#wallMs,
 			sectors,
 			...(grownTo && { grownTo }),
 			...(updates && { updates }),
 		};
 		const cause = this.#causeOf(lead);
-		const isHeld = !isLoss(lead) && this.#mayWait(listed);
+		// Lost power waits only for a member that has just started, whose findings may belong in the same page.
+		const isHeld = !isLoss(lead) && (!hasNewLoss || this.#mesh.isSettling) && this.#mayWait(listed);
 		// An open deadline leaves no time to wait for a cause.
 		const delayMs = lead.component === 'deadline' ? delays.settleMs / 3 : delays.settleMs;
-		if (isCalm && this.#minSeverity === 'critical') this.#note({ ...receipt, quiet: 'silenced' }, delayMs);
+		if (isWarning && this.#minSeverity === 'critical') this.#note({ ...receipt, quiet: 'silenced' }, delayMs);
 		else this.list.push({ kind: 'fire', receipt, consequences, cause, why, delayMs, isHeld });
+	}
+
+	/**
+	 * A receipt counts the faulty sectors of its miners, so the message must name those that are new. It then also names
+	 * the muted threats to these miners. Otherwise a muted server would page again in each of its deadlines.
+	 */
+	#withLosses(own: Listed): Listed {
+		const { faults, threats } = this.#unannounced;
+		const ownHarm = this.#harms.of(own);
+		const losing = faults.map(({ subject }) => subject).filter((miner) => miner in ownHarm);
+		const muted = losing.length === 0 ? [] : threats.filter((one) => overlap(one.endangers ?? one.miners, losing));
+		const harm = this.#harms.of([...own, ...muted]);
+		// The message about a missed deadline also gives the total of its miner's faulty sectors.
+		const candidates = isLoss(own[0]) ? this.#mesh.incidents : [...faults, ...this.#news.flatMap((one) => one.listed)];
+		const named = candidates.filter((one) => isFaulty(one) && one.subject in harm);
+		return ledBy(own[0], [...new Set([...own, ...named, ...muted])]);
+	}
+
+	/** Counts what the receiver knows of once it has a message with these incidents. */
+	#harmsWith(listed: readonly Incident[]): Harms {
+		const { threats } = this.#unannounced;
+		return new Harms(this.#mesh.incidents.filter((one) => listed.includes(one) || !threats.includes(one)));
 	}
 
 	#causeOf(loss: Incident): Incident | undefined {
 		return isLoss(loss) ? this.#mesh.incidents.find((one) => one.id === loss.causedBy && canCauseLoss(one)) : undefined;
 	}
 
-	/** A restart disturbs much, so everything waits for its end if time allows. A warning may still turn critical. */
+	/** A restart raises alarms that end by themselves, so a message waits for its end if the time left allows that. */
 	#mayWait(listed: Listed): boolean {
 		const { incidents, isSettling, delays } = this.#mesh;
 		const [lead] = listed;
 		this.#awaiting ??= awaitingMembers(this.#mesh);
 		if (listed.some(({ id }) => this.#awaiting?.has(id))) return true;
 		const ageMs = this.#wallMs + delays.settleMs - lead.sinceWallMs;
+		// A young warning may still turn critical, and should then be sent only once.
 		if (!isCritical(listed) && ageMs < restartMsOf(lead, delays) / 2) return true;
 		// A consequence can show much later than its cause, and then only looks like the start of a restart.
 		const isRestarting =
@@ -261,15 +308,17 @@ export class Changes {
 		const { silenced } = group[0] ?? {};
 		const detail = `Not repaired, but no more power is at risk. ${old.incident.detail}`;
 		const incident = { ...old.incident, ...(silenced ? { silenced } : { detail }) };
+		// If the page was sent despite a silence, Alertmanager needs time to pass it on before the alert ends.
+		const delayMs = old.incident.silenced ? this.#mesh.delays.restartMs : 0;
 		if (old.quiet) this.#track(old, group);
-		else this.list.push({ kind: 'silence', receipt: { ...old, incident, quiet: 'silenced' }, delayMs: 0 });
+		else this.list.push({ kind: 'silence', receipt: { ...old, incident, quiet: 'silenced' }, delayMs });
 	}
 
-	/** The receipt takes in new consequences at once. It forgets what is repaired, so that a relapse is news. */
+	/** Updates a receipt without a message. It gains new consequences, and drops what is repaired so that a relapse is sent. */
 	#track(old: ReceiptBody, group: readonly Incident[]): void {
 		const { incident, joined = [] } = old;
-		const ids = group.filter((one) => one.id !== incident.id && !isUnnamed(one, old)).map(({ id }) => id);
-		const harm = this.#harms.leftOf(old.harm, group);
+		const ids = group.filter((one) => one.id !== incident.id && !isFurtherFault(one, old)).map(({ id }) => id);
+		const harm = this.#harms.remaining(old.harm, group);
 		const kept = isLoss(incident) ? [...new Set([...joined, ...ids])] : ids;
 		const delayMs = this.#harms.isRecovery(old.harm, harm) ? 0 : this.#mesh.delays.togetherMs;
 		if (!old.leftFaults && !this.#isListed(old) && this.#mesh.hasEnded(incident))
@@ -280,7 +329,7 @@ export class Changes {
 			this.#note({ ...old, harm, joined: kept }, delayMs);
 	}
 
-	/** Consequences get the time to end with their cause. The receipt names those that are left. */
+	/** A resolve waits a while for the consequences to end too, and names those that are left. */
 	#resolve(old: ReceiptBody, consequences: readonly Incident[]): void {
 		const { settleMs, togetherMs } = this.#mesh.delays;
 		const { silenced: _silenced, ...incident } = old.incident;
@@ -298,7 +347,7 @@ export class Changes {
 		});
 	}
 
-	/** True if the incident has ended in a loss, which is no repair. */
+	/** True if the incident is gone because its power is now lost. A resolve would make that look like a repair. */
 	#hasCostPower({ incident, harm }: ReceiptBody, group: readonly Incident[]): boolean {
 		if (incident.component !== 'deadline' && !['loss', 'close'].includes(endingOf(incident))) return false;
 		if (this.#causeOf(incident) !== undefined) return true;
@@ -315,7 +364,20 @@ export class Changes {
 			.some((one) => (isFaulty(one) ? isItsLoss(one) : isSameDeadline(one)));
 	}
 
+	#isUnannounced(incident: Incident): boolean {
+		return this.#unannounced.faults.includes(incident);
+	}
+
+	#hasNewLoss(incidents: readonly Incident[]): boolean {
+		return incidents.some((one) => this.#isUnannounced(one));
+	}
+
+	#isSilenced(incident: Incident): boolean {
+		return incident.silenced !== undefined && !this.#isUnannounced(incident);
+	}
+
 	#isWanted(incidents: readonly Incident[]): boolean {
+		if (this.#hasNewLoss(incidents)) return true;
 		return this.#minSeverity === 'warning' ? incidents.length > 0 : isCritical(incidents);
 	}
 
@@ -328,10 +390,14 @@ export class Changes {
 	}
 }
 
-/** True for a further fault of the notification's kind, which needs a repair of its own. */
-function isUnnamed({ id, code, subject, outage }: Incident, { incident, joined = [], harm }: ReceiptBody): boolean {
+/** True for a fault of the notification's kind that it has not named, such as a second disk. That needs its own repair. */
+function isFurtherFault(
+	{ id, code, subject, outage }: Incident,
+	{ incident, joined = [], harm }: ReceiptBody,
+): boolean {
+	if (harm === undefined || code !== incident.code || isFaulty(incident)) return false;
 	const isSame = outage === undefined ? subject === incident.subject : outage === incident.outage;
-	return harm !== undefined && code === incident.code && !isSame && !joined.includes(id);
+	return !isSame && !joined.includes(id);
 }
 
 /** A repeat keeps what identifies the notification at its receiver, and stays critical. */
@@ -346,7 +412,7 @@ function incidentOf([cause, ...consequences]: Listed, old: ReceiptBody | undefin
 /** The incidents that would share a notification with a member that is absent, but not down yet. */
 function awaitingMembers({ incidents, impending, delays }: MeshStatus): ReadonlySet<string> {
 	if (impending.length === 0) return new Set();
-	const feared = explain([...impending.map((one) => ({ ...one, stops: one.miners })), ...incidents], delays);
-	const roots = new Set(feared.slice(0, impending.length).map(({ id, causedBy = id }) => causedBy));
-	return new Set(feared.flatMap(({ id, causedBy = id }) => (roots.has(causedBy) ? id : [])));
+	const expected = explain([...impending.map((one) => ({ ...one, stops: one.miners })), ...incidents], delays);
+	const roots = new Set(expected.slice(0, impending.length).map(({ id, causedBy = id }) => causedBy));
+	return new Set(expected.flatMap(({ id, causedBy = id }) => (roots.has(causedBy) ? id : [])));
 }

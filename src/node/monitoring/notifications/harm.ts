@@ -1,23 +1,30 @@
 /**
- * A notification, an ack and a mute each cover only the harm that they have announced. Harm is counted in sectors, for
- * each miner. Blocks need no count, because each loss of blocks is an incident of its own.
+ * Counts the harm that a notification, an ack or a mute covers, so that the mesh can tell later whether it has grown.
+ *
+ * Invariant: each of them covers only the sectors that it counted when it was made. A repair lowers its counts, and
+ * nothing raises them but a new notification, ack or mute. Lost blocks need no count, because each is its own incident.
+ *
+ * Example: a miner with 3 faulty sectors loses a disk with 20 more.
+ *
+ *     the page records          atRisk 20, faulty 3, total 23
+ *     a deadline skips 5        atRisk 15, faulty 8, total 23   covered, because the total is the same
+ *     another sector fails      atRisk 15, faulty 9, total 24   not covered
  */
 import { z } from 'zod';
 import type { Severity } from '../../../domain/alarms.ts';
 import { isSmall } from '../../base/messaging/bounds.ts';
-import { canCauseLoss, isAftermath, isFaulty, isLoss } from '../alarms/faults.ts';
+import { brokenBy, isAftermath, isFaulty, isLoss } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
-import { ONLY_LOST_SECTORS } from '../alarms/miss-cost.ts';
 
-/** Stands for every sector of a miner, so that sealing is no growth. */
+/** Stands for every sector of a miner, so that newly sealed sectors do not look like growth. */
 const ALL = 2 ** 32 - 1;
 
 const Counts = z.object({
-	/** The sectors that the announced incidents put at risk. */
+	/** The sectors that the incidents make unreadable, or `ALL` if they stop whole proofs, even those of one deadline. */
 	atRisk: z.number(),
-	/** The miner's faulty sectors that are not recovering. */
+	/** The miner's faulty sectors that are not declared recovered. */
 	faulty: z.number(),
-	/** Those, and all that the miner is about to lose. This stays the same while sectors at risk become faulty. */
+	/** Those, and the sectors that the miner is about to lose. It is `ALL` only if the miner can prove nothing. */
 	total: z.number(),
 });
 type Counts = z.infer<typeof Counts>;
@@ -27,159 +34,134 @@ const NONE: Counts = { atRisk: 0, faulty: 0, total: 0 };
 export const harmSchema = z.record(z.string(), Counts).refine(isSmall);
 export type Harm = z.infer<typeof harmSchema>;
 
-export interface HarmAnnouncement {
+/** What a sent notification, an ack or a mute covers. */
+export interface Coverage {
 	readonly id: string;
-	/** The ids of the incidents that it names, apart from one that has its own id. */
+	/** The ids of the other incidents that it names. */
 	readonly joined: readonly string[];
 	readonly severity: Severity;
-	/** Undefined if an earlier release made it. It then covers the harm that a later release first sees. */
+	/** Undefined if a release before 0.8 made it. It then covers the harm that this release first sees. */
 	readonly harm: Harm | undefined;
 	readonly wallMs: number;
-	/** It reports an event, and keeps naming its incidents when they are no longer listed. */
-	readonly isOfLoss?: boolean;
+	/** True if it reports a past event, such as a missed deadline. */
+	readonly isOfEvent?: boolean;
 }
 
-/** A plan can fail for one deadline and last for weeks, and a miss has already cost what it will. */
-const stoppedBy = (one: Incident): readonly string[] =>
-	one.component === 'plan' || isLoss(one) ? [] : (one.stops ?? []);
 export const unrecoveredIn = ({ count = 0, recovering = 0 }: Incident): number => count - recovering;
 
-function byMiner(incidents: readonly Incident[]): Map<string, number> {
+/** True if the harm includes whole proofs of the miner, and not only some of its sectors. */
+export const includesProofs = (harm: Harm | undefined, miner: string): boolean => harm?.[miner]?.atRisk === ALL;
+
+/** True if the coverage is that of a warning, and the group now has a critical threat. Past losses are judged by their size. */
+export function hasTurnedCritical({ severity }: Coverage, group: readonly Incident[]): boolean {
+	return severity === 'warning' && group.some((one) => one.severity === 'critical' && !isAftermath(one));
+}
+
+/** The miners whose coming proofs the incident stops. A plan is only a forecast, and a miss is in the past. */
+function minersStoppedBy(incident: Incident): readonly string[] {
+	return incident.component === 'plan' || isLoss(incident) ? [] : (incident.stops ?? []);
+}
+
+function sectorsByMiner(incidents: readonly Incident[]): Map<string, number> {
 	const sums = new Map<string, number>();
 	for (const incident of incidents)
 		for (const miner of incident.miners ?? []) sums.set(miner, (sums.get(miner) ?? 0) + unrecoveredIn(incident));
 	return sums;
 }
 
-/** A plan counts the deadlines that do not fit, which grow with their sectors. */
+/** By miner. For a plan that does not fit, the number of its late deadlines stands in for the sectors. */
 function atRiskIn(group: readonly Incident[]): ReadonlyMap<string, number> {
-	const sums = byMiner(
-		group.filter(({ component, stops }) => component === 'sectors' || (component === 'plan' && stops)),
-	);
-	for (const miner of group.flatMap(stoppedBy)) sums.set(miner, ALL);
+	const counted = group.filter(({ component, stops }) => component === 'sectors' || (component === 'plan' && stops));
+	const sums = sectorsByMiner(counted);
+	for (const miner of group.flatMap(minersStoppedBy)) sums.set(miner, ALL);
 	return sums;
 }
 
-/** Measures groups of the open incidents against what was announced. */
+/** The sectors whose proofs the group stops: all if a part of the miner's path is broken, or else those of one deadline. */
+function stoppedSectors(group: readonly Incident[], miner: string): number {
+	const stopping = group.filter((one) => minersStoppedBy(one).includes(miner));
+	return Math.max(0, ...stopping.map((one) => (brokenBy(one) === null ? (one.count ?? 0) : ALL)));
+}
+
+/** Measures groups of open incidents against what a notification, an ack or a mute has counted. */
 export class Harms {
 	readonly #incidents: readonly Incident[];
 	readonly #faulty: ReadonlyMap<string, number>;
+	/** By miner: the faulty and the unreadable sectors. */
 	readonly #totals: ReadonlyMap<string, number>;
 
+	/** Takes the open incidents that count towards each miner's total. */
 	constructor(incidents: readonly Incident[]) {
 		this.#incidents = incidents;
-		this.#faulty = byMiner(incidents.filter(isFaulty));
-		this.#totals = byMiner(incidents.filter((one) => isFaulty(one) || one.component === 'sectors'));
+		this.#faulty = sectorsByMiner(incidents.filter(isFaulty));
+		this.#totals = sectorsByMiner(incidents.filter((one) => isFaulty(one) || one.component === 'sectors'));
 	}
 
-	/** What an announcement of this group would say now. */
+	/** What a notification, an ack or a mute of this group would count now. */
 	of(group: readonly Incident[]): Harm {
 		const risks = atRiskIn(group);
 		const losing = group.filter((one) => isFaulty(one) || one.component === 'deadline');
 		const miners = [...risks.keys(), ...losing.flatMap((one) => one.miners ?? [])];
 		return Object.fromEntries(
 			miners.map((miner) => {
-				const counts = this.#counts(miner, risks);
+				const counts = this.#counts(miner, group, risks);
 				return [miner, counts.atRisk > 0 ? counts : { ...counts, total: counts.faulty }];
 			}),
 		);
 	}
 
-	/** What is left of an announcement after a partial repair. Growth counts from there. */
-	leftOf(harm: Harm | undefined, group: readonly Incident[]): Harm {
+	/** Lowers the counts after a partial repair, so that a relapse is growth. */
+	remaining(harm: Harm | undefined, group: readonly Incident[]): Harm {
 		const risks = atRiskIn(group);
-		const left = Object.entries(harm ?? this.of(group)).map(([miner, told]) => {
-			const now = this.#counts(miner, risks);
-			const least = (key: keyof Counts): number => Math.min(told[key], now[key]);
+		const left = Object.entries(harm ?? this.of(group)).map(([miner, counted]) => {
+			const now = this.#counts(miner, group, risks);
+			const least = (key: keyof Counts): number => Math.min(counted[key], now[key]);
 			return [miner, { atRisk: least('atRisk'), faulty: least('faulty'), total: least('total') }];
 		});
 		return Object.fromEntries(left);
 	}
 
-	/** True if a declared recovery has lowered the harm. The chain shows that, so it need not last before it counts. */
-	isRecovery(told: Harm | undefined, left: Harm): boolean {
+	/** True if a declared recovery has lowered the counts. Unlike a check that passes once, that is certain at once. */
+	isRecovery(counted: Harm | undefined, remaining: Harm): boolean {
 		return this.#incidents.some(({ subject, recovering }) => {
-			const [before = NONE, now = NONE] = [told?.[subject], left[subject]];
+			const before = counted?.[subject] ?? NONE;
+			const now = remaining[subject] ?? NONE;
 			return Boolean(recovering) && now.atRisk === before.atRisk && now.total < before.total;
 		});
 	}
 
-	/** The factor by which the group exceeds the announcement, for the miner that fares worst. It is 1 without growth. */
-	growth({ harm }: HarmAnnouncement, group: readonly Incident[]): number {
+	/** The factor by which the sectors at risk have grown, for the miner that fares worst. It is 1 without growth. */
+	growth({ harm }: Coverage, group: readonly Incident[]): number {
 		if (harm === undefined) return 1;
-		const risks = [...atRiskIn(group)].map(([miner, count]) => count && count / (harm[miner] ?? NONE).atRisk);
-		// Power that is lost without an announcement is never slow growth.
-		const isLost = group.some((one) => isFaulty(one) && !this.hasFaults(harm, one));
-		return isLost ? Infinity : Math.max(1, ...risks);
+		const factors = [...atRiskIn(group)].map(([miner, count]) => count && count / (harm[miner] ?? NONE).atRisk);
+		return Math.max(1, ...factors);
 	}
 
-	covers(announcement: HarmAnnouncement, group: readonly Incident[]): boolean {
-		return !hasTurnedCritical(announcement, group) && this.growth(announcement, group) === 1;
+	/** True while the group is no worse than when the coverage was made. */
+	covers(coverage: Coverage, group: readonly Incident[]): boolean {
+		if (hasTurnedCritical(coverage, group) || this.growth(coverage, group) > 1) return false;
+		const { harm } = coverage;
+		return harm === undefined || group.filter(isFaulty).every((faults) => this.coversFaults(harm, faults));
 	}
 
-	/** True if the harm includes these faulty sectors, as lost or as about to be lost. */
-	hasFaults(harm: Harm | undefined, faults: Incident): boolean {
-		const told = harm?.[faults.subject];
-		if (told === undefined) return false;
-		// A known loss has not grown, whatever else is at risk now.
-		if (faults.severity === 'warning' && faults.raisedSeverity === 'critical') return true;
-		return unrecoveredIn(faults) <= told.faulty || (this.#totals.get(faults.subject) ?? 0) <= told.total;
+	/** True if the harm has counted all these faulty sectors, as lost or as about to be lost. */
+	hasCounted(harm: Harm | undefined, faults: Incident): boolean {
+		const counted = harm?.[faults.subject];
+		if (counted === undefined) return false;
+		return unrecoveredIn(faults) <= counted.faulty || (this.#totals.get(faults.subject) ?? 0) <= counted.total;
 	}
 
-	/**
-	 * Sorts the incidents by the id of their announcement, or else of their cause. An incident stays with the announcement
-	 * that names it. Faulty sectors have many causes, so they go by their number alone.
-	 */
-	assign(announcements: readonly HarmAnnouncement[]): ReadonlyMap<string, readonly Incident[]> {
-		const oldestFirst = announcements.toSorted((a, b) => a.wallMs - b.wallMs);
-		const naming = new Map(oldestFirst.flatMap((one) => [one.id, ...one.joined].map((id) => [id, one])));
-		const byId = new Map(this.#incidents.map((incident) => [incident.id, incident]));
-		/** Sectors that are no new loss stay with the announcement that names them. */
-		const announcerOf = (faults: Incident): HarmAnnouncement | undefined => {
-			const { id, severity, raisedSeverity = severity } = faults;
-			const covering = oldestFirst.filter(({ harm }) => this.hasFaults(harm, faults));
-			const known = covering.find((one) => one.id === id || one.joined.includes(id));
-			return known ?? (raisedSeverity === 'critical' ? covering[0] : undefined);
-		};
-		/** A miss is no news if its cause was announced as stopping the miner, or if it takes only announced sectors. */
-		const foretellerOf = (miss: Incident, cause: Incident | undefined): HarmAnnouncement | undefined => {
-			const [miner = ''] = miss.miners ?? [];
-			if (!isLoss(miss) || miss.component === ONLY_LOST_SECTORS.component) {
-				const faults = this.#incidents.find((one) => isFaulty(one) && one.subject === miner);
-				return faults && announcerOf(faults);
-			}
-			const told = cause !== undefined && canCauseLoss(cause) ? naming.get(cause.id) : undefined;
-			return told?.harm?.[miner]?.atRisk === ALL ? told : undefined;
-		};
-		const ownerOf = (incident: Incident): string => {
-			const { id, causedBy = '' } = incident;
-			const [named, cause] = [naming.get(id), byId.get(causedBy)];
-			if (isFaulty(incident)) {
-				const isNewWithCause = cause !== undefined && named === undefined && !naming.has(causedBy);
-				return announcerOf(incident)?.id ?? (isNewWithCause ? ownerOf(cause) : id);
-			}
-			// The same deadline can be missed again a day later.
-			const isNamed = named !== undefined && (!named.isOfLoss || incident.sinceWallMs <= named.wallMs);
-			const foreteller = incident.code === 'deadline-missed' && !isNamed ? foretellerOf(incident, cause) : undefined;
-			if (foreteller !== undefined) return foreteller.id;
-			if (isLoss(incident)) return isNamed ? named.id : id;
-			if (named !== undefined && (named.id === id || this.covers(named, [incident]))) return named.id;
-			return cause === undefined ? id : ownerOf(cause);
-		};
-		return Map.groupBy(this.#incidents, ownerOf);
+	/** Like `hasCounted`, but a known loss (known-losses.ts) stays covered when a new threat raises the miner's total. */
+	coversFaults(harm: Harm | undefined, faults: Incident): boolean {
+		const isKnown = faults.severity === 'warning' && faults.raisedSeverity === 'critical';
+		return isKnown ? harm?.[faults.subject] !== undefined : this.hasCounted(harm, faults);
 	}
 
-	#counts(miner: string, risks: ReadonlyMap<string, number>): Counts {
-		const atRisk = risks.get(miner) ?? 0;
+	#counts(miner: string, group: readonly Incident[], risks: ReadonlyMap<string, number>): Counts {
 		return {
-			atRisk,
+			atRisk: risks.get(miner) ?? 0,
 			faulty: this.#faulty.get(miner) ?? 0,
-			total: atRisk === ALL ? ALL : (this.#totals.get(miner) ?? 0),
+			total: Math.min(ALL, (this.#totals.get(miner) ?? 0) + stoppedSectors(group, miner)),
 		};
 	}
-}
-
-/** What is already lost counts only by its size. */
-export function hasTurnedCritical({ severity }: HarmAnnouncement, group: readonly Incident[]): boolean {
-	return severity === 'warning' && group.some((one) => one.severity === 'critical' && !isAftermath(one));
 }

@@ -1,6 +1,18 @@
 /**
- * Lost power is critical until the operator acknowledges it or a day has passed. It then stays a warning until it
- * grows, also when the ack has ended. The members that notify publish the records, and the newest version of each wins.
+ * Turns old lost power into a warning, so that sectors that are gone for good do not keep their miner "at risk" for weeks.
+ * It decides only the severity in reports and verdicts. announced-losses.ts decides whether a receiver is paged.
+ *
+ * Invariant: a miner's faulty sectors are critical from each increase until the operator acknowledges them or a day has
+ * passed. They are then a known loss, and stay a warning when the ack ends.
+ *
+ * Example:
+ *
+ *     3 sectors become faulty    critical
+ *     the operator types an ack  warning, and the miner can be safe again
+ *     2 of them recover          warning, and the record drops to 1
+ *     another becomes faulty     critical, because 2 is more than 1
+ *
+ * The members that notify publish one record for each miner, and the newest version wins.
  */
 import { z } from 'zod';
 import type { Bitfield } from '../../../domain/bitfield.ts';
@@ -41,7 +53,7 @@ const LOSSES: ValueType<Loss[]> = {
 	renew: true,
 };
 
-/** Only release 0.8 writes this: the faults from before a miner's import, by actor id. An upgrade must not make them news. */
+/** Only release 0.8 writes this: the faults from before a miner's import, by actor id. They stay known after an upgrade. */
 const OLD_FAULTS: ValueType<Bitfield> = {
 	name: 'old-faults',
 	schema: bitfield(2 ** 26),
@@ -70,7 +82,7 @@ export class KnownLosses {
 			if (!this.#byMiner.has(`f0${subject}`)) this.#set(knownLoss(`f0${subject}`, value.size));
 	}
 
-	/** Makes a warning of a loss that the operator knows. */
+	/** Lowers a known loss to a warning, and returns any other incident as it is. */
 	rate(incident: Incident): Incident {
 		if (!isFaulty(incident) || incident.severity === 'warning') return incident;
 		const loss = this.#byMiner.get(incident.subject);
@@ -78,9 +90,11 @@ export class KnownLosses {
 		return isKnown ? { ...incident, severity: 'warning', raisedSeverity: 'critical' } : incident;
 	}
 
-	/** A record forgets the sectors that have recovered, so that a relapse is growth. */
+	/** Follows the chain. Recovered sectors leave the record, so that they are critical if they fail again. */
 	update({ incidents, delays, hasEnded }: Pick<MeshStatus, 'incidents' | 'delays' | 'hasEnded'>): void {
-		const [now, nowWallMs, before] = [this.#clock.now(), this.#clock.wallMs(), this.#tooHighMs];
+		const now = this.#clock.now();
+		const nowWallMs = this.#clock.wallMs();
+		const before = this.#tooHighMs;
 		const open = new Map(incidents.filter(isFaulty).map((one) => [one.subject, one]));
 		this.#tooHighMs = new Map();
 		for (const miner of new Set([...open.keys(), ...this.#byMiner.keys()])) {
@@ -94,7 +108,7 @@ export class KnownLosses {
 				if (!old.isKnown && (isAcked || nowWallMs - old.grownWallMs >= delays.dayMs)) write({ isKnown: true });
 				continue;
 			}
-			// Without a current summary, the number says nothing.
+			// A node without a current reading of the miner, as after a restart, must not change the record.
 			if (!hasEnded(lostPowerOf([miner]))) continue;
 			if (sectors > old.sectors) write({ sectors, grownWallMs: nowWallMs, isKnown: isAcked });
 			else if (faults?.recovering || now - (before.get(miner) ?? now) >= delays.togetherMs) write({ sectors });

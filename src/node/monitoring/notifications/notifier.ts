@@ -12,7 +12,7 @@ import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { type Change, Changes } from './changes.ts';
 import type { Notification } from './notification.ts';
-import type { Receipt, ReceiptBody, Receipts } from './receipts.ts';
+import { coverageOf, type Receipt, type ReceiptBody, type Receipts, wasSent } from './receipts.ts';
 import type { Receiver } from './receivers.ts';
 
 /** The delay between the turns of successive senders. It exceeds the request timeout. */
@@ -83,7 +83,7 @@ export class Notifier {
 		const { senders, newest } = this.#receipts.read(this.#clock.wallMs());
 		const running = senders.filter((id) => id === this.#self || !mesh.idle.has(id));
 		const rank = running.indexOf(this.#self);
-		const changes = new Changes(mesh, [...newest.values()].map(bodyOf), this.#minSeverity(), this.#clock.wallMs());
+		const changes = this.#changes(mesh, [...newest.values()].map(bodyOf));
 		const authorOf = ({ receipt }: Change): NodeId | undefined => newest.get(receipt.incident.id)?.author;
 		// While the author of a receipt runs, the others may only fire. Otherwise nodes that disagree would alternate forever.
 		const isOurs = (change: Change): boolean =>
@@ -112,6 +112,13 @@ export class Notifier {
 		} else if (firing.length > 0 && rank < limits.alertSenders && now >= this.#refreshMs) {
 			if (await this.#send(firing, rank)) this.#refreshMs = now + ALERT_REFRESH_MS;
 		}
+	}
+
+	#changes(mesh: MeshStatus, receipts: readonly ReceiptBody[]): Changes {
+		const wallMs = this.#clock.wallMs();
+		const sent = receipts.filter(wasSent).map(coverageOf);
+		const unannounced = this.#receipts.losses.update(mesh, sent, this.#clock.now(), wallMs);
+		return new Changes(mesh, receipts, unannounced, this.#minSeverity(), wallMs);
 	}
 
 	#enqueue(list: readonly Change[], newest: ReadonlyMap<string, Receipt>, rank: number, mesh: MeshStatus): void {

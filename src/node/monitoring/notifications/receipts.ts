@@ -8,9 +8,11 @@ import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { fitStatement, wallMs } from '../../base/messaging/bounds.ts';
 import type { SharedValue, SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { endingOf } from '../alarms/faults.ts';
 import { incidentSchema } from '../alarms/incident.ts';
 import type { InTurn } from '../observations/members/members.ts';
-import { harmSchema } from './harm.ts';
+import { ANNOUNCED_LOSSES, AnnouncedLosses } from './announced-losses.ts';
+import { type Coverage, harmSchema } from './harm.ts';
 
 /** The receipt of a resolved incident is kept at least this long, so that every sender sees it. */
 export const ALERT_RECEIPT_MS = 600_000;
@@ -46,6 +48,11 @@ export function wasSent({ status, quiet }: ReceiptBody): boolean {
 	return status === 'firing' && (quiet === undefined || quiet === 'silenced');
 }
 
+export function coverageOf({ incident, joined = [], harm, sentWallMs = 0 }: ReceiptBody): Coverage {
+	const { id, severity } = incident;
+	return { id, joined, severity, harm, wallMs: sentWallMs, isOfEvent: endingOf(incident) === 'event' };
+}
+
 /** The subject is `RECEIVER/SHARD`. The shard is the first digit of the incident's id, which keeps statements small. */
 export const RECEIPTS: ValueType<OwnReceipt[]> = {
 	name: 'alert-receipts',
@@ -55,6 +62,7 @@ export const RECEIPTS: ValueType<OwnReceipt[]> = {
 };
 
 export class Receipts {
+	readonly losses: AnnouncedLosses;
 	readonly #values: Pick<SharedValues, 'publish' | 'retract' | 'list'>;
 	readonly #self: NodeId;
 	/** Undefined once this node no longer has the receiver. */
@@ -71,6 +79,7 @@ export class Receipts {
 		receiver: string,
 		inTurn: InTurn,
 	) {
+		this.losses = new AnnouncedLosses(values, () => this.#receiver ?? receiver);
 		this.#inTurn = inTurn;
 		this.#values = values;
 		this.#self = self;
@@ -112,6 +121,7 @@ export class Receipts {
 	moveTo(receiver: string | undefined): void {
 		this.#restore();
 		for (const subject of this.#published) this.#values.retract(RECEIPTS, subject);
+		if (this.#receiver !== undefined) this.#values.retract(ANNOUNCED_LOSSES, this.#receiver);
 		this.#published.clear();
 		this.#receiver = receiver;
 		const own = this.#own;

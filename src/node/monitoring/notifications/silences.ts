@@ -1,6 +1,18 @@
 /**
- * Acks and mutes. Every node publishes all that it knows, and the newest version of each wins. So they outlive the node
- * on which they were typed, even if it leaves the roster.
+ * Acks and mutes, which are both called silences. An ack stops the reminders of an open incident. A mute also keeps back
+ * future incidents of a member or an alarm code. This file only marks incidents, and changes.ts decides what is sent.
+ *
+ * Invariant: a silence holds only while its incidents do no more harm than it covers (harm.ts). An ack covers the harm at
+ * the time when it was typed. A mute may precede its incident, so it covers the harm of that incident's first minutes.
+ *
+ * Example: the operator acknowledges a lost disk with 300 sectors.
+ *
+ *     50 of them become faulty       the ack holds
+ *     200 are restored               it holds, and now covers only the other 100
+ *     one of those 200 fails again   it no longer holds, so the disk pages again
+ *
+ * Every node publishes all silences that it knows, and the newest version of each wins. So a silence outlives the node on
+ * which it was typed.
  */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -15,7 +27,8 @@ import { isAftermath, isLoss, membersAtFault } from '../alarms/faults.ts';
 import { alikeIn, type Group, groupsOf, sectorsOf, severityOf } from '../alarms/group.ts';
 import { type Incident, incidentFields } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
-import { type HarmAnnouncement, Harms, harmSchema } from './harm.ts';
+import { assign } from './assign.ts';
+import { type Coverage, Harms, harmSchema, includesProofs } from './harm.ts';
 import { KnownLosses } from './known-losses.ts';
 
 export const silenceSchema = z.object({
@@ -29,7 +42,7 @@ export const silenceSchema = z.object({
 	incident: incidentFields
 		.pick({ code: true, subject: true, severity: true, scope: true, nodes: true, summary: true, count: true })
 		.optional(),
-	/** What it covers. A mute learns that while an incident begins, and then lists it in `joined`. Absent before release 0.8. */
+	/** The harm and the incidents that it covers. Absent before release 0.8. */
 	covered: z
 		.object({
 			severity: incidentFields.shape.severity,
@@ -63,9 +76,9 @@ type Mesh = Pick<MeshStatus, 'incidents' | 'delays'>;
 /** A silence with the open incidents that it concerns. */
 interface Scope {
 	readonly silence: Silence;
-	readonly told: HarmAnnouncement;
+	readonly coverage: Coverage;
 	readonly group: readonly Incident[];
-	/** It silences nothing while they do more harm than it covers. */
+	/** True while the group does more harm than the silence covers. It then silences nothing. */
 	readonly isExceeded: boolean;
 }
 
@@ -104,27 +117,22 @@ export class Silences {
 	/** Marks the silenced incidents and the known losses. An ack prevails over a mute, because the verdict depends on it. */
 	apply(mesh: Mesh): readonly Incident[] {
 		const marks = new Map<string, NonNullable<Incident['silenced']>>();
-		for (const {
-			silence: { kind, untilWallMs },
-			group,
-			isExceeded,
-		} of this.#scopes(mesh)) {
+		for (const { silence, group, isExceeded } of this.#scopes(mesh)) {
+			const { kind, untilWallMs } = silence;
 			for (const { id } of isExceeded ? [] : group)
 				if (marks.get(id)?.kind !== 'ack') marks.set(id, { kind, untilWallMs });
 		}
 		return mesh.incidents.map(({ silenced: _silenced, ...incident }) => {
 			const silenced = marks.get(incident.id);
-			// The mute may have kept back the page about the sectors that this miss has cost.
-			if (!silenced && isMiss(incident) && marks.get(incident.causedBy ?? '')?.kind === 'mute')
-				return { ...incident, severity: 'critical' };
 			return this.#losses.rate(silenced ? { ...incident, silenced } : incident);
 		});
 	}
 
-	/** `open` has all incidents. */
+	/** `open` lists all open incidents of the mesh. */
 	ack(group: Group, open: readonly Incident[], terms: Terms): Silence {
 		const { id, code, subject, scope, nodes, summary } = group.cause;
-		const [all, severity] = [[group.cause, ...group.consequences], severityOf(group)];
+		const all = [group.cause, ...group.consequences];
+		const severity = severityOf(group);
 		const incident = { code, subject, scope, nodes: nodes.slice(0, limits.alertSenders), summary, severity };
 		const covered = { severity, ...coveredByAck(group, open) };
 		return this.#add({ id, kind: 'ack', incident: { ...incident, count: sectorsOf(all) }, covered }, terms);
@@ -140,7 +148,7 @@ export class Silences {
 		return this.#write({ ...silence, untilWallMs: 0 });
 	}
 
-	/** Takes one that another member hands over, ahead of its statement. */
+	/** Accepts a silence that another member sends directly, before gossip delivers it. */
 	adopt(silence: Silence): void {
 		this.#merge([silence]);
 	}
@@ -149,29 +157,33 @@ export class Silences {
 	update(mesh: MeshStatus): void {
 		this.#losses.update(mesh);
 		this.#shorten(mesh);
-		const [now, harms, before] = [this.#clock.now(), new Harms(mesh.incidents), this.#sinceMs];
+		const now = this.#clock.now();
+		const harms = new Harms(mesh.incidents);
+		const before = this.#sinceMs;
 		this.#sinceMs = new Map();
 		const hasLasted = (key: string, forMs: number): boolean => {
 			this.#sinceMs.set(key, before.get(key) ?? now);
 			return now - (before.get(key) ?? now) >= forMs;
 		};
-		for (const { silence, told, group } of this.#scopes(mesh)) {
+		for (const { silence, coverage, group } of this.#scopes(mesh)) {
 			const { id, kind } = silence;
 			if (kind === 'ack' && group.length === 0 && !mesh.incidents.some((one) => one.id === id)) {
 				if (hasLasted(`gone/${id}`, mesh.delays.collectMs)) this.end(silence);
 				continue;
 			}
-			const begun = kind === 'mute' ? group.filter((one) => !one.causedBy && !this.#isBeginning(one, told, mesh)) : [];
+			// A mute records the causes whose first minutes are over. An ack records its misses, which outlast its counts.
+			const isSettled = (one: Incident): boolean => !one.causedBy && !this.#isBeginning(one, coverage, mesh);
+			const added = group.filter(kind === 'mute' ? isSettled : isMiss);
 			const isOpen = (one: string): boolean => mesh.incidents.some((incident) => incident.id === one);
-			const joined = [...new Set([...told.joined.filter(isOpen), ...begun.map((one) => one.id)])];
-			const covered = { severity: told.severity, harm: harms.leftOf(told.harm, group), joined };
+			const joined = [...new Set([...coverage.joined.filter(isOpen), ...added.map((one) => one.id)])];
+			const covered = { severity: coverage.severity, harm: harms.remaining(coverage.harm, group), joined };
 			if (isDeepStrictEqual(covered, silence.covered)) continue;
-			const hasLearned =
+			const isCertain =
 				silence.covered === undefined ||
-				told.harm !== silence.covered.harm ||
-				harms.isRecovery(told.harm, covered.harm) ||
-				joined.some((one) => !told.joined.includes(one));
-			if (hasLearned || hasLasted(id, mesh.delays.togetherMs)) this.#write({ ...silence, covered });
+				coverage.harm !== silence.covered.harm ||
+				harms.isRecovery(coverage.harm, covered.harm) ||
+				joined.some((one) => !coverage.joined.includes(one));
+			if (isCertain || hasLasted(id, mesh.delays.togetherMs)) this.#write({ ...silence, covered });
 		}
 	}
 
@@ -183,28 +195,31 @@ export class Silences {
 		}
 	}
 
-	/** After a restart, a node dates old incidents from its start. */
-	#isBeginning({ id, causedBy, sinceWallMs }: Incident, { joined }: HarmAnnouncement, { delays }: Mesh): boolean {
+	/** True in the first minutes of a cause. A restart makes old incidents look young, so those in `joined` never count. */
+	#isBeginning({ id, causedBy, sinceWallMs }: Incident, { joined }: Coverage, { delays }: Mesh): boolean {
 		const ageMs = Math.abs(this.#clock.wallMs() - sinceWallMs);
 		return !causedBy && !joined.includes(id) && ageMs < delays.downMs + delays.togetherMs;
 	}
 
 	#scopes(mesh: Mesh): Scope[] {
 		const { incidents } = mesh;
-		const [silences, harms] = [this.list(), new Harms(incidents)];
+		const silences = this.list();
 		if (silences.length === 0) return [];
-		const all = silences.map((silence) => ({ silence, told: announcementOf(silence, mesh) }));
-		const acked = harms.assign(all.flatMap(({ silence, told }) => (silence.kind === 'ack' ? told : [])));
-		return all.map(({ silence, told }) => {
-			// An ack that outlasts its first incident does not cover that one's return.
-			const isOurs = ({ id }: Incident): boolean => id !== told.id || told.joined.includes(id);
-			const group = silence.kind === 'ack' ? (acked.get(told.id) ?? []).filter(isOurs) : mutedBy(silence, incidents);
-			const isExceeded = !harms.covers(told, group);
-			const isLearning =
-				silence.covered === undefined || (isExceeded && group.some((one) => this.#isBeginning(one, told, mesh)));
-			if (silence.kind === 'ack' || !isLearning) return { silence, told, group, isExceeded };
+		const harms = new Harms(incidents);
+		const all = silences.map((silence) => ({ silence, coverage: coverageOf(silence, mesh) }));
+		const acks = all.flatMap(({ silence, coverage }) => (silence.kind === 'ack' ? coverage : []));
+		const assigned = assign(incidents, acks, harms);
+		return all.map(({ silence, coverage }) => {
+			const group =
+				silence.kind === 'ack'
+					? ackedBy(coverage, assigned.get(coverage.id) ?? [], incidents)
+					: mutedBy(silence, incidents);
+			const isExceeded = !harms.covers(coverage, group);
+			const mayWiden =
+				silence.covered === undefined || (isExceeded && group.some((one) => this.#isBeginning(one, coverage, mesh)));
+			if (silence.kind === 'ack' || !mayWiden) return { silence, coverage, group, isExceeded };
 			const severity = group.some((one) => one.severity === 'critical') ? 'critical' : 'warning';
-			return { silence, told: { ...told, severity, harm: harms.of(group) }, group, isExceeded: false };
+			return { silence, coverage: { ...coverage, severity, harm: harms.of(group) }, group, isExceeded: false };
 		});
 	}
 
@@ -235,11 +250,13 @@ export class Silences {
 	#merge(incoming: readonly Silence[]): void {
 		const now = this.#clock.wallMs();
 		// An earlier release passes a silence on without the fields that it does not know.
-		const isWhole = ({ covered, forMs }: Silence): number =>
+		const knownFields = ({ covered, forMs }: Silence): number =>
 			Number(covered !== undefined) + Number(forMs !== undefined);
 		const all = [...incoming, ...this.#known.values()]
 			.filter(({ keptWallMs }) => keptWallMs > now)
-			.sort((a, b) => a.changedWallMs - b.changedWallMs || b.untilWallMs - a.untilWallMs || isWhole(a) - isWhole(b));
+			.sort(
+				(a, b) => a.changedWallMs - b.changedWallMs || b.untilWallMs - a.untilWallMs || knownFields(a) - knownFields(b),
+			);
 		const newest = [...new Map(all.map((silence) => [silence.id, silence])).values()];
 		// If space runs out, ended ones go first.
 		const kept = fit(newest.sort((a, b) => b.untilWallMs - a.untilWallMs || b.changedWallMs - a.changedWallMs));
@@ -254,7 +271,7 @@ const fit = (silences: readonly Silence[]): Silence[] => fitStatement(silences.s
 
 type Covered = Omit<NonNullable<Silence['covered']>, 'severity'>;
 
-/** `open` has all incidents. */
+/** `open` lists all open incidents of the mesh. */
 function coveredByAck({ cause, consequences }: Group, open: readonly Incident[]): Covered {
 	const all = [cause, ...consequences];
 	// The other consequences follow their cause, and all silences must fit one statement.
@@ -276,7 +293,7 @@ function coveredByOlderAck({ id, incident, changedWallMs }: Silence, { incidents
 	return coveredByAck(group, incidents);
 }
 
-function announcementOf(silence: Silence, mesh: Mesh): HarmAnnouncement {
+function coverageOf(silence: Silence, mesh: Mesh): Coverage {
 	const { id, incident, covered = coveredByOlderAck(silence, mesh), changedWallMs } = silence;
 	return {
 		id,
@@ -288,14 +305,21 @@ function announcementOf(silence: Silence, mesh: Mesh): HarmAnnouncement {
 	};
 }
 
-/** A consequence is muted with its cause, unless it reports a loss or needs the same repair elsewhere. */
+/** An operator who has acknowledged that a miner's proofs will not land also expects the missed deadline. */
+function ackedBy(ack: Coverage, assigned: readonly Incident[], incidents: readonly Incident[]): Incident[] {
+	// An ack has the id of its first incident. If that one has ended while others last, its return is a new fault.
+	const isCovered = ({ id }: Incident): boolean => id !== ack.id || ack.joined.includes(id);
+	const misses = incidents.filter((one) => isMiss(one) && one.miners?.some((miner) => includesProofs(ack.harm, miner)));
+	return [...new Set([...assigned.filter(isCovered), ...misses])];
+}
+
+/** A consequence is muted with its cause. One with the code of its cause is a like fault elsewhere, and is not muted. */
 function mutedBy({ node, code }: Silence, incidents: readonly Incident[]): Incident[] {
 	const matches = (incident: Incident): boolean => {
 		const members = [...membersAtFault(incident), ...(incident.scope === 'node' ? incident.nodes : [])];
 		return (code ?? incident.code) === incident.code && (node === undefined || members.includes(node));
 	};
 	const codes = new Map(incidents.filter(matches).map((incident) => [incident.id, incident.code]));
-	const isConsequence = (one: Incident): boolean =>
-		(codes.get(one.causedBy ?? '') ?? one.code) !== one.code && !isLoss(one) && !isMiss(one);
+	const isConsequence = (one: Incident): boolean => (codes.get(one.causedBy ?? '') ?? one.code) !== one.code;
 	return incidents.filter((one) => codes.has(one.id) || isConsequence(one));
 }

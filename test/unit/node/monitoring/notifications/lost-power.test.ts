@@ -78,7 +78,7 @@ test("one miner's old fault does not head another's new loss", async () => {
 	]) {
 		const fixture = await AlertsFixture.settled();
 		fixture.alarms.b = [
-			alarm('sectors-faulty', old, { miner: old, count: 1, severity: 'warning' }),
+			alarm('sectors-faulty', old, { miner: old, count: 1, recovering: 1, severity: 'warning' }),
 			alarm('sectors-faulty', fresh, { miner: fresh, count: 9 }),
 		];
 		await fixture.told();

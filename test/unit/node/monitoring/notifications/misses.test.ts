@@ -22,9 +22,9 @@ test('a miss is no news if its cause was announced as stopping the miner, but on
 
 test('a miss that nothing has announced is notified with its cause and its cost', async () => {
 	const fixture = await AlertsFixture.settled();
-	mute(fixture);
-	fixture.alarms = { c: [params], a: [atRisk] };
-	assert.deepEqual(await fixture.told(), []);
+	fixture.rate = (one) => one;
+	fixture.alarms.c = [params];
+	await fixture.told();
 	fixture.alarms.a = [{ ...missed, facts: { ...missed.facts, powerBytes: 2 ** 37 } }];
 	assert.deepEqual(await fixture.told(), ['critical deadline-missed']);
 	assert.match(notificationText(fixture.last[0]), /cost 128 GiB of power.*\nCaused by: A parameter file is unusable/);
@@ -97,7 +97,7 @@ test('an outage that began after the close does not explain the miss', async () 
 	]) {
 		const fixture = await AlertsFixture.settled();
 		await fixture.run(60);
-		mute(fixture);
+		fixture.rate = (one) => one;
 		fixture.alarms.c = [params];
 		await fixture.told();
 		fixture.alarms.a = [{ ...missed, facts: { ...missed.facts, ageMs } }];
@@ -174,16 +174,17 @@ test('a lost block has no other incident as its cause, and an adapter for blocks
 	assert.equal(fixture.shown().at(-1).code, 'block-lost');
 });
 
-test('the misses of a muted fault are collected for half an hour, and each is named', async () => {
+test('a muted fault that stops all proofs pages once, with its first loss', async () => {
 	const fixture = await AlertsFixture.settled();
 	mute(fixture);
 	fixture.alarms = { c: [params], a: [] };
-	await fixture.told();
-	const counts = [];
-	for (let deadline = 0; deadline < 14; deadline++) {
-		if (deadline < 10) fixture.alarms.a.push(ofDeadline('deadline-missed', deadline));
-		await fixture.run(5);
-		counts.push(...fixture.last.map(({ consequences }) => 1 + consequences.length));
+	assert.deepEqual(await fixture.told(), []);
+	const sent = [];
+	for (let deadline = 1; deadline <= 5; deadline++) {
+		fixture.alarms.a.push(ofDeadline('deadline-missed', deadline));
+		fixture.alarms.b = [faulty(4 * deadline)];
+		await fixture.run(20);
+		sent.push(...fixture.last.map(({ incident, consequences }) => [incident, ...consequences].map(({ code }) => code)));
 	}
-	assert.deepEqual(counts, [1, 9]);
+	assert.deepEqual(sent, [['sectors-faulty', 'params-unusable']]);
 });

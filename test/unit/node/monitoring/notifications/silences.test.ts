@@ -20,13 +20,13 @@ test('what is still open is notified when a mute expires or is undone', async ()
 	assert.deepEqual(await fixture.told(), ['critical spool-unusable']);
 });
 
-test('faults that a muted cause leaves behind are notified', async () => {
+test('the loss of a muted cause pages at once, and not again after the repair', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.alerts.silences.mute({ code: 'storage-unavailable' }, terms(3600));
 	fixture.alarms = { disks: [lostDisk()], b: [faulty(3)] };
-	assert.deepEqual(await fixture.told(), []);
-	fixture.alarms.disks = [];
 	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+	fixture.alarms.disks = [];
+	assert.deepEqual(await fixture.told(), []);
 });
 
 test('an ack covers no further sector, and its expiry sends a reminder', async () => {
@@ -188,8 +188,7 @@ test('the receipts and the ack of release 0.7 repeat nothing, and cover no later
 
 test('an ack of release 0.7 covers the faulty sectors of its disk, and no further one', async () => {
 	const fixture = await upgradedAfterAck({ disks: [lostDisk()], b: [faulty(40)] });
-	// The receipt does not name them.
-	assert.deepEqual(await fixture.told(), ['warning sectors-faulty']);
+	assert.deepEqual(await fixture.told(), []);
 	assert.deepEqual(
 		fixture.shown().map(({ silenced }) => silenced?.kind),
 		['ack', 'ack'],

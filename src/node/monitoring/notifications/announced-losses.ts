@@ -1,0 +1,139 @@
+/**
+ * Decides whether one receiver must be paged for lost power. For each miner, it records how many faulty sectors have
+ * been announced to that receiver. While the chain shows more, changes.ts sends a critical page.
+ *
+ * Invariant: only a delivered critical page that counts the sectors raises a record. No ack, mute or warning does.
+ * The record outlives that page's receipt, so a loss is not paged again when its cause is repaired.
+ *
+ * Example: the operator mutes a server with 20 sectors and stops it, and the work takes too long.
+ *
+ *     a deadline skips 5       5 faulty, 0 announced   a page names the 5, and the 15 that are still at risk
+ *     the page is delivered    5 faulty, 5 announced
+ *     the next one skips 5     10 faulty, 10 announced, because that page has counted 20
+ */
+import { z } from 'zod';
+import { limits } from '../../../domain/limits.ts';
+import { count, fitStatement, text, wallMs } from '../../base/messaging/bounds.ts';
+import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import { isAftermath, isFaulty } from '../alarms/faults.ts';
+import type { Incident } from '../alarms/incident.ts';
+import type { MeshStatus } from '../alarms/mesh-alarms.ts';
+import { type Coverage, Harms, unrecoveredIn } from './harm.ts';
+import { lostPowerOf } from './loss-reminder.ts';
+
+const recordSchema = z.object({
+	miner: text,
+	sectors: count,
+	/** The version. Each sender publishes all records, and the newest version of each wins. */
+	changedWallMs: wallMs,
+});
+type LossRecord = z.infer<typeof recordSchema>;
+
+/** The subject is the receiver's id. */
+export const ANNOUNCED_LOSSES: ValueType<LossRecord[]> = {
+	name: 'announced-losses',
+	schema: z.array(recordSchema),
+	epochs: limits.incidentEpochs,
+	renew: true,
+};
+
+/** What one receiver has not been paged for. */
+export interface Unannounced {
+	/** The incidents of faulty sectors that need a page now. */
+	readonly faults: readonly Incident[];
+	/** The threats that a mute has kept back. A page about something else must not count their sectors. */
+	readonly threats: readonly Incident[];
+}
+
+const names = ({ id, joined }: Coverage, incident: Incident): boolean =>
+	id === incident.id || joined.includes(incident.id);
+
+function mutedThreats(incidents: readonly Incident[], pages: readonly Coverage[]): Incident[] {
+	const ofThreats = pages.filter(({ harm = {} }) => Object.values(harm).some(({ atRisk }) => atRisk > 0));
+	return incidents
+		.filter((one) => one.silenced?.kind === 'mute' && one.severity === 'critical' && !isAftermath(one))
+		.filter((one) => !ofThreats.some((page) => names(page, one)));
+}
+
+/**
+ * A new miner, a new receiver and an upgrade all begin without a record. The faults that exist then need no page if the
+ * operator has silenced them, or has had any message about them.
+ */
+function isOldLoss(faults: Incident, sent: readonly Coverage[], harms: Harms): boolean {
+	if (faults.silenced !== undefined || faults.severity === 'warning') return true;
+	return sent.some((one) => (one.harm === undefined ? names(one, faults) : harms.hasCounted(one.harm, faults)));
+}
+
+export class AnnouncedLosses {
+	readonly #values: Pick<SharedValues, 'publish' | 'list'>;
+	/** The receiver's id, which a reload can change. */
+	readonly #receiver: () => string;
+	readonly #records = new Map<string, LossRecord>();
+	/** By miner: since when the chain has shown fewer faulty sectors than its record. */
+	#lowerSinceMs = new Map<string, number>();
+	/** The id under which the present records are published. */
+	#publishedAs: string | undefined;
+
+	constructor(values: Pick<SharedValues, 'publish' | 'list'>, receiver: () => string) {
+		this.#values = values;
+		this.#receiver = receiver;
+	}
+
+	/** Brings the records up to date with the chain and with the open notifications that the receiver has accepted. */
+	update(mesh: MeshStatus, sent: readonly Coverage[], nowMs: number, nowWallMs: number): Unannounced {
+		const faultsOf = new Map(mesh.incidents.filter(isFaulty).map((one) => [one.subject, one]));
+		const miners = new Set([...mesh.miners, ...faultsOf.keys()]);
+		this.#merge(miners);
+		const pages = sent.filter(({ severity }) => severity === 'critical');
+		const threats = mutedThreats(mesh.incidents, pages);
+		const harms = new Harms(mesh.incidents.filter((one) => !threats.includes(one)));
+		const unannounced: Incident[] = [];
+		const lowerSinceMs = new Map<string, number>();
+		for (const miner of miners) {
+			const faults = faultsOf.get(miner);
+			const lost = faults === undefined ? 0 : unrecoveredIn(faults);
+			const announced = this.#records.get(miner)?.sectors;
+			if (faults !== undefined && lost > (announced ?? 0)) {
+				const isOld = announced === undefined && isOldLoss(faults, sent, harms);
+				if (isOld || pages.some(({ harm }) => harms.hasCounted(harm, faults))) this.#write(miner, lost, nowWallMs);
+				else unannounced.push(faults);
+			} else if (lost !== announced && mesh.hasEnded(lostPowerOf([miner]))) {
+				// Recovered sectors leave the record, so that a relapse pages. But this node may only lag behind another sender.
+				const sinceMs = this.#lowerSinceMs.get(miner) ?? nowMs;
+				const waitMs = announced === undefined ? mesh.delays.settleMs : mesh.delays.togetherMs;
+				if (faults?.recovering || nowMs - sinceMs >= waitMs) this.#write(miner, lost, nowWallMs);
+				else lowerSinceMs.set(miner, sinceMs);
+			}
+		}
+		this.#lowerSinceMs = lowerSinceMs;
+		this.#publish();
+		return { faults: unannounced, threats };
+	}
+
+	/** Takes in the records of the other senders and of earlier runs, and drops those of removed miners. */
+	#merge(miners: ReadonlySet<string>): void {
+		const shared = this.#values.list(ANNOUNCED_LOSSES).filter(({ subject }) => subject === this.#receiver());
+		for (const record of shared.flatMap(({ value }) => value)) {
+			const ownWallMs = this.#records.get(record.miner)?.changedWallMs ?? -1;
+			if (miners.has(record.miner) && record.changedWallMs > ownWallMs) this.#set(record);
+		}
+		for (const miner of this.#records.keys()) if (!miners.has(miner)) this.#records.delete(miner);
+	}
+
+	#write(miner: string, sectors: number, nowWallMs: number): void {
+		// The clock of the last writer may be ahead.
+		const changedWallMs = Math.max(nowWallMs, (this.#records.get(miner)?.changedWallMs ?? 0) + 1);
+		this.#set({ miner, sectors, changedWallMs });
+	}
+
+	#set(record: LossRecord): void {
+		this.#records.set(record.miner, record);
+		this.#publishedAs = undefined;
+	}
+
+	#publish(): void {
+		if (this.#records.size === 0 || this.#publishedAs === this.#receiver()) return;
+		this.#publishedAs = this.#receiver();
+		this.#values.publish(ANNOUNCED_LOSSES, this.#publishedAs, fitStatement([...this.#records.values()]));
+	}
+}

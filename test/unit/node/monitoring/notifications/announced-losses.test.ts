@@ -1,0 +1,95 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { groupsOf } from '../../../../../src/node/monitoring/alarms/group.ts';
+import { AlertsFixture, alarm, atRisk, faulty, lostDisk } from './fixture.ts';
+
+const TERMS = { forMs: 1e9, reason: '', by: 'a' };
+const ack = (fixture) => fixture.alerts.silences.ack(groupsOf(fixture.shown())[0], fixture.shown(), TERMS);
+const mute = (fixture) => fixture.alerts.silences.mute({}, TERMS);
+
+for (const [kind, silence] of Object.entries({ ack, mute })) {
+	test(`a new loss pages once despite an early ${kind}, also if the receiver is down until after a restart`, async () => {
+		const fixture = await AlertsFixture.settled();
+		fixture.answer = () => 'HTTP 503';
+		fixture.alarms.b = [faulty(3)];
+		silence(fixture);
+		await fixture.run(30);
+		fixture.restart();
+		fixture.answer = () => null;
+		assert.deepEqual(await fixture.told(120), ['critical sectors-faulty']);
+	});
+}
+
+test('an ack of the faults that a miner had before it was watched is followed by no message', async () => {
+	const fixture = new AlertsFixture();
+	fixture.alarms.b = [faulty(3)];
+	await fixture.run(5);
+	ack(fixture);
+	assert.deepEqual(await fixture.told(600), []);
+	fixture.alarms.b = [faulty(4)];
+	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+});
+
+test('a page about another disk does not announce the sectors of a muted one', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.alerts.silences.mute({ code: 'storage-unavailable' }, TERMS);
+	const other = atRisk(5, '/mnt/2');
+	fixture.alarms = { disks: [lostDisk()], b: [atRisk(20), other] };
+	assert.deepEqual(await fixture.told(), ['critical sectors-at-risk']);
+	fixture.alarms.b = [atRisk(18), other, faulty(2)];
+	assert.deepEqual(await fixture.told(10), ['critical sectors-faulty']);
+	fixture.alarms.b = [faulty(25)];
+	assert.deepEqual(await fixture.told(), []);
+});
+
+test('a page about a deadline announces its sectors, and no more', async () => {
+	const fixture = await AlertsFixture.settled();
+	const late = alarm('deadline-at-risk', 'work', { miner: 'f01000', deadline: 7, partition: 0, count: 4 });
+	fixture.alarms.a = [late];
+	await fixture.told();
+	fixture.alarms.b = [faulty(4)];
+	assert.deepEqual(await fixture.told(10), []);
+	for (const count of [5, 6]) {
+		fixture.alarms.b = [faulty(count)];
+		assert.deepEqual(await fixture.told(7), ['critical sectors-faulty']);
+	}
+});
+
+test('each receiver gets its own page for a muted loss', async () => {
+	const fixture = await AlertsFixture.settled();
+	fixture.reload('r', 'slow');
+	await fixture.run(10);
+	mute(fixture);
+	fixture.answer = (_notifications, receiver) => (receiver === 'slow' ? 'HTTP 503' : null);
+	fixture.alarms.b = [faulty(3)];
+	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+	fixture.answer = () => null;
+	assert.deepEqual(await fixture.told(120), ['critical sectors-faulty']);
+	assert.equal(fixture.last[0].receiver, 'slow');
+});
+
+test('Alertmanager gets time to pass on the page for a muted loss, before the mute ends the alert', async () => {
+	const fixture = await AlertsFixture.settled('alertmanager');
+	fixture.epochMs = 30_000;
+	mute(fixture);
+	fixture.alarms.b = [faulty(3)];
+	assert.deepEqual(new Set(await fixture.told(300)), new Set(['critical sectors-faulty']));
+	assert.equal((await fixture.told(120)).at(-1), 'resolved sectors-faulty');
+});
+
+const repair = (fixture) => Object.assign(fixture.alarms, { disks: [] });
+
+for (const [state, reach] of Object.entries({ open() {}, acknowledged: ack, muted: mute, repaired: repair })) {
+	test(`an upgrade from release 0.9 does not page again for the loss of a fault that is ${state}`, async () => {
+		const fixture = await AlertsFixture.settled();
+		fixture.alarms = { disks: [lostDisk()], b: [faulty(3)] };
+		await fixture.told();
+		reach(fixture);
+		await fixture.told();
+		assert.ok(fixture.statements.delete('announced-losses/r'));
+		fixture.restart();
+		assert.deepEqual(await fixture.told(), []);
+		fixture.alarms.b = [faulty(4)];
+		assert.ok((await fixture.told(10)).includes('critical sectors-faulty'));
+	});
+}
