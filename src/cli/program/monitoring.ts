@@ -28,7 +28,7 @@ export function addMonitoringCommands(root: Command): void {
 		.addOption(forOption(limits.ackMs))
 		.addOption(reasonOption())
 		.action(async (incident, options) => (await import('../commands/alerts.ts')).alertsAck(options, incident));
-	command(alerts, 'mute', 'send no notifications for a member, an alarm or the whole mesh, during maintenance', [
+	command(alerts, 'mute', 'silence a member, an alarm or the mesh during maintenance; lost power still pages', [
 		'alerts mute --node storage-1 --for 2h',
 	])
 		.option('--node <name>', "mute this member's incidents and their consequences", nameText)
