@@ -1,5 +1,6 @@
-/** What the operator reads for each alarm. No code reads these texts back. */
+/** What the operator reads for each alarm. A fix starts with the one thing to do first. */
 
+import { joinFixes, LAST_RESORT } from '../text/fix.ts';
 import { coarseDuration, countOf } from '../text/format.ts';
 import { shellCommand } from '../text/shell.ts';
 import type { Alarm, Code, Diagnosis, Facts } from './alarms.ts';
@@ -28,6 +29,9 @@ type Text<C extends Code> = {
 } & (Facts<C> extends Pick<Diagnosis, 'reason'> ? unknown : { readonly cause: Sentence<C> }) &
 	(Facts<C> extends Pick<Diagnosis, 'advice'> ? unknown : { readonly fix: Sentence<C> });
 
+/** Ends the fix for faulty sectors. A page leaves it out once the operator has run it. */
+export const ACCEPT_LOSS = `${LAST_RESORT} if the sectors are lost for good, accept that with \`poster-node alerts ack sectors-faulty\`.`;
+
 const WORK_ID_CHARS = 8;
 const SOFTWARE = { 'lotus-miner': 'lotus-miner', sptool: 'Curio', 'damocles-manager': 'Damocles' };
 
@@ -35,7 +39,7 @@ const run = (...words: readonly (string | number | undefined)[]): string =>
 	`\`${shellCommand(['poster-node', ...words.map(String)])}\``;
 
 /** Puts the advice of the check, if there is any, before a text of the catalogue. */
-const after = ({ advice }: { readonly advice?: string }, text: string): string => (advice ? `${advice} ${text}` : text);
+const after = ({ advice }: { readonly advice?: string }, text: string): string => joinFixes(advice, text);
 
 /** A step already names the next command. */
 const doctor =
@@ -62,7 +66,7 @@ function capacityText({ close, items, slots, neededMs, leftMs }: Facts<'infeasib
 function downFix({ subject, site, ownSite }: Facts<'member-down'> & Names): string {
 	if (ownSite !== undefined)
 		return `Check the network between the sites ${ownSite} and ${site}. If ${site} has lost power, restore it. \`poster-node nodes\` shows who is back.`;
-	return `Run \`poster-node start\` on ${subject}, or start its service if it has one. If it is running, repair its network. If it is gone for good, run ${run('roster', 'remove', subject)}.`;
+	return `Run \`poster-node start\` on ${subject}, or start its service if it has one. If it is running, repair its network. ${LAST_RESORT} if the machine is gone for good, run ${run('roster', 'remove', subject)}.`;
 }
 
 /** From lotus `miner/miner.go`, curio `tasks/winning` and `apt/curio.service`, and sophon-miner `cmd/address.go`. */
@@ -90,10 +94,10 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	// Full nodes and submitters
 	'chain-permission': { title: 'A full node rejects its API token' },
 	'chain-lost': { title: 'A member has no working full node', fix: (a) => `Start or repair the full node of ${a.reporter}, or add another to [chain] fallback. \`poster-node doctor\` on ${a.reporter} tests the connection.` },
-	'full-node-unusable': { title: 'A full node fails its checks', fix: (a) => doctor('tests it')({ ...a, advice: after(a, 'If it cannot be repaired, remove it from [chain].') }) },
+	'full-node-unusable': { title: 'A full node fails its checks', fix: (a) => doctor('tests it')({ ...a, advice: after(a, `${LAST_RESORT} if it cannot be repaired, remove it from [chain].`) }) },
 	'full-nodes-disagree': { title: 'Full nodes follow different chains', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
 	'chain-stalled': { title: 'A full node has stalled', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
-	'miner-unread': { title: "A full node does not return a miner's state", cause: (a) => `The full node of ${a.reporter} delivers new heads, but fails to return the state of ${a.miner}${a.error ? `: ${a.error}` : ''}. During a network upgrade, this lasts until the migration ends.`, fix: (a) => `Repair the state of the full node of ${a.reporter}. If the miner is wrong, run ${run('roster', 'miner', 'remove', a.miner)}.` },
+	'miner-unread': { title: "A full node does not return a miner's state", cause: (a) => `The full node of ${a.reporter} delivers new heads, but fails to return the state of ${a.miner}${a.error ? `: ${a.error}` : ''}. During a network upgrade, this lasts until the migration ends.`, fix: (a) => `Repair the state of the full node of ${a.reporter}. ${LAST_RESORT} if the miner's address is wrong, run ${run('roster', 'miner', 'remove', a.miner)}.` },
 	'announcement-differs': { title: 'Chain nodes disagree about a deadline', cause: (a) => `${a.subject} announced other sectors or another challenge than the full node of ${a.reporter} shows.`, fix: (a) => ending({ step: 'sync' }, `Compare the full nodes of ${a.subject} and ${a.reporter}, and resync the one that is behind or on a fork.`, a) },
 	'sender-refused': { title: 'A sender cannot submit proofs', fix: (a) => (a.component === 'caller-sender' ? a.advice : doctor('tests the sender')(a)) },
 	'submitter-fails': { title: 'A submitter cannot sign or estimate gas', fix: doctor('tests the wallet and the full node') },
@@ -133,7 +137,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'plan-does-not-fit': { title: 'A coming deadline will fail unless something changes' },
 	infeasible: { title: 'The provers cannot finish before the close', cause: capacityText, fix: () => 'Restore or add provers or slots. `poster-node plan` shows what is missing.' },
 	'nothing-left-to-prove': { title: 'No sector of a partition is readable', cause: () => 'No storage node returned a vanilla proof for any of the sectors.', fix: (a) => `Restore the storage nodes and their mounts now. ${badSectors(a)} names the causes.` },
-	'proof-held': { title: 'A proof that skips sectors is held', fix: (a) => after(a, `If the sectors are lost, send the proof now with ${run('sectors', 'give-up', '--miner', a.miners, '--deadline', a.deadline)}.`) },
+	'proof-held': { title: 'A proof that skips sectors is held', fix: (a) => after(a, `${LAST_RESORT} if the sectors are lost, send the proof now with ${run('sectors', 'give-up', '--miner', a.miners, '--deadline', a.deadline)}.`) },
 	'unbacked-skip': { title: 'A proof skips sectors whose storage did not answer', cause: (a) => `${skips(a)}, and their storage node has not confirmed that they are lost.`, fix: (a) => `Restore the offline storage node or hung mount before the message is sent. ${badSectors(a)} names it.` },
 	'many-skips': { title: 'A proof skips many sectors', cause: (a) => `${skips(a)}.`, fix: (a) => `Restore the disks or mounts before the message is sent. ${badSectors(a)} lists the sectors.` },
 	'submission-stuck': { title: 'A message is stuck in the mpool' },
@@ -141,7 +145,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'submission-fails': { title: 'Messages land on chain and fail', fix: (a) => `Fix the cause that the miner actor reports. \`poster-node claims --detail --json\` on ${a.reporter} has the message and its exit code.` },
 	'deadline-at-risk': { title: 'A deadline is about to be missed', fix: (a) => a.advice ?? `Run \`poster-node claims --detail\` on ${a.reporter} to see what the partition waits for.` },
 	'deadline-missed': { title: 'A deadline was missed', many: (count) => `${count} deadlines were missed`, fix: (a) => `${a.advice ?? 'Repair the cause. `poster-node history` shows it for each partition.'} ${run('faults', '--miner', a.miners)} follows the recovery.` },
-	'sectors-faulty': { title: 'Sectors are faulty', fix: (a) => after(a, `${run('check', '--miner', a.miners, '--deadline', a.deadline, '--faulty')} names the bad sectors. If they are lost for good, run ${run('alerts', 'ack', 'sectors-faulty')}.`) },
+	'sectors-faulty': { title: 'Sectors are faulty', fix: (a) => after(a, `${run('check', '--miner', a.miners, '--deadline', a.deadline, '--faulty')} names the bad sectors. ${ACCEPT_LOSS}`) },
 	'block-lost': { title: 'A block was lost', many: (count) => `${count} blocks were lost`, fix: (a) => after(a, `${run('blocks', '--miner', a.miner)} shows the times of each request.`) },
 	'blocks-missing': { title: 'A miner has stopped producing blocks', many: (count) => `${count} miners have stopped producing blocks`, fix: miningFix },
 	'precheck-behind': { title: 'Pre-checks do not reach every sector' },
@@ -149,7 +153,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 
 	// Beside the path
 	'alert-delivery': { title: 'Notifications are not delivered', fix: (a) => `Repair the receiver, or correct its URL and run \`poster-node reload\`. Then run \`poster-node alerts test\` on ${a.reporter}.` },
-	'bad-submission': { title: 'A member published an invalid message', fix: (a) => `Upgrade ${a.subject}. If its key may be stolen, run ${run('roster', 'remove', a.subject)}.` },
+	'bad-submission': { title: 'A member published an invalid message', fix: (a) => `Upgrade ${a.subject}. ${LAST_RESORT} if its key may be stolen, run ${run('roster', 'remove', a.subject)}.` },
 	'double-submission': { title: 'A partition was paid for twice', cause: (a) => a.reason ?? 'Two messages for it landed on chain.', fix: (a) => a.advice ?? `If this repeats, repair the network between the submitters. \`poster-node doctor\` on ${a.reporter} shows its connections.` },
 	'entries-set-aside': { title: 'Database entries could not be loaded', cause: (a) => `${a.reporter} started without stored entries that it cannot load (${a.entries} in all).`, fix: (a) => `Look for disk errors in \`dmesg\` on ${a.reporter}, then restart the node.` },
 	'holdings-too-large': { title: 'A sector list is too large to publish', cause: (a) => `The list of ${a.sectors} sectors needs more than ${a.maxPages} pages.`, fix: (a) => `Divide the storage paths of ${a.reporter} among several nodes. ${run('sectors', '--miner', a.miners)} lists them.` },

@@ -9,13 +9,18 @@ const program = new Command('npm run drill --')
 	.description('Breaks meshes in one way at a time, and checks what the operator is told.')
 	.addArgument(new Argument('[case...]', 'run only these cases').choices(Object.keys(CASES)))
 	.option('--jobs <count>', 'processes that run side by side', Number, availableParallelism())
+	.option('--messages', 'print every message in full, as its receiver shows it')
 	.option('--json', 'print one JSON line per case, then the totals')
 	.parse();
-const { jobs, json } = program.opts();
+const { jobs, json, messages } = program.opts();
 if (!Number.isInteger(jobs) || jobs < 1) program.error('error: --jobs must be a whole number above 0.');
 const names = Object.keys(CASES).filter((name) => program.args.length === 0 || program.args.includes(name));
 
 function describe(row: Row): string {
+	return messages ? `${[resultOf(row), ...row.messages].join('\n\n')}\n` : resultOf(row);
+}
+
+function resultOf(row: Row): string {
 	const times = row.isFault ? `named after ${row.namedEpochs} epochs, cleared after ${row.clearedEpochs}` : 'silent';
 	if (row.ok) return `ok   ${row.case}: ${times}${row.falseAlarms > 0 ? `, ${row.falseAlarms} extra` : ''}`;
 	const details = [...row.problems, ...row.notifications, `Logs: ${row.logs}`];

@@ -19,6 +19,8 @@ export interface Outcome {
 	clearedEpochs: number | null;
 	/** The text of each `firing` event. */
 	notifications: string[];
+	/** Every message as its receiver shows it, including the `resolved` ones. */
+	messages: string[];
 	falseAlarms: number;
 	problems: string[];
 }
@@ -32,7 +34,7 @@ export class Trial {
 	readonly #world: World;
 	readonly #outcome: Outcome = {
 		...{ namedEpochs: null, namedInTime: false, cleared: false, clearedEpochs: null },
-		...{ notifications: [], falseAlarms: 0, problems: [] },
+		...{ notifications: [], messages: [], falseAlarms: 0, problems: [] },
 	};
 	/** The notifications that the case calls for. */
 	readonly #expected: Notification[] = [];
@@ -56,6 +58,7 @@ export class Trial {
 		}
 		const firing = this.#world.notifications.filter(({ status }) => status === 'firing');
 		outcome.notifications = firing.map(({ code, text }) => `${code}: ${text}`);
+		outcome.messages = this.#world.notifications.map(({ text }) => text);
 		outcome.falseAlarms = firing.filter((sent) => !this.#expected.includes(sent)).length;
 		// The extra messages of a fault count against the budget of the whole run.
 		if (outcome.falseAlarms > 0 && !('inject' in each)) outcome.problems.push('ordinary operation was notified');

@@ -181,7 +181,7 @@ test('a store that storage.json or the index of lotus-miner has lost is a risk',
 	lotus.unlisted.clear();
 	await untilAtRisk(world, 25);
 	const { text } = await expectNext(world, 'critical sectors-at-risk');
-	assert.match(text, /\/b on one, so it will skip 2 sectors of f01000 \(2-3\).*`lotus-miner storage attach \/b`/s);
+	assert.match(text, /`lotus-miner storage attach \/b`.*\/b on one, so it will skip 2 sectors of f01000 \(2-3\)/s);
 	lotus.writeRepo();
 	await world.untilHealthy();
 	await expectNext(world, 'resolved sectors-at-risk');

@@ -55,7 +55,7 @@ test('a prover that is three times slower is named while a second one can still 
 	assert.deepEqual(await statesOf(world), ['safe']);
 	world.machine('one').hardware.proveMs = 3 * proveMs;
 	const { text } = await world.until('a page', () => pages(world)[before], 20);
-	assert.match(text, /A proof on one needs 18.*Start another prover/s);
+	assert.match(text, /Start another prover.*A proof on one needs 18/s);
 	// The operator needs ten minutes.
 	await world.epochs(20);
 	await world.machine(PROVER.name).start();

@@ -83,7 +83,7 @@ test('a slow prover leaves the deadline to Lotus, and its page blames no disk an
 	await world.machine('one').start();
 	await lands(world, 205);
 	const pages = world.notifications.filter(({ severity }) => severity === 'critical').map(({ text }) => text);
-	assert.match(pages.join(), /too slow.*lotus_worker\.window = false on one/s);
+	assert.match(pages.join(), /lotus_worker\.window = false on one.*too slow/s);
 	assert.doesNotMatch(pages.join(), /f01000 active|sectors per second/);
 });
 

@@ -82,7 +82,7 @@ test("a sector above 2^30 that moves behind lotus-miner's back is reported", asy
 	await inject(world, 'lotus-sectors-moved f01000 /b /a');
 	await world.until(
 		'the page',
-		() => world.notifications.some(({ text }) => /1073741829.*redeclare/s.test(text)),
+		() => world.notifications.some(({ text }) => /redeclare.*1073741829/s.test(text)),
 		2 * NOTICE_EPOCHS,
 	);
 });

@@ -85,7 +85,7 @@ test('one dead Curio machine of two is a warning, and a cordon on the other page
 	using world = await beside('curio', 'shadow');
 	const [first, second] = (world.callers[0] as Curio).machines;
 	second.kill();
-	assert.match((await expectInTenMinutes(t, world, WARNING)).text, /curio-2\.invalid.*still safe/s);
+	assert.match((await expectInTenMinutes(t, world, WARNING)).text, /still safe.*curio-2\.invalid/s);
 	first.isCordoned = true;
 	assert.match((await expectInTenMinutes(t, world, PAGE)).text, /is cordoned/);
 });

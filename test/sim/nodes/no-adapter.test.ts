@@ -54,7 +54,7 @@ async function landFirstDeadline(world: World): Promise<void> {
 async function missSecondDeadline(world: World): Promise<void> {
 	await world.runTo(epochsOf(2).close - 15);
 	assert.equal(pages(world).length, 1);
-	assert.match(pages(world)[0], /is late with a proof.*has not sent the proof for deadline 2.*Check that it runs/s);
+	assert.match(pages(world)[0], /is late with a proof.*Check that it runs.*has not sent the proof for deadline 2/s);
 	assert.doesNotMatch(pages(world)[0], /mode f01000 active/);
 	assert.partialDeepStrictEqual((await world.verdicts())[0], { state: 'at-risk', cause: 'deadline-at-risk' });
 }

@@ -68,7 +68,7 @@ test("an adapter without a full node tells a move by hand from one of Lotus's ow
 	move(2);
 	await world.until('at risk', async () => (await statesOf(world)).join() === 'at-risk', 12);
 	const { text } = await expectNext(world, 'critical sectors-at-risk');
-	assert.match(text, /1 sector of f01000 \(2\).*\/b on one.*`lotus-miner storage redeclare --all/s);
+	assert.match(text, /`lotus-miner storage redeclare --all.*1 sector of f01000 \(2\).*\/b on one/s);
 	declare();
 	await world.until('safe', async () => (await statesOf(world)).join() === 'safe', 8);
 });

@@ -104,7 +104,7 @@ const SETUPS: readonly Setup[] = [
 		name: 'sectors moved between its stores',
 		arrange: (world) => inject(world, 'lotus-sectors-moved f01000 /b /a'),
 		follow({ callers }, text) {
-			assert.match(text, /\(2-3\).*`lotus-miner storage redeclare --all --drop-missing`/s);
+			assert.match(text, /`lotus-miner storage redeclare --all --drop-missing`.*\(2-3\)/s);
 			(callers[0] as LotusMiner).redeclare();
 		},
 	},

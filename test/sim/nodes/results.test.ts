@@ -79,7 +79,7 @@ test("a proof that is later than the miner's recent ones pages then, and the pag
 	await expectNone(world, 7);
 	const { text, epoch } = await expectNext(world, 'critical deadline-at-risk');
 	assert.ok(epoch <= epochsOf(4).close - 40, `at ${epoch}`);
-	assert.match(text, /^Curio has not sent the proof for deadline 4 of f01000, which closes in /m);
+	assert.match(text, /^Details: Curio has not sent the proof for deadline 4 of f01000, which closes in /m);
 	assert.match(text, /^Fix: The mesh has the proof ready\./m);
 	const [, firstCommand] = /`poster-node ([^`]+)`/.exec(text);
 	await run(node, firstCommand);

@@ -68,7 +68,7 @@ test('a lost shared disk is stated once, with one fix, in at most 40 lines', () 
 	for (const line of [/^Verdict/, /^(CRITICAL|WARNING)/, /^ +Fix: .*give-up --miner all/])
 		assert.equal(count(status, line), 1);
 	const notification = notificationOf(fleet);
-	atMost(10, notification);
+	atMost(11, notification);
 	assert.match(notification, new RegExp(`^${ALL} are at risk: 4.44 PiB of power`, 'm'));
 	assert.match(notification, new RegExp(`^Also: Sectors cannot be proven: ${ALL} \\(15360 sectors\\)$`, 'm'));
 	const { summaries } = fleet.situation;

@@ -2,10 +2,13 @@
 import { z } from 'zod';
 import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
 import { limits } from '../../../domain/limits.ts';
+import { shorten } from '../../../text/fix.ts';
 import { safeText } from '../../../text/safe-text.ts';
 
 /** Length of each text in an incident. */
 const INCIDENT_TEXT_CHARS = 600;
+/** A fix is longer, because its commands may list hundreds of partitions. Releases up to 0.9 cut it like any other text. */
+const FIX_CHARS = 4096;
 /** A longer text in a query is cut. This is Linux's longest path. */
 export const QUERY_TEXT_CHARS = 4096;
 
@@ -19,8 +22,11 @@ export const sectorId = u53.max(Number.MAX_SAFE_INTEGER - PAGE_SECTORS);
 /** A long text is cut, so that one path or error cannot invalidate a whole report. */
 export const text = z.string().overwrite((value) => value.slice(0, QUERY_TEXT_CHARS));
 export const bytes = z.custom<Uint8Array>((value) => value instanceof Uint8Array);
+const shown = (chars: number): z.ZodString =>
+	z.string().overwrite((value) => shorten(safeText(value), chars).toWellFormed());
 /** A text that a terminal or a receiver shows. */
-export const shownText = z.string().overwrite((value) => safeText(value).slice(0, INCIDENT_TEXT_CHARS).toWellFormed());
+export const shownText = shown(INCIDENT_TEXT_CHARS);
+export const fixText = shown(FIX_CHARS);
 /** The range of `Date`. */
 export const wallMs = z.int().min(0).max(8.64e15);
 

@@ -2,6 +2,7 @@
 
 import { TEXTS } from '../../../domain/alarm-texts.ts';
 import type { Code, Severity } from '../../../domain/alarms.ts';
+import { joinFixes } from '../../../text/fix.ts';
 import { compareNames, countOf } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
 import { byNeed, headline, type Incident } from './incident.ts';
@@ -45,8 +46,9 @@ export function fixOf(group: Group): string {
 	if (others.every((one) => one.fix === fix)) return fix;
 	if (others.every((one) => one.fleetFix === fleetFix)) return fleetFix;
 	const names = others.map(({ subject }) => subject);
-	if (code === 'member-down') return `${fix} Do the same for ${names.sort(compareNames).join(', ')}.`;
-	return `${fix} Do the same for ${countOf(others.length, 'similar alarm')}: \`poster-node alerts show --all\` prints each fix.`;
+	if (code === 'member-down') return joinFixes(fix, `Do the same for ${names.sort(compareNames).join(', ')}.`);
+	const similar = countOf(others.length, 'similar alarm');
+	return joinFixes(fix, `Do the same for ${similar}: \`poster-node alerts show --all\` prints each fix.`);
 }
 
 /** The incident that stands for the group. Members that are down together, or several losses, get one title and fix. */

@@ -4,7 +4,7 @@ import { rowOf } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Component } from '../../../domain/path.ts';
 import { inTurns } from '../../../domain/turns.ts';
-import { shownText as text, wallMs } from '../../base/messaging/bounds.ts';
+import { fixText, shownText as text, wallMs } from '../../base/messaging/bounds.ts';
 import { withPlace } from './earlier-releases.ts';
 
 /** It carries its own texts, so that a node can show the alarms of a later release. */
@@ -25,9 +25,9 @@ export const incidentFields = z.object({
 	/** The headline of its notification, if that covers several incidents of this code. */
 	title: text.optional(),
 	detail: text,
-	fix: text,
+	fix: fixText,
 	/** The same fix for all miners, if it names one in a command that accepts several. */
-	fleetFix: text.optional(),
+	fleetFix: fixText.optional(),
 	sinceWallMs: wallMs,
 	/** The addresses of the affected miners. If absent, every miner that the incident's nodes serve. */
 	miners: z.array(text).max(limits.rosterMiners).optional(),

@@ -1,9 +1,11 @@
 /** What a receiver is told about one fault, and its text. */
 
+import { ACCEPT_LOSS } from '../../../domain/alarm-texts.ts';
 import { limits } from '../../../domain/limits.ts';
+import { joinFixes, splitFix } from '../../../text/fix.ts';
 import { coarseDuration, compareNames, countOf, powerText } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
-import { endingOf, isAftermath, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
+import { endingOf, isAftermath, isFaulty, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import { FALLBACK_TEXTS, jointRescueAdvice, shownState, type Verdict } from '../verdict/api.ts';
@@ -11,6 +13,9 @@ import type { Judgment } from '../verdict/judge.ts';
 
 /** Consequences that an alarm lists one by one. More get one line for each code. */
 const ALERT_CONSEQUENCES = 8;
+export const FIX_LABEL = 'Fix:';
+/** Follows the rescue. A message starts a new line here, so that the rescue's command stands alone. */
+const AFTER_RESCUE = 'After that, or if it fails, repair the cause:';
 
 export interface Notification {
 	readonly status: 'firing' | 'resolved';
@@ -49,7 +54,8 @@ export function withVerdicts(notification: Notification, { verdicts: all, stakes
 	const epochsLeft = Math.min(...known('epochsLeft', endangered.length > 0 ? endangered : group));
 	const figures = { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
 	const repair = incident.title === undefined ? fixOf({ cause: incident, consequences }) : incident.fix;
-	const fix = withRescue(repair, endangered);
+	const isAcked = incident.silenced?.kind === 'ack';
+	const fix = withRescue(isAcked ? repair.replace(` ${ACCEPT_LOSS}`, '') : repair, endangered);
 	return { ...notification, incident: { ...incident, ...figures, fix }, verdicts };
 }
 
@@ -58,55 +64,92 @@ function withRescue(repair: string, verdicts: readonly Verdict[]): string {
 	const advice = jointRescueAdvice(verdicts);
 	if (advice === undefined) return repair;
 	const isOpen = verdicts.some(({ rescue }) => rescue?.proofs !== undefined);
-	return isOpen ? `${advice} Or repair the cause: ${repair}` : `${repair} ${advice}`;
+	return isOpen ? `${advice} ${AFTER_RESCUE} ${repair}` : joinFixes(repair, advice);
 }
 
+/**
+ * The reader may have just been woken, and acts on the first command that they see. So a message says what happened,
+ * what is at stake and what to do, and only then explains. A step that gives something up comes last, with the ack.
+ */
 export function notificationText(notification: Notification): string {
 	const { status, incident, consequences = [] } = notification;
 	if (status === 'resolved') {
 		return [`[resolved] ${headline(incident)}`, ...consequenceLines('Still open', consequences)].join('\n');
 	}
-	// The ack comes after the fix, so that the first command that the operator reads is the one that helps.
-	const fix = [`Fix: ${incident.fix}`, ...ackHint(notification)].join(' ');
-	return [`[${incident.severity}] ${headline(incident)}`, ...detailLines(notification), fix].join('\n');
+	const fix = `${FIX_LABEL} ${incident.fix.replace(` ${AFTER_RESCUE}`, `\n${AFTER_RESCUE}`)}`;
+	// The line about a held proof has a fix of its own.
+	const lines = [fix, ...detailLines(notification)].map(splitFix);
+	return [
+		`[${incident.severity}] ${headline(incident)}`,
+		...stakeLines(notification),
+		...lines.map(({ repair }) => repair),
+		...lines.flatMap(({ lastResort }) => lastResort || []),
+		...ackLines(notification),
+	].join('\n');
 }
 
 /** The description for a receiver that has separate fields for the headline and the fix. */
 export function bodyLines(notification: Notification): string[] {
-	return [...detailLines(notification), ...ackHint(notification)];
+	return [...stakeLines(notification), ...detailLines(notification), ...ackLines(notification)];
 }
 
-/** Empty unless the notification is repeated. */
-function ackHint({ incident, why }: Notification): string[] {
-	const { id, silenced, severity, endangers } = incident;
-	const willRepeat = severity === 'critical' && endangers?.length && !isAftermath(incident) && !silenced;
-	if (!willRepeat && why !== 'reminder') return [];
-	return [`\`poster-node alerts ack ${id.slice(0, limits.incidentIdChars)}\` stops the reminders.`];
+/** What is lost and why, and what can still be lost. After a loss, "still safe" would read as a contradiction, so it is left out. */
+function stakeLines({ incident, cause, consequences = [], verdicts = [] }: Notification): string[] {
+	const group = [incident, ...consequences];
+	const losses = lossLines(incident, group);
+	const causes = cause === undefined ? [] : [`Caused by: ${headline(cause)}`];
+	const shown = losses.length > 0 || group.some(isFaulty) ? verdicts.filter(({ state }) => state !== 'safe') : verdicts;
+	return [...losses, ...causes, ...verdictLines(shown, group), ...fallbackLines(verdicts)];
 }
 
-function detailLines({ incident, cause, consequences = [], why, grownTo, verdicts = [] }: Notification): string[] {
-	const { detail, silenced } = incident;
+function lossLines(lead: Incident, group: readonly Incident[]): string[] {
+	// `withVerdicts` has added up the power of all misses.
+	if (lead.code === 'deadline-missed' && lead.powerBytes)
+		return [`This has cost ${powerText(lead.powerBytes)} of power until the sectors recover.`];
+	const faulty = group.filter(isFaulty);
+	const sectors = sectorsOf(faulty);
+	if (!isFaulty(lead) || sectors === 0) return [];
+	const miners = faulty.map(({ subject }) => subject).sort(compareNames);
+	const verb = miners.length === 1 ? 'has' : 'have';
+	return [`${minersText(miners)} ${verb} lost the power of ${countOf(sectors, 'sector')} until a recovery is proven.`];
+}
+
+function detailLines(notification: Notification): string[] {
+	const { incident, consequences = [] } = notification;
 	return [
-		silenced ? `Not repaired, but ${silenced.kind === 'ack' ? 'acknowledged' : 'muted'}.` : '',
-		why === 'grown' ? `This has grown${grownTo === undefined ? '' : ` to ${countOf(grownTo, 'sector')}`}.` : '',
-		why === 'reminder' ? 'This is still open.' : '',
-		detail,
-		costLine(incident),
+		`Details: ${incident.detail}`,
 		// Such a fault names no member, and others may not have it.
 		stoppedRoles(incident) && membersAtFault(incident).length === 0 ? `Reported by ${incident.nodes.join(', ')}.` : '',
-		cause === undefined ? '' : `Caused by: ${headline(cause)}`,
+		repeatLine(notification),
+		silenceLine(notification),
 		...omittedLines([incident, ...consequences]),
-		...verdictLines(verdicts, [incident, ...consequences]),
-		...fallbackLines(verdicts),
 		...consequenceLines('Also', unnamedIn(incident, consequences)),
 	].filter((line) => line !== '');
 }
 
-/** `withVerdicts` has added up the power of all misses. */
-function costLine({ code, powerBytes }: Incident): string {
-	return code === 'deadline-missed' && powerBytes
-		? `This has cost ${powerText(powerBytes)} of power until the sectors recover.`
-		: '';
+function repeatLine({ why, grownTo }: Notification): string {
+	if (why === 'grown') return `This has grown${grownTo === undefined ? '' : ` to ${countOf(grownTo, 'sector')}`}.`;
+	return why === 'reminder' ? 'This is still open.' : '';
+}
+
+/** No ack or mute holds back the page about lost power. That page says so, and names the fault that was silenced. */
+function silenceLine({ status, incident, cause, consequences = [] }: Notification): string {
+	if (status === 'firing' && isFaulty(incident) && incident.severity === 'critical') {
+		const fault = [cause, ...consequences, incident].find((one) => one?.silenced);
+		if (fault?.silenced === undefined) return '';
+		return `Power was lost, so this is sent despite your ${fault.silenced.kind} of "${headline(fault)}".`;
+	}
+	const { silenced } = incident;
+	return silenced ? `Not repaired, but ${silenced.kind === 'ack' ? 'acknowledged' : 'muted'}.` : '';
+}
+
+/** Empty unless an ack would stop later messages. */
+function ackLines({ incident, why }: Notification): string[] {
+	const { id, silenced, severity, endangers } = incident;
+	const willRepeat = severity === 'critical' && endangers?.length && !isAftermath(incident) && !silenced;
+	if (!willRepeat && why !== 'reminder') return [];
+	const ack = `poster-node alerts ack ${id.slice(0, limits.incidentIdChars)}`;
+	return [`\`${ack}\` stops the reminders, and repairs nothing.`];
 }
 
 /** Leaves out the members that the title of `lead` already names. */

@@ -1,9 +1,10 @@
 /** The request bodies of webhooks. The path of a URL shows which service it belongs to, also behind a proxy. */
 
 import { createHmac } from 'node:crypto';
+import { shorten } from '../../../text/fix.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { Verdict } from '../verdict/api.ts';
-import { bodyLines, type Notification, notificationText } from './notification.ts';
+import { bodyLines, FIX_LABEL, type Notification, notificationText } from './notification.ts';
 
 export interface FormatContext {
 	readonly network: string;
@@ -32,7 +33,9 @@ const TEXT_BYTES = { pagerDutySummary: 1_024, discord: 1_990, weCom: 2_048, othe
 /** DingTalk, WeCom and Telegram's groups allow 20 messages a minute, and a Discord channel 30. The others allow one a second. */
 const SLOW = 4_000;
 const FAST = 1_500;
-const CUT = '…\n';
+const SHORTENED = '\n`poster-node alerts show --all` prints the rest.';
+/** The part of a shortened message that its fix may take. */
+const FIX_SHARE = 0.8;
 
 const FORMATS: readonly Format[] = [
 	{ path: /\/v2\/enqueue$/, requires: ['routing_key', '#routing_key=KEY'], pauseMs: FAST, requests: pagerDuty },
@@ -156,11 +159,21 @@ function untagged(notification: Notification, bytes: number): string {
 	return fit(chatText(notification).replace(/<(?=\S)/g, '< '), bytes);
 }
 
-/** Cuts a long text before its last line, which holds the fix. */
+/** Shortens a long message. The fix gets its room first, then the lines before it, and then the details. */
 function fit(text: string, bytes: number): string {
 	if (Buffer.byteLength(text) <= bytes) return text;
-	const last = firstBytes(text.slice(text.lastIndexOf('\n') + 1), bytes / 2);
-	return firstBytes(text, bytes - Buffer.byteLength(CUT + last)) + CUT + last;
+	const room = bytes - Buffer.byteLength(SHORTENED);
+	const fixLine = text.split('\n').find((line) => line.startsWith(FIX_LABEL)) ?? '';
+	const fixBytes = Math.min(Buffer.byteLength(`\n${fixLine}…`), Math.floor(room * FIX_SHARE));
+	const fixStart = Math.max(0, text.indexOf(`\n${FIX_LABEL}`));
+	const head = shortenToBytes(text.slice(0, fixStart), room - fixBytes);
+	return head + shortenToBytes(text.slice(fixStart), room - Buffer.byteLength(head)) + SHORTENED;
+}
+
+function shortenToBytes(text: string, bytes: number): string {
+	if (Buffer.byteLength(text) <= bytes) return text;
+	// The mark of the cut replaces the last character, and takes up to two bytes more.
+	return shorten(text, firstBytes(text, bytes - 2).length);
 }
 
 function firstBytes(text: string, bytes: number): string {

@@ -5,6 +5,7 @@ import { PAGE_SECTORS } from '../../../codec/mesh/holdings-page.ts';
 import type { Diagnosis, Facts } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';
+import { LAST_RESORT } from '../../../text/fix.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import { forEachRun, sectorsByPath } from './pages.ts';
 
@@ -97,10 +98,11 @@ function adviceFor(
 		return { advice, step: 'paths' };
 	}
 	const giveUp = shellCommand(['poster-node', 'sectors', 'give-up', '--miner', 'all', '--node', node, '--path', path]);
-	const before = hasSectors
-		? `If its sectors are gone for good, \`${giveUp}\` ends the wait for them in active and standby mode. Once its sectors are faulty or on another node,`
-		: `If the path is new, create ${path}/sealed. If its sectors are gone for good,`;
-	const advice = `On ${node}, restore the mount or disk of ${path}. ${before} remove the path and run \`poster-node reload\`.`;
+	const restore = `On ${node}, restore the mount or disk of this path. \`poster-node doctor\` there tests it.`;
+	const remove = 'remove the path and run `poster-node reload`.';
+	const advice = hasSectors
+		? `${restore} ${LAST_RESORT} if its sectors are gone for good, \`${giveUp}\` ends the wait for them in active and standby mode, and they lose their power. Once they are faulty or on another node, ${remove}`
+		: `${restore} If the path is new, create ${path}/sealed. ${LAST_RESORT} if its sectors are gone for good, ${remove}`;
 	return { advice, step: 'paths' };
 }
 

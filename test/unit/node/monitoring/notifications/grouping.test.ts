@@ -17,10 +17,7 @@ test('a lost disk is one notification while its sectors are skipped and become f
 	await fixture.run(2);
 	fixture.alarms.disks = [warning(lostDisk())];
 	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
-	assert.match(
-		notificationText(fixture.last[0]),
-		/\nAlso: Sectors cannot be proven: f01000 \/mnt\/1 \(20 sectors\)\nFix: /,
-	);
+	assert.match(notificationText(fixture.last[0]), /\nAlso: Sectors cannot be proven: f01000 \/mnt\/1 \(20 sectors\)$/m);
 	fixture.alarms.b = [atRisk(20), ofDeadline('many-skips'), ofDeadline('unbacked-skip')];
 	assert.deepEqual(await fixture.told(), []);
 	assert.equal(renderIncidents(fixture.shown(), 0).filter((line) => /CRITICAL|WARNING/.test(line)).length, 1);

@@ -24,7 +24,7 @@ const events = ['firing', 'resolved'].map((status) => ({ status, incident }));
 test('a webhook gets one event per request, with the credentials of its URL as basic authentication', async (t) => {
 	const { url, requests } = await alertReceiver(t);
 	assert.equal(await httpReceiver('webhook', url.replace('//', '//me:p%40ss@'), options).send(events), null);
-	const text = '[critical] A storage path is slow: /mnt/1 on disks\nnot mounted\nFix: Run `mount -a`.';
+	const text = '[critical] A storage path is slow: /mnt/1 on disks\nFix: Run `mount -a`.\nDetails: not mounted';
 	assert.partialDeepStrictEqual(requests, [
 		{
 			headers: { authorization: `Basic ${btoa('me:p@ss')}` },

@@ -38,7 +38,8 @@ async function sent(t, path, ...notifications) {
 const textOf = ({ body }) => body.text?.content ?? body.text ?? body.content.text ?? body.content;
 
 test('each chat service gets its own format, with a word for its keyword filter', async (t) => {
-	const text = 'poster-node [critical] A storage path is slow: /mnt/1 on disks\nnot mounted\nFix: Run `mount -a`.';
+	const text =
+		'poster-node [critical] A storage path is slow: /mnt/1 on disks\nFix: Run `mount -a`.\nDetails: not mounted';
 	for (const [service, body, query = ''] of [
 		['telegram', { chat_id: '-1001', text }],
 		['slack', { text, mrkdwn: false }],
@@ -99,7 +100,7 @@ test("a long message fits the service's limit and keeps its fix", async (t) => {
 	for (const [service, most] of Object.entries({ discord: 2_000, weCom: 2_048, telegram: 4_096 })) {
 		const text = textOf((await sent(t, PATHS[service], long))[0]);
 		assert.ok(Buffer.byteLength(text) <= most && text.isWellFormed(), service);
-		assert.match(text, /…\nFix: Run `mount -a`\./);
+		assert.match(text, /\nFix: Run `mount -a`\..*…\n.* prints the rest/s);
 	}
 });
 
