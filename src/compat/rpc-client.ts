@@ -41,6 +41,12 @@ export class RpcClient {
 		return bearer(this.#target.token);
 	}
 
+	/** A client with the same token, for the machine of the cluster that serves this URL. */
+	on(url: string): RpcClient {
+		const href = `${new URL(url).origin}/rpc/v0`;
+		return new RpcClient({ href, label: href, token: this.#target.token }, this.http, this.#namespace);
+	}
+
 	/** Rejects `adapter-unreachable`, `adapter-token`, `adapter-protocol`, or `adapter-rpc` if the method failed. */
 	async call<T>(method: string, params: readonly unknown[], schema: z.ZodType<T>, signal: AbortSignal): Promise<T> {
 		return this.decode(method, await this.send(method, params, signal), schema);

@@ -99,6 +99,19 @@ test("only a machine's verdict or a failed check counts against a sector", async
 	assert.equal(await outcome(999), 'missing');
 });
 
+test('a Curio machine that has lost its database does not make its sectors missing', async (t) => {
+	const { miner, outcome } = await setUp(t);
+	const machine = await fakeLotusMiner();
+	t.after(machine.close);
+	miner.machines = machine.machines;
+	machine.vanilla = () => recording('vanilla-missing-sector')[0].response;
+	machine.methods.StorageFindSector = (_id, _files, _size, _fetch) => assert.fail('the database is down');
+	assert.equal(await outcome(), 'unavailable');
+
+	delete machine.methods.StorageFindSector;
+	assert.equal(await outcome(), 'missing', 'a lotus-worker has no index to ask');
+});
+
 test('the proxy finds whichever replica of a snap-deal sector matches', async (t) => {
 	const { miner, outcome, held } = await setUp(t);
 	miner.index = { a: [entry(2, 30)] };

@@ -5,15 +5,14 @@ import { z } from 'zod';
 import type { ManifestSector } from '../../codec/mesh/manifest.ts';
 import type { SectorChallenge, SectorFailure } from '../../codec/mesh/vanilla.ts';
 import { setBounded } from '../../domain/bounded-map.ts';
-import { isPosterError } from '../../domain/errors.ts';
+import { expected, isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { proofShape } from '../../domain/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { CheckVerdict, StorageProblem, VanillaResult } from '../../ports/vanilla.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { encodeSector } from '../lotus/wire.ts';
-import type { RpcClient } from '../rpc-client.ts';
-import { postJson } from '../rpc-client.ts';
+import { postJson, type RpcClient } from '../rpc-client.ts';
 import { firstProof } from './first-proof.ts';
 
 /** Storage machines whose last failure is remembered, and for how long. They are tried last. */
@@ -54,9 +53,7 @@ export class RemoteReader {
 
 	/** Tries every machine that the index names. Rejects if the index or the check worker fails. */
 	async read(challenge: SectorChallenge, sector: ManifestSector, signal: AbortSignal): Promise<VanillaResult> {
-		const id = { Miner: challenge.miner, Number: sector.number };
-		const files = sector.updated ? UPDATE_FILES : SEALED_FILES;
-		const found = await this.#index.call('StorageFindSector', [id, files, 0, false], FOUND, signal);
+		const found = await findSector(this.#index, challenge, sector, signal);
 		const urls = [...new Set(found?.flatMap(({ BaseURLs }) => BaseURLs ?? []))]
 			.filter((url) => /^https?:/.test(url) && URL.canParse(url))
 			.sort((a, b) => Number(this.#down.has(a)) - Number(this.#down.has(b)));
@@ -101,8 +98,15 @@ export class RemoteReader {
 			const { status, body } = await raceSignal(postJson(post, new AbortController().signal, this.#index.http), signal);
 			if (![200, 404, 500].includes(status))
 				return markDown(status === 401 ? 'the token was refused' : `HTTP ${status}`);
+			const failure = status === 200 ? undefined : failureOf(status, body.toString());
+			if (failure === 'missing') {
+				// A Curio machine gives the same answer when it cannot reach its database (`AcquireSector` in
+				// lib/paths/local.go). Its own index then fails too. A lotus-worker has no such method.
+				const lookup = await findSector(this.#index.on(url), challenge, sector, signal).catch(expected);
+				if (isPosterError(lookup, 'adapter-rpc', 'adapter-unreachable')) return markDown(lookup.message);
+			}
 			this.#down.delete(url);
-			if (status !== 200) return failed(failureOf(status, body.toString()), body.toString());
+			if (failure !== undefined) return failed(failure, body.toString());
 			const verdict = await this.#check(challenge, sector, body);
 			if (verdict.ok) return { sector: sector.number, proof: new Uint8Array(body) };
 			return failed(verdict.code.startsWith('comm-r') ? 'mismatch' : 'failed', verdict.detail);
@@ -111,6 +115,17 @@ export class RemoteReader {
 			throw error;
 		}
 	}
+}
+
+function findSector(
+	index: RpcClient,
+	{ miner }: SectorChallenge,
+	sector: ManifestSector,
+	signal: AbortSignal,
+): Promise<z.infer<typeof FOUND>> {
+	const id = { Miner: miner, Number: sector.number };
+	const files = sector.updated ? UPDATE_FILES : SEALED_FILES;
+	return index.call('StorageFindSector', [id, files, 0, false], FOUND, signal);
 }
 
 /** Lotus and Curio report every failure as text with status 500. */
