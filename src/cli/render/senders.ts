@@ -63,16 +63,23 @@ function ownerLines(rows: readonly SenderRow[]): string[] {
  * Curio alerts for every control address that its full node's wallet lacks (`balanceCheck` in alertmanager/alerts.go).
  * With the key, it would send proofs from that address, and choose the same nonces as the mesh. It sends no proof from
  * an address in `TerminateControl`, and none of its tasks uses that list (lib/multictladdr/multiaddresses.go:45,59).
+ *
+ * `curio config set` parses a layer before it saves it, and `config edit` does not (cmd/curio/config.go). Neither sets the
+ * timestamp by which a running Curio notices a change (`changeMonitor` in deps/config/dynamic.go), so it must restart.
  */
 function curioLines(rows: readonly SenderRow[]): string[] {
+	if (rows.length === 0) return [];
 	return [
 		...block(
-			'Import the keys into every full node that Curio uses, or Curio alerts that they are missing:',
-			rows.flatMap(({ keyFile }) => (keyFile ? shellCommand(['lotus', 'wallet', 'import', keyFile]) : [])),
-		),
-		...block(
-			"Keep Curio from sending with them. Run `curio config edit base`, and add each to TerminateControl in its miner's [[Addresses]].\nAlso add each to `reserved` in the mesh's copy of those addresses (docs/stand-by.md#beside-curio):",
+			"Keep Curio from sending with these addresses. Run `curio config get base > base.toml`, and add each to TerminateControl in its miner's [[Addresses]]:",
 			rows.map(({ sender, miner }) => `"${sender}",    # ${miner}`),
+		),
+		'Save the layer with `curio config set base.toml`, and delete the file, which holds secrets.',
+		"Restart Curio's machines one at a time, each while it is not proving. Until then, they ignore the change.",
+		"Also add each address to `reserved` in the mesh's config (docs/stand-by.md#beside-curio).",
+		...block(
+			'Then import the keys into every full node that Curio uses, or Curio alerts that they are missing:',
+			rows.flatMap(({ keyFile }) => (keyFile ? shellCommand(['lotus', 'wallet', 'import', keyFile]) : [])),
 		),
 	];
 }

@@ -82,7 +82,8 @@ test("only Curio's miners get the steps that keep it quiet, and those come befor
 		);
 	};
 	const curio = await textFor('sptool');
-	assert.match(curio, /Send 6 FIL.*lotus wallet import '\/my keys\/a.key'.*TerminateControl.*sptool --actor/s);
+	assert.match(curio, /Send 6 FIL.*TerminateControl.*Restart.*wallet import '\/my keys\/a.key'.*sptool --actor/s);
+	assert.doesNotMatch(curio, /config edit/, 'that command saves a layer that Curio cannot parse');
 	assert.doesNotMatch(curio, /lotus-miner/);
 	assert.doesNotMatch(await textFor('lotus-miner'), /Curio|sptool|import/);
 	assert.doesNotMatch(await textFor(undefined), /Curio|sptool|lotus-miner|damocles/);
