@@ -4,6 +4,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import type { Http } from '../../../ports/http.ts';
 import { minersText } from '../../../text/lists.ts';
 import type { Config } from '../../base/config/config.ts';
+import { programIn } from '../../base/config/miner-software.ts';
 import { servedMiners } from '../../base/config/served-miners.ts';
 import { PROGRAMS } from '../../monitoring/observations/callers/callers.ts';
 import { probeProgram } from '../../monitoring/observations/callers/probe.ts';
@@ -11,6 +12,17 @@ import { fullNodeState, type PartState, processState } from '../../monitoring/ob
 import { type ExaminedNode, type Finding, type Findings, ok, warn } from './finding.ts';
 
 const MANUAL = 'docs/setup.md#the-miner-software';
+
+/** Each program's own lines in an example entry. */
+const EXAMPLE_LINES = {
+	lotus: ['api = ["http://HOST:2345"]  # Write one entry for each lotus-miner.'],
+	curio: ['api = ["http://HOST:12300"]  # every machine that runs WindowPoSt or WinningPoSt'],
+	damocles: ['api = ["http://HOST:1789"]'],
+	unknown: [
+		'api = ["http://HOST:2345"]  # Curio: port 12300 of each machine. Damocles: port 1789.',
+		'# Write one entry for each lotus-miner. For Curio or Damocles, list all its miners in one entry.',
+	],
+};
 
 type Entry = NonNullable<Config['minerSoftware']>[number];
 
@@ -27,7 +39,7 @@ export async function* checkSoftware({ home, config, roster }: ExaminedNode, htt
 		`this node has no [[miner_software]] entry for ${namesOf(unnamed)}`,
 		'The entry lets the mesh report a dead lotus-miner, Curio or Damocles within minutes. Unless another node has it, add one like this to config.toml',
 	);
-	yield { ...finding, fix: `${finding.fix}\n${example(first)}` };
+	yield { ...finding, fix: `${finding.fix}\n${example(config, first, unnamed)}` };
 }
 
 async function checkEntry(record: Entry, http: Pick<Http, 'post'>): Promise<Finding[]> {
@@ -38,7 +50,7 @@ async function checkEntry(record: Entry, http: Pick<Http, 'post'>): Promise<Find
 	// Only a running node knows whether the program must run WindowPoSt, so its alarm reports a missing task.
 	const faults = [
 		...miners.flatMap((miner) => warningsOf(processState(name, probe, miner, false), subject)),
-		...warningsOf(fullNodeState(name, probe), `${subject} (full node)`),
+		...warningsOf(fullNodeState(PROGRAMS[program], probe), `${subject} (full node)`),
 	];
 	// A dead machine is a fault of each of its miners.
 	const findings = [...new Map(faults.map((fault) => [fault.message, fault])).values()];
@@ -66,12 +78,15 @@ function gap(message: string, edit: string): Finding {
 	return { status: 'skip', message, fix: `${edit}, and run \`poster-node reload\` (${MANUAL}).` };
 }
 
-function example(miner: ActorId): string {
+/** An entry overrides the program that an adapter implies, so the example must not name another one. */
+function example(config: Config, first: ActorId, unnamed: readonly ActorId[]): string {
+	const program = programIn(config, first);
+	const miners = program !== undefined && PROGRAMS[program].servesMany ? unnamed : [first];
 	return [
 		'[[miner_software]]',
-		'program = "lotus"  # or "curio" or "damocles"',
-		`miners = ["${minerAddress(miner)}"]`,
-		'api = ["http://HOST:2345"]  # Curio: port 12300 of each machine. Damocles: port 1789.',
+		program === undefined ? 'program = "lotus"  # or "curio" or "damocles"' : `program = "${program}"`,
+		`miners = [${miners.map((miner) => `"${minerAddress(miner)}"`).join(', ')}]`,
+		...EXAMPLE_LINES[program ?? 'unknown'],
 		'full_nodes = ["http://HOST:1234"]  # those that the program itself uses',
 	].join('\n');
 }

@@ -17,6 +17,8 @@ export class CurioMachine implements Process {
 	clock: ProcessClock;
 	/** `EnableWindowPost` in its layers. */
 	enablesWindowPost = true;
+	/** `EnableWinningPost` in its layers. */
+	enablesWinningPost = true;
 	/** A cordoned machine takes no new task (harmony/harmonytask/harmonytask.go:455). */
 	isCordoned = false;
 	/** `[[Addresses]]` in its layers. */
@@ -57,10 +59,11 @@ export class CurioMachine implements Process {
 	#info(): object {
 		if (!this.#cluster.hasDatabase) throw new Error('failed to connect to the database: connection refused');
 		const post = this.enablesWindowPost ? ['WdPost', 'WdPostSubmit', 'WdPostRecover'] : [];
+		if (this.enablesWinningPost) post.push('WinPost');
 		return {
 			HostPort: `${this.host}:${PORT}`,
 			Unschedulable: this.isCordoned,
-			Tasks: { String: ['SendMessage', ...post, 'WinPost', 'AlertManager'].join(), Valid: true },
+			Tasks: { String: ['SendMessage', ...post, 'AlertManager'].join(), Valid: true },
 			Miners: { String: this.miners.map((id) => `t0${id}`).join(), Valid: true },
 		};
 	}

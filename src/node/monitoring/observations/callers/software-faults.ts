@@ -7,11 +7,13 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import type { SOFTWARE } from '../../../../domain/path.ts';
 import type { Probe, Server } from './probe.ts';
 import type { Problem } from './programs/probe-api.ts';
+import type { KnownProgram } from './programs/program.ts';
 
 export type Part = (typeof SOFTWARE)[number];
 
 export interface Fault extends Problem {
 	readonly host: string;
+	readonly isRefusing?: boolean | undefined;
 	/** It has already lasted longer than a restart takes. */
 	readonly isStalled?: boolean;
 	/** The program itself cannot use the server, so it does not help that a member can. */
@@ -23,6 +25,8 @@ export interface PartState {
 	readonly state: 'works' | 'down' | 'unknown';
 	/** They can stand beside a server that works. */
 	readonly faults: readonly Fault[];
+	/** Whether a machine that answers mines the miner's blocks. Set only if the process works. */
+	readonly minesBlocks?: boolean;
 }
 
 /**
@@ -42,7 +46,7 @@ export function processState(
 	// If every machine answers and none mines, the operator has left the blocks to another program.
 	const doesJob = ({ idle, minesBlocks = true }: Server): boolean =>
 		needsWindow ? idle === undefined : minesBlocks || faults.length === 0;
-	if (own.some(doesJob)) return { state: 'works', faults };
+	if (own.some(doesJob)) return { state: 'works', faults, minesBlocks: own.some((one) => one.minesBlocks ?? true) };
 	if (machines.some(({ isRefusing }) => isRefusing)) return { state: 'unknown', faults };
 	const idle = own.flatMap(({ host, idle: problem }) => (needsWindow && problem ? { host, ...problem } : []));
 	if (faults.length + idle.length > 0) return { state: 'down', faults: [...faults, ...idle] };
@@ -57,7 +61,10 @@ export function processState(
 }
 
 /** Undefined if nothing tells about the program's full node. */
-export function fullNodeState(name: string, { machines, fullNodes }: Probe): PartState | undefined {
+export function fullNodeState(
+	{ name, usesFirstFullNode }: KnownProgram,
+	{ machines, fullNodes }: Probe,
+): PartState | undefined {
 	const faults = faultsOf(fullNodes);
 	const cutOff = machines.find(({ hasFullNode }) => hasFullNode === false);
 	if (cutOff !== undefined) {
@@ -71,6 +78,8 @@ export function fullNodeState(name: string, { machines, fullNodes }: Probe): Par
 		return { state: 'down', faults: [fault, ...faults] };
 	}
 	if (fullNodes.length === 0) return undefined;
+	const inUse = usesFirstFullNode ? fullNodes.find(({ height }) => height !== undefined) : undefined;
+	if (inUse?.problem !== undefined) return { state: 'down', faults };
 	if (faults.length < fullNodes.length) return { state: 'works', faults };
 	// If lotus-miner reaches a daemon and we reach none, the fault lies between us and that daemon.
 	const isOnlyHidden = machines.some(({ hasFullNode }) => hasFullNode) && !faults.some(({ isStalled }) => isStalled);
@@ -79,7 +88,7 @@ export function fullNodeState(name: string, { machines, fullNodes }: Probe): Par
 }
 
 function faultsOf(servers: readonly Server[]): Fault[] {
-	return servers.flatMap(({ host, problem, height }) =>
-		problem === undefined ? [] : { host, ...problem, isStalled: height !== undefined },
+	return servers.flatMap(({ host, problem, height, isRefusing }) =>
+		problem === undefined ? [] : { host, ...problem, isRefusing, isStalled: height !== undefined },
 	);
 }

@@ -21,6 +21,8 @@ import { type Fault, fullNodeState, type Part, type PartState, processState } fr
 const STALL_MIN_MS = 60_000;
 /** The servers that one alarm describes. */
 const NAMED_SERVERS = 3;
+/** The key among the shared passes for the miners that have a machine which mines blocks. */
+const MINING = 'mining';
 
 type Ports = Needs<'settings' | 'clock' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'> & {
 	readonly members: Pick<MemberDirectory, 'list'>;
@@ -65,6 +67,8 @@ class SoftwareWatch {
 	readonly #miners = new Map<string, readonly ActorId[]>();
 	/** The hosts that this run has seen ready for WindowPoSt. */
 	readonly #provingHosts = new Set<string>();
+	/** The hosts that mined blocks when they last answered. */
+	readonly #miningHosts = new Set<string>();
 	/** What the previous round found. */
 	#alarms: Alarms = new Map();
 	#results: readonly Result[] = [];
@@ -82,6 +86,7 @@ class SoftwareWatch {
 		const passed = [...results, ...this.#results].filter(({ state }) => state === 'works');
 		const minersOf = (part: Part): ActorId[] => minersIn(passed.filter((one) => one.part === part));
 		const shared = Object.fromEntries(SOFTWARE.map((part) => [part, minersOf(part)]));
+		shared[MINING] = minersIn(passed.filter(({ minesBlocks }) => minesBlocks));
 		values.publish(PASSED_PROBES, '', shared);
 		const alarms = this.#alarmsOf(results);
 		const confirmed = [...alarms].filter(([subject]) => this.#alarms.has(subject));
@@ -97,11 +102,18 @@ class SoftwareWatch {
 		const heads: Heads = new Map();
 		const probes = minerSoftwareOf(settings.current).map(async (record) => {
 			const { machines, fullNodes } = await probeProgram(record, http, signal, heads);
-			for (const { host, problem, idle } of machines) if (!problem && !idle) this.#provingHosts.add(host);
+			for (const machine of machines) this.#noteTasks(machine);
 			const judged = fullNodes.map((server) => this.#withStall(PROGRAMS[record.program].name, server, epoch));
 			return this.#resultsOf(record, { machines, fullNodes: judged });
 		});
 		return (await Promise.all(probes)).flat();
+	}
+
+	#noteTasks({ host, problem, idle, minesBlocks }: Server): void {
+		if (problem !== undefined) return;
+		if (idle === undefined) this.#provingHosts.add(host);
+		if (minesBlocks) this.#miningHosts.add(host);
+		else this.#miningHosts.delete(host);
 	}
 
 	/** If the mesh follows the same stalled full node, its epoch stalls too. Then only the clock shows the lag. */
@@ -129,7 +141,7 @@ class SoftwareWatch {
 		const miners = record.miners ?? this.#impliedMiners(record, probe);
 		const entries = roster().miners.filter(({ miner }) => miners.includes(miner));
 		const subject = minersText(entries.map(({ miner }) => minerAddress(miner)));
-		const fullNode = fullNodeState(name, probe);
+		const fullNode = fullNodeState(PROGRAMS[record.program], probe);
 		const results: Result[] = [];
 		for (const entry of entries) {
 			const common = { record, subject, miner: entry.miner };
@@ -170,15 +182,26 @@ class SoftwareWatch {
 			const affected = group.map(({ result }) => result);
 			// An outage names its servers itself. But an earlier warning must stay, because its end would announce a repair.
 			if (affected.some((result) => outages.includes(result)) && !this.#alarms.has(host)) continue;
-			alarms.set(host, warningFacts(affected, group[0]?.fault as Fault));
+			const fault = group[0]?.fault as Fault;
+			const withoutBlocks = affected.filter((result) => this.#stopsBlocks(fault, result));
+			alarms.set(host, withoutBlocks.length > 0 ? blockFacts(withoutBlocks, fault) : warningFacts(affected, fault));
 		}
 		return alarms;
 	}
 
+	/** A cluster can mine on one machine and make its WindowPoSt on others, which do not replace it. */
+	#stopsBlocks({ host, isRefusing }: Fault, { miner, minesBlocks }: Result): boolean {
+		if (isRefusing || !this.#miningHosts.has(host)) return false;
+		return minesBlocks === false && !this.#passesElsewhere(MINING, miner);
+	}
+
 	/** If another member's probe passes, only our own link is broken, or that member knows a further machine. */
 	#worksForOthers({ part, miner, faults }: Result): boolean {
+		return !faults.some(({ isSelfReported }) => isSelfReported) && this.#passesElsewhere(part, miner);
+	}
+
+	#passesElsewhere(part: Part | typeof MINING, miner: ActorId): boolean {
 		const { members, values } = this.#ports;
-		if (faults.some(({ isSelfReported }) => isSelfReported)) return false;
 		const hasPassed = passedProbesIn(values);
 		return members.list().some(({ id, self, state }) => !self && state !== 'down' && hasPassed(id, part, miner));
 	}
@@ -210,6 +233,19 @@ function outageFacts(results: readonly Result[], provingHosts: ReadonlySet<strin
 		reason: `${reasons.join(' ')} Until this is fixed, ${PROGRAMS[record.program].name} ${lost}.`,
 		advice,
 		...(!isStalled && { graceEpochs: limits.restartEpochs }),
+	};
+}
+
+/** The program still sends its proofs, so the miners stay safe. */
+function blockFacts(results: readonly Result[], { reason, advice }: Fault): Facts<'miner-software-down'> {
+	const { record } = results[0] as Result;
+	return {
+		component: 'block',
+		miner: addressesIn(results),
+		title: `${PROGRAMS[record.program].name} mines no blocks`,
+		reason: `${reason} No other machine runs WinningPoSt.`,
+		advice,
+		graceEpochs: limits.restartEpochs,
 	};
 }
 

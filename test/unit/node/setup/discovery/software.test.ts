@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parse } from 'smol-toml';
 import { SOCKETS } from '../../../../../src/adapters/chain/lotus-chain.ts';
-import { loadConfig } from '../../../../../src/node/base/config/config.ts';
+import { loadConfig, parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { openHome } from '../../../../../src/node/base/home/home.ts';
 import { loadRoster } from '../../../../../src/node/base/membership/roster-file.ts';
 import { checkSoftware } from '../../../../../src/node/operations/doctor/software.ts';
@@ -264,6 +264,16 @@ test('doctor gives a home without an entry one to paste, and then probes what it
 	const dead = await onlyFinding();
 	assert.equal(dead.status, 'warn');
 	assert.ok(dead.fix.includes(`Start Curio on ${curio.hostPort}`));
+});
+
+test("doctor's entry for an attached Curio names Curio and all its miners", async (t) => {
+	const machine = await openMachine(t);
+	const created = await machine.init('--miner', 'f01001,f01002', '--full-node', await openFullNode(t));
+	const home = await openHome(created.home);
+	const { roster } = await loadRoster(home);
+	const config = parseConfig(`${created.files['config.toml']}\n[curio]\nlisten = "127.0.0.1:9820"`, home.paths.config);
+	const [{ fix }] = await Array.fromAsync(checkSoftware({ home, roster, config }, SOCKETS));
+	assert.match(fix, /program = "curio"\nminers = \["f01001", "f01002"\]\napi = \["http:\/\/HOST:12300"\]/);
 });
 
 test('a first node fetches a missing verifying key at its start, but never the 61 GB of a prover', async (t) => {

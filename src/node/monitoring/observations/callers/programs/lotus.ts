@@ -13,6 +13,8 @@ const DEFAULT_MAX_FEE = parseFil('5');
 export const lotus: KnownProgram = {
 	name: 'lotus-miner',
 	probe: probeLotus,
+	// Only a failed connection makes it try the next one (`makeNodeProxy` in cli/util/api.go).
+	usesFirstFullNode: true,
 	shareSetups: shareLotusSetups,
 	servesMany: false,
 	// wdpost_changehandler.go:17,238

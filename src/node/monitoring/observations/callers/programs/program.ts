@@ -67,6 +67,8 @@ export interface Recovery {
 /** A program that a record can name. */
 export interface KnownProgram extends Program {
 	readonly probe: ProbeApi;
+	/** It uses the first of its full nodes that answers, even if that one has stalled. */
+	readonly usesFirstFullNode?: boolean;
 	/** Starts to publish its `ProgramSetup` for each miner of this node's records. */
 	shareSetups(node: SetupPorts): void;
 }
