@@ -56,6 +56,16 @@ test('a deadline lands with bellperson’s kernels if one of sppark’s writes o
 	assert.doesNotMatch(JSON.stringify(alarms), /bellperson's kernels failed/);
 });
 
+test('the first check of a card makes one verified proof with each set of kernels', async (t) => {
+	const gpu = new EmulatedGpu('cuda');
+	const { bench, run } = await createProver(t, gpu);
+	const { stdout, stderr } = await run('bench', 'prove', '--check', '--json');
+	const results = JSON.parse(stdout).checks?.map(({ kernels, error }) => `${kernels}: ${error ?? 'passed'}`);
+	assert.deepEqual(results, ['sppark: passed', 'bellperson: passed'], stdout + stderr);
+	assert.deepEqual(new Set(gpu.lines('launches')), new Set(['sppark', 'cuda']));
+	bench.finish();
+});
+
 test('doctor and the first check name a driver that is too old for the worker', async (t) => {
 	const gpu = new EmulatedGpu('cuda', { driver: 11_080, capability: 8 });
 	const { bench, start, run } = await createProver(t, gpu);

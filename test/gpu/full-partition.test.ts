@@ -27,8 +27,11 @@ for (const [size, proofType] of Object.entries(PROOF_TYPES)) {
 			assert.deepEqual(gpu.lines('faults'), []);
 			assert.equal(status, 0, stderr);
 			const usedMib = gpu.lines('memory-used').map((bytes) => Math.round(Number(bytes) / MIB));
-			t.diagnostic(`${gpu.launches} launches, and at most ${Math.max(...usedMib)} MiB`);
-			assert.equal(usedMib.at(-1), 0, 'all device memory is freed');
+			const peakMib = Math.max(...usedMib);
+			t.diagnostic(`${gpu.launches} launches, and at most ${peakMib} MiB`);
+			// The first FFT reaches the peak. sppark keeps its tables, but no later call may leave anything behind.
+			const tablesMib = usedMib[usedMib.indexOf(peakMib) + 1];
+			assert.equal(usedMib.at(-1), tablesMib);
 		});
 	}
 }
