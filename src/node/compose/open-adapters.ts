@@ -35,7 +35,15 @@ export async function openAdapters(
 		http,
 		tasks,
 		adapters,
-		whyNoFallback: (miner, kind) => whyNoFallback(setupsIn(node.values)('lotus', miner), kind),
+		whyNoFallback: (miner, kind) => {
+			// The setup comes from monitoring, whose errors must not fail a request. After an error it counts as unknown.
+			let reason: string | undefined;
+			const lookUp = tasks.guard('adapters/fallback', () => {
+				reason = whyNoFallback(setupsIn(node.values)('lotus', miner), kind);
+			});
+			lookUp();
+			return reason;
+		},
 	};
 	followProxy(settings, workers.source);
 	const curioSecret = await followCurioSecret(settings);

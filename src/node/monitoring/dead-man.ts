@@ -1,5 +1,6 @@
 /**
- * Sends one fixed message while the stages of monitoring do not reach their end. It uses none of their results.
+ * Sends one fixed message while the stages of monitoring do not reach their end, or while the sector watch keeps
+ * throwing. It uses none of their results.
  * It counts its own ticks instead of time, so a process that was frozen sends nothing.
  */
 import { hash } from 'node:crypto';
@@ -26,8 +27,8 @@ const FAILING: ValueType<boolean> = {
 
 export class DeadMan {
 	readonly #node: NotificationNeeds;
-	/** The ticks since the last verdict, and since the last round of notifications. */
-	readonly #ticks = { judged: 0, notified: 0 };
+	/** The ticks since the last verdict, the last round of notifications, and the last sector watch without an error. */
+	readonly #ticks = { judged: 0, notified: 0, watched: 0 };
 	#notifiedWallMs: number | undefined;
 	readonly #startedWallMs: number;
 	#receivers: { readonly config: object; readonly all: readonly Receiver[] } | undefined;
@@ -54,6 +55,8 @@ export class DeadMan {
 	incident(): Incident {
 		const { core } = this.#node;
 		const name = core.nameOf(core.self);
+		const task =
+			this.#ticks.watched > this.#ticks.notified ? 'watch the sectors' : 'work out its verdicts or notifications';
 		return {
 			id: hash('sha256', `${FAILING.name}/${core.self}`).slice(0, 16),
 			code: 'verdict-unknown',
@@ -63,7 +66,7 @@ export class DeadMan {
 			scope: 'node',
 			nodes: [name],
 			summary: 'Monitoring has failed',
-			detail: `${name} cannot work out its verdicts or notifications, so a fault may go unreported. This does not stop its proofs.`,
+			detail: `${name} cannot ${task}, so a fault may go unreported. This does not stop its proofs.`,
 			fix: `Run \`poster-node status\` on the other members, which may fail too. Report the error in the log of ${name}, and restart that node.`,
 			sinceWallMs: Math.round(this.#notifiedWallMs ?? this.#startedWallMs),
 		};
@@ -72,10 +75,18 @@ export class DeadMan {
 	async #tick(): Promise<void> {
 		this.#ticks.judged++;
 		this.#ticks.notified++;
+		this.#ticks.watched = this.#isSectorWatchFailing() ? this.#ticks.watched + 1 : 0;
 		const config = this.#node.settings.current.alerts;
 		if (this.#receivers?.config !== config) this.#receivers = { config, all: receiversOf(this.#node, config) };
 		const ready = this.#receivers.all.filter((one) => one.kind !== 'heartbeat' && one.isReady());
 		await Promise.all(ready.map((receiver) => this.#update(receiver)));
+	}
+
+	/** The later stages keep running on the last report of the sectors, so they would miss every new loss. */
+	#isSectorWatchFailing(): boolean {
+		return this.#node.alarms
+			.list()
+			.some(({ code, subject }) => code === 'task-failed' && subject.split('/')[0] === 'health');
 	}
 
 	/** One error can hit every member, so those that fail take turns. */
@@ -90,7 +101,7 @@ export class DeadMan {
 		const own = failing.find(({ author }) => author === core.self);
 		const send = async (status: 'firing' | 'resolved'): Promise<boolean> =>
 			(await receiver.send([{ status, incident: this.incident() }])) === null;
-		const lateTicks = this.#ticks.notified - EXPIRY_TICKS;
+		const lateTicks = Math.max(this.#ticks.notified, this.#ticks.watched) - EXPIRY_TICKS;
 		if (lateTicks < 0) {
 			// A restart alone is no repair.
 			if (own === undefined || this.#notifiedWallMs === undefined) return;

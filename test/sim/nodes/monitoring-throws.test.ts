@@ -1,14 +1,16 @@
 /** A bug outside the proving path must cost no proof, and must not stay silent. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SharedValues } from '../../../src/node/base/messaging/shared-values.ts';
 import { Tasks } from '../../../src/node/base/runtime/tasks.ts';
 import { MeshAlarms } from '../../../src/node/monitoring/alarms/mesh-alarms.ts';
 import { Alerts } from '../../../src/node/monitoring/notifications/alerts.ts';
 import { Notifier } from '../../../src/node/monitoring/notifications/notifier.ts';
 import { Links } from '../../../src/node/monitoring/observations/rehearsal/links.ts';
+import { MinerWatch } from '../../../src/node/monitoring/observations/sectors/miner-watch.ts';
 import { World } from '../whole/world.ts';
-import { epochsOf } from './deadline-steps.ts';
-import { complete, DUE, inject, layoutOf, startHealthy, statesOf } from './monitored.ts';
+import { epochsOf, untilLanded } from './deadline-steps.ts';
+import { complete, DUE, inject, layoutOf, minersOf, startHealthy, statesOf } from './monitored.ts';
 import { pages } from './old-trouble.ts';
 
 function bug(): never {
@@ -85,3 +87,30 @@ for (const [method, task] of [
 		await world.until('a proof and a page', () => world.chain.hasLanded(1000, DUE) && pages(world).length > 0, 60);
 	});
 }
+
+test('a sector watch that keeps throwing pages once for all miners and members', async (t) => {
+	const ids = [1000, 1001];
+	const more = { miners: minersOf(...ids), epochMs: 30_000 };
+	using world = await startHealthy([complete('a', ids), complete('b', ids)], more);
+	const { mock } = t.mock.method(MinerWatch.prototype, 'refresh', bug);
+	await minutes(world, 5);
+	assert.deepEqual(
+		told(world).filter((one) => one.startsWith('[critical]')),
+		[FAILED],
+	);
+	mock.restore();
+	await minutes(world, 2);
+	assert.ok(told(world).includes('[resolved] Monitoring has failed'));
+});
+
+test("the mesh proves for lotus-miner although every look at that program's setup throws", async (t) => {
+	const miners = minersOf(1000).map((miner) => ({ ...miner, mode: 'watch' as const }));
+	using world = await startHealthy([{ ...complete('a'), hasAdapter: true }], { caller: 'lotus', miners });
+	const { list } = SharedValues.prototype;
+	t.mock.method(SharedValues.prototype, 'list', function (type) {
+		return type.name === 'lotus-setup' ? bug() : list.call(this, type);
+	});
+	await world.skipTo(epochsOf(DUE).challenge);
+	await untilLanded(world, [1000], DUE);
+	assert.equal(world.callers[0].provedAlone.size, 0);
+});
