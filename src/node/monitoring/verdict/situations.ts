@@ -62,9 +62,11 @@ export function situations(
 			hasPassedProbe: passedProbesIn(values),
 			summaries: health.summaries(),
 			gatherMs: gather.ms,
-			proofsMade: (miner, close) => {
+			proofsMade: (miner, close, filter) => {
 				made ??= Map.groupBy(core.storedResults(), ({ item }) => `${item.kind}/${item.miner}/${item.close}`);
-				return new Set(made.get(`post/${miner}/${close}`)?.map(({ item }) => item.partition)).size;
+				const all = made.get(`post/${miner}/${close}`) ?? [];
+				const counted = filter?.withoutSkips ? all.filter(({ result }) => result.skipped.size === 0) : all;
+				return new Set(counted.map(({ item }) => item.partition)).size;
 			},
 			outcomes: (member, miner) => evidence.get(miner)?.get(member)?.outcomes ?? [],
 		};

@@ -1,5 +1,5 @@
 /** The last epoch in which a repair still helps. It depends on the fault, the miner's mode and its caller. */
-import { actorId } from '../../../domain/ids.ts';
+import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Component } from '../../../domain/path.ts';
 import { isAssigned } from '../../../domain/roster.ts';
@@ -172,15 +172,19 @@ function workEpochs(path: MinerPath, { proofType }: MinerSummary, deadline: Dead
 	if (path.isIndependent() || usesKnownFallback(path)) return 0;
 	const { summaries, epochMs, gatherMs } = path.situation;
 	const provers = path.members('prover');
-	const rivals = summaries
+	const proofsToMake = (miner: ActorId, { close, duePartitions, provenPartitions }: DeadlineSummary): number => {
+		// A proof that skips sectors is made again after their repair.
+		const finished = path.situation.proofsMade(miner, close, { withoutSkips: true });
+		return Math.max(0, duePartitions - Math.max(provenPartitions, finished));
+	};
+	const rivalProofs = summaries
 		.filter(({ minerId }) => minerId !== path.miner && provers.some((one) => isAssigned(one, actorId(minerId))))
-		.flatMap(({ deadlines }) =>
-			deadlines.filter(({ close }) => close > Math.max(epoch, deadline.open) && close <= deadline.close),
+		.flatMap(({ minerId, deadlines }) =>
+			deadlines
+				.filter(({ close }) => close > Math.max(epoch, deadline.open) && close <= deadline.close)
+				.map((one) => proofsToMake(actorId(minerId), one)),
 		);
-	const proofs = [deadline, ...rivals].reduce(
-		(sum, one) => sum + Math.max(0, one.duePartitions - one.provenPartitions),
-		0,
-	);
+	const proofs = rivalProofs.reduce((sum, count) => sum + count, proofsToMake(path.miner, deadline));
 	let [slots, proofsPerMs] = [0, 0];
 	for (const { record, profile, slots: granted } of provers) {
 		const times = record?.estimates.flatMap((one) => (one.proofType === proofType ? one.p95Ms : [])) ?? [];

@@ -26,7 +26,7 @@ export interface Situation {
 	readonly setupOf: Setups;
 	readonly hasPassedProbe: HasPassed;
 	/** The number of proofs that the mesh already has for the deadline with this close. */
-	proofsMade(miner: ActorId, close: number): number;
+	proofsMade(miner: ActorId, close: number, filter?: { readonly withoutSkips: boolean }): number;
 	/** What the member has rehearsed for the miner. */
 	outcomes(member: NodeId, miner: ActorId): readonly Outcome[];
 }
