@@ -14,6 +14,7 @@ import { callerOf } from '../monitoring/observations/callers/callers.ts';
 import { setupsIn } from '../monitoring/observations/callers/programs/setup.ts';
 import { watchSoftware } from '../monitoring/observations/callers/software-watch.ts';
 import { watchCallers } from '../monitoring/observations/callers/start.ts';
+import { watchLastEpochProofs } from '../monitoring/observations/full-node/last-epoch-proofs.ts';
 import { History } from '../monitoring/observations/history/history.ts';
 import { startHistory } from '../monitoring/observations/history/start.ts';
 import { watchClocks } from '../monitoring/observations/members/clock-skew.ts';
@@ -169,7 +170,9 @@ export async function runNode(
 	const explainLate = tasks.optional('callers', () =>
 		watchCallers(node, { members, history, health, adapters }, chain),
 	);
+	const hasJustLanded = chain && tasks.optional('last-epoch-proofs', () => watchLastEpochProofs(node, chain));
 	const ownStatus = () => ({
+		hasJustLanded,
 		explainLate: explainLate ?? (() => undefined),
 		isChainLost: follower?.isUnreachable === true,
 		chainQuietMs: follower?.quietMs ?? 0,

@@ -28,6 +28,8 @@ export interface OwnStatus {
 	readonly alarms: readonly Alarm[];
 	/** Why a partition has no proof on chain, if another system sends it. */
 	readonly explainLate?: (work: WorkId) => Explanation | undefined;
+	/** True if the proof landed in the deadline's last tipset, which `posted` does not show yet. */
+	readonly hasJustLanded?: ((work: WorkId) => boolean) | undefined;
 	/** True while the mesh has the proof, and its own message is not overdue. */
 	readonly isOnSchedule?: (item: ItemView) => boolean;
 	/** True if no sector of the partition has a usable copy. */
@@ -49,7 +51,7 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 	const reported = new Set(alarms.filter(({ code }) => code === 'deadline-missed').map(({ subject }) => subject));
 	for (const item of items) {
 		const { work, miner, deadline, partition, posted, result } = item;
-		if (posted || reported.has(work)) continue;
+		if (posted || status.hasJustLanded?.(work) || reported.has(work)) continue;
 		const reason = result === null ? 'No proof exists yet.' : 'The proof has not landed.';
 		const { finding, isKnownOutage } = status.explainLate?.(work) ?? {};
 		const { isStopped = false, ...late } = finding ?? {};

@@ -16,7 +16,7 @@ import { MissCost } from './miss-cost.ts';
 import { Past } from './past.ts';
 import { SendTimes } from './send-times.ts';
 
-export type OwnState = Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLate'> & {
+export type OwnState = Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLate' | 'hasJustLanded'> & {
 	readonly storeStalledMs: number;
 	readonly chainQuietMs: number;
 };

@@ -24,6 +24,7 @@ export class Past {
 	}
 
 	hasAlarm(alarm: Alarm): boolean {
+		if (alarm.code === 'infeasible') return this.#countsLandedPartitions(alarm.facts.close);
 		const partition = this.#core.partition(alarm.subject as WorkId);
 		if (partition !== undefined) return this.#isOver(alarm, partition);
 		// The alarm of a held proof is about a whole deadline.
@@ -44,6 +45,27 @@ export class Past {
 			.partitions()
 			.filter(({ item }) => item.deadline === deadline && miners.includes(minerAddress(item.miner)));
 		return partitions.length > 0 && partitions.every((partition) => this.#isOver(alarm, partition));
+	}
+
+	/**
+	 * A core without a full node never learns that another system has landed a partition. After a switch from watch mode,
+	 * it counts such partitions as work to do. Its overload is then not reported. The chain nodes report a real one.
+	 */
+	#countsLandedPartitions(lastClose: number): boolean {
+		const now = this.#core.epoch();
+		const unproven = this.#core
+			.partitions()
+			.filter(
+				({ item, localView }) =>
+					item.kind === 'post' && item.close > now && item.close <= lastClose && localView === 'unknown',
+			)
+			.filter((partition) => this.#core.outcomeOf(partition).result === null);
+		return this.#summaries().some(({ minerId, deadlines, currentDeadline }) => {
+			const open = deadlines[currentDeadline];
+			if (open === undefined || open.provenPartitions === 0) return false;
+			const counted = unproven.filter(({ item }) => item.miner === minerId && item.close === open.close);
+			return counted.length > Math.max(0, open.duePartitions - open.provenPartitions);
+		});
 	}
 
 	/** Without a full node, only the summary shows the proofs that another system has sent. */

@@ -1,0 +1,46 @@
+/**
+ * Finds the proofs that landed in a deadline's last tipset. The miner's state never lists those, and the core looks for
+ * them only after `limits.confirmationEpochs`. Until then, their deadline would still be reported as at risk.
+ */
+
+import type { TipSet } from '../../../../domain/chain.ts';
+import { expected } from '../../../../domain/errors.ts';
+import type { WorkId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { WorkItem } from '../../../../domain/work.ts';
+import type { Chain } from '../../../../ports/chain.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import { readClosedDeadline } from '../../../proving/chain/closed-deadline.ts';
+import type { ChainFollower } from '../../../proving/chain/follower.ts';
+
+/** Returns a test for a partition. Each head is read anew, so a reorg that drops the proof brings the alarm back. */
+export function watchLastEpochProofs(
+	{ core, tasks }: Needs<'core' | 'tasks'>,
+	{ client, follower }: { readonly client: Chain; readonly follower: Pick<ChainFollower, 'head'> },
+): (work: WorkId) => boolean {
+	let landed = new Set<WorkId>();
+	let lastHead: TipSet | undefined;
+	tasks.onChange('last-epoch-proofs', limits.operationsPollMs, async () => {
+		const { head } = follower;
+		if (head === undefined || head === lastHead) return;
+		lastHead = head;
+		const isUndecided = ({ id, close }: WorkItem): boolean =>
+			close <= head.height && head.height <= close + limits.confirmationEpochs && core.isWatched(id);
+		const undecided = core
+			.partitions()
+			.map(({ item }) => item)
+			.filter(isUndecided);
+		const found = new Set<WorkId>();
+		for (const items of Map.groupBy(undecided, ({ key }) => key).values()) {
+			const closed = await readClosedDeadline(client, items[0] as WorkItem, head).catch(expected);
+			for (const { id, partition } of items) {
+				// A failed read keeps the last answer.
+				const hasLanded = closed instanceof Error ? landed.has(id) : closed.posted.has(partition);
+				if (hasLanded) found.add(id);
+			}
+		}
+		landed = found;
+		if (undecided.length > 0) tasks.changed();
+	});
+	return (work) => landed.has(work);
+}
