@@ -63,6 +63,10 @@ export class CallerWatch {
 	readonly #seen = new Map<ActorId, Seen>();
 	/** The last epoch in which the miner's caller could have turned to another prover than the mesh. */
 	readonly #bypassEpochs = new Map<ActorId, number>();
+	/** The last epoch in which every node with an adapter for the miner was down. */
+	readonly #outageEpochs = new Map<ActorId, number>();
+	/** This node has not seen the requests that failed before its first epoch. */
+	#firstEpoch = -1;
 	readonly #silent: MinerNotes<SilentCaller>;
 	readonly #standby: StandbyWatch;
 	#mpoolEpoch: number | undefined;
@@ -102,12 +106,13 @@ export class CallerWatch {
 
 	/** `views` are those of the miners for which another system sends first. `attached` adds those without a view. */
 	update(views: readonly ChainView[], attached: readonly ActorId[]): void {
-		const { alarms, members, values } = this.#sources;
+		const { alarms, core, members, values } = this.#sources;
+		if (this.#firstEpoch < 0) this.#firstEpoch = core.epoch();
 		const all = views.length > 0 ? members.list() : [];
 		const watched = new Map(
 			views.map((view) => [view.miner, { view, ...callerOf(all, setupsIn(values), view.miner) }]),
 		);
-		for (const known of [this.#seen, this.#bypassEpochs]) {
+		for (const known of [this.#seen, this.#bypassEpochs, this.#outageEpochs]) {
 			for (const miner of known.keys()) if (!watched.has(miner)) known.delete(miner);
 		}
 		if (views.length > 0) this.#requests.update(values.list(ANSWERED));
@@ -163,6 +168,7 @@ export class CallerWatch {
 		const { view, program: caller, setup, offers } = watched;
 		const { miner, epoch, baseFee } = view;
 		if (!this.#bypassEpochs.has(miner) || hasOtherProver(watched)) this.#bypassEpochs.set(miner, epoch);
+		if (offers.length > 0 && offers.every(({ member }) => member.state !== 'up')) this.#outageEpochs.set(miner, epoch);
 		const open = unprovenIn(view);
 		if (open === undefined) return false;
 		const { challenge, due, posted } = open;
@@ -188,6 +194,7 @@ export class CallerWatch {
 		const isLate = challenge.close - epoch <= lateEpochs;
 		const busyEpoch = this.#busyEpoch(watched);
 		const unreadable = this.#unreadable(challenge, setup);
+		const mayHaveLostCall = this.#mayHaveLostCall(watched, challenge);
 		const finding = diagnose({
 			caller,
 			challenge,
@@ -198,11 +205,13 @@ export class CallerWatch {
 			stepEpoch,
 			busyEpoch,
 			mayBypass,
+			mayHaveLostCall,
 			isUnusuallyLate: isLate && lateEpochs > limits.atRiskEpochs,
 			epochMs: this.#sources.core.longEpochMs(),
 		});
 		// A caller that has made no step at all will not make one for its next deadline either.
-		const isSilent = finding.isStopped && stepEpoch === undefined && this.#lastSign(view) < challenge.close;
+		const isSilent =
+			finding.isStopped && !mayHaveLostCall && stepEpoch === undefined && this.#lastSign(view) < challenge.close;
 		seen.explanation = {
 			finding: { ...finding, isStopped: finding.isStopped && !isSilent },
 			// A full node that lags hides proofs that have landed. So an early alarm waits until its head is that far.
@@ -210,6 +219,16 @@ export class CallerWatch {
 			isKnownOutage: this.#standby.hasOutage(miner),
 		};
 		return isSilent;
+	}
+
+	/**
+	 * Curio gives a partition up when its calls fail. If the adapter was down at that time, the lack of a request says
+	 * nothing about Curio, which will ask for its next deadline as usual. A caller that was silent before stays so.
+	 */
+	#mayHaveLostCall({ program }: Watched, { miner, challenge }: ChallengeView['challenge']): boolean {
+		if (!program.givesUpOn.includes('call') || this.#silent.list().has(miner)) return false;
+		const unseenUntil = Math.max(this.#firstEpoch, this.#outageEpochs.get(miner) ?? -1);
+		return unseenUntil >= challenge + program.startEpochs;
 	}
 
 	/** Reads the history once per epoch. A standby mesh sends at its own time, so the caller's usual time does not matter. */

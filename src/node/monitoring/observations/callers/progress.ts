@@ -38,6 +38,8 @@ export interface Progress {
 	readonly busyEpoch: number;
 	/** The caller may get the proof elsewhere: from its own prover, or from another worker. */
 	readonly mayBypass: boolean;
+	/** A call may have failed unseen, because the adapter's node or this node was down. */
+	readonly mayHaveLostCall: boolean;
 	/** The caller's recent deadlines had landed well before this time. */
 	readonly isUnusuallyLate: boolean;
 	readonly epochMs: number;
@@ -149,10 +151,18 @@ function unrequested(progress: Progress): Finding | undefined {
 	const all = partitionsIn(progress, undefined);
 	if (all.length === 0) return undefined;
 	if (mayBypass) return provenElsewhere(progress, all);
+	const isStopped = isUnusuallyLate || (epoch >= challenge.open + caller.askEpochs && hasStalled(progress));
+	if (progress.mayHaveLostCall) {
+		return {
+			reason: `${caller.name} has no open request for ${partitionsText(all)}. A node of the mesh was down during this deadline, so its request may have been lost.`,
+			advice: withRetry(progress, all, `Check that ${caller.name} and the adapter's node are running.`),
+			isStopped,
+		};
+	}
 	return {
 		reason: `${caller.name} has not requested ${partitionsText(all)}.`,
 		advice: withRetry(progress, all, caller.asking(minerAddress(challenge.miner))),
-		isStopped: isUnusuallyLate || (epoch >= challenge.open + caller.askEpochs && hasStalled(progress)),
+		isStopped,
 	};
 }
 
