@@ -46,6 +46,8 @@ export class EventSources {
 			const summary = `Sectors of ${miner} deadline ${item.deadline} were declared recovered at epoch ${facts['height']}`;
 			this.#add({ kind: 'recovery', id: facts['cid'], wallMs, endWallMs: wallMs, summary, miners: [miner], nodes: [] });
 		}
+		// Only a message that the chain has executed has an exit code.
+		if (type === 'submission-refused' && facts['exit'] !== undefined) this.#addFailedMessage(wallMs, facts);
 		if (type !== 'incident-ended') return;
 		const { sinceWallMs, miners, nodes, ...rest } = facts;
 		const since = Math.min(Number(sinceWallMs), wallMs);
@@ -77,6 +79,17 @@ export class EventSources {
 		await this.#events.save();
 		if (JSON.stringify(names) !== this.#savedNames) await store.write([writeOf(NAMES_KEY, names)]);
 		this.#savedNames = JSON.stringify(names);
+	}
+
+	/** Such a message costs gas, and its partition's row shows only the message that succeeded. */
+	#addFailedMessage(wallMs: number, { work, cid, height, exit, kind }: ControlEvent['facts']): void {
+		const item = this.#parts.core.itemOf(work as WorkId);
+		if (item === undefined) return;
+		const miner = minerAddress(item.miner);
+		const content =
+			kind === 'post' && 'partition' in item ? `proof of partition ${item.partition}` : 'recovery declaration';
+		const summary = `The ${content} for ${miner} deadline ${item.deadline} failed on chain at epoch ${height} with exit code ${exit}`;
+		this.#add({ kind: 'message-failed', id: cid, wallMs, endWallMs: wallMs, summary, miners: [miner], nodes: [] });
 	}
 
 	#add(fields: object): void {

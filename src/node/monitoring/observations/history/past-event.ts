@@ -4,7 +4,7 @@ import { limits } from '../../../../domain/limits.ts';
 import { shownText as text, wallMs } from '../../../base/messaging/bounds.ts';
 
 export const PastEvent = z.object({
-	/** `incident`, `recovery` or `member-removed`. A later release may add others. */
+	/** `incident`, `recovery`, `message-failed` or `member-removed`. A later release may add others. */
 	kind: text,
 	/** The incident's id, the message's CID or the member's peer id. */
 	id: text,

@@ -25,7 +25,7 @@ const spans = (log) => log.list().map(({ wallMs, endWallMs }) => [wallMs, endWal
 async function open(store = new MemoryStore(), names = ['a', 'b']) {
 	const clock = new ManualClock();
 	const roster = () => ({ peers: names.map((name) => ({ id: `id-${name}`, name })) });
-	const core = { itemOf: (work) => ({ kind: work, miner: 1000, deadline: 3 }) };
+	const core = { itemOf: (work) => ({ kind: work, miner: 1000, deadline: 3, partition: 1 }) };
 	const events = new EventLog(store, clock);
 	const sources = new EventSources({ clock, store, roster, core }, events);
 	await Promise.all([events.load(), sources.load()]);
@@ -56,6 +56,18 @@ test('an incident that has ended and a recovery show in the history, also after 
 	);
 	assert.equal(events.list().length, 2);
 	assert.deepEqual(events.list({ miner: 'f01001' }), []);
+});
+
+test('a message that failed on chain shows once, and one that the mpool refused does not', async () => {
+	const { clock, events, sources } = await open();
+	const failed = { work: 'post', kind: 'post', cid: 'bafy-failed', height: 70, exit: 16 };
+	for (const facts of [failed, failed, { work: 'post', detail: 'nonce too low' }])
+		sources.onEvent({ type: 'submission-refused', facts, wallMs: clock.wallMs() });
+	assert.equal(events.list().length, 1);
+	assert.match(
+		renderHistory({ totals, rows: [], events: events.list() }),
+		/partition 1 for f01000 deadline 3 failed on chain at epoch 70 with exit code 16 \(bafy-failed\)/,
+	);
 });
 
 test('a member keeps its name after it is removed, even if this node was stopped then', async () => {
