@@ -87,7 +87,7 @@ test('the first guide lands a proof, and another one although its prover is kill
 	await addProver('prover-2');
 	await mineTo(26);
 	await land();
-	await shows('poster-node claims', /prover-\d +done/);
+	await shows('poster-node claims', /prover-\d +landed/);
 	await shows('poster-node status', /f01000: safe/);
 	assert.match(await type(look), /1 of 1 partition proven.*http:/s);
 

@@ -215,7 +215,7 @@ class DemoRun {
 			this.#victims.printTakeovers();
 			if (report !== undefined) screen.table(report, this.#victims.hint());
 			const epochs = epochsToMine({ height, report, isIdle: this.#tampered && this.#victims.idle });
-			if (epochs > 1) screen.note(`All messages are confirmed at epoch ${height}. Fast-forwarding to the close.`);
+			if (epochs > 1) screen.note(`All messages have landed by epoch ${height}. Fast-forwarding to the close.`);
 			if (epochs > 0) await chain.call('Devnet.Mine', [epochs, 0]);
 			await sleep(limits.watchMs, undefined, { signal });
 		}

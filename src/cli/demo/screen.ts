@@ -1,5 +1,7 @@
 /** The demo's output: permanent notes above a live table. Without a terminal, only changes are printed. */
+
 import type { ClaimsReport } from '../../node/entry/reports.ts';
+import { phaseText } from '../../text/phases.ts';
 import { liveText } from '../progress-line.ts';
 import { renderClaims } from '../render/claims.ts';
 import type { PreparationProgress } from './preparation.ts';
@@ -56,7 +58,7 @@ function plainScreen(output: NodeJS.WriteStream): Screen {
 		table(report) {
 			for (const claim of report.claims) {
 				const holder = claim.holders[0]?.name ?? claim.result?.prover ?? 'nobody';
-				const text = `partition ${claim.partition}: ${claim.phase} (${holder})`;
+				const text = `partition ${claim.partition}: ${phaseText(claim.phase)} (${holder})`;
 				if (shown.get(claim.work) !== text) output.write(`  epoch ${report.epoch}, ${text}\n`);
 				shown.set(claim.work, text);
 			}

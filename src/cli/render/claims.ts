@@ -2,6 +2,7 @@
 
 import type { Attempt, ClaimRow, ClaimsReport, Incident } from '../../node/entry/reports.ts';
 import { countOf, duration, epochText } from '../../text/format.ts';
+import { phaseText } from '../../text/phases.ts';
 import { safeText } from '../../text/safe-text.ts';
 import { renderAlarms, renderIncidents } from './alarms.ts';
 import { dateText } from './date.ts';
@@ -92,16 +93,16 @@ const SENT: readonly string[] = ['signed', 'pending', 'posted', 'included', 'don
 const ID_CHARS = 8;
 const HURRY_MS = 10 * 60_000;
 
-const columns: readonly Column<ClaimRow>[] = [
+const claimColumns = (blindMiners: readonly string[]): readonly Column<ClaimRow>[] => [
 	{ title: 'ID', align: 'left', cell: ({ work }) => work.slice(0, ID_CHARS) },
 	{ title: 'Miner', align: 'left', cell: ({ miner, kind }) => (kind === 'post' ? miner : `${miner} ${kind}`) },
 	{ title: 'Deadline', align: 'right', cell: (row) => (hasDeadline(row) ? String(row.deadline) : '-') },
 	{ title: 'Partition', align: 'right', cell: (row) => (hasDeadline(row) ? String(row.partition) : '-') },
 	{ title: 'Sectors', align: 'right', cell: ({ sectors }) => String(sectors) },
 	{ title: 'Prover', align: 'left', cell: holder },
-	{ title: 'Phase', align: 'left', cell: ({ phase }) => ({ text: phase, style: PHASE_STYLE[phase] }) },
+	{ title: 'Phase', align: 'left', cell: ({ phase }) => ({ text: phaseText(phase), style: PHASE_STYLE[phase] }) },
 	{ title: 'Progress', align: 'right', cell: progress },
-	{ title: 'Left', align: 'right', cell: left },
+	{ title: 'Closes in', align: 'right', cell: (row) => closesIn(row, blindMiners) },
 	{ title: 'Reason', align: 'left', cell: (row) => ({ text: reason(row), style: 'dim' }) },
 ];
 
@@ -131,7 +132,7 @@ export function renderClaims(report: ClaimsReport, width?: number, incidents?: r
 	const isIdle = claims.every(isFinished);
 	const parts = [
 		safeText(heading(report)),
-		claims.length === 0 ? '' : renderTable(columns, claims, width),
+		claims.length === 0 ? '' : renderTable(claimColumns(minersWithoutChain(incidents)), claims, width),
 		attempts.length === 0 ? '' : renderTable(attemptColumns, attempts),
 		isIdle ? idleText(report) : '',
 		(incidents ? renderIncidents(incidents, Date.now()) : renderAlarms(report.alarms)).join('\n'),
@@ -185,8 +186,16 @@ function progress({ holders, result, gathered, sectors, phase, why }: ClaimRow):
 	return `${Math.floor(first.permille / 10)}%`;
 }
 
-function left({ kind, leftMs, phase, result }: ClaimRow): Cell | string {
+/** The node's epoch stands still while no full node follows the chain, so these miners' times would be too long. */
+function minersWithoutChain(incidents: readonly Incident[] = []): readonly string[] {
+	return incidents
+		.filter(({ code }) => code === 'chain-stalled' || code === 'chain-lost')
+		.flatMap(({ endangers = [] }) => endangers);
+}
+
+function closesIn({ kind, miner, leftMs, phase, result }: ClaimRow, blindMiners: readonly string[]): Cell | string {
 	if (leftMs <= 0) return 'closed';
+	if (blindMiners.includes(miner)) return 'unknown';
 	const isOpen = kind !== 'post' ? result === null : !SENT.includes(phase);
 	return { text: duration(leftMs), style: leftMs < HURRY_MS && isOpen ? 'red' : undefined };
 }

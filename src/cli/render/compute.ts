@@ -2,6 +2,7 @@
 
 import { COMPUTE_STEPS, type ComputePartition, type ComputeState } from '../../node/entry/reports.ts';
 import { countOf, duration } from '../../text/format.ts';
+import { phaseText } from '../../text/phases.ts';
 import { renderCheckedSectors } from './sectors.ts';
 import { type Column, renderTable } from './table.ts';
 
@@ -45,5 +46,5 @@ export function renderCompute(state: ComputeState, width?: number): string {
 }
 
 function phase({ phase: name, permille }: ComputePartition): string {
-	return permille > 0 && permille < 1000 ? `${name} ${Math.floor(permille / 10)}%` : name;
+	return permille > 0 && permille < 1000 ? `${phaseText(name)} ${Math.floor(permille / 10)}%` : phaseText(name);
 }

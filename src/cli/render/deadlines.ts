@@ -104,7 +104,7 @@ function countColumns<Row extends DeadlineSummary>(summaryOf: (row: Row) => Mine
 	return [
 		numberColumn('Deadline', (row) => row.index),
 		numberColumn('Partitions', (row) => row.partitions),
-		numberColumn('Proven', (row) => (row.index === summaryOf(row).currentDeadline ? row.provenPartitions : null)),
+		numberColumn('On chain', (row) => (row.index === summaryOf(row).currentDeadline ? row.provenPartitions : null)),
 		numberColumn('Live', (row) => row.live),
 		numberColumn('Faulty', (row) => row.faulty),
 		numberColumn('Recovering', (row) => row.recovering),

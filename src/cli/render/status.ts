@@ -44,7 +44,7 @@ export function renderStatus(report: StatusReport, wallMs: number, scope: Scope 
 				: `${epochText(report.epoch)} (${duration(report.epochMs)} per epoch), ${report.chainStalled ? 'FULL NODE STALLED' : CHAIN[report.chain]}`,
 		],
 		...some('Full node', fullNodeLines(report, brief), 3),
-		['State', notReadyReason(report) ?? (report.chainStalled ? 'the chain head is stalled' : 'in sync')],
+		['State', notReadyReason(report) ?? syncText(report)],
 		...(brief && miners.length > 0 ? some('Fleet', [fleetText(miners)], 1) : some('Miner', minerLines, Infinity)),
 		...some('Mode', modeLines(report, scope, brief), 1),
 		...some('Adapter', adapterLines(report, wallMs, scope, brief), 4),
@@ -60,6 +60,11 @@ export function renderStatus(report: StatusReport, wallMs: number, scope: Scope 
 	const texts = (lines: readonly Line[]): string[] => lines.map(([name, value]) => `${name.padEnd(11)}${value}`);
 	const rest = brief ? [...alarms, ...texts(facts), DETAIL_HINT] : [...texts(facts), ...alarms];
 	return [...texts(verdictLines(report, scope)), ...rest].join('\n');
+}
+
+function syncText({ chain, chainStalled }: StatusReport): string {
+	if (chainStalled) return 'the chain head is stalled';
+	return chain === 'lost' ? 'the full node is unreachable' : 'in sync';
 }
 
 /** The fix for a miner at risk is printed with its alarm. */

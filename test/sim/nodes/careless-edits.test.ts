@@ -35,7 +35,10 @@ async function assertProves(world: World): Promise<void> {
 	const landed = await world.until('the log tells it', () =>
 		world.logs.find(({ facts }) => facts.decision === 'included' && facts.miner === 'f01000'),
 	);
-	assert.equal(landed.message, `f01000 deadline 20 partition 0: the proof landed at epoch ${landed.facts.height}`);
+	assert.equal(
+		landed.message,
+		`f01000 deadline 20 partition 0: the proof was included at epoch ${landed.facts.height}`,
+	);
 	for (const { message } of world.logs) assert.doesNotMatch(message, /undefined|NaN|^\S+( \S+)?$/);
 }
 

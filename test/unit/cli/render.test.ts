@@ -10,7 +10,9 @@ import type { ItemView, View } from '../../../src/core/api.ts';
 import { deadlineIndex, epoch, partitionIndex } from '../../../src/domain/ids.ts';
 import type { NodeFacts } from '../../../src/node/operations/control/api.ts';
 import { claimsReport, statusReport } from '../../../src/node/operations/control/views.ts';
+import { PHASES } from '../../../src/node/operations/dashboard/page/partitions.ts';
 import { duration } from '../../../src/text/format.ts';
+import { phaseText } from '../../../src/text/phases.ts';
 import { holder, item, other, result, computeRun as run, self, submission, view } from '../../support/views.ts';
 
 const lines = (text: string): string[] => text.split('\n');
@@ -36,14 +38,14 @@ test('the claims table shows holder, progress, time left and wait reason', () =>
 	assert.deepEqual(lines(renderClaims(report)), [
 		'prover-1 on testing, epoch 120, 1 of 1 other member connected',
 		'',
-		'ID        Miner       Deadline  Partition  Sectors  Prover       Phase      Progress    Left  Reason',
-		'abababab  f01000             7          0     2349  -            open              -  20m00s  no free slot',
-		'abababab  f01000             7          1     2349  prover-1     gather    1200/2349  20m00s  in progress',
-		'abababab  f01000             7          2     2349  prover-2 +1  prove           62%  20m00s  another prover has it',
-		'abababab  f01000             7          3        1  prover-2     proven         100%   1m00s  already proven',
-		'abababab  f01000             7          4     2349  prover-2     included       100%  20m00s  already on chain',
-		'abababab  f01000             7          5     2349  -            missed            -  closed  deadline is closed',
-		'abababab  f01000 dry        31          0     2349  -            open              -   1h40m  no time left for a proof',
+		'ID        Miner       Deadline  Partition  Sectors  Prover       Phase      Progress  Closes in  Reason',
+		'abababab  f01000             7          0     2349  -            waiting           -     20m00s  no free slot',
+		'abababab  f01000             7          1     2349  prover-1     reading   1200/2349     20m00s  in progress',
+		'abababab  f01000             7          2     2349  prover-2 +1  proving         62%     20m00s  another prover has it',
+		'abababab  f01000             7          3        1  prover-2     proven         100%      1m00s  already proven',
+		'abababab  f01000             7          4     2349  prover-2     included       100%     20m00s  already on chain',
+		'abababab  f01000             7          5     2349  -            missed            -     closed  deadline is closed',
+		'abababab  f01000 dry        31          0     2349  -            waiting           -      1h40m  no time left for a proof',
 	]);
 });
 
@@ -188,12 +190,16 @@ test('only a ready node reports that nothing is due', () => {
 	}
 });
 
+test('the dashboard and the commands have the same word for each phase', () => {
+	for (const [phase, [label]] of Object.entries(PHASES)) assert.equal(label, phaseText(phase));
+});
+
 test('a narrow terminal truncates or drops only the last column', () => {
 	const table = claimsReport(view([item({ why: 'mass-loss' })]), 'n');
 	for (const line of lines(renderClaims(table, 100)).slice(2)) assert.ok(line.length <= 100, line);
 	assert.match(renderClaims(table, 100), /waiting…|wait.*…/);
 	assert.match(renderClaims(table), /waiting: many peers vanished at once/);
-	assert.match(renderClaims(table, 84), / Left\n.*\dm\d\ds$/);
+	assert.match(renderClaims(table, 89), / Closes in\n.*\dm\d\ds$/);
 });
 
 test('columns are as wide as their widest cell, titles included', () => {

@@ -4,7 +4,7 @@ import type { TipSet } from '../../../../domain/chain.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { Clock } from '../../../../ports/clock.ts';
-import { coarseDuration, powerText } from '../../../../text/format.ts';
+import { powerText } from '../../../../text/format.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { DeadlineSummary, MinerSummary } from '../sectors/api.ts';
 import type { ReportedAlarm } from '../sectors/sector-alarms.ts';
@@ -88,13 +88,10 @@ export class FullNodeWatch {
 		const { miner, index: deadline } = next;
 		const count = next.live - next.faulty + next.recovering;
 		const [powerBytes, epochsLeft] = [count * next.sectorSize, next.close - epoch - epochsBehind];
-		const left = coarseDuration(epochsLeft * this.#options.epochMs());
 		// The stall concerns every miner, so the figures of one would be wrong for the others.
-		if (miners.length > 1) {
-			const reason = `${stalled} The next deadline of its ${miners.length} miners closes in ${left}.`;
-			return { ...alarm, facts: { ...alarm.facts, reason, epochsLeft } };
-		}
-		const reason = `${stalled} Deadline ${deadline} of ${miner} (${powerText(powerBytes)}) closes in ${left}.`;
+		if (miners.length > 1) return { ...alarm, facts: { ...alarm.facts, epochsLeft } };
+		// The text gives no time. The verdict has the time left for a repair, which ends before the close.
+		const reason = `${stalled} Deadline ${deadline} of ${miner} (${powerText(powerBytes)}) is the next one due.`;
 		return { ...alarm, facts: { ...alarm.facts, reason, miner, deadline, count, powerBytes, epochsLeft } };
 	}
 

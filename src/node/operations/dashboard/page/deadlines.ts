@@ -96,7 +96,7 @@ function describe(deadline: DeadlineSummary, epoch: number, epochMs: number): st
 	const problems = Object.entries({ faulty, recovering, 'at risk': atRisk }).filter(([, sectors]) => sectors > 0);
 	return [
 		`Deadline ${index} ${when}`,
-		epoch < open ? due : `${provenPartitions} of ${due} proven`,
+		epoch < open ? due : `${provenPartitions} of ${due} on chain`,
 		count(live, 'sector'),
 		...problems.map(([state, sectors]) => `${number(sectors)} ${state}`),
 	].join(' · ');

@@ -9,19 +9,20 @@ const STAGES = ['Read', 'Prove', 'Submit', 'Confirm'];
 
 /** `stages` is how much of the bar is full. */
 type Phase = readonly [label: string, stages: number, tone: string];
-const PHASES: Readonly<Record<string, Phase>> = {
+/** The labels are those of `phaseText`. */
+export const PHASES: Readonly<Record<string, Phase>> = {
 	open: ['waiting', 0, 'unknown'],
 	gather: ['reading', 0.5, 'busy'],
 	ready: ['queued', 1, 'busy'],
 	prove: ['proving', 1, 'busy'],
 	verify: ['verifying', 1.95, 'busy'],
-	proven: ['proof ready', 2, 'busy'],
+	proven: ['proven', 2, 'busy'],
 	signed: ['signed', 2.4, 'busy'],
-	pending: ['in the mpool', 2.7, 'busy'],
+	pending: ['pending', 2.7, 'busy'],
 	dead: ['resending', 2, 'warning'],
-	included: ['on chain', 3.4, 'ok'],
-	done: ['confirmed', 4, 'ok'],
-	posted: ['on chain', 4, 'ok'],
+	included: ['included', 3.4, 'ok'],
+	done: ['landed', 4, 'ok'],
+	posted: ['posted', 4, 'ok'],
 	missed: ['missed', 4, 'critical'],
 };
 
