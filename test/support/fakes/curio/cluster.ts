@@ -10,9 +10,9 @@ import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import type { DevnetClient } from '../../../../src/cli/demo/devnet-client.ts';
 import { freePort } from '../../free-port.ts';
-import { walletAlerts } from './alerts.ts';
 import { CurioDatabase } from './database.ts';
 import { CurioMachine, type MachineOptions } from './machine.ts';
+import { CurioWallet } from './wallet.ts';
 import { WindowPost } from './window-post.ts';
 
 export interface CurioOptions {
@@ -41,7 +41,8 @@ export async function startCurio(t: Pick<TestContext, 'after'>, options: CurioOp
 	}
 	const layerFile = join(folder, 'base.toml');
 	await writeFile(layerFile, baseLayer(options, secret));
-	const windowPost = chain && new WindowPost(chain, machines, folder);
+	const wallet = chain && new CurioWallet(chain, miners);
+	const windowPost = chain && new WindowPost(chain, wallet, machines, folder);
 
 	return {
 		machines,
@@ -51,9 +52,7 @@ export async function startCurio(t: Pick<TestContext, 'after'>, options: CurioOp
 		/** The saved output of `curio config get base`. */
 		layerFile,
 		token: (...allow: string[]): string => signToken(secret, allow),
-		/** Adds a key address to `TerminateControl`. */
-		reserve: (address: string): void => void windowPost.reserved.add(address),
-		walletAlerts: (): Promise<string[]> => walletAlerts(chain, miners),
+		wallet,
 		/** Proves each miner's open deadline if a machine can take the task. Returns the number of pushed messages. */
 		async prove(): Promise<number> {
 			assert.ok(windowPost, 'this cluster has no full node');

@@ -14,6 +14,7 @@ import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { nativeChild } from '../../native-fixtures.ts';
 import { systemClock } from '../../system-clock.ts';
 import type { CurioMachine } from './machine.ts';
+import type { CurioWallet } from './wallet.ts';
 
 /** The `DomainSeparationTag` values of go-state-types. */
 const CHALLENGE_SEED_TAG = 4;
@@ -22,9 +23,8 @@ const CHAIN_COMMIT_TAG = 9;
 const SEND_SPEC = { MaxFee: `${5n * 10n ** 18n}`, MaximizeFeeCap: true };
 
 export class WindowPost {
-	/** The key addresses that a layer lists for other messages, as in `TerminateControl`. They send no proof. */
-	readonly reserved = new Set<string>();
 	readonly #chain: DevnetClient;
+	readonly #wallet: CurioWallet;
 	readonly #machines: readonly CurioMachine[];
 	readonly #folder: string;
 	/** `wdpost_partition_tasks`: Curio starts each partition once. */
@@ -32,8 +32,9 @@ export class WindowPost {
 	/** The next nonce of each sender, from `message_sends`. */
 	readonly #nonces = new Map<string, number>();
 
-	constructor(chain: DevnetClient, machines: readonly CurioMachine[], folder: string) {
+	constructor(chain: DevnetClient, wallet: CurioWallet, machines: readonly CurioMachine[], folder: string) {
 		this.#chain = chain;
+		this.#wallet = wallet;
 		this.#machines = machines;
 		this.#folder = folder;
 	}
@@ -113,7 +114,7 @@ export class WindowPost {
 
 	/** Curio assigns the nonce itself, and has the full node sign (tasks/message/sender.go). */
 	async #send(miner: number, params: Uint8Array): Promise<void> {
-		const sender = await this.#pickSender(miner);
+		const sender = await this.#wallet.pickSender(miner);
 		const message = {
 			Version: 0,
 			To: `f0${miner}`,
@@ -130,18 +131,6 @@ export class WindowPost {
 		const nonce = Math.max(await this.#call('MpoolGetNonce', sender), this.#nonces.get(sender) ?? 0);
 		await this.#call('MpoolPush', await this.#call('WalletSignMessage', sender, { ...estimated, Nonce: nonce }));
 		this.#nonces.set(sender, nonce + 1);
-	}
-
-	/** Any other funded control address in the full node's wallet comes before the worker (lib/multictladdr). */
-	async #pickSender(miner: number): Promise<string> {
-		const info = await this.#call('StateMinerInfo', `f0${miner}`, null);
-		for (const address of info.ControlAddresses ?? []) {
-			const key = await this.#call('StateAccountKey', address, null);
-			if (this.reserved.has(key)) continue;
-			const isFunded = BigInt(await this.#call('WalletBalance', key)) > 0n;
-			if (isFunded && (await this.#call('WalletHas', key))) return key;
-		}
-		return this.#call('StateAccountKey', info.Worker, null);
 	}
 
 	async #draw(source: 'Beacon' | 'Tickets', tag: number, epoch: number, entropy: string | null): Promise<Buffer> {
