@@ -207,6 +207,12 @@ export class CoreReader {
 		return manifestOf(this.#state, partition as Partition);
 	}
 
+	/** True if this node holds a verified proof of the partition, even one that skips sectors. */
+	hasResult(work: WorkId): boolean {
+		const partition = this.#state.partitions.get(work);
+		return partition !== undefined && bestResult(this.#state, partition) !== null;
+	}
+
 	requestOutcome(work: WorkId): RequestOutcome | null {
 		return this.#read((state) => requestOutcome(state, work));
 	}

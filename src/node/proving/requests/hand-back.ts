@@ -27,7 +27,7 @@ const YIELD_EPOCHS = 40;
 const LEAST_EPOCH_MS = 2_000;
 
 export interface HandBackParts {
-	readonly core: Pick<CoreReader, 'members' | 'requestOutcome' | 'longEpochMs'>;
+	readonly core: Pick<CoreReader, 'members' | 'hasResult' | 'requestProgress' | 'longEpochMs'>;
 	readonly slots: (challenge: SectorChallenge) => number;
 	readonly offer: (challenge: SectorChallenge) => Offer;
 }
@@ -74,7 +74,7 @@ export class HandBack {
 			silentMs: offer.state === 'offered' ? epochsToMs(core, SILENT_PROOFS * offer.proofEpochs) : 0,
 			intervalMs: epochsToMs(core, REPORT_EPOCHS),
 		};
-		this.#progress.update(provers, batch.waiting, times, now);
+		this.#progress.update(provers, { waiting: batch.waiting, isOffered: offer.state === 'offered' }, times, now);
 		if (batch.awaitsStorage && offer.state === 'offered') this.#awaitedStorageAt = now;
 
 		const reason = this.#reason(batch, now);

@@ -32,19 +32,32 @@ export interface ProgressTimes {
 	readonly intervalMs: number;
 }
 
+interface Caller {
+	readonly waiting: readonly WorkId[];
+	/** Whether the mesh offers a slot for the caller's miner and proof type. */
+	readonly isOffered: boolean;
+}
+
+type ProgressCore = Pick<CoreReader, 'hasResult' | 'requestProgress'>;
+
 export class MeshProgress {
 	/** When an attempt last advanced, or a proof was finished. */
 	advancedAt: number;
 	/** When a trusted attempt last ended without a proof. */
 	endedAt = -Infinity;
-	readonly #core: Pick<CoreReader, 'requestOutcome'>;
+	readonly #core: ProgressCore;
 	#attempts = new Map<string, Attempt>();
 	/** The partitions whose attempts have ended without a proof since the last finished proof. */
 	readonly #failed = new Set<WorkId>();
 	#firstFailureAt: number | undefined;
 	#failingSince = Infinity;
+	/**
+	 * Whether work on other partitions counts. A slot is offered again after one valid proof. If a proof has finished and
+	 * there is still no offer, the slots that work cannot serve this caller, perhaps because of its sector size.
+	 */
+	#mayBeQueued = true;
 
-	constructor(core: Pick<CoreReader, 'requestOutcome'>, now: number) {
+	constructor(core: ProgressCore, now: number) {
 		this.#core = core;
 		this.advancedAt = now;
 	}
@@ -64,24 +77,34 @@ export class MeshProgress {
 	}
 
 	/** Call this periodically, with the provers that are up and the caller's open requests. */
-	update(provers: readonly MemberView[], waiting: readonly WorkId[], times: ProgressTimes, now: number): void {
+	update(provers: readonly MemberView[], { waiting, isOffered }: Caller, times: ProgressTimes, now: number): void {
+		if (isOffered) this.#mayBeQueued = true;
+		const counts = ({ work }: Pick<Lease, 'work'>): boolean => this.#mayBeQueued || waiting.includes(work);
 		const leases = provers.flatMap(({ id, record }) =>
-			(record?.leases ?? []).map((lease) => ({ ...lease, holder: id, key: `${id}/${lease.work}/${lease.term}` })),
+			(record?.leases ?? [])
+				.filter(counts)
+				.map((lease) => ({ ...lease, holder: id, key: `${id}/${lease.work}/${lease.term}` })),
 		);
 		// Only its prover's release shows how the proof of another partition has ended, so follow it until then.
 		const proving = leases.filter(
 			({ phase, work }) => phase === 'prove' || (phase === 'verify' && !waiting.includes(work)),
 		);
-		const ended = [...this.#attempts].filter(([key]) => !proving.some((lease) => lease.key === key));
+		const ended = [...this.#attempts].filter(
+			([key, attempt]) => counts(attempt) && !proving.some((lease) => lease.key === key),
+		);
 		for (const [, attempt] of ended) {
 			// The caller's own proof helps only once this node has verified it. Until then it counts as failed.
 			if (waiting.includes(attempt.work) || hasFailed(attempt, provers)) this.#noteFailure(attempt, times, now);
 			else this.#noteProof(now);
 		}
-		if (this.#failed.values().some((work) => this.#core.requestOutcome(work) !== null)) this.#noteProof(now);
+		// A prover keeps listing a failure after its retry has succeeded, so the result must correct it.
+		if (this.#failed.values().some((work) => this.#core.hasResult(work))) this.#noteProof(now);
 
 		this.#attempts = new Map(proving.map((lease) => [lease.key, this.#follow(lease, times, now)]));
-		const isGathering = leases.some(({ phase, term }) => phase === 'gather' && term <= COUNTED_GATHERS);
+		const isGathering = leases.some(
+			({ phase, term, work }) =>
+				phase === 'gather' && term <= COUNTED_GATHERS && this.#core.requestProgress(work) !== 'stalled',
+		);
 		if (isGathering && !this.keepsFailing) this.advancedAt = now;
 	}
 
@@ -121,6 +144,8 @@ export class MeshProgress {
 	}
 
 	#noteProof(now: number): void {
+		// The next update sets this again if a slot is offered.
+		this.#mayBeQueued = false;
 		this.#failed.clear();
 		this.#firstFailureAt = undefined;
 		this.#failingSince = Infinity;

@@ -10,7 +10,10 @@ function run(work: string, from: number, to: number, end: 'proved' | 'failed', m
 }
 
 /** The epoch in which a deadline with the partitions a, b and c is handed back, or 'proved'. */
-function outcomeOf(runs: readonly ReturnType<typeof run>[], { slots = 1, storageUntil = 0 } = {}): number | 'proved' {
+function outcomeOf(
+	runs: readonly ReturnType<typeof run>[],
+	{ slots = 1, storageUntil = 0, offeredFrom = 0 } = {},
+): number | 'proved' {
 	let epoch = 0;
 	const isProved = (work: string) => runs.some((one) => one.work === work && one.end === 'proved' && one.to <= epoch);
 	const leaseOf = ({ work, from, pace, phase }) => ({
@@ -28,13 +31,11 @@ function outcomeOf(runs: readonly ReturnType<typeof run>[], { slots = 1, storage
 	const core = {
 		longEpochMs: () => EPOCH_MS,
 		members: () => [{ id: 'prover', isUp: true, record: record() }],
-		requestOutcome: (work: string) => (isProved(work) ? {} : null),
+		hasResult: isProved,
+		requestProgress: (work: string) => (work === 'unreadable' ? 'stalled' : null),
 	};
-	const handBack = new HandBack(
-		{ core, slots: () => slots, offer: () => ({ state: 'offered', proofEpochs: 12 }) },
-		{},
-		0,
-	);
+	const offer = () => (epoch < offeredFrom ? { state: 'withdrawn' } : { state: 'offered', proofEpochs: 12 });
+	const handBack = new HandBack({ core, slots: () => slots, offer }, {}, 0);
 	for (; epoch < 80; epoch++) {
 		const waiting = ['a', 'b', 'c'].filter((work) => !isProved(work));
 		if (waiting.length === 0) return 'proved';
@@ -90,4 +91,20 @@ test('a slow mesh hands the deadline back early, but only if it cannot finish', 
 	assert.equal(outcomeOf(allFrom(0, 36)), 10);
 	const parallel = ['a', 'b', 'c'].map((work) => run(work, 0, 36, 'proved', { pace: 36 }));
 	assert.equal(outcomeOf(parallel, { slots: 3 }), 'proved');
+});
+
+test('proofs for other miners do not hide that no slot can prove for this one', () => {
+	const others = Array.from({ length: 7 }, (_, i) => run(`other-${i}`, 12 * i, 12 * (i + 1), 'proved'));
+	assert.equal(outcomeOf(others, { offeredFrom: Infinity }), 20);
+	assert.equal(outcomeOf([...others, ...failures('a', 80, 1)], { offeredFrom: Infinity }), 22);
+	// The only slot has hung once, and is offered again soon after its next proof.
+	assert.equal(outcomeOf([...others.slice(0, 2), ...allFrom(24)], { offeredFrom: 13 }), 'proved');
+});
+
+test("another miner's wait for its storage is no progress", () => {
+	assert.equal(outcomeOf([run('unreadable', 0, 80, 'failed', { phase: 'gather' })]), 8);
+});
+
+test("one crash in another miner's partition is forgotten when that partition is proven", () => {
+	assert.equal(outcomeOf([run('other', 0, 2, 'failed'), run('other', 3, 15, 'proved'), ...allFrom(15)]), 'proved');
 });
