@@ -3,7 +3,7 @@ import type { Facts } from '../../../domain/alarms.ts';
 import { isPosterError, type PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { coarseDuration } from '../../../text/format.ts';
-import { HUNG, type SlotHealth } from './slot-health.ts';
+import { HUNG, INVALID, type SlotHealth } from './slot-health.ts';
 
 export type SlotAlarm = Facts<'slot-fails'>;
 
@@ -32,8 +32,8 @@ export interface SlotRecord {
 
 /** Shared by the CPU slots of a machine. They slow down together, so none can stand in for another. */
 export interface Processor {
-	/** Set from a proof that is too slow until one that is not. A sample has no deadline, so it must meet `limitMs`. */
-	slow?: { readonly alarm: SlotAlarm; readonly limitMs: number } | undefined;
+	/** Set from a proof that is too slow until one that is not. A sample has no deadline, so it has its own limit. */
+	slow?: { readonly alarm: SlotAlarm; readonly sampleLimitMs: number } | undefined;
 	/** When the running sample becomes overdue. If real work cancels an overdue sample, this stays until a proof ends. */
 	overdueAtMs: number;
 }
@@ -45,7 +45,9 @@ export function explain(why: unknown): { readonly reason: string; readonly advic
 
 /** A hang is critical at once, because a second one could take until the close to show. */
 export function failureAlarm(error: PosterError, failures: number): SlotAlarm {
-	return { failures, code: error.code, ...explain(error), ...(error.code === HUNG && { severity: 'critical' }) };
+	// An invalid proof has one released code in errors, and another in this alarm.
+	const code = error.code === INVALID ? 'own-proof-does-not-verify' : error.code;
+	return { failures, code, ...explain(error), ...(error.code === HUNG && { severity: 'critical' }) };
 }
 
 export function slowAlarm(node: string, ms: number, usualMs: number): SlotAlarm {

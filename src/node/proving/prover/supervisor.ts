@@ -206,9 +206,13 @@ export class SlotSupervisor {
 		const usualMs = this.#usualMs(run);
 		const requestMs = Math.max(TIMEOUTS.slowRequestTimes * usualMs, fitMs / TIMEOUTS.hiddenPartitions);
 		const limitMs = Math.max(TIMEOUTS.slowTimes * usualMs, isRequest ? Math.min(fitMs, requestMs) : fitMs);
+		// Lotus sends a withdrawn slot no further request, so only a sample can bring it back. That sample must not inherit
+		// the limit of a request that came late, which even a healthy slot may never meet at a sample's low priority.
+		const timelyRequestMs = (TIMEOUTS.requestEpochs * core.longEpochMs()) / TIMEOUTS.hiddenPartitions;
+		const sampleLimitMs = isRequest ? Math.max(limitMs, timelyRequestMs) : limitMs;
 		const tooSlow = (endMs: number): void => {
 			run.exceededMs = limitMs;
-			this.traits.processor.slow = { alarm: slowAlarm(core.nameOf(core.self), endMs, usualMs), limitMs };
+			this.traits.processor.slow = { alarm: slowAlarm(core.nameOf(core.self), endMs, usualMs), sampleLimitMs };
 			this.#apply(run.proofType, { type: 'too-slow' });
 		};
 		if (limitMs < Infinity) run.watch.watchPace(usualMs, limitMs, tasks.guard('slot-pace', tooSlow));
@@ -329,7 +333,7 @@ export class SlotSupervisor {
 		this.#failureAlarm = undefined;
 		if (this.isOverdue) processor.overdueAtMs = Infinity;
 		const isSample = purpose.kind === 'sample';
-		const isTooSlow = ms > ((isSample ? processor.slow?.limitMs : exceededMs) ?? Infinity);
+		const isTooSlow = ms > ((isSample ? processor.slow?.sampleLimitMs : exceededMs) ?? Infinity);
 		record.restsUntilMs = record.passedMs + (isSample && isTooSlow ? TIMEOUTS.failedPauseSamples * ms : 0);
 		if (!isTooSlow) processor.slow = undefined;
 		this.#apply(proofType, { type: 'verified', ms, isTooSlow });
@@ -342,7 +346,9 @@ export class SlotSupervisor {
 		const record = this.#record(proofType);
 		record.health = nextHealth(record.health, evidence);
 		const { state, failures } = record.health;
-		if (state === 'failing' && reason !== undefined) this.#failureAlarm ??= failureAlarm(reason, failures);
+		// The alarm keeps its first reason, unless a hang makes it critical.
+		const isNews = this.#failureAlarm === undefined || reason?.code === HUNG;
+		if (state === 'failing' && reason !== undefined && isNews) this.#failureAlarm = failureAlarm(reason, failures);
 		this.#ports.changed(proofType, record.health);
 	}
 

@@ -27,14 +27,14 @@ async function prover({ store = new MemoryStore(), timedMs } = {}) {
 		list: () => [...published].map(([subject, value]) => ({ author: 'p', subject, value })),
 	};
 	const workers = [{ name: 'gpu' }, { name: 'spare', spareOf: 'gpu' }, { name: 'cpu' }];
-	const { supervisors, verifier, proofTimes } = await supervised(workers, { clock, core, store });
+	const { supervisors, verifier, proofTimes, alarms } = await supervised(workers, { clock, core, store });
 	if (timedMs) await proofTimes.learn('gpu', 13, { ms: timedMs, phaseMs: {}, device: 'GPU' });
 	const slots = new RequestSlots(core, values, supervisors);
 	const state = () => {
 		slots.advertise(undefined);
 		return slots.offer('window', 13, 1000).state;
 	};
-	const prove = async ({ name = 'gpu', minutes = 2, ok = true, error, abort, permille, job } = {}) => {
+	const prove = async ({ name = 'gpu', minutes = 2, ok = true, error, abort, permille, job, use } = {}) => {
 		const run = async (_job, onPhase) => {
 			clock.advance(minutes * MINUTE_MS);
 			if (permille) onPhase({ phase: 'prove', state: 'progress', permille });
@@ -43,14 +43,14 @@ async function prover({ store = new MemoryStore(), timedMs } = {}) {
 		};
 		verifier.verifyPost = async () => (ok === null ? Promise.reject(failure('verifier-unavailable')) : { ok });
 		const signal = abort ? AbortSignal.abort(failure(abort)) : new AbortController().signal;
-		const purpose = { kind: 'partition', attempts: 0, usualMs: null, fitMs: 35 * MINUTE_MS };
+		const purpose = { kind: 'partition', attempts: 0, usualMs: null, fitMs: 35 * MINUTE_MS, ...use };
 		const order = { slot: { name, prove: run }, job: { statement: { proofType: 13 }, ...job }, purpose, signal };
 		await supervisors.of(name).prove(order).catch(expected);
 		clock.advance(1);
 		await settle();
 		return state();
 	};
-	return { core, store, slots, published, state, prove };
+	return { core, store, slots, published, state, prove, alarms };
 }
 
 test("only a slot's own fault withdraws it, also after a restart, and callers without a fallback keep it", async () => {
@@ -85,6 +85,23 @@ test('the second crash in a row withdraws a slot until a proof verifies', async 
 	const states = [];
 	for (const proof of [{}, crash, {}, crash, crash, {}]) states.push(await prove(proof));
 	assert.deepEqual(states, ['offered', 'offered', 'offered', 'offered', 'withdrawn', 'offered']);
+});
+
+test('a slot that was too slow for a late request returns once it is fast enough for a timely one', async () => {
+	const { prove, alarms } = await prover({ timedMs: MINUTE_MS });
+	assert.equal(await prove({ minutes: 3, use: { isRequest: true, fitMs: MINUTE_MS } }), 'withdrawn');
+	assert.equal(await prove({ minutes: 18, use: { kind: 'sample' } }), 'withdrawn');
+	assert.equal(await prove({ minutes: 2, use: { kind: 'sample' } }), 'offered');
+	assert.deepEqual(alarms.list(), []);
+});
+
+test("a slot's alarm keeps the released code of an invalid proof, and a later hang makes it critical", async () => {
+	const { prove, alarms } = await prover();
+	await prove({ ok: false });
+	assert.equal(alarms.list()[0].facts.code, 'own-proof-does-not-verify');
+	await prove({ abort: 'prover-hung' });
+	await prove({ error: failure('prover-crashed') });
+	assert.equal(alarms.list()[0].facts.severity, 'critical');
 });
 
 test('the saved timings and the advertised slots of an earlier release count', async () => {
