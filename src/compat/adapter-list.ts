@@ -31,6 +31,7 @@ export class AdapterList {
 	readonly #clock: Clock;
 	readonly #setAlarm: SetAlarm;
 	readonly #adapters = new Map<string, Adapter>();
+	#daemonFaults: ReadonlyMap<ActorId | undefined, Problem> = new Map();
 
 	constructor(clock: Clock, setAlarm: SetAlarm) {
 		this.#clock = clock;
@@ -55,11 +56,18 @@ export class AdapterList {
 		if (Math.abs(now - (adapter.lastRequestWallMs ?? Infinity)) >= ADAPTER_REQUEST_MS) adapter.lastRequestWallMs = now;
 	}
 
+	/** A lotus-miner that cannot reach its daemon counts as one that is down. Its adapters' next reports show that. */
+	setDaemonFaults(byMiner: ReadonlyMap<ActorId, Problem>): void {
+		this.#daemonFaults = byMiner;
+	}
+
 	/**
 	 * Without a worker, lotus-miner may use its own prover, and the verdict knows whether it can. Curio and Damocles cannot.
 	 * An adapter that withdraws for lack of a prover is not at fault. No deadline depends on one for WinningPoSt.
 	 */
-	report({ caller, name, miners, window }: Adapter, problem?: Problem): void {
+	report({ caller, name, miners, window }: Adapter, found?: Problem): void {
+		const daemonFault = caller === 'lotus' ? this.#daemonFaults.get(miners?.[0]) : undefined;
+		const problem = found?.graceEpochs ? found : (daemonFault ?? found);
 		const miner = miners && { miner: miners.map((id) => minerAddress(id)).join() };
 		const [own, provers] = window ? (['adapter', 'capacity'] as const) : (['winning-adapter', 'block'] as const);
 		const component = problem?.code === 'request-no-prover' ? provers : own;

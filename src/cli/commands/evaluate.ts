@@ -81,7 +81,9 @@ async function findSetup(options: EvaluateOptions, file: string): Promise<Setup>
 	const { findings } = survey;
 	await surveyMiner(survey);
 	// Without the layer, the steps would see only this machine's disks, and fail a healthy cluster.
-	if (lacksCurioLayer(survey) && (findings.get('miners') ?? options.storage) === undefined)
+	const isCluster = findings.all('software').some(({ program, api = [] }) => program === 'curio' && api.length > 1);
+	const isNamed = (findings.get('miners') ?? options.storage ?? options.from?.[0]) !== undefined;
+	if (isCluster && !isNamed && lacksCurioLayer(survey))
 		throw usageError('evaluate found Curio, which keeps its miners and full nodes in its database', SAVE_LAYER);
 	if (findings.get('fullNodes') === undefined) {
 		throw usageError(

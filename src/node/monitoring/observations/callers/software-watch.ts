@@ -1,5 +1,6 @@
 /** Probes the miner software of this node's records, shares the result, and raises `miner-software-down`. */
 import { minerAddress } from '../../../../codec/chain/address.ts';
+import type { AdapterList } from '../../../../compat/adapter-list.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -26,6 +27,7 @@ const MINING = 'mining';
 
 type Ports = Needs<'settings' | 'clock' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'> & {
 	readonly members: Pick<MemberDirectory, 'list'>;
+	readonly adapters: Pick<AdapterList, 'setDaemonFaults'>;
 	readonly modes: Pick<MinerModes, 'isKnown' | 'of'>;
 };
 
@@ -88,11 +90,20 @@ class SoftwareWatch {
 		const shared = Object.fromEntries(SOFTWARE.map((part) => [part, minersOf(part)]));
 		shared[MINING] = minersIn(passed.filter(({ minesBlocks }) => minesBlocks));
 		values.publish(PASSED_PROBES, '', shared);
-		const alarms = this.#alarmsOf(results);
+		this.#tellAdapters(results.filter(isForAdapter));
+		const alarms = this.#alarmsOf(results.filter((result) => !isForAdapter(result)));
 		const confirmed = [...alarms].filter(([subject]) => this.#alarms.has(subject));
 		this.#ports.alarms.replace('miner-software-down', new Map(confirmed));
 		this.#alarms = alarms;
 		this.#results = results;
+	}
+
+	#tellAdapters(outages: readonly Result[]): void {
+		const before = minersIn(this.#results.filter(isForAdapter));
+		const faults = outages
+			.filter(({ miner }) => before.includes(miner))
+			.map((result) => [result.miner, outageFacts([result], this.#provingHosts)] as const);
+		this.#ports.adapters.setDaemonFaults(new Map(faults));
 	}
 
 	async #probeAll(signal: AbortSignal): Promise<Result[]> {
@@ -205,6 +216,14 @@ class SoftwareWatch {
 		const hasPassed = passedProbesIn(values);
 		return members.list().some(({ id, self, state }) => !self && state !== 'down' && hasPassed(id, part, miner));
 	}
+}
+
+/**
+ * Release 0.9 reports the dead daemon of an attached lotus-miner as `adapter-disconnected`. Operators route alarms by their
+ * code, so a config without a written record keeps that one.
+ */
+function isForAdapter({ record, part, state }: Result): boolean {
+	return record.miners === null && part === 'caller-full-node' && state === 'down';
 }
 
 function minersIn(results: readonly Result[]): ActorId[] {

@@ -209,6 +209,13 @@ test('the repo that a move to Curio left behind does not count as the miner soft
 	);
 });
 
+test('evaluate needs no layer beside a Curio with one machine', async (t) => {
+	const machine = await openMachine(t);
+	const [curio] = (await startCurio(t, { miners: [1001], machines: [{}] })).machines;
+	await machine.listProcess(`curio run --listen ${curio.hostPort}`);
+	assert.match((await machine.run('evaluate')).error.message, /found no full node/, 'it goes on to the next check');
+});
+
 test('a Curio that cannot be asked is named with the reason, and no address is guessed', async (t) => {
 	const machine = await openMachine(t);
 	const curio = await startCurio(t, { miners: [1001], machines: [{}, {}] });
