@@ -61,7 +61,7 @@ test('the first check of a card makes one verified proof with each set of kernel
 	const { bench, run } = await createProver(t, gpu);
 	const { stdout, stderr } = await run('bench', 'prove', '--check', '--json');
 	const results = JSON.parse(stdout).checks?.map(({ kernels, error }) => `${kernels}: ${error ?? 'passed'}`);
-	assert.deepEqual(results, ['sppark: passed', 'bellperson: passed'], stdout + stderr);
+	assert.deepEqual(results, ['bellperson: passed', 'sppark: passed'], stdout + stderr);
 	assert.deepEqual(new Set(gpu.lines('launches')), new Set(['sppark', 'cuda']));
 	bench.finish();
 });
