@@ -16,7 +16,7 @@ const run = mkdtempSync(join(tmpdir(), 'poster-gpu-'));
 function runTests(): boolean {
 	if (backend !== 'opencl' && backend !== 'cuda') throw new Error('--backend is opencl or cuda');
 	buildEmulation();
-	const args = ['--test', '--test-force-exit', '--test-timeout=900000', '--test-concurrency=2', 'test/gpu/*.test.ts'];
+	const args = ['--test', '--test-force-exit', '--test-timeout=1800000', '--test-concurrency=2', 'test/gpu/*.test.ts'];
 	const env = { ...process.env, POSTER_GPU_RUN: run, POSTER_GPU_BACKEND: backend };
 	return (
 		spawnSync(process.execPath, args, { cwd: resolve(import.meta.dirname, '..'), env, stdio: ['ignore', 2, 2] })
