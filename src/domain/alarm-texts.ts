@@ -66,7 +66,7 @@ function capacityText({ close, items, slots, neededMs, leftMs }: Facts<'infeasib
 function downFix({ subject, site, ownSite }: Facts<'member-down'> & Names): string {
 	if (ownSite !== undefined)
 		return `Check the network between the sites ${ownSite} and ${site}. If ${site} has lost power, restore it. \`poster-node nodes\` shows who is back.`;
-	return `Run \`poster-node start\` on ${subject}, or start its service if it has one. If it is running, repair its network. ${LAST_RESORT} if the machine is gone for good, run ${run('roster', 'remove', subject)}.`;
+	return `Run \`poster-node start\` on ${subject}, or start its service if it has one. If it is running, restart it if \`poster-node status\` hangs there, and otherwise repair its network. ${LAST_RESORT} if the machine is gone for good, run ${run('roster', 'remove', subject)}.`;
 }
 
 /** From lotus `miner/miner.go`, curio `tasks/winning` and `apt/curio.service`, and sophon-miner `cmd/address.go`. */
@@ -86,18 +86,18 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	// Members
 	'key-cloned': { title: 'Two processes use one identity', cause: (a) => `Another process signs with the key of ${a.reporter}.`, fix: (a) => `Run \`poster-node stop\` in the copy of the home of ${a.reporter}, and restart the original.` },
 	'mesh-key-missing': { title: 'A member lacks the current mesh key' },
-	'store-stalled': { title: 'A node cannot write its database', fix: (a) => a.advice ?? `Free disk space in the home of ${a.reporter}. \`poster-node doctor\` there tests it. The node resumes by itself.` },
+	'store-stalled': { title: 'A node cannot write its database', fix: (a) => a.advice ?? `Check whether the disk with the home of ${a.reporter} is full or hangs, and free space or repair it. \`poster-node doctor\` there tests it. The node resumes by itself.` },
 	'node-isolated': { title: 'A member reaches no other member', fix: (a) => `Repair the network or firewall of ${a.reporter}, or start the other members. \`poster-node doctor\` on ${a.reporter} tests each connection.` },
 	'member-down': { title: 'A member is down', many: (count) => `${count} members are down`, fix: (a) => a.advice ?? downFix(a) },
 	'clock-skew': { title: "A member's clock is wrong" },
 
 	// Full nodes and submitters
 	'chain-permission': { title: 'A full node rejects its API token' },
-	'chain-lost': { title: 'A member has no working full node', fix: (a) => `Start or repair the full node of ${a.reporter}, or add another to [chain] fallback. \`poster-node doctor\` on ${a.reporter} tests the connection.` },
+	'chain-lost': { title: 'A member has no working full node', fix: (a) => `Start or repair the full node of ${a.reporter}. If it runs, check the network and firewall between them, or add another to [chain] fallback. \`poster-node doctor\` on ${a.reporter} tests the connection.` },
 	'full-node-unusable': { title: 'A full node fails its checks', fix: (a) => doctor('tests it')({ ...a, advice: after(a, `${LAST_RESORT} if it cannot be repaired, remove it from [chain].`) }) },
 	'full-nodes-disagree': { title: 'Full nodes follow different chains', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
 	'chain-stalled': { title: 'A full node has stalled', fix: (a) => ending({ step: 'sync' }, a.advice, a) },
-	'miner-unread': { title: "A full node does not return a miner's state", cause: (a) => `The full node of ${a.reporter} delivers new heads, but fails to return the state of ${a.miner}${a.error ? `: ${a.error}` : ''}. During a network upgrade, this lasts until the migration ends.`, fix: (a) => `Repair the state of the full node of ${a.reporter}. ${LAST_RESORT} if the miner's address is wrong, run ${run('roster', 'miner', 'remove', a.miner)}.` },
+	'miner-unread': { title: "A full node does not return a miner's state", cause: (a) => `The full node of ${a.reporter} delivers new heads, but fails to return the state of ${a.miner}${a.error ? `: ${a.error}` : ''}. During a network upgrade, this lasts until the migration ends.`, fix: (a) => `Check that ${a.miner} is your miner's address on this network. If it is, repair the state of the full node of ${a.reporter}. ${LAST_RESORT} if the address is wrong, run ${run('roster', 'miner', 'remove', a.miner)}.` },
 	'announcement-differs': { title: 'Chain nodes disagree about a deadline', cause: (a) => `${a.subject} announced other sectors or another challenge than the full node of ${a.reporter} shows.`, fix: (a) => ending({ step: 'sync' }, `Compare the full nodes of ${a.subject} and ${a.reporter}, and resync the one that is behind or on a fork.`, a) },
 	'sender-refused': { title: 'A sender cannot submit proofs', fix: (a) => (a.component === 'caller-sender' ? a.advice : doctor('tests the sender')(a)) },
 	'submitter-fails': { title: 'A submitter cannot sign or estimate gas', fix: doctor('tests the wallet and the full node') },

@@ -123,8 +123,15 @@ function detailLines(notification: Notification): string[] {
 		repeatLine(notification),
 		silenceLine(notification),
 		...omittedLines([incident, ...consequences]),
-		...consequenceLines('Also', unnamedIn(incident, consequences)),
+		...consequenceLines('Also', unnamedIn(incident, consequences).map((one) => withoutPlaceOf(incident, one))),
 	].filter((line) => line !== '');
+}
+
+/** The headline already names the node and the path of `lead`, so a consequence in the same place need not. */
+function withoutPlaceOf(lead: Incident, consequence: Incident): Incident {
+	const place = ` ${lead.node}:${lead.path}`;
+	const isNamed = lead.subject === lead.path && consequence.subject.endsWith(place);
+	return isNamed ? { ...consequence, subject: consequence.subject.slice(0, -place.length) } : consequence;
 }
 
 function repeatLine({ why, grownTo }: Notification): string {

@@ -168,7 +168,7 @@ function factsOf(
 	const advice =
 		id !== undefined && peers.filter((peer) => isGranted(peer, 'chain', id)).length > 1
 			? `Find out in \`poster-node history\` why no other chain node took over. Chain nodes should share neither a machine nor their only full node.`
-			: 'Add a full node to [chain] fallback, or a second chain node.';
+			: 'Make sure that the chain node and its full node run again. To prevent another miss, add a full node to [chain] fallback, or a second chain node.';
 	const reason = `No proof was on chain when the deadline closed at epoch ${close}. This node was stopped or had no working full node during that deadline.`;
 	return { miner, deadline, partition, close, reason, advice, ...(sectors && { count: sectors }) };
 }
