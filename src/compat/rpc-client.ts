@@ -81,7 +81,7 @@ export class RpcClient {
 	#badToken(problem: string): PosterError {
 		return new PosterError('adapter-token', `${this.label} ${problem}`, {
 			advice:
-				'Use the output of `lotus-miner auth api-info --perm admin`, or for Curio see docs/setup.md#tokens. Then run `poster-node reload`. A token in an environment variable needs a restart.',
+				'Replace the token that this node has for that address with the output of `lotus-miner auth api-info --perm admin`, or for Curio see docs/setup.md#tokens. Then run `poster-node reload`. A token in an environment variable needs a restart.',
 		});
 	}
 }

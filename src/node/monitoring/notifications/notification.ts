@@ -123,7 +123,10 @@ function detailLines(notification: Notification): string[] {
 		repeatLine(notification),
 		silenceLine(notification),
 		...omittedLines([incident, ...consequences]),
-		...consequenceLines('Also', unnamedIn(incident, consequences).map((one) => withoutPlaceOf(incident, one))),
+		...consequenceLines(
+			'Also',
+			unnamedIn(incident, consequences).map((one) => withoutPlaceOf(incident, one)),
+		),
 	].filter((line) => line !== '');
 }
 

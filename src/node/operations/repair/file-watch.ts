@@ -9,6 +9,7 @@ import { expected } from '../../../domain/errors.ts';
 import { type ActorId, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
+import { LAST_RESORT } from '../../../text/fix.ts';
 import { countOf } from '../../../text/format.ts';
 import { safeText } from '../../../text/safe-text.ts';
 import { servedMinerIds } from '../../base/config/served-miners.ts';
@@ -198,7 +199,7 @@ function problemOf(node: string, path: string | null, losses: readonly Loss[]): 
 		advice:
 			isDenied && path !== null
 				? permissionAdvice(node, path)
-				: `Restore the files. With a chain node in watch mode, \`poster-node sectors repair\` can rebuild a cache. If the sectors have ended, remove what is left of their files, and run \`poster-node sectors forget\` on ${node}.`,
+				: `Restore the files from a backup. With a chain node in watch mode, \`poster-node sectors repair\` can rebuild a cache. ${LAST_RESORT} if the sectors have expired or were terminated, remove what is left of their files, and run \`poster-node sectors forget\` on ${node}.`,
 		miner: [...new Set(losses.map((loss) => minerAddress(loss.miner)))].join(),
 		node,
 		count,

@@ -48,7 +48,9 @@ export function startFullNodeChecks(
 		const facts = { reason: error.message, advice: error.advice ?? '', ...stepOf(error), ...programAt(url) };
 		// An outage says nothing about the token, so that alarm stays as it is.
 		if (error.code === 'chain-permission' || error.code === 'chain-token') {
-			const severity = error.code === 'chain-token' && ({ component: 'token-file', severity: 'warning' } as const);
+			const severity =
+				error.code === 'chain-token' &&
+				({ title: 'A token file would fail the next start', component: 'token-file', severity: 'warning' } as const);
 			const advice = tokenAdvice(facts.program, permission, tokenFile && shellCommand([tokenFile]));
 			const fix = { advice, ...(tokenFile !== undefined && { path: tokenFile }) };
 			alarms.raise('chain-permission', url, { permission, ...facts, ...severity, ...fix });

@@ -151,7 +151,7 @@ export class SenderCheck {
 		if (id === worker && (workerChange === undefined || workerChange.to === id)) return null;
 		// The command replaces the whole list.
 		const target = [...info.controlAddresses, sender].join(' ');
-		const advice = 'Make the sender a control address of the miner, unless the roster names the wrong sender.';
+		const advice = 'Make the sender a control address of the miner, unless the sender in the roster is the wrong one.';
 		const isPending = id === worker;
 		const reason = isPending
 			? `${sender} (${id}) stops being the worker of ${minerAddress(miner)} at epoch ${workerChange?.epoch}, and is not a control address`

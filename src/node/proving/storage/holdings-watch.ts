@@ -114,7 +114,8 @@ export class HoldingsWatch {
 		}
 		this.#scans = scans;
 		const { unavailable, slow } = pathAlarms(node, scans, this.#options.blockMs?.());
-		if (failure !== undefined) unavailable.set('worker', { ...failure, title: 'The process that reads sectors has failed' });
+		if (failure !== undefined)
+			unavailable.set('worker', { ...failure, title: 'The process that reads sectors has failed' });
 		// The rehearsal raises this code too, so only the scan's own alarms are cleared.
 		for (const subject of this.#unavailable)
 			if (!unavailable.has(subject)) alarms.clear('storage-unavailable', subject);

@@ -69,7 +69,7 @@ export class FullNodeWatch {
 		const stalled = `The full node of ${node} ${state}: its head, epoch ${epoch}, is about ${epochsBehind} epochs old.`;
 		const advice = isMigrating
 			? "Follow the upgrade's migration in the full node's log. Do not restart the full node while it runs."
-			: "Check the full node's peers and disk, and that its version supports the last network upgrade. Add another one to [chain] fallback.";
+			: "Check the full node's peers and disk, and that its version supports the last network upgrade. If you have a second full node, add it to [chain] fallback.";
 		const alarm = {
 			code: 'chain-stalled',
 			subject: node,
