@@ -22,7 +22,7 @@ export function parsePeerAddress(text: string): string {
 		throw badValue(`this is the address of an API, not of a mesh node; ${EXPECTED}`);
 	}
 	if (parts.some(({ name, value = '' }) => name === 'p2p' && publicKeyOf(value) === undefined)) {
-		throw badValue('the peer id is incomplete; give all of it, or omit /p2p/ and the id');
+		throw badValue('the peer id is incomplete; copy the whole address that the node prints when it starts');
 	}
 	return address.toString();
 }
