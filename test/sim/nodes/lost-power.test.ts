@@ -71,3 +71,22 @@ test('a dead lotus-miner pages once for each acknowledged deadline, and again wh
 		['deadline-at-risk', 'deadline-at-risk', 'sectors-faulty'],
 	);
 });
+
+test('a muted server pages once for all its miners, although they lose power in different deadlines', async () => {
+	const roles = ['chain', 'submitter', 'storage', 'prover'] as const;
+	const layout = layoutOf('active', [
+		{ name: 'main', roles, disks: { '/mnt/d0': { 1000: [0], 1001: [0] } }, receivers: ['ops'] },
+		{ name: 'server', roles: ['storage'], disks: { '/mnt/d1': { 1000: [1] }, '/mnt/d2': { 1001: [1] } } },
+	]);
+	const miners = [1000, 1001].map((id, index) => ({ ...layout.miners[0], id, deadlines: { [index + 1]: [0, 1] } }));
+	using world = await World.start({ ...layout, miners });
+	await world.untilHealthy();
+	const losses = recordLosses(world);
+	await world.machine('main').cli('alerts', 'mute', '--node', 'server', '--for', '2h');
+	await world.machine('server').stop();
+	await world.runTo(closeOf(2) + ANNOUNCE_EPOCHS);
+
+	assert.equal(losses.length, 2);
+	assert.deepEqual(unannounced(losses, world.notifications), []);
+	assert.equal(fired(world).length, 1, headlines(fired(world)).join('\n'));
+});

@@ -15,7 +15,7 @@ import { z } from 'zod';
 import { limits } from '../../../domain/limits.ts';
 import { count, fitStatement, text, wallMs } from '../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
-import { isAftermath, isFaulty } from '../alarms/faults.ts';
+import { isAftermath, isFaulty, overlap } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { type Coverage, Harms, unrecoveredIn } from './harm.ts';
@@ -55,12 +55,22 @@ function mutedThreats(incidents: readonly Incident[], pages: readonly Coverage[]
 		.filter((one) => !ofThreats.some((page) => names(page, one)));
 }
 
+/** The threats to the miners of these losses, and all that share a cause with such a threat or with a loss. */
+export function threatsBehind(losses: readonly Incident[], threats: readonly Incident[]): Incident[] {
+	if (losses.length === 0) return [];
+	const miners = losses.map(({ subject }) => subject);
+	const causeOf = ({ id, causedBy }: Incident): string => causedBy ?? id;
+	const direct = threats.filter((one) => overlap(one.endangers ?? one.miners, miners));
+	const causes = new Set([...losses, ...direct].map(causeOf));
+	return threats.filter((one) => causes.has(causeOf(one)));
+}
+
 /**
- * A new miner, a new receiver and an upgrade all begin without a record. The faults that exist then need no page if the
- * operator has silenced them, or has had any message about them.
+ * A new miner, a new receiver and an upgrade all begin without a record. The faults that exist then need no page if they
+ * are a known loss, or if the operator has had any message about them. A mute shows neither, because it may precede them.
  */
 function isOldLoss(faults: Incident, sent: readonly Coverage[], harms: Harms): boolean {
-	if (faults.silenced !== undefined || faults.severity === 'warning') return true;
+	if (faults.severity === 'warning') return true;
 	return sent.some((one) => (one.harm === undefined ? names(one, faults) : harms.hasCounted(one.harm, faults)));
 }
 

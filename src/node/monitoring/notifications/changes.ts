@@ -20,7 +20,7 @@ import { leadOf, mostUrgent, sectorsOf, severityOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { restartMsOf, tolerableWaitMs } from '../alarms/urgency.ts';
-import type { Unannounced } from './announced-losses.ts';
+import { threatsBehind, type Unannounced } from './announced-losses.ts';
 import { assign } from './assign.ts';
 import { Harms, hasTurnedCritical, unrecoveredIn } from './harm.ts';
 import { REMINDER_ID, reminderOf } from './loss-reminder.ts';
@@ -265,13 +265,13 @@ export class Changes {
 
 	/**
 	 * A receipt counts the faulty sectors of its miners, so the message must name those that are new. It then also names
-	 * the muted threats to these miners. Otherwise a muted server would page again in each of its deadlines.
+	 * the muted threats behind them. Otherwise a muted server would page again for each of its miners and deadlines.
 	 */
 	#withLosses(own: Listed): Listed {
 		const { faults, threats } = this.#unannounced;
 		const ownHarm = this.#harms.of(own);
-		const losing = faults.map(({ subject }) => subject).filter((miner) => miner in ownHarm);
-		const muted = losing.length === 0 ? [] : threats.filter((one) => overlap(one.endangers ?? one.miners, losing));
+		const losses = faults.filter(({ subject }) => subject in ownHarm);
+		const muted = threatsBehind(losses, threats);
 		const harm = this.#harms.of([...own, ...muted]);
 		// The message about a missed deadline also gives the total of its miner's faulty sectors.
 		const candidates = isLoss(own[0]) ? this.#mesh.incidents : [...faults, ...this.#news.flatMap((one) => one.listed)];

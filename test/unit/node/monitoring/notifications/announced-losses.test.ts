@@ -93,3 +93,40 @@ for (const [state, reach] of Object.entries({ open() {}, acknowledged: ack, mute
 		assert.ok((await fixture.told(10)).includes('critical sectors-faulty'));
 	});
 }
+
+const MINERS = Array.from({ length: 40 }, (_, index) => `f0${1000 + index}`);
+
+/** The alarms of a miner that has 3 old faults and 20 sectors on the lost disk, of which `lost` are faulty by now. */
+function sectorAlarms(miner: string, lost: number) {
+	const place = { miner, node: 'disks', path: '/mnt/1' };
+	return [
+		alarm('sectors-at-risk', `${miner} /mnt/1`, { ...place, count: 20 - lost, deadline: 7 }),
+		alarm('sectors-faulty', miner, { ...place, count: 3 + lost }),
+	];
+}
+
+for (const isMuted of [false, true]) {
+	test(`${isMuted ? 'a muted' : 'an acknowledged'} disk of 40 miners pages once, although they lose power in turn`, async () => {
+		const fixture = await AlertsFixture.settled();
+		fixture.alarms.b = MINERS.map((miner) => alarm('sectors-faulty', miner, { miner, count: 3 }));
+		await fixture.run(30);
+		if (isMuted) fixture.alerts.silences.mute({ node: 'disks' }, TERMS);
+		fixture.alarms.disks = [lostDisk()];
+		const told = [];
+		for (let losers = 0; losers <= 4; losers++) {
+			fixture.alarms.b = MINERS.flatMap((miner, index) => sectorAlarms(miner, index < losers ? 2 : 0));
+			told.push(...(await fixture.told(15)));
+			if (!isMuted && losers === 0) ack(fixture);
+		}
+		assert.deepEqual(told, [isMuted ? 'critical sectors-faulty' : 'critical storage-unavailable']);
+	});
+}
+
+test('a mute does not hide power that is lost during the upgrade from release 0.9', async () => {
+	const fixture = await AlertsFixture.settled();
+	mute(fixture);
+	assert.ok(fixture.statements.delete('announced-losses/r'));
+	fixture.alarms.b = [faulty(3)];
+	fixture.restart();
+	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+});
