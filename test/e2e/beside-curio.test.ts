@@ -87,6 +87,13 @@ function waitForVerdict(site: Site, state: string, reason = /./): Promise<void> 
 	});
 }
 
+function waitForAlarm(site: Site, code: string): Promise<void> {
+	return waitFor(site, `${code} is raised`, async () => {
+		const { incidents } = await site.first.json('poster-node alerts');
+		return incidents.some((incident) => incident.code === code);
+	});
+}
+
 async function meshProves(site: Site, deadline: number): Promise<void> {
 	await site.bench.mineTo(epochsOf(deadline).challenge);
 	await waitFor(site, `the mesh has proven deadline ${deadline}`, async () => {
@@ -235,6 +242,7 @@ async function loseCurio(site: Site): Promise<void> {
 	const { challenge, close } = epochsOf(DEADLINE.outage);
 	await bench.mineTo(challenge - 5);
 	for (const machine of curio.machines) await machine.kill();
+	await waitForAlarm(site, 'miner-software-down');
 	await waitForVerdict(site, 'at-risk', /Curio/);
 
 	for (const machine of [first, second]) machine.skip(RESTART_MS);
@@ -249,10 +257,7 @@ async function loseCurio(site: Site): Promise<void> {
 	await bench.mineTo(close - STANDBY_EPOCHS - 1);
 	const hasLanded = async () => (await chain.stats()).acceptedPartitions === acceptedPartitions + 2;
 	await bench.mineUntil('both partitions have landed', hasLanded, close - STANDBY_EPOCHS + 4);
-	await waitFor(site, 'the alarms say that standby had to send', async () => {
-		const { incidents } = await first.json('poster-node alerts');
-		return incidents.some(({ code }) => code === 'standby-sending');
-	});
+	await waitForAlarm(site, 'standby-sending');
 	await closeDeadline(site, DEADLINE.outage);
 }
 
