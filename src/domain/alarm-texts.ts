@@ -66,7 +66,7 @@ function capacityText({ close, items, slots, neededMs, leftMs }: Facts<'infeasib
 function downFix({ subject, site, ownSite }: Facts<'member-down'> & Names): string {
 	if (ownSite !== undefined)
 		return `Check the network between the sites ${ownSite} and ${site}. If ${site} has lost power, restore it. \`poster-node nodes\` shows who is back.`;
-	return `Run \`poster-node start\` on ${subject}, or start its service if it has one. If it is running, restart it if \`poster-node status\` hangs there, and otherwise repair its network. ${LAST_RESORT} if the machine is gone for good, run ${run('roster', 'remove', subject)}.`;
+	return `Start the poster-node service on ${subject}, or run \`poster-node start\` there if it has no service. If the node hangs, restart it. If it runs, repair its network. ${LAST_RESORT} if the machine is gone for good, run ${run('roster', 'remove', subject)}.`;
 }
 
 /** From lotus `miner/miner.go`, curio `tasks/winning` and `apt/curio.service`, and sophon-miner `cmd/address.go`. */
@@ -104,7 +104,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 
 	// Provers
 	'params-unusable': { title: 'A parameter file is unusable', fix: doctor('tests the file') },
-	'rehearsal-failed': { title: 'A routine self-test failed', fix: doctor('repeats the test') },
+	'rehearsal-failed': { title: 'A step of proving fails its test', fix: doctor('repeats the test') },
 	'verifier-unavailable': { title: 'A node cannot verify proofs', cause: (a) => `The verify worker of ${a.reporter} fails, so the node can neither accept nor submit a proof.`, fix: (a) => `Run \`poster-node params verify\` on ${a.reporter}, and free memory.` },
 	'keys-differ': { title: 'A member uses different verifying keys', cause: (a) => `The verifying keys of ${a.subject} have another digest than those of ${a.reporter}.`, fix: (a) => `Run \`poster-node params verify\` on ${a.subject} and on ${a.reporter}.` },
 	'slot-out-of-service': { title: 'A proving slot is out of service', fix: (a) => after(a, `\`poster-node status\` on ${a.reporter} shows the slot's state.`) },
@@ -127,7 +127,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	// The stages of a miner
 	'role-missing': { title: 'A miner lacks a required role', fix: (a) => after(a, '`poster-node nodes` shows the roles of each member.') },
 	'sender-blocked': { title: "Another program's message blocks the sender" },
-	'low-balance': { title: 'The sender runs out of funds within days' },
+	'low-balance': { title: 'The sender is low on funds' },
 	'low-fee-limit': { title: 'The fee limit is too low for a coming proof' },
 	'foreign-message': { title: "Another program uses the mesh's sender", fix: (a) => ending({ step: 'message', target: a.subject }, 'Find the program, and give it or the mesh another control address.', a) },
 	'fee-debt': { title: 'Fee debt stops blocks and the recovery of sectors' },
@@ -144,7 +144,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'submission-refused': { title: 'A message cannot be signed or pushed', fix: (a) => doctor('tests the sender')({ advice: 'Fund the sender, raise [submitter] max_fee_fil, or repair the wallet or full node.', ...a }) },
 	'submission-fails': { title: 'Messages land on chain and fail', fix: (a) => `Fix the cause that the miner actor reports. \`poster-node claims --detail --json\` on ${a.reporter} has the message and its exit code.` },
 	'deadline-at-risk': { title: 'A deadline is about to be missed', fix: (a) => a.advice ?? `Run \`poster-node claims --detail\` on ${a.reporter} to see what the partition waits for.` },
-	'deadline-missed': { title: 'A deadline was missed', many: (count) => `${count} deadlines were missed`, fix: (a) => `${a.advice ?? 'Repair the cause. `poster-node history` shows it for each partition.'} ${run('faults', '--miner', a.miners)} follows the recovery.` },
+	'deadline-missed': { title: 'A deadline was missed', many: (count) => `${count} deadlines were missed`, fix: (a) => `${a.advice ?? 'Repair the cause. `poster-node history` shows it for each partition.'} In active mode the mesh declares the recovery, unless [recovery] is off. Otherwise your miner software must. ${run('faults', '--miner', a.miners)} follows the recovery.` },
 	'sectors-faulty': { title: 'Sectors are faulty', fix: (a) => after(a, `${run('check', '--miner', a.miners, '--deadline', a.deadline, '--faulty')} names the bad sectors. ${ACCEPT_LOSS}`) },
 	'block-lost': { title: 'A block was lost', many: (count) => `${count} blocks were lost`, fix: (a) => after(a, `${run('blocks', '--miner', a.miner)} shows the times of each request.`) },
 	'blocks-missing': { title: 'A miner has stopped producing blocks', many: (count) => `${count} miners have stopped producing blocks`, fix: miningFix },
@@ -163,7 +163,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'reload-failed': { title: 'A reload refused the config' },
 	'roster-conflict': { title: 'Members have different rosters', cause: () => 'Two different rosters have the same version.', fix: () => 'If it stays, compare `poster-node roster show` on the members, and look for a roster that is refused or cannot be saved in their logs.' },
 	'roster-edit-lost': { title: 'A roster edit was lost', fix: (a) => after(a, '`poster-node roster show` prints the roster in force.') },
-	'standby-sending': { title: 'Standby mode has to send the proofs', fix: (a) => `Check that your miner software runs and that its full node is in sync, and fix any error in its log. ${run('blocks', '--miner', a.miner)} shows whether it still mines. This alarm ends when it proves a deadline in time.` },
+	'standby-sending': { title: 'Your miner software missed a proof, and may be losing blocks', fix: (a) => `Check that your miner software runs and that its full node is in sync, and fix any error in its log. ${run('blocks', '--miner', a.miner)} shows whether it still mines. This alarm ends when it proves a deadline in time.` },
 	'task-failed': { title: 'A background task fails', fix: (a) => after(a, `\`poster-node status\` on ${a.reporter} shows whether the task still fails.`) },
 };
 

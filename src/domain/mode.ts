@@ -26,7 +26,8 @@ export interface RescueState {
 
 /** Says whether the mesh's proofs are ready, and gives the command that sends them. `miners` is a list such as "f01000,f01001". */
 export function rescueAdvice(miners: string, { hasSender, proofs }: RescueState): string {
-	const run = `run \`poster-node mode ${miners} active${hasSender ? '' : ' --borrow'}\` on the operator's machine.`;
+	const borrowing = hasSender ? '' : ' The mesh then signs with a key that the miner already uses.';
+	const run = `run \`poster-node mode ${miners} active${hasSender ? '' : ' --borrow'}\` on the operator's machine.${borrowing}`;
 	if (proofs === undefined) return `To let the mesh send the next proofs, ${run}`;
 	const { ready, due } = proofs;
 	const all = due === 1 ? 'the proof' : `the ${due} proofs`;

@@ -87,10 +87,10 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool, pathLists = [] 
 		send: `\`${send} ${target} ${amountFil}\` sends the funds.`,
 		'fill-nonce': `\`${fill}\` does that.`,
 		keys: `\`${wallet} ${list}\` lists the full node's keys.`,
-		export: `\`${wallet} export ${target}\` prints the key, on the machine that has it.`,
-		import: `\`${wallet} export ${target}\` prints the key on the machine that has it, and \`${wallet} import\` adds it.`,
+		export: `\`${wallet} export ${target}\` prints the private key, on the machine that has it.`,
+		import: `\`${wallet} export ${target}\` prints the private key on the machine that has it, and \`${wallet} import\` adds it. Keep it out of chats and logs.`,
 		control: tool
-			? `\`${CONTROL_COMMANDS[tool](miner)} --really-do-it ${target}\` adds it, and keeps the others.`
+			? `\`${CONTROL_COMMANDS[tool](miner)} --really-do-it ${target}\` adds it. It needs the owner's key and replaces the whole list, so it names the present control addresses too.`
 			: `Set the control addresses of ${miner} to ${target}, which keeps the others. ${UNKNOWN_SOFTWARE}`,
 		attach: tool ? ATTACH_STEPS[tool](shellCommand([target ?? ''])) : UNKNOWN_SOFTWARE,
 		paths,
@@ -116,7 +116,7 @@ export function tokenCommand(program: FullNodeProgram | undefined, permission: s
 export function tokenAdvice(program: FullNodeProgram | undefined, permission: string, file?: string): string {
 	const print = tokenCommand(program, permission);
 	const save = file
-		? `Run \`${print} > ${file}\` and \`chmod 600 ${file}\`. poster-node needs no restart.`
+		? `If the full node is on the same machine, run \`${print} > ${file}\` and \`chmod 600 ${file}\`. Otherwise get the token on its machine, and copy it into that file. poster-node needs no restart.`
 		: `Save the output of \`${print}\` in a file, name it as token_file under [chain], and run \`poster-node reload\`.`;
 	const notes = {
 		lotus: '',

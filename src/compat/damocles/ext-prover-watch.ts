@@ -41,7 +41,7 @@ export class ExtProverWatch {
 			const problem = {
 				reason: `The ${adapter.window ? 'WindowPoSt' : 'WinningPoSt'} ext-prover of Damocles has stopped.`,
 				advice:
-					'Restart `damocles-manager`, which never restarts an ext-prover by itself. If you removed the ext-prover on purpose, restart this node.',
+					'Restart `damocles-manager`, which never restarts an ext-prover by itself. If you removed the ext-prover on purpose, restart poster-node there.',
 			};
 			adapters.report(adapter, clock.now() - announcedMs >= limits.extProverSilenceMs ? problem : undefined);
 		}

@@ -64,7 +64,10 @@ test('the fix of a group names the member that costs power, and a mute of the ot
 	await world.epochs(2);
 	await inject(world, 'storage-killed disks');
 	await world.until('the members are notified', () => world.notifications.length > 0);
-	assert.match((await expectNext(world, 'critical member-down')).fix, /^Run `poster-node start` on disks.*for prover/);
+	assert.match(
+		(await expectNext(world, 'critical member-down')).fix,
+		/^Start the poster-node service on disks.*for prover/,
+	);
 	await world.machine('chain').cli('alerts', 'mute', '--node', 'prover', '--for', '1h');
 	await world.epochs(2);
 	const { incidents } = await world.machine('chain').get('/alerts');

@@ -120,6 +120,8 @@ export function isNotifiable({ hasNoStake }: Incident): boolean {
 }
 
 /** One line that says what is wrong and where. */
-export function headline({ title, summary, subject, scope, nodes }: Incident): string {
+export function headline({ code, title, summary, subject, scope, nodes }: Incident): string {
+	const isLink = code === 'storage-unreachable' || code === 'member-unreachable';
+	if (isLink) return title ?? `${summary}: from ${nodes[0]} to ${subject}`;
 	return title ?? `${summary}: ${subject}${scope === 'node' && nodes[0] !== subject ? ` on ${nodes[0]}` : ''}`;
 }

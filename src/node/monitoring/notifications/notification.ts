@@ -13,6 +13,8 @@ import type { Judgment } from '../verdict/judge.ts';
 
 /** Consequences that an alarm lists one by one. More get one line for each code. */
 const ALERT_CONSEQUENCES = 8;
+/** A resolve concerns one alarm, but is easily read as the end of all trouble. */
+const NO_ALL_CLEAR = '`poster-node status` shows whether other alarms or faulty sectors remain.';
 export const FIX_LABEL = 'Fix:';
 /** Follows the rescue. A message starts a new line here, so that the rescue's command stands alone. */
 const AFTER_RESCUE = 'After that, or if it fails, repair the cause:';
@@ -74,7 +76,9 @@ function withRescue(repair: string, verdicts: readonly Verdict[]): string {
 export function notificationText(notification: Notification): string {
 	const { status, incident, consequences = [] } = notification;
 	if (status === 'resolved') {
-		return [`[resolved] ${headline(incident)}`, ...consequenceLines('Still open', consequences)].join('\n');
+		return [`[resolved] ${headline(incident)}`, ...consequenceLines('Still open', consequences), NO_ALL_CLEAR].join(
+			'\n',
+		);
 	}
 	const fix = `${FIX_LABEL} ${incident.fix.replace(` ${AFTER_RESCUE}`, `\n${AFTER_RESCUE}`)}`;
 	// The line about a held proof has a fix of its own.
@@ -222,7 +226,7 @@ function verdictLines(verdicts: readonly Verdict[], incidents: readonly Incident
 		const isOurs = group.some(({ causes }) => incidents.some(({ id }) => causes.includes(id)));
 		const claim =
 			state === 'at-risk'
-				? `${subject} at risk${isOurs ? '' : ' from another fault'}`
+				? `${subject} at risk${isOurs ? '' : ' because of another alarm'}`
 				: `It is unknown whether ${subject} safe`;
 		return `${claim}${figures.length === 0 ? '' : `: ${figures.join(', ')}`}.`;
 	});

@@ -199,7 +199,7 @@ function problemOf(node: string, path: string | null, losses: readonly Loss[]): 
 		advice:
 			isDenied && path !== null
 				? permissionAdvice(node, path)
-				: `Restore the files from a backup. With a chain node in watch mode, \`poster-node sectors repair\` can rebuild a cache. ${LAST_RESORT} if the sectors have expired or were terminated, remove what is left of their files, and run \`poster-node sectors forget\` on ${node}.`,
+				: `Restore the files from a backup. If the mesh has a chain node, \`poster-node sectors repair\` can rebuild a cache. ${LAST_RESORT} only if the chain shows the sectors as expired or terminated, remove what is left of their files, and run \`poster-node sectors forget\` on ${node}.`,
 		miner: [...new Set(losses.map((loss) => minerAddress(loss.miner)))].join(),
 		node,
 		count,

@@ -99,9 +99,9 @@ function adviceFor(
 	}
 	const giveUp = shellCommand(['poster-node', 'sectors', 'give-up', '--miner', 'all', '--node', node, '--path', path]);
 	const restore = `On ${node}, restore the mount or disk of this path. \`poster-node doctor\` there tests it.`;
-	const remove = 'remove the path and run `poster-node reload`.';
+	const remove = 'remove the path from the list of paths and run `poster-node reload`.';
 	const advice = hasSectors
-		? `${restore} ${LAST_RESORT} if its sectors are gone for good, \`${giveUp}\` ends the wait for them in active and standby mode, and they lose their power. Once they are faulty or on another node, ${remove}`
+		? `${restore} ${LAST_RESORT} only if its sectors are gone for good, run \`${giveUp}\`. The mesh then sends its proofs without waiting for them, and they lose their power. Once they are faulty or on another node, ${remove}`
 		: `${restore} If the path is new, create ${path}/sealed. ${LAST_RESORT} if its sectors are gone for good, ${remove}`;
 	return { advice, step: 'paths' };
 }

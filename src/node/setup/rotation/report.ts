@@ -50,7 +50,7 @@ export function keyAlarms(
 	if (refusing.length > 0 && (meshKey === null || isOutside)) {
 		if (meshKey === null || isRestored || refusing.length > 1) {
 			const cause = isRestored ? 'was restored from a backup that is older than the last key rotation' : BEHIND;
-			const reason = `${own} ${cause}. Its mesh key, generation ${generation}, is no longer accepted by ${refusing.join(', ')}.`;
+			const reason = `${own} ${cause}. Its mesh key, generation ${generation}, is no longer accepted by ${refusing.join(', ')}. They only look down from ${own}, and need no restart.`;
 			return alarms.set(own, { reason, advice: wayBack(own), generation, node: own, severity: 'critical' });
 		}
 		const reason = `${own} and ${refusing[0]} have no mesh key in common. ${own} has generation ${generation}. One of them ${BEHIND}.`;

@@ -4,6 +4,7 @@ import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { hasSender, isAssigned, isGranted, type Roster } from '../../../../domain/roster.ts';
+import { LAST_RESORT } from '../../../../text/fix.ts';
 import { notGranted } from '../../../base/config/roles.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
 import { PROGRAMS } from '../callers/callers.ts';
@@ -64,6 +65,6 @@ function factsOf(miner: string): Facts<'role-missing'> {
 	return {
 		miner,
 		reason: `No proof of the mesh reaches the chain for ${miner}: it has no sender, and no member has an adapter for it.`,
-		advice: `Attach lotus-miner, Curio or Damocles (docs/attach.md), or add a sender (docs/miners.md). If Damocles uses the ext-prover, restart the manager. If your miner software proves by itself, run \`poster-node mode ${miner} watch\`.`,
+		advice: `Add or restore the adapter for lotus-miner, Curio or Damocles in the config (docs/attach.md), or add a sender (docs/miners.md). If Damocles uses the ext-prover, restart the manager. ${LAST_RESORT} only if your miner software proves by itself, run \`poster-node mode ${miner} watch\`. That ends this alarm, and sends no proof.`,
 	};
 }

@@ -24,7 +24,7 @@ export function homeSteps({ home, core, clock }: LocalParts, isReadOnly = false)
 			if (problem === null) return [];
 			const node = core.nameOf(core.self);
 			const reason = `The home ${path} cannot take the next proof or message: ${problem === 'hung' ? 'a test write hangs' : problem}.`;
-			const advice = `Free space on ${node} and keep the home writable. Check with \`${shellCommand(['df', '-h', path])}\` and \`${shellCommand(['ls', '-ld', path])}\`.`;
+			const advice = `Free space on ${node} if its disk is full, but keep the home's keys and database. Otherwise fix the write error that this alarm quotes. Check with \`${shellCommand(['df', '-h', path])}\` and \`${shellCommand(['ls', '-ld', path])}\`.`;
 			return [{ code: 'store-stalled', subject: core.self, facts: { reason, advice, node, path } }];
 		},
 	};

@@ -132,7 +132,7 @@ export class Links {
 				// A code marks a fault that only the next round finds. A full mesh sees this one at once.
 				...(isLargeMesh(peers) && { code: 'stream-not-connected' }),
 				reason: `${self} cannot connect to ${node}, although its heartbeats arrive through other members`,
-				advice: `Open the firewall and check the route from ${self} to ${named} of ${node}. If that address is wrong, correct [network] announce on ${node}.`,
+				advice: `Allow connections from ${self} to ${named} of ${node} in the firewall, and check the route. If that address is wrong, correct [network] announce on ${node}.`,
 			};
 		}
 		const ownSite = peers.find((peer) => peer.id === core.self)?.site ?? site;
@@ -144,7 +144,7 @@ export class Links {
 				code: 'stream-timeout',
 				title: 'A link drops large packets',
 				reason: `${self} connects to ${node}, but the connection stalls when it carries data. The likely cause is a wrong MTU.`,
-				advice: `Confirm that ${ping} gets no answer (with jumbo frames, add 7500 to the size). Then lower the MTU, or clamp the TCP MSS on the tunnel or router between ${ends}.`,
+				advice: `Confirm that ${ping} gets no answer (with jumbo frames, add 7500 to the size). Then clamp the TCP MSS on the tunnel or router between ${ends}. Or lower the MTU there to 28 more than the largest size that gets an answer, which may interrupt your SSH session.`,
 			};
 		}
 		return {

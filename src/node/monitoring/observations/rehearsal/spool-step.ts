@@ -64,7 +64,7 @@ export class SpoolStep {
 			this.#workerFault = workerProblem(this.#parts, CHECK_WORKER, 'the check worker fails', localError);
 			return [this.#workerFault];
 		}
-		const advice = `Free space or quota in ${this.#folder}, and make it writable. \`${shellCommand(['df', this.#folder])}\` shows its disk.`;
+		const advice = `Free space or quota on the spool's disk, and make the spool writable. Leave its .vanilla files, which running proofs need. \`${shellCommand(['df', this.#folder])}\` shows its disk.`;
 		return [this.#unusable({ reason: causeText(localError), advice })];
 	}
 

@@ -233,7 +233,7 @@ function droppedPathFix({ copies }: MinerSectors, sector: number): Fix | undefin
 	const { node, path } = copies.of(sector).at(-1) ?? {};
 	const inventory = copies.inventories.find(({ member }) => member.name === node);
 	if (!path || inventory?.outage !== null || inventory.paths.some((one) => one.path === path)) return undefined;
-	const advice = `On ${node}, add ${path} again, or the directory that has its sectors now, and run \`poster-node reload\`. If they are gone for good, this alarm ends as they become faulty.`;
+	const advice = `On ${node}, add ${path} again, which is no longer in its list of storage paths, or the directory that has its sectors now. Then run \`poster-node reload\`. If they are gone for good, this alarm ends as they become faulty.`;
 	return { advice, step: 'paths' };
 }
 
@@ -246,7 +246,7 @@ function repairAdvice(
 	const sector = Math.min(...sectors);
 	const numbers = count > sectors.length ? [] : sectors.toSorted((a, b) => a - b);
 	const command = ['poster-node sectors repair', ...numbers, '--miner', summary.miner].join(' ');
-	return `On ${node}, \`${command}\` rebuilds lost or damaged cache files. If the replica is lost or damaged, restore s-t0${summary.minerId}-${sector} to ${path ?? 'its path'} from a backup.`;
+	return `On ${node}, \`${command}\` rebuilds lost or damaged cache files. If the replica is lost or damaged, restore s-t0${summary.minerId}-${sector} to ${path ?? 'its path'} from a backup, and keep any old file until the sector passes its check.`;
 }
 
 function explain(situation: MinerSectors, sector: number): { node: string; path: string; cause: string } {
