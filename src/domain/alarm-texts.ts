@@ -159,7 +159,7 @@ export const TEXTS: { readonly [C in Code]: Text<C> } = {
 	'holdings-too-large': { title: 'A sector list is too large to publish', cause: (a) => `The list of ${a.sectors} sectors needs more than ${a.maxPages} pages.`, fix: (a) => `Divide the storage paths of ${a.reporter} among several nodes. ${run('sectors', '--miner', a.miners)} lists them.` },
 	'key-file-unusable': { title: 'A key file would fail the next start', fix: doctor('tests the file') },
 	'network-version-unknown': { title: 'The network is newer than this release', fix: (a) => after(a, '`poster-node claims` shows them.') },
-	'recovery-undeclared': { title: 'Healthy sectors are not declared recovered', fix: (a) => after(a, `${run('faults', '--miner', a.miners)} lists the faults of all deadlines.`) },
+	'recovery-undeclared': { title: 'Healthy sectors stay faulty unless you declare them recovered', fix: (a) => after(a, `${run('faults', '--miner', a.miners)} lists the faults of all deadlines.`) },
 	'reload-failed': { title: 'A reload refused the config' },
 	'roster-conflict': { title: 'Members have different rosters', cause: () => 'Two different rosters have the same version.', fix: () => 'If it stays, compare `poster-node roster show` on the members, and look for a roster that is refused or cannot be saved in their logs.' },
 	'roster-edit-lost': { title: 'A roster edit was lost', fix: (a) => after(a, '`poster-node roster show` prints the roster in force.') },

@@ -1,6 +1,7 @@
 /** The incident that heads the daily reminder of lost power. Only receivers see it. */
 import { hash } from 'node:crypto';
 import { TEXTS } from '../../../domain/alarm-texts.ts';
+import { LAST_RESORT } from '../../../text/fix.ts';
 import { compareNames, countOf, powerText } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
 import { sectorsOf } from '../alarms/group.ts';
@@ -21,7 +22,7 @@ export function lostPowerOf(miners: string[]): Incident {
 		miners,
 		summary: TEXTS['sectors-faulty'].title,
 		detail: '',
-		fix: '`poster-node alerts show --all` prints the fix for each miner. If the sectors are lost for good, `poster-node alerts ack sectors-faulty --for 30d` stops this reminder.',
+		fix: `\`poster-node alerts show --all\` prints the fix for each miner. ${LAST_RESORT} only if all of these sectors are lost for good, \`poster-node alerts ack sectors-faulty --for 30d\` stops this reminder.`,
 		sinceWallMs: 0,
 	};
 }

@@ -10,6 +10,7 @@ import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import { FALLBACK_TEXTS, jointRescueAdvice, shownState, type Verdict } from '../verdict/api.ts';
 import type { Judgment } from '../verdict/judge.ts';
+import { REMINDER_ID } from './loss-reminder.ts';
 
 /** Consequences that an alarm lists one by one. More get one line for each code. */
 const ALERT_CONSEQUENCES = 8;
@@ -110,7 +111,8 @@ function lossLines(lead: Incident, group: readonly Incident[]): string[] {
 	// `withVerdicts` has added up the power of all misses.
 	if (lead.code === 'deadline-missed' && lead.powerBytes)
 		return [`This has cost ${powerText(lead.powerBytes)} of power until the sectors recover.`];
-	const faulty = group.filter(isFaulty);
+	// The daily reminder only sums up the incidents that it lists.
+	const faulty = group.filter((one) => isFaulty(one) && one.id !== REMINDER_ID);
 	const sectors = sectorsOf(faulty);
 	if (!isFaulty(lead) || sectors === 0) return [];
 	const miners = faulty.map(({ subject }) => subject).sort(compareNames);
@@ -149,7 +151,8 @@ function repeatLine({ why, grownTo }: Notification): string {
 /** No ack or mute holds back the page about lost power. That page says so, and names the fault that was silenced. */
 function silenceLine({ status, incident, cause, consequences = [] }: Notification): string {
 	if (status === 'firing' && isFaulty(incident) && incident.severity === 'critical') {
-		const fault = [cause, ...consequences, incident].find((one) => one?.silenced);
+		const all = [cause, ...consequences, incident].filter((one) => one?.silenced);
+		const fault = all.find((one) => one?.causedBy === undefined) ?? all[0];
 		if (fault?.silenced === undefined) return '';
 		return `Power was lost, so this is sent despite your ${fault.silenced.kind} of "${headline(fault)}".`;
 	}
@@ -163,7 +166,8 @@ function ackLines({ incident, why }: Notification): string[] {
 	const willRepeat = severity === 'critical' && endangers?.length && !isAftermath(incident) && !silenced;
 	if (!willRepeat && why !== 'reminder') return [];
 	const ack = `poster-node alerts ack ${id.slice(0, limits.incidentIdChars)}`;
-	return [`\`${ack}\` stops the reminders, and repairs nothing.`];
+	const warning = willRepeat ? ' You may get no further page before the loss.' : '';
+	return [`\`${ack}\` stops the reminders, and repairs nothing.${warning}`];
 }
 
 /** Leaves out the members that the title of `lead` already names. */

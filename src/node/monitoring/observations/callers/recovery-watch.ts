@@ -162,6 +162,7 @@ export class RecoveryWatch {
 		});
 		return {
 			...facts,
+			title: `Healthy sectors stay faulty for another day unless declared within ${coarseDuration(epochsLeft * core.longEpochMs())}`,
 			epochsLeft,
 			reason: `${finding} The cutoff of deadline ${deadline} is in ${coarseDuration(epochsLeft * core.longEpochMs())}. After that, this power stays lost for another day.`,
 			advice: `${command ?? 'Declare the recovery with your miner software.'} If it cannot read the sectors, repair that first.`,

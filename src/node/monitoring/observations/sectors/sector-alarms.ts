@@ -138,7 +138,7 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 	const fix = isFixable ? (copy === undefined ? UNSEEN_FAULT : fixFor(situation, unusable, toFix)) : undefined;
 	const declarer = ['active', 'unknown'].includes(situation.mode)
 		? 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.'
-		: `The mesh declares no recoveries in ${situation.mode} mode, so check that your miner software declares the good ones.`;
+		: `The mesh declares no recoveries in ${situation.mode} mode, so make your miner software declare the good ones before the cutoff. If it is late, \`poster-node alerts\` shows how.`;
 	return {
 		code: 'sectors-faulty',
 		subject: miner,

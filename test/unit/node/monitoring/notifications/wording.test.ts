@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ALARMS } from '../../../../../src/domain/alarms.ts';
 import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.ts';
+import { reminderOf } from '../../../../../src/node/monitoring/notifications/loss-reminder.ts';
 import { notificationText } from '../../../../../src/node/monitoring/notifications/notification.ts';
 import { formatOf } from '../../../../../src/node/monitoring/notifications/webhook-formats.ts';
 import { curio } from '../../../../../src/node/monitoring/observations/callers/programs/curio.ts';
@@ -57,4 +58,10 @@ test('a command that does not fit is left out whole', () => {
 			for (const [statement] of text.matchAll(/`(UPDATE|DELETE)[^`]*/g)) assert.match(statement, /;$/);
 		}
 	}
+});
+
+test('the daily reminder counts each faulty sector once', () => {
+	const faults = ['f01000', 'f01001'].map((miner) => incidentOf('sectors-faulty', { miner, count: 5 }, miner));
+	const text = pageOf(reminderOf(faults), { consequences: faults });
+	assert.match(text, /^f01000 and f01001 have lost the power of 10 sectors/m);
 });
