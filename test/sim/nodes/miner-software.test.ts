@@ -33,7 +33,7 @@ async function expectInTenMinutes(t: TestContext, world: World, expected: string
 }
 
 for (const [caller, mode, fault, text] of [
-	['curio', 'standby', 'caller-killed', /Curio does not answer.*mines no blocks.*Start Curio on curio\.invalid/s],
+	['curio', 'standby', 'caller-killed', /Curio does not answer.*Start Curio on curio\.invalid.*mines no blocks/s],
 	['lotus', 'watch', 'caller-killed', /lotus-miner does not answer.*128 GiB of power/s],
 	['damocles', 'shadow', 'caller-killed', /Damocles does not answer/],
 	['curio', 'shadow', 'curio-database-stopped', /Curio cannot use its database/],
