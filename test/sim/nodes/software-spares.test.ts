@@ -39,7 +39,7 @@ test('the death of the only Curio machine that mines blocks pages once, although
 	proving.enablesWinningPost = false;
 	mining.kill();
 	const { text } = await expectNext(world, 'critical miner-software-down');
-	assert.match(text, /Start Curio on curio-2.*mines no blocks/s);
+	assert.match(text, /mines no blocks.*Start Curio on curio-2/s);
 	assert.deepEqual(await statesOf(world), ['safe']);
 	await expectNone(world, 4);
 	mining.start();
