@@ -83,16 +83,16 @@ test('a name with a missing letter gets the right suggestion', () => {
 	const names = configReference()
 		.split(/^## /m)
 		.flatMap((part) => {
-			const section = /^`\[(\w+)\]`/.exec(part)?.[1];
-			const keys = [...part.matchAll(/^### `(\w+)`$/gm)].map((match) => ({ section, key: match[1] as string }));
-			return section === undefined ? keys : [...keys, { section: undefined, key: section }];
+			const [, header, section] = /^`(\[+(\w+)\]+)`/.exec(part) ?? [];
+			const keys = [...part.matchAll(/^### `(\w+)`$/gm)].map((match) => ({ header, key: match[1] as string }));
+			return section === undefined ? keys : [...keys, { header: undefined, key: section }];
 		});
 	assert.ok(names.length > 25);
 	fc.assert(
-		fc.property(fc.constantFrom(...names), fc.nat({ max: 20 }), ({ section, key }, at) => {
+		fc.property(fc.constantFrom(...names), fc.nat({ max: 20 }), ({ header = '', key }, at) => {
 			fc.pre(key[at % key.length] !== '_');
 			const typo = key.slice(0, at % key.length) + key.slice((at % key.length) + 1);
-			const text = `${section === undefined ? '' : `[${section}]\n`}${typo} = 1`;
+			const text = `${header}\n${typo} = 1`;
 			assert.throws(() => parse(text), new RegExp(`unknown option.* "${typo}"; did you mean "${key}"`));
 		}),
 	);
@@ -210,7 +210,14 @@ test('every example and default of the reference is valid', () => {
 			return part.startsWith('###') ? `${name} = ${value}` : name;
 		})
 		.join('\n');
-	const config = parse(text.replaceAll('12D3KooW…', '12D3KooWBXvQwoQpTCQoSU6VVCpJBZjoxVqPmwwNMjFi2GuFNqn8'));
+	// The example of [[miner_software]] is Curio. These two keys belong to other programs, so each gets an entry of its own.
+	const otherKeys = /^(repo|config_file) = .*$/gm;
+	const [repo, configFile] = text.match(otherKeys) ?? [];
+	parse(`[[miner_software]]\nprogram = "lotus"\nminers = ["f01000"]\n${repo}`);
+	parse(`[[miner_software]]\nprogram = "damocles"\nminers = ["f01000"]\n${configFile}`);
+	const config = parse(
+		text.replace(otherKeys, '').replaceAll('12D3KooW…', '12D3KooWBXvQwoQpTCQoSU6VVCpJBZjoxVqPmwwNMjFi2GuFNqn8'),
+	);
 	assert.deepEqual(configuredRoles(config), ['chain', 'storage', 'prover', 'submitter']);
 });
 
