@@ -44,7 +44,7 @@ async function candidates(survey: Survey): Promise<Software[]> {
 	const { attach } = survey.flags;
 	const found = survey.findings.all('software').filter(({ program }) => program === (attach ?? program));
 	const completed = await Promise.all(
-		found.map((software) => {
+		found.map(async (software) => {
 			if (software.program === 'lotus') return completeLotus(software, survey);
 			return software.program === 'damocles' ? completeDamocles(software, survey) : software;
 		}),
