@@ -22,7 +22,7 @@ const FLEET_REPORTS: Readonly<Record<string, RegExp>> = {
 	'chain-1-alerts': /No running node sends notifications/,
 	'chain-1-nodes': /^chain-1 .* chain,submitter,bootstrap .*\nprover-1 .*\nprover-2 .*\nstorage-1 /m,
 	'chain-1-maintenance-storage-1-minutes-10': /Only it serves 192 sectors/,
-	'storage-1-status': /^Sectors +192 on this machine$/m,
+	'storage-1-status': /^Sectors +192 served by this node$/m,
 	'storage-1-doctor': /^ok +storage +8 paths are readable$/m,
 };
 

@@ -157,7 +157,7 @@ function unnamedText(miners: readonly string[]): string {
 
 function sectorsText(sectors: number): string {
 	return sectors > 0
-		? `${sectors} on this machine`
+		? `${sectors} served by this node`
 		: 'NONE FOUND: check that the [storage] paths are correct and mounted';
 }
 

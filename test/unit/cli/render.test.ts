@@ -133,7 +133,7 @@ test('status shows the sector count and warns when it is zero', () => {
 	const told = (sectors: number | null): string | undefined =>
 		lines(renderStatus(statusReport(view([]), { ...facts, sectors }, 1), 0)).find((line) => /^Sectors/.test(line));
 	assert.equal(told(null), undefined);
-	assert.equal(told(12), 'Sectors    12 on this machine');
+	assert.equal(told(12), 'Sectors    12 served by this node');
 	assert.match(told(0) ?? '', /NONE FOUND.*\[storage\]/);
 });
 
