@@ -186,7 +186,7 @@ function progress({ holders, result, gathered, sectors, phase, why }: ClaimRow):
 	return `${Math.floor(first.permille / 10)}%`;
 }
 
-/** The node's epoch stands still while no full node follows the chain, so these miners' times would be too long. */
+/** The node's epoch does not advance while no full node follows the chain, so these miners' times would be too long. */
 function minersWithoutChain(incidents: readonly Incident[] = []): readonly string[] {
 	return incidents
 		.filter(({ code }) => code === 'chain-stalled' || code === 'chain-lost')
