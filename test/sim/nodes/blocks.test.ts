@@ -80,7 +80,7 @@ test('two chain nodes count each block once, and notify a stopped mining loop on
 	);
 	await world.epochs(NOTICE_EPOCHS);
 	assert.deepEqual(sent(world), ['firing blocks-missing']);
-	assert.match(world.notifications[0].text, new RegExp(`since epoch ${last}.*completed mineOne`, 's'));
+	assert.match(world.notifications[0].text, new RegExp(`completed mineOne.*since epoch ${last}`, 's'));
 	assert.ok((await world.verdicts()).every(({ state }) => state === 'safe'));
 	assert.match(await printed(world), /85 +[\d.]+\n.*so few blocks of f01000/s);
 	await mine(world, 30, MINER);

@@ -44,7 +44,10 @@ test('a dead lotus-miner is a risk at once, and pages after the time of a restar
 	repair = await inject(world, 'caller-killed f01000');
 	await expectNone(world, 9);
 	const { text } = await expectNext(world, 'critical adapter-disconnected');
-	assert.match(text, /^\[critical\] lotus-miner does not answer.*f01000 is at risk.*`poster-node mode f01000 active`/s);
+	assert.match(
+		text,
+		/^\[critical\] lotus-miner does not answer.*f01000 is at risk.*`poster-node mode f01000 active --borrow`/s,
+	);
 	await repair();
 	await expectNext(world, 'resolved adapter-disconnected');
 
