@@ -219,7 +219,7 @@ function verdictLines(verdicts: readonly Verdict[], incidents: readonly Incident
 		const miners = minersText(group.map(({ miner }) => miner));
 		const subject = `${miners} ${group.length === 1 ? 'is' : 'are'}`;
 		if (state === 'ready') return `The mesh can still serve the requests of ${miners}.`;
-		if (state === 'safe') return `${subject} still safe.`;
+		if (state === 'safe') return `The power of ${miners} is still safe.`;
 		const powerBytes = group.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
 		const leftMs = Math.min(...group.flatMap((one) => one.leftMs ?? []));
 		const purpose = group.every(({ cause }) => isAftermath({ code: cause ?? '' })) ? ' to declare a recovery' : '';
