@@ -13,6 +13,7 @@ const COMMITS = {
 	'0.6': '694c9e8d',
 	'0.7': 'b9a77c9f',
 	'0.8': '4c7d66c1',
+	'0.9': '20cf2d68',
 };
 
 export const releasedSource = (version: keyof typeof COMMITS, commit = COMMITS[version]) => ({
