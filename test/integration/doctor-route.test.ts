@@ -10,6 +10,7 @@ import { renderDoctor } from '../../src/cli/render/doctor.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { resolveConfig } from '../../src/node/base/config/config.ts';
 import { startDoctor } from '../../src/node/operations/doctor/start.ts';
+import { startCurio } from '../support/fakes/curio/cluster.ts';
 import { TagVerifier } from '../support/fakes/tag-verifier.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock as clock } from '../support/system-clock.ts';
@@ -29,7 +30,13 @@ test('POST /doctor finds the one empty sender and the one missing path of a flee
 	const paths = Array.from({ length: 2000 }, (_, i) => join(root, `disk-${i}`));
 	for (const path of paths.slice(0, -1)) mkdirSync(join(path, 'sealed'), { recursive: true });
 	const chain = { url: devnet.url, token_file: join(root, 'chain/token-sign') };
-	const current = await resolveConfig({ chain, storage: { paths }, submitter: {} }, join(root, 'config.toml'));
+	const curio = await startCurio(t, { miners: ids, machines: [{ storage: [] }] });
+	const api = [`http://${curio.machines[0].hostPort}`];
+	const software = { program: 'curio', miners: ids.map((id) => `f0${id}`), api, full_nodes: [devnet.url] };
+	const current = await resolveConfig(
+		{ chain, storage: { paths }, submitter: {}, miner_software: [software] },
+		join(root, 'config.toml'),
+	);
 	const roster = {
 		network: 'poster-devnet',
 		miners: ids.map((miner) => ({ miner, sender: devnet.workers.get(miner).address })),
@@ -37,7 +44,7 @@ test('POST /doctor finds the one empty sender and the one missing path of a flee
 	};
 	const routes = new Hono();
 	const node = { home: { identity: { id: 'self' } }, settings: { current }, roster: () => roster, clock };
-	const workers = { keys: [{ proofType: 10 }], proofTypes: [], workers: { slots: [] } };
+	const workers = { keys: [{ proofType: 10 }], proofTypes: [], workers: { slots: [], builtIn: new Map() } };
 	startDoctor({ ...node, ...workers, control: { routes } }, { summaries: () => [] });
 
 	const { checks } = await (await routes.request('/doctor', { method: 'POST' })).json();
