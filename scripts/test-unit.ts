@@ -8,8 +8,6 @@ import { availableParallelism } from 'node:os';
 
 /** Only a hung test reaches this timeout. */
 const HUNG_MS = 900_000;
-/** A config without `proofs.params` would otherwise read the parameters of a miner on this machine. */
-const NO_PARAMETERS = '/nonexistent/proof-parameters';
 /** The machine may be that of a miner, whose proofs need most of its many cores. */
 const MOST_SHARDS = 4;
 
@@ -25,7 +23,6 @@ async function run(shard: number, shards: number): Promise<boolean> {
 		['--test', ...options, `--test-shard=${shard}/${shards}`, ...process.argv.slice(2)],
 		{
 			stdio: 'inherit',
-			env: { ...process.env, FIL_PROOFS_PARAMETER_CACHE: NO_PARAMETERS },
 		},
 	);
 	const [code] = await once(child, 'exit');

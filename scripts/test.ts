@@ -5,13 +5,15 @@ import { QuietOutput } from './stage-output.ts';
 import { LANES, REPOSITORY, runStages, type Stages, tests, WORKER } from './stages.ts';
 
 const IN_PROCESS = 'node scripts/test-unit.ts';
+/** A unit test's config may lack `proofs.params`. It must not read the parameters of a miner on this machine. */
+const UNIT = `env FIL_PROOFS_PARAMETER_CACHE=/nonexistent/proof-parameters ${IN_PROCESS}`;
 const UNIT_FILES = 'test/{unit,stories,compliance}/**/*.test.ts';
 const types = { command: 'npm run --silent check --' };
 
 /** The stages with real timeouts run alone. Of the others, the longest comes first. */
 export const STAGES: Stages = {
 	worker: WORKER,
-	unit: { command: IN_PROCESS, files: [UNIT_FILES], isAlone: true },
+	unit: { command: UNIT, files: [UNIT_FILES], isAlone: true },
 	e2e: { ...tests('test/e2e/**/*.test.ts', 2), isAlone: true },
 	integration: { ...tests('test/integration/**/*.test.ts', 2), isAlone: true },
 	sim: { command: IN_PROCESS, files: ['test/sim/**/*.test.ts'] },
@@ -32,7 +34,7 @@ const sample = CATCHERS.map(testOf).filter(({ file }) => !quickFiles.includes(fi
 /** The short suite has every test that a mutant names, so it catches them all. */
 const SHORT: Stages = {
 	worker: WORKER,
-	unit: { command: IN_PROCESS, files: quickFiles, isAlone: true },
+	unit: { command: UNIT, files: quickFiles, isAlone: true },
 	e2e: { ...tests('test/e2e/demo.test.ts'), options: ['--test-name-pattern=survives a killed prover'], isAlone: true },
 	sim: {
 		command: IN_PROCESS,
