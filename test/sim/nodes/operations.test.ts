@@ -82,6 +82,6 @@ test('the mesh can be seen from any node and steered by its operator', async (t)
 		const lookup = await world.chain.call('Filecoin.StateSearchMsg', null, { '/': row.message }, -1, true);
 		assert.deepEqual([row.gasUsed, row.marginEpochs, others], [lookup.Receipt.GasUsed, close - lookup.Height, []]);
 		assert.ok(row.stepMs.prove > 0);
-		assert.match(await run(prover, 'claims --all'), new RegExp(`${id} .* done`));
+		assert.match(await run(prover, 'claims --all'), new RegExp(`${id} .* landed`));
 	});
 });
