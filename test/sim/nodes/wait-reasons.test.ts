@@ -28,7 +28,7 @@ test('a storage node shows why the provers and the submitters wait', async () =>
 	await world.skipTo(epochsOf(2).open - 18);
 	await untilPhases((phases) => phases.includes('prove'));
 	const busy = await run(disks, 'claims');
-	assert.match(busy, /open .* gpu: no free slot/);
+	assert.match(busy, /waiting .* gpu: no free slot/);
 	assert.doesNotMatch(busy, /not a prover/);
 	assert.equal((await json(disks, 'claims')).claims[0].why, 'no-prover-role', 'scripts still get the local reason');
 
