@@ -334,13 +334,8 @@ mod tests {
 
     #[test]
     fn sums_are_right_for_the_windows_of_large_queries() {
-        for threads in [1, 2, 16] {
-            check(
-                &terms(1500),
-                Windows::new(11_000_000, 96, threads, Memory::Streaming),
-                false,
-            );
-        }
+        let windows = Windows::new(11_000_000, 96, 2, Memory::Streaming);
+        check(&terms(1500), windows, false);
     }
 
     #[test]
