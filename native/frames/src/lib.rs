@@ -1,6 +1,6 @@
 //! Parsers for the worker's untrusted input (frames, sector lists and vanilla proofs), and challenge derivation.
 //!
-//! This crate does not depend on rust-fil-proofs, so it builds in seconds and can be fuzzed. `docs/worker-protocol.md`
+//! This crate does not depend on rust-fil-proofs, so it builds in seconds and can be fuzzed. `docs/development/worker-protocol.md`
 //! describes the formats.
 
 mod challenge;

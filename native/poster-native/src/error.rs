@@ -7,7 +7,7 @@ use serde_json::{json, Value};
 /// A failure of the whole process: `fatal` of resident modes, `error` of one-shot commands.
 #[derive(Debug)]
 pub struct Failure {
-    /// Machine-readable cause, see `docs/worker-protocol.md`.
+    /// Machine-readable cause, see `docs/development/worker-protocol.md`.
     pub code: &'static str,
     /// What happened.
     pub reason: String,

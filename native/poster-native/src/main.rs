@@ -1,6 +1,6 @@
 //! `poster-native`: generates and checks vanilla proofs, and proves and verifies PoSt SNARKs for poster-node.
 //!
-//! Resident modes speak frames over stdin and stdout, one-shot commands print JSON lines. `docs/worker-protocol.md` is the contract.
+//! Resident modes speak frames over stdin and stdout, one-shot commands print JSON lines. `docs/development/worker-protocol.md` is the contract.
 
 mod arguments;
 mod commands;
@@ -22,7 +22,7 @@ use std::env;
 use std::process::ExitCode;
 
 const USAGE: &str = "usage: poster-native COMMAND
-resident modes (frames on stdin and stdout, see docs/worker-protocol.md):
+resident modes (frames on stdin and stdout, see docs/development/worker-protocol.md):
   vanilla --storage DIR... [--threads N]
   check [--threads N]
   prove --params DIR [--test-params] [--threads N] [--engine auto|stock|own] [--arithmetic ifma|avx512|avx2|blst] [--gpu]
