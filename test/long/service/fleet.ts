@@ -289,7 +289,7 @@ Object.assign(process.env, {
 try {
 	for (const [name, action] of Object.entries({
 		'ansible-lint accepts the playbook': lint,
-		'start a first node of release 0.8 by hand': startFirstNode,
+		'start a first node of release 0.9 by hand': startFirstNode,
 		'a typo in the first settings leaves its config as it was': () => refuseSettings(oldArchive, 'main'),
 		'a failed join shows its advice': failJoin,
 		'the playbook installs two more': install,

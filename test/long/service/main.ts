@@ -219,8 +219,8 @@ async function reboot() {
 
 async function rollOut() {
 	if (!values.keep) await machine('stop');
-	const source = join(folder, '0.8');
-	const old = await build(releasedSource('0.8').extractReleaseScript(source), source);
+	const source = join(folder, '0.9');
+	const old = await build(releasedSource('0.9').extractReleaseScript(source), source);
 	const words = ['--net', process.execPath, join(import.meta.dirname, 'fleet.ts'), old, archive];
 	landed += Number(execFileSync('unshare', words, { stdio: ['ignore', 'pipe', 'inherit'] }));
 }
@@ -236,7 +236,7 @@ try {
 	await step('the generated unit fetches parameters and proves', proveWithGeneratedUnit);
 	await step('the watchdog restarts a node that hangs', hang);
 	await step('the nodes return after a reboot', reboot);
-	await step('build release 0.8 for the playbook', rollOut);
+	await step('build release 0.9 for the playbook', rollOut);
 	ok = true;
 } catch (error) {
 	console.error(error);
