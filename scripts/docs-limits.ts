@@ -1,4 +1,4 @@
-/** Generates docs/limits.md from the limits and their doc comments. */
+/** Generates docs/development/limits.md from the limits and their doc comments. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { limits } from '../src/domain/limits.ts';
@@ -6,7 +6,7 @@ import { limits } from '../src/domain/limits.ts';
 const repository = join(import.meta.dirname, '..');
 const HEAD = `# Limits
 
-These are the fixed limits that you can meet. An epoch lasts 30 s on mainnet. For the settings that you can change, see [Configuration](config.md).
+These are the fixed limits that you can meet. An epoch lasts 30 s on mainnet. For the settings that you can change, see [Configuration](../config.md).
 \`npm run docs\` generates this page from \`src/domain/limits/operator.ts\`. The code explains its internal limits.
 `;
 
@@ -90,4 +90,4 @@ function quantity(name: string, value: number): string {
 	return found ?? value.toLocaleString('en-US');
 }
 
-if (import.meta.main) writeFileSync(join(repository, 'docs/limits.md'), limitsPage());
+if (import.meta.main) writeFileSync(join(repository, 'docs/development/limits.md'), limitsPage());

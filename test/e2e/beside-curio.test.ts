@@ -57,13 +57,13 @@ async function openSite(t: TestContext) {
 
 /** The guide's first `poster-node` command that starts with these words. */
 function fromGuide(guide: string, words: string): string {
-	const command = commandsOf(page(guide)).find((line) => line.startsWith(`poster-node ${words}`));
+	const command = commandsOf(page(`guides/${guide}`)).find((line) => line.startsWith(`poster-node ${words}`));
 	assert.ok(command, `${guide}.md has no \`${words}\``);
 	return command;
 }
 
 function snippetOf(guide: string, section: string): string {
-	const snippet = blocksOf(page(guide), 'toml').find((block) => block.startsWith(section));
+	const snippet = blocksOf(page(`guides/${guide}`), 'toml').find((block) => block.startsWith(section));
 	assert.ok(snippet, `${guide}.md has no ${section}`);
 	return snippet;
 }

@@ -17,7 +17,7 @@ import { until } from '../support/until.ts';
 const REPOSITORY = join(import.meta.dirname, '../..');
 const HELD_PROVER = join(REPOSITORY, 'test/support/fakes/held-prover.ts');
 const [prepare, devnet, firstNode, prover, look, kill, outcome, cleanUp, ...install] = blocksOf(
-	page('getting-started'),
+	page('guides/getting-started'),
 	'sh',
 );
 const eventually = (what: string, holds: () => boolean | Promise<boolean>) => until(what, holds, 300_000, 500);
@@ -116,7 +116,7 @@ test('a node climbs from evaluate over watching and shadowing to standby, and la
 	await shows('poster-node status', /f01000: safe/);
 	await shows('poster-node status', /f01000: watch, until the mesh has a prover/);
 
-	const shadow = page('watch').split('## Shadow')[1];
+	const shadow = page('guides/watch').split('## Shadow')[1];
 	const config = join(home, '.poster-node/config.toml');
 	await writeFile(config, applySnippet(await readFile(config, 'utf8'), blocksOf(shadow, 'toml')[0]));
 	await type(

@@ -3,7 +3,9 @@ import assert from 'node:assert/strict';
 import { page } from './pages.ts';
 
 /** What a newcomer reads, in order. */
-export const PATH = ['getting-started', 'evaluate', 'watch', 'stand-by', 'attach', 'take-over', 'operations'];
+export const PATH = ['getting-started', 'evaluate', 'watch', 'stand-by', 'attach', 'take-over', 'operations'].map(
+	(name) => `guides/${name}`,
+);
 
 /** The later guides, and the reference pages that have steps too. getting-started.test.ts runs the first guide. */
 export const GUIDES = [

@@ -41,7 +41,7 @@ export function renderEvaluation({ ok, steps, next }: Evaluation): string {
 			groupLines(steps.filter((one) => one.step === step && one.status === status)),
 		),
 	]);
-	const watch = `${ok ? '' : 'follow the advice above, and '}create a node that only watches (docs/watch.md)`;
+	const watch = `${ok ? '' : 'follow the advice above, and '}create a node that only watches (docs/guides/watch.md)`;
 	const purpose = canWatch(steps) ? watch : 'follow the advice, and repeat';
 	const hint = next.includes(API_INFO) ? [`Replace ${API_INFO} with the value that you passed.`] : [];
 	return ['', ...answers, '', `Nothing was sent or changed. Next, ${purpose}:`, `  ${next}`, ...hint].join('\n');

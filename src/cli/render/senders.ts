@@ -76,7 +76,7 @@ function curioLines(rows: readonly SenderRow[]): string[] {
 		),
 		'Save the layer with `curio config set base.toml`, and delete the file, which holds secrets.',
 		"Restart Curio's machines one at a time, each while it is not proving. Until then, they ignore the change.",
-		"Also add each address to `reserved` in the mesh's config (docs/stand-by.md#beside-curio).",
+		"Also add each address to `reserved` in the mesh's config (docs/guides/stand-by.md#beside-curio).",
 		...block(
 			'Then import the keys into every full node that Curio uses, or Curio alerts that they are missing:',
 			rows.flatMap(({ keyFile }) => (keyFile ? shellCommand(['lotus', 'wallet', 'import', keyFile]) : [])),

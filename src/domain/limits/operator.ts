@@ -1,4 +1,4 @@
-/** The limits that an operator can meet. `npm run docs` makes docs/limits.md of the headings and comments. */
+/** The limits that an operator can meet. `npm run docs` makes docs/development/limits.md of the headings and comments. */
 import { DAY_MS, KIB, PROVING_PERIOD_EPOCHS, RENEW_MS } from './units.ts';
 
 export const operatorLimits = {

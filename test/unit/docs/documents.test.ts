@@ -69,6 +69,7 @@ test('messages, comments and deployment files refer to existing pages and headin
 test('the README links to every page for operators, and CONTRIBUTING.md to every page for developers', () => {
 	for (const [index, folder] of [
 		['README.md', 'docs'],
+		['README.md', 'docs/guides'],
 		['CONTRIBUTING.md', 'docs/development'],
 	] as const) {
 		assert.deepEqual(

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { globSync, readFileSync } from 'node:fs';
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { test } from 'node:test';
 import { parse } from 'smol-toml';
 import { loadConfig } from '../../../src/node/base/config/config.ts';
@@ -13,7 +13,9 @@ import { page } from '../../support/pages.ts';
 import { parseOnly } from '../../support/parse-only.ts';
 
 const SENDER = 'f1abjxfbp274xpdqcpuaykwkfb43omjotacm2p3za';
-const pages = globSync('../../../docs/*.md', { cwd: import.meta.dirname }).map((file) => basename(file, '.md'));
+const pages = globSync('{*,guides/*}.md', { cwd: join(import.meta.dirname, '../../../docs') }).map((file) =>
+	file.replace(/\.md$/, ''),
+);
 const snippets = pages.flatMap((name) => blocksOf(page(name), 'toml').map((text) => ({ name, text })));
 /** Curio and Damocles capitalize their sections. */
 const isForeign = (text: string) => /^\[+[A-Z]/.test(text);
@@ -22,7 +24,7 @@ test('the README leads through the guides in order, and they have under 6,000 wo
 	const readme = readFileSync(new URL('../../../README.md', import.meta.url), 'utf8');
 	const path = readme.split('## Use it')[1].split('\n## ')[0];
 	assert.deepEqual(
-		[...path.matchAll(/\(docs\/([\w-]+)\.md/g)].map(([, name]) => name),
+		[...path.matchAll(/\(docs\/(guides\/[\w-]+)\.md/g)].map(([, name]) => name),
 		PATH,
 	);
 	assert.ok(PATH.map(page).join(' ').split(/\s+/).length < 6000);
@@ -50,7 +52,7 @@ test('the guides put commands and snippets only where these tests find them', ()
 	for (const name of GUIDES) {
 		assert.doesNotMatch(page(name).replace(/```.*?```/gs, ''), /^ {4,}(\$ |poster-node |\[\w)/m, name);
 		const languages = [...page(name).matchAll(/```(\w*)\n.*?```/gs)].map(([, language]) => language);
-		for (const language of languages) assert.match(language, /^(sh|toml|yaml|json)$/, name);
+		for (const language of languages) assert.match(language, /^(sh|toml|yaml|json|text)$/, name);
 	}
 });
 

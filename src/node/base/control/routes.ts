@@ -51,7 +51,7 @@ export async function readBody(context: Context, maxBytes: number): Promise<Buff
 		length += chunk.length;
 		if (length > maxBytes)
 			throw new PosterError('control-body', `the request body exceeds ${maxBytes} bytes`, {
-				advice: 'See docs/control.md for the shape of the request.',
+				advice: 'See docs/development/control-api.md for the shape of the request.',
 			});
 		chunks.push(chunk);
 	}
@@ -95,5 +95,7 @@ function validated<Schema extends z.ZodType>(schema: Schema, value: unknown): z.
 }
 
 export function badRequest(message: string): PosterError {
-	return new PosterError('control-request', message, { advice: 'See docs/control.md for the shape of the request.' });
+	return new PosterError('control-request', message, {
+		advice: 'See docs/development/control-api.md for the shape of the request.',
+	});
 }

@@ -45,7 +45,9 @@ export class ControlServer {
 		const hosts = new Set<string>();
 		const app = new Hono()
 			.onError((error, context) => this.#answerError(error, context))
-			.notFound((context) => context.json(errorBody('control-not-found', 'no such path; see docs/control.md'), 404))
+			.notFound((context) =>
+				context.json(errorBody('control-not-found', 'no such path; see docs/development/control-api.md'), 404),
+			)
 			.use(checkHost(hosts))
 			.route('/', this.publicRoutes)
 			.use(checkToken(token))

@@ -232,7 +232,11 @@ function callers(path: MinerPath): readonly Check[] {
 	return [
 		...checks,
 		older === undefined
-			? unknown('no-adapter', reason, `Connect lotus-miner, Curio or Damocles as docs/attach.md describes.${shadow}`)
+			? unknown(
+					'no-adapter',
+					reason,
+					`Connect lotus-miner, Curio or Damocles as docs/guides/attach.md describes.${shadow}`,
+				)
 			: unknown(
 					'earlier-release',
 					`${older.name} has not listed its adapters.`,

@@ -289,7 +289,7 @@ function addProverText({ miner, request }: Run): string {
 	return [
 		`The mesh has no prover for ${address}.`,
 		'To add one, run `poster-node start --bootstrap ADDRESS` on another machine, with the address that this node printed at its start.',
-		'To prove on this machine, see docs/watch.md#shadow.',
+		'To prove on this machine, see docs/guides/watch.md#shadow.',
 		`To test only the sectors, run \`poster-node check --miner ${address} --deadline ${request.deadline}\`.`,
 	].join('\n');
 }

@@ -87,7 +87,7 @@ export interface ClaimRow {
 	readonly sectors: number;
 	/** Vanilla proofs that this node has fetched and verified. */
 	readonly gathered: number;
-	/** The furthest phase that any node has reached (docs/control.md). */
+	/** The furthest phase that any node has reached (docs/development/control-api.md). */
 	readonly phase: string;
 	/** Lease holders: the winner first, then backups. */
 	readonly holders: readonly ClaimHolder[];
