@@ -1,6 +1,7 @@
 /** Runs the embedded chain with the native verifier. */
-import { NativeChild } from '../adapters/native/native-child.ts';
-import { NativeVerifier } from '../adapters/native/verifier.ts';
+
+import { NativeVerifier } from '../adapters/native/proving/verifier.ts';
+import { NativeChild } from '../adapters/native/worker/native-child.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import { type Devnet, type DevnetOptions, startDevnet } from './devnet.ts';

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
-import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
+import { NativeVerifier } from '../../src/adapters/native/proving/verifier.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { Random } from '../sim/random.ts';
 import { memoryLog } from '../support/memory-log.ts';

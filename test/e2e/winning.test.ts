@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
+import { NativeVerifier } from '../../src/adapters/native/proving/verifier.ts';
 import { ClusterNode } from '../../src/cli/demo/cluster-node.ts';
 import { makeMeshHomes } from '../../src/cli/demo/mesh-homes.ts';
 import { ownCommand, Processes } from '../../src/cli/demo/processes.ts';

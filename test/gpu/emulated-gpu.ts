@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { appendFileSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { selfTest } from '../../src/adapters/native/self-test.ts';
+import { selfTest } from '../../src/adapters/native/worker/self-test.ts';
 import { prepareParameters } from '../../src/cli/demo/preparation.ts';
 import { parameterFiles } from '../../src/domain/parameters.ts';
 import { parseConfig } from '../../src/node/base/config/config.ts';

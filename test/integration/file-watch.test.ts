@@ -4,8 +4,8 @@ import { cp, mkdtemp, readdir, readFile, rename, rm, truncate, utimes, writeFile
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { listReplicas, readPAuxFiles } from '../../src/adapters/native/repair.ts';
-import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
+import { listReplicas, readPAuxFiles } from '../../src/adapters/native/storage/repair.ts';
+import { NativeVanillaSource } from '../../src/adapters/native/storage/vanilla-source.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { FileWatch } from '../../src/node/operations/repair/file-watch.ts';
 import { OwnSectors, serveStoredSectors } from '../../src/node/operations/repair/own-sectors.ts';

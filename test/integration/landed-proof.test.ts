@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
-import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
+import { NativeVerifier } from '../../src/adapters/native/proving/verifier.ts';
 import { bitfieldFromJson } from '../../src/codec/chain/rle-plus.ts';
 import { checkLandedProof } from '../../src/node/setup/evaluation/landed-proof.ts';
 import { dispatch, jsonServer } from '../support/fakes/json-server.ts';

@@ -5,8 +5,8 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GpuDevice } from '../../src/adapters/native/gpu-device.ts';
-import { GpuWatch, NO_PROBES } from '../../src/adapters/native/gpu-watch.ts';
+import { GpuDevice } from '../../src/adapters/native/gpu/gpu-device.ts';
+import { GpuWatch, NO_PROBES } from '../../src/adapters/native/gpu/gpu-watch.ts';
 import type { Event } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';

@@ -6,12 +6,12 @@ import { cp, mkdir, mkdtemp, rename, rm, truncate, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { NativeChecker } from '../../src/adapters/native/checker.ts';
-import { NativeChild } from '../../src/adapters/native/native-child.ts';
-import { NativeProverSlot } from '../../src/adapters/native/prover.ts';
-import { makeSample } from '../../src/adapters/native/sample.ts';
-import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
-import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
+import { NativeChecker } from '../../src/adapters/native/proving/checker.ts';
+import { NativeProverSlot } from '../../src/adapters/native/proving/prover.ts';
+import { makeSample } from '../../src/adapters/native/proving/sample.ts';
+import { NativeVerifier } from '../../src/adapters/native/proving/verifier.ts';
+import { NativeVanillaSource } from '../../src/adapters/native/storage/vanilla-source.ts';
+import { NativeChild } from '../../src/adapters/native/worker/native-child.ts';
 import type { VanillaRequest } from '../../src/codec/mesh/vanilla.ts';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
 import type { ProofJob } from '../../src/ports/prover.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
-import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
+import { NativeVanillaSource } from '../../src/adapters/native/storage/vanilla-source.ts';
 import { actorId, sectorNumber } from '../../src/domain/ids.ts';
 import { nativeChild } from '../support/native-fixtures.ts';
 import { addIndexedSector } from '../support/sector-farm.ts';

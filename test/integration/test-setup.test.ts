@@ -5,7 +5,7 @@ import { mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { after, test } from 'node:test';
-import { NativeVerifier } from '../../src/adapters/native/verifier.ts';
+import { NativeVerifier } from '../../src/adapters/native/proving/verifier.ts';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
 import { parameterFiles } from '../../src/domain/parameters.ts';
 import { parseConfig } from '../../src/node/base/config/config.ts';

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, type TestContext, test } from 'node:test';
-import { NativeVanillaSource } from '../../src/adapters/native/vanilla-source.ts';
+import { NativeVanillaSource } from '../../src/adapters/native/storage/vanilla-source.ts';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
 import { ensureNative, nativeChild } from '../support/native-fixtures.ts';
 import { FAST, ONE_DISK, type Profile, slowMount, WITHOUT_FUSE } from '../support/slow-mount.ts';

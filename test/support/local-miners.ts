@@ -1,5 +1,5 @@
 /** Inputs for `LocalMiners` and for checks: partitions, and the inventories of given disks. They can have any size. */
-import { withCause } from '../../src/adapters/native/storage-texts.ts';
+import { withCause } from '../../src/adapters/native/storage/storage-texts.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { PartitionState } from '../../src/domain/chain.ts';
 import { PosterError } from '../../src/domain/errors.ts';

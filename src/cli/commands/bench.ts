@@ -1,7 +1,7 @@
 /** `bench prove` measures the time per partition on the provers that the node would use. */
 
 import { join, resolve } from 'node:path';
-import { selfTest } from '../../adapters/native/self-test.ts';
+import { selfTest } from '../../adapters/native/worker/self-test.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { createLog, type NodeLog } from '../../adapters/observe/log.ts';
 import { PosterError } from '../../domain/errors.ts';

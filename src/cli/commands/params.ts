@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { runNative } from '../../adapters/native/one-shot.ts';
+import { runNative } from '../../adapters/native/worker/one-shot.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { folderSource, gatewaySource, httpSource, type ParameterSource } from '../../adapters/params/source.ts';
 import { PosterError } from '../../domain/errors.ts';

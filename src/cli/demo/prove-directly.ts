@@ -1,9 +1,9 @@
 /** Proves one partition locally, without a mesh: generates the vanilla proofs, checks them and computes the SNARK. */
 import { join } from 'node:path';
-import { NativeChecker } from '../../adapters/native/checker.ts';
-import { NativeChild } from '../../adapters/native/native-child.ts';
-import { NativeProverSlot } from '../../adapters/native/prover.ts';
-import { NativeVanillaSource } from '../../adapters/native/vanilla-source.ts';
+import { NativeChecker } from '../../adapters/native/proving/checker.ts';
+import { NativeProverSlot } from '../../adapters/native/proving/prover.ts';
+import { NativeVanillaSource } from '../../adapters/native/storage/vanilla-source.ts';
+import { NativeChild } from '../../adapters/native/worker/native-child.ts';
 import { createClock } from '../../adapters/observe/clock.ts';
 import { PosterError } from '../../domain/errors.ts';
 import type { Log } from '../../ports/log.ts';

@@ -3,7 +3,7 @@
 import { dirname, join, resolve } from 'node:path';
 import { parse as parseToml, TomlError } from 'smol-toml';
 import { z } from 'zod';
-import { probeStorage } from '../../adapters/native/probe-storage.ts';
+import { probeStorage } from '../../adapters/native/storage/probe-storage.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { JsonError, parseEditedJson } from '../../input/json.ts';
 import { decodeText } from '../../input/values.ts';

@@ -5,10 +5,10 @@ import { chmodSync, cpSync, mkdtempSync, readdirSync, rmSync, statfsSync, writeF
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { NativeChild } from '../../../src/adapters/native/native-child.ts';
-import { isDenied } from '../../../src/adapters/native/storage-texts.ts';
-import { NativeVanillaSource } from '../../../src/adapters/native/vanilla-source.ts';
-import { NativeVerifier } from '../../../src/adapters/native/verifier.ts';
+import { NativeVerifier } from '../../../src/adapters/native/proving/verifier.ts';
+import { isDenied } from '../../../src/adapters/native/storage/storage-texts.ts';
+import { NativeVanillaSource } from '../../../src/adapters/native/storage/vanilla-source.ts';
+import { NativeChild } from '../../../src/adapters/native/worker/native-child.ts';
 import { parameterFiles } from '../../../src/domain/parameters.ts';
 import { homeSteps } from '../../../src/node/monitoring/observations/rehearsal/home.ts';
 import { ParamsStep } from '../../../src/node/monitoring/observations/rehearsal/params-step.ts';

@@ -7,7 +7,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runNative } from '../../../src/adapters/native/one-shot.ts';
+import { runNative } from '../../../src/adapters/native/worker/one-shot.ts';
 import { Cluster } from '../../../src/cli/demo/cluster.ts';
 import { precheck } from '../../../src/node/base/config/health-schema.ts';
 import { ensureNative } from '../../support/native-fixtures.ts';

@@ -1,7 +1,7 @@
 /** The mesh of `--machines`: a bootstrap node, two chain nodes, three provers, and storage nodes that mirror each other. */
 import { copyFile, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import { runNative } from '../../../src/adapters/native/one-shot.ts';
+import { runNative } from '../../../src/adapters/native/worker/one-shot.ts';
 import { Cluster } from '../../../src/cli/demo/cluster.ts';
 import type { MemberPlan } from '../../../src/cli/demo/mesh-homes.ts';
 import { parameterFiles } from '../../../src/domain/parameters.ts';

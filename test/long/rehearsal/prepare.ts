@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { runNative } from '../../../src/adapters/native/one-shot.ts';
+import { runNative } from '../../../src/adapters/native/worker/one-shot.ts';
 import { checkParameterLayout } from '../../../src/adapters/params/inspect.ts';
 import { prepareNative } from '../../../src/cli/demo/preparation.ts';
 import { progressText } from '../../../src/cli/demo/progress-text.ts';

@@ -1,6 +1,11 @@
 /** The prover's side of docs/development/worker-protocol.md. It runs any number of jobs at once and handles cancellation. */
 import { readFile } from 'node:fs/promises';
-import { FrameDecoder, type FrameHeader, frameHead, type NativeFrame } from '../../../src/adapters/native/frame.ts';
+import {
+	FrameDecoder,
+	type FrameHeader,
+	frameHead,
+	type NativeFrame,
+} from '../../../src/adapters/native/worker/frame.ts';
 import type { CommittedSector } from '../../../src/codec/mesh/manifest.ts';
 import { type ActorId, hex32, sectorNumber } from '../../../src/domain/ids.ts';
 import { proofShape } from '../../../src/domain/proof.ts';

@@ -1,7 +1,7 @@
 /** Resolves the addresses and secrets that the adapters' config refers to. */
 
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { existingPaths } from '../../../adapters/native/probe-storage.ts';
+import { existingPaths } from '../../../adapters/native/storage/probe-storage.ts';
 import { RpcClient, type RpcTarget } from '../../../compat/rpc-client.ts';
 import { minerPaths } from '../../../compat/storage/store-paths.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';

@@ -1,5 +1,5 @@
 /** Lists the effective settings with their sources, without secrets. */
-import { binaryVariable } from '../../../adapters/native/build.ts';
+import { binaryVariable } from '../../../adapters/native/build/build.ts';
 import { filText } from '../../../domain/fees.ts';
 import { attoFil } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -1,7 +1,7 @@
 /** Checks this node's storage paths. */
 import { join } from 'node:path';
-import { probeStorage } from '../../../adapters/native/probe-storage.ts';
-import type { Listing } from '../../../adapters/native/storage-probes.ts';
+import { probeStorage } from '../../../adapters/native/storage/probe-storage.ts';
+import type { Listing } from '../../../adapters/native/storage/storage-probes.ts';
 import { limits } from '../../../domain/limits.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, ok } from './finding.ts';
 

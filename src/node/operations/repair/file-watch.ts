@@ -2,7 +2,7 @@
  * Without a chain node, nothing lists the sectors that a miner must prove. A storage node then watches the files that it
  * has held: it samples them for damage, and notices when they vanish.
  */
-import { isDenied } from '../../../adapters/native/storage-texts.ts';
+import { isDenied } from '../../../adapters/native/storage/storage-texts.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';

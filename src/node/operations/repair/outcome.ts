@@ -1,6 +1,11 @@
 /** Runs the worker on one planned sector, and words the outcome for the operator. The command calls it, never the node. */
 import { dirname, join } from 'node:path';
-import { type RepairedCopy, type RepairFault, type RepairJob, repairSector } from '../../../adapters/native/repair.ts';
+import {
+	type RepairedCopy,
+	type RepairFault,
+	type RepairJob,
+	repairSector,
+} from '../../../adapters/native/storage/repair.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { PlannedSector, RepairPlan } from './plan.ts';
 

@@ -1,5 +1,5 @@
 /** Copies each sector's `p_aux` when the sector first appears, and corrects the copy from its vanilla proofs. */
-import type { PAuxFiles } from '../../../adapters/native/repair.ts';
+import type { PAuxFiles } from '../../../adapters/native/storage/repair.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

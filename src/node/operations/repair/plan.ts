@@ -1,5 +1,5 @@
 /** Tells `sectors repair` which sectors are bad and what it needs to rebuild them. The node itself never writes to storage. */
-import { listReplicas } from '../../../adapters/native/repair.ts';
+import { listReplicas } from '../../../adapters/native/storage/repair.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';

@@ -1,7 +1,8 @@
 /** Opens the vanilla worker on the configured storage paths, and lets a reload change them. */
-import type { NativeComponents } from '../../../adapters/native/native-child.ts';
-import { pathsWithReplicas } from '../../../adapters/native/probe-storage.ts';
-import { NativeVanillaSource } from '../../../adapters/native/vanilla-source.ts';
+
+import { pathsWithReplicas } from '../../../adapters/native/storage/probe-storage.ts';
+import { NativeVanillaSource } from '../../../adapters/native/storage/vanilla-source.ts';
+import type { NativeComponents } from '../../../adapters/native/worker/native-child.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { localMinerPaths } from '../../base/config/compat-targets.ts';
 import { type Config, checkReadable, storagePaths } from '../../base/config/config.ts';

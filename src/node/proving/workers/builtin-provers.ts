@@ -1,11 +1,11 @@
 /** The worker processes and slots for `[prover] slots`. */
 import { availableParallelism } from 'node:os';
-import { CardReader, nvidiaSmi } from '../../../adapters/native/cards.ts';
-import { GpuDevice } from '../../../adapters/native/gpu-device.ts';
-import { workerProbes } from '../../../adapters/native/gpu-probes.ts';
-import { GpuWatch, NO_PROBES } from '../../../adapters/native/gpu-watch.ts';
-import type { NativeComponents } from '../../../adapters/native/native-child.ts';
-import { NativeProverSlot } from '../../../adapters/native/prover.ts';
+import { CardReader, nvidiaSmi } from '../../../adapters/native/gpu/cards.ts';
+import { GpuDevice } from '../../../adapters/native/gpu/gpu-device.ts';
+import { workerProbes } from '../../../adapters/native/gpu/gpu-probes.ts';
+import { GpuWatch, NO_PROBES } from '../../../adapters/native/gpu/gpu-watch.ts';
+import { NativeProverSlot } from '../../../adapters/native/proving/prover.ts';
+import type { NativeComponents } from '../../../adapters/native/worker/native-child.ts';
 import { assert, PosterError } from '../../../domain/errors.ts';
 import type { ProverSlot } from '../../../ports/prover.ts';
 import type { Config, ProverSlotConfig } from '../../base/config/config.ts';

@@ -1,5 +1,5 @@
 /** Waits for a node's provers to start, so that a broken one is reported before its first job. */
-import type { NativeProverSlot } from '../../../adapters/native/prover.ts';
+import type { NativeProverSlot } from '../../../adapters/native/proving/prover.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { GpuNeed } from '../../../ports/prover.ts';

@@ -4,7 +4,7 @@
 
 import { readFile } from 'node:fs/promises';
 import { freemem, totalmem } from 'node:os';
-import { tooSmall } from '../../../adapters/native/gpu-texts.ts';
+import { tooSmall } from '../../../adapters/native/gpu/gpu-texts.ts';
 import type { SlotFilter } from '../../../core/api.ts';
 import { constraints, GPU_DRIVER_BYTES, gpuBytesNeeded, vectorBytes } from '../../../domain/circuit-size.ts';
 import { PosterError } from '../../../domain/errors.ts';

@@ -1,11 +1,11 @@
 /** Creates the worker processes that a node's roles need. */
 import { join } from 'node:path';
-import { NativeChecker } from '../../../adapters/native/checker.ts';
-import { NativeChild, type NativeComponents } from '../../../adapters/native/native-child.ts';
-import { NativeProverSlot } from '../../../adapters/native/prover.ts';
-import { listReplicas, readPAuxFiles } from '../../../adapters/native/repair.ts';
-import { makeSample } from '../../../adapters/native/sample.ts';
-import { NativeVerifier } from '../../../adapters/native/verifier.ts';
+import { NativeChecker } from '../../../adapters/native/proving/checker.ts';
+import { NativeProverSlot } from '../../../adapters/native/proving/prover.ts';
+import { makeSample } from '../../../adapters/native/proving/sample.ts';
+import { NativeVerifier } from '../../../adapters/native/proving/verifier.ts';
+import { listReplicas, readPAuxFiles } from '../../../adapters/native/storage/repair.ts';
+import { NativeChild, type NativeComponents } from '../../../adapters/native/worker/native-child.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { BuiltInWorker, GpuNeed, MemoryMode, ProofJob, ProverSlot } from '../../../ports/prover.ts';

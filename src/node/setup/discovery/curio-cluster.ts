@@ -2,7 +2,7 @@
 import { networkInterfaces } from 'node:os';
 import { z } from 'zod';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { probeStorage } from '../../../adapters/native/probe-storage.ts';
+import { probeStorage } from '../../../adapters/native/storage/probe-storage.ts';
 import { listCurioHosts } from '../../../compat/curio/hosts.ts';
 import { curioToken } from '../../../compat/lotus/auth.ts';
 import { RpcClient, type RpcTarget } from '../../../compat/rpc-client.ts';

@@ -1,5 +1,5 @@
 /** Turns a survey into the config of a new home. */
-import { pathsWithReplicas } from '../../../adapters/native/probe-storage.ts';
+import { pathsWithReplicas } from '../../../adapters/native/storage/probe-storage.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { WINDOW_TYPES, WINNING_TYPES } from '../../../domain/parameters.ts';

@@ -1,7 +1,7 @@
 /** Fits the GPU slots of a new config to this machine, so that the node starts and proves. */
-import { binaryVariable, type GpuBackend, gpuWorkerState } from '../../../adapters/native/build.ts';
-import type { Card } from '../../../adapters/native/cards.ts';
-import { mib } from '../../../adapters/native/gpu-texts.ts';
+import { binaryVariable, type GpuBackend, gpuWorkerState } from '../../../adapters/native/build/build.ts';
+import type { Card } from '../../../adapters/native/gpu/cards.ts';
+import { mib } from '../../../adapters/native/gpu/gpu-texts.ts';
 import { gpuBytesNeeded } from '../../../domain/circuit-size.ts';
 import { WINDOW_TYPES } from '../../../domain/parameters.ts';
 import type { Config } from '../../base/config/config.ts';

@@ -4,7 +4,7 @@ import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { isAbsolute, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import type { Card } from '../../../adapters/native/cards.ts';
+import type { Card } from '../../../adapters/native/gpu/cards.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { isVisible } from './gpus.ts';

@@ -1,5 +1,5 @@
 /** Lists GPUs with nvidia-smi, whose numbering the slots use. The CUDA worker may not be built yet. */
-import { type Card, CardReader, type CardReading, nvidiaSmi } from '../../../adapters/native/cards.ts';
+import { type Card, CardReader, type CardReading, nvidiaSmi } from '../../../adapters/native/gpu/cards.ts';
 import { createClock } from '../../../adapters/observe/clock.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { parseList } from '../../../input/values.ts';

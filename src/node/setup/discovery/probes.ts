@@ -5,7 +5,7 @@ import { isUnreachable } from '../../../adapters/chain/errors.ts';
 import { SOCKETS } from '../../../adapters/chain/lotus-chain.ts';
 import { permissionsOf } from '../../../adapters/chain/permissions.ts';
 import { programOf, RpcEndpoint } from '../../../adapters/chain/rpc-endpoint.ts';
-import { existingPaths, probeStorage } from '../../../adapters/native/probe-storage.ts';
+import { existingPaths, probeStorage } from '../../../adapters/native/storage/probe-storage.ts';
 import { createClock } from '../../../adapters/observe/clock.ts';
 import { createMetrics } from '../../../adapters/observe/metrics.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';

@@ -1,7 +1,7 @@
 /** Finds the running processes of lotus-miner, lotus-worker, Curio and Damocles, and how they were started. */
 import { readdir, readFile, readlink } from 'node:fs/promises';
 import { isAbsolute, join } from 'node:path';
-import { existingPaths } from '../../../adapters/native/probe-storage.ts';
+import { existingPaths } from '../../../adapters/native/storage/probe-storage.ts';
 import type { Source } from './findings.ts';
 
 /** Linux keeps 15 characters of a program's name. */

@@ -1,7 +1,7 @@
 /** Finds the programs that store sectors where this machine cannot read them, as on a lotus-worker or another Curio machine. */
 import { z } from 'zod';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { existingPaths, probeStorage } from '../../../adapters/native/probe-storage.ts';
+import { existingPaths, probeStorage } from '../../../adapters/native/storage/probe-storage.ts';
 import { RpcClient, type RpcTarget } from '../../../compat/rpc-client.ts';
 import { isOnlyForSealing, RemoteIndex } from '../../../compat/storage/remote-index.ts';
 import { minerStores } from '../../../compat/storage/store-paths.ts';

@@ -2,8 +2,8 @@
 import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { GpuDevice } from '../../../../src/adapters/native/gpu-device.ts';
-import { GpuWatch } from '../../../../src/adapters/native/gpu-watch.ts';
+import { GpuDevice } from '../../../../src/adapters/native/gpu/gpu-device.ts';
+import { GpuWatch } from '../../../../src/adapters/native/gpu/gpu-watch.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { parameterFiles } from '../../../../src/domain/parameters.ts';

@@ -6,7 +6,7 @@ import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { NativeVanillaSource } from '../../../../src/adapters/native/vanilla-source.ts';
+import { NativeVanillaSource } from '../../../../src/adapters/native/storage/vanilla-source.ts';
 import { commROfSealedCid } from '../../../../src/codec/chain/cid.ts';
 import type { VanillaRequest } from '../../../../src/codec/mesh/vanilla.ts';
 import { nativeChild } from '../../native-fixtures.ts';

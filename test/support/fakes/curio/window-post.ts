@@ -3,8 +3,8 @@
  * time, so they are modelled in the simulator instead (test/sim/whole/callers/curio.ts).
  */
 import { join } from 'node:path';
-import { NativeChecker } from '../../../../src/adapters/native/checker.ts';
-import { NativeProverSlot } from '../../../../src/adapters/native/prover.ts';
+import { NativeChecker } from '../../../../src/adapters/native/proving/checker.ts';
+import { NativeProverSlot } from '../../../../src/adapters/native/proving/prover.ts';
 import type { DevnetClient } from '../../../../src/cli/demo/devnet-client.ts';
 import { commROfSealedCid } from '../../../../src/codec/chain/cid.ts';
 import { encodeSubmitWindowedPoSt, minerMethod } from '../../../../src/codec/chain/miner-params.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { type TestContext, test } from 'node:test';
-import { activityOf } from '../../../../src/adapters/native/activity.ts';
+import { activityOf } from '../../../../src/adapters/native/worker/activity.ts';
 
 /** Prints a line once it has started. */
 async function program(t: TestContext, script: string): Promise<number> {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BuildEstimate } from '../../../../src/adapters/native/build-progress.ts';
+import { BuildEstimate } from '../../../../src/adapters/native/build/build-progress.ts';
 
 /** A build that has finished 170 dependencies, one in each `paceMs`. */
 function afterDependencies(paceMs: number, fresh: boolean): BuildEstimate {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { CardReader } from '../../../../src/adapters/native/cards.ts';
+import { CardReader } from '../../../../src/adapters/native/gpu/cards.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 test('placeholders are no sizes, a lost card is an error, and arguments of a program are dropped', async () => {

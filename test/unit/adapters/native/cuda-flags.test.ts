@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
-import { nvccFlags } from '../../../../src/adapters/native/cuda-flags.ts';
+import { nvccFlags } from '../../../../src/adapters/native/build/cuda-flags.ts';
 import { page } from '../../../support/pages.ts';
 
 const SOURCES = resolve(import.meta.dirname, '../../../../native');

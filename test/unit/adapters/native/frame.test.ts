@@ -6,7 +6,7 @@ import {
 	type FrameHeader,
 	frameHead,
 	NATIVE_FRAME_BYTES,
-} from '../../../../src/adapters/native/frame.ts';
+} from '../../../../src/adapters/native/worker/frame.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 
 const frames = fc.array(

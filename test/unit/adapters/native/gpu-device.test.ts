@@ -1,8 +1,8 @@
 /** Which failures count against a GPU, and which against a job. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GpuDevice } from '../../../../src/adapters/native/gpu-device.ts';
-import { GpuWatch, NO_PROBES } from '../../../../src/adapters/native/gpu-watch.ts';
+import { GpuDevice } from '../../../../src/adapters/native/gpu/gpu-device.ts';
+import { GpuWatch, NO_PROBES } from '../../../../src/adapters/native/gpu/gpu-watch.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { actorId, hex32 } from '../../../../src/domain/ids.ts';
 import { limits } from '../../../../src/domain/limits.ts';

@@ -4,9 +4,13 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { getPriority, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { after, describe, type TestContext, test } from 'node:test';
-import { NATIVE_JOBS, NATIVE_RESTART_MAX_MS, NativeChild } from '../../../../src/adapters/native/native-child.ts';
-import { NATIVE_STDERR_LINES } from '../../../../src/adapters/native/stderr-log.ts';
-import type { WorkerOptions } from '../../../../src/adapters/native/worker-process.ts';
+import {
+	NATIVE_JOBS,
+	NATIVE_RESTART_MAX_MS,
+	NativeChild,
+} from '../../../../src/adapters/native/worker/native-child.ts';
+import { NATIVE_STDERR_LINES } from '../../../../src/adapters/native/worker/stderr-log.ts';
+import type { WorkerOptions } from '../../../../src/adapters/native/worker/worker-process.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { memoryLog } from '../../../support/memory-log.ts';

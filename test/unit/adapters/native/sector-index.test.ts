@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { SectorIndex } from '../../../../src/adapters/native/sector-index.ts';
-import { NativeVanillaSource } from '../../../../src/adapters/native/vanilla-source.ts';
+import { SectorIndex } from '../../../../src/adapters/native/storage/sector-index.ts';
+import { NativeVanillaSource } from '../../../../src/adapters/native/storage/vanilla-source.ts';
 import { actorId, sectorNumber } from '../../../../src/domain/ids.ts';
 import { HOLDINGS_SCAN_MS } from '../../../../src/node/proving/storage/holdings-watch.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Readable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import { test } from 'node:test';
-import { logStderr } from '../../../../src/adapters/native/stderr-log.ts';
+import { logStderr } from '../../../../src/adapters/native/worker/stderr-log.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { systemClock } from '../../../support/system-clock.ts';
 

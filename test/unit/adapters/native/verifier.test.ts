@@ -3,8 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { NativeChild } from '../../../../src/adapters/native/native-child.ts';
-import { NativeVerifier } from '../../../../src/adapters/native/verifier.ts';
+import { NativeVerifier } from '../../../../src/adapters/native/proving/verifier.ts';
+import { NativeChild } from '../../../../src/adapters/native/worker/native-child.ts';
 import { memoryLog } from '../../../support/memory-log.ts';
 import { systemClock } from '../../../support/system-clock.ts';
 

@@ -1,5 +1,5 @@
 /** Reports what a slot's supervisor has found, and names the cause if its samples fail. */
-import { findReplicas } from '../../../../adapters/native/replica-files.ts';
+import { findReplicas } from '../../../../adapters/native/storage/replica-files.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { ProofJob } from '../../../../ports/prover.ts';

@@ -1,7 +1,7 @@
 /** A chain node's copy of one storage node's index for one miner. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { isDenied } from '../../../../adapters/native/storage-texts.ts';
+import { isDenied } from '../../../../adapters/native/storage/storage-texts.ts';
 import { PAGE_SECTORS } from '../../../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';

@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { after, test } from 'node:test';
-import { selfTest } from '../../../../../src/adapters/native/self-test.ts';
+import { selfTest } from '../../../../../src/adapters/native/worker/self-test.ts';
 import type { SlotFilter } from '../../../../../src/core/api.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { planSelfTests } from '../../../../../src/node/proving/prover/self-tests.ts';

@@ -1,0 +1,207 @@
+/**
+ * The state of one GPU, shared by the slots of its worker.
+ *
+ * - A crash, a missing device or a CPU fallback is a fault, which `GpuWatch` judges.
+ * - The spare slot synthesizes the next job, which only the own engine can do. It is in service while the own engine
+ * made the latest proof of every type.
+ * - Two jobs in one process die together. Each is retried once with the worker to itself, and only a job that crashes
+ * alone is reported as crashed.
+ */
+import { raceSignal } from 'race-signal';
+import { assert, isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { PoStProofType } from '../../../domain/proof.ts';
+import type { GpuInfo, MemoryMode, ProofJob, ProofOutput, ProofPhase, ProverSlot } from '../../../ports/prover.ts';
+import { DEVICE_FAULTS } from '../../../ports/prover.ts';
+import { cancelled } from '../proving/prover.ts';
+import { CANCELLED } from '../worker/native-child.ts';
+import { GPU_STATES } from './gpu-health.ts';
+import type { GpuWatch } from './gpu-watch.ts';
+
+/** Exit codes of a deliberate exit: a cancelled proof or a CPU fallback. */
+const ENDED_FOR_A_JOB: ReadonlySet<unknown> = new Set([0, 3]);
+
+type Changed = Parameters<ProverSlot['watch']>[0];
+type Prove = (signal: AbortSignal) => Promise<ProofOutput>;
+type OnPhase = Parameters<ProverSlot['prove']>[1];
+
+/** A job in the worker. */
+interface Running {
+	/** Another job died in the same crash and has already counted the fault. */
+	diedTogether: boolean;
+}
+
+export class GpuDevice {
+	/** All but the first one are spare. */
+	readonly slots: readonly ProverSlot[];
+	readonly #watch: GpuWatch;
+	readonly #running = new Set<Running>();
+	/** One job has the worker to itself. */
+	#isTaken = false;
+	/** Resolves when the next job leaves the worker. */
+	#left = Promise.withResolvers<void>();
+	#worker: Parameters<Changed> = [true];
+	/** Whether the own engine made the latest proof of each type. */
+	readonly #ours = new Map<PoStProofType, boolean>();
+	readonly #watchers: (() => void)[] = [];
+
+	/** Takes the main slot and, optionally, the spare slot of one worker. */
+	constructor(slots: readonly [ProverSlot, ...ProverSlot[]], watch: GpuWatch) {
+		const [first] = slots;
+		this.#watch = watch;
+		watch.attach({ isBusy: () => this.#running.size > 0, changed: () => this.#changed() });
+		this.slots = slots.map((slot) => new GpuSlot(this, slot, slot === first ? undefined : first.name));
+		first.watch((...state) => {
+			this.#worker = state;
+			this.#changed();
+		});
+	}
+
+	/** Rejects like a slot. */
+	async prove(job: ProofJob, prove: Prove, onPhase: OnPhase, signal: AbortSignal): Promise<ProofOutput> {
+		const { state, why } = this.#watch.health;
+		if (state === 'unusable' && why !== undefined)
+			throw new PosterError('prover-unavailable', why.message, { cause: why, advice: why.advice });
+		if (job.background === true) await raceSignal(this.#watch.untilRoom(signal), signal, { translateError: cancelled });
+		const waits = (): void => onPhase({ phase: 'worker', state: 'waits' });
+		const made =
+			(await this.#attempt(prove, waits, signal, false)) ?? (await this.#attempt(prove, waits, signal, true));
+		assert(made !== undefined, 'a job that runs alone is not retried');
+		this.#ours.set(job.statement.proofType, made.engine === 'own');
+		this.#watch.proved();
+		return made;
+	}
+
+	/** Calls `changed` at each change that may matter to a slot, until the device is closed. */
+	watch(changed: () => void): void {
+		this.#watchers.push(changed);
+	}
+
+	/** A slot's service state. A spare slot has no reason attached, so one card raises one alarm. */
+	state(isSpare: boolean): Parameters<Changed> {
+		const { state, why } = this.#watch.health;
+		const main: Parameters<Changed> = GPU_STATES[state].isInService ? this.#worker : [false, why];
+		return isSpare ? [main[0] && this.#ours.size > 0 && this.#ours.values().every(Boolean)] : main;
+	}
+
+	get risk(): PosterError | undefined {
+		const { state, why } = this.#watch.health;
+		return state === 'stranded' ? why : undefined;
+	}
+
+	close(): void {
+		this.#watch.close();
+	}
+
+	/** Returns undefined if another job may have caused the worker's exit. */
+	async #attempt(
+		prove: Prove,
+		waits: () => void,
+		signal: AbortSignal,
+		isAlone: boolean,
+	): Promise<ProofOutput | undefined> {
+		if (isAlone || this.#isTaken) waits();
+		while (this.#isTaken || (isAlone && this.#running.size > 0)) await this.#untilLeft(signal);
+		const running: Running = { diedTogether: false };
+		this.#running.add(running);
+		this.#isTaken = isAlone;
+		try {
+			return await prove(signal);
+		} catch (error) {
+			const isLost = isPosterError(error, 'prover-crashed', 'prover-unavailable');
+			const isShared = !isAlone && this.slots.length > 1 && isLost;
+			if (isShared && exitedDeliberately(error)) return undefined;
+			if (isShared && (running.diedTogether || this.#running.size > 1)) {
+				if (!running.diedTogether) void this.#watch.failed(error);
+				for (const other of this.#running) other.diedTogether = true;
+				return undefined;
+			}
+			if (!isPosterError(error) || !isFault(error)) throw error;
+			// A slow nvidia-smi is no hung phase.
+			waits();
+			throw await raceSignal(this.#watch.failed(error), signal, { translateError: () => error });
+		} finally {
+			this.#running.delete(running);
+			if (isAlone) this.#isTaken = false;
+			this.#left.resolve();
+			this.#left = Promise.withResolvers();
+		}
+	}
+
+	async #untilLeft(signal: AbortSignal): Promise<void> {
+		await raceSignal(this.#left.promise, signal, { translateError: cancelled });
+		if (signal.aborted) throw cancelled(signal);
+	}
+
+	#changed(): void {
+		for (const changed of this.#watchers) changed();
+	}
+}
+
+class GpuSlot implements ProverSlot {
+	readonly name: string;
+	readonly spareOf: string | undefined;
+	readonly #device: GpuDevice;
+	readonly #slot: ProverSlot;
+
+	constructor(device: GpuDevice, slot: ProverSlot, spareOf: string | undefined) {
+		this.name = slot.name;
+		this.spareOf = spareOf;
+		this.#device = device;
+		this.#slot = slot;
+	}
+
+	get gpu(): GpuInfo | undefined {
+		return this.#slot.gpu;
+	}
+
+	get risk(): PosterError | undefined {
+		return this.#device.risk;
+	}
+
+	get memory(): MemoryMode | undefined {
+		return this.#slot.memory;
+	}
+
+	get lockWait(): ProverSlot['lockWait'] {
+		return this.#slot.lockWait;
+	}
+
+	get idleCrashes(): number | undefined {
+		return this.#slot.idleCrashes;
+	}
+
+	prove(job: ProofJob, onPhase: (phase: ProofPhase) => void, signal: AbortSignal): Promise<ProofOutput> {
+		return this.#device.prove(job, (until) => this.#slot.prove(job, onPhase, until), onPhase, signal);
+	}
+
+	watch(changed: Changed): void {
+		let last: Parameters<Changed> = [true];
+		const look = (): void => {
+			const now = this.#device.state(this.spareOf !== undefined);
+			if (now[0] === last[0] && now[1] === last[1]) return;
+			last = now;
+			changed(...now);
+		};
+		this.#device.watch(look);
+		look();
+	}
+
+	pause(): (() => void) | undefined {
+		return this.#slot.pause?.();
+	}
+
+	async close(): Promise<void> {
+		this.#device.close();
+		await this.#slot.close();
+	}
+}
+
+/** Whether the worker exited deliberately. The job that caused the exit gets its own error. */
+function exitedDeliberately({ cause }: PosterError): boolean {
+	return isPosterError(cause, CANCELLED) || (isPosterError(cause) && ENDED_FOR_A_JOB.has(cause.meta['exitCode']));
+}
+
+function isFault(error: unknown): boolean {
+	if (isPosterError(error, 'prover-crashed')) return true;
+	return isPosterError(error, 'prover-failed') && DEVICE_FAULTS.has(error.meta['code']);
+}

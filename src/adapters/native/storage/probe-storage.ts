@@ -1,0 +1,81 @@
+/**
+ * Looks at storage paths from a short-lived process. All access outside the native worker goes through here. A call to a
+ * hung mount cannot be cancelled: it would keep one of libuv's four threads, and the process could never exit.
+ */
+import { spawn } from 'node:child_process';
+import { extname, join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { PosterError } from '../../../domain/errors.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ProbeAnswer, ProbeRequest, Probes } from './storage-probes.ts';
+
+/** Timeout of the process that looks at the paths. */
+const PATH_PROBE_PROCESS_MS = 120_000;
+/** The extension is .ts in a checkout and .js in the published package. */
+const PROGRAM = join(import.meta.dirname, `storage-probes${extname(import.meta.filename)}`);
+/** Threads besides one per path, for the directories that a pattern matches. */
+const EXTRA_THREADS = 64;
+/** libuv starts at most 1,024 threads. */
+const PATHS_PER_PROCESS = 1024 - EXTRA_THREADS;
+
+/** The paths that killed processes still wait for. Trying them again would add an unkillable process each time. */
+const lingering = new Set<readonly string[]>();
+
+/** `timeoutMs` applies to each path. Rejects with `storage-probe` if the process itself fails. */
+export async function probeStorage<Name extends keyof Probes>(
+	name: Name,
+	args: Parameters<Probes[Name]>,
+	timeoutMs: number = limits.pathProbeMs,
+): Promise<Awaited<ReturnType<Probes[Name]>>> {
+	type Value = Awaited<ReturnType<Probes[Name]>>;
+	if (args[0].length === 0) return [] as Value;
+	const [paths, ...rest] = args;
+	// A search ends when it has found everything, so it needs all paths in one process.
+	if (paths.length > PATHS_PER_PROCESS && name !== 'locate') {
+		const parts = [paths.slice(0, PATHS_PER_PROCESS), paths.slice(PATHS_PER_PROCESS)];
+		const probe = (part: readonly string[]): Promise<unknown> =>
+			probeStorage(name, [part, ...rest] as unknown as typeof args, timeoutMs);
+		return (await Promise.all(parts.map(probe))).flat() as Value;
+	}
+	const env = { ...process.env, UV_THREADPOOL_SIZE: String(args[0].length + EXTRA_THREADS) };
+	// A process that lingers must not hold this one's stderr open.
+	const child = spawn(process.execPath, [PROGRAM], { env, stdio: ['pipe', 'pipe', 'ignore'] });
+	const line = Promise.withResolvers<string>();
+	const fail = (cause?: unknown): void =>
+		line.reject(
+			new PosterError('storage-probe', 'the process that looks at the storage paths failed', {
+				cause,
+				advice: "Check this machine's free memory and its limit on processes and threads.",
+			}),
+		);
+	const timer = setTimeout(fail, PATH_PROBE_PROCESS_MS);
+	try {
+		child.on('error', fail);
+		child.stdin.on('error', fail);
+		createInterface(child.stdout).once('line', line.resolve).once('close', fail);
+		const request: ProbeRequest = { name, args, timeoutMs, hung: [...lingering].flat() };
+		child.stdin.end(JSON.stringify(request));
+		const { value, hung } = JSON.parse(await line.promise) as ProbeAnswer;
+		if (child.signalCode === null) lingering.add(hung);
+		child.once('exit', () => lingering.delete(hung));
+		return value as Value;
+	} finally {
+		clearTimeout(timer);
+		child.kill('SIGKILL');
+		child.stdout.destroy();
+		child.unref();
+	}
+}
+
+/** The paths that exist. One that hangs counts, because only a mounted path can hang. */
+export async function existingPaths(paths: readonly string[]): Promise<string[]> {
+	const found = await probeStorage('exist', [paths]);
+	return paths.filter((_, i) => found[i] !== false);
+}
+
+/** The storage paths that have a folder for replicas. An unmounted disk and a misspelled path have none. */
+export async function pathsWithReplicas(paths: readonly string[]): Promise<string[]> {
+	const foldersOf = (path: string): string[] => [join(path, 'sealed'), join(path, 'update')];
+	const present = new Set(await existingPaths(paths.flatMap(foldersOf)));
+	return paths.filter((path) => foldersOf(path).some((folder) => present.has(folder)));
+}

@@ -1,0 +1,58 @@
+/** Locates local sectors' replicas and caches, for provers that read the files themselves. */
+import { join } from 'node:path';
+import { PosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import type { ProvenSector } from '../../../ports/verifier.ts';
+import { probeStorage } from './probe-storage.ts';
+
+/** Timeout for listing a path's sectors for an external prover. */
+const PATH_SEARCH_MS = 60_000;
+
+export interface ReplicaFiles {
+	readonly sealedFile: string;
+	readonly cacheDir: string;
+}
+
+/**
+ * Returns each sector with its files, on the first path that can be read. `folders` have sealed/ and cache/, or update/
+ * and update-cache/. Rejects with `prover-failed`.
+ */
+export async function findReplicas(
+	folders: readonly string[],
+	miner: ActorId,
+	sectors: readonly ProvenSector[],
+): Promise<readonly (ProvenSector & ReplicaFiles)[]> {
+	const kindsOf = ({ updated }: ProvenSector): [string, string] =>
+		updated ? ['update', 'update-cache'] : ['sealed', 'cache'];
+	const entriesOf = (kind: string, { number }: ProvenSector): string[] =>
+		['s-t0', 's-f0'].map((prefix) => `${kind}/${prefix}${miner}-${number}`);
+	const wanted = sectors.flatMap((sector) => kindsOf(sector).map((kind) => entriesOf(kind, sector)));
+	const listings = await probeStorage('locate', [folders, wanted], PATH_SEARCH_MS).catch((cause: unknown) => {
+		throw new PosterError('prover-failed', 'cannot search the storage paths', { cause });
+	});
+	// A failed test read may concern only one sector, so such a path stays as the last choice.
+	const places = folders
+		.map((folder, i) => ({ folder, entries: new Set(listings[i]?.entries), hasFailed: Boolean(listings[i]?.failure) }))
+		.filter(({ entries }) => entries.size > 0)
+		.sort((a, b) => Number(a.hasFailed) - Number(b.hasFailed));
+	const find = (kind: string, sector: ProvenSector): string => {
+		const names = entriesOf(kind, sector);
+		for (const { folder, entries } of places) {
+			const entry = names.find((one) => entries.has(one));
+			if (entry !== undefined) return join(folder, entry);
+		}
+		const hung = folders.filter((_, i) => listings[i] === null);
+		const hint =
+			hung.length > 0
+				? ` (no answer from ${hung.slice(0, limits.sectorsNamed).join(', ')}${hung.length > limits.sectorsNamed ? ' and others' : ''})`
+				: '';
+		throw new PosterError('prover-failed', `sector ${sector.number} has no ${kind} on this machine${hint}`, {
+			meta: { code: 'not-held-here', sector: sector.number },
+		});
+	};
+	return sectors.map((sector) => {
+		const [sealed, cache] = kindsOf(sector);
+		return { ...sector, sealedFile: find(sealed, sector), cacheDir: find(cache, sector) };
+	});
+}

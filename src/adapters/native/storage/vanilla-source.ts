@@ -1,0 +1,167 @@
+/** Implements `VanillaSource` with `poster-native vanilla`, which indexes and reads the local sectors. */
+import { SECTOR_FAILURES, type SectorFailure, type VanillaRequest } from '../../../codec/mesh/vanilla.ts';
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import { type ActorId, type SectorNumber, sectorNumber } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { proofShape } from '../../../domain/proof.ts';
+import type { Clock } from '../../../ports/clock.ts';
+import type { Holdings, VanillaResult, VanillaSource } from '../../../ports/vanilla.ts';
+import { frameError, type NativeFrame, numberField, textField } from '../worker/frame.ts';
+import { type NativeChild, stuck } from '../worker/native-child.ts';
+import { encodeSectorList } from '../worker/sector-list.ts';
+import { NO_TABLE, SectorIndex } from './sector-index.ts';
+import { SilenceWatch } from './silence-watch.ts';
+
+/** Sectors per job of the vanilla worker (800 KB of proofs). An urgent request waits for at most one such job. */
+const VANILLA_CHUNK_SECTORS = 32;
+/**
+ * A vanilla worker with pending sectors is killed after this long without any response. It answers a sector after 30 s
+ * without progress, and at least every 90 s.
+ */
+export const VANILLA_SILENCE_MS = 120_000;
+
+const FAILURES: ReadonlySet<string> = new Set(SECTOR_FAILURES);
+/** A worker that replies in the list format checks every file on every scan, so it is asked less often. */
+const FULL_SCAN_PAUSE_MS = 60_000;
+
+export class NativeVanillaSource implements VanillaSource {
+	readonly #child: NativeChild;
+	readonly #silence: SilenceWatch;
+	readonly #clock: Clock;
+	readonly #indexDir: string | undefined;
+	readonly #indexes = new Map<ActorId, { readonly index: SectorIndex; readonly freshUntil: number }>();
+	#table = NO_TABLE;
+
+	/** The worker keeps its sector index in `indexDir` across restarts. */
+	constructor(child: NativeChild, clock: Clock, indexDir?: string) {
+		this.#child = child;
+		this.#clock = clock;
+		this.#indexDir = indexDir;
+		this.#silence = new SilenceWatch(clock, VANILLA_SILENCE_MS);
+	}
+
+	/** Requests one chunk at a time, so a slow consumer holds one chunk of proofs and no worker thread. */
+	async *generate(request: VanillaRequest, signal: AbortSignal): AsyncIterable<VanillaResult> {
+		for (let from = 0; from < request.sectors.length; from += VANILLA_CHUNK_SECTORS) {
+			const sectors = request.sectors.slice(from, from + VANILLA_CHUNK_SECTORS);
+			yield* this.#chunk({ ...request, sectors }, signal);
+		}
+	}
+
+	async holdings(miner: ActorId): Promise<Holdings> {
+		const { index, freshUntil } = this.#indexes.get(miner) ?? { index: new SectorIndex(), freshUntil: 0 };
+		if (this.#clock.now() < freshUntil) return index.holdings;
+		try {
+			const known = this.#table;
+			const header = {
+				type: 'scan',
+				minerId: miner,
+				since: index.version,
+				index: this.#indexDir,
+				copies: true,
+				table: known.tag,
+			};
+			// If this scan fails, the next one must ask for all pages.
+			index.version = 0;
+			await index.apply(
+				await this.#child.request(header, new Uint8Array(0), undefined, limits.holdingsAnswerMs),
+				known,
+			);
+			this.#table = index.table;
+			const isIncremental = index.version > 0;
+			this.#indexes.set(miner, { index, freshUntil: isIncremental ? 0 : this.#clock.now() + FULL_SCAN_PAUSE_MS });
+			return index.holdings;
+		} catch (cause) {
+			throw unavailable(cause);
+		}
+	}
+
+	folderOf(miner: ActorId, sector: SectorNumber): number | undefined {
+		return this.#indexes.get(miner)?.index.folderOf(sector);
+	}
+
+	close(): Promise<void> {
+		return this.#child.close();
+	}
+
+	async *#chunk(request: VanillaRequest, signal: AbortSignal): AsyncGenerator<VanillaResult> {
+		const missing = new Set(request.sectors.map((sector) => sector.number));
+		const { vanillaBytes } = proofShape(request.proofType);
+		const generated: VanillaResult[] = [];
+		let done = false;
+		let failure: unknown;
+		/** Stops the watchdog once the worker is done, however slow the consumer is. */
+		let answered = (): void => undefined;
+		let wake = Promise.withResolvers<void>();
+		const fail = (cause: unknown): void => {
+			failure ??= cause;
+			wake.resolve();
+		};
+		const abort = (): void => fail(signal.reason);
+		try {
+			signal.throwIfAborted();
+			const job = await this.#child.open(
+				{
+					frame: (frame) => {
+						this.#silence.recordActivity();
+						if (frame.header['type'] === 'done') {
+							done = true;
+							answered();
+						} else generated.push(readResult(frame, missing, vanillaBytes));
+						wake.resolve();
+					},
+					lost: fail,
+				},
+				signal,
+			);
+			signal.addEventListener('abort', abort, { once: true });
+			if (signal.aborted) abort();
+			// Let the worker's exit fail the jobs. If they failed earlier, their retries would reach the same worker.
+			answered = this.#silence.wait(() => job.kill(stuck(VANILLA_SILENCE_MS)));
+			try {
+				const { proofType, miner, randomness, challenges, sectors } = request;
+				const header = { type: 'open', proofType, minerId: miner, randomness, challenges };
+				job.send(header, encodeSectorList(sectors)).catch(fail);
+				for (;;) {
+					yield* generated.splice(0);
+					if (failure !== undefined) throw failure;
+					if (done && generated.length === 0) break;
+					await wake.promise;
+					wake = Promise.withResolvers<void>();
+				}
+			} finally {
+				answered();
+				signal.removeEventListener('abort', abort);
+				job.close();
+				// A failed write means that the worker has exited.
+				if (!done) job.send({ type: 'cancel' }).catch(() => undefined);
+			}
+		} catch (cause) {
+			throw signal.aborted ? signal.reason : unavailable(cause);
+		}
+		if (missing.size > 0) throw unavailable(frameError(`no answer for ${missing.size} sectors`));
+	}
+}
+
+/** Also removes the sector from `missing`. */
+function readResult({ header, body }: NativeFrame, missing: Set<SectorNumber>, vanillaBytes: number): VanillaResult {
+	const type = textField(header, 'type');
+	const sector = sectorNumber(numberField(header, 'sector'));
+	if (!missing.delete(sector)) throw frameError(`a duplicate or unrequested result for sector ${sector}`);
+	if (type === 'sector') {
+		if (body.length !== vanillaBytes) throw frameError(`a vanilla proof of ${body.length} bytes`);
+		// Copy, because the cache would otherwise keep the whole pipe chunk alive.
+		return { sector, proof: new Uint8Array(body) };
+	}
+	const code = textField(header, 'code');
+	if (type !== 'sector-failed' || !FAILURES.has(code)) throw frameError(`a "${type}" frame with the code "${code}"`);
+	const failure = { sector, failure: code as SectorFailure, detail: textField(header, 'detail') };
+	return header['arriving'] === undefined ? failure : { ...failure, arriving: textField(header, 'arriving') };
+}
+
+function unavailable(cause: unknown): PosterError {
+	return new PosterError('vanilla-unavailable', 'the vanilla worker did not respond', {
+		cause,
+		advice: isPosterError(cause) ? cause.advice : undefined,
+	});
+}

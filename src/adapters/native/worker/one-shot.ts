@@ -1,0 +1,51 @@
+/** Runs a one-shot command of the native worker, which prints one JSON object per line (docs/development/worker-protocol.md). */
+import { spawn } from 'node:child_process';
+import { createInterface } from 'node:readline';
+import { text } from 'node:stream/consumers';
+import { PosterError } from '../../../domain/errors.ts';
+
+/** Both default to those of this process. */
+export interface OneShotOptions {
+	readonly cwd?: string;
+	readonly env?: NodeJS.ProcessEnv;
+}
+
+/** Rejects `native-command` with the reason and the advice that the worker gave, or the signal's reason. */
+export async function runNative(
+	native: string,
+	args: readonly string[],
+	onLine: (line: Readonly<Record<string, unknown>>) => void = () => undefined,
+	signal?: AbortSignal,
+	place: OneShotOptions = {},
+): Promise<void> {
+	signal?.throwIfAborted();
+	const child = spawn(native, args, { ...place, stdio: ['ignore', 'pipe', 'pipe'] });
+	const end = (): void => void child.kill('SIGKILL');
+	signal?.addEventListener('abort', end, { once: true });
+	let failure: { reason?: unknown; advice?: unknown } | undefined;
+	createInterface({ input: child.stdout }).on('line', (raw) => {
+		const line = JSON.parse(raw) as Record<string, unknown>;
+		if (line['error'] === undefined) onLine(line);
+		else failure = line['error'] as { reason?: unknown; advice?: unknown };
+	});
+	const { promise: ended, resolve: exited, reject } = Promise.withResolvers<number | null>();
+	child.once('error', (cause) =>
+		reject(
+			new PosterError('native-command', `${native} cannot be run: ${cause.message}`, {
+				cause,
+				advice:
+					'POSTER_NATIVE must name a poster-native binary made for this machine; unset it to build from the sources.',
+			}),
+		),
+	);
+	child.once('close', exited);
+	const [code, complaint] = await Promise.all([ended, text(child.stderr)]).finally(() =>
+		signal?.removeEventListener('abort', end),
+	);
+	signal?.throwIfAborted();
+	if (code === 0) return;
+	const reason = typeof failure?.reason === 'string' ? failure.reason : complaint.trim();
+	throw new PosterError('native-command', `poster-native ${args[0]} failed (exit ${code}): ${reason}`, {
+		...(typeof failure?.advice === 'string' && { advice: failure.advice }),
+	});
+}
