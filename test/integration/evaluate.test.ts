@@ -239,7 +239,7 @@ test('evaluate', async (t) => {
 
 	await bench.rule(
 		t,
-		'waits for the own prover, proves as a guest, and leaves nothing behind after Ctrl-C',
+		'waits for the own prover, proves at low priority, and leaves nothing behind after Ctrl-C',
 		async () => {
 			await bench.holdProofs();
 			await bench.mineTo(epochsOf(5).challenge + 2);

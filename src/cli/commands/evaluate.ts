@@ -96,7 +96,7 @@ async function findSetup(options: EvaluateOptions, file: string): Promise<Setup>
 	await surveySoftware(survey);
 	const hasStorage = (findings.get('storage') ?? findings.get('proxies')) !== undefined;
 	const roles: Role[] = hasStorage ? ['chain', 'storage', 'prover'] : ['chain', 'prover'];
-	const draft = await draftConfig(survey, { file, roles, miners, isGuest: true });
+	const draft = await draftConfig(survey, { file, roles, miners, isLowPriority: true });
 	const roster = { network: findings.get('network') ?? 'mainnet', version: 1, miners, peers: [] };
 	checkNetwork(draft.config, roster.network);
 	const chosen = choicesOf(roster, draft.config, findings).filter(({ setting }) => !UNUSED.includes(setting));

@@ -71,17 +71,17 @@ async function createMesh(options: InitOptions): Promise<void> {
 	const miners = minersOf(survey);
 	await surveySoftware(survey);
 	const network = survey.findings.get('network') ?? 'mainnet';
-	const isGuest =
+	const isLowPriority =
 		attach === undefined && !miners.some(hasSender) && !('prover' in survey.shared) && isBesideMiner(survey);
 	const found = await draftConfig(survey, {
 		file,
 		roles: options.roles,
 		miners,
-		isGuest,
+		isLowPriority,
 		defaults: attachment?.sections ?? {},
 	});
 	const draft = discover ? withKeyDownload(found, survey) : found;
-	if (isGuest && (options.gpus ?? options.slots) === undefined) survey.findings.drop('prover');
+	if (isLowPriority && (options.gpus ?? options.slots) === undefined) survey.findings.drop('prover');
 	checkNetwork(draft.config, network);
 	const config = hasOwnConfig(file) ? undefined : draft.config;
 	const [identity, operator] = [Ed25519Identity.generate(), Ed25519Identity.generate()];

@@ -18,8 +18,8 @@ export const NATIVE_STOP_MS = 2_000;
 export const NATIVE_KILL_MS = 30_000;
 /** How long to drain an exited worker's pipes if another process holds them open. */
 const NATIVE_DRAIN_MS = 500;
-/** A guest's session gets a tenth of a busy machine. At 19, its proof would not end beside sealing. */
-const GUEST_SESSION_NICE = 10;
+/** A low-priority worker's session gets a tenth of a busy machine. At 19, its proof would not end beside sealing. */
+const LOW_PRIORITY_SESSION_NICE = 10;
 const KILL_FIRST = 1_000;
 const NO_BODY = new Uint8Array(0);
 
@@ -33,12 +33,12 @@ export interface WorkerOptions {
 	/** Private folder for the child's working directory and TMPDIR. It is emptied at each start. */
 	readonly scratch: string;
 	/**
-	 * Nice level, -20 to 19. Only a guest's autogroup weight is lowered too, because that makes proofs late on a busy
+	 * Nice level, -20 to 19. Only a low-priority worker's autogroup weight is lowered too, because that makes proofs late on a busy
 	 * machine.
 	 */
 	readonly nice: number;
 	/** The worker yields CPU time to other sessions, and the kernel kills it first if memory runs out. @default false */
-	readonly isGuest?: boolean | undefined;
+	readonly isLowPriority?: boolean | undefined;
 	/** A TMPDIR shared with a sealing process, so that both see the same GPU locks. */
 	readonly tmpDir?: string | undefined;
 	/** From the start to `ready`. @default NATIVE_START_MS */
@@ -100,7 +100,7 @@ export class WorkerProcess {
 		const child = spawn(file, args, { cwd, env, stdio: 'pipe', detached: true });
 		const worker = new WorkerProcess(child, options, events, clock, log.child({ pid: child.pid ?? 0 }));
 		worker.#lowerPriority(options.nice);
-		if (options.isGuest) void worker.#yieldMachine();
+		if (options.isLowPriority) void worker.#yieldMachine();
 		return worker;
 	}
 
@@ -238,9 +238,9 @@ export class WorkerProcess {
 			// The start has a time limit.
 			await this.ready;
 			await writeFile(`/proc/${this.pid}/oom_score_adj`, String(KILL_FIRST));
-			await writeFile(`/proc/${this.pid}/autogroup`, String(GUEST_SESSION_NICE));
+			await writeFile(`/proc/${this.pid}/autogroup`, String(LOW_PRIORITY_SESSION_NICE));
 		} catch (cause) {
-			this.#log.debug({ error: cause }, 'the session of a guest worker keeps its priority');
+			this.#log.debug({ error: cause }, 'the session of a low-priority worker keeps its priority');
 		}
 	}
 

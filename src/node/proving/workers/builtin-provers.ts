@@ -62,8 +62,8 @@ export function ownProvers(
 		const isStoppable = process.platform === 'linux' && kind === 'cpu' && !isForeign;
 		const prepare = kind === 'gpu' ? gpuPreparer(slot, commands, cards) : undefined;
 		// A slow GPU slot would keep the card's lock from the miner for longer.
-		const isGuest = kind === 'cpu' && hasGuestProfile(config);
-		const place = { env: deviceEnv(slot), prepare, cpus, nice, tmpDir: lockDir, isForeign, isStoppable, isGuest };
+		const isLowPriority = kind === 'cpu' && hasLowPriorityProfile(config);
+		const place = { env: deviceEnv(slot), prepare, cpus, nice, tmpDir: lockDir, isForeign, isStoppable, isLowPriority };
 		const child = open(`prove-${index}`, line, place);
 		const [first, ...others] = slotNames(config, slot, index).map((name) => new NativeProverSlot(name, child, clock));
 		assert(first !== undefined, 'a slot has a name');
@@ -80,7 +80,7 @@ export function ownProvers(
 }
 
 /** `init` writes both settings beside a miner. The nice level alone does not say that no deadline needs this prover. */
-function hasGuestProfile({ prover, native }: Config): boolean {
+function hasLowPriorityProfile({ prover, native }: Config): boolean {
 	return prover?.memoryMode === 'low' && native.nice === RESERVE_NICE;
 }
 

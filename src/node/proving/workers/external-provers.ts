@@ -13,7 +13,7 @@ export type OpenChild = (
 	line: readonly string[],
 	options: Pick<
 		WorkerOptions,
-		'readyMs' | 'prepare' | 'format' | 'tmpDir' | 'isForeign' | 'isStoppable' | 'isReplaceable' | 'isGuest'
+		'readyMs' | 'prepare' | 'format' | 'tmpDir' | 'isForeign' | 'isStoppable' | 'isReplaceable' | 'isLowPriority'
 	> & {
 		readonly env?: Readonly<Record<string, string>>;
 		readonly cpus?: string | undefined;

@@ -13,7 +13,7 @@ import { type Machine, thisMachine } from '../../proving/workers/resources.ts';
 import { freeListenAddress } from './free-port.ts';
 import { fitGpus } from './gpu-fit.ts';
 import { RESERVE_SLOT } from './gpus.ts';
-import { guestLayer, guestNote } from './guest.ts';
+import { lowPriorityLayer, lowPriorityNote } from './low-priority.ts';
 import { chainSection, compact, flagLayer, walletNotes } from './machine-flags.ts';
 import { procFolder } from './programs.ts';
 import { STORAGE_ADVICE } from './sources.ts';
@@ -36,8 +36,8 @@ export interface DraftOptions {
 	readonly miners: readonly RosterMiner[];
 	/** Values that apply unless this machine says otherwise. */
 	readonly defaults?: Table;
-	/** Whether a prover gets the guest profile. */
-	readonly isGuest?: boolean;
+	/** Whether a prover gets the low-priority profile. */
+	readonly isLowPriority?: boolean;
 	/** @default this machine */
 	readonly machine?: Machine;
 	/** @default the mounted proc filesystem */
@@ -54,7 +54,7 @@ export interface Draft {
 /** Rejects `usage` if a role lacks its means, and otherwise like `loadConfig`. */
 export async function draftConfig(
 	survey: Survey,
-	{ file, roles, miners, defaults = {}, isGuest = false, machine, proc = procFolder(survey.env) }: DraftOptions,
+	{ file, roles, miners, defaults = {}, isLowPriority = false, machine, proc = procFolder(survey.env) }: DraftOptions,
 ): Promise<Draft> {
 	const { flags, shared, env, findings } = survey;
 	if (findings.get('storage') === undefined && (roles?.includes('storage') ?? true))
@@ -73,9 +73,9 @@ export async function draftConfig(
 			throw new PosterError('usage', `this machine is not set up for its ${role} role`, { advice: NEEDS[role] });
 		}
 	}
-	if (isGuest && isTable(layer['prover'] ?? shared['prover'])) {
-		Object.assign(layer, overlay(guestLayer(survey), compact({ prover: given['prover'] })));
-		notes.push(guestNote(survey));
+	if (isLowPriority && isTable(layer['prover'] ?? shared['prover'])) {
+		Object.assign(layer, overlay(lowPriorityLayer(survey), compact({ prover: given['prover'] })));
+		notes.push(lowPriorityNote(survey));
 	}
 	const paths = isTable(layer['storage']) ? (findings.get('storage')?.paths ?? []) : [];
 	const present = await pathsWithReplicas(paths);

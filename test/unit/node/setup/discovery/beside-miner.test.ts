@@ -14,7 +14,7 @@ import { listSettings } from '../../../../../src/node/base/config/settings.ts';
 import { hasRoomForReserve, withIdleGpus } from '../../../../../src/node/proving/workers/reserve-memory.ts';
 import { chooseMemoryMode } from '../../../../../src/node/proving/workers/resources.ts';
 import { draftConfig } from '../../../../../src/node/setup/discovery/draft.ts';
-import { isBesideMiner } from '../../../../../src/node/setup/discovery/guest.ts';
+import { isBesideMiner } from '../../../../../src/node/setup/discovery/low-priority.ts';
 import { surveyMachine, surveyMiner } from '../../../../../src/node/setup/discovery/survey.ts';
 import { tokenNotes } from '../../../../../src/node/setup/discovery/token-notes.ts';
 import { cliWith, NOTHING_TO_DISCOVER } from '../../../../support/cli.ts';
@@ -84,13 +84,13 @@ async function splitMiner(t: TestContext, workerStore = { CanSeal: false, CanSto
 	return { methods: miner.methods, env: { MINER_API_INFO: miner.apiInfo } };
 }
 
-const [GUEST, OWNER] = [
+const [LOW_PRIORITY, OWNER] = [
 	['low', 19],
 	['resident', 10],
 ];
 for (const [name, repo, flags, slot, profile] of [
-	['beside a miner', 'miner', [], 'cpu', GUEST],
-	['beside a miner, with --gpus', 'miner', ['--gpus', 'all', '--slots', '0'], 'gpu', GUEST],
+	['beside a miner', 'miner', [], 'cpu', LOW_PRIORITY],
+	['beside a miner, with --gpus', 'miner', ['--gpus', 'all', '--slots', '0'], 'gpu', LOW_PRIORITY],
 	['with an adapter', 'miner', ['--attach', 'curio'], 'gpu', OWNER],
 	['with a sender', 'miner', ['--sender', SENDER, '--discover'], 'gpu', OWNER],
 	['on a machine of its own', 'none', [], 'gpu', OWNER],
@@ -100,12 +100,12 @@ for (const [name, repo, flags, slot, profile] of [
 		const { config, notes } = await init({ ...card, LOTUS_MINER_PATH: at(repo) }, '--miner', 'f01000', ...flags);
 		const mode = chooseMemoryMode(workload(config), { memoryBytes: 2 ** 38 });
 		assert.deepEqual([config.prover.slots[0].kind, mode, config.native.nice], [slot, ...profile]);
-		assert.equal(notes.includes('prover.memory_mode'), profile === GUEST);
+		assert.equal(notes.includes('prover.memory_mode'), profile === LOW_PRIORITY);
 	});
 }
 
-test("a guest leaves the miner's own proving cards alone, and names them", async () => {
-	const { config, notes } = await draft({ from: [at('one')] }, {}, { isGuest: true });
+test("a low-priority prover leaves the miner's own proving cards alone, and names them", async () => {
+	const { config, notes } = await draft({ from: [at('one')] }, {}, { isLowPriority: true });
 	assert.deepEqual(config.prover.slots, [{ kind: 'cpu' }]);
 	assert.match(notes.join(), /device = 6, lock_dir/);
 });

@@ -1,4 +1,4 @@
-/** The guest profile leaves the memory, CPU time and cards of a machine to the miner's own programs. */
+/** The low-priority profile leaves the memory, CPU time and cards of a machine to the miner's own programs. */
 
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { isLoopback } from '../../../compat/listen.ts';
@@ -17,14 +17,14 @@ export function isBesideMiner({ processes = [], findings, env }: Survey): boolea
 }
 
 /** The flags override this layer. An external prover is left out, because it may use any card and any amount of memory. */
-export function guestLayer({ shared }: Survey): Table {
+export function lowPriorityLayer({ shared }: Survey): Table {
 	return {
 		prover: { slots: 1, memory_mode: 'low', ...('prover' in shared && { external: [] }) },
 		native: { nice: LOWEST_PRIORITY },
 	};
 }
 
-export function guestNote({ flags: { gpus = [] }, findings }: Survey): string {
+export function lowPriorityNote({ flags: { gpus = [] }, findings }: Survey): string {
 	const { slots = [], external = [] } = findings.get('prover') ?? {};
 	const unused = [...slots.map(toml), ...external.map(({ bin }) => String(bin))].join(', ');
 	const cards = gpus.length === 0 ? 'no GPU unless you pass --gpus' : 'only the GPUs of --gpus';
