@@ -12,7 +12,7 @@ interface Condition {
 
 const HAS_LOCAL_PATHS: Condition = {
 	text: 'unless the node gains its first local path or loses its last one',
-	holds: (...[current, wanted]) => [current, wanted].every(({ storage }) => Boolean(storage?.paths.length)),
+	holds: (current, wanted) => [current, wanted].every(({ storage }) => Boolean(storage?.paths.length)),
 };
 
 function onlyTokens(entriesOf: (config: Config) => readonly EndpointEntry[] | undefined): Condition {
@@ -25,7 +25,7 @@ function onlyTokens(entriesOf: (config: Config) => readonly EndpointEntry[] | un
 }
 
 /** By key or section. Null means that every change is applied. */
-const RELOADABLE = {
+export const RELOADABLE = {
 	extends: null,
 	log_level: null,
 	chain: null,
@@ -42,7 +42,7 @@ const RELOADABLE = {
 	'storage.proxy': onlyTokens(({ storage }) => storage?.proxy),
 	'storage.curio_secret_file': {
 		text: 'unless the option is added or removed',
-		holds: (...[current, wanted]) => [current, wanted].every(({ storage }) => storage?.curioSecretFile !== undefined),
+		holds: (current, wanted) => [current, wanted].every(({ storage }) => storage?.curioSecretFile !== undefined),
 	},
 	'lotus_worker.api_info': onlyTokens(({ lotusWorker }) => lotusWorker?.apiInfo),
 	'lotus_worker.repos': null,
