@@ -132,7 +132,8 @@ async function sectorWarnings({ node, before, after }: Change): Promise<readonly
 		const summaries = report instanceof Error ? [] : (report?.miners ?? []);
 		const held = new Map(summaries.map(({ minerId, lostWith }) => [minerId, lostWith[peer.name] ?? 0]));
 		const count = dropped.reduce((sum, miner) => sum + (held.get(miner) ?? 0), 0);
-		const [harmed, unknown] = [dropped.filter((miner) => held.get(miner)), dropped.filter((miner) => !held.has(miner))];
+		const harmed = dropped.filter((miner) => held.get(miner));
+		const unknown = dropped.filter((miner) => !held.has(miner));
 		if (count > 0) {
 			warnings.push(
 				`only ${peer.name} holds ${countOf(count, 'sector')} of ${named(harmed)}, which the mesh can no longer read.`,

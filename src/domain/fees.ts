@@ -60,7 +60,8 @@ export function findShortfall(expense: Expense, prices: Prices, { address, maxFe
 	if (!isCapped && !isPoor) return null;
 	// The advised amounts still suffice after prices have risen a little.
 	const advised = (gasLimit: number): bigint => roundUp((limits.feeRoom * BigInt(gasLimit) * price * 5n) / 4n);
-	const [limit, funds] = [filText(advised(gas)), filText(max(advised(totalGas), ONE_FIL))];
+	const limit = filText(advised(gas));
+	const funds = filText(max(advised(totalGas), ONE_FIL));
 	const fixes = [
 		isCapped &&
 			`Set max_fee_fil under [submitter] to at least "${limit}" on each submitter, and run \`poster-node reload\` there.`,

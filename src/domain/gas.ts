@@ -101,7 +101,8 @@ function loadGas(sectors: Bitfield, count: number = sectors.size): number {
 
 /** The number of tree nodes that hold the sectors, if each node covers `width` sector numbers. */
 function countNodes({ runs }: Bitfield, width: number): number {
-	let [count, counted] = [0, 0];
+	let count = 0;
+	let counted = 0;
 	for (const { start, end } of runs) {
 		const until = Math.ceil(end / width);
 		count += until - Math.max(counted, Math.floor(start / width));

@@ -21,7 +21,8 @@ export function parseEditedJson(text: string): unknown {
 
 /** V8 gives no position for an unexpected token, so this searches for the shortest start that cannot be completed. */
 function firstBadLine(lines: readonly string[]): number {
-	let [good, bad] = [0, lines.length];
+	let good = 0;
+	let bad = lines.length;
 	while (bad - good > 1) {
 		const middle = Math.floor((good + bad) / 2);
 		if (canBeCompleted(`${lines.slice(0, middle).join('\n')}\n`)) good = middle;

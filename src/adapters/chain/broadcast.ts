@@ -88,7 +88,8 @@ export class Broadcast {
 
 	/** Returns the error, if any, and records it in `offers`. */
 	async #send(endpoint: RpcEndpoint, signed: SignedMessage, offers: Offers): Promise<unknown> {
-		const [method, cid] = ['MpoolPush', signedMessageCid(signed)];
+		const method = 'MpoolPush';
+		const cid = signedMessageCid(signed);
 		const request = {
 			method,
 			params: [signedMessageToJson(signed)],

@@ -16,7 +16,8 @@ export interface SharedChain {
 }
 
 export function shareChain(source: StateSource, clock: Clock): SharedChain {
-	const [priority, cache] = [new CallPriority(clock), new StateCache()];
+	const priority = new CallPriority(clock);
+	const cache = new StateCache();
 	const noteOutage = (error: unknown): never => {
 		if (isUnreachable(error) || isPosterError(error, 'chain-network')) cache.forgetHeadAnswers();
 		throw error;

@@ -66,7 +66,9 @@ export class StateCache {
 
 	/** Call this with each new head, in order. */
 	follow(tipSet: TipSet): void {
-		const [key, parents, { height }] = [tipSet.key.join(), tipSet.parents.join(), tipSet];
+		const key = tipSet.key.join();
+		const parents = tipSet.parents.join();
+		const { height } = tipSet;
 		const last = this.#last;
 		const branch = (last?.head.branch ?? 0) + (last?.key === parents ? 0 : 1);
 		const isSibling = last?.head.parents === parents && last.head.height === height;
@@ -128,11 +130,13 @@ export class StateCache {
 					() => source.availableBalance(miner, at),
 				),
 			actor: (address, at) => {
-				const [head, load] = [this.#heads.get(at.join()), () => source.actor(address, at)];
+				const head = this.#heads.get(at.join());
+				const load = () => source.actor(address, at);
 				return head === undefined ? load() : cached(reader, head.entries, address, '', head, load);
 			},
 			postRandomness: (miner, challenge, at) => {
-				const [head, load] = [this.#heads.get(at.join()), () => source.postRandomness(miner, challenge, at)];
+				const head = this.#heads.get(at.join());
+				const load = () => source.postRandomness(miner, challenge, at);
 				if (head === undefined || head.height < challenge) return load();
 				return cached(
 					reader,
@@ -191,7 +195,8 @@ function cached<T>(
 	load: () => Promise<T>,
 	isSame?: (a: T, b: T) => boolean,
 ): Promise<T> {
-	const [known, isMonitoring] = [entries.get(key), yieldToProving !== undefined];
+	const known = entries.get(key);
+	const isMonitoring = yieldToProving !== undefined;
 	if (known?.version === version && (isMonitoring || !known.isQueued)) return known.value as Promise<T>;
 	// A look at the past must not displace the present.
 	if (known !== undefined && known.height > height) return load();

@@ -60,7 +60,14 @@ async function run(options: DevnetCommandOptions, signal: AbortSignal): Promise<
 		await runDevnet(
 			{
 				...genesis,
-				...{ networkName, epochMs, startEpoch, seed, host, port, fullNodes, testParameters },
+				networkName,
+				epochMs,
+				startEpoch,
+				seed,
+				host,
+				port,
+				fullNodes,
+				testParameters,
 				nativeBinary: native,
 				dataDir: dir,
 				scratch: join(scratch.path, 'worker'),

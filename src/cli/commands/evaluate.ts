@@ -105,7 +105,8 @@ async function findSetup(options: EvaluateOptions, file: string): Promise<Setup>
 
 /** In watch mode a node proves only what it is asked for. The config stays in memory, so no token reaches the disk. */
 async function createWatchingHome(root: string, roster: Roster): Promise<Home> {
-	const [identity, operator] = [Ed25519Identity.generate(), Ed25519Identity.generate()];
+	const identity = Ed25519Identity.generate();
+	const operator = Ed25519Identity.generate();
 	const home = await createHome(root, { identity, meshKey: randomBytes(32), operator: { key: operator } });
 	const self = {
 		id: identity.id,
@@ -133,7 +134,11 @@ async function runOn(home: Home, setup: Setup, signal: AbortSignal): Promise<Eva
 		if (setup.config.native.worker === undefined) await nativeWorker(signal);
 		const { runEvaluation } = await import('../../node/entry/start.ts');
 		await runEvaluation({
-			...{ home, config: setup.config, bootstrap: [], version: programVersion(), signal },
+			home,
+			config: setup.config,
+			bootstrap: [],
+			version: programVersion(),
+			signal,
 			onDownload: watchTransfer(line),
 			progress: (task, state, share) => line.show(task, `${task}: ${state}`, share),
 			report: (result) => {

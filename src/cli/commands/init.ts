@@ -84,7 +84,8 @@ async function createMesh(options: InitOptions): Promise<void> {
 	if (isLowPriority && (options.gpus ?? options.slots) === undefined) survey.findings.drop('prover');
 	checkNetwork(draft.config, network);
 	const config = hasOwnConfig(file) ? undefined : draft.config;
-	const [identity, operator] = [Ed25519Identity.generate(), Ed25519Identity.generate()];
+	const identity = Ed25519Identity.generate();
+	const operator = Ed25519Identity.generate();
 	const { name = hostName(), site } = options;
 	const roles = grantedRoles(options, config);
 	const self = { id: identity.id, name, site, weight: 1, slots: MAX_SLOTS, roles, miners: [] };
@@ -156,7 +157,8 @@ function withKeyDownload(draft: Draft, { flags }: Survey): Draft {
 
 /** What an attached mesh with these roles cannot see or do. */
 function blindSpots(attach: Caller, roles: readonly Role[], { storage }: Config): string[] {
-	const [hasChain, hasStorage] = [roles.includes('chain'), roles.includes('storage')];
+	const hasChain = roles.includes('chain');
+	const hasStorage = roles.includes('storage');
 	const noSectors =
 		attach === 'damocles'
 			? 'The mesh has no sectors yet, and Damocles does not supply them. To add them before you change the manager'

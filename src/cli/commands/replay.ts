@@ -34,7 +34,8 @@ async function replayFile(file: string, options: ReplayOptions): Promise<Segment
 	const node = header.name;
 	try {
 		if (!options.json) printText(renderHead(file, header));
-		let [steps, decisions] = [0, 0];
+		let steps = 0;
+		let decisions = 0;
 		let last: ReplayedStep | undefined;
 		for await (const made of segment.steps()) {
 			steps++;

@@ -63,7 +63,11 @@ export async function rosterMinerImport(options: ImportOptions, paths: readonly 
 	const edited = added.length === 0 || options.dryRun ? undefined : await editRoster(options, edit);
 	const json = {
 		...(edited?.json ?? { version: newest.roster.version, hash: newest.hash, spread: false }),
-		...{ changed: edited !== undefined, added: addresses, present: present.map(minerAddress), mode, notes },
+		changed: edited !== undefined,
+		added: addresses,
+		present: present.map(minerAddress),
+		mode,
+		notes,
 	};
 	printResult(options.json, json, () =>
 		[

@@ -33,7 +33,8 @@ interface AddOptions extends SigningOptions {
 
 export async function rosterOperatorList({ home, json }: CommonOptions): Promise<void> {
 	const mesh = await known(home);
-	const [operators, removed] = [await keyRows(mesh), removedKeys(mesh.newest.roster)];
+	const operators = await keyRows(mesh);
+	const removed = removedKeys(mesh.newest.roster);
 	const lines = removed.map(({ id, name }) => `Removed: ${name} (${id})`);
 	printResult(json, { operators, removed }, () => [renderOperatorKeys(operators), ...lines].join('\n'));
 }
@@ -128,7 +129,8 @@ async function requireKeyTarget({ paths }: Home, file: string): Promise<void> {
 			'Mount its disk, or choose another file with --out.',
 		);
 	}
-	const [folder, root] = [await realpath(dirname(file)), await realpath(paths.root)];
+	const folder = await realpath(dirname(file));
+	const root = await realpath(paths.root);
 	if (file !== paths.operatorKey && `${folder}${sep}`.startsWith(`${root}${sep}`)) {
 		throw usageError(
 			'a spare key inside the home would be lost or stolen with it',

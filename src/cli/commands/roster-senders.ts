@@ -120,7 +120,8 @@ async function senderRows(
 	const held = await Promise.all(chosen.map(({ miner }) => addressIn(keyFileOf(folder, miner))));
 	const rows: SenderRow[] = [];
 	for (const [i, entry] of chosen.entries()) {
-		const [miner, keyFile] = [minerAddress(entry.miner), keyFileOf(folder, entry.miner)];
+		const miner = minerAddress(entry.miner);
+		const keyFile = keyFileOf(folder, entry.miner);
 		if (hasSender(entry)) {
 			const { sender } = entry;
 			rows.push({ miner, sender, keyFile: held[i] === sender ? keyFile : null, created: false, inRoster: true });

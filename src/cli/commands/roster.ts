@@ -26,7 +26,8 @@ export interface RosterAddOptions extends SigningOptions, Omit<RosterPeer, 'id'>
 export async function rosterShow(options: CommonOptions): Promise<void> {
 	const mesh = await known(options.home);
 	const { home, newest } = mesh;
-	const [operators, rotation] = [await keyRows(mesh), await meshKeyStatus(mesh)];
+	const operators = await keyRows(mesh);
+	const rotation = await meshKeyStatus(mesh);
 	const open = (await openInvitations(home, Date.now())).filter((invitation) => !isOutdated(invitation, newest.roster));
 	const invitations = open.map(({ member: { name, roles }, expiresWallMs }) => ({
 		name,

@@ -26,7 +26,9 @@ const run = promisify(execFile);
 
 export async function service(options: ServiceOptions, isDefaultHome: boolean): Promise<void> {
 	const { paths } = await openHome(isDefaultHome ? await callersHome(options.home) : options.home);
-	const [home, owner, installed] = [paths.root, await ownerOf(paths.root), await findUnit(paths.root)];
+	const home = paths.root;
+	const owner = await ownerOf(paths.root);
+	const installed = await findUnit(paths.root);
 	const name = options.name ?? installed?.name ?? DEFAULT_UNIT;
 	const ownConfig = options.config === undefined ? installed?.path('--config') : resolve(options.config);
 	// `~` in the config means the owner's directory, not root's.

@@ -157,7 +157,8 @@ function runStepsHere(
 	started: Started,
 ): Promise<readonly CheckReport[]> {
 	const self = home.identity.id;
-	const [entry, { roles }] = [ownEntry(roster, self), ownRoles(config, roster, self)];
+	const entry = ownEntry(roster, self);
+	const { roles } = ownRoles(config, roster, self);
 	const core: LocalParts['core'] = { self, nameOf: () => entry.name, hasRole: (role) => roles.includes(role) };
 	const checks = listChecks({ ...started, home, config, settings: { current: config }, roster: () => roster, core });
 	// From here, the memory of a running node's workers would look like that of other programs.

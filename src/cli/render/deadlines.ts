@@ -40,7 +40,9 @@ export function fleetText(miners: readonly Totals[]): string {
 function sectorsText(miners: readonly Totals[], where: (key: 'faulty' | 'atRisk') => string): string {
 	const count = (key: Exclude<keyof Totals, 'miner'>): number => total(miners, (miner) => miner[key]);
 	const power = (key: 'live' | 'faulty'): string => powerText(total(miners, (miner) => miner[key] * miner.sectorSize));
-	const [live, faulty, atRisk] = [count('live'), count('faulty'), count('atRisk')];
+	const live = count('live');
+	const faulty = count('faulty');
+	const atRisk = count('atRisk');
 	const share = `${((100 * faulty) / live).toFixed(2)}%, ${power('faulty')}`;
 	const faults =
 		faulty === 0 ? 'no faults' : `${faulty} FAULTY (${share})${where('faulty')}, ${count('recovering')} recovering`;

@@ -86,7 +86,8 @@ function summary(nodes: readonly NodeRow[]): readonly string[] {
 }
 
 function details(nodes: readonly NodeRow[]): readonly string[] {
-	const [described, lines] = [nodes.filter(({ cpu }) => cpu !== null), engineLines(nodes)];
+	const described = nodes.filter(({ cpu }) => cpu !== null);
+	const lines = engineLines(nodes);
 	const parts = [renderTable(service, nodes), renderTable(hardware, described)];
 	if (lines.length > 0) parts.push(renderTable(engines, lines));
 	if (isLargeMesh(nodes)) parts.push('In a large mesh, the heartbeat of a healthy storage node can be minutes old.');

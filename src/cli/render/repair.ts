@@ -22,11 +22,14 @@ export function repairProgress(
 	count: number,
 ): (done: number, total: number, nowMs: number) => string {
 	let last = { done: 0, atMs: Number.NaN };
-	let [bytes, ms] = [0, 0];
+	let bytes = 0;
+	let ms = 0;
 	return (done, total, nowMs) => {
 		const step = done - last.done;
-		if (step > 0 && step <= READ_BYTES && !Number.isNaN(last.atMs))
-			[bytes, ms] = [bytes + step, ms + nowMs - last.atMs];
+		if (step > 0 && step <= READ_BYTES && !Number.isNaN(last.atMs)) {
+			bytes += step;
+			ms += nowMs - last.atMs;
+		}
 		last = { done, atMs: nowMs };
 		const title = `Sector ${sector} (${position + 1} of ${count}): ${Math.floor((100 * done) / total)} % of ${powerText(total)}`;
 		if (ms === 0 || done === total) return title;

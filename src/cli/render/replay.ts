@@ -48,7 +48,8 @@ export function renderSummary(report: SegmentReport): string {
 		if (recorded === null) lines.push('  the decisions are the same');
 		else {
 			lines.push(`  first decision that differs: step ${step}`);
-			const [then, now] = [recorded.map(decisionText), replayed.map(decisionText)];
+			const then = recorded.map(decisionText);
+			const now = replayed.map(decisionText);
 			lines.push(...listed('recorded', then, now, failedThen ? 'the core failed' : 'nothing'));
 			lines.push(...listed('replayed', now, then, failure === null ? 'nothing' : `the core fails: ${failure}`));
 		}

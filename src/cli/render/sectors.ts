@@ -100,7 +100,8 @@ export function renderFleetCoverage(miners: readonly MinerSummary[]): string {
 }
 
 function copiesText(miners: readonly MinerSummary[]): string {
-	const [none, one] = [total(miners, ({ noHolder }) => noHolder), total(miners, ({ oneHolder }) => oneHolder)];
+	const none = total(miners, ({ noHolder }) => noHolder);
+	const one = total(miners, ({ oneHolder }) => oneHolder);
 	const several = total(miners, ({ live }) => live) - none - one;
 	return `Usable copies: ${none} with none (--no-holder), ${one} with one (--one-holder), ${several} with several.`;
 }

@@ -15,7 +15,8 @@ export function padding(text: string, width: number): string {
 
 /** The longest start of the text that fits. */
 export function cutTo(text: string, width: number): string {
-	let [start, room] = ['', width];
+	let start = '';
+	let room = width;
 	for (const character of text) {
 		room -= widthOf(character);
 		if (room < 0) break;

@@ -118,7 +118,8 @@ export function partitionsFromJson(value: unknown, path = 'partitions'): readonl
 	return readList(value, path).map((partition, i) => {
 		const json = readObject(partition, `${path}[${i}]`);
 		const field = (name: string): Bitfield => fieldFromJson(json[name], `${path}[${i}].${name}`);
-		const [live, faulty] = [field('LiveSectors'), field('FaultySectors')];
+		const live = field('LiveSectors');
+		const faulty = field('FaultySectors');
 		// A proof needs neither all sectors nor the active ones.
 		return {
 			all: 'AllSectors' in json ? field('AllSectors') : live,

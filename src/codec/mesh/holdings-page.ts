@@ -51,7 +51,8 @@ export function intersectPages(pages: ReadonlyMap<number, Uint8Array>, { bounds 
 	const listed: number[] = [];
 	let run = 0;
 	for (const [index, page] of [...pages].sort(([a], [b]) => a - b)) {
-		const [first, end] = [index * PAGE_SECTORS, (index + 1) * PAGE_SECTORS];
+		const first = index * PAGE_SECTORS;
+		const end = (index + 1) * PAGE_SECTORS;
 		while (run < bounds.length && (bounds[run + 1] as number) <= first) run += 2;
 		for (let i = run; i < bounds.length && (bounds[i] as number) < end; i += 2) {
 			const until = Math.min(end, bounds[i + 1] as number);

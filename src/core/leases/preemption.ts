@@ -82,7 +82,8 @@ function cancelEarlyProof(state: LeasesContext, partition: Partition, load: Load
 	for (const slot of timelySlots(state, partition)) {
 		const busy = state.slots.busy.get(slot);
 		if (busy === undefined) continue;
-		const [job, other] = [state.jobs.get(busy), state.partitions.get(busy)];
+		const job = state.jobs.get(busy);
+		const other = state.partitions.get(busy);
 		// A cancelled proof is about to free this slot.
 		if (job?.slot !== slot) return false;
 		if (job.early && other !== undefined && !isLatestStart(state, other, load)) early.push(job);

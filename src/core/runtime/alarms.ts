@@ -42,7 +42,8 @@ export function raiseAlarm<C extends Code>(state: Runtime, code: C, subject: str
 /** Keeps the figures of an active alarm current, without reporting it again. */
 export function updateAlarm<C extends Code>(state: Runtime, code: C, subject: string, facts: Partial<Facts<C>>): void {
 	const key = `${code}/${subject}`;
-	const [known, before] = [state.alarms.get(key), alarmFacts(state, code, subject)];
+	const known = state.alarms.get(key);
+	const before = alarmFacts(state, code, subject);
 	if (known === undefined || before === undefined) return;
 	if (Object.entries(facts).every(([name, value]) => before[name as keyof Facts<C>] === value)) return;
 	// A step belongs to its advice.

@@ -50,7 +50,8 @@ export class SortedMap<K extends Key, V> {
 
 	/** The number of smaller keys. */
 	#placeOf(key: K): number {
-		let [low, high] = [0, this.#sorted.length];
+		let low = 0;
+		let high = this.#sorted.length;
 		while (low < high) {
 			const middle = (low + high) >>> 1;
 			if ((this.#sorted[middle] as K) < key) low = middle + 1;

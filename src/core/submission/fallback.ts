@@ -45,7 +45,8 @@ export function gasAtStake(
 	view: ChainView,
 	partition: Partition,
 ): number {
-	const [best, fallback] = [bestSkips(state, partition), fallbackSkips(state, view, partition)];
+	const best = bestSkips(state, partition);
+	const fallback = fallbackSkips(state, view, partition);
 	const bestGas = expectedGas(state, view, partition, best);
 	if (fallback === null) return bestGas;
 	const isPayable = findShortfall({ what: 'the proof', gas: bestGas }, view, view.sender) === null;

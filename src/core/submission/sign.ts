@@ -81,7 +81,8 @@ function prepare(
 	// If the view could not read the mpool, do not try again here: every message would wait for the timeout.
 	const readsPool = wantsPool && view.sender.pool !== null;
 	sender.busy = { work: partition.item.id, nonce: null, skipped, readsPool };
-	const [nonce, gasLimit] = [nextNonce(state, view, 0), expectedGas(state, view, partition, skipped)];
+	const nonce = nextNonce(state, view, 0);
+	const gasLimit = expectedGas(state, view, partition, skipped);
 	emit(state, { type: 'prepare', work: partition.item, proof, skipped, nonce, gasLimit, readsPool });
 }
 

@@ -59,7 +59,11 @@ function confined({ epochMs, chain, storage, prover, native, proofs }: Config, p
 	const defaults = parseConfig('', '');
 	return {
 		...defaults,
-		...{ epochMs, chain, storage, prover, native },
+		epochMs,
+		chain,
+		storage,
+		prover,
+		native,
 		proofs: { ...proofs, params, engine: 'own' },
 		network: { ...defaults.network, listen: [], dht: false },
 		precheck: { sectorsPerMinute: 0 },

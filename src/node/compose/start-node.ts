@@ -238,7 +238,8 @@ export function startLoop({ clock, log, quarantine, stack, loop, enqueue, aside 
 /** Every prover needs to know which proofs are shadow proofs, and which are not wanted. An unknown mode is neither. */
 export function followModes({ roster, keeper, enqueue }: Node, modes: MinerModes): void {
 	const update = (): void => {
-		const [miners, watched] = [modes.minersIn('shadow', roster()), modes.minersIn('watch', roster())];
+		const miners = modes.minersIn('shadow', roster());
+		const watched = modes.minersIn('watch', roster());
 		enqueue({ type: 'shadow-miners', miners, watched });
 	};
 	modes.onChange(update);

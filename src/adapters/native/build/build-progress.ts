@@ -51,7 +51,8 @@ export class BuildEstimate {
 	}
 
 	report(nowMs: number): BuildProgress {
-		const [done, total] = [this.#finished.size, this.#total];
+		const done = this.#finished.size;
+		const total = this.#total;
 		const stepMs = nowMs - this.#reportedMs;
 		this.#reportedMs = nowMs;
 		// Cargo may still be downloading, or waiting for another build.

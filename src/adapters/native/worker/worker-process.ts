@@ -32,10 +32,7 @@ export interface WorkerOptions {
 	readonly prepare?: (() => Promise<Readonly<Record<string, string>>>) | undefined;
 	/** Private folder for the child's working directory and TMPDIR. It is emptied at each start. */
 	readonly scratch: string;
-	/**
-	 * Nice level, -20 to 19. Only a low-priority worker's autogroup weight is lowered too, because that makes proofs late on a busy
-	 * machine.
-	 */
+	/** Nice level, -20 to 19. It leaves the session's autogroup weight alone, since a lower one makes proofs late. */
 	readonly nice: number;
 	/** The worker yields CPU time to other sessions, and the kernel kills it first if memory runs out. @default false */
 	readonly isLowPriority?: boolean | undefined;

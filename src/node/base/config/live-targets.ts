@@ -48,7 +48,8 @@ export async function followCurioSecret(settings: LiveConfig): Promise<(() => Ui
 	const first = await read(settings.current);
 	let secret = first;
 	settings.follow([key], async (next) => {
-		const [before, fresh] = [secret, await read(next)];
+		const before = secret;
+		const fresh = await read(next);
 		return () => {
 			secret = fresh;
 			return isDeepStrictEqual(before, fresh) ? [] : [key];

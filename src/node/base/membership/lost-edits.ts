@@ -49,7 +49,8 @@ export function lostEdits(
 	next: SignedRoster,
 ): readonly LostEdit[] {
 	const changed = differences(current, next);
-	const [ours, theirs] = [entriesOf(current), entriesOf(next)];
+	const ours = entriesOf(current);
+	const theirs = entriesOf(next);
 	const missing = edits.filter((edit) => !(hasAncestor(next, edit) ?? mayDescend(current, next, changed.size)));
 	return [...Map.groupBy(missing, ({ entry }) => entry)].flatMap(([entry, group]) => {
 		const fields = changed.get(entry)?.filter((field) => group.some((edit) => edit.fields.includes(field))) ?? [];
@@ -64,9 +65,11 @@ export function lostEdits(
 
 /** The arguments of the `roster` commands that lead back to `before`. A removed or rotated key cannot return. */
 export function undoCommands(before: SignedRoster, after: SignedRoster): readonly (readonly string[])[] {
-	const [old, now] = [entriesOf(before), entriesOf(after)];
+	const old = entriesOf(before);
+	const now = entriesOf(after);
 	return [...differences(before, after)].flatMap(([entry, fields]) => {
-		const [was, remove] = [old.get(entry), now.get(entry)?.remove];
+		const was = old.get(entry);
+		const remove = now.get(entry)?.remove;
 		if (was === undefined) return remove ? [remove] : [];
 		if (entry === 'mesh-key' || entry.startsWith('operator/')) return [];
 		if (remove === undefined || was.set === undefined) return [was.add];
@@ -119,9 +122,11 @@ function describe(
 
 /** The names of the fields that differ, by entry. */
 function differences(a: SignedRoster, b: SignedRoster): ReadonlyMap<string, readonly string[]> {
-	const [left, right] = [entriesOf(a), entriesOf(b)];
+	const left = entriesOf(a);
+	const right = entriesOf(b);
 	const pairs = [...new Set([...left.keys(), ...right.keys()])].map((entry) => {
-		const [one, other] = [left.get(entry)?.fields ?? {}, right.get(entry)?.fields ?? {}];
+		const one = left.get(entry)?.fields ?? {};
+		const other = right.get(entry)?.fields ?? {};
 		return [entry, Object.keys({ ...one, ...other }).filter((field) => one[field] !== other[field])] as const;
 	});
 	return new Map(pairs.filter(([, fields]) => fields.length > 0));
@@ -157,10 +162,8 @@ function entriesOf({ roster, firstKey }: SignedRoster): ReadonlyMap<string, Entr
 		});
 	}
 	for (const { id, name } of operatorKeys(roster, firstKey)) {
-		const [add, remove] = [
-			['operator', 'add', name, '--id', id],
-			['operator', 'remove', name],
-		];
+		const add = ['operator', 'add', name, '--id', id];
+		const remove = ['operator', 'remove', name];
 		entries.set(`operator/${id}`, { title: `the operator key ${name}`, fields: { id }, add, remove });
 	}
 	return entries;

@@ -70,7 +70,8 @@ export function signRoster(roster: Roster, operator: Identity, previous?: Signed
 export function supersedes(candidate: SignedRoster, current: SignedRoster): boolean {
 	if (removesSignerOf(current, candidate)) return false;
 	if (removesSignerOf(candidate, current)) return true;
-	const [ours, theirs] = [rank(current.roster), rank(candidate.roster)];
+	const ours = rank(current.roster);
+	const theirs = rank(candidate.roster);
 	const lead = theirs.map((value, i) => value - (ours[i] ?? 0)).find((difference) => difference !== 0);
 	return lead === undefined ? candidate.hash < current.hash : lead > 0;
 }

@@ -31,14 +31,16 @@ export function watchChain(
 	const { clock, log, roster, core, values } = node;
 	const inclusion = new InclusionCheck(client);
 	const nextChance = new Map<ActorId, number>();
-	let [done, epochMs] = [follower.head, 0];
+	let done = follower.head;
+	let epochMs = 0;
 	const failed = (error: unknown): undefined => {
 		log.debug({ error, code: expected(error).code }, 'cannot read the chain for the history of blocks');
 	};
 	const chances = new Map<string, number>();
 	let counted = 0;
 	const countBlocks = async (head: TipSet, miners: readonly string[], signal: AbortSignal): Promise<void> => {
-		const [confirmed, nowMs] = [head.height - limits.blockConfirmEpochs, Math.round(clock.wallMs())];
+		const confirmed = head.height - limits.blockConfirmEpochs;
+		const nowMs = Math.round(clock.wallMs());
 		const watched = new Set(openGaps(gaps.byTime(), miners).map(({ miner }) => miner));
 		for (const miner of miners) if (!watched.has(miner)) gaps.add(openGap(miner, 0, head.height, nowMs));
 		if (watched.size === 0) counted = head.height;

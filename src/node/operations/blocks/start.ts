@@ -78,7 +78,8 @@ export function startBlocks(
 		const records = { rows: table.byTime(), gaps: gaps.byTime(), miners: miners(), chances, startedWallMs, wallMs };
 		return blocksReport(records, filter);
 	};
-	let [isSource, ownRequests] = [false, 0];
+	let isSource = false;
+	let ownRequests = 0;
 	const announce = (): void =>
 		node.notices.announce(
 			'blocks',

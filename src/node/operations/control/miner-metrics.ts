@@ -27,7 +27,8 @@ export function exportFunds(metrics: NodeMetrics, funds: readonly MinerFunds[]):
 export function exportMargins(metrics: NodeMetrics, miners: readonly string[], rows: readonly HistoryRow[]): void {
 	const last = new Map(miners.map((miner) => [miner, { close: -Infinity, ms: 0 }]));
 	for (const { kind, miner, close, outcome, marginMs } of rows) {
-		const [ms, known] = [outcome === 'missed' ? 0 : marginMs, last.get(miner)];
+		const ms = outcome === 'missed' ? 0 : marginMs;
+		const known = last.get(miner);
 		if (kind !== 'post' || ms === null || known === undefined || close < known.close) continue;
 		known.ms = close > known.close ? ms : Math.min(ms, known.ms);
 		known.close = close;

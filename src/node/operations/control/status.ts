@@ -126,7 +126,8 @@ export async function startStatus(
 			};
 		},
 		'GET /modes': () => {
-			const [all, setups] = [members.list(), setupsIn(node.values)];
+			const all = members.list();
+			const setups = setupsIn(node.values);
 			const miners = roster().miners.map((entry): ModeRow => {
 				const caller = callerOf(all, setups, entry.miner);
 				const off = provingOff(caller);

@@ -107,7 +107,8 @@ export class FundsWatch {
 		const low = new Map<string, Facts<'low-balance'>>();
 		const lowLimits = new Map<string, Facts<'low-fee-limit'>>();
 		for (const view of miners.flatMap((miner) => this.#ports.core.chainView(miner) ?? [])) {
-			const [miner, sends] = [minerAddress(view.miner), !sendsNothing(view.mode?.mode)];
+			const miner = minerAddress(view.miner);
+			const sends = !sendsNothing(view.mode?.mode);
 			if (sends) await this.#readShape(view, head);
 			const proofs = this.#nextProofs(view.miner);
 			const lowLimit = sends && this.#lowFeeLimit(view, proofs[0]);
@@ -119,7 +120,8 @@ export class FundsWatch {
 			const lowBalance = sends && this.#lowBalance(miner, funds, filText(cost.once));
 			if (lowBalance) low.set(miner, lowBalance);
 		}
-		[this.#low, this.#lowLimits] = [low, lowLimits];
+		this.#low = low;
+		this.#lowLimits = lowLimits;
 		this.#alarms.replace('low-fee-limit', lowLimits);
 		this.#alarms.replace('low-balance', low);
 	}

@@ -26,8 +26,10 @@ import type { Vanished, VanishedSectors } from './vanished-sectors.ts';
 const VANISHED_SECTORS = 16;
 const VANISHED_EPOCHS = 120;
 
-/** The miners share a round's samples. One miner's reads run in sequence, so its share is limited. */
-const [ROUND_SECTORS, MINER_SECTORS] = [64, 16];
+/** The sectors that one round samples, for all miners together. */
+const ROUND_SECTORS = 64;
+/** One miner's reads run in sequence, so its share of a round is limited. */
+const MINER_SECTORS = 16;
 
 export interface FileWatchPorts extends Needs<'clock' | 'random' | 'core' | 'roster'> {
 	readonly source: Pick<VanillaSource, 'folderOf'>;

@@ -69,7 +69,8 @@ export class PAuxKeeper {
 			},
 		);
 		await store.put(miner, copies, 'unverified');
-		const [key, failed] = [`${miner}/${page}`, Bitfield.of(sectors.filter((sector) => !copies.has(sector)))];
+		const key = `${miner}/${page}`;
+		const failed = Bitfield.of(sectors.filter((sector) => !copies.has(sector)));
 		this.#failed.set(key, failed.union(this.#failed.get(key) ?? Bitfield.empty));
 		return true;
 	}

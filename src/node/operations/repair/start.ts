@@ -167,7 +167,8 @@ export function repairRoutes(node: Node, health: HealthMonitor, shared: Shared, 
 		},
 		'POST /sectors/repair/suspects': withBody(MinerBody, (body, context) => {
 			const miner = chooseMiner(minerIds(roster()), body.miner);
-			const [paths, holdings] = [pathsFor(miner), scans.get(miner)];
+			const paths = pathsFor(miner);
+			const holdings = scans.get(miner);
 			if (paths.length === 0 || !core.hasRole('storage', miner)) {
 				const others = core.members('storage', miner).filter(({ self }) => !self);
 				throw new PosterError('repair-no-storage', `this node has no storage paths for ${minerAddress(miner)}`, {

@@ -92,7 +92,8 @@ export class SenderCheck {
 
 	/** Signs and estimates a trial message. Rejects with the errors of the chain, and with `wallet-no-key`, which `read` then reports. */
 	async rehearse({ miner, sender, at }: Pick<SenderQuery, 'miner' | 'sender' | 'at'>): Promise<SenderFault | null> {
-		const [maxFee, wallet] = [this.maxFee(miner), this.#wallet];
+		const maxFee = this.maxFee(miner);
+		const wallet = this.#wallet;
 		assert(maxFee !== undefined && wallet !== undefined, 'only a submitter of the miner rehearses its messages');
 		const signed = signTrialMessage(wallet, miner).catch((error: unknown) => {
 			if (isPosterError(error, 'wallet-no-key')) this.#good.delete(miner);

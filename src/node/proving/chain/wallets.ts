@@ -74,8 +74,10 @@ export class Wallets implements SendingWallet {
 		const sources = await this.#open(config, this.#ports.chain);
 		const trial = newChain === undefined ? sources : await this.#open(config, newChain);
 		for (const { miner, sender } of this.#served()) {
-			const [before, after] = [walletsOf(this.#config, miner), walletsOf(config, miner)];
-			const [isSame, key] = [before.join() === after.join(), this.#keys.get(sender)];
+			const before = walletsOf(this.#config, miner);
+			const after = walletsOf(config, miner);
+			const isSame = before.join() === after.join();
+			const key = this.#keys.get(sender);
 			const isNeeded = (before.length > 0 && isHeld(key)) || (!isSame && config.miners.length > 0);
 			// An outage of the full node must not block another change, such as a higher fee limit.
 			const isUntouched = isSame && key === 'in-full-node' && newChain === undefined;
@@ -172,7 +174,8 @@ export class Wallets implements SendingWallet {
 	/** Remembers whether the key was found. */
 	async #use<T>(miner: ActorId, run: (wallet: Wallet) => Promise<T>): Promise<T> {
 		const sender = this.sender(miner);
-		const [key, sources] = [this.#entry(miner)?.sender ?? sender, this.#sources];
+		const key = this.#entry(miner)?.sender ?? sender;
+		const sources = this.#sources;
 		try {
 			return await withKey(sources, sourcesOf(this.#config, miner), async (wallet) => {
 				// The nonce belongs to the sender with which this call began.

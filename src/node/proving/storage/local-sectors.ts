@@ -70,7 +70,8 @@ export class SectorHealth {
 	/** Call after each scan. */
 	scanned(miner: ActorId, holdings: Holdings): void {
 		const stored: Stored = this.#miners.get(miner) ?? this.#restore(miner);
-		const [before, revision] = [stored.holdings.pages, this.#revision];
+		const before = stored.holdings.pages;
+		const revision = this.#revision;
 		for (const page of new Set([...before.keys(), ...holdings.pages.keys()])) {
 			const isSame = holdings.pages.get(page)?.equals(before.get(page) ?? Bitfield.empty);
 			if (isSame && holdings.copies?.get(page) === stored.holdings.copies?.get(page)) continue;

@@ -60,10 +60,8 @@ async function requireReplacements(before: readonly string[], after: readonly st
 	const added = after.filter((path) => !before.includes(path));
 	if (removed.length === 0 || added.length === 0) return;
 	const usable = await pathsWithReplicas([...removed, ...added]);
-	const [working, empty] = [
-		removed.find((path) => usable.includes(path)),
-		added.find((path) => !usable.includes(path)),
-	];
+	const working = removed.find((path) => usable.includes(path));
+	const empty = added.find((path) => !usable.includes(path));
 	if (working === undefined || empty === undefined) return;
 	throw new PosterError(
 		'config-path',

@@ -9,8 +9,10 @@ import { LAST_RESORT } from '../../../text/fix.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import { forEachRun, sectorsByPath } from './pages.ts';
 
-/** A WinningPoSt needs at least this many reads in a row, and has the challenges of this many WindowPoSt sectors. */
-const [BLOCK_READS, BLOCK_SECTORS] = [7, 6.6];
+/** A WinningPoSt needs at least this many reads in a row. */
+const BLOCK_READS = 7;
+/** A WinningPoSt has as many challenges as this many sectors of a WindowPoSt. */
+const BLOCK_SECTORS = 6.6;
 const COSTS_BLOCKS = {
 	title: 'A storage path is too slow for a block',
 	severity: 'critical',

@@ -26,7 +26,8 @@ export class ReadLimiter {
 	}
 
 	allows(folder: Folder): boolean {
-		const [reads, free] = [this.readsOf(folder), VANILLA_READ_JOBS - this.#total];
+		const reads = this.readsOf(folder);
+		const free = VANILLA_READ_JOBS - this.#total;
 		if (reads === 0) return free > 0;
 		return reads < Math.min(this.#perPath, (free - limits.vanillaFirstReads) / this.#reads.size);
 	}

@@ -21,7 +21,8 @@ export class WinningLog {
 	}
 
 	async track<T>(request: ProofRequest, signal: AbortSignal, run: (steps: WinningSteps) => Promise<T>): Promise<T> {
-		const [wallMs, startedMs] = [this.#clock.wallMs(), this.#clock.now()];
+		const wallMs = this.#clock.wallMs();
+		const startedMs = this.#clock.now();
 		const steps: WinningSteps = {};
 		let failure: Pick<EndedRequest, 'error'> = {};
 		try {

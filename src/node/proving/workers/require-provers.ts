@@ -21,7 +21,8 @@ export async function startProvers(
 	needs: ReadonlyMap<string, GpuNeed>,
 	clock: Clock,
 ): Promise<void> {
-	const [foreign, ours] = [own.filter(isForeign), own.filter((prover) => !isForeign(prover))];
+	const foreign = own.filter(isForeign);
+	const ours = own.filter((prover) => !isForeign(prover));
 	// A failure is logged, and repeated failures take the slot out of service.
 	for (const slot of [...foreign.map(({ first }) => first), ...external]) slot.gpus().catch(() => undefined);
 	const starts = ours.map(({ first, watch }) => watch?.start(needs.get(first.name)) ?? requireStart(first));

@@ -68,7 +68,8 @@ export class Loan {
 		};
 		if (terms.tokenFile === undefined && !terms.addedWallet) return false;
 		await writeFileAtomic(this.#file, JSON.stringify(terms), 0o600);
-		[this.#offered, this.#offeredAtMs] = [keys, this.#parts.clock.now()];
+		this.#offered = keys;
+		this.#offeredAtMs = this.#parts.clock.now();
 		this.#watch();
 		return terms.tokenFile !== undefined;
 	}

@@ -140,7 +140,8 @@ async function foundLayer(
 	notes: string[],
 ): Promise<Table> {
 	const chain = chainSection(findings.get('fullNodes'));
-	const [local, proxy] = [findings.get('storage')?.section, findings.get('proxies')];
+	const local = findings.get('storage')?.section;
+	const proxy = findings.get('proxies');
 	const storage = proxy === undefined ? local : { ...local, proxy };
 	if (proxy !== undefined) {
 		notes.push(

@@ -27,7 +27,8 @@ export async function readLotusRepo(
 	foreign: ForeignFile,
 ): Promise<Source | undefined> {
 	const config = decodeAsGo(foreign, LotusConfig);
-	const [tokenFile, storageFile] = [join(repo, 'token'), join(repo, 'storage.json')];
+	const tokenFile = join(repo, 'token');
+	const storageFile = join(repo, 'storage.json');
 	// Lotus removes `api` when it stops.
 	const url = apiInfo.safeParse(await readText(join(repo, 'api'))).data?.trim() ?? config.api?.listenaddress;
 	const endpoint = url === undefined ? undefined : { url, ...(existsSync(tokenFile) && { tokenFile }) };

@@ -82,7 +82,8 @@ export async function readOnlyEndpoints(endpoints: readonly Endpoint[]): Promise
 
 /** Rejects with `chain-…`. */
 export async function askToken(endpoint: Endpoint): Promise<TokenFacts> {
-	const [rpc, { signal }] = [await open(endpoint, 'v1'), new AbortController()];
+	const rpc = await open(endpoint, 'v1');
+	const { signal } = new AbortController();
 	const granted = await permissionsOf(rpc, 'sign', signal);
 	if (granted.includes('sign'))
 		await rpc.call({ method: 'Version', params: [], read: programOf }, signal).catch(expected);

@@ -55,7 +55,11 @@ export async function surveyMachine(
 	const findings = new Findings();
 	const given = await flagLayer(flags, [], env);
 	findings.add({
-		...{ origin: COMMAND_LINE, network, miners, sectorSizes, params },
+		origin: COMMAND_LINE,
+		network,
+		miners,
+		sectorSizes,
+		params,
 		fullNodes: flags.fullNode?.map((url) => ({ url })),
 		storage: paths && { section: {}, paths },
 		prover: 'prover' in given ? { slots: [], external: [] } : undefined,

@@ -42,7 +42,8 @@ export async function proveOnePartition(
 	const computed = await compute(parts, summary, read);
 	if (computed === undefined) return TOO_SLOW;
 	const { row, made } = computed;
-	const [sectors, ms] = [row.sectors - row.skipped.length, row.stepMs.prove ?? 0];
+	const sectors = row.sectors - row.skipped.length;
+	const ms = row.stepMs.prove ?? 0;
 	const peakBytes = typeof made['peakRssMb'] === 'number' ? made['peakRssMb'] * MIB : null;
 	const device = String(made['device']);
 	const fullest = await fullestDeadline(parts, summary);
@@ -54,7 +55,12 @@ export async function proveOnePartition(
 			capacityText(fullest),
 		],
 		facts: {
-			...{ deadline, partition: row.partition, sectors, ms, peakBytes, device },
+			deadline,
+			partition: row.partition,
+			sectors,
+			ms,
+			peakBytes,
+			device,
 			fullestPartitions: fullest?.partitions ?? null,
 			neededMs: fullest?.neededMs ?? null,
 			fits: fullest === undefined ? null : fullest.spareMs >= 0,
@@ -78,7 +84,8 @@ async function compute(
 			failure ??= failureIn(event);
 		}),
 	);
-	const [deadline, partition] = [deadlineIndex(read.deadline), partitionIndex(fullestPartition(read))];
+	const deadline = deadlineIndex(read.deadline);
+	const partition = partitionIndex(fullestPartition(read));
 	const id = await runs.start({ miner: actorId(minerId), deadline, partition, submit: false });
 	stack.defer(() => runs.cancel(id));
 	for (;;) {

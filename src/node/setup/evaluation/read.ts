@@ -42,7 +42,8 @@ export async function readSectors(
 	const { ms, ...read } = await checkPartitions(parts, miner, next);
 	const { deadline, sectors } = read;
 	const bad = Bitfield.of(sectors.filter(({ status }) => status === 'bad').map(({ sector }) => sector));
-	const [checked, good] = [sectors.length, sectors.length - bad.size];
+	const checked = sectors.length;
+	const good = sectors.length - bad.size;
 	if (good > 0) onRead(read);
 	const shown = {
 		text: `read ${good} of ${countOf(checked, 'sector')} of deadline ${deadline} in ${duration(ms)}`,

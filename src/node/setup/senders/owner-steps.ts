@@ -76,7 +76,9 @@ export async function ownerSteps(
 	}
 	// The three tools send from the owner, which a multisig cannot do.
 	return {
-		...{ owner, fund, control: `lotus msig propose ${owner} ${address} 0 ${CHANGE_WORKER_ADDRESS} ${params}` },
+		owner,
+		fund,
+		control: `lotus msig propose ${owner} ${address} 0 ${CHANGE_WORKER_ADDRESS} ${params}`,
 		warning: warning ?? 'The owner is a multisig. A signer proposes each change, and the others approve it.',
 	};
 }

@@ -73,7 +73,8 @@ function withTokenFile(text: string, path: string): string {
 
 function withWallet(text: string, { submitter }: Config, wallet: string): string {
 	if (walletsOf(submitter).includes(wallet)) return text;
-	const [list, header] = [/^[ \t]*(submitter\.)?wallets\s*=\s*\[/m, /^[ \t]*\[submitter\].*$/m];
+	const list = /^[ \t]*(submitter\.)?wallets\s*=\s*\[/m;
+	const header = /^[ \t]*\[submitter\].*$/m;
 	if (list.test(text)) return text.replace(list, (start) => `${start}${JSON.stringify(wallet)}, `);
 	const wallets = `wallets = ${JSON.stringify([wallet, ...walletsOf(submitter)])}`;
 	if (header.test(text)) return text.replace(header, (line) => `${line}\n${wallets}`);

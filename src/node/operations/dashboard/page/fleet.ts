@@ -97,7 +97,8 @@ function needsAttention({ state, cause, alarms }: ShownVerdict): boolean {
 function rowsOf({ verdicts, miners, modes, funds, epoch, epochMs }: Snapshot): Row[] {
 	return verdicts.map((verdict) => {
 		const isOwn = ({ miner }: { readonly miner: string }): boolean => miner === verdict.miner;
-		const [summary, mode] = [miners.find(isOwn), modes.find(isOwn)];
+		const summary = miners.find(isOwn);
+		const mode = modes.find(isOwn);
 		return {
 			verdict,
 			summary,
@@ -109,7 +110,8 @@ function rowsOf({ verdicts, miners, modes, funds, epoch, epochMs }: Snapshot): R
 }
 
 function compare(title: Title, sign: number, a: Row, b: Row): number {
-	const [first, second] = [COLUMNS[title].value(a), COLUMNS[title].value(b)];
+	const first = COLUMNS[title].value(a);
+	const second = COLUMNS[title].value(b);
 	if (first === undefined || second === undefined) return Number(first === undefined) - Number(second === undefined);
 	return sign * (Number(first > second) - Number(first < second));
 }
