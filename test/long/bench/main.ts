@@ -32,7 +32,7 @@ const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
 	adapters: ['the Lotus and Damocles adapters at full size', own('adapters'), ''],
 	recovery: ['checking and declaring 100,000 faulty sectors', own('recovery'), '--sectors 5000'],
 	rehearsal: ['the continuous rehearsal with 50 members', own('rehearsal'), '--members 5'],
-	fleet: ['the full node calls and CPU time of 40 miners, compared with release 0.5', own('fleet'), '--miners 4 --epochs 2 --epoch-ms 2000'],
+	fleet: ['the full node calls and CPU time of 40 miners, compared with release 0.8', own('fleet'), '--miners 4 --epochs 2 --epoch-ms 2000'],
 	machines: ['the messages per member of 200 whole nodes in virtual time, compared with 12', own('machines', '--max-old-space-size=12000', '--external-memory-accounted-in-global-limit', '--max-semi-space-size=64'), '--machines 36 --miners 2'],
 	recorder: ['the flight recorder', own('recorder'), '--minutes 1 --turns 1'],
 	dashboard: ['the dashboard', own('dashboard'), '--open-seconds 3'],
