@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { TEXTS } from '../../../src/domain/alarm-texts.ts';
 import { page } from '../../support/pages.ts';
 import { alarmCodes } from './source.ts';
 
@@ -12,7 +13,16 @@ test('docs/alarms.md has exactly one heading per alarm code, in alphabetical ord
 	);
 });
 
-test('every alarm has a meaning, a check and a fix', () => {
-	for (const section of sections)
-		assert.match(section, /\n\*\*Meaning\.\*\* \S.+\n\*\*Check\.\*\* \S.+\n\*\*Fix\.\*\* \S/s);
+test('every entry says what happened, what it can cost, what to do and when it clears', () => {
+	for (const section of sections) {
+		const labels = [...section.matchAll(/^\*\*([^*]+)\.\*\* \S/gm)].map(([, label]) => label);
+		assert.deepEqual(labels, ['What happened', 'What it can cost', 'What to do', 'When it clears'], section);
+	}
+});
+
+test('every entry quotes its headline, because a chat message does not show the code', () => {
+	for (const section of sections) {
+		const [code] = section.split('\n');
+		assert.ok(section.includes(`"${TEXTS[code].title}"`), code);
+	}
 });
