@@ -6,11 +6,23 @@ import { METRICS } from '../src/ports/metric-catalogue.ts';
 const repository = join(import.meta.dirname, '..');
 const HEAD = `# Metrics
 
-Each node serves Prometheus metrics at \`GET /metrics\`, without a token.
-See [Monitoring](monitoring.md#prometheus) for scraping, and [Alarms](alarms.md) for alarm codes.
+Each node serves these Prometheus metrics at \`GET /metrics\`, without a token. [Monitoring](monitoring.md#prometheus) shows how to scrape them,
+and has ready-made alert rules and a Grafana dashboard. Use this page to build your own graphs.
 
-Counters reset on restart and are absent until their first increment. A label that peers control keeps at most 2,000 values, and
-further values count as \`other\`. The label \`miner\` is a miner's address.
+| Question | Metric |
+|---|---|
+| Is my power [safe](readiness.md)? | \`poster_miner_verdict\` |
+| What should page me? | \`poster_incident\` |
+| How much power is already lost? | \`poster_miner_power_faulty_bytes\` |
+| How early do the mesh's proofs land? | \`poster_miner_margin_seconds\` |
+| How long will the sender's funds last? | \`poster_miner_sender_left_seconds\` |
+| Is a prover getting slower? | \`poster_proof_usual_seconds\` |
+
+Several nodes report the same miner, so combine their \`poster_miner_*\` values with \`max\` or \`min\`, and not with \`sum\`. The label \`miner\` is an address such as \`f01000\`.
+
+Do not page on \`poster_alarms\`. It ignores your acks and mutes, and lacks \`chain-lost\`, \`deadline-at-risk\`, \`member-down\` and \`node-isolated\`.
+
+A counter is absent until it first counts something, and starts again when the node restarts. A metric keeps at most 2,000 combinations of labels, and counts further ones as \`other\`.
 
 \`npm run docs\` generates this page from \`src/ports/metric-catalogue.ts\`.
 `;

@@ -19,26 +19,26 @@ export const METRICS = {
 	poster_partitions: {
 		kind: 'gauge',
 		unit: 'partitions',
-		labels: { phase: 'the furthest phase that any node reached, as in `claims`' },
-		help: 'Due partitions whose deadline is not closed.',
+		labels: { phase: 'the furthest phase that any node reached, as in `claims --json`' },
+		help: 'Partitions whose challenge is known and whose deadline has not closed.',
 	},
 	poster_unproven_left_seconds: {
 		kind: 'gauge',
 		unit: 'seconds',
 		labels: {},
-		help: 'Time until the next close of a deadline that has a partition without a verified proof; +Inf when there is none.',
+		help: 'Time until the close of the most urgent partition that has no verified proof yet. +Inf if there is none.',
 	},
 	poster_unposted_left_seconds: {
 		kind: 'gauge',
 		unit: 'seconds',
 		labels: {},
-		help: 'Time until the next deadline closes that has a partition whose proof is not on chain. Covers the miners that this node follows on a full node. +Inf if there is none.',
+		help: 'Time until the close of the most urgent partition whose proof is not on chain. +Inf if there is none. Covers only the miners that this node reads from its own full node.',
 	},
 	poster_miner_partitions: {
 		kind: 'gauge',
 		unit: 'partitions',
 		labels: { miner: 'the miner address', phase: 'as in `poster_partitions`' },
-		help: "A miner's due partitions whose deadline is not closed.",
+		help: 'As poster_partitions, for one miner.',
 	},
 	poster_miner_unposted_left_seconds: {
 		kind: 'gauge',
@@ -50,26 +50,26 @@ export const METRICS = {
 		kind: 'gauge',
 		unit: 'alarms',
 		labels: { code: 'the alarm code' },
-		help: 'Active alarms.',
+		help: 'Open alarms that this node has raised itself.',
 	},
 	poster_incident: {
 		kind: 'gauge',
 		unit: '1',
 		labels: {
-			id: 'as in `alerts`',
+			id: 'the ID of the problem, as in `alerts`',
 			code: 'the alarm code of the cause',
 			severity: '`critical` or `warning`',
 			node: 'the member at fault, if it is known',
 			summary: "the alarm's title",
-			update: 'how often the harm has grown; empty at first',
+			update: 'how often the problem has grown; empty at first',
 		},
-		help: 'A fault of the mesh for which a receiver in [alerts] would now hold a notification.',
+		help: '1 for each open problem in the mesh that is due a notification. Acknowledged and muted problems are left out.',
 	},
 	poster_incidents_known: {
 		kind: 'gauge',
 		unit: '0 or 1',
 		labels: {},
-		help: '1 while this node reports poster_incident. 0 while it syncs, is not in the roster, or fails to judge.',
+		help: '1 while this node reports poster_incident. 0 while it syncs or is not in the roster, or if its monitoring has failed.',
 	},
 	poster_slots: {
 		kind: 'gauge',
@@ -91,12 +91,17 @@ export const METRICS = {
 		help: '1 while the full node answers. Absent on nodes without [chain].',
 	},
 	poster_synced: { kind: 'gauge', unit: '0 or 1', labels: {}, help: '1 after the initial sync with peers.' },
-	poster_members: { kind: 'gauge', unit: 'members', labels: {}, help: 'Other members of the roster.' },
+	poster_members: {
+		kind: 'gauge',
+		unit: 'members',
+		labels: {},
+		help: 'Members in the roster, not counting this node.',
+	},
 	poster_members_connected: {
 		kind: 'gauge',
 		unit: 'members',
 		labels: {},
-		help: 'Connected members, and the running members that a large mesh dials on demand.',
+		help: 'Other members that this node is connected to. Above 30 members, it also counts running members that the node connects to only when needed.',
 	},
 	poster_roster_version: {
 		kind: 'gauge',
@@ -110,9 +115,9 @@ export const METRICS = {
 		labels: {
 			miner: 'the miner address',
 			state:
-				'live, active, faulty, recovering, no_holder, one_holder, at_risk or prechecked (within the last 30 hours)',
+				'live, active, faulty, recovering, no_holder (no usable copy), one_holder (one copy), at_risk (due, without a usable copy) or prechecked (test-read within the last 30 hours)',
 		},
-		help: 'Sectors of a miner. The states overlap.',
+		help: 'Sectors of a miner. One sector can count in several states.',
 	},
 	poster_miner_power_at_risk_bytes: {
 		kind: 'gauge',
@@ -136,13 +141,13 @@ export const METRICS = {
 		kind: 'gauge',
 		unit: 'seconds',
 		labels: { miner: 'the miner address' },
-		help: "Age of the oldest rehearsal among the miner's proving steps. +Inf until all steps have passed.",
+		help: "Age of the oldest test result that the miner's verdict relies on. Up to a day is normal. +Inf unless every test has passed.",
 	},
 	poster_miner_margin_seconds: {
 		kind: 'gauge',
 		unit: 'seconds',
 		labels: { miner: 'the miner address' },
-		help: "Smallest time between inclusion and close in the miner's last deadline that the mesh submitted or missed. A miss counts as 0.",
+		help: 'How long before the close the last proof landed, in the latest deadline that the mesh sent or missed. 0 after a miss.',
 	},
 	poster_miner_sender_balance_fil: {
 		kind: 'gauge',
@@ -154,25 +159,25 @@ export const METRICS = {
 		kind: 'gauge',
 		unit: 'seconds',
 		labels: { miner: 'the miner address' },
-		help: "Time for which the sender's balance pays at the current base fee. Absent if the miner has nothing to prove.",
+		help: "How long the sender's balance will last at the current base fee. Absent if the miner has nothing to prove.",
 	},
 	poster_miner_state_epoch: {
 		kind: 'gauge',
 		unit: 'epoch',
 		labels: { miner: 'the miner address' },
-		help: 'The head at which the sectors of a miner were last read.',
+		help: "Epoch at which the miner's sectors were last read from the chain.",
 	},
 	poster_sectors_held: {
 		kind: 'gauge',
 		unit: 'sectors',
 		labels: {},
-		help: 'Sectors found in the folders of [storage].',
+		help: "Sectors found in this node's storage paths.",
 	},
 	poster_store_stalled_seconds: {
 		kind: 'gauge',
 		unit: 'seconds',
 		labels: {},
-		help: 'Time since store writes began to fail. The node claims and sends nothing meanwhile.',
+		help: 'How long this node has been unable to write its database. Meanwhile it takes no partitions and sends no proofs.',
 	},
 
 	// Decisions and work.
@@ -180,7 +185,7 @@ export const METRICS = {
 		kind: 'counter',
 		unit: 'decisions',
 		labels: { decision: 'claim, takeover, hedge, release, prove, sign, push, included, done, …' },
-		help: 'Decisions of the core.',
+		help: 'Steps that this node decided to take, such as claiming a partition or signing a message.',
 	},
 	poster_alarms_total: {
 		kind: 'counter',
@@ -197,7 +202,9 @@ export const METRICS = {
 	poster_step_seconds: {
 		kind: 'histogram',
 		unit: 'seconds',
-		labels: { step: 'find, open, transfer, check, prove or verify' },
+		labels: {
+			step: 'find (locate the sectors), open (read them), transfer, check (the vanilla proofs), prove or verify',
+		},
 		help: 'Duration of each step of a partition on this node.',
 	},
 	poster_proof_usual_seconds: {
@@ -210,13 +217,13 @@ export const METRICS = {
 		kind: 'counter',
 		unit: 'sectors',
 		labels: { outcome: '`ok`, or why the check refused it' },
-		help: 'Vanilla proofs that came from holders and were checked.',
+		help: 'Vanilla proofs that this prover fetched from storage nodes and checked.',
 	},
 	poster_vanilla_served_total: {
 		kind: 'counter',
 		unit: 'sectors',
 		labels: { outcome: '`cache` or `disk`, or why there was none (`missing`, `unreadable`, …)' },
-		help: 'Sectors that this node was asked for.',
+		help: 'Vanilla proofs that this storage node was asked for.',
 	},
 	poster_vanilla_cache_bytes: {
 		kind: 'gauge',
@@ -238,7 +245,7 @@ export const METRICS = {
 			kind: '`window` or `winning`',
 			outcome: "`good`, `skipped`, `cancelled`, or the error's code",
 		},
-		help: 'Proofs that outside systems requested from this node.',
+		help: "Proofs that your miner software requested through this node's adapters.",
 	},
 	poster_winning_asked_total: {
 		kind: 'counter',
@@ -249,8 +256,11 @@ export const METRICS = {
 	poster_winning_served_total: {
 		kind: 'counter',
 		unit: 'requests',
-		labels: { question: '`open`, `offer` or `prove`', outcome: "`good`, or the error's code" },
-		help: 'WinningPoSt requests served for members.',
+		labels: {
+			question: '`open` (read the sector), `offer` (offer a prover) or `prove`',
+			outcome: "`good`, or the error's code",
+		},
+		help: 'Steps of a WinningPoSt that members asked this node to do.',
 	},
 	poster_winning_seconds: {
 		kind: 'histogram',
@@ -262,19 +272,19 @@ export const METRICS = {
 		kind: 'histogram',
 		unit: 'seconds',
 		labels: { step: '`read`, or `proof` with the wait for a prover' },
-		help: 'The steps of the WinningPoSt requests that entered at this node.',
+		help: 'Duration of each step of a WinningPoSt that was requested through this node.',
 	},
 	poster_miner_blocks: {
 		kind: 'gauge',
 		unit: 'blocks',
 		labels: { miner: 'the miner address', outcome: 'included, lost or unknown' },
-		help: 'Blocks for which the mesh was asked in the last 24 hours. Every member reports the whole mesh.',
+		help: 'Blocks of the last 24 hours whose WinningPoSt was requested from the mesh. Every member reports the whole mesh.',
 	},
 	poster_miner_blocks_expected: {
 		kind: 'gauge',
 		unit: 'blocks',
 		labels: { miner: 'the miner address' },
-		help: "Blocks that the miner's power leads one to expect in the period of poster_miner_blocks. It needs a chain node.",
+		help: 'Blocks that a miner with this power wins on average in the period of poster_miner_blocks. Needs a chain node.',
 	},
 	poster_miner_eligible: {
 		kind: 'gauge',
@@ -352,7 +362,7 @@ export const METRICS = {
 		kind: 'counter',
 		unit: 'messages',
 		labels: {},
-		help: 'Statements that this node published.',
+		help: 'Gossip messages that this node published.',
 	},
 	poster_gossip_received_total: {
 		kind: 'counter',
@@ -378,7 +388,7 @@ export const METRICS = {
 		labels: {
 			reason: '`signature`, `not-member`, `network`, `quota`, `quarantined`, or a decoding error code',
 		},
-		help: 'Statements from peers that were ignored.',
+		help: 'Signed messages from peers that this node ignored.',
 	},
 	poster_stream_failures_total: {
 		kind: 'counter',
@@ -416,20 +426,20 @@ export const METRICS = {
 		kind: 'counter',
 		unit: 'events',
 		labels: { type: 'the event type' },
-		help: 'External events dropped because the queue was full or the event was quarantined.',
+		help: 'Incoming events that the node dropped, because its queue was full or the same input had crashed it before.',
 	},
 	poster_store_failed_total: {
 		kind: 'counter',
 		unit: 'writes',
 		labels: { code },
-		help: 'Failed store writes. The node retries them.',
+		help: "Failed writes to the node's database. The node retries them.",
 	},
 	poster_recorder_bytes: { kind: 'gauge', unit: 'bytes', labels: {}, help: 'Disk usage of the flight recorder.' },
 	poster_recorder_failed_total: {
 		kind: 'counter',
 		unit: 'pauses',
 		labels: { code },
-		help: 'Pauses of the flight recorder.',
+		help: 'Times that the flight recorder paused, as it does on a slow or full disk.',
 	},
 } as const satisfies Readonly<Record<string, MetricDoc>>;
 
