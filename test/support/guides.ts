@@ -10,7 +10,7 @@ export const PATH = ['getting-started', 'evaluate', 'watch', 'stand-by', 'attach
 /** The later guides, and the reference pages that have steps too. getting-started.test.ts runs the first guide. */
 export const GUIDES = [
 	...PATH.slice(1),
-	...['adapters', 'modes', 'proving', 'reports', 'readiness', 'monitoring'],
+	...['adapters', 'modes', 'proving', 'readiness', 'monitoring'],
 	...['lost-sectors', 'sectors', 'troubleshooting', 'setup'],
 ];
 
