@@ -1,4 +1,7 @@
-/** What the rest of the node can learn about miners' sectors: their state on chain, their copies and their health. */
+/**
+ * What the rest of the node can learn about miners' sectors: their state on chain, their copies and their health. In
+ * this folder, a "holder" of a sector is a storage node that has a copy of it.
+ */
 
 import { z } from 'zod';
 import type { SectorFailure } from '../../../../codec/mesh/vanilla.ts';
@@ -29,7 +32,7 @@ export interface MinerState {
 	readonly head: TipSet;
 	readonly info: MinerInfo;
 	readonly current: DeadlineInfo;
-	/** By index. */
+	/** Every deadline of the proving period, in the order of its index. */
 	readonly deadlines: readonly DeadlineSectors[];
 }
 
@@ -44,7 +47,7 @@ const DeadlineTimes = z.object({
 export type DeadlineTimes = Readonly<z.infer<typeof DeadlineTimes>>;
 
 export interface DeadlineSectors extends DeadlineTimes {
-	/** The array keeps its identity while its sectors do not change. */
+	/** The same array is reused while its sectors do not change, so a caller can detect a change with `!==`. */
 	readonly partitions: readonly PartitionState[];
 	/** Partitions proven in the open window. */
 	readonly proven: Bitfield;
@@ -69,7 +72,7 @@ const Coverage = z.object({
 	oneHolder: count,
 	/** No usable copy, and due to be proven: not faulty, or recovering. Excludes `arriving`. */
 	atRisk: count,
-	/** No usable copy yet: new or updated, and not due soon. Absent if there are none. */
+	/** New or updated sectors whose files may still be on their way; see arrivals.ts. Absent if there are none. */
 	arriving: count.exactOptional(),
 	/** Usable only through proxy storage, which needs the miner software. Absent if there are none. */
 	onlyProxied: count.exactOptional(),
@@ -109,7 +112,7 @@ export type PathSummary = Readonly<z.infer<typeof PathSummary>>;
 const PrecheckCoverage = z.object({
 	/** Live sectors that were pre-checked within the last `epochs`. */
 	checked: count,
-	/** Sectors that a pass omits, in deadlines whose last two passes were cut short by the challenge. */
+	/** The sectors that one pass does not reach, in deadlines where the challenge interrupted the last two passes. */
 	behind: count,
 	epochs: count,
 });
@@ -132,10 +135,11 @@ export const MinerSummary = z.object({
 	currentDeadline: count,
 	/** The power that the chain credits now, so without faulty sectors. Absent if the chain node does not report it. */
 	qualityAdjustedBytes: z.number().min(0).exactOptional(),
-	/** By index. */
+	/** Every deadline of the proving period, in the order of its index. */
 	deadlines: list(DeadlineSummary, limits.queryItems),
-	/** Empty on a member that does not work for the miner. It gets only the names of the `holders`. */
+	/** Empty on a member that does not work for the miner, because such a member may not see the paths. */
 	paths: list(PathSummary, limits.queryItems),
+	/** The names of the storage nodes that serve sectors. Set only when `paths` is withheld; use `holdersOf`. */
 	holders: list(text, limits.rosterPeers).exactOptional(),
 	/** Absent if no chain node has pre-checked the miner lately. */
 	precheck: PrecheckCoverage.exactOptional(),

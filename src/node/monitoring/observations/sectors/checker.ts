@@ -1,4 +1,13 @@
-/** Challenges sectors on every storage node that lists them. Each node's worker verifies its proofs against comm_r. */
+/**
+ * Checks sectors by challenging them on every storage node that lists them. Each node generates the vanilla proofs and
+ * verifies them against CommR itself.
+ *
+ * Invariant: a sector is good only if some node has proven it, and every bad sector has at least one problem that says
+ * why.
+ *
+ * Example: nodes a and b list sector 1, whose copy on b is damaged, and no node has sector 2. Then sector 1 is good
+ * and sector 2 is bad. There are two problems: sector 1 on b, and sector 2 as `missing`.
+ */
 import type { SectorChallenge, VanillaRequest } from '../../../../codec/mesh/vanilla.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected, isPosterError, PosterError } from '../../../../domain/errors.ts';
@@ -19,7 +28,7 @@ import type { COMMITMENTS } from './wire.ts';
 
 /** Consecutive answers without a finished read, after which the sectors count as unavailable. */
 const CHECK_ATTEMPTS = 8;
-/** Unlisted sectors per batch that all storage nodes search for. Each search touches every disk. */
+/** Storage nodes also search for this many sectors per batch that no node lists. Each search touches every disk. */
 export const CHECK_SEARCHES = 16;
 
 export interface CheckerPorts {
@@ -48,15 +57,16 @@ export async function checkBatch(
 		.storage(challenge.miner)
 		.map((member) => ({ member, held: member.listed?.intersect(all) ?? Bitfield.empty }));
 	const unlisted = holders.reduce((rest, { held }) => rest.subtract(held), all);
-	// A node does not list an incomplete sector, but it can say which file is missing.
+	// A node does not list a sector that lacks a file. Asking for the sector anyway tells us which file is missing.
 	const searched = Bitfield.of(Iterator.from(unlisted).take(CHECK_SEARCHES));
 	const good: number[] = [];
 	const problems: SectorProblem[] = [];
 	const answered = new Set<number>();
 	const checkOn = async ({ member, held }: (typeof holders)[number]): Promise<void> => {
-		const searches = member.reachable || member.listed === null;
-		const asked = sectors.filter(({ number }) => held.has(number) || (searches && searched.has(number)));
+		const shouldSearch = member.reachable || member.listed === null;
+		const asked = sectors.filter(({ number }) => held.has(number) || (shouldSearch && searched.has(number)));
 		for await (const answer of answersOf(ports, member, { ...challenge, sectors: asked }, signal)) {
+			// It is no problem of this node if it finds no trace of a sector that it never listed.
 			const failed = answer.failed.filter(
 				({ sector, path, cause }) => held.has(sector) || path !== null || cause !== 'missing',
 			);
@@ -91,12 +101,12 @@ async function* answersOf(
 	request: VanillaRequest,
 	signal: AbortSignal,
 ): AsyncGenerator<Answer> {
-	let left = interleave(request.sectors);
+	let pending = interleave(request.sectors);
 	let detail = member.reachable ? 'the disks did not finish the reads' : 'the node is not connected';
-	// Every sector gets its turn before the attempts run out.
-	const allowed = (): number => CHECK_ATTEMPTS + Math.floor((left.length - 1) / limits.checkSectors);
-	for (let attempts = 0; member.reachable && left.length > 0 && attempts < allowed(); ) {
-		const sectors = left.slice(0, limits.checkSectors);
+	// A request holds only `checkSectors`. Allow enough further attempts to ask for each remaining sector once.
+	const maxAttempts = (): number => CHECK_ATTEMPTS + Math.floor((pending.length - 1) / limits.checkSectors);
+	for (let attempts = 0; member.reachable && pending.length > 0 && attempts < maxAttempts(); ) {
+		const sectors = pending.slice(0, limits.checkSectors);
 		const answer = await ask(ports, member, { ...request, sectors }, signal).catch(expected);
 		signal.throwIfAborted();
 		if (answer instanceof PosterError) {
@@ -104,18 +114,21 @@ async function* answersOf(
 			detail = `the node did not answer: ${answer.message}`;
 			break;
 		}
-		const open = new Set<number>(sectors.map(({ number }) => number));
-		const good = answer.good.filter((sector) => open.delete(sector));
-		const failed = answer.failed.filter(({ sector }) => open.delete(sector));
-		attempts = open.size < sectors.length ? 0 : attempts + 1;
+		const unfinished = new Set<number>(sectors.map(({ number }) => number));
+		const good = answer.good.filter((sector) => unfinished.delete(sector));
+		const failed = answer.failed.filter(({ sector }) => unfinished.delete(sector));
+		attempts = unfinished.size < sectors.length ? 0 : attempts + 1;
 		// Unfinished sectors go to the back, so that a hung path does not keep those of other paths from being asked for.
-		left = [...left.slice(sectors.length), ...sectors.filter(({ number }) => open.has(number))];
+		pending = [...pending.slice(sectors.length), ...sectors.filter(({ number }) => unfinished.has(number))];
 		yield { good, failed };
 	}
-	yield { good: [], failed: left.map(({ number }) => ({ sector: number, path: null, cause: 'unavailable', detail })) };
+	yield {
+		good: [],
+		failed: pending.map(({ number }) => ({ sector: number, path: null, cause: 'unavailable', detail })),
+	};
 }
 
-/** A release 0.1 node resets the query, so it is asked for the vanilla proofs instead. */
+/** A node of release 0.1 does not know the query and resets the stream. It is asked for the vanilla proofs instead. */
 async function ask(
 	{ queries, streams }: CheckerPorts,
 	{ id }: StorageMember,

@@ -1,10 +1,20 @@
-/** Combines the inventories of all storage nodes for one miner, one page of sector numbers at a time. */
+/**
+ * Combines the inventories of a miner's storage nodes, to say where each sector has a usable copy. A copy is usable if
+ * its node and path are up and it did not fail its last check. The work is done one "page" at a time, which in this
+ * folder means 65,536 consecutive sector numbers.
+ *
+ * Invariant: the place of a sector's last usable copy is remembered after that copy is gone, so that an alarm can name
+ * the disk whose loss put the sector at risk.
+ *
+ * Example: sector 7 is on a:/disk1 and b:/disk2. Node a is switched off, and a week later the files vanish from
+ * /disk2. `page(0)` then shows no usable copy, and `lastSeen(7)` is b:/disk2.
+ */
 import { PAGE_SECTORS } from '../../../../codec/mesh/holdings-page.ts';
 import type { NodeId } from '../../../../domain/ids.ts';
 import type { Queries } from '../../../base/messaging/queries.ts';
 import { forEachRun, pageOf, pageRange } from '../../../proving/storage/pages.ts';
 import type { PathSummary, SectorProblem } from './api.ts';
-import { type Failure, Inventory, type Wanted } from './inventory.ts';
+import { type Failure, Inventory, type PollRequest } from './inventory.ts';
 import type { StorageMember } from './members.ts';
 
 export interface Place {
@@ -17,62 +27,76 @@ export type Copy = Omit<PathSummary, 'sectors' | 'speed'>;
 export const NONE = 0;
 export const SEVERAL = 0xffff;
 
-/** The usable copies by offset in the page. Each value is `NONE`, `SEVERAL` or a number from 1. */
+/** The usable copies of one page's sectors. Each array is indexed by the sector's offset in the page. */
 export interface PageCopies {
-	/** The position in `inventories`, plus one. */
+	/** Which node has a usable copy: `NONE`, `SEVERAL`, or its position in `inventories` plus one. */
 	readonly node: Uint16Array;
+	/** Which storage has a usable copy: `NONE`, `SEVERAL`, or a number from 1 that stands for its `storageKey`. */
 	readonly storage: Uint16Array;
-	/** The state of the copy at `lastSeen`, as its node last reported it. */
+	/** A value of `LAST_COPY`: the state of the copy at `lastSeen`, as its node last reported it. */
 	readonly last: Uint8Array;
 	/** 1 if a usable copy is read without proxy storage. */
 	readonly direct: Uint8Array;
 }
 
-/** `lost`: the files are gone or damaged. `unavailable`: the path is. */
-export const LAST_COPY = { lost: 0, unavailable: 1, sound: 2 } as const;
+/** What a storage node last reported about a copy. The node itself may have gone down since. */
+export const LAST_COPY = {
+	/** The files are damaged or not listed. */
+	lost: 0,
+	/** The path cannot be read. */
+	unavailable: 1,
+	/** The files are listed on a working path, and have not failed a check. */
+	intact: 2,
+} as const;
 
-/** By offset in the page. */
+/** Where one page's sectors were last usable. Each array is indexed by the sector's offset in the page. */
 interface LastSeen {
+	/** The number of the place (see `#placeNumbers`), or 0 if no node has ever listed the sector. */
 	readonly places: Uint16Array;
-	/** 0 if no copy is known to have been usable. The place is then that of a listed copy. */
+	/** 1 if the copy in that place is known to have been usable. With 0, the place is a guess among the listed copies. */
 	readonly wasUsable: Uint8Array;
 }
 
 export class Copies {
+	/** One for each storage node of the miner, whether it is up or not. Each `poll` replaces the list. */
 	inventories: readonly Inventory[] = [];
-	/** Why a check could not read a sector that no node lists, by sector. */
+	/** By sector, why a check could not read a sector that no node lists. `MinerWatch.checkUnlisted` sets it. */
 	unlisted: ReadonlyMap<number, SectorProblem> = new Map();
-	/** By node name. */
+	/** The failed checks that each node has reported, by node name. Each `poll` replaces the map. */
 	#failures: ReadonlyMap<string, readonly Failure[]> = new Map();
+	/** Every place seen so far. Each has a single object, so callers can use a place as the key of a map. */
 	readonly #places: Place[] = [];
-	/** Positions in `#places`, plus one. */
+	/** By `node:path`, the position in `#places` plus one. The number lets a sector's place fit in two bytes. */
 	readonly #placeNumbers = new Map<string, number>();
-	/** By page and offset: the place number of the last usable copy. It outlives the copy, so that an alarm can name the loss. */
+	/** By page number. `page` and `restore` update the entries, and nothing removes them. */
 	readonly #lastSeen = new Map<number, LastSeen>();
 
-	/** Returns true if anything changed. */
+	/** Updates the inventories from the storage nodes. Returns true if one of them, or the set of nodes, has changed. */
 	async poll(
 		queries: Queries,
-		wanted: Wanted,
+		request: PollRequest,
 		members: readonly StorageMember[],
 		signal: AbortSignal,
 	): Promise<boolean> {
 		const known = new Map<NodeId, Inventory>(this.inventories.map((one) => [one.member.id, one]));
 		const polled = members.map((member) => [known.get(member.id) ?? new Inventory(member), member] as const);
-		const changes = await Promise.all(polled.map(([one, member]) => one.poll(queries, wanted, member, signal)));
+		const changes = await Promise.all(polled.map(([one, member]) => one.poll(queries, request, member, signal)));
 		this.inventories = polled.map(([one]) => one);
 		this.#failures = new Map(this.inventories.map(({ member, failed }) => [member.name, failed]));
 		return changes.includes(true) || known.size !== members.length || members.some(({ id }) => !known.has(id));
 	}
 
+	/** Computes the usable copies of a page's sectors, and updates where each sector was last seen. */
 	page(page: number): PageCopies {
-		const [node, storage] = [new Uint16Array(PAGE_SECTORS), new Uint16Array(PAGE_SECTORS)];
+		const node = new Uint16Array(PAGE_SECTORS);
+		const storage = new Uint16Array(PAGE_SECTORS);
 		const { places, wasUsable } = this.#lastSeenIn(page);
-		const [isListed, states] = [new Uint8Array(PAGE_SECTORS), new Uint8Array(PAGE_SECTORS)];
+		const isListed = new Uint8Array(PAGE_SECTORS);
+		const states = new Uint8Array(PAGE_SECTORS);
 		const direct = new Uint8Array(PAGE_SECTORS);
 		const storages = new Map<string, number>();
 		this.inventories.forEach((inventory, position) => {
-			const hasFailed = failedIn(inventory, page);
+			const hasFailed = failedOffsets(inventory, page);
 			const paths = new Map<number, { place: number; storage: number }>();
 			forEachRun(inventory.runs(page), (first, last, index) => {
 				const copy = paths.has(index) ? undefined : copyAt(inventory, index);
@@ -80,24 +104,25 @@ export class Copies {
 					const key = storageKey(copy);
 					if (!storages.has(key)) storages.set(key, storages.size + 1);
 					const storage = copy.problem === null ? (storages.get(key) as number) : NONE;
-					paths.set(index, { place: this.#numberOf(copy), storage });
+					paths.set(index, { place: this.#placeNumber(copy), storage });
 				}
 				const path = paths.get(index);
-				const state = inventory.paths[index]?.problem === null ? LAST_COPY.sound : LAST_COPY.unavailable;
+				const state = inventory.paths[index]?.problem === null ? LAST_COPY.intact : LAST_COPY.unavailable;
 				const isDirect = !isProxied(inventory, inventory.paths[index]?.path);
 				for (let offset = first; path !== undefined && offset <= last; offset++) {
 					const isUsable = path.storage !== NONE && !hasFailed.has(offset);
-					// Without a history, a node that is up is taken to have lost its copy later than one that is down.
-					const isGuess =
-						wasUsable[offset] === 0 && node[offset] === NONE && (isListed[offset] === 0 || inventory.outage === null);
+					// After a start, we may never have seen a usable copy and must guess which one was lost last. Take the first
+					// that is listed, but prefer a node that is up: one that is down may have been off for a long time.
+					const needsGuess = wasUsable[offset] === 0 && node[offset] === NONE;
+					const isGuess = needsGuess && (isListed[offset] === 0 || inventory.outage === null);
 					if (isUsable || isGuess) places[offset] = path.place;
 					if (places[offset] === path.place)
-						states[offset] = state === LAST_COPY.sound && hasFailed.has(offset) ? LAST_COPY.lost : state;
+						states[offset] = state === LAST_COPY.intact && hasFailed.has(offset) ? LAST_COPY.lost : state;
 					isListed[offset] = 1;
 					if (!isUsable) continue;
 					wasUsable[offset] = Number(inventory.hasAnswered);
-					add(node, offset, position + 1);
-					add(storage, offset, path.storage);
+					recordCopy(node, offset, position + 1);
+					recordCopy(storage, offset, path.storage);
 					if (isDirect) direct[offset] = 1;
 				}
 			});
@@ -105,10 +130,10 @@ export class Copies {
 		return { node, storage, last: states, direct };
 	}
 
-	/** Sets the place of a sector's last usable copy, as an earlier run saw it. */
+	/** Sets the place of a sector's last usable copy from a record that was made before this node started. */
 	restore(sector: number, place: Place): void {
 		const { places, wasUsable } = this.#lastSeenIn(pageOf(sector));
-		places[sector % PAGE_SECTORS] = this.#numberOf(place);
+		places[sector % PAGE_SECTORS] = this.#placeNumber(place);
 		wasUsable[sector % PAGE_SECTORS] = 1;
 	}
 
@@ -118,14 +143,19 @@ export class Copies {
 		return place === null ? undefined : this.#failures.get(place.node)?.find(({ sectors }) => sectors.has(sector));
 	}
 
+	/** Where the sector's last usable copy was, or our best guess. Null if no node has ever listed the sector. */
 	lastSeen(sector: number): Place | null {
 		const number = this.#lastSeen.get(pageOf(sector))?.places[sector % PAGE_SECTORS] ?? 0;
 		return number === 0 ? null : (this.#places[number - 1] as Place);
 	}
 
-	/** Every copy of the sector, ending with the last usable one, even if that is gone. */
+	/**
+	 * The sector's listed copies, with the one that was last usable at the end. If no copy is usable and that one is no
+	 * longer listed, an entry at the end says what became of it.
+	 */
 	of(sector: number): readonly Copy[] {
-		const [found, place] = [this.listed(sector), this.lastSeen(sector)];
+		const found = this.listed(sector);
+		const place = this.lastSeen(sector);
 		const isLast = ({ node, path }: Place): number => Number(node === place?.node && path === place.path);
 		if (found.some((copy) => copy.problem === null || isLast(copy))) return found.sort((a, b) => isLast(a) - isLast(b));
 		const { node, path = null, detail = null } = this.unlisted.get(sector) ?? {};
@@ -136,6 +166,7 @@ export class Copies {
 		return [...found, { ...place, id: null, problem }];
 	}
 
+	/** The copies that the inventories list, whether they are usable or not. */
 	listed(sector: number): Copy[] {
 		return this.inventories.flatMap((inventory) =>
 			inventory.pathsOf(sector).flatMap((index) => {
@@ -162,7 +193,7 @@ export class Copies {
 		return seen;
 	}
 
-	#numberOf({ node, path }: Place): number {
+	#placeNumber({ node, path }: Place): number {
 		const key = `${node}:${path}`;
 		if (!this.#placeNumbers.has(key)) this.#placeNumbers.set(key, this.#places.push({ node, path }));
 		return this.#placeNumbers.get(key) as number;
@@ -177,7 +208,7 @@ export function copyAt({ member, paths, outage }: Inventory, index: number): Cop
 	return one && { node: member.name, path: one.path, id: one.id, problem: outage ?? one.problem };
 }
 
-/** A node lists the sectors of its proxy storage without a path. */
+/** Whether the node reads this path through the miner software. It lists such sectors without a path. */
 export function isProxied({ member }: Inventory, path: string | null | undefined): boolean {
 	return path === null && member.hasProxy === true;
 }
@@ -190,17 +221,19 @@ export function storageKey({ id, node, path }: Copy): string {
 function failureOf({ failed }: Inventory, sector: number): string | null {
 	const group = failed.find(({ sectors }) => sectors.has(sector));
 	if (group === undefined) return null;
+	// A node reports failures in groups, and sends the detail only for the first sector of each.
 	return group.sectors.bounds[0] === sector
 		? `a check failed: ${group.detail}`
 		: 'a check failed; `poster-node check` names the cause';
 }
 
-function failedIn({ failed }: Inventory, page: number): ReadonlySet<number> {
+function failedOffsets({ failed }: Inventory, page: number): ReadonlySet<number> {
 	return new Set(
 		failed.flatMap(({ sectors }) => [...sectors.intersect(pageRange(page))].map((sector) => sector % PAGE_SECTORS)),
 	);
 }
 
-function add(values: Uint16Array, offset: number, value: number): void {
+/** Records that `value` has a copy at the offset. A second, different value turns the entry into `SEVERAL`. */
+function recordCopy(values: Uint16Array, offset: number, value: number): void {
 	values[offset] = values[offset] === NONE || values[offset] === value ? value : SEVERAL;
 }

@@ -1,23 +1,32 @@
-/** Compares a miner's live sectors with their copies. Yields to the event loop after each page of sector numbers. */
+/**
+ * Compares a miner's live sectors with their copies. It counts the sectors that have one usable copy or none, and
+ * groups those at risk by the place where they were last seen.
+ *
+ * Invariant: if the miner has storage nodes, a sector that needs a proof and has no usable copy either counts as
+ * arriving or belongs to exactly one `Risk`.
+ *
+ * Example: sectors 1 to 3 are only on a:/disk1, which becomes unavailable. Sector 3 is already faulty and needs no
+ * proof. The deadline has `noHolder` 3 and `atRisk` 2, and there is one risk: sectors 1 and 2 at a:/disk1.
+ */
 
-import { PAGE_SECTORS } from '../../../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import type { PartitionState } from '../../../../domain/chain.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
-import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
 import { ownTurn } from '../../../base/runtime/own-turn.ts';
-import { forEachRun, pageOf, pageRange } from '../../../proving/storage/pages.ts';
-import type { Coverage, DeadlineSummary, MinerState, MinerSummary, PathSummary } from './api.ts';
+import { forEachRun } from '../../../proving/storage/pages.ts';
+import type { Coverage, DeadlineSummary, MinerState, PathSummary } from './api.ts';
 import { type Arrivals, AWAITED_SECTORS, type DueSector } from './arrivals.ts';
-import { type Copies, type Copy, copyAt, LAST_COPY, NONE, type Place, SEVERAL, storageKey } from './copies.ts';
+import { type Copies, type Copy, copyAt, LAST_COPY, NONE, type Place, SEVERAL } from './copies.ts';
+import { forEachLive } from './live-sectors.ts';
 import { LOSS_SECTORS, type Loss } from './loss-records.ts';
-import type { LOCATE, SELECT } from './wire.ts';
 
 /** Sectors that are due to be proven, have no usable copy, and were last seen in one place. */
 export interface Risk {
+	/** Null if no node has ever listed the sectors. The path is null if they are at risk because the node is down. */
 	readonly place: Place | null;
 	count: number;
+	/** The first `limits.sectorsNamed` sectors that were found, for the alarm's text. */
 	readonly first: number[];
 	readonly deadlines: Set<number>;
 }
@@ -30,34 +39,27 @@ export interface CoverageReport {
 	readonly losses: readonly Loss[];
 }
 
-/** `node`, `storage`, `last` and `direct` are as in `PageCopies`. */
-type Visit = (
-	sector: number,
-	deadline: number,
-	node: number,
-	storage: number,
-	partition: PartitionState,
-	last: number,
-	direct: number,
-) => void;
-
 /** Groups the sectors at risk by the place of their last usable copy. */
 class RiskGroups {
 	readonly risks = new Map<Place | null, Risk>();
+	/** By place, the sectors whose files are gone or damaged, as opposed to out of reach. */
 	readonly #lost = new Map<Place, number[]>();
 	readonly #copies: Copies;
-	readonly #down: ReadonlyMap<string, Place>;
+	/** By name, the place that stands for all paths of a node that is down. */
+	readonly #downNodes: ReadonlyMap<string, Place>;
 
 	constructor(copies: Copies) {
 		this.#copies = copies;
 		const down = copies.inventories.filter(({ outage }) => outage !== null);
-		this.#down = new Map(down.map(({ member }) => [member.name, { node: member.name, path: null }]));
+		this.#downNodes = new Map(down.map(({ member }) => [member.name, { node: member.name, path: null }]));
 	}
 
 	add({ sector, deadline }: DueSector, last: number): void {
 		const seen = this.#copies.lastSeen(sector);
-		// A node that is down is one risk, however many paths it has. What a path had lost before stays a risk of its own.
-		const place = seen && (last === LAST_COPY.sound || seen.path === null) ? (this.#down.get(seen.node) ?? seen) : seen;
+		// A node that is down is one risk, however many paths it has. But if a path had failed or lost files before that,
+		// starting the node will not bring them back, so they stay a risk of their own.
+		const dependsOnNode = seen !== null && (last === LAST_COPY.intact || seen.path === null);
+		const place = dependsOnNode ? (this.#downNodes.get(seen.node) ?? seen) : seen;
 		const risk: Risk = this.risks.get(place) ?? { place, count: 0, first: [], deadlines: new Set() };
 		if (risk.count++ < limits.sectorsNamed) risk.first.push(sector);
 		risk.deadlines.add(deadline);
@@ -85,7 +87,8 @@ export async function measureCoverage(
 		oneHolder: 0,
 		due: 0,
 		onlyProxied: 0,
-		sole: inventories.map(() => 0),
+		/** For each inventory, the number of sectors that no other node can serve. */
+		soleCopies: inventories.map(() => 0),
 	}));
 	const groups = new RiskGroups(copies);
 	/** The sectors whose files may be on their way. New sectors have high numbers, so the last ones are kept. */
@@ -95,21 +98,27 @@ export async function measureCoverage(
 		const tally = tallies[deadline] as (typeof tallies)[number];
 		if (node !== NONE) {
 			arrivals.noteUsable(state, sector);
-			// The index of the miner software also lists lost sectors. One that stays faulty needs no proof.
+			// Proxy storage lists what the miner software has indexed, including sectors that were lost long ago. Those stay
+			// faulty and need no proof, so only due sectors count as depending on the proxy.
 			if (direct === 0 && isDue(partition, sector)) tally.onlyProxied++;
 			if (storage !== SEVERAL) tally.oneHolder++;
-			if (node !== SEVERAL) tally.sole[node - 1] = (tally.sole[node - 1] as number) + 1;
+			if (node !== SEVERAL) tally.soleCopies[node - 1] = (tally.soleCopies[node - 1] as number) + 1;
 			return;
 		}
 		tally.noHolder++;
-		// Without storage nodes, another system reads the sectors, or `role-missing` is raised.
+		// A miner without storage nodes has no sectors at risk here. Either the miner software reads the sectors, or
+		// `role-missing` already reports the problem.
 		if (inventories.length === 0) return;
 		unusable.set(partition, (unusable.get(partition) ?? 0) + 1);
 		if (!isDue(partition, sector)) return;
 		tally.due++;
-		if (last !== LAST_COPY.lost || !arrivals.isCandidate(sector)) groups.add({ sector, deadline }, last);
-		else if (candidates.push({ sector, deadline }) > AWAITED_SECTORS)
-			groups.add(candidates.shift() as DueSector, LAST_COPY.lost);
+		const mayBeArriving = last === LAST_COPY.lost && arrivals.isCandidate(sector);
+		if (!mayBeArriving) {
+			groups.add({ sector, deadline }, last);
+			return;
+		}
+		candidates.push({ sector, deadline });
+		if (candidates.length > AWAITED_SECTORS) groups.add(candidates.shift() as DueSector, LAST_COPY.lost);
 	});
 	const awaited = await arrivals.awaited(state, candidates);
 	const arriving: number[] = [];
@@ -117,14 +126,14 @@ export async function measureCoverage(
 		if (awaited.has(one.sector)) arriving[one.deadline] = (arriving[one.deadline] ?? 0) + 1;
 		else groups.add(one, LAST_COPY.lost);
 	}
-	const deadlines = tallies.map(({ sole, due, onlyProxied, ...counts }, index) => ({
+	const deadlines = tallies.map(({ soleCopies, due, onlyProxied, ...counts }, index) => ({
 		...counts,
 		...(onlyProxied > 0 && { onlyProxied }),
 		atRisk: due - (arriving[index] ?? 0),
 		...(arriving[index] !== undefined && { arriving: arriving[index] }),
 		...unreadableIn(state.deadlines[index]?.partitions ?? [], unusable),
 		lostWith: Object.fromEntries(
-			inventories.flatMap(({ member }, i) => (sole[i] ? [[member.name, sole[i]] as const] : [])),
+			inventories.flatMap(({ member }, i) => (soleCopies[i] ? [[member.name, soleCopies[i]] as const] : [])),
 		),
 	}));
 	return {
@@ -148,7 +157,10 @@ function unreadableIn(
 	return indexes.length === 0 ? {} : { unreadablePartitions: indexes.slice(0, limits.queryItems) };
 }
 
-/** The paths that have sectors of the miner, and the broken ones that have nobody's and so may have its own. */
+/**
+ * Counts the miner's sectors on each path, and leaves out the paths that have none. A broken path that lists no
+ * sectors of any miner is kept, because we cannot tell whose sectors it has.
+ */
 async function countPaths(
 	clock: Clock,
 	{ inventories }: Copies,
@@ -164,109 +176,12 @@ async function countPaths(
 		}
 		inventory.paths.forEach(({ path, problem, inUse }, index) => {
 			const sectors = counts[index] as number;
-			const isShown = sectors > 0 || (problem !== null && !inUse) || (path === null && counts.length === 1);
+			const mayHideSectors = problem !== null && !inUse;
+			const standsForNode = path === null && counts.length === 1;
+			const isShown = sectors > 0 || mayHideSectors || standsForNode;
 			if (isShown) all.push({ ...(copyAt(inventory, index) as Copy), sectors });
 		});
 		await ownTurn(clock);
 	}
 	return all;
-}
-
-/** The counts come from the summary, so the search ends when the list is full. */
-export async function selectSectors(
-	clock: Clock,
-	{ state, summary }: { readonly state: MinerState; readonly summary: MinerSummary },
-	copies: Copies,
-	{ filter, deadline: only, countsOnly }: Omit<RequestOf<typeof SELECT>, 'miner'>,
-): Promise<ResponseOf<typeof SELECT>> {
-	const rows = summary.deadlines.map(({ index, noHolder, oneHolder, lostWith }) => {
-		const count = typeof filter === 'object' ? lostWith[filter.lose] : filter === 'no-holder' ? noHolder : oneHolder;
-		return { deadline: index, count: ((only ?? index) === index && count) || 0, sectors: [] as number[] };
-	});
-	const matches = (node: number, storage: number): boolean => {
-		if (filter === 'no-holder' || node === NONE) return filter === 'no-holder' && node === NONE;
-		return filter === 'one-holder' ? storage !== SEVERAL : copies.inventories[node - 1]?.member.name === filter.lose;
-	};
-	let room = countsOnly ? 0 : limits.sectorsListed;
-	const deadlines = state.deadlines.filter(({ index }) => rows[index]?.count !== 0);
-	const visit: Visit = (sector, deadline, node, storage) => {
-		if (matches(node, storage) && room-- > 0) rows[deadline]?.sectors.push(sector);
-	};
-	await forEachLive(clock, { ...state, deadlines }, copies, visit, () => room <= 0);
-	for (const { sectors } of rows) sectors.sort((a, b) => a - b);
-	return rows.filter(({ count }) => count > 0);
-}
-
-type Location = ResponseOf<typeof LOCATE>[number];
-
-export function locateSector({ deadlines }: MinerState, copies: Copies, sector: number): Location {
-	const holders = copies.of(sector);
-	const stored = { copies: new Set(holders.filter(({ problem }) => problem === null).map(storageKey)).size, holders };
-	for (const { index, partitions } of deadlines) {
-		const partition = partitions.findIndex(({ all }) => all.has(sector));
-		const sets = partitions[partition];
-		if (sets === undefined) continue;
-		const named = (['recovering', 'faulty', 'active'] as const).find((name) => sets[name].has(sector));
-		const state = named ?? (sets.live.has(sector) ? 'unproven' : 'terminated');
-		return { sector, state, deadline: index, partition, ...stored };
-	}
-	return { sector, state: 'unknown', deadline: null, partition: null, ...stored };
-}
-
-/** Returns the pages that have live sectors. */
-async function forEachLive(
-	clock: Clock,
-	state: MinerState,
-	copies: Copies,
-	visit: Visit,
-	isDone?: () => boolean,
-): Promise<readonly number[]> {
-	const byPage = partitionsByPage(state);
-	for (const [page, partitions] of byPage) {
-		if (isDone?.()) break;
-		await ownTurn(clock);
-		const { node, storage, last, direct } = copies.page(page);
-		const range = pageRange(page);
-		for (const [deadline, partition] of partitions) {
-			const { bounds } = partition.live.intersect(range);
-			for (let i = 0; i < bounds.length; i += 2) {
-				for (let sector = bounds[i] as number; sector < (bounds[i + 1] as number); sector++) {
-					const offset = sector - page * PAGE_SECTORS;
-					visit(
-						sector,
-						deadline,
-						node[offset] as number,
-						storage[offset] as number,
-						partition,
-						last[offset] as number,
-						direct[offset] as number,
-					);
-				}
-			}
-		}
-	}
-	return [...byPage.keys()];
-}
-
-/** The partitions that have live sectors in each page, with their deadlines. The pages ascend. */
-export function partitionsByPage({ deadlines }: MinerState): ReadonlyMap<number, readonly [number, PartitionState][]> {
-	const byPage = new Map<number, [number, PartitionState][]>();
-	for (const { index, partitions } of deadlines) {
-		for (const partition of partitions) {
-			for (const page of pagesOf(partition)) {
-				if (!byPage.has(page)) byPage.set(page, []);
-				byPage.get(page)?.push([index, partition]);
-			}
-		}
-	}
-	return new Map([...byPage].sort(([a], [b]) => a - b));
-}
-
-function pagesOf({ live: { bounds } }: PartitionState): readonly number[] {
-	const pages: number[] = [];
-	for (let i = 0, next = 0; i < bounds.length; i += 2) {
-		next = Math.max(next, pageOf(bounds[i] as number));
-		while (next * PAGE_SECTORS < (bounds[i + 1] as number)) pages.push(next++);
-	}
-	return pages;
 }

@@ -1,12 +1,23 @@
-/** Tells a miner's new faults from its old ones, and reads when the chain terminates them. */
+/**
+ * Tells a miner's new faults from its old ones, and reads when the chain will terminate them. A large miner always has
+ * some old faults, and the alarm should describe what has just happened.
+ *
+ * Invariant: `latest` holds only faulty sectors that are not declared recovered, and is empty only if there are none.
+ *
+ * Example: sector 3 has been faulty for a week when sectors 8 and 9 become faulty. `latest` is now 8 and 9. Once those
+ * two are declared recovered, it is 3 again.
+ */
 import { Bitfield, unionOf } from '../../../../domain/bitfield.ts';
 import { expected } from '../../../../domain/errors.ts';
 import { sectorNumber } from '../../../../domain/ids.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { MinerState } from './api.ts';
 
-/** The size of the sample. For each sector, Lotus's `GetSectorExpiration` searches the miner's partitions. */
-const DATED_SECTORS = 10;
+/**
+ * The termination is read for a sample of about this many faulty sectors. Each read is costly, because Lotus's
+ * `GetSectorExpiration` searches the miner's partitions.
+ */
+const TERMINATION_SAMPLE_SECTORS = 10;
 
 interface Termination {
 	readonly sector: number;
@@ -17,20 +28,27 @@ interface Termination {
 
 export interface Faults {
 	readonly faulty: Bitfield;
-	/** The latest loss. It is empty if every faulty sector is recovering. */
+	/** The most recent faults that are not declared recovered. Empty if every faulty sector is recovering. */
 	readonly latest: Bitfield;
-	/** The first one. Undefined if the full node does not report it. */
+	/** The earliest termination in the sample. Undefined without faults, or if the full node does not report it. */
 	readonly termination: Termination | undefined;
 }
 
 export class FaultWatch {
 	readonly #chain: Chain;
+	/** All faulty sectors. `read` updates this set and the next two when a partition has changed. */
 	#faulty = Bitfield.empty;
+	/** The faulty sectors that are not declared recovered. */
 	#undeclared = Bitfield.empty;
-	/** The sectors that last joined `#undeclared`. */
-	#added = Bitfield.empty;
+	/** The sectors that last joined `#undeclared`. The set stays until further sectors join. */
+	#lastAdded = Bitfield.empty;
+	/** Read again whenever `#faulty` changes. Undefined after a failed read. */
 	#termination: Termination | undefined;
-	#open: number | undefined;
+	/**
+	 * The opening epoch of the current deadline at the last call. It limits retries of a failed read to one per
+	 * deadline.
+	 */
+	#lastOpenEpoch: number | undefined;
 
 	constructor(chain: Chain) {
 		this.#chain = chain;
@@ -42,23 +60,23 @@ export class FaultWatch {
 		if (changed) {
 			this.#faulty = sectorsIn(state, 'faulty');
 			const undeclared = this.#faulty.subtract(sectorsIn(state, 'recovering'));
-			if (!undeclared.isSubsetOf(this.#undeclared)) this.#added = undeclared.subtract(this.#undeclared);
+			if (!undeclared.isSubsetOf(this.#undeclared)) this.#lastAdded = undeclared.subtract(this.#undeclared);
 			this.#undeclared = undeclared;
 		}
 		const lost = this.#undeclared;
-		const isRetry = this.#termination === undefined && this.#open !== state.current.open;
-		this.#open = state.current.open;
+		const isRetry = this.#termination === undefined && this.#lastOpenEpoch !== state.current.open;
+		this.#lastOpenEpoch = state.current.open;
 		if (isRetry || !before.equals(this.#faulty)) {
 			const read = await this.#readTermination(state).catch(expected);
 			this.#termination = read instanceof Error ? undefined : read;
 		}
-		const latest = lost.intersect(this.#added);
+		const latest = lost.intersect(this.#lastAdded);
 		return { faulty: this.#faulty, latest: latest.size > 0 ? latest : lost, termination: this.#termination };
 	}
 
 	async #readTermination({ miner, head }: MinerState): Promise<Termination | undefined> {
 		if (this.#faulty.size === 0) return undefined;
-		const step = Math.ceil(this.#faulty.size / DATED_SECTORS);
+		const step = Math.ceil(this.#faulty.size / TERMINATION_SAMPLE_SECTORS);
 		const sample = Iterator.from(this.#faulty)
 			.filter((sector, position) => position % step === 0 || sector === this.#termination?.sector)
 			.toArray();

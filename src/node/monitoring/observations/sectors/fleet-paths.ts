@@ -1,4 +1,10 @@
-/** Combines the miners' summaries into one row for each storage path. */
+/**
+ * Combines the miners' summaries into one list of storage paths.
+ *
+ * Invariant: a node's path has at most one row, which shows a problem if any miner's summary reports one.
+ *
+ * Example: a:/disk1 has 10 sectors of f01000 and 5 of f01001. Its row has 15 sectors and names both miners.
+ */
 import type { MinerSummary, PathSummary } from './api.ts';
 
 export interface FleetPath extends PathSummary {

@@ -1,9 +1,20 @@
-/** What depends on which storage node. A summary counts only the sectors that a single node serves. */
+/**
+ * Says which storage nodes a miner depends on, and how many sectors it would lose without them. For each node, a
+ * summary counts the sectors that only this node serves. It does not say which nodes share the other sectors.
+ *
+ * Invariant: the loss is exact for one node, and an upper bound for several.
+ *
+ * Example: of 100 sectors, 30 are only on a, 20 only on b, and 50 on several nodes. Without a, 30 are lost. Without a
+ * and b, all 100 may be.
+ */
 import type { Coverage, MinerSummary } from './api.ts';
 
 type Counts = Pick<Coverage, 'noHolder' | 'lostWith'> & { readonly live: number };
 
-/** Each verdict and plan asks, and a miner can have thousands of paths. */
+/**
+ * Caches the serving nodes of each list of paths. Every verdict and plan needs them, and a list can have thousands of
+ * paths.
+ */
 const SERVING = new WeakMap<MinerSummary['paths'], ReadonlySet<string>>();
 
 /** The names of the members that serve sectors. That includes those that drain or have only just stopped. */
@@ -19,7 +30,10 @@ export function holdersOf({
 	return holders ?? [...new Set([...serving, ...Object.keys(lostWith)])];
 }
 
-/** Before release 0.7, a chain node that withholds the paths does not name the holders of mirrored sectors either. */
+/**
+ * Whether the summary leaves us unable to name all holders. A chain node withholds the paths from a member that does
+ * not work for the miner, and before release 0.7 it sent no `holders` in their place.
+ */
 export function areHoldersWithheld(summary: MinerSummary): boolean {
 	return summary.holders === undefined && summary.paths.length === 0 && sharedSectors(summary) > 0;
 }
@@ -34,7 +48,8 @@ export function soleSectors({ lostWith }: Pick<Coverage, 'lostWith'>, name: stri
 	return Object.hasOwn(lostWith, name) ? (lostWith[name] ?? 0) : 0;
 }
 
-/** The sectors that may have no copy without these holders. Two of them may be all the holders of a shared sector. */
+/** The most sectors that could be left without a copy if these nodes went down together. */
 export function sectorsLostWith(counts: Counts, holders: readonly string[]): number {
-	return holders.reduce((sum, name) => sum + soleSectors(counts, name), holders.length > 1 ? sharedSectors(counts) : 0);
+	const shared = holders.length > 1 ? sharedSectors(counts) : 0;
+	return holders.reduce((sum, name) => sum + soleSectors(counts, name), shared);
 }

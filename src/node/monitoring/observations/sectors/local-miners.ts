@@ -1,4 +1,13 @@
-/** The chain node's side: watches the miners that it follows, and answers the other members' queries about them. */
+/**
+ * Runs on a node that has a full node. It keeps a `MinerWatch` for each miner that the node follows, and answers the
+ * members' queries about those miners.
+ *
+ * Invariant: while the node cannot read a miner, it refuses to answer from a state that it knows to be outdated, as
+ * long as another chain node is reachable.
+ *
+ * Example: this node's full node stops at epoch 100, and the node then gets a report of epoch 110 from chain node b.
+ * It now answers queries with `chain-unreachable`, so members ask b. If b goes down, it answers from epoch 100 again.
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
@@ -6,10 +15,11 @@ import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
 import type { FullNodeWatch } from '../full-node/full-node-watch.ts';
 import type { Health } from './api.ts';
 import type { Copies } from './copies.ts';
-import { locateSector, selectSectors } from './coverage.ts';
 import { holdersOf } from './holders.ts';
 import { type MinerReport, MinerWatch, type WatchPorts } from './miner-watch.ts';
-import { explainUnseen, type ReportedAlarm } from './sector-alarms.ts';
+import { explainUnseen } from './sector-advice.ts';
+import type { ReportedAlarm } from './sector-alarms.ts';
+import { locateSector, selectSectors } from './sector-search.ts';
 import { type MinerAnswer, omitKnown } from './summary-lists.ts';
 import { COMMITMENTS, FAULTS, LOCATE, MINER, PARTITIONS, SELECT } from './wire.ts';
 
@@ -17,10 +27,11 @@ export class LocalMiners {
 	readonly fullNode: FullNodeWatch;
 	readonly follows: (miner: ActorId) => boolean;
 	readonly #ports: WatchPorts;
+	/** A watch is created on first use. `fullNodeAlarms` removes those of miners that are no longer followed. */
 	readonly #watches = new Map<ActorId, MinerWatch>();
 	/** The miners whose last poll failed. A full node can deliver heads and still refuse reads. */
-	readonly #unread = new Set<ActorId>();
-	/** The epoch of the report that this node uses, which can come from another chain node. */
+	readonly #failedPolls = new Set<ActorId>();
+	/** By miner, the epoch of the report that `HealthMonitor` last accepted. It may be another chain node's report. */
 	readonly #usedEpochs = new Map<ActorId, number>();
 
 	constructor(ports: WatchPorts, fullNode: FullNodeWatch, follows: (miner: ActorId) => boolean) {
@@ -59,16 +70,17 @@ export class LocalMiners {
 		return this.report(miner) && this.#watch(miner).copies;
 	}
 
+	/** Whether this node's own full node gives an up-to-date state of the miner. */
 	isCurrent(miner: ActorId): boolean {
-		return this.follows(miner) && this.fullNode.isHealthy && !this.#unread.has(miner);
+		return this.follows(miner) && this.fullNode.isHealthy && !this.#failedPolls.has(miner);
 	}
 
 	noteUsed(miner: ActorId, epoch: number): void {
 		this.#usedEpochs.set(miner, epoch);
 	}
 
-	doubtEpoch(miner: ActorId): number {
-		return this.#watches.get(miner)?.doubtEpoch ?? -1;
+	recheckEpoch(miner: ActorId): number {
+		return this.#watches.get(miner)?.recheckEpoch ?? -1;
 	}
 
 	async answer(miner: ActorId, fresh: boolean): Promise<MinerAnswer> {
@@ -76,7 +88,10 @@ export class LocalMiners {
 		return { summary, epochMs: this.#ports.members.epochMs(), alarms: [...alarms, ...this.fullNodeAlarms()] };
 	}
 
-	/** What can change a verdict or a notification. Sealing changes the other counts all the time. */
+	/**
+	 * By miner, the parts of its report that can change a verdict or a notification. A change of these is announced to
+	 * the mesh. The other counts are left out, because sealing changes them all the time.
+	 */
 	essentials(): ReadonlyMap<ActorId, unknown> {
 		const brief = (alarms: readonly ReportedAlarm[]): unknown =>
 			alarms.map(({ code, subject, facts }) => [
@@ -87,12 +102,14 @@ export class LocalMiners {
 				'recovering' in facts && facts.recovering,
 			]);
 		const shared = brief(this.fullNodeAlarms());
-		const of = ({ summary, alarms }: MinerReport): unknown => [
+		const essentialsOf = ({ summary, alarms }: MinerReport): unknown => [
 			brief(alarms),
 			holdersOf(summary),
 			Object.keys(summary.lostWith),
 		];
-		return new Map(this.#watches.entries().map(([miner, { report }]) => [miner, [shared, report && of(report)]]));
+		return new Map(
+			this.#watches.entries().map(([miner, { report }]) => [miner, [shared, report && essentialsOf(report)]]),
+		);
 	}
 
 	fullNodeAlarms(): readonly ReportedAlarm[] {
@@ -100,15 +117,18 @@ export class LocalMiners {
 		return this.fullNode.alarms([...this.#watches.values()].flatMap(({ report }) => report?.summary ?? []));
 	}
 
-	/** While the full node is unreachable, storage is compared with the last known state. */
+	/**
+	 * Refreshes the miner's report. While the full node is unreachable, the last known head is used, so that a lost disk
+	 * is still noticed.
+	 */
 	async poll(miner: ActorId): Promise<void> {
 		const head = this.fullNode.head() ?? this.report(miner)?.state.head;
 		if (head === undefined || !this.follows(miner)) return;
 		try {
 			await this.#watch(miner).refresh(head, false);
-			this.#unread.delete(miner);
+			this.#failedPolls.delete(miner);
 		} catch (error) {
-			this.#unread.add(miner);
+			this.#failedPolls.add(miner);
 			throw error;
 		}
 	}
@@ -149,10 +169,12 @@ export class LocalMiners {
 		return this.#watch(miner).refresh(await this.#ports.chain.head(), true);
 	}
 
-	/** The refusal sends the caller to the chain node that has the newer state. */
+	/** A member that gets a `chain-…` error tries the next chain node, and so reaches the one with the newer state. */
 	#refuseIfBehind(miner: ActorId): void {
 		const isBehind = (this.#usedEpochs.get(miner) ?? -1) > (this.report(miner)?.summary.epoch ?? -1);
-		if (!isBehind || this.isCurrent(miner) || this.#ports.members.chain(miner).length === 0) return;
+		if (!isBehind || this.isCurrent(miner)) return;
+		const isOnlyChainNode = this.#ports.members.chain(miner).length === 0;
+		if (isOnlyChainNode) return;
 		throw new PosterError('chain-unreachable', `the chain node has no current state of ${minerAddress(miner)}`, {
 			advice: 'Run `poster-node alerts` for the fault of its full node.',
 		});

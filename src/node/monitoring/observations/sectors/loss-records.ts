@@ -1,4 +1,13 @@
-/** Where a miner's lost files were last seen. The records are shared values, so they survive a restart. */
+/**
+ * Records where a miner's lost files were last seen. No inventory lists a file that is gone, so after a restart a
+ * chain node could not say which disk had it. The records are shared values, which survive a restart.
+ *
+ * Invariant: a node's record fits in one shared value, and is published only when it changes. Places that do not fit
+ * are dropped from its end.
+ *
+ * Example: sectors 7 and 8 vanish from a:/disk1, and the chain node restarts. `lostFiles` returns that place with both
+ * sectors, so the alarm still names a:/disk1.
+ */
 import { z } from 'zod';
 import { encodeCbor, equalBytes } from '../../../../codec/cbor.ts';
 import type { Bitfield } from '../../../../domain/bitfield.ts';
@@ -14,7 +23,9 @@ export type Loss = Place & { readonly sectors: Bitfield };
 /** Sectors per place whose loss is recorded. */
 export const LOSS_SECTORS = 4096;
 
-/** The subject is the miner's actor id. It cannot quiet an alarm, so the author's role does not matter. */
+/**
+ * The subject is the miner's actor id. A record cannot suppress an alarm, so it is accepted from a member of any role.
+ */
 const LOST_FILES: ValueType<readonly Loss[]> = {
 	name: 'lost-files',
 	schema: list(z.object({ node: text, path: optional, sectors: bitfield(LOSS_SECTORS) }), limits.riskAlarms),
@@ -36,7 +47,7 @@ export class LossRecords {
 		this.#subject = String(miner);
 	}
 
-	/** The newest record comes last. */
+	/** The losses that any member has recorded. The newest record comes last, so it wins if they are applied in order. */
 	lostFiles(): readonly Loss[] {
 		return this.#list()
 			.sort((a, b) => a.epoch - b.epoch)

@@ -1,6 +1,12 @@
 /**
- * Keeps a miner's 48 deadlines up to date with few calls. Proofs and cron change only the open and the just closed
- * deadline, so those are read at every head. The others change by rare messages and are read in turn.
+ * Keeps a miner's 48 deadlines up to date with few calls to the full node. Proofs and cron change only the open
+ * deadline and the one that has just closed. The others change through rare messages, so they take turns.
+ *
+ * Invariant: the open deadline is read at every head, and a closed one until a reading includes the cron that marks
+ * its faults. Any other deadline may be some epochs old.
+ *
+ * Example: a miner has one partition per deadline, and deadline 10 is half over. Each epoch reads deadline 10 and the
+ * six that were read longest ago, so a recovery declared for deadline 30 shows within eight epochs.
  */
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { isSamePartitions, type PartitionState, type TipSet } from '../../../../domain/chain.ts';
@@ -15,7 +21,10 @@ const HEALTH_PARTITIONS_PER_EPOCH = 24;
 
 interface Reading {
 	readonly at: TipSet;
-	/** The state includes the cron of this epoch. A tipset shows its parent's state, however many null rounds lie between. */
+	/**
+	 * The last epoch whose cron this reading is taken to include. A tipset shows the state after its parent, which is
+	 * more than one epoch back after null rounds. So we count only up to the previous head that we read.
+	 */
 	readonly cronEpoch: number;
 	readonly partitions: readonly PartitionState[];
 }
@@ -23,8 +32,11 @@ interface Reading {
 export class MinerReader {
 	readonly #chain: Chain;
 	readonly #miner: ActorId;
-	readonly #read = new Map<number, Reading>();
+	/** The last reading of each deadline, by index. A new reading moves to the end, so the oldest comes first. */
+	readonly #readings = new Map<number, Reading>();
+	/** The result of the last `read` that succeeded. */
 	#state: MinerState | undefined;
+	/** The `cronEpoch` for readings at the current head. It changes with the head's height. */
 	#cronEpoch = 0;
 
 	constructor(chain: Chain, miner: ActorId) {
@@ -34,7 +46,8 @@ export class MinerReader {
 
 	/** With `fresh`, reads every deadline at this head. Calls must not overlap. */
 	async read(head: TipSet, fresh: boolean): Promise<MinerState> {
-		const [chain, miner] = [this.#chain, this.#miner];
+		const chain = this.#chain;
+		const miner = this.#miner;
 		const isHead = (at: TipSet | undefined): boolean => at?.key.join() === head.key.join();
 		if (!fresh && this.#state !== undefined && isHead(this.#state.head)) return this.#state;
 		const current = await chain.provingDeadline(miner, head.key);
@@ -47,26 +60,28 @@ export class MinerReader {
 			);
 			return { index, faultCutoff: open - current.faultDeclarationCutoff, challenge, open, close };
 		});
-		const inTurn = this.#inTurn(head);
+		const oldest = this.#oldestDeadlines(head);
 		if (head.height !== this.#state?.head.height)
 			this.#cronEpoch = Math.min(head.height - 1, this.#state?.head.height ?? head.height);
 		for (const { index, close } of times) {
-			const known = this.#read.get(index);
-			const hasClosed = known === undefined || known.cronEpoch <= close - provingPeriod;
-			if (isHead(known?.at) || !(fresh || hasClosed || index === current.index || inTurn.has(index))) continue;
+			const known = this.#readings.get(index);
+			if (isHead(known?.at)) continue;
+			const predatesClose = known === undefined || known.cronEpoch <= close - provingPeriod;
+			const isDue = fresh || predatesClose || index === current.index || oldest.has(index);
+			if (!isDue) continue;
 			const partitions = await chain.partitions(miner, deadlineIndex(index), head.key);
-			this.#read.delete(index);
-			this.#read.set(index, {
+			this.#readings.delete(index);
+			this.#readings.set(index, {
 				at: head,
 				cronEpoch: this.#cronEpoch,
 				partitions: known && isSamePartitions(known.partitions, partitions) ? known.partitions : partitions,
 			});
 		}
-		const posts = this.#read.get(current.index)?.partitions.length ? await chain.deadlines(miner, head.key) : [];
+		const posts = this.#readings.get(current.index)?.partitions.length ? await chain.deadlines(miner, head.key) : [];
 		const deadlines = times.map((time) => ({
 			...time,
-			partitions: this.#read.get(time.index)?.partitions ?? [],
-			// A deadline that closed in a null round still lists its proofs.
+			partitions: this.#readings.get(time.index)?.partitions ?? [],
+			// A deadline that closed in a null round still lists its proofs, so only those of the open deadline count.
 			proven: (time.index === current.index ? posts[time.index]?.postSubmissions : undefined) ?? Bitfield.empty,
 		}));
 		this.#state = { miner, head, info, current, deadlines };
@@ -74,11 +89,11 @@ export class MinerReader {
 	}
 
 	/** The least recently read deadlines that fit the budget of the epochs since the last read. */
-	#inTurn(head: TipSet): ReadonlySet<number> {
+	#oldestDeadlines(head: TipSet): ReadonlySet<number> {
 		const epochs = Math.max(1, Math.abs(head.height - (this.#state?.head.height ?? 0)));
 		const chosen = new Set<number>();
 		let budget = epochs * HEALTH_PARTITIONS_PER_EPOCH;
-		for (const [index, { partitions }] of this.#read) {
+		for (const [index, { partitions }] of this.#readings) {
 			if (budget <= 0 || chosen.size === epochs * HEALTH_DEADLINES_PER_EPOCH) break;
 			chosen.add(index);
 			budget -= partitions.length;

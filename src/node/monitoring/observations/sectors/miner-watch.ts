@@ -1,4 +1,13 @@
-/** Watches one miner on a chain node: its state, the copies of its sectors, and the resulting alarms. */
+/**
+ * Watches one miner on a chain node. Each refresh reads the miner's state, polls its storage nodes, compares the two,
+ * and produces a report with a summary and alarms.
+ *
+ * Invariant: a risk that a restart or a move of files could explain raises its alarm only after it has lasted
+ * `RISK_DELAY_EPOCHS`. Damage to a listed copy, or an unavailable path, raises it at once.
+ *
+ * Example: the only storage node disconnects at epoch 100, and the summary counts its sectors as at risk. If it is
+ * back at 102, there is no alarm. Otherwise `sectors-at-risk` is raised at 103.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { Bitfield } from '../../../../domain/bitfield.ts';
@@ -59,30 +68,39 @@ export interface MinerReport {
 const redundantSectors = ({ live, oneHolder, noHolder }: MinerSummary): number => live - oneHolder - noHolder;
 
 export class MinerWatch {
+	/** Where the miner's sectors are stored. Each refresh updates it. */
 	readonly copies = new Copies();
+	/** The result of the last refresh that succeeded. */
 	report: MinerReport | undefined;
 	/**
-	 * The last epoch in which sectors lost their second copy, or a path's listing stalled. Only a read shows whether the
-	 * remaining copy is whole, and whether the path hangs.
+	 * The last epoch at which sectors lost their second copy or a node began to report an unfinished listing, or -1.
+	 * Only a read shows whether the remaining copy is intact and whether the path hangs. So the pre-check repeats the
+	 * next deadlines if it last checked them before this epoch.
 	 */
-	doubtEpoch = -1;
+	recheckEpoch = -1;
 	readonly #ports: WatchPorts;
 	readonly #reader: MinerReader;
 	readonly #records: LossRecords;
 	readonly #faults: FaultWatch;
 	readonly #arrivals: Arrivals;
+	/** Polls and queries both refresh, and the calls of `MinerReader.read` must not overlap. */
 	readonly #lock = new Semaphore(1);
+	/** Measuring visits every live sector, so the result is kept until sectors or copies change, or `Arrivals` is due. */
 	#coverage: CoverageReport | undefined;
-	/** The sectors that the other system will skip. They hold until the coverage or that system's index changes. */
+	/**
+	 * The sectors that the miner software will skip. They are cached until the coverage or the software's index changes.
+	 */
 	#skipped: { readonly unindexed: Unindexed; readonly risks: readonly UnindexedRisk[] } | undefined;
-	/** When each risk was first seen, by alarm subject. The oldest comes first. */
+	/** When each current risk was first seen, by alarm subject, oldest first. An entry is removed when its risk ends. */
 	readonly #riskSince = new Map<string, number>();
-	/** Since when each storage node has been listing a path. */
+	/** The storage nodes that were still listing a path at the last refresh, and when each was first seen to do so. */
 	#listingSince = new Map<NodeId, number>();
-	#speedsAt = Number.NEGATIVE_INFINITY;
-	/** The first sector of each risk, if no node lists it. */
+	/** When a refresh last asked for the read speeds. */
+	#speedsFetchedAt = Number.NEGATIVE_INFINITY;
+	/** The sectors for `checkUnlisted`: the first of each risk, if no node lists it. Each refresh replaces them. */
 	#unlisted = Bitfield.empty;
-	#checkedAt = Number.NEGATIVE_INFINITY;
+	/** When `checkUnlisted` last started a check. */
+	#unlistedCheckedAt = Number.NEGATIVE_INFINITY;
 
 	constructor(ports: WatchPorts, miner: ActorId) {
 		this.#ports = ports;
@@ -98,27 +116,28 @@ export class MinerWatch {
 		try {
 			const state = await this.#reader.read(head, fresh);
 			const speeds = this.#areSpeedsDue();
-			const moved = await this.copies.poll(
+			const copiesChanged = await this.copies.poll(
 				queries,
 				{ miner: state.miner, speeds, fresh },
 				members.storage(state.miner),
 				signal,
 			);
-			const changed = state.deadlines.some(
+			const sectorsChanged = state.deadlines.some(
 				({ partitions }, i) => partitions !== this.report?.state.deadlines[i]?.partitions,
 			);
-			if (this.#coverage === undefined || moved || changed || head.height >= this.#arrivals.staleEpoch)
+			const hasChanged = copiesChanged || sectorsChanged;
+			if (this.#coverage === undefined || hasChanged || head.height >= this.#arrivals.nextUpdateEpoch)
 				this.#coverage = await this.#measure(state);
-			const faults = await this.#faults.read(state, changed);
+			const faults = await this.#faults.read(state, sectorsChanged);
 			const skipped = sendsNothing(members.mode(state.miner)) ? await this.#findSkipped(state) : [];
-			const kept = speeds || moved || changed ? undefined : this.report?.summary.paths;
-			const paths = kept ?? this.copies.withSpeeds(this.#coverage.paths);
+			const unchangedPaths = speeds || hasChanged ? undefined : this.report?.summary.paths;
+			const paths = unchangedPaths ?? this.copies.withSpeeds(this.#coverage.paths);
 			const precheck = cursors.coverage(state);
-			const extras = { ...(precheck && { precheck }), ...(await this.#power(state, changed)) };
+			const extras = { ...(precheck && { precheck }), ...(await this.#power(state, sectorsChanged)) };
 			const summary = summarize(state, { ...this.#coverage, paths }, extras);
-			const hasStalled = this.#noteListings();
-			if (hasStalled || redundantSectors(summary) < redundantSectors(this.report?.summary ?? summary))
-				this.doubtEpoch = head.height;
+			const hasNewListing = this.#noteListings();
+			const hasLostMirror = redundantSectors(summary) < redundantSectors(this.report?.summary ?? summary);
+			if (hasNewListing || hasLostMirror) this.recheckEpoch = head.height;
 			this.report = { state, summary, alarms: this.#alarms(state, summary, this.#coverage, faults, skipped) };
 			return this.report;
 		} finally {
@@ -126,22 +145,33 @@ export class MinerWatch {
 		}
 	}
 
-	/** A node does not list a sector whose cache it cannot read. Only a check tells that from a cache that is gone. */
+	/**
+	 * A node does not list a sector whose cache it cannot read, so the files look as if they were gone. This checks one
+	 * sector of each such risk to learn the real cause, which decides the alarm's advice.
+	 */
 	async checkUnlisted(health: Pick<Health, 'check'>, miner: ActorId): Promise<void> {
 		const { clock, members, signal } = this.#ports;
-		if (this.#unlisted.size === 0) this.copies.unlisted = new Map();
-		if (this.#unlisted.size === 0 || clock.now() - this.#checkedAt < RISK_DELAY_EPOCHS * members.epochMs()) return;
-		this.#checkedAt = clock.now();
+		if (this.#unlisted.size === 0) {
+			this.copies.unlisted = new Map();
+			return;
+		}
+		if (clock.now() - this.#unlistedCheckedAt < RISK_DELAY_EPOCHS * members.epochMs()) return;
+		this.#unlistedCheckedAt = clock.now();
 		const { problems } = await health.check(miner, this.#unlisted, { signal });
 		const unreadable = problems.filter(({ cause }) => cause === 'unreadable');
 		this.copies.unlisted = new Map(unreadable.map((problem) => [problem.sector, problem]));
 	}
 
-	async #measure(state: MinerState): Promise<CoverageReport> {
-		for (const { sectors, ...place } of this.#coverage === undefined ? this.#records.lostFiles() : []) {
+	/** Tells `copies` where the files were that went missing before this node started. */
+	#restoreLosses(state: MinerState): void {
+		for (const { sectors, ...place } of this.#records.lostFiles()) {
 			for (const { live } of state.deadlines.flatMap(({ partitions }) => partitions))
 				for (const sector of live.intersect(sectors)) this.copies.restore(sector, place);
 		}
+	}
+
+	async #measure(state: MinerState): Promise<CoverageReport> {
+		if (this.#coverage === undefined) this.#restoreLosses(state);
 		const coverage = await measureCoverage(this.#ports.clock, state, this.copies, this.#arrivals);
 		this.#records.setLostFiles(coverage.losses);
 		this.#skipped = undefined;
@@ -158,18 +188,22 @@ export class MinerWatch {
 
 	/** Returns true if a node has begun a listing. */
 	#noteListings(): boolean {
-		const [before, now] = [this.#listingSince, this.#ports.clock.now()];
+		const before = this.#listingSince;
+		const now = this.#ports.clock.now();
 		const ids = this.copies.inventories.filter(({ isListing }) => isListing).map(({ member }) => member.id);
 		this.#listingSince = new Map(ids.map((id) => [id, before.get(id) ?? now]));
 		return ids.some((id) => !before.has(id));
 	}
 
-	/** Speeds change with every read, and each change sends the whole list of paths to every member. */
+	/**
+	 * Speeds change with every read, and each change sends the whole list of paths to every member. So the more paths a
+	 * miner has, the less often their speeds are fetched.
+	 */
 	#areSpeedsDue(): boolean {
 		const now = this.#ports.clock.now();
 		const paths = this.#coverage?.paths.length ?? 0;
-		if (now - this.#speedsAt < (paths - TIMED_PATHS) * SPEED_MS_PER_PATH) return false;
-		this.#speedsAt = now;
+		if (now - this.#speedsFetchedAt < (paths - TIMED_PATHS) * SPEED_MS_PER_PATH) return false;
+		this.#speedsFetchedAt = now;
 		return true;
 	}
 
@@ -212,22 +246,23 @@ export class MinerWatch {
 		const wasRaised = new Set(
 			this.report?.alarms.flatMap(({ code, subject }) => (code === 'sectors-at-risk' ? subject : [])),
 		);
-		// A first listing takes minutes on large paths, and its sectors are unseen meanwhile.
+		// The first listing of a large path takes minutes, and until then no node lists its sectors. So the alarm for
+		// sectors that were never seen waits for the listing, unless it is already raised.
 		const isListing = this.#listingSince.values().some((since) => now - since < limits.pathListingMs);
-		const shown = new Map(
+		const bySubject = new Map(
 			risks.toSorted((a, b) => b.count - a.count).map((risk) => [riskSubject(situation, risk.place), risk]),
 		);
 		const unseen = riskSubject(situation, null);
-		if (isListing && !wasRaised.has(unseen)) shown.delete(unseen);
-		for (const subject of this.#riskSince.keys()) if (!shown.has(subject)) this.#riskSince.delete(subject);
-		for (const subject of shown.keys()) if (!this.#riskSince.has(subject)) this.#riskSince.set(subject, now);
+		if (isListing && !wasRaised.has(unseen)) bySubject.delete(unseen);
+		for (const subject of this.#riskSince.keys()) if (!bySubject.has(subject)) this.#riskSince.delete(subject);
+		for (const subject of bySubject.keys()) if (!this.#riskSince.has(subject)) this.#riskSince.set(subject, now);
 		const hasLasted = (subject: string): boolean => now - (this.#riskSince.get(subject) as number) >= delayMs;
 		const subjects = [...this.#riskSince.keys()];
-		const riskOf = (subject: string): Risk => shown.get(subject) as Risk;
+		const riskOf = (subject: string): Risk => bySubject.get(subject) as Risk;
 		const oldest = subjects.slice(0, limits.riskAlarms).map(riskOf);
 		const others = subjects.slice(limits.riskAlarms).filter(hasLasted).map(riskOf);
-		const firsts = oldest.map(({ first }) => Math.min(...first));
-		this.#unlisted = Bitfield.of(firsts.filter((sector) => this.copies.listed(sector).length === 0));
+		const firstSectors = oldest.map(({ first }) => Math.min(...first));
+		this.#unlisted = Bitfield.of(firstSectors.filter((sector) => this.copies.listed(sector).length === 0));
 		const raised = oldest
 			.map((risk) => riskAlarm(situation, risk))
 			.filter(({ subject, isCertain }) => isCertain || wasRaised.has(subject) || hasLasted(subject));

@@ -1,4 +1,13 @@
-/** Gives every node the miners' summaries, alarms and metrics, from its own full node or else from a chain node. */
+/**
+ * Gives every node the miners' summaries, sector alarms and metrics. They come from the node's own full node while
+ * that works, and otherwise from another chain node.
+ *
+ * Invariant: a miner's last report stays until another replaces it or the miner leaves the roster. So losing the chain
+ * nodes does not clear an alarm.
+ *
+ * Example: a prover gets the report of f01000 at epoch 100 from chain node a, and raises its `sectors-at-risk`. When a
+ * goes down, it asks b. When b goes down too, the alarm stays, and the summary keeps the epoch of b's last answer.
+ */
 
 import { isDeepStrictEqual } from 'node:util';
 import { minerAddress } from '../../../../codec/chain/address.ts';
@@ -20,12 +29,13 @@ import { COMMITMENTS, MINER } from './wire.ts';
 
 export interface MonitorPorts extends CheckerPorts, Needs<'alarms' | 'clock' | 'metrics' | 'random'> {}
 
-/** A quiet member's longest wait for a report, and its longest pause. */
+/** How long `pollWithBackoff` waits for a report, and the longest that it pauses afterwards. */
 const BUSY_CHAIN_MS = 30_000;
 /** The pause after a round of requests, as a multiple of the round's duration. */
 const BACKOFF = 8;
 
-const REPORTED = CODES.filter((code) => ALARMS[code].source === 'report');
+/** The alarms that arrive in a chain node's report. */
+const REPORTED_CODES = CODES.filter((code) => ALARMS[code].source === 'report');
 
 const SECTOR_STATES = [
 	['live', 'live'],
@@ -41,7 +51,12 @@ export class HealthMonitor implements Health, Stores {
 	readonly ports: MonitorPorts;
 	/** Undefined without a full node. */
 	readonly local: LocalMiners | undefined;
+	/**
+	 * The last report that `poll` got for each miner. `version` is what the chain nodes had announced at that time, and
+	 * polls are skipped while it stays the same. If it is undefined, the next poll fetches again.
+	 */
 	readonly #reports = new Map<ActorId, Omit<MinerAnswer, 'epochMs'> & { readonly version: string | undefined }>();
+	/** The inventories that `stores` has fetched itself. They are kept so that its next call fetches only the changes. */
 	readonly #copies = new Map<ActorId, Copies>();
 
 	constructor(ports: MonitorPorts, local?: LocalMiners) {
@@ -57,7 +72,9 @@ export class HealthMonitor implements Health, Stores {
 		return this.local?.report(miner)?.state;
 	}
 
-	/** A node that does not follow the miner asks the storage nodes now. */
+	/**
+	 * A node that follows the miner already has the inventories. Any other node fetches them from the storage nodes now.
+	 */
 	async stores(miner: ActorId, signal: AbortSignal): Promise<ReadonlyMap<string, Bitfield>> {
 		const { queries, members } = this.ports;
 		const followed = this.local?.copies(miner);
@@ -114,7 +131,8 @@ export class HealthMonitor implements Health, Stores {
 	/** Tries the miner's chain nodes, best first. Rejects with `chain-…`, or with a chain node's refusal. */
 	async onChainNode<T>(miner: ActorId, run: (id: NodeId) => Promise<T>): Promise<T> {
 		const { members } = this.ports;
-		const [own, others] = [this.local?.follows(miner) ? [members.self] : [], members.chain(miner)];
+		const own = this.local?.follows(miner) ? [members.self] : [];
+		const others = members.chain(miner);
 		const errors: PosterError[] = [];
 		for (const id of this.#healthyLocal(miner) ? [...own, ...others] : [...others, ...own]) {
 			const answer = await run(id).catch(expected);
@@ -134,10 +152,11 @@ export class HealthMonitor implements Health, Stores {
 	}
 
 	/**
-	 * One notice makes all quiet members of a large mesh ask. So each waits for a late answer instead of asking again, and
+	 * Polls all miners on a member of a large mesh that only stores sectors or relays. One change notice makes all such
+	 * members ask at once, which can overload a chain node. So each waits for a late answer instead of asking again, and
 	 * then pauses in proportion to that wait.
 	 */
-	async pollPatiently(signal: AbortSignal): Promise<void> {
+	async pollWithBackoff(signal: AbortSignal): Promise<void> {
 		const { clock, members } = this.ports;
 		const startedMs = clock.now();
 		await Promise.all(members.miners().map((miner) => this.poll(miner, signal, BUSY_CHAIN_MS).catch(expected)));
@@ -150,16 +169,19 @@ export class HealthMonitor implements Health, Stores {
 		if (version !== undefined && version === this.#reports.get(miner)?.version) return;
 		const failure = await this.local?.poll(miner).catch(expected);
 		const own = this.local?.report(miner);
-		const isAlone = this.local?.follows(miner) === true && this.ports.members.chain(miner).length === 0;
-		const report = isAlone || this.#healthyLocal(miner) ? own : await this.read(miner, false, { signal, timeoutMs });
+		const isOnlyChainNode = this.local?.follows(miner) === true && this.ports.members.chain(miner).length === 0;
+		const report =
+			isOnlyChainNode || this.#healthyLocal(miner) ? own : await this.read(miner, false, { signal, timeoutMs });
 		if (report !== undefined) {
 			const before = this.#reports.get(miner);
-			// No notice announces the end of a risk that has not raised an alarm.
-			const named = report.alarms
+			// Chain nodes announce changes of alarms, but not of counts. If sectors are at risk without an alarm, as during
+			// a restart, no notice will tell us when that ends. So we store no version, and keep polling.
+			const sectorsInAlarms = report.alarms
 				.filter(({ code, facts }) => code === 'sectors-at-risk' && facts['step'] !== 'attach')
 				.reduce((sum, { facts }) => sum + Number(facts['count']), 0);
-			const isPending = report.summary.atRisk > named && this.ports.members.storage(miner).length > 0;
-			this.#reports.set(miner, { ...report, version: isPending ? undefined : version });
+			const hasRiskWithoutAlarm =
+				report.summary.atRisk > sectorsInAlarms && this.ports.members.storage(miner).length > 0;
+			this.#reports.set(miner, { ...report, version: hasRiskWithoutAlarm ? undefined : version });
 			this.local?.noteUsed(miner, report.summary.epoch);
 			this.#setGauges(report.summary.miner, report.summary);
 			if (!isDeepStrictEqual(report.alarms, before?.alarms)) this.raiseAlarms();
@@ -167,13 +189,14 @@ export class HealthMonitor implements Health, Stores {
 		if (failure) throw failure;
 	}
 
+	/** Makes this node's alarms match the stored reports, after dropping those of miners that have left the roster. */
 	raiseAlarms(): void {
 		const miners = new Set(this.ports.members.miners());
 		for (const miner of this.#reports.keys()) {
 			if (!miners.has(miner) && this.#reports.delete(miner)) this.#setGauges(minerAddress(miner), undefined);
 		}
 		const all = [...this.#reports.values().flatMap(({ alarms }) => alarms), ...(this.local?.fullNodeAlarms() ?? [])];
-		for (const code of REPORTED) {
+		for (const code of REPORTED_CODES) {
 			this.ports.alarms.replace(
 				code,
 				new Map(

@@ -1,6 +1,11 @@
 /**
- * Remembers how far the pre-check of each deadline has come. The cursors are shared values, so they survive a restart,
- * and another chain node continues from them.
+ * Remembers how far the pre-check of each deadline has come. A "pass" is one round through a deadline's live sectors.
+ * The cursors are shared values, so they survive a restart, and another chain node can continue from them.
+ *
+ * Invariant: a shared cursor replaces the known one only if its last batch is from a later epoch.
+ *
+ * Example: chain node a checks 600 of the 2,000 sectors in deadline 5, publishes its cursor and dies. Chain node b
+ * takes over at position 600, and the pass is complete after 1,400 more sectors.
  */
 import { z } from 'zod';
 import type { ActorId } from '../../../../domain/ids.ts';
@@ -17,6 +22,7 @@ const PRECHECK_CURSOR_EPOCHS = 5760;
 const Pass = z.object({
 	/** The epoch of its last batch. */
 	at: z.int32(),
+	/** The number of sectors that it has checked so far, whether they were good or bad. */
 	checked: count,
 	/** It has reached every sector. */
 	whole: z.boolean(),
@@ -27,9 +33,11 @@ const Cursor = z.object({
 	deadline: count,
 	/** The position of the next sector among the deadline's live sectors. It wraps around. */
 	next: count,
+	/** The current pass, or the last one if none is under way. Each batch updates it. */
 	pass: Pass,
+	/** The pass before `pass`, or null if there was none. */
 	before: Pass.nullable(),
-	/** The passes before this one that were cut short, since the last whole one. */
+	/** How many passes in a row before `pass` were interrupted by the challenge. */
 	cuts: count,
 });
 export type Cursor = z.infer<typeof Cursor>;
@@ -44,8 +52,11 @@ const CURSORS: ValueType<Cursor[]> = {
 
 export class PrecheckCursors {
 	readonly #values: Pick<SharedValues, 'list' | 'publish'>;
+	/** The newest cursors by miner and deadline. `set` adds this node's, and `of` merges the shared ones. */
 	readonly #known = new Map<ActorId, Map<number, Cursor>>();
+	/** The miners whose cursors this node has advanced since it last published them. */
 	readonly #unpublished = new Set<ActorId>();
+	/** The epoch at which this node last published each miner's cursors. */
 	readonly #publishedAt = new Map<ActorId, number>();
 
 	constructor(values: Pick<SharedValues, 'list' | 'publish'>) {
@@ -72,19 +83,22 @@ export class PrecheckCursors {
 	/** Sends this node's progress, unless it has just done so. */
 	publish({ miner, head }: MinerState): void {
 		const epochs = head.height - (this.#publishedAt.get(miner) ?? Number.NEGATIVE_INFINITY);
-		if (epochs < PRECHECK_PUBLISH_EPOCHS || !this.#unpublished.delete(miner)) return;
+		if (epochs < PRECHECK_PUBLISH_EPOCHS) return;
+		const hasProgress = this.#unpublished.delete(miner);
+		if (!hasProgress) return;
 		this.#publishedAt.set(miner, head.height);
 		this.#values.publish(CURSORS, String(miner), [...this.of(miner).values()]);
 	}
 
-	/** Undefined if nothing was checked lately, as with pre-checks off. */
+	/** How many sectors the recent passes have reached. Undefined if there were none, as when pre-checks are off. */
 	coverage(state: MinerState): PrecheckCoverage | undefined {
 		const cursors = this.of(state.miner);
 		// Two passes of a deadline can be this far apart, because a pass may fall anywhere in the lead time.
 		const epochs = state.current.provingPeriod + limits.precheckLeadEpochs;
 		const isRecent = (pass: Pass | null): pass is Pass => pass !== null && state.head.height - pass.at <= epochs;
 		if (!cursors.values().some(({ pass }) => isRecent(pass))) return undefined;
-		let [checked, behind] = [0, 0];
+		let checked = 0;
+		let behind = 0;
 		for (const deadline of state.deadlines) {
 			const cursor = cursors.get(deadline.index);
 			if (cursor === undefined) continue;
@@ -93,8 +107,10 @@ export class PrecheckCursors {
 			// A pass starts where the last one ended, so they overlap only after reaching every sector.
 			const reached = [pass, before].filter(isRecent).reduce((sum, one) => sum + one.checked, 0);
 			checked += Math.min(live, reached);
-			// One unfinished pass is normal after a start or an outage.
-			if (pass.whole || cuts + Number(isCut(pass, deadline, state)) < 2) continue;
+			if (pass.whole) continue;
+			// One interrupted pass is normal after a start or an outage, so a deadline is behind only after two in a row.
+			const interruptions = cuts + Number(isInterrupted(pass, deadline, state));
+			if (interruptions < 2) continue;
 			behind += Math.max(0, live - Math.max(pass.checked, before?.checked ?? 0));
 		}
 		return { checked, behind, epochs };
@@ -105,7 +121,13 @@ export function liveSectors({ partitions }: DeadlineSectors): number {
 	return partitions.reduce((sum, { live }) => sum + live.size, 0);
 }
 
-/** Whether the deadline's challenge came before the pass was whole. */
-export function isCut({ at, whole }: Pass, { challenge }: DeadlineSectors, { head, current }: MinerState): boolean {
-	return !whole && at < (head.height >= challenge ? challenge : challenge - current.provingPeriod);
+/** Whether the deadline's challenge came before the pass had reached every sector. */
+export function isInterrupted(
+	{ at, whole }: Pass,
+	{ challenge }: DeadlineSectors,
+	{ head, current }: MinerState,
+): boolean {
+	if (whole) return false;
+	const lastChallenge = head.height >= challenge ? challenge : challenge - current.provingPeriod;
+	return at < lastChallenge;
 }

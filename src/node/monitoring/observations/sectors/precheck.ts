@@ -1,7 +1,13 @@
 /**
- * Challenges the sectors of upcoming deadlines at a limited rate. The storage nodes remember the failures, which
- * thereby reach every chain node's coverage. Per miner, the first chain node in turn that can check does the work.
- * A pass stops at the challenge, because the real proof then reads the same sectors. The next pass continues there.
+ * Challenges the sectors of upcoming deadlines at a limited rate, so that damage is found while there is time to
+ * repair it. One chain node does this for each miner. It does not keep the results: the storage nodes remember the
+ * failures, and report them to every chain node in their inventories.
+ *
+ * Invariant: a pass through a deadline stops at the challenge, because the real proof then reads the same sectors. The
+ * next pass continues at that position, so a rate that is too low delays a sector's check but does not omit it.
+ *
+ * Example: at 1,200 sectors per minute, a batch has 120 sectors and takes at least 6 s. If the challenge comes after
+ * five batches of a deadline with 2,000 sectors, the next pass checks positions 600 to 1,999, and then 0 to 599.
  */
 
 import { Bitfield } from '../../../../domain/bitfield.ts';
@@ -11,26 +17,34 @@ import { limits } from '../../../../domain/limits.ts';
 import type { InTurn } from '../members/members.ts';
 import type { DeadlineSectors, Health, MinerState } from './api.ts';
 import type { WatchPorts } from './miner-watch.ts';
-import { isCut, liveSectors } from './precheck-cursors.ts';
+import { isInterrupted, liveSectors } from './precheck-cursors.ts';
 import { readPauseEpochs } from './read-pause.ts';
 import { PRECHECKS } from './wire.ts';
 
 /** If the rate allows it, a deadline is pre-checked again after this many epochs per sector. */
 const PRECHECK_EPOCHS_PER_SECTOR = 5;
 const MINUTE_MS = 60_000;
-/** A batch holds this share of a minute's sectors, so that the disks see no bursts. */
+/** A minute's sectors are spread over this many batches, so that the disks see no bursts. */
 const BATCHES_PER_MINUTE = 10;
-/** This many coming deadlines are checked again when their last check is in doubt. */
-const DOUBTED_DEADLINES = 2;
-/** A miner's next deadline is checked again this often, if it fits in an equal share of these sectors: 5% of the default rate. */
-const [REPEAT_EPOCHS, REPEAT_SECTORS] = [8, 256];
-/** A larger deadline is repeated only this close to its challenge, when the proof before it has read its sectors. */
+/** This many upcoming deadlines are checked again if their last check was before `MinerWatch.recheckEpoch`. */
+const RECHECKED_DEADLINES = 2;
+/** A deadline that is about to be challenged is checked again this often, to find damage since its last pass. */
+const REPEAT_EPOCHS = 8;
+/**
+ * The miners share this many sectors equally. A miner's next deadline counts as small, and is always repeated, if it
+ * fits in that share. These repeats use about 5% of the default rate.
+ */
+const REPEAT_SECTORS = 256;
+/**
+ * A larger deadline is repeated only this close to its challenge. By then the previous deadline's proof has read its
+ * sectors.
+ */
 const NEAR_EPOCHS = 40;
 
-interface Due {
+interface DueDeadline {
 	readonly state: MinerState;
 	readonly deadline: DeadlineSectors;
-	/** Lowest first. */
+	/** The lowest rank is checked first. A rank of at most `limits.precheckLeadEpochs` is urgent. */
 	readonly rank: number;
 }
 
@@ -38,8 +52,8 @@ export interface PrecheckOptions {
 	readonly health: Pick<Health, 'state' | 'check'>;
 	readonly sectorsPerMinute: () => number;
 	readonly isFollowing: () => boolean;
-	/** See `MinerWatch.doubtEpoch`. */
-	readonly doubtEpoch: (miner: ActorId) => number;
+	/** See `MinerWatch.recheckEpoch`. */
+	readonly recheckEpoch: (miner: ActorId) => number;
 	/** The epochs from a challenge until the miner software reads. Undefined if only the mesh proves. */
 	readonly startEpochs: (miner: ActorId) => number | undefined;
 	readonly inTurn: InTurn;
@@ -48,14 +62,15 @@ export interface PrecheckOptions {
 export class Precheck {
 	readonly #ports: Omit<WatchPorts, 'chain'>;
 	readonly #options: PrecheckOptions;
-	/** The number of each miner's last batch. */
+	/** The value of `#batches` at each miner's last batch. The miner with the lowest value has waited longest. */
 	readonly #lastBatch = new Map<ActorId, number>();
+	/** The number of batches that this node has started. */
 	#batches = 0;
 
 	constructor(ports: Omit<WatchPorts, 'chain'>, options: PrecheckOptions) {
 		this.#ports = ports;
 		this.#options = options;
-		ports.queries.handle(PRECHECKS, (miner) => this.#state(miner) !== undefined);
+		ports.queries.handle(PRECHECKS, (miner) => this.#checkableState(miner) !== undefined);
 	}
 
 	/** Checks batches until no deadline is due. */
@@ -63,30 +78,37 @@ export class Precheck {
 		const { members, cursors } = this.#ports;
 		const skipped = new Set<ActorId>();
 		for (;;) {
-			const states = members.miners().flatMap((miner) => (skipped.has(miner) ? [] : (this.#state(miner) ?? [])));
+			const states = members
+				.miners()
+				.flatMap((miner) => (skipped.has(miner) ? [] : (this.#checkableState(miner) ?? [])));
 			for (const state of states) cursors.publish(state);
 			const next = this.#choose(states);
 			if (next === undefined) return;
 			const { miner } = next.state;
-			if (!(await this.#leads(miner)) || !(await this.#checkBatch(next))) skipped.add(miner);
+			const hasChecked = (await this.#isLeader(miner)) && (await this.#checkBatch(next));
+			if (!hasChecked) skipped.add(miner);
 		}
 	}
 
-	/** Miners take turns, because the one whose deadlines come slightly later would otherwise get no share of the rate. */
-	#choose(states: readonly MinerState[]): Due | undefined {
-		// Each pass costs a call to the full node, so repeated passes are limited to one per epoch for all miners together.
+	/**
+	 * Chooses the deadline for the next batch. Miners take turns, those with an urgent deadline first. If the nearest
+	 * deadline always won, a miner whose deadlines come slightly later than another's would get no share of the rate.
+	 */
+	#choose(states: readonly MinerState[]): DueDeadline | undefined {
+		// Each pass costs a call to the full node. If each of N deadlines waits N epochs between its routine passes, all
+		// miners together cause one such pass per epoch.
 		const minAge = states.reduce(
 			(sum, { deadlines }) => sum + deadlines.filter((one) => liveSectors(one) > 0).length,
 			0,
 		);
 		const share = REPEAT_SECTORS / states.length;
 		const passEpochs = this.#passEpochs(states);
-		const firsts = states.flatMap(
-			(state) => this.#due(state, minAge, share, passEpochs).toSorted((a, b) => a.rank - b.rank)[0] ?? [],
+		const candidates = states.flatMap(
+			(state) => this.#dueDeadlines(state, minAge, share, passEpochs).toSorted((a, b) => a.rank - b.rank)[0] ?? [],
 		);
-		const urgent = firsts.filter(({ rank }) => rank <= limits.precheckLeadEpochs);
-		const turnOf = ({ state }: Due): number => this.#lastBatch.get(state.miner) ?? 0;
-		return (urgent.length > 0 ? urgent : firsts).toSorted((a, b) => turnOf(a) - turnOf(b))[0];
+		const urgent = candidates.filter(({ rank }) => rank <= limits.precheckLeadEpochs);
+		const turnOf = ({ state }: DueDeadline): number => this.#lastBatch.get(state.miner) ?? 0;
+		return (urgent.length > 0 ? urgent : candidates).toSorted((a, b) => turnOf(a) - turnOf(b))[0];
 	}
 
 	/** How long one pass over the near deadlines of all miners takes. Infinite if that is too long to repeat. */
@@ -100,44 +122,55 @@ export class Precheck {
 		return epochs <= REPEAT_EPOCHS ? Math.ceil(epochs) : Number.POSITIVE_INFINITY;
 	}
 
-	#state(miner: ActorId): MinerState | undefined {
+	/** The miner's state, or undefined if this node cannot pre-check the miner now. */
+	#checkableState(miner: ActorId): MinerState | undefined {
 		const { health, sectorsPerMinute, isFollowing } = this.#options;
 		const storage = this.#ports.members.storage(miner);
-		// A pass would count the sectors as checked without reading any.
+		// While no storage node is ready, a pass would count the sectors as checked without reading any.
 		if (storage.length > 0 && !storage.some(({ reachable, listed }) => reachable && listed !== null)) return undefined;
 		return sectorsPerMinute() > 0 && isFollowing() ? health.state(miner) : undefined;
 	}
 
 	/**
-	 * First the deadlines that lack a whole pass within the lead time, nearest first. Then the next deadline, if it has
-	 * at most `share` sectors. Then near deadlines and unfinished passes, and then the least recently checked deadlines.
-	 * While the miner software reads, only such a small next deadline is due.
+	 * The miner's deadlines that need a check, ranked in this order:
+	 * 1. Those within the lead time that have had no complete pass in it, and those that need a recheck, nearest first.
+	 * 2. A repeat of the next deadline, if it has at most `share` sectors.
+	 * 3. Repeats of other near deadlines, and unfinished passes.
+	 * 4. Routine passes, beginning with the deadline that was checked longest ago.
+	 *
+	 * While the miner software reads for its own proof, only a small next deadline is checked, to leave it the disks.
 	 */
-	#due(state: MinerState, minAge: number, share: number, passEpochs: number): readonly Due[] {
+	#dueDeadlines(state: MinerState, minAge: number, share: number, passEpochs: number): readonly DueDeadline[] {
 		const cursors = this.#ports.cursors.of(state.miner);
-		const [epoch, lead] = [state.head.height, limits.precheckLeadEpochs];
+		const epoch = state.head.height;
+		const lead = limits.precheckLeadEpochs;
 		const coming = state.deadlines
 			.filter((deadline) => liveSectors(deadline) > 0 && deadline.challenge > epoch)
 			.sort((a, b) => a.challenge - b.challenge);
 		const startEpochs = this.#options.startEpochs(state.miner);
 		const isPaused = startEpochs !== undefined && readPauseEpochs(state, startEpochs) > 0;
 		return coming.flatMap((deadline, position) => {
-			const [sectors, left] = [liveSectors(deadline), deadline.challenge - epoch];
+			const sectors = liveSectors(deadline);
+			const epochsLeft = deadline.challenge - epoch;
 			const isSmallNext = position === 0 && sectors <= share;
 			if (isPaused && !isSmallNext) return [];
 			const pass = cursors.get(deadline.index)?.pass;
 			const age = pass?.whole ? epoch - pass.at : Number.POSITIVE_INFINITY;
-			const isDoubted = position < DOUBTED_DEADLINES && (pass?.at ?? 0) < this.#options.doubtEpoch(state.miner);
-			if (isDoubted || (left <= lead && age + left > lead)) return [{ state, deadline, rank: left }];
+			const needsRecheck = position < RECHECKED_DEADLINES && (pass?.at ?? 0) < this.#options.recheckEpoch(state.miner);
+			const lacksPassInLead = epochsLeft <= lead && age + epochsLeft > lead;
+			if (needsRecheck || lacksPassInLead) return [{ state, deadline, rank: epochsLeft }];
 			if (isSmallNext && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: lead }];
-			if (left <= NEAR_EPOCHS && left > passEpochs && age >= REPEAT_EPOCHS)
-				return [{ state, deadline, rank: lead + 1 }];
+			const canRepeatInTime = epochsLeft <= NEAR_EPOCHS && epochsLeft > passEpochs;
+			if (canRepeatInTime && age >= REPEAT_EPOCHS) return [{ state, deadline, rank: lead + 1 }];
 			if (age < Math.max(minAge, sectors * PRECHECK_EPOCHS_PER_SECTOR)) return [];
 			return [{ state, deadline, rank: lead + 1 + (pass?.whole === false ? 0 : 1 + 1 / age) }];
 		});
 	}
 
-	async #leads(miner: ActorId): Promise<boolean> {
+	/**
+	 * The chain nodes have an agreed order for each miner. This node does the work if none before it says that it can.
+	 */
+	async #isLeader(miner: ActorId): Promise<boolean> {
 		const { queries, members, signal } = this.#ports;
 		const order = this.#options.inTurn(`precheck/${miner}`, [members.self, ...members.chain(miner)]);
 		const options = { signal, timeoutMs: limits.healthAskMs };
@@ -147,7 +180,7 @@ export class Precheck {
 	}
 
 	/** Returns false if the batch failed. The cursor then stays, and the follower reports the full node's errors. */
-	async #checkBatch({ state, deadline }: Due): Promise<boolean> {
+	async #checkBatch({ state, deadline }: DueDeadline): Promise<boolean> {
 		const { clock, signal, cursors } = this.#ports;
 		const { health } = this.#options;
 		const sectorsPerMinute = this.#options.sectorsPerMinute();
@@ -157,9 +190,10 @@ export class Precheck {
 		this.#lastBatch.set(miner, ++this.#batches);
 		const last = cursors.of(miner).get(deadline.index);
 		const live = liveSectors(deadline);
-		const wasCut = last !== undefined && isCut(last.pass, deadline, state);
-		const open = last?.pass.whole === false && !wasCut ? last : undefined;
-		const [from, done] = [(last?.next ?? 0) % live, open?.pass.checked ?? 0];
+		const wasInterrupted = last !== undefined && isInterrupted(last.pass, deadline, state);
+		const resumed = last?.pass.whole === false && !wasInterrupted ? last : undefined;
+		const from = (last?.next ?? 0) % live;
+		const done = resumed?.pass.checked ?? 0;
 		const size = Math.max(0, Math.min(Math.ceil(sectorsPerMinute / BATCHES_PER_MINUTE), live - from, live - done));
 		const [result] = await Promise.all([
 			health.check(miner, sectorsAt(deadline, from, size), { signal }).catch(expected),
@@ -170,8 +204,8 @@ export class Precheck {
 			deadline: deadline.index,
 			next: (from + size) % live,
 			pass: { at: head.height, checked: done + size, whole: done + size >= live },
-			before: (open ? open.before : last?.pass) ?? null,
-			cuts: open?.cuts ?? (wasCut ? last.cuts + 1 : 0),
+			before: (resumed ? resumed.before : last?.pass) ?? null,
+			cuts: resumed?.cuts ?? (wasInterrupted ? last.cuts + 1 : 0),
 		});
 		return true;
 	}

@@ -1,4 +1,11 @@
-/** When the miner software needs the disks for its own proof. */
+/**
+ * Says when the miner software needs the disks for its own proof, so that our checks can pause and not slow it down.
+ *
+ * Invariant: a deadline's pause ends when its proofs are on chain, and at the latest after half a deadline's length.
+ *
+ * Example: a deadline of 60 epochs has its challenge at epoch 100, and lotus-miner starts to read at 101. The pause
+ * lasts until 131, so at epoch 110 the result is 21. If the proofs land at 125, the result is 0 from then on.
+ */
 import type { DeadlineSectors, MinerState } from './api.ts';
 
 /** A pause takes at most this share of a deadline, so that checks also run for a miner with sectors in every deadline. */

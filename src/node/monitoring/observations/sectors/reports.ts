@@ -1,4 +1,12 @@
-/** The reports behind `deadlines`, `faults`, `check` and `sectors`. They work on any node. */
+/**
+ * Builds the reports behind the commands `deadlines`, `faults`, `check` and `sectors`.
+ *
+ * Invariant: all chain state comes from a chain node through `HealthMonitor`, so a report also works on a node that
+ * has no full node. Only `checkDeadline` reads sector files.
+ *
+ * Example: `readMiners` runs on a prover, and a chain node can read f01000 but none can read f01001. The report has
+ * the summary of f01000, and lists f01001 under `errors`.
+ */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
@@ -42,7 +50,7 @@ export interface DeadlineReport {
 	readonly miner: string;
 	readonly deadline: number;
 	readonly partitions: readonly (PartitionCounts & { readonly proven: boolean })[];
-	/** The first of them. */
+	/** The first `limits.sectorsLocated` bad sectors. `badCount` also counts the rest. */
 	readonly bad: readonly SectorLocation[];
 	readonly badCount: number;
 }
@@ -51,7 +59,7 @@ export interface CheckedSector {
 	readonly sector: number;
 	readonly partition: number;
 	readonly status: 'good' | 'bad';
-	/** On chain. */
+	/** Whether the chain has marked the sector faulty, whatever this check has found. */
 	readonly faulty: boolean;
 	/** One per failed copy. */
 	readonly problems: readonly SectorProblem[];
@@ -138,10 +146,12 @@ export async function readDeadline(
 		health.ask(PARTITIONS, { miner, deadline }),
 		health.ask(SELECT, { miner, filter: 'no-holder', deadline }),
 	]);
-	// Without storage nodes, another system reads the sectors.
-	const isStored = health.ports.members.storage(miner).length > 0;
-	const uncopied = Bitfield.of((isStored && selected.find((row) => row.deadline === deadline)?.sectors) || []);
-	const bad = partitions.map(({ live, faulty }) => uncopied.intersect(live).union(faulty));
+	// If the miner has no storage nodes, the miner software reads the sectors. We then know of no copies, and that does
+	// not make a sector bad.
+	const hasStorageNodes = health.ports.members.storage(miner).length > 0;
+	const row = hasStorageNodes ? selected.find((one) => one.deadline === deadline) : undefined;
+	const withoutCopy = Bitfield.of(row?.sectors ?? []);
+	const bad = partitions.map(({ live, faulty }) => withoutCopy.intersect(live).union(faulty));
 	const sectors = bad.flatMap((some) => [...some]).slice(0, limits.sectorsLocated);
 	return {
 		miner: minerAddress(miner),

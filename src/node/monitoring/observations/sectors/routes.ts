@@ -70,9 +70,9 @@ function streamCheck(
 ): Streamed<CheckLine> {
 	context.header('content-type', 'application/x-ndjson');
 	return stream(context, async (output) => {
-		const left = new AbortController();
+		const disconnected = new AbortController();
 		output.onAbort(() =>
-			left.abort(
+			disconnected.abort(
 				new PosterError('check-cancelled', 'the client disconnected', {
 					advice: 'Keep the connection open until the report.',
 				}),
@@ -84,12 +84,13 @@ function streamCheck(
 			deadline,
 			select: (sets) => (faulty ? sets.faulty : sets.live),
 			progress: (progress) => void send({ progress }),
-			signal: left.signal,
+			signal: disconnected.signal,
 		}).catch(expected);
 		await send(report instanceof PosterError ? errorBody(report.code, report.message, report.advice) : { report });
 	});
 }
 
+/** The operator may give a member's id or its name, but the `select` query takes only a name. */
 function byName({ peers }: Roster, filter: SectorFilter): SectorFilter {
 	if (typeof filter === 'string') return filter;
 	const peer = peers.find(({ id, name }) => id === filter.lose || name === filter.lose);

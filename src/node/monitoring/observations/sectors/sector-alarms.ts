@@ -1,14 +1,30 @@
-/** Describes sectors that are at risk or faulty: which, where, why, how much power and how much time is left. */
+/**
+ * Builds the alarms for sectors that are at risk or faulty: which, where, why, how much power and how much time is
+ * left. miner-watch.ts decides when to raise them, and sector-advice.ts chooses the fix.
+ *
+ * Invariant: an alarm's subject names the miner and the place, never the sectors. So it stays the same alarm when more
+ * sectors fail in that place.
+ *
+ * Example: sectors 7 and 8 of f01000, of 32 GiB each, vanish from a:/disk1. The alarm has the subject `f01000
+ * a:/disk1`, puts 64 GiB at risk, explains sector 7, and counts the epochs until the first of their deadlines closes.
+ */
 
 import type { Alarm, Diagnosis } from '../../../../domain/alarms.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { coarseDuration, countOf, powerText } from '../../../../text/format.ts';
-import { permissionAdvice } from '../../../proving/storage/path-alarms.ts';
-import type { DeadlineSummary, MinerState, MinerSummary, SectorProblem } from './api.ts';
-import { type Copies, type Copy, copyAt, isProxied, type Place } from './copies.ts';
+import type { DeadlineSummary, MinerState, MinerSummary } from './api.ts';
+import type { Place } from './copies.ts';
 import type { Risk } from './coverage.ts';
 import type { Faults } from './fault-watch.ts';
 import { PAUSE_SHARE } from './read-pause.ts';
+import {
+	droppedPathFix,
+	explainSector,
+	type Fix,
+	fixFor,
+	type SectorLocations,
+	UNSEEN_FAULT,
+} from './sector-advice.ts';
 import { placeText, rangesText } from './text.ts';
 import type { UnindexedRisk } from './unindexed.ts';
 
@@ -16,21 +32,12 @@ const MINUTE_MS = 60_000;
 
 export type ReportedAlarm = Alarm & { readonly facts: Diagnosis };
 
-type Fix = Omit<Diagnosis, 'reason'>;
-
-export interface MinerSectors {
-	readonly summary: MinerSummary;
-	readonly copies: Copies;
-	readonly lotusPaths: readonly string[];
+export interface MinerSectors extends SectorLocations {
 	readonly mode: string;
 	readonly epochMs: number;
 }
 
-const UNSEEN_FAULT: Fix = {
-	advice:
-		"No storage node has the files. If they still exist, add their directory to a storage node's paths. Otherwise terminate the sectors in your miner software, or wait until the chain does.",
-};
-
+/** Such as `f01000 a:/disk1`, or only the miner for sectors that no node has ever listed. */
 export function riskSubject({ summary: { miner } }: MinerSectors, place: Place | null): string {
 	return place === null ? miner : `${miner} ${placeText(place)}`;
 }
@@ -45,22 +52,22 @@ export function riskAlarm(
 	const { deadline, epochsLeft } = soonest(
 		summary,
 		({ index }) => deadlines.has(index),
+		// If the open deadline is already proven, its sectors are next needed a proving period later.
 		({ close, provenPartitions, duePartitions }) => close + (provenPartitions < duePartitions ? 0 : provingPeriod),
 	);
-	const { cause, ...where } = explain(situation, Math.min(...first));
+	const firstSector = Math.min(...first);
+	const { cause, ...where } = explainSector(situation, firstSector);
 	const sectors = rangesText(first, count);
 	const isDown = place !== null && place.path === null;
 	const paths = summary.paths.filter(({ node }) => node === place?.node).flatMap(({ path }) => path ?? []);
-	const isListed = copies
-		.listed(Math.min(...first))
-		.some(({ node, path }) => node === place?.node && path === place.path);
+	const isListed = copies.listed(firstSector).some(({ node, path }) => node === place?.node && path === place.path);
 	return {
 		code: 'sectors-at-risk',
 		subject: riskSubject(situation, place),
-		isCertain: isListed && !isDown && !copies.lastFailure(Math.min(...first))?.arriving,
+		isCertain: isListed && !isDown && !copies.lastFailure(firstSector)?.arriving,
 		facts: {
-			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${Math.min(...first)}: ${cause}${/[.?!]$/.test(cause) ? '' : '.'} ${powerText(count * sectorSize)} of power is at risk, first in deadline ${deadline}.`,
-			...(droppedPathFix(situation, Math.min(...first)) ?? fixFor(situation, first, count)),
+			reason: `${countOf(count, 'sector')} of ${miner} (${sectors}) cannot be proven. Sector ${firstSector}: ${cause}${/[.?!]$/.test(cause) ? '' : '.'} ${powerText(count * sectorSize)} of power is at risk, first in deadline ${deadline}.`,
+			...(droppedPathFix(situation, firstSector) ?? fixFor(situation, first, count)),
 			miner,
 			sectors,
 			count,
@@ -74,7 +81,10 @@ export function riskAlarm(
 	};
 }
 
-/** One alarm for the risks beyond the limit, oldest first. It counts them all, and describes the newest. */
+/**
+ * Only `limits.riskAlarms` places get an alarm of their own. This one counts the sectors of all further `risks`, which
+ * must be sorted oldest first, and describes the newest.
+ */
 export function overflowAlarm(situation: MinerSectors, risks: readonly Risk[]): Alarm<'sectors-at-risk'> {
 	const { code, facts } = riskAlarm(situation, {
 		...(risks.at(-1) as Risk),
@@ -84,7 +94,7 @@ export function overflowAlarm(situation: MinerSectors, risks: readonly Risk[]): 
 	return { code, subject: `${facts.miner} (other places)`, facts: { ...facts, omitted: risks.length } };
 }
 
-/** The mesh can read these sectors. The other system checks them in its own index first, and skips them. */
+/** The alarm for sectors that the mesh can read, but that the miner software will skip because it cannot find them. */
 export function unindexedAlarm(situation: MinerSectors, risk: UnindexedRisk): Alarm<'sectors-at-risk'> {
 	const { code, subject, facts } = riskAlarm(situation, risk);
 	const { step: _step, code: _error, ...figures } = facts;
@@ -106,16 +116,19 @@ export function unindexedAlarm(situation: MinerSectors, risk: UnindexedRisk): Al
 	};
 }
 
-/** A critical alarm describes the latest loss. The counts are those of all faults. */
+/**
+ * The alarm for a miner's faulty sectors. It counts all faults, but names and explains the latest ones. Once every
+ * fault is declared recovered, it is only a warning.
+ */
 export function faultAlarm(situation: MinerSectors, state: MinerState, faults: Faults): ReportedAlarm {
 	const { summary, copies, epochMs } = situation;
-	const isNew = faults.latest.size > 0;
-	const named = isNew ? faults.latest : faults.faulty;
+	const hasUndeclared = faults.latest.size > 0;
+	const named = hasUndeclared ? faults.latest : faults.faulty;
 	const hasNamed = (index: number): boolean =>
 		state.deadlines[index]?.partitions.some((one) => one.faulty.intersect(named).size > 0) === true;
 	const { miner, epoch, faulty, recovering, provingPeriod, sectorSize } = summary;
-	const isDeclared = faulty === recovering;
-	const { deadline, epochsLeft } = isDeclared
+	const areAllDeclared = faulty === recovering;
+	const { deadline, epochsLeft } = areAllDeclared
 		? soonest(
 				summary,
 				(one) => one.faulty > 0,
@@ -128,15 +141,15 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 			);
 	const first = Iterator.from(named).take(limits.sectorsNamed).toArray();
 	const sectors = rangesText(first, faulty);
-	const next = isDeclared ? `Deadline ${deadline} closes` : `The cutoff for recoveries in deadline ${deadline} is`;
+	const next = areAllDeclared ? `Deadline ${deadline} closes` : `The cutoff for recoveries in deadline ${deadline} is`;
 	const lost = summary.noHolder - summary.atRisk - (summary.arriving ?? 0);
 	const unusable = first.filter((sector) => copies.of(sector).every(({ problem }) => problem !== null));
-	// Files that no node has seen may be gone for weeks, so the present state of the paths says nothing about them.
 	const copy = copies.of(unusable[0] ?? Math.min(...first)).at(-1);
 	const toFix = named.size > first.length ? lost : unusable.length;
-	const isFixable = unusable.length > 0 && !isDeclared && copies.inventories.length > 0;
-	const fix = isFixable ? (copy === undefined ? UNSEEN_FAULT : fixFor(situation, unusable, toFix)) : undefined;
-	const declarer = ['active', 'unknown'].includes(situation.mode)
+	const isFixable = unusable.length > 0 && !areAllDeclared && copies.inventories.length > 0;
+	let fix: Fix | undefined;
+	if (isFixable) fix = copy === undefined ? UNSEEN_FAULT : fixFor(situation, unusable, toFix);
+	const declarationAdvice = ['active', 'unknown'].includes(situation.mode)
 		? 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.'
 		: `The mesh declares no recoveries in ${situation.mode} mode, so make your miner software declare the good ones before the cutoff. If it is late, \`poster-node alerts\` shows how.`;
 	return {
@@ -144,11 +157,11 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 		subject: miner,
 		facts: {
 			reason: `${miner} has lost ${powerText(faulty * sectorSize)} of power: ${countOf(faulty, 'sector')} faulty on chain (${sectors}), ${recovering} declared recovered, ${lost} without a usable copy. ${terminationText(faults)} ${next} in ${coarseDuration(epochsLeft * epochMs)}.`,
-			...(!isNew && { severity: 'warning' }),
+			...(!hasUndeclared && { severity: 'warning' }),
 			...fix,
-			advice: isDeclared
+			advice: areAllDeclared
 				? 'Keep the sectors readable. Their next proof restores the power, if the fee limit pays for it.'
-				: [fix?.advice, declarer].filter(Boolean).join(' '),
+				: [fix?.advice, declarationAdvice].filter(Boolean).join(' '),
 			miner,
 			sectors,
 			count: faulty,
@@ -176,6 +189,7 @@ export function precheckAlarms({
 }: MinerSectors): ReportedAlarm[] {
 	if (!precheck?.behind) return [];
 	const { checked, behind, epochs } = precheck;
+	// Outside active mode, pre-checks pause while the miner software reads, so they need a higher rate.
 	const usableMs = provingPeriod * epochMs * (['active', 'unknown'].includes(mode) ? 1 : 1 - PAUSE_SHARE);
 	const rate = Math.ceil((live * MINUTE_MS) / usableMs);
 	const facts = {
@@ -187,103 +201,7 @@ export function precheckAlarms({
 	return [{ code: 'precheck-behind', subject: miner, facts }];
 }
 
-/** The fix for the first of `count` sectors without a usable copy. */
-function fixFor(situation: MinerSectors, sectors: readonly number[], count: number): Fix {
-	const { copies } = situation;
-	const sector = Math.min(...sectors);
-	const copy = copies.of(sector).at(-1);
-	if (copy === undefined) return unseenFix(situation);
-	const { node, path } = copy;
-	const inventory = copies.inventories.find(({ member }) => member.name === node);
-	if (inventory === undefined) {
-		const grant = `poster-node roster set ${node} --add-roles storage --add-miners ${situation.summary.miner}`;
-		const advice = `If the roster still lists ${node}, run \`${grant}\` on the operator's machine. Otherwise add the disks of ${node} to a storage node's paths.`;
-		return { advice, step: 'paths' };
-	}
-	if (inventory.outage !== null)
-		return { advice: `Start the node or its service on ${node}. If it is running, run \`poster-node doctor\` there.` };
-	const where = `${path ?? 'the storage'} on ${node}`;
-	const { cause, blocker } = inventory.failureOf(sector, path, copies.unlisted.get(sector));
-	const repair = repairAdvice(situation, sectors, count, copy);
-	if (blocker !== undefined)
-		return { advice: `Restore the mount or disk of ${blocker} on ${node}. The copy on ${path} also failed. ${repair}` };
-	if (cause === 'unavailable' && isProxied(inventory, path)) {
-		const advice = `Start or repair your miner software, through which ${node} reads these sectors. A storage node on the machine that has them would not depend on it.`;
-		return { advice };
-	}
-	if (cause === 'denied' && path !== null) return { advice: permissionAdvice(node, path) };
-	if (cause === 'unavailable') return { advice: `Restore the mount or disk of ${where}.` };
-	if (cause === 'unreadable') return { advice: `Check the disk of ${where} for errors (dmesg).` };
-	return { advice: cause === 'mismatch' ? `Restore the files that match the chain's CommR to ${where}.` : repair };
-}
-
-function unseenFix(situation: MinerSectors): Fix {
-	const listing = situation.copies.inventories.find(({ isListing }) => isListing)?.member.name;
-	if (listing !== undefined) {
-		const advice = `Wait until ${listing} has listed its storage paths. If its disks are idle, run \`poster-node doctor\` there.`;
-		return { advice };
-	}
-	const { node, path } = explainUnseen(situation);
-	const add = node === null ? 'Add' : `Start ${node} or restore its mount${path === null ? '' : ` ${path}`}, or add`;
-	return { advice: `${add} the sectors' directory to a storage node's paths.`, step: 'unseen' };
-}
-
-/** Names no miner, so that one fix covers all miners of the path. */
-function droppedPathFix({ copies }: MinerSectors, sector: number): Fix | undefined {
-	const { node, path } = copies.of(sector).at(-1) ?? {};
-	const inventory = copies.inventories.find(({ member }) => member.name === node);
-	if (!path || inventory?.outage !== null || inventory.paths.some((one) => one.path === path)) return undefined;
-	const advice = `On ${node}, add ${path} again, which is no longer in its list of storage paths, or the directory that has its sectors now. Then run \`poster-node reload\`. If they are gone for good, this alarm ends as they become faulty.`;
-	return { advice, step: 'paths' };
-}
-
-function repairAdvice(
-	{ summary }: MinerSectors,
-	sectors: readonly number[],
-	count: number,
-	{ node, path }: Place,
-): string {
-	const sector = Math.min(...sectors);
-	const numbers = count > sectors.length ? [] : sectors.toSorted((a, b) => a - b);
-	const command = ['poster-node sectors repair', ...numbers, '--miner', summary.miner].join(' ');
-	return `On ${node}, \`${command}\` rebuilds lost or damaged cache files. If the replica is lost or damaged, restore s-t0${summary.minerId}-${sector} to ${path ?? 'its path'} from a backup, and keep any old file until the sector passes its check.`;
-}
-
-function explain(situation: MinerSectors, sector: number): { node: string; path: string; cause: string } {
-	const copy = situation.copies.of(sector).at(-1);
-	const { node, path, detail } = copy === undefined ? explainUnseen(situation) : { ...copy, detail: copy.problem };
-	return { node: node ?? 'unknown', path: path ?? 'unknown', cause: detail ?? 'unknown' };
-}
-
-/** For a sector that was never seen, the likely places are paths that are unavailable, empty or known only to Lotus. */
-export function explainUnseen({
-	summary,
-	copies: { inventories },
-	lotusPaths,
-}: Pick<MinerSectors, 'summary' | 'copies' | 'lotusPaths'>): Pick<SectorProblem, 'node' | 'path' | 'detail'> {
-	const node = inventories.find(({ isListing }) => isListing)?.member.name;
-	if (node !== undefined) return { node, path: null, detail: `${node} is still listing its storage paths` };
-	// Releases up to 0.5 do not report `inUse`.
-	const own = new Set(summary.paths.filter(({ sectors }) => sectors > 0).map(placeText));
-	const empty = inventories
-		.flatMap((inventory) =>
-			inventory.paths.flatMap(({ path, inUse }, index, all) =>
-				inUse || (path === null && all.length > 1) ? [] : (copyAt(inventory, index) as Copy),
-			),
-		)
-		.filter((copy) => !own.has(placeText(copy)));
-	const broken = empty.filter(({ problem }) => problem !== null);
-	const suspects = (broken.length > 0 ? broken : empty).slice(0, limits.sectorsNamed);
-	const hints = suspects.map((one) => `${placeText(one)} is ${one.problem === null ? 'empty' : 'unavailable'}`);
-	const unread = new Set<string | null>(lotusPaths);
-	for (const { paths } of inventories) for (const { path } of paths) unread.delete(path);
-	const named = [...unread].slice(0, limits.sectorsNamed).join(', ');
-	if (unread.size > 0) hints.push(`lotus-miner also has ${named}, which no storage node reads`);
-	const names = (key: keyof Place): string | null =>
-		[...new Set(suspects.flatMap((one) => one[key] ?? []))].join(',') || null;
-	return { node: names('node'), path: names('path'), detail: ['no storage node has the files', ...hints].join('; ') };
-}
-
+/** Of the affected deadlines, finds the one whose `epochOf` comes first. At least one must be affected. */
 function soonest(
 	{ deadlines, epoch }: MinerSummary,
 	isAffected: (deadline: DeadlineSummary) => boolean,

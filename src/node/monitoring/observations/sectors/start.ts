@@ -1,4 +1,7 @@
-/** Starts the early warning: the health monitor, and its parts on storage nodes and chain nodes. */
+/**
+ * Wires and starts the sector watch. Every node runs a `HealthMonitor`. A node with a full node also watches its
+ * miners (`LocalMiners`) and pre-checks their sectors, and a storage node answers for its own copies (`SectorHealth`).
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { CALLERS } from '../../../../compat/adapter-list.ts';
 import type { MemberView } from '../../../../core/reader.ts';
@@ -30,9 +33,9 @@ import { Precheck } from './precheck.ts';
 import { PrecheckCursors } from './precheck-cursors.ts';
 import { healthRoutes } from './routes.ts';
 
-/** The growth of the pause between the first polls. */
+/** After a start, each pause between polls is this many times the previous one, until it reaches its usual length. */
 const RAMP = 1.2;
-/** Reports are fetched this often without a notice. Two rounds fit into `VERDICT_STALE_EPOCHS`. */
+/** Reports are fetched this often even if no change is announced. Two rounds fit into `VERDICT_STALE_EPOCHS`. */
 const REFRESH_EPOCHS = 8;
 
 export interface HealthParts {
@@ -86,7 +89,7 @@ export function startHealth(
 			health,
 			sectorsPerMinute: () => settings.current.precheck.sectorsPerMinute,
 			isFollowing: () => core.hasRole('chain') && local.fullNode.isHealthy,
-			doubtEpoch: (miner) => local.doubtEpoch(miner),
+			recheckEpoch: (miner) => local.recheckEpoch(miner),
 			startEpochs: (miner) => {
 				if (['active', 'unknown'].includes(members.mode(miner))) return undefined;
 				const { program, setup } = callerOf(directory.list(), setupsIn(node.values), miner);
@@ -112,7 +115,7 @@ export function startHealth(
 		poll('unlisted', () => local?.checkUnlisted(health));
 		poll('recheck', () => sectors?.recheck());
 		poll('damage', () => sectors?.save());
-		if (core.hasQuietRoles()) poll('miners', () => health.pollPatiently(signal));
+		if (core.hasQuietRoles()) poll('miners', () => health.pollWithBackoff(signal));
 		else for (const miner of members.miners()) poll(minerAddress(miner), () => health.poll(miner, signal));
 	});
 	if (local !== undefined) announceReports(node, local);
@@ -125,7 +128,10 @@ export function idleHealth(node: Parameters<typeof startHealth>[0], directory: M
 	return new HealthMonitor({ ...node, members: minerMembers(node, directory) }, undefined);
 }
 
-/** Only the quiet members of a large mesh follow these notices. Those of release 0.7 follow `miners`. */
+/**
+ * Announces changes of the miners' reports in a large mesh, where members that only store sectors or relay wait for a
+ * notice instead of polling. Each miner has its own notice. Release 0.7 knows only the combined one, `miners`.
+ */
 function announceReports({ tasks, notices, roster }: Needs<'tasks' | 'notices' | 'roster'>, local: LocalMiners): void {
 	let announced: readonly ActorId[] = [];
 	tasks.onChange('health/notice', limits.operationsPollMs, () => {
@@ -143,7 +149,7 @@ function minerMembers(
 ): MinerMembers {
 	const setups = setupsIn(values);
 	const indexFaults = (miner: ActorId): Omit<Unindexed, 'paths'> => {
-		// Listing the members costs more than this test.
+		// Listing the members is costly, so it is skipped in the usual case that no program has unindexed sectors.
 		const members = CALLERS.some((kind) => setups(kind, miner).unindexed.size > 0) ? directory.list() : [];
 		const { program, setup } = callerOf(members, setups, miner);
 		return { sectors: setup.unindexed, undeclared: { stores: setup.undeclared ?? [], advice: program.redeclaring } };
@@ -170,7 +176,8 @@ function minerMembers(
 				.sort((a, b) => b.epoch - a.epoch)
 				.map(({ id }) => id),
 		reportVersion: (miner) => {
-			// A summary changes in every epoch. Only the many quiet members of a large mesh do without those details.
+			// A summary changes in every epoch, so most nodes fetch it at every poll. A large mesh has too many members that
+			// only store sectors or relay for that, so those wait for an announced change.
 			if (!core.hasQuietRoles()) return undefined;
 			const versions = chainNodes(miner).map(
 				({ id }) =>

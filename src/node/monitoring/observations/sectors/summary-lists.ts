@@ -1,6 +1,11 @@
 /**
- * A summary's deadlines and paths are nearly all of its size, and they rarely change. Every member polls every miner, so
- * a chain node sends each list only to a member that lacks it.
+ * Saves traffic when members poll a miner's summary. Its deadlines and paths are nearly all of its size and rarely
+ * change, so a chain node sends each list only to a member that lacks it.
+ *
+ * Invariant: `restoreKnown` undoes `omitKnown`, if it gets the earlier answer whose digests were in the request.
+ *
+ * Example: a proof has landed since a member's last poll, which changes the deadlines but not the paths. The answer
+ * has all 48 deadlines and `paths: []`. The digest of the paths is unchanged, so the member keeps its own list.
  */
 import { textHash } from '../../../../codec/mesh/work-id.ts';
 import type { ResponseOf } from '../../../base/messaging/fields.ts';

@@ -1,4 +1,11 @@
-/** Reduces a miner's state and coverage to counts. */
+/**
+ * Reduces a miner's state and coverage to the counts that every member gets.
+ *
+ * Invariant: each of the miner's counts of sectors by state or by copies is the sum of that count over its deadlines.
+ *
+ * Example: a deadline has two partitions of 10 live sectors. One is wholly faulty, with no recovery declared. The
+ * deadline has `live` 20, `faulty` 10, `partitions` 2 and `duePartitions` 1.
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { SECTOR_SETS } from '../../../../domain/chain.ts';
 import type { Coverage, DeadlineSummary, MinerState, MinerSummary } from './api.ts';

@@ -1,4 +1,13 @@
-/** Finds the sectors that the mesh can read, but that the other system will skip because it looks for them elsewhere. */
+/**
+ * Finds the sectors that the mesh can read, but that the miner software will skip because it looks for them elsewhere.
+ * Our own checks pass for such sectors, so they would give no warning.
+ *
+ * Invariant: a sector is reported only if it needs a proof and is listed on a working path. It counts once, under the
+ * first such path. A path that is unavailable has its own alarm.
+ *
+ * Example: /disk1 has sectors 1 and 2, and /disk2 has another copy of sector 2. The operator removes /disk1 from
+ * lotus-miner's storage.json. Sector 1 is now at risk on /disk1, and sector 2 is not.
+ */
 
 import { PAGE_SECTORS } from '../../../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
@@ -8,20 +17,22 @@ import { ownTurn } from '../../../base/runtime/own-turn.ts';
 import { forEachRun, pageRange } from '../../../proving/storage/pages.ts';
 import type { MinerState } from './api.ts';
 import { type Copies, type Copy, copyAt } from './copies.ts';
-import { partitionsByPage, type Risk } from './coverage.ts';
+import type { Risk } from './coverage.ts';
+import { partitionsByPage } from './live-sectors.ts';
 import type { Unindexed } from './members.ts';
 
 export interface UnindexedRisk extends Risk {
-	/** Set if the other system has the store, and only its index is wrong. */
+	/** The advice for correcting the miner software's index. Set if it has the store, and only its index is wrong. */
 	readonly redeclaring: string | undefined;
 }
 
 interface Store {
-	/** The other system no longer lists the path. */
+	/** The miner software no longer lists the path. */
 	readonly isDropped: boolean;
 	readonly risk: UnindexedRisk;
 }
 
+/** The sectors in each working store, by the id in sectorstore.json. Nodes that are still listing are left out. */
 export function sectorsByStore({ inventories }: Copies): ReadonlyMap<string, Bitfield> {
 	const stores = new Map<string, Bitfield>();
 	for (const inventory of inventories.filter(({ isListing }) => !isListing)) {
@@ -33,7 +44,8 @@ export function sectorsByStore({ inventories }: Copies): ReadonlyMap<string, Bit
 		for (const [index, bounds] of byPath.entries()) {
 			const { id, problem } = copyAt(inventory, index) as Copy;
 			if (id === null || problem !== null) continue;
-			// A page lists further copies last. The runs of one path do not overlap, so their bounds can be sorted singly.
+			// A page lists a sector's further copies at its end, so the runs of a path can be out of order. They never
+			// overlap, so sorting all starts and ends together keeps each pair intact.
 			const stored = Bitfield.ofBounds(bounds.sort((a, b) => a - b));
 			stores.set(id, stores.get(id)?.union(stored) ?? stored);
 		}
@@ -41,7 +53,7 @@ export function sectorsByStore({ inventories }: Copies): ReadonlyMap<string, Bit
 	return stores;
 }
 
-/** A sector with two copies counts once, for the first one. A path that is unavailable has its own alarm. */
+/** Returns one risk for each path that has sectors which the miner software will skip. */
 export async function unindexedRisks(
 	clock: Clock,
 	state: MinerState,
@@ -62,20 +74,23 @@ export async function unindexedRisks(
 	);
 	for (const [page, partitions] of partitionsByPage(state)) {
 		await ownTurn(clock);
-		const [risks, isKept] = [new Array<Risk | undefined>(PAGE_SECTORS), new Uint8Array(PAGE_SECTORS)];
+		const risks = new Array<Risk | undefined>(PAGE_SECTORS);
+		const isOnListedPath = new Uint8Array(PAGE_SECTORS);
 		for (const [position, inventory] of inventories.entries()) {
 			forEachRun(inventory.runs(page), (first, last, index) => {
 				const store = stores[position]?.[index];
 				for (let offset = first; store !== undefined && offset <= last; offset++) {
 					risks[offset] ??= store.risk;
-					if (!store.isDropped) isKept[offset] = 1;
+					if (!store.isDropped) isOnListedPath[offset] = 1;
 				}
 			});
 		}
 		for (const [deadline, { live, faulty, recovering }] of partitions) {
 			for (const sector of live.subtract(faulty).union(recovering).intersect(pageRange(page))) {
 				const risk = risks[sector % PAGE_SECTORS];
-				if (risk === undefined || (isKept[sector % PAGE_SECTORS] === 1 && !sectors.has(sector))) continue;
+				if (risk === undefined) continue;
+				const softwareFindsIt = isOnListedPath[sector % PAGE_SECTORS] === 1 && !sectors.has(sector);
+				if (softwareFindsIt) continue;
 				if (risk.count++ < limits.sectorsNamed) risk.first.push(sector);
 				risk.deadlines.add(deadline);
 			}

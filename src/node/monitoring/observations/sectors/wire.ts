@@ -17,8 +17,9 @@ const facts = z
 const digests = z.object({ deadlines: text, paths: text }).exactOptional();
 
 /**
- * With `fresh`, the chain node first reads every deadline at its head. Every member needs the counts and alarms. A list
- * of the summary is empty if the request has its digest.
+ * A miner's summary and alarms. With `fresh`, the chain node first reads every deadline at its head. Any member may
+ * ask, but one that does not work for the miner gets the names of the storage nodes instead of the list of paths.
+ * summary-lists.ts explains `digests`.
  */
 export const MINER = query(
 	'miner',
@@ -46,6 +47,7 @@ export const MINER = query(
 /** Whether the chain node can pre-check the miner. */
 export const PRECHECKS = query('prechecks', { roles: ['chain'], miner: (id) => id }, miner, z.boolean());
 
+/** The sector sets of each partition in one deadline. */
 export const PARTITIONS = query(
 	'partitions',
 	'members',
@@ -86,6 +88,7 @@ export const COMMITMENTS = query(
 	}),
 );
 
+/** Each sector's state on chain, its partition and its copies. */
 export const LOCATE = query(
 	'locate',
 	MINER_NODES,

@@ -40,7 +40,10 @@ test('a partly damaged sector stays bad until the challenge that failed passes',
 	const store = holder('s1', { path: '/a', sectors: [1] });
 	const miners = localMiners({ 3: [partition([1])] }, [store]);
 	const seen: string[] = [];
-	store.read = async (_, randomness) => (seen.push(randomness) && randomness === seen[0] ? CORRUPT : GOOD);
+	store.read = async (_, randomness) => {
+		seen.push(randomness);
+		return randomness === seen[0] ? CORRUPT : GOOD;
+	};
 	for (const _ of [1, 2]) assert.equal((await checkOn([store], [1])).bad.size, 1);
 	assert.equal(new Set(seen).size, 2, 'each check draws new challenges');
 	await store.sectors.recheck();

@@ -6,7 +6,7 @@ import { Copies } from '../../../../../../src/node/monitoring/observations/secto
 import { measureCoverage } from '../../../../../../src/node/monitoring/observations/sectors/coverage.ts';
 import { systemClock } from '../../../../../support/system-clock.ts';
 
-test('miners that are measured together take one page per turn of the event loop', async (t) => {
+test('measuring 40 miners at once processes at most one page of sectors per turn of the event loop', async (t) => {
 	const partition = { live: Bitfield.of([1]), faulty: Bitfield.empty, recovering: Bitfield.empty };
 	const state = { deadlines: [{ index: 0, partitions: [partition] }] };
 	const page = t.mock.method(Copies.prototype, 'page');

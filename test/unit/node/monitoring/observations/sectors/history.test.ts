@@ -1,3 +1,4 @@
+/** The sector alarms depend on what came before: old faults, recent sealing, earlier losses and restarts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../../src/domain/bitfield.ts';
@@ -11,13 +12,13 @@ const ALL = [1, 2, 3, 4];
 const range = (length: number) => Array.from({ length }, (_, index) => index);
 const counts = (alarms) => Object.fromEntries(alarms.map(({ subject, facts }) => [subject, facts.count]));
 
-/** Has the node's reads of these sectors end in this way, and checks them. */
+/** Checks the sectors on the node, whose reads all end in `failure`. Without a failure, they succeed. */
 async function read(store, sectors: number[], failure?: string, more = {}) {
 	store.read = async () => (failure ? { failure, detail: 'test', ...more } : { proof: new Uint8Array() });
 	await checkOn([store], sectors);
 }
 
-test('recovering faults are a warning, and any other loss is critical, also on a node with an empty store', async () => {
+test('faults are critical until all are declared recovered, also after a restart and on another chain node', async () => {
 	const deadlines = { 30: [partition(ALL, [1])] };
 	const miners = localMiners(deadlines, [holder('s1', a, b)]);
 	const after = async (faults: number[], recovering: number[] = []) => {
@@ -36,7 +37,7 @@ test('recovering faults are a warning, and any other loss is critical, also on a
 	assert.equal(await after([1]), 'critical 1 /a');
 });
 
-test('the date of the first termination is exact, an upper bound or unknown, and no empty path is blamed', async () => {
+test('the alarm for faults gives the first termination date as far as it is known, and blames no empty path', async () => {
 	for (const [faults, terminations, text] of [
 		[[5, 6], { 5: 9 * 2880, 6: 3 * 2880 }, /terminates the first on 1970-01-04\./],
 		[range(99), range(99).fill(2880), /terminates the first on 1970-01-02 or earlier\./],
@@ -50,7 +51,7 @@ test('the date of the first termination is exact, an upper bound or unknown, and
 	}
 });
 
-test('only a new sector waits for its files, and only while the operator would have time to act', async () => {
+test('a new sector without files is not at risk until its challenge comes near, but an old one is', async () => {
 	const miners = localMiners({ 3: [partition(ALL)] }, [holder('s1', a)]);
 	miners.inputs.replicaEpochs = { 4: 1 };
 	assert.deepEqual(counts(await miners.pass(112)), { f01000: 1 });
@@ -58,7 +59,7 @@ test('only a new sector waits for its files, and only while the operator would h
 	assert.deepEqual(counts(await miners.pass(1)), { f01000: 2 });
 });
 
-test('an updated sector waits for its files beside a damaged one, but not a second time', async () => {
+test('an updated sector is not at risk while its files arrive, but is if they fail afterwards', async () => {
 	const store = holder('s1', a);
 	const miners = localMiners({ 30: [partition([1, 2])] }, [store]);
 	miners.inputs.replicaEpochs = { 1: 1, 2: 1 };
@@ -72,7 +73,8 @@ test('an updated sector waits for its files beside a damaged one, but not a seco
 
 test('the loss of the last mirror names that mirror, also after a restart of the chain node', async () => {
 	for (const loss of [{ sectors: [] }, { problem: 'not mounted' }]) {
-		const [off, last] = [holder('off', a), holder('last', { ...a, path: '/b' })];
+		const off = holder('off', a);
+		const last = holder('last', { ...a, path: '/b' });
 		const miners = localMiners({ 30: [partition([1, 2])] }, [off, last]);
 		await miners.pass(1);
 		off.reachable = false;
@@ -101,7 +103,7 @@ test('a damaged sector keeps its alarm while its node is down, and is not health
 	assert.ok(miners.report().summary.atRisk > 0);
 });
 
-test('damage is stored although the mount went away, and although another path has more', async () => {
+test('a node remembers a damaged sector even if its mount goes away and another path has used up the limit', async () => {
 	const old = { path: '/old', sectors: range(limits.storedFailures) };
 	const store = holder('s1', old, { path: '/b', sectors: [5000] });
 	await read(store, old.sectors, 'short');
@@ -111,7 +113,7 @@ test('damage is stored although the mount went away, and although another path h
 	assert.ok((await store.damage.load(1000)).some(({ sector }) => sector.number === 5000));
 });
 
-test('a listing does not end the alarm about sectors that were never seen', async () => {
+test('the alarm for sectors that were never seen stays raised when a node begins to list its paths', async () => {
 	const store = holder('s1', a);
 	const miners = localMiners({ 30: [partition(ALL)] }, [store]);
 	await miners.pass(4);
@@ -119,7 +121,7 @@ test('a listing does not end the alarm about sectors that were never seen', asyn
 	assert.deepEqual(counts(await miners.pass(1)), { f01000: 2 });
 });
 
-test('a small loss beyond the limit of alarms is named and counted, and its growth changes the notice', async () => {
+test('a new loss is named and counted even beyond the limit of alarms, and is announced again when it grows', async () => {
 	const disks = range(limits.riskAlarms + 2).map((at) => ({ path: `/${at}`, sectors: [2 * at, 2 * at + 1] }));
 	const dead = disks.map((disk) => ({ ...disk, problem: 'not mounted' }));
 	const store = holder('new', { path: '/z', sectors: [100, 101] });
@@ -140,8 +142,9 @@ test('a small loss beyond the limit of alarms is named and counted, and its grow
 	}
 });
 
-test('an updated sector that loses its files does not wait because another node has the old replica', async () => {
-	const [sealed, updated] = [holder('sealed', a), holder('updated', a)];
+test('an updated sector that loses its files is at risk, even if another node still has the old replica', async () => {
+	const sealed = holder('sealed', a);
+	const updated = holder('updated', a);
 	const miners = localMiners({ 30: [partition([1])] }, [sealed, updated]);
 	miners.inputs.replicaEpochs = { 1: 1 };
 	await read(sealed, [1], 'mismatch');

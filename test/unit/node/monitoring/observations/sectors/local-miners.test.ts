@@ -15,7 +15,7 @@ const a = { path: '/a', sectors: [1, 2] };
 const b = { path: '/b', sectors: [3, 70_000] };
 const layout = () => ({ 2: [partition([1, 2])], 5: [partition([3])], 9: [partition([70_000])] });
 
-test('sectors that were never seen point to a path that only lotus-miner knows', async () => {
+test('the alarm for sectors that were never seen names a path that only lotus-miner reads', async () => {
 	const store = holder('s1', a);
 	const miners = localMiners(layout(), [store]);
 	miners.inputs.lotusPaths = ['/a', '/b'];
@@ -58,7 +58,7 @@ test('paths with one storage id are one copy, and a release 0.1 node counts by i
 	}
 });
 
-test('faults from before the start are reported, and are not at risk a second time', async () => {
+test('sectors that were faulty before the start raise sectors-faulty, and not sectors-at-risk as well', async () => {
 	const store = holder('s1', a);
 	const miners = localMiners({ 1: [partition([1, 2, 3], [2, 3])] }, [store]);
 	const alarms = await miners.pass(10);
@@ -75,7 +75,7 @@ test('one query returns the faulty sectors of all deadlines', async () => {
 	]);
 });
 
-test('in watch mode the other system declares recoveries, and a mesh without storage misses no copy', async () => {
+test('in watch mode without storage nodes, faults raise one alarm, which leaves the recovery to the miner software', async () => {
 	const miners = localMiners({ 1: [partition([1, 2, 3], [2, 3])] });
 	miners.inputs.mode = 'watch';
 	const alarms = await miners.pass(10);
@@ -100,11 +100,11 @@ test('a closed deadline is read at once and any other within 8 epochs, with at m
 	assert.ok(miners.inputs.partitionCalls <= 9 * 8);
 });
 
-test('a miner whose sectors another system reads is not at risk', async () => {
+test('a miner without storage nodes has no sector alarm, because the miner software reads its sectors', async () => {
 	assert.deepEqual(await localMiners(layout()).pass(5), []);
 });
 
-test('the advice fits a failed read and a dropped path', async () => {
+test('a hung path, a read error and a path that left the config each get their own advice', async () => {
 	const failing =
 		(failure: string, detail = 'test') =>
 		async (store) => {

@@ -13,7 +13,7 @@ const broken = { problem: 'not mounted' };
 const disks = (changes) =>
 	Array.from({ length: 2000 }, (_, i) => ({ path: `/disk-${i}`, sectors: [], speed, ...changes[i] }));
 
-test("a summary lists the miner's own paths, and the broken ones that have nobody's sectors", async () => {
+test("a summary lists the paths with the miner's sectors, and broken paths that list no sectors of any miner", async () => {
 	const store = holder('s1', ...disks({ 5: broken, 6: broken, 7: { sectors: [1] }, 1999: { sectors: [2] } }));
 	const miners = localMiners({ 2: [partition([1, 2])] }, [store]);
 	store.scanOther(...disks({ 5: { sectors: [9] } }));
@@ -28,7 +28,7 @@ test("a summary lists the miner's own paths, and the broken ones that have nobod
 	assert.partialDeepStrictEqual(await miners.pass(1), [{ code: 'sectors-at-risk', facts: { path: '/disk-1999' } }]);
 });
 
-test('an inventory repeats its paths only for a caller without their digest', async () => {
+test('a storage node sends its list of paths only if the request lacks the current digest', async () => {
 	const store = holder('s1', ...disks({ 7: { sectors: [1] } }));
 	const ask = (extra) => store.ask(INVENTORY, { miner: MINER, run: '', since: 0, ...extra });
 	const { paths, digest } = await ask({ digest: '' });
@@ -68,7 +68,7 @@ test('a member gets the lists of a summary only when they change, and the speeds
 	assert.deepEqual(await pass(1), [48, 400]);
 });
 
-test("a node's announced change fetches its speeds, and a report's fresh read does not", async (t) => {
+test("a storage node's speeds are fetched when it announces a change, but not for every fresh report", async (t) => {
 	const store = holder('s1', { path: '/a', sectors: [1], speed });
 	const inventory = new Inventory(store);
 	const ask = t.mock.fn((_peer, query, request) => store.ask(query, request));
@@ -112,7 +112,7 @@ test('sectors that a node has yet to list raise an alarm only after ten minutes,
 	assert.match(facts.advice, /^Wait until s1 has listed/);
 });
 
-test('a node takes 4,096 paths, and says so when it gets more', async () => {
+test('a node accepts 4,096 paths, and refuses more with an error that names the limit', async () => {
 	const paths = Array.from({ length: 4097 }, (_, i) => `/disk-${i}`);
 	assert.equal((await storagePaths({ paths: paths.slice(1) })).length, 4096);
 	await assert.rejects(storagePaths({ paths }), { code: 'config-path', message: /has 4097 paths.* at most 4096/ });

@@ -24,7 +24,8 @@ function sharedCursors() {
 /** Each deadline has 600 sectors, so a miner needs 20 a minute. Time passes only in the pre-check's pauses. */
 function setup(ids = [MINER], startEpochs?: number) {
 	const layout = range(0, 48).map((i) => [0, 300].map((at) => partition(range(600 * i + at, 600 * i + at + 300))));
-	const [cursorsOf, holders] = [sharedCursors(), []];
+	const cursorsOf = sharedCursors();
+	const holders = [];
 	const miners = localMiners({ ...layout }, [], cursorsOf('reader'));
 	const checked = new Map(ids.map((miner) => [miner, new Set<number>()]));
 	const readEpochs: number[] = [];
@@ -55,7 +56,7 @@ function setup(ids = [MINER], startEpochs?: number) {
 					},
 				},
 				sectorsPerMinute: () => sectorsPerMinute,
-				doubtEpoch: () => -1,
+				recheckEpoch: () => -1,
 				startEpochs: () => startEpochs,
 				isFollowing: () => miners.inputs.height < end,
 				inTurn: (_key, all) => all,
@@ -68,8 +69,9 @@ function setup(ids = [MINER], startEpochs?: number) {
 	return { miners, holders, checked, faults, readEpochs, run };
 }
 
-/** At these rates a batch takes 6 s, which the test stretches to an epoch: a fifth of the rate. */
-const [SLOW, FAST] = [60, 600];
+/** In sectors per minute. The test stretches each batch from 6 s to an epoch, so the effective rate is a fifth. */
+const SLOW = 60;
+const FAST = 600;
 
 test('a pre-check that cannot keep up continues where it stopped, across restarts and chain nodes', async () => {
 	const { miners, checked, run } = setup();
@@ -96,7 +98,7 @@ test('pre-checks avoid the reads of Curio, and reach every sector even if no pro
 	);
 });
 
-test('miners with the same deadlines share a rate that is too low', async () => {
+test('miners with the same deadlines get equal shares of a rate that is too low for both', async () => {
 	const { checked, run } = setup([MINER, 1001]);
 	await run('chain', SLOW, 200);
 	const [first, second] = [...checked.values()].map(({ size }) => size);
@@ -132,7 +134,9 @@ test('pre-checks take the nearest deadline first, keep to the rate, and run on o
 		2: [partition(range(0, 10))],
 	});
 	await miners.pass(1);
-	const [read, cursorsOf, answers] = [[], sharedCursors(), new Map()];
+	const read = [];
+	const cursorsOf = sharedCursors();
+	const answers = new Map();
 	let sleptMs = 0;
 	const clock = { sleep: async (ms) => (sleptMs += ms) };
 	const health = { state: () => miners.report().state, check: async (_miner, sectors) => read.push(...sectors) };
@@ -143,7 +147,7 @@ test('pre-checks take the nearest deadline first, keep to the rate, and run on o
 			ask: async (peer, _query, miner) => answers.get(peer)(miner),
 		};
 		const inTurn = (_key, ids) => ids.toSorted();
-		const options = { health, sectorsPerMinute: () => rate, isFollowing: () => true, doubtEpoch: () => -1, inTurn };
+		const options = { health, sectorsPerMinute: () => rate, isFollowing: () => true, recheckEpoch: () => -1, inTurn };
 		return new Precheck(
 			{ queries, members, clock, cursors: cursorsOf(self), signal },
 			{ ...options, startEpochs: () => undefined },

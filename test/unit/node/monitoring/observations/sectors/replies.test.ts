@@ -1,4 +1,4 @@
-/** A peer's reply cannot mislead or occupy the node that asked. */
+/** A peer's wrong or endless reply neither misleads the node that asked, nor keeps it busy for ever. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { z } from 'zod';
@@ -28,7 +28,7 @@ function checkWith(handler) {
 	return checkOn([{ id: 'odd', name: 'odd', reachable: true, listed: Bitfield.of([1]), ask }, store], [1, 2]);
 }
 
-test('a check keeps only the verdicts that it asked the node for', async () => {
+test("a check ignores a node's results for sectors that it was not asked about", async () => {
 	const failed = [{ sector: 9, path: '/b', cause: 'short', detail: '' }];
 	const { good, problems } = await checkWith(() => ({ good: [1, 2], failed }));
 	assert.deepEqual([[...good], problems.map(({ sector }) => sector)], [[1], [2]]);
@@ -52,10 +52,11 @@ test('an endless inventory takes a bounded number of requests and pages', async 
 	assert.deepEqual([inventory.runs(10_000), inventory.runs(asked * 10_000)?.length], [undefined, 3]);
 });
 
-test('history replication ends if the cursor stands still, and after a whole history', async () => {
+test('a fetch of the history ends when the cursor does not advance, or after as many rows as a history holds', async () => {
 	const rows = Array(limits.historyPage).fill(historyRow(1));
 	for (const step of [0, 1]) {
-		let [cursor, pages] = [5, 0];
+		let cursor = 5;
+		let pages = 0;
 		const addChanges = (_from, changes) => {
 			cursor = changes.cursor;
 			pages++;
@@ -66,7 +67,7 @@ test('history replication ends if the cursor stands still, and after a whole his
 	}
 });
 
-test('a verdict for the largest integer makes only that node unavailable', async () => {
+test("a reply with a sector number out of range makes only that node's sectors unavailable", async () => {
 	const { problems } = await checkWith(() => ({ good: [2 ** 53 - 1], failed: [] }));
 	assert.deepEqual(
 		problems.map(({ node, cause }) => `${node} ${cause}`),

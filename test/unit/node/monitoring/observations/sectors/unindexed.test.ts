@@ -18,7 +18,7 @@ function watchedMiner() {
 	return { store, skipped };
 }
 
-test('a due sector counts as skipped once, if the index lacks it or all its paths are dropped', async () => {
+test('a due sector counts as skipped, once, if the miner software has not indexed it or lists none of its paths', async () => {
 	const { store, skipped } = watchedMiner();
 	assert.deepEqual(await skipped([2, 3, 4, 9], []), { '/a': 1, '/b': 1 });
 	assert.deepEqual(await skipped([], ['/a', '/b']), { '/a': 3, '/b': 1 });
