@@ -1,4 +1,11 @@
-/** Turns what this node observes into past events, and remembers the names of members that leave the roster. */
+/**
+ * Turns what this node observes into entries of the `EventLog`, and remembers the names of members that have left.
+ *
+ * Invariant: a removal is stored before the member's name leaves the stored list, so a crash cannot lose both.
+ *
+ * Example: the node stops while the roster has a and b, and b is removed meanwhile. After the start, `save` finds b in
+ * the stored names but not in the roster, and records "b was removed from the roster". `nameOf` still knows its id.
+ */
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { CoreReader } from '../../../../core/reader.ts';
@@ -19,7 +26,9 @@ type Parts = Needs<'clock' | 'store' | 'roster'> & { readonly core: Pick<CoreRea
 export class EventSources {
 	readonly #parts: Parts;
 	readonly #events: EventLog;
+	/** The members' names by peer id, as of the last `save`. After a start, they are those of the previous run. */
 	#names: Record<string, string> = {};
+	/** The JSON of the names that this run last wrote, so that an unchanged list is not written again. */
 	#savedNames = '';
 
 	constructor(parts: Parts, events: EventLog) {
@@ -31,7 +40,7 @@ export class EventSources {
 		this.#names = read(Names, await this.#parts.store.get(NAMES_KEY)) ?? {};
 	}
 
-	/** Also knows members that have left the roster. Returns any other text unchanged. */
+	/** The name for a peer id, even if the member has left the roster. An unknown id is returned as it is. */
 	nameOf(id: string): string {
 		const member = this.#parts.roster().peers.find((peer) => peer.id === id);
 		const removal = (): PastEvent | undefined => this.#events.list().find((event) => event.id === id);
@@ -40,7 +49,7 @@ export class EventSources {
 
 	onEvent({ type, wallMs, facts }: ControlEvent): void {
 		const item = type === 'included' ? this.#parts.core.itemOf(facts['work'] as WorkId) : undefined;
-		// An empty declaration only fills a gap in the nonces.
+		// The mesh sends a declaration without sectors only to fill a gap in the nonces. That is no recovery.
 		if (item?.kind === 'recovery' && facts['declarations'] !== 0) {
 			const miner = minerAddress(item.miner);
 			const summary = `Sectors of ${miner} deadline ${item.deadline} were declared recovered at epoch ${facts['height']}`;
@@ -65,7 +74,7 @@ export class EventSources {
 		});
 	}
 
-	/** Records the members that have left the roster. */
+	/** Records the members that have left the roster, and then stores the events and the current names. */
 	async save(): Promise<void> {
 		const { clock, store, roster } = this.#parts;
 		const names = Object.fromEntries(roster().peers.map(({ id, name }) => [id, name]));
@@ -81,7 +90,10 @@ export class EventSources {
 		this.#savedNames = JSON.stringify(names);
 	}
 
-	/** Such a message costs gas, and its partition's row shows only the message that succeeded. */
+	/**
+	 * A message that fails on chain still costs gas. It gets an event, because its partition's row shows only the
+	 * message that succeeded.
+	 */
 	#addFailedMessage(wallMs: number, { work, cid, height, exit, kind }: ControlEvent['facts']): void {
 		const item = this.#parts.core.itemOf(work as WorkId);
 		if (item === undefined) return;

@@ -1,4 +1,13 @@
-/** What has happened besides proofs: incidents that have ended, recoveries, and members that left the roster. */
+/**
+ * The log of what has happened besides proofs: incidents that have ended, recoveries, messages that failed on chain,
+ * and members that left the roster. Several members report the same event, each with slightly different times.
+ *
+ * Invariant: an event has one entry, and a report that the entry already covers changes nothing. So members that fetch
+ * from each other do not pass an event back and forth for ever.
+ *
+ * Example: node a reports an incident from 10:00 to 10:05, and node b the same one from 10:01 to 10:06. The log has
+ * one entry, from 10:00 to 10:06. If the incident comes back at 11:00, that is a second entry.
+ */
 import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import type { Store } from '../../../../ports/store.ts';
@@ -16,9 +25,14 @@ export interface EventChanges {
 export class EventLog {
 	readonly #store: Store;
 	readonly #clock: Clock;
-	/** By store key, in order of change. Change numbers start from the wall clock, so they grow across restarts. */
+	/** The events by store key, in the order of their change numbers. */
 	readonly #entries = new Map<string, { readonly change: number; readonly event: PastEvent }>();
+	/** The keys that the next `save` must write, or delete if they have no entry. */
 	readonly #unsaved = new Set<string>();
+	/**
+	 * The number of the latest change. Other members use it as a cursor. It is not stored, but it never falls behind the
+	 * wall clock when it advances, so it keeps growing across restarts.
+	 */
 	#lastChange = 0;
 
 	constructor(store: Store, clock: Clock) {
@@ -34,13 +48,13 @@ export class EventLog {
 		}
 	}
 
-	/** Several members report one event with slightly different times. Their reports become one that spans all. */
+	/** Adds an event. Overlapping reports of one incident merge into an entry that spans them all. */
 	add(incoming: PastEvent): void {
 		if (incoming.endWallMs < this.#clock.wallMs() - limits.historyMs) return;
 		const same = [...this.#entries].filter(([, { event }]) => isSame(event, incoming));
-		const spans = ({ wallMs, endWallMs }: PastEvent): boolean =>
+		const coversIncoming = ({ wallMs, endWallMs }: PastEvent): boolean =>
 			incoming.kind !== 'incident' || (wallMs <= incoming.wallMs && endWallMs >= incoming.endWallMs);
-		if (same.some(([, { event }]) => spans(event))) return;
+		if (same.some(([, { event }]) => coversIncoming(event))) return;
 		const all = [incoming, ...same.map(([, { event }]) => event)];
 		const sectors = Math.max(...all.map((event) => event.sectors ?? 0));
 		const merged: PastEvent = {
@@ -83,6 +97,7 @@ export class EventLog {
 		}
 		const batch = [...this.#unsaved].map((key) => ({ key, entry: this.#entries.get(key) }));
 		if (batch.length > 0) await this.#store.write(batch.map(({ key, entry }) => writeOf(key, entry?.event)));
+		// An entry that has changed during the write must be written again.
 		for (const { key, entry } of batch) if (this.#entries.get(key) === entry) this.#unsaved.delete(key);
 	}
 
@@ -97,7 +112,9 @@ export class EventLog {
 	}
 }
 
-/** Only an incident can happen more than once. */
+/**
+ * Whether two reports describe one event. An incident keeps its id when it comes back, so its times must overlap too.
+ */
 function isSame(a: PastEvent, b: PastEvent): boolean {
 	if (a.id !== b.id || a.kind !== b.kind) return false;
 	return a.kind !== 'incident' || (a.wallMs <= b.endWallMs && b.wallMs <= a.endWallMs);

@@ -1,4 +1,11 @@
-/** The partitions' table of the history. */
+/**
+ * The table behind `poster-node history`, with one row for each partition that was proven or missed.
+ *
+ * Invariant: a report's totals count every row that matches its miner and time, so a limit cannot hide a miss.
+ *
+ * Example: f01000 has one missed partition and then nine that landed. With `limit: 2`, the report has the last two
+ * rows, and the totals `missed: 1` and `landed: 9`.
+ */
 import type { Clock } from '../../../../ports/clock.ts';
 import type { Store } from '../../../../ports/store.ts';
 import { type HistoryFilter, type HistoryReport, HistoryRow, mergeRows, rowKey } from './row.ts';

@@ -1,6 +1,12 @@
 /**
- * Finds the misses that the core cannot: those of deadlines that came and went while this node or its full nodes were
- * down. It reads every closed deadline from the chain once, in order, and stores how far it got.
+ * Finds the missed deadlines that the core cannot know of, because they came and went while this node or its full
+ * nodes were down. It reads every closed deadline from the chain, in order, and stores how far it got.
+ *
+ * Invariant: the stored position passes a deadline only after its misses are stored. A deadline is passed unread only
+ * if it is over a week old, or the full node no longer has its state.
+ *
+ * Example: the only chain node is off from epoch 1000 to 1200, and deadlines close at 1020, 1080 and 1140. After its
+ * start, it reads all three. The second had a partition and no proof, which gets a `missed` row and `deadline-missed`.
  */
 
 import { hash } from 'node:crypto';
@@ -25,13 +31,16 @@ import { read, writeOf } from './table.ts';
 const KEY = 'history/audit';
 /** A snapshot of the chain holds the state of at least this many epochs. A full node may have dropped older state. */
 const FINALITY_EPOCHS = 900;
-/** One week. */
+/** How far back the audit reads after a long outage: one week. */
 const LOOK_BACK_EPOCHS = 20_160;
 
 const Stored = z.object({
 	/** The close of the next deadline to read, by miner address. */
 	next: z.record(z.string(), z.int()),
-	/** The misses whose alarm is raised. A restart must not end it before it is notified. */
+	/**
+	 * The misses whose alarm is raised, and until when. They are stored so that a restart cannot end an alarm before its
+	 * notification is sent.
+	 */
 	raised: z.array(z.object({ row: HistoryRow, untilWallMs: z.number() })),
 });
 
@@ -48,8 +57,10 @@ export class MissAudit {
 	readonly #ports: AuditPorts;
 	readonly #chain: AuditedChain;
 	readonly #history: History;
+	/** The first `run` loads it from the store. Each run advances it, and writes it back if it has changed. */
 	#state: z.infer<typeof Stored> = { next: {}, raised: [] };
-	#saved: string | undefined;
+	/** The JSON of the state that is in the store. Undefined until it has been loaded. */
+	#savedJson: string | undefined;
 
 	constructor(ports: AuditPorts, chain: AuditedChain, history: History) {
 		this.#ports = ports;
@@ -60,9 +71,9 @@ export class MissAudit {
 	/** Calls must not overlap. After a chain error, the next call continues at the same deadline. Rejects `store-…`. */
 	async run(signal: AbortSignal): Promise<void> {
 		const { store, roster, core, clock, log, alarms } = this.#ports;
-		if (this.#saved === undefined) {
+		if (this.#savedJson === undefined) {
 			this.#state = read(Stored, await store.get(KEY)) ?? this.#state;
-			this.#saved = JSON.stringify(this.#state);
+			this.#savedJson = JSON.stringify(this.#state);
 		}
 		const { next } = this.#state;
 		const miners = minerIds(roster()).filter((miner) => core.hasRole('chain', miner));
@@ -77,21 +88,22 @@ export class MissAudit {
 		this.#state = { next, raised };
 		alarms.replace('deadline-missed', new Map(raised.map(({ row }) => [row.work, factsOf(row, roster())])));
 		const state = JSON.stringify(this.#state);
-		if (state === this.#saved) return;
+		if (state === this.#savedJson) return;
 		// The stored position must not be ahead of the stored rows.
 		await this.#history.save();
 		await store.write([writeOf(KEY, this.#state)]);
-		this.#saved = state;
+		this.#savedJson = state;
 	}
 
 	async #audit(miner: ActorId, head: TipSet, signal: AbortSignal): Promise<void> {
 		const { client } = this.#chain;
-		const [{ next }, address] = [this.#state, minerAddress(miner)];
+		const { next } = this.#state;
+		const address = minerAddress(miner);
 		const isSettled = (close: number): boolean => head.height >= close + limits.confirmationEpochs;
 		if (!isSettled(next[address] ?? Number.NEGATIVE_INFINITY)) return;
 		const info = await client.provingDeadline(miner, head.key);
-		// Deadlines that closed before this node first followed the miner are not the mesh's.
-		const from = Math.max(next[address] ?? this.#now(head) + 1, head.height - LOOK_BACK_EPOCHS);
+		// For a new miner, begin with the next close. The mesh was not responsible for its earlier deadlines.
+		const from = Math.max(next[address] ?? this.#currentEpoch(head) + 1, head.height - LOOK_BACK_EPOCHS);
 		for (let steps = Math.ceil((from - info.close) / info.challengeWindow); ; steps++) {
 			const close = epoch(info.close + steps * info.challengeWindow);
 			next[address] = close;
@@ -102,7 +114,7 @@ export class MissAudit {
 			const closed = await readClosedDeadline(client, { miner, deadline, close }, head).catch(expected);
 			if (!(closed instanceof Error)) {
 				for (const [partition, sectors] of closed.missed)
-					this.#report({ miner, deadline, close }, partition, sectors, head);
+					this.#reportMiss({ miner, deadline, close }, partition, sectors, head);
 			} else if (closed.code === 'chain-rpc' && head.height - close >= FINALITY_EPOCHS) {
 				const facts = { error: closed, miner: address, deadline, close };
 				this.#ports.log.warn(facts, 'the full node no longer shows whether a deadline was missed');
@@ -110,26 +122,32 @@ export class MissAudit {
 		}
 	}
 
-	#report(at: Pick<WorkItem, 'miner' | 'deadline' | 'close'>, partition: number, sectors: number, head: TipSet): void {
+	#reportMiss(
+		at: Pick<WorkItem, 'miner' | 'deadline' | 'close'>,
+		partition: number,
+		sectors: number,
+		head: TipSet,
+	): void {
 		const { core, clock } = this.#ports;
 		const { deadline, close } = at;
 		const isSame = ({ kind, miner, ...item }: WorkItem): boolean =>
 			kind === 'post' && miner === at.miner && item.close === close && item.partition === partition;
-		// The core reports the partitions that it saw due.
+		// If the core saw the partition while it was due, the core reports the miss itself.
 		if (core.partitions().some(({ item }) => isSame(item) && core.isWatched(item.id))) return;
-		const [miner, epochMs] = [minerAddress(at.miner), core.longEpochMs()];
+		const miner = minerAddress(at.miner);
+		const epochMs = core.longEpochMs();
 		const row: HistoryRow = {
-			// A work id depends on the challenge, which nobody may have read.
+			// The real work id depends on the challenge, which no member may have read. So the row gets a synthetic one.
 			work: hash('sha256', `missed/${miner}/${close}/${partition}`),
 			kind: 'post',
 			miner,
 			deadline,
 			partition,
 			close,
-			wallMs: Math.max(0, Math.round(clock.wallMs() - (this.#now(head) - close) * epochMs)),
+			wallMs: Math.max(0, Math.round(clock.wallMs() - (this.#currentEpoch(head) - close) * epochMs)),
 			outcome: 'missed',
 			sectors,
-			...UNKNOWN,
+			...NO_PROOF_DETAILS,
 		};
 		// Another chain node has reported it.
 		if (this.#history.get(rowKey(row))?.outcome === 'missed') return;
@@ -137,15 +155,18 @@ export class MissAudit {
 		this.#state.raised.push({ row, untilWallMs: clock.wallMs() + limits.pastEventEpochs * epochMs });
 	}
 
-	/** The head of a syncing full node is old. Block timestamps follow the wall clock only on public networks. */
-	#now(head: TipSet): number {
+	/**
+	 * Estimates the network's epoch. The head of a syncing full node is old, so its age is added. That works only on a
+	 * public network, where block timestamps follow the wall clock.
+	 */
+	#currentEpoch(head: TipSet): number {
 		const { core, clock, roster } = this.#ports;
 		const ageMs = isPublicNetwork(roster().network) ? clock.wallMs() - head.timestamp * 1000 : 0;
 		return Math.max(head.height + Math.max(0, Math.floor(ageMs / core.longEpochMs())), core.epoch());
 	}
 }
 
-const UNKNOWN = {
+const NO_PROOF_DETAILS = {
 	skipped: null,
 	prover: null,
 	signer: null,

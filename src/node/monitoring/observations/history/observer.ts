@@ -1,4 +1,12 @@
-/** Turns what this node's core knows about partitions into history rows. */
+/**
+ * Turns what this node's core knows about partitions into history rows.
+ *
+ * Invariant: a row never goes back to an earlier outcome (see row.ts). So an outcome that depends on the chain is
+ * recorded only when it is too deep for an ordinary reorg.
+ *
+ * Example: the mesh proves a partition, and its row says `proven`. It says `landed` once our message is confirmed. If
+ * the miner software's proof shows on chain at epoch 100 instead, the row says `posted` from epoch 110.
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { CoreReader, Outcome, PartitionView } from '../../../../core/reader.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
@@ -12,11 +20,16 @@ import { type HistoryRow, rowKey } from './row.ts';
 
 /** Facts that the core reports once and does not keep. */
 interface Notes {
+	/** What our message cost. It is set each time that the core reports an inclusion. */
 	receipt?: { readonly cid: string; readonly gasUsed: number; readonly fee: string | null };
-	/** Monotonic times. */
+	/** When this node first stored a new proof of the partition, by `Clock.now`. */
 	provenAt?: number;
+	/** About when a proof was included, by `Clock.now`. Set only if this node saw the partition go from due to posted. */
 	landedAt?: number;
-	/** The epoch since which the local full node shows the partition as posted. Null while it shows it as due. */
+	/**
+	 * The epoch since which the local full node shows the partition as posted. Null while it shows it as due, and
+	 * undefined until it has shown either.
+	 */
 	postedEpoch?: number | null;
 }
 
@@ -24,9 +37,12 @@ export class OutcomeObserver {
 	readonly #core: CoreReader;
 	readonly #clock: Clock;
 	readonly #history: History;
+	/** A partition's notes last for as long as the core keeps the partition. */
 	readonly #notes = new WeakMap<PartitionView, Notes>();
-	/** New proofs whose step times have not been fetched. */
-	readonly #untimed = new Map<string, { readonly row: HistoryRow; readonly prover: NodeId }>();
+	/**
+	 * New proofs whose step times have not been fetched, by work id. `onEvent` adds them, and `addTimes` takes them all.
+	 */
+	readonly #awaitingTimes = new Map<string, { readonly row: HistoryRow; readonly prover: NodeId }>();
 	readonly #nameOf: (id: NodeId) => string;
 
 	constructor(core: CoreReader, clock: Clock, history: History, nameOf = (id: NodeId): string => core.nameOf(id)) {
@@ -45,9 +61,9 @@ export class OutcomeObserver {
 		}
 		if (type !== 'result-stored' || reason === 'recovered') return;
 		this.#notesOf(partition).provenAt ??= this.#clock.now();
-		// Build the row now, because the core drops an outside request soon after its proof.
+		// Build the row now, because the core drops a request of the miner software soon after its proof.
 		const row = this.#rowOf(partition);
-		if (row !== null) setBounded(this.#untimed, row.work, { row, prover: facts['peer'] as NodeId }, limits.works);
+		if (row !== null) setBounded(this.#awaitingTimes, row.work, { row, prover: facts['peer'] as NodeId }, limits.works);
 	}
 
 	/** Notes when proofs appear on chain. A message shows in the state one epoch after its inclusion. */
@@ -65,7 +81,7 @@ export class OutcomeObserver {
 
 	/** Records every partition whose row can still change. */
 	record(): void {
-		for (const { row } of this.#untimed.values()) this.#history.add(row);
+		for (const { row } of this.#awaitingTimes.values()) this.#history.add(row);
 		for (const partition of this.#core.partitions()) {
 			const { outcome, leadMs } = this.#storedRow(partition) ?? {};
 			const isFinal = outcome === 'landed' || (outcome === 'posted' && leadMs !== null);
@@ -76,9 +92,9 @@ export class OutcomeObserver {
 
 	/** Adds the step times of new proofs. Only their provers know them. */
 	async addTimes(ask: (prover: NodeId, work: WorkId) => Promise<StepMs>): Promise<void> {
-		const byProver = Map.groupBy(this.#untimed.values(), ({ prover }) => prover);
-		for (const { row } of this.#untimed.values()) this.#history.add(row);
-		this.#untimed.clear();
+		const byProver = Map.groupBy(this.#awaitingTimes.values(), ({ prover }) => prover);
+		for (const { row } of this.#awaitingTimes.values()) this.#history.add(row);
+		this.#awaitingTimes.clear();
 		await Promise.all(
 			byProver.values().map(async (proofs) => {
 				for (const { row, prover } of proofs) {
@@ -103,7 +119,7 @@ export class OutcomeObserver {
 		const core = this.#core;
 		const { item } = partition;
 		const epoch = core.epoch();
-		// Without an epoch, a partition restored from the store would get today's date.
+		// Just after a start, the epoch is unknown. An old partition from the store would then get today's date, so wait.
 		if (item.kind === 'post' && epoch < 0) return null;
 		const epochMs = core.longEpochMs();
 		const known = core.outcomeOf(partition);
@@ -142,7 +158,7 @@ export class OutcomeObserver {
 	}
 }
 
-/** The latest epoch at which another system's proof can have landed. Null unless this node saw it appear. */
+/** The latest epoch at which the miner software's proof can have landed. Null unless this node saw it appear. */
 function seenIncludedAt({ landedAt, postedEpoch }: Notes, close: number): number | null {
 	return landedAt === undefined || postedEpoch == null ? null : Math.min(postedEpoch, close) - 1;
 }
@@ -156,10 +172,14 @@ function marginOf(close: number, at: number | null, epochMs: number): Pick<Histo
 	return { marginEpochs: close - at, marginMs: (close - at) * epochMs };
 }
 
-/** An outcome is never taken back, so it must be too deep for an ordinary reorg. */
+/**
+ * The outcome that is safe to record, or null if there is none yet. `closedEpochs` have passed since the close, and
+ * `postedEpochs` since a proof showed on chain.
+ */
 function settledOutcome(known: Outcome, closedEpochs: number, postedEpochs: number): HistoryRow['outcome'] | null {
 	if (known.message?.confirmed === true) return 'landed';
-	// Leave the submitters time to report their own message first.
+	// The proof on chain may be our own. Wait twice as long as a confirmation takes, so that its submitter can report
+	// it.
 	if (known.posted && postedEpochs >= 2 * limits.confirmationEpochs) return 'posted';
 	if (known.rejected) return null;
 	if (known.missed && closedEpochs > limits.confirmationEpochs) return 'missed';

@@ -1,4 +1,4 @@
-/** One entry of the history that is not a partition. */
+/** The stored and replicated format of a history entry that is not a partition. events.ts keeps the log of them. */
 import { z } from 'zod';
 import { limits } from '../../../../domain/limits.ts';
 import { shownText as text, wallMs } from '../../../base/messaging/bounds.ts';
@@ -8,6 +8,7 @@ export const PastEvent = z.object({
 	kind: text,
 	/** The incident's id, the message's CID or the member's peer id. */
 	id: text,
+	/** When the event began and ended. The two differ only for an incident. */
 	wallMs,
 	endWallMs: wallMs,
 	summary: text,

@@ -1,4 +1,12 @@
-/** Every node keeps the whole history. It fetches changes from a few members that see the chain. */
+/**
+ * Gives every node the whole history, so that it outlives any one machine. For each miner, a node fetches the changes
+ * of the few members that know most about its partitions. Those are its "sources".
+ *
+ * Invariant: a source's cursor advances only with the rows that were received, so a failed fetch skips nothing.
+ *
+ * Example: a new node asks a submitter that has 2,500 rows. It gets 1,000, and the second request fails. The next
+ * round continues after those and gets 1,000 and 500. The node then waits until the submitter announces a change.
+ */
 import { z } from 'zod';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import { expected } from '../../../../domain/errors.ts';
@@ -16,12 +24,19 @@ import { PastEvent } from './past-event.ts';
 import { HistoryRow } from './row.ts';
 import type { Changes, Table } from './table.ts';
 
+/** The most entries that a received row may have in `stepMs`. */
 const MAX_STEPS = 16;
-/** After its start, a source asks every member, and each may need a handshake. */
+/** The number of members that are asked at a time. There can be many after a start, and each may need a handshake. */
 const FETCHES_AT_ONCE = 8;
-/** Members can briefly disagree about who is a source, so each is also asked this often without a notice. */
+/**
+ * A member announces changes only if it takes itself for a source, and members can briefly disagree about that. So a
+ * source is also asked this often without a notice.
+ */
 const REFRESH_EPOCHS = 720;
-/** A fleet's history changes all the time, and each fetch of a quiet member costs its source a handshake. This is the mean pause. */
+/**
+ * The mean pause between the fetches of a member of a large mesh that only stores sectors or relays. The history there
+ * changes all the time, and each such fetch costs the source a handshake.
+ */
 const QUIET_PAUSE_MS = 15 * 60_000;
 
 interface ReplicatorOptions {
@@ -51,11 +66,13 @@ export const EVENT_CHANGES: Query<number, EventChanges> = {
 };
 
 /**
- * Submitters know the most about a partition's fate. A mesh that only serves outside requests has only provers. If one
- * node has all of these roles, it gets its history back from the storage nodes after a restore.
+ * The roles from which sources are chosen, best first. Submitters know the most about what became of a partition. A
+ * mesh that only serves the miner software may have neither them nor chain nodes, so provers follow. Storage nodes
+ * come last: a node that alone has all the other roles gets its history back from them after a restore.
  */
 const SOURCE_ROLES = ['submitter', 'chain', 'prover', 'storage'] as const;
 
+/** The best `count` running members for each miner, as one set. */
 export function historySources(
 	members: readonly Member[],
 	miners: readonly ActorId[],
@@ -69,7 +86,9 @@ export function historySources(
 		miners.flatMap((miner) => {
 			const ranked = new Set<NodeId>();
 			for (const { member, role } of candidates) {
-				if (serves(member, role, miner) && ranked.add(member.id).size === count) break;
+				if (!serves(member, role, miner)) continue;
+				ranked.add(member.id);
+				if (ranked.size === count) break;
 			}
 			return [...ranked];
 		}),
@@ -80,8 +99,10 @@ export function historySources(
 export class Replicator {
 	readonly #node: Needs<'clock' | 'core' | 'notices' | 'random' | 'tasks'>;
 	readonly #options: ReplicatorOptions;
-	readonly #versions = new Map<NodeId, string | undefined>();
-	#nextMs = 0;
+	/** The version that each source had announced at its last successful fetch. It is skipped until that changes. */
+	readonly #fetchedVersions = new Map<NodeId, string | undefined>();
+	/** `run` does nothing before this time. It stays 0 unless `QUIET_PAUSE_MS` applies to this node. */
+	#nextFetchMs = 0;
 
 	constructor(node: Needs<'clock' | 'core' | 'notices' | 'random' | 'tasks'>, options: ReplicatorOptions) {
 		this.#node = node;
@@ -90,12 +111,15 @@ export class Replicator {
 
 	async run(signal: AbortSignal): Promise<void> {
 		const { clock, core, random } = this.#node;
-		if (clock.now() < this.#nextMs) return;
-		if (core.hasQuietRoles()) this.#nextMs = clock.now() + random.below(2 * QUIET_PAUSE_MS);
+		if (clock.now() < this.#nextFetchMs) return;
+		if (core.hasQuietRoles()) this.#nextFetchMs = clock.now() + random.below(2 * QUIET_PAUSE_MS);
 		await this.#fetchAll(signal);
 	}
 
-	/** Call this before a report, because a quiet member may be behind. */
+	/**
+	 * Call this before a report. A member that pauses between fetches may be up to half an hour behind, so it fetches
+	 * now.
+	 */
 	async catchUp(): Promise<void> {
 		const { clock, core, tasks } = this.#node;
 		const limit = { signal: tasks.signal, timeoutMs: limits.reportAnswerMs };
@@ -107,9 +131,9 @@ export class Replicator {
 		const { topic, sources, fetchFrom } = this.#options;
 		await mapAtOnce([...sources()], FETCHES_AT_ONCE, async (id) => {
 			const version = this.#node.notices.versionOf(id, topic, REFRESH_EPOCHS);
-			if (version !== undefined && version === this.#versions.get(id)) return;
+			if (version !== undefined && version === this.#fetchedVersions.get(id)) return;
 			const error = await fetchFrom(id, signal).catch(expected);
-			if (error === undefined) setBounded(this.#versions, id, version, limits.rosterPeers);
+			if (error === undefined) setBounded(this.#fetchedVersions, id, version, limits.rosterPeers);
 		});
 	}
 }

@@ -1,4 +1,13 @@
-/** One partition's entry in the history, and how the entries of two members combine. */
+/**
+ * One partition's row in the history, and how two members' rows for it are merged. Each member sees only a part: the
+ * prover knows the step times, and the submitter the fee.
+ *
+ * Invariant: a merge never moves a row to an earlier entry of `OUTCOMES`, and merging the same row again changes
+ * nothing. So replication comes to an end.
+ *
+ * Example: one row says `proven` and has `stepMs`. Another for the same proof says `landed` and has `fee`. In either
+ * order, they merge into a row that says `landed` and has both.
+ */
 import { z } from 'zod';
 import type { PastEvent } from './past-event.ts';
 
@@ -43,7 +52,7 @@ export const HistoryRow = z.object({
 	/** From the inclusion to the close. */
 	marginEpochs: z.int().nullable(),
 	marginMs: z.int().nullable(),
-	/** How long before another system's proof landed ours was ready. Negative if ours was later. */
+	/** How long before the miner software's proof landed ours was ready. Negative if ours was later. */
 	leadMs: z.int().nullable(),
 });
 export type HistoryRow = Readonly<z.infer<typeof HistoryRow>>;
@@ -64,17 +73,24 @@ export interface HistoryReport {
 	readonly events?: readonly PastEvent[];
 }
 
-/** A reorg gives a partition a new work id, but not a second row. */
+/**
+ * A reorg can change a partition's challenge, and with it the work id. The partition should still have one row, so the
+ * key of a WindowPoSt from the chain does not use that id.
+ */
 export function rowKey(row: Pick<HistoryRow, 'work' | 'kind' | 'miner' | 'close' | 'partition'>): string {
 	return row.kind === 'post' ? `${row.miner}/${row.close}/${row.partition}` : row.work;
 }
 
-/** Returns `known` itself if `other` adds nothing. A row only gains information, so replication terminates. */
+/**
+ * The row with the later outcome wins, or with equal outcomes the one that skips fewer sectors. The other row fills
+ * its empty fields if both describe the same proof. Returns `known` itself if `other` adds nothing.
+ */
 export function mergeRows(known: HistoryRow, other: HistoryRow): HistoryRow {
-	const gain =
-		OUTCOMES.indexOf(other.outcome) - OUTCOMES.indexOf(known.outcome) ||
-		(known.skipped ?? known.sectors) - (other.skipped ?? other.sectors);
-	const [winner, loser] = gain > 0 ? [other, known] : [known, other];
+	const outcomeGain = OUTCOMES.indexOf(other.outcome) - OUTCOMES.indexOf(known.outcome);
+	const skipsFewer = (other.skipped ?? other.sectors) < (known.skipped ?? known.sectors);
+	const isOtherBetter = outcomeGain > 0 || (outcomeGain === 0 && skipsFewer);
+	const winner = isOtherBetter ? other : known;
+	const loser = isOtherBetter ? known : other;
 	const isSameProof = winner.work === loser.work && (winner.prover ?? loser.prover) === loser.prover;
 	const added = Object.entries(isSameProof ? loser : {}).filter(
 		([field, value]) => value !== null && winner[field as keyof HistoryRow] === null,

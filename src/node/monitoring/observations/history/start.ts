@@ -1,4 +1,7 @@
-/** Keeps the history up to date in the background, and serves it. */
+/**
+ * Wires and starts the history, and serves `GET /history`. Rows come from this node's core (observer.ts), from other
+ * members (replication.ts) and from closed deadlines on chain (miss-audit.ts).
+ */
 import { ReadableStream as NodeStream } from 'node:stream/web';
 import type { Context } from 'hono';
 import { z } from 'zod';
@@ -70,19 +73,20 @@ export function startHistory(
 			throw error;
 		});
 	};
-	const loaded =
+	const afterLoad =
 		(task: Task): Task =>
 		(signal) =>
 			load().then(() => task(signal));
 	const timesOf = async (prover: NodeId, work: WorkId): Promise<StepMs> => {
 		if (prover === core.self) return node.times.get(work);
-		// The other members get the times from the sources.
+		// Only the sources ask the prover. The other members get the times with the sources' rows.
 		const isSource = historySources(members.list(), minerIds(roster())).has(core.self);
 		return isSource && !tasks.signal.aborted ? fetchStepTimes(node.streams, prover, work) : {};
 	};
 	const save = (): Promise<void> => {
 		observer.record();
-		// A source leaves itself out, and so fetches from the next member in rank.
+		// Only a member from which others fetch announces its changes. A source does not fetch from itself but from the
+		// next member in rank, so that is one member more than there are sources.
 		const isFetched = historySources(members.list(), minerIds(roster()), limits.historySources + 1).has(core.self);
 		node.notices.announce('history', isFetched && [history.lastChange, events.lastChange]);
 		return history
@@ -104,14 +108,14 @@ export function startHistory(
 	});
 	const exchange: Task = async (signal) => {
 		await replicator.run(signal);
-		// The fetched rows show which misses other members have reported.
+		// The audit runs after the fetch, so that it does not report a miss that another member has already reported.
 		if (core.hasSynced(true)) await audit?.run(signal).catch(warn);
 	};
 	// Separate tasks, so that a slow peer delays neither saving nor shutdown.
 	tasks.onChange('history/chain', limits.operationsPollMs, () => observer.watchChain());
-	tasks.onChange('history/times', limits.operationsPollMs, loaded(addTimes));
-	tasks.every('history/exchange', limits.historyPollMs, loaded(exchange));
-	tasks.every('history/save', limits.historyPollMs, loaded(save));
+	tasks.onChange('history/times', limits.operationsPollMs, afterLoad(addTimes));
+	tasks.every('history/exchange', limits.historyPollMs, afterLoad(exchange));
+	tasks.every('history/save', limits.historyPollMs, afterLoad(save));
 	stack.defer(() =>
 		load()
 			.then(save)

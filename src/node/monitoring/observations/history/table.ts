@@ -1,4 +1,13 @@
-/** A replicated table of the history. It is served from memory and written to the store in the background. */
+/**
+ * A replicated table of the history. It is served from memory and written to the store in the background. Each update
+ * gets a change number, and another member fetches the rows after the last number that it has seen, its "cursor".
+ *
+ * Invariant: change numbers only grow, and a row gets a new one only if its content changes. A cursor is stored after
+ * the rows that came with it, so a crash can repeat a fetch but cannot skip one.
+ *
+ * Example: rows A and B have the numbers 1 and 2, and a member has fetched both. A then gains its fee and the number
+ * 3, so `changesAfter(2)` returns only A. When that member sends the same A back, nothing changes.
+ */
 import { z } from 'zod';
 import { parseJson } from '../../../../codec/json-read.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -16,8 +25,8 @@ export interface TableKind<Row> {
 	readonly compare?: (a: Row, b: Row) => number;
 }
 
-/** `change` orders this node's updates. It starts from the wall clock, so it keeps growing after a store is lost. */
 interface Entry<Row> {
+	/** The value of `lastChange` when this node last updated the row. */
 	readonly change: number;
 	readonly row: Row;
 }
@@ -38,12 +47,20 @@ export class Table<Row extends { readonly wallMs: number }> {
 	readonly #store: Store;
 	readonly #clock: Clock;
 	readonly #maxRows: number;
-	/** In order of change. */
+	/** The rows by key, in the order of their change numbers. An updated row moves to the end. */
 	readonly #entries = new Map<string, Entry<Row>>();
+	/** The keys that the next `save` must write, or delete if they have no entry. */
 	readonly #unsaved = new Set<string>();
+	/** By member, the last of its change numbers that we have fetched. Each change makes a new object. */
 	#cursors: Record<string, number> = {};
+	/** The cursors that are in the store. If `#cursors` is another object, `save` writes it. */
 	#savedCursors = this.#cursors;
+	/**
+	 * The number of the latest update. Each update raises it to at least the wall clock in microseconds. So the cursors
+	 * of other members stay valid even if this node loses its store.
+	 */
 	#lastChange = 0;
+	/** Caches `byTime`. Any change of the rows clears it. */
 	#sorted: readonly Row[] | undefined;
 
 	constructor(kind: TableKind<Row>, store: Store, clock: Clock, maxRows: number = limits.historyRows) {
@@ -125,6 +142,7 @@ export class Table<Row extends { readonly wallMs: number }> {
 		const keys = this.#unsaved.values().take(limits.historyPage).toArray();
 		const page = keys.map((key) => ({ key, entry: this.#entries.get(key) }));
 		await this.#store.write(page.map(({ key, entry }) => writeOf(this.#kind.prefix + ROWS + key, entry)));
+		// A row that has changed during the write must be written again.
 		for (const { key, entry } of page) if (this.#entries.get(key) === entry) this.#unsaved.delete(key);
 	}
 
@@ -143,10 +161,12 @@ export class Table<Row extends { readonly wallMs: number }> {
 	}
 }
 
+/** Parses a stored JSON value. Undefined if it is absent or does not fit the schema. */
 export function read<T>(schema: z.ZodType<T>, value: Uint8Array = new Uint8Array()): T | undefined {
 	return schema.safeParse(parseJson(Buffer.from(value).toString())).data;
 }
 
+/** The write that stores the value as JSON, or deletes the key if there is no value. */
 export function writeOf(key: string, value: object | undefined): Write {
 	return value === undefined ? { type: 'del', key } : { type: 'put', key, value: Buffer.from(JSON.stringify(value)) };
 }

@@ -1,4 +1,7 @@
-/** The one list of a node's checks. The rehearsal repeats them, and `doctor` and the role check run them once. */
+/**
+ * The one list of a node's checks. The rehearsal repeats them, and `doctor` and the role check run them once. Each
+ * check is one finding of `doctor`, and consists of any number of steps (see step.ts).
+ */
 
 import type { Wallets } from '../../../proving/chain/wallets.ts';
 import type { Gatherer } from '../../../proving/gather/gatherer.ts';
@@ -32,7 +35,10 @@ export type MeshParts = Omit<
 	readonly fileSteps: StepSource;
 };
 
-/** Without `mesh`, only the checks of this machine have steps, and they change nothing in the home. */
+/**
+ * `doctor` omits `mesh` for a stopped node. Only the checks of this machine then have steps, and they change nothing
+ * in the home.
+ */
 export function listChecks(local: LocalParts, mesh?: MeshParts): readonly RehearsalCheck[] {
 	const params = paramsSteps(local);
 	const spool = new SpoolStep(local, mesh?.gatherer);
@@ -43,7 +49,7 @@ export function listChecks(local: LocalParts, mesh?: MeshParts): readonly Rehear
 	const winning = mesh?.winningTypes?.provable.flatMap((type) =>
 		mesh.winningSlot ? new WinningStep(mesh, mesh.winningSlot, type, params.of(type)) : [],
 	);
-	const all =
+	const stepsOf =
 		(sources: readonly { steps(): readonly Step[] }[] = []): StepSource =>
 		() =>
 			sources.flatMap((one) => one.steps());
@@ -52,13 +58,13 @@ export function listChecks(local: LocalParts, mesh?: MeshParts): readonly Rehear
 		{ name: 'sender', shows: 'the key files are readable', steps: keyFileSteps(local) },
 		{ name: 'sender', shows: 'trial messages are signed and estimated', steps: mesh && submissionSteps(mesh, mesh.submission) },
 		{ name: 'storage', shows: 'no sector of this node is known to be damaged or gone', steps: mesh?.fileSteps },
-		{ name: 'storage', shows: 'this prover fetches sectors from the running storage nodes', steps: storage && all([storage]) },
+		{ name: 'storage', shows: 'this prover fetches sectors from the running storage nodes', steps: storage && stepsOf([storage]) },
 		{ name: 'parameters', shows: 'the verifier works, and its files are in place', steps: params.steps },
-		{ name: 'slots', shows: 'the slots prove samples', steps: all(proofs) },
-		{ name: 'slots', shows: 'the latest WinningPoSt is valid', steps: all(winning) },
+		{ name: 'slots', shows: 'the slots prove samples', steps: stepsOf(proofs) },
+		{ name: 'slots', shows: 'the latest WinningPoSt is valid', steps: stepsOf(winning) },
 		{ name: 'memory', shows: 'free memory and the speed of the parameter disk are enough', steps: resourceSteps(local) },
 		{ name: 'disk', shows: 'the home is writable and has room', steps: homeSteps(local, mesh === undefined) },
-		{ name: 'disk', shows: 'the spool is writable and has room for a partition', steps: all([spool]) },
+		{ name: 'disk', shows: 'the spool is writable and has room for a partition', steps: stepsOf([spool]) },
 		{ name: 'peers', shows: 'this node exchanges data with the running members that it needs', steps: mesh && linkSteps(mesh) },
 	];
 }

@@ -1,4 +1,12 @@
-/** A check of the file system. Callers share the running call, so that calls to a hung disk do not pile up. */
+/**
+ * Runs a check of the file system with a timeout. A call to a hung disk cannot be cancelled, so a new call for each
+ * retry would pile up.
+ *
+ * Invariant: at most one call of the check runs at a time, and all callers share its result.
+ *
+ * Example: the spool's mount hangs. The first attempt returns `hung` after its 90 s. The second starts no new call but
+ * waits for the same one, and gets its result if the mount comes back in time.
+ */
 
 import { raceSignal } from 'race-signal';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
@@ -9,6 +17,7 @@ import type { Attempt } from './step.ts';
 export class DiskCheck<T> {
 	readonly #clock: Clock;
 	readonly #check: () => Promise<T>;
+	/** The call in progress. It stays set until the call ends, even after every caller has timed out. */
 	#running: Promise<T> | undefined;
 
 	constructor(clock: Clock, check: () => Promise<T>) {

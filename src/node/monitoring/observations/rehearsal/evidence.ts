@@ -1,4 +1,7 @@
-/** What each member has rehearsed, and when. A failed step also raises an alarm, which carries the cause and the fix. */
+/**
+ * The format in which a member publishes which steps it has rehearsed, when, and whether they passed. The verdict uses
+ * these outcomes as evidence that a miner is safe. The cause and the fix of a failure travel in its alarm.
+ */
 import { z } from 'zod';
 import { limits } from '../../../../domain/limits.ts';
 import type { ValueType } from '../../../base/messaging/shared-values.ts';
@@ -13,9 +16,9 @@ const Outcome = z.object({
 	 */
 	step: z.string(),
 	target: z.string(),
-	/** Null until the step has run once since the node started. */
+	/** Null if the result is unknown: the step has had none since the node started, or its last one no longer counts. */
 	passed: z.boolean().nullable(),
-	/** When the step last ran or became due, by the author's clock. */
+	/** When the step last had a result, or else when it was first listed, by the author's clock. */
 	wallMs: z.int(),
 	/** The outcome is stale once it is this old. */
 	validMs: z.int(),
@@ -25,7 +28,7 @@ export type Outcome = z.infer<typeof Outcome>;
 const Evidence = z.object({
 	/** False if `[rehearsal]` is turned off on the author. */
 	enabled: z.boolean(),
-	/** One for each step that the author owes for the miner. */
+	/** One for each step that the author runs for the miner. */
 	outcomes: z.array(Outcome),
 });
 export type Evidence = z.infer<typeof Evidence>;

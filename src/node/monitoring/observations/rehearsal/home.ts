@@ -1,4 +1,12 @@
-/** Rehearses a write to the home. An idle node writes nothing, so a full or read-only disk would first fail at a deadline. */
+/**
+ * Rehearses a write to the home. An idle node writes little, so a full or read-only disk might otherwise first show at
+ * a deadline.
+ *
+ * Invariant: the step touches no file but its own `write-test`, which it removes after a successful write.
+ *
+ * Example: the disk has 10 MiB free, less than the 32 MiB of `limits.homeFreeBytes`. The step reports `store-stalled`
+ * without writing. Once there is room, it writes and flushes 4 KiB, and passes.
+ */
 import { access, constants, rm, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { limits } from '../../../../domain/limits.ts';
@@ -11,7 +19,7 @@ import type { Step, StepSource } from './step.ts';
 const TEST_FILE = 'write-test';
 const TEST_BYTES = 4096;
 
-/** With `isReadOnly`, it tests only the permission to write. */
+/** With `isReadOnly`, the step writes nothing, and checks only the free space and the permission to write. */
 export function homeSteps({ home, core, clock }: LocalParts, isReadOnly = false): StepSource {
 	const path = home.paths.root;
 	const check = new DiskCheck(clock, () => testWrite(path, isReadOnly));

@@ -1,4 +1,12 @@
-/** Rehearses the reading of each key file. A running submitter signs from memory, so a lost file would first fail a restart. */
+/**
+ * Rehearses the reading of each key file. A running submitter signs with the keys in its memory, so a lost file would
+ * otherwise go unnoticed until the next start.
+ *
+ * Invariant: the files are read with `readKeyFiles`, as at a start, and the keys in use are left as they are.
+ *
+ * Example: someone gives sender.key the mode 0644. The node goes on signing, but the step reports `key-file-unusable`
+ * and advises `chmod 600`.
+ */
 
 import { readKeyFiles } from '../../../../adapters/chain/key-file-wallet.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
@@ -29,6 +37,7 @@ export function keyFileSteps({
 				advice: `${restore} \`${shellCommand(['chmod', '600', file])}\`.`,
 			};
 		}
+		// A directory of keys still reads without an error after one is deleted, so look for each key that is in use.
 		if (directory === undefined) return undefined;
 		const { keys } = await readKeyFiles(paths());
 		const gone = wallet?.sendersInFiles().find((sender) => !keys.has(sender));
@@ -36,6 +45,7 @@ export function keyFileSteps({
 		const advice = `Export the key to ${path}/${gone}.key again, and give that file mode 0600.`;
 		return { reason: `its next start would not find the key of ${gone}`, advice };
 	};
+	/** The reads in progress, by path. An entry is removed when its read ends. */
 	const checks = new Map<string, DiskCheck<Diagnosis | undefined>>();
 	const stepOf = (path: string): Step => ({
 		step: 'key-file',

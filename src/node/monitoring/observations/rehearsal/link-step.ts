@@ -1,6 +1,12 @@
 /**
- * A chain node tests its link to each working member. Heartbeats take any route, but reports and sector checks need a
- * direct one. `doctor` tests the links of any node, also to the members that look down.
+ * Lists the steps that test this node's links to other members. Heartbeats can travel through third members, but
+ * reports and sector checks need a direct link. So a member can look healthy although its link is broken.
+ *
+ * Invariant: in the rehearsal, only a chain node has these steps, and only for running members. (A prover tests its
+ * links in storage-step.ts.) `doctor` runs them on other nodes too, and includes the members that look down.
+ *
+ * Example: a firewall separates chain node c from storage node s, whose heartbeats still arrive through a prover. The
+ * step on c reports `member-unreachable` for s. If s is switched off instead, the step reports nothing.
  */
 import type { MemberView } from '../../../../core/reader.ts';
 import { isLargeMesh } from '../../../../domain/neighbours.ts';
@@ -9,7 +15,10 @@ import type { Links } from './links.ts';
 import type { StepParts } from './parts.ts';
 import type { Attempt, StepResult, StepSource } from './step.ts';
 
-/** In a large mesh most tests cost a handshake. With this pause, a bad link is still notified within 20 epochs. */
+/**
+ * The least pause between two tests in a large mesh, where most cost a handshake. A bad link is still notified within
+ * 20 epochs.
+ */
 const LARGE_MESH_EPOCHS = 8;
 /** The roles with which each role exchanges data directly. */
 const PARTNERS: readonly (readonly [Role, readonly Role[]])[] = [
@@ -23,8 +32,8 @@ export function linkSteps(parts: StepParts & { readonly links: Links }): StepSou
 	const run = async (member: MemberView, { signal }: Attempt): Promise<StepResult> => {
 		const facts = await links.test(member, signal);
 		if (facts === undefined || facts === 'down') return [];
-		const isFetched = !core.hasRole('chain') && core.hasRole('prover') && member.roles.includes('storage');
-		return [{ code: isFetched ? 'storage-unreachable' : 'member-unreachable', subject: member.name, facts }];
+		const isProverToStorage = !core.hasRole('chain') && core.hasRole('prover') && member.roles.includes('storage');
+		return [{ code: isProverToStorage ? 'storage-unreachable' : 'member-unreachable', subject: member.name, facts }];
 	};
 	return (isDoctor) => {
 		if (!isDoctor && !core.hasRole('chain')) return [];

@@ -1,7 +1,13 @@
 /**
- * The test of a link to another member. Handshakes, pings and heartbeats fit in small packets, so they pass a tunnel
- * with a wrong MTU. The first full-size packet stalls the whole TCP connection, until a ping times out. The next dial
- * succeeds. So a connection says nothing about its link, and the test moves data.
+ * Tests the link to another member by sending data over it. Being connected is not enough: handshakes, pings and
+ * heartbeats fit in small packets, so they pass a tunnel with a wrong MTU. The first full-size packet then stalls the
+ * TCP connection until a ping times out, and the next dial succeeds again.
+ *
+ * Invariant: a single reset is no fault, because a restart causes one too. Only `RESET_THRESHOLD` resets in short
+ * succession are.
+ *
+ * Example: an empty echo returns, but one of 10,000 bytes ends in a reset after 8 s. The link is `stalled`, and the
+ * advice is about the MTU. If the dial fails while the member's heartbeats still arrive, the link is `blocked`.
  */
 
 import { z } from 'zod';
@@ -20,92 +26,119 @@ import { PROFILE } from '../members/profile.ts';
 
 /** Releases 0.2 to 0.6 read the request and refuse it, which tests one direction. Release 0.1 resets the stream. */
 const ECHO = query('echo', 'members', bytes, bytes);
-/** A firewall may reset only one end, which dials again before the other notices. So that end tells the other. */
+/**
+ * Tells the peer that our connection keeps resetting. A firewall may reset only one end, which dials again before the
+ * other notices, so the peer may have counted no resets itself.
+ */
 const RESETTING = query('resetting', 'members', z.null(), z.null());
 /** More than a jumbo frame. */
 const ECHO_BYTES = 10_000;
-/** A request can meet two stalled connections, with a dial in between. Their errors say more than a timeout. */
-const ECHO_MS = 2 * (limits.pingIntervalMs + limits.pingTimeoutMs) + limits.dialAddressMs + limits.handshakeMs;
+/**
+ * The timeout of an echo. It leaves time for two connections to stall and be reset, with a dial in between, because
+ * their errors say more about the fault than a timeout does.
+ */
+const ECHO_TIMEOUT_MS = 2 * (limits.pingIntervalMs + limits.pingTimeoutMs) + limits.dialAddressMs + limits.handshakeMs;
 /** A request that ends in a reset after this long has met a stalled connection. */
 const STALL_MS = limits.pingTimeoutMs / 2;
 /** A connection keeps resetting after this many resets, each within `RESET_GAP_EPOCHS` of the previous one. */
-const RESETS = 3;
+const RESET_THRESHOLD = 3;
 const RESET_GAP_EPOCHS = 5;
 /** It counts as repaired after this long without a reset. */
 const STEADY_EPOCHS = 10;
 const NAMED_ADDRESSES = 3;
 
+/**
+ * `blocked`: nothing gets through. `stalled`: the connection hangs when it carries data. `reset`: it keeps breaking.
+ */
 type Fault = 'blocked' | 'stalled' | 'reset';
 type LinkFacts = Facts<'member-unreachable'>;
 type LinkParts = Needs<'clock' | 'core' | 'mesh' | 'queries' | 'roster' | 'values'>;
 
 interface Link {
-	/** The tests that are running, and what the last one found. */
+	/** The number of tests in progress. Several steps and `doctor` can test the same link at once. */
 	tests: number;
+	/** What the last test found. Undefined if the link worked, or has not been tested. */
 	fault: Fault | undefined;
+	/** The length of the current series of resets. `onReset` counts it, and the peer's `RESETTING` sets it. */
 	resets: number;
-	resetMs: number;
-	/** The start of the member's process at the last reset. */
+	/** When this node last saw a reset or was told of one. */
+	lastResetMs: number;
+	/** When the member's process had started, as of the last reset. Another value at the next reset shows a restart. */
 	startedWallMs: number | undefined;
 }
 
 export class Links {
 	readonly #parts: LinkParts;
+	/** By member. An entry is created by the first test or reset. */
 	readonly #links = new Map<NodeId, Link>();
 
 	constructor(parts: LinkParts) {
 		this.#parts = parts;
 		parts.queries.handle(ECHO, (data) => data);
 		parts.queries.handle(RESETTING, (_, peer) => {
-			Object.assign(this.#linkTo(peer), { resets: RESETS, resetMs: parts.clock.now() });
+			Object.assign(this.#linkTo(peer), { resets: RESET_THRESHOLD, lastResetMs: parts.clock.now() });
 			return null;
 		});
 	}
 
-	/** A process that is killed resets its connections too, so the count starts again with each of its runs. */
+	/**
+	 * Counts a reset of the connection. A killed process resets its connections too, so a restart of the member begins a
+	 * new count, unless the link already counts as resetting.
+	 */
 	onReset(peer: NodeId): void {
 		const { clock, core, queries, values } = this.#parts;
 		const link = this.#linkTo(peer);
 		const startedWallMs = values.list(PROFILE).find(({ author }) => author === peer)?.value.startedWallMs;
-		const isSoon = clock.now() - link.resetMs <= RESET_GAP_EPOCHS * core.longEpochMs();
+		const isSoon = clock.now() - link.lastResetMs <= RESET_GAP_EPOCHS * core.longEpochMs();
 		const isRepeat = this.#keepsResetting(link) || (isSoon && startedWallMs === link.startedWallMs);
-		Object.assign(link, { resets: isRepeat ? link.resets + 1 : 1, resetMs: clock.now(), startedWallMs });
+		Object.assign(link, { resets: isRepeat ? link.resets + 1 : 1, lastResetMs: clock.now(), startedWallMs });
 		if (this.#keepsResetting(link)) void queries.ask(peer, RESETTING, null).catch(expected);
 	}
 
-	/** A member behind a bad link looks down after each reset. It counts as running until a dial fails. */
+	/**
+	 * Whether the member should still be tested. Behind a bad link it looks down after each reset, and dropping its step
+	 * then would clear the link's alarm. So it counts as running during a test, and while the link stalls or resets.
+	 */
 	isRunning({ id, isUp }: MemberView): boolean {
-		const { tests = 0, fault = 'blocked' } = this.#links.get(id) ?? {};
-		return isUp || tests > 0 || fault !== 'blocked';
+		if (isUp) return true;
+		const link = this.#links.get(id);
+		if (link === undefined) return false;
+		return link.tests > 0 || link.fault === 'stalled' || link.fault === 'reset';
 	}
 
-	/** A change of these calls for a new test. An idle connection that a large mesh closes changes neither. */
+	/**
+	 * The `Step.inputs` of a step that tests this link. They do not change when a large mesh closes an idle connection.
+	 */
 	inputsOf({ id, isReachable }: MemberView): readonly unknown[] {
-		return [isReachable, this.#links.get(id)?.resetMs ?? -Infinity];
+		return [isReachable, this.#links.get(id)?.lastResetMs ?? -Infinity];
 	}
 
-	/** Undefined if the link works. A member that is `down` has its own alarm. */
+	/** Returns the facts of the link's fault, or undefined if it works. A member that is `down` has its own alarm. */
 	async test(member: MemberView, signal: AbortSignal): Promise<LinkFacts | 'down' | undefined> {
 		if (member.self) return undefined;
 		const link = this.#linkTo(member.id);
 		link.tests++;
 		const fault = await this.#transfer(member.id, signal).finally(() => link.tests--);
-		// The stalls have caused the resets so far.
+		// Each stall ends in a reset. Once the stalls are repaired, those resets must not count as a second fault.
 		if (link.fault === 'stalled' && fault === undefined) link.resets = 0;
-		// One reset proves nothing, so only their count decides.
-		const isUndecided = fault === undefined || fault === 'reset';
-		link.fault = isUndecided ? (this.#keepsResetting(link) ? 'reset' : undefined) : fault;
+		// A good link can be reset during a test, and a bad one can pass between two resets. So the count decides.
+		if (fault === undefined || fault === 'reset') link.fault = this.#keepsResetting(link) ? 'reset' : undefined;
+		else link.fault = fault;
+		if (link.fault === undefined) return undefined;
 		const isUp = (): boolean => this.#parts.core.members().some(({ id, isUp }) => id === member.id && isUp);
-		return link.fault === 'blocked' && !isUp() ? 'down' : link.fault && this.#describe(member, link.fault);
+		if (link.fault === 'blocked' && !isUp()) return 'down';
+		return this.#describe(member, link.fault);
 	}
 
-	/** A small exchange, and then a large one. A connection that breaks is dialled again. */
+	/** Sends an empty echo and then a large one. If the connection is reset, it tries again on a new one. */
 	async #transfer(peer: NodeId, signal: AbortSignal): Promise<Fault | undefined> {
-		for (let tries = 0; tries < RESETS; tries++) {
+		for (let tries = 0; tries < RESET_THRESHOLD; tries++) {
 			const small = await this.#echo(peer, 0, signal);
 			const fault = small ?? (await this.#echo(peer, ECHO_BYTES, signal));
-			// A new firewall rule stalls an old connection too. On a new connection, the handshake was the small exchange.
-			if (fault !== 'reset' && (small !== 'stalled' || tries > 0)) return fault;
+			// If even the empty echo stalls, a new firewall rule may have cut an old connection, so try a new connection. If
+			// that stalls too, its handshake has shown that small packets pass, and the link is not simply blocked.
+			const mayBeBlocked = small === 'stalled' && tries === 0;
+			if (fault !== 'reset' && !mayBeBlocked) return fault;
 		}
 		return 'reset';
 	}
@@ -113,23 +146,28 @@ export class Links {
 	async #echo(peer: NodeId, size: number, signal: AbortSignal): Promise<Fault | undefined> {
 		const { clock, queries } = this.#parts;
 		const startedMs = clock.now();
-		const answer = await queries.ask(peer, ECHO, new Uint8Array(size), { signal, timeoutMs: ECHO_MS }).catch(expected);
+		const answer = await queries
+			.ask(peer, ECHO, new Uint8Array(size), { signal, timeoutMs: ECHO_TIMEOUT_MS })
+			.catch(expected);
 		signal.throwIfAborted();
 		if (isPosterError(answer, 'stream-not-connected')) return 'blocked';
 		if (!isPosterError(answer, 'stream-reset', 'stream-truncated', 'stream-timeout')) return undefined;
 		const tookMs = clock.now() - startedMs;
-		if (size === 0 && tookMs > ECHO_MS - STALL_MS) return 'blocked';
+		if (size === 0 && tookMs > ECHO_TIMEOUT_MS - STALL_MS) return 'blocked';
 		return tookMs < STALL_MS ? 'reset' : 'stalled';
 	}
 
 	async #describe({ id, name: node, site }: MemberView, fault: Fault): Promise<LinkFacts> {
 		const { core, mesh, roster } = this.#parts;
-		const [self, addresses, { peers }] = [core.nameOf(core.self), await mesh.addressesOf(id), roster()];
+		const self = core.nameOf(core.self);
+		const addresses = await mesh.addressesOf(id);
+		const { peers } = roster();
 		if (fault === 'blocked') {
 			const named = addresses.slice(0, NAMED_ADDRESSES).join(' or ') || 'the listen address';
 			return {
 				node,
-				// A code marks a fault that only the next round finds. A full mesh sees this one at once.
+				// `code` marks a fault that shows only when the link is next tested. A blocked link is such a fault only in a
+				// large mesh: in a small one all members stay connected, and notice it at once.
 				...(isLargeMesh(peers) && { code: 'stream-not-connected' }),
 				reason: `${self} cannot connect to ${node}, although its heartbeats arrive through other members`,
 				advice: `Allow connections from ${self} to ${named} of ${node} in the firewall, and check the route. If that address is wrong, correct [network] announce on ${node}.`,
@@ -156,13 +194,13 @@ export class Links {
 		};
 	}
 
-	#keepsResetting({ resets, resetMs }: Link): boolean {
+	#keepsResetting({ resets, lastResetMs }: Link): boolean {
 		const { clock, core } = this.#parts;
-		return resets >= RESETS && clock.now() - resetMs < STEADY_EPOCHS * core.longEpochMs();
+		return resets >= RESET_THRESHOLD && clock.now() - lastResetMs < STEADY_EPOCHS * core.longEpochMs();
 	}
 
 	#linkTo(peer: NodeId): Link {
-		const untested = { tests: 0, fault: undefined, resets: 0, resetMs: -Infinity, startedWallMs: undefined };
+		const untested = { tests: 0, fault: undefined, resets: 0, lastResetMs: -Infinity, startedWallMs: undefined };
 		const link = this.#links.get(peer) ?? untested;
 		setBounded(this.#links, peer, link, limits.rosterPeers);
 		return link;

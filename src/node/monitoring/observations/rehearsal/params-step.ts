@@ -1,4 +1,12 @@
-/** Checks the verifier and the parameter files of one circuit cheaply, and notices when the files change. */
+/**
+ * Checks the verifier and the parameter files of one circuit, and notices when the files change.
+ *
+ * Invariant: the regular check is cheap. It hashes the small verifying key, but checks only the layout of the large
+ * parameter file. That file is hashed only to explain a failed proof, and the result is kept until the files change.
+ *
+ * Example: some bytes inside the 32 GiB circuit's parameter file are overwritten. `check` still passes, but `changes`
+ * goes from 0 to 1, so the slots prove a sample. When that fails, `diagnoseParameters` finds the wrong digest.
+ */
 
 import { join } from 'node:path';
 import { raceSignal } from 'race-signal';
@@ -22,7 +30,7 @@ import { causeText, workerProblem } from './worker-failure.ts';
 
 const VERIFIER = { subject: 'verifier', component: 'verifier' } as const;
 
-/** `of` returns the one step of a circuit, which the proof steps share. */
+/** `of` always returns the same `ParamsStep` for a circuit, so that all slots share its checks and its hash. */
 export function paramsSteps(parts: LocalParts): { readonly steps: StepSource; of(type: PoStProofType): ParamsStep } {
 	const { config, proofTypes, slotFilters, winningTypes } = parts;
 	const known = new Map<PoStProofType, ParamsStep>();
@@ -54,7 +62,7 @@ function verifiedTypes(parts: LocalParts): ReadonlySet<PoStProofType> {
 }
 
 export class ParamsStep {
-	/** How often the files have changed since the node started. */
+	/** How often a check has found the files changed since the node started. The proof steps retest when it grows. */
 	changes = 0;
 	readonly #parts: LocalParts;
 	readonly #proofType: PoStProofType;
@@ -62,12 +70,14 @@ export class ParamsStep {
 	readonly #key: ParameterFile;
 	/** Undefined if no built-in slot proves this circuit. */
 	readonly #parameters: ParameterFile | undefined;
-	/** A test key has no published digest, so the first one that works takes that place. */
-	#testKey: Hex32 | undefined;
+	/** The expected digest of a test key. None is published, so it is taken from the verifier when that first works. */
+	#testKeyDigest: Hex32 | undefined;
+	/** The inode, size and change time of the files at the last check. Undefined before the first. */
 	#stamp: string | undefined;
+	/** The verifier's last error, other than a timeout or a bad key. It is cleared when the verifier answers. */
 	#verifierError: PosterError | undefined;
 	/** The result of hashing the parameters, which takes minutes. It holds until the files change. */
-	#digest: { readonly changes: number; readonly error: PosterError | undefined } | undefined;
+	#hashResult: { readonly changes: number; readonly error: PosterError | undefined } | undefined;
 	readonly #disk: DiskCheck<readonly Problem[]>;
 
 	constructor(parts: LocalParts, proofType: PoStProofType, isProven: boolean) {
@@ -94,64 +104,70 @@ export class ParamsStep {
 	}
 
 	/**
-	 * Explains a proof that failed although `check` passes. Returns nothing if the parameters have their published
-	 * digest. Test parameters have none, so they get the blame.
+	 * Call this when a proof has failed although `check` passes. It reports the parameter file unless that has its
+	 * published digest. Test parameters have no such digest, so they are assumed to be the cause.
 	 */
-	async blame(symptom: string, signal: AbortSignal): Promise<readonly Problem[]> {
+	async diagnoseParameters(symptom: string, signal: AbortSignal): Promise<readonly Problem[]> {
 		const file = this.#parameters;
 		if (file === undefined) return [];
-		if (this.#isTest) return [this.#damaged(file, symptom)];
+		if (this.#usesTestParameters) return [this.#damaged(file, symptom)];
 		const { changes } = this;
-		if (this.#digest?.changes !== changes) {
+		if (this.#hashResult?.changes !== changes) {
 			const error = await inspectParameterFile(this.#pathOf(file), file, () => undefined, signal).catch(expected);
 			signal.throwIfAborted();
-			this.#digest = { changes, error: error ?? undefined };
+			this.#hashResult = { changes, error: error ?? undefined };
 		}
-		return this.#digest.error === undefined ? [] : [this.#fileProblem(file, this.#digest.error)];
+		return this.#hashResult.error === undefined ? [] : [this.#fileProblem(file, this.#hashResult.error)];
 	}
 
-	get #isTest(): boolean {
+	get #usesTestParameters(): boolean {
 		return this.#parts.config.proofs.testParameters !== undefined;
 	}
 
 	async #inspect(): Promise<readonly Problem[]> {
 		const files = this.#parameters === undefined ? [this.#key] : [this.#key, this.#parameters];
 		const stamp = (await Promise.all(files.map((file) => stampOf(this.#pathOf(file))))).join();
-		if (stamp !== (this.#stamp ?? stamp)) this.changes++;
+		if (this.#stamp !== undefined && stamp !== this.#stamp) this.changes++;
 		this.#stamp = stamp;
 		const keyPath = this.#pathOf(this.#key);
 		const problem = await this.#inspectKey(keyPath).catch((error: Error) => this.#fileProblem(this.#key, error));
-		if (problem !== undefined || this.#parameters === undefined) return problem === undefined ? [] : [problem];
+		if (problem !== undefined) return [problem];
+		if (this.#parameters === undefined) return [];
 		const error = await checkParameterLayout(this.#pathOf(this.#parameters), keyPath).catch(expected);
 		return error instanceof PosterError ? [this.#fileProblem(this.#parameters, error)] : [];
 	}
 
 	async #inspectKey(path: string): Promise<Problem | undefined> {
-		if (!this.#isTest) {
+		if (!this.#usesTestParameters) {
 			await inspectParameterFile(path, this.#key, () => undefined, new AbortController().signal);
 			return undefined;
 		}
 		const digest = sha256Hex(await mounts.readFile(path));
-		const isSame = digest === (this.#testKey ?? digest);
+		const isSame = digest === (this.#testKeyDigest ?? digest);
 		return isSame ? undefined : this.#damaged(this.#key, 'it differs from the key with which the node started');
 	}
 
-	/** The verifier loads the key before it looks at the proof, so any verdict shows that both work. */
+	/**
+	 * Asks the verifier about a proof of zeros. It loads the key before it looks at the proof, so even the answer
+	 * "invalid" shows that the worker and the key are in order.
+	 */
 	async #askVerifier(signal: AbortSignal): Promise<readonly Problem[]> {
 		const { workers } = this.#parts;
 		const sectors = [{ number: sectorNumber(0), commR: NO_COMMITMENT }];
 		const statement = { proofType: this.#proofType, miner: actorId(0), randomness: NO_COMMITMENT, sectors };
 		try {
-			// The request outlives the signal, because its own timeout replaces a hung worker.
+			// When the signal aborts, we stop waiting but leave the request running: its own timeout replaces a hung worker.
 			await raceSignal(workers.verifier.verifyPost(statement, new Uint8Array(PROOF_BYTES)), signal);
-			if (this.#isTest) this.#testKey ??= this.#digestIn(await raceSignal(workers.verifier.keys(), signal));
+			if (this.#usesTestParameters)
+				this.#testKeyDigest ??= this.#digestIn(await raceSignal(workers.verifier.keys(), signal));
 			this.#verifierError = undefined;
 			return [];
 		} catch (cause) {
 			const error = expected(cause);
 			const isKey = error.code === 'verifier-no-key' || isBadFile(error.cause);
 			if (isKey) return [this.#damaged(this.#key, causeText(error))];
-			// A worker that cannot start is retried so rarely that the wait for it times out.
+			// A worker that cannot start is retried so rarely that most checks only time out. They report the earlier error,
+			// which names the cause.
 			if (error.code !== 'rehearsal-timeout') this.#verifierError = error;
 			return [workerProblem(this.#parts, VERIFIER, 'the verify worker fails', this.#verifierError ?? error)];
 		}
@@ -184,8 +200,9 @@ export class ParamsStep {
 
 	#replaceAdvice(file: ParameterFile, exists: boolean): string {
 		const path = this.#pathOf(file);
-		if (this.#isTest) return `Copy the file from another member to ${path}. No restart is needed.`;
-		const [size, { kind }] = [sectorSizeOf(this.#proofType), proofShape(this.#proofType)];
+		if (this.#usesTestParameters) return `Copy the file from another member to ${path}. No restart is needed.`;
+		const size = sectorSizeOf(this.#proofType);
+		const { kind } = proofShape(this.#proofType);
 		const use = file.part === 'key' ? 'verify' : 'prove';
 		const fetch = shellCommand(['poster-node', 'params', 'fetch', '--size', size, '--kind', kind, '--for', use]);
 		return `Run ${exists ? `\`${shellCommand(['rm', path])}\` and ` : ''}\`${fetch}\`. No restart is needed.`;

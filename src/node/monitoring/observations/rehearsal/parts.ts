@@ -1,4 +1,4 @@
-/** What the steps of the proving path use, and the facts that they share. */
+/** The parts of the node that the steps use, and helpers that say which miners a step concerns. */
 
 import type { CoreReader } from '../../../../core/reader.ts';
 import { alarmOf, type Code, type Diagnosis, type Facts } from '../../../../domain/alarms.ts';
@@ -15,7 +15,9 @@ import type { MinerSummary } from '../sectors/api.ts';
 import type { HealthMonitor } from '../sectors/monitor.ts';
 import type { Problem } from './step.ts';
 
-/** What a step may use if `doctor` is to run it on a stopped node too. */
+/**
+ * The parts that also exist without a running node. `doctor` can run a step on a stopped node if it needs only these.
+ */
 export interface LocalParts
 	extends Needs<'home' | 'config' | 'clock' | 'random' | 'log' | 'roster'>,
 		Omit<ProofKeys, 'keysHash'> {
@@ -37,7 +39,7 @@ export function proofTypeOfMiner({ health }: Pick<LocalParts, 'health'>, miner: 
 	return health.summaries().find(({ minerId }) => minerId === miner)?.proofType;
 }
 
-/** The miners of this node that have, or may have, sectors of this type's size. */
+/** The miners of this node whose sectors have this type's size. A miner whose size is still unknown is included. */
 export function minersOfSize(parts: LocalParts, proofType: PoStProofType): readonly ActorId[] {
 	const types = new Map(parts.health.summaries().map((summary) => [summary.minerId, summary.proofType]));
 	return servedMinerIds(parts.roster(), parts.core.self).filter(
@@ -51,7 +53,7 @@ export function provableMiners(parts: LocalParts): readonly ActorId[] {
 	return [...miners].filter((miner) => parts.core.hasRole('prover', miner));
 }
 
-/** A problem of this machine. */
+/** Builds a problem that names this node as the place of the fault. */
 export function ownProblem<C extends Code>(
 	{ core }: Pick<LocalParts, 'core'>,
 	code: C,

@@ -1,4 +1,11 @@
-/** Names the cause of a slot's failed sample: a file, the memory or the slot itself. */
+/**
+ * Finds out why a slot's sample proof has failed: because of a file, the verifier, the memory or the slot itself.
+ *
+ * Invariant: the result always has a problem. It names the slot only if the files and the verifier show no fault.
+ *
+ * Example: the built-in slot gpu0 makes a proof that does not verify. The cheap checks pass, so the parameter file is
+ * hashed. A wrong digest gives `params-unusable` for that file, and the right one `rehearsal-failed` for gpu0.
+ */
 import type { PosterError } from '../../../../domain/errors.ts';
 import { lacksMemory } from '../../../proving/workers/lacks-memory.ts';
 import { isBadFile, type ParamsStep } from './params-step.ts';
@@ -22,8 +29,8 @@ export async function diagnose(
 	const problems = await files.check(attempt);
 	if (problems.length > 0) return problems;
 	const mayBeFile = program === undefined && !lacksMemory(error) && (isBadFile(error) || isWrongResult(error));
-	const blamed = mayBeFile ? await files.blame(causeText(error), attempt.signal) : [];
-	if (blamed.length > 0) return blamed;
+	const fileProblems = mayBeFile ? await files.diagnoseParameters(causeText(error), attempt.signal) : [];
+	if (fileProblems.length > 0) return fileProblems;
 	const what = program === undefined ? `the slot ${slot} cannot prove` : `the external prover ${program} cannot prove`;
 	return [workerProblem(parts, { subject: slot, component: 'slot' }, what, error)];
 }

@@ -1,4 +1,13 @@
-/** Reports what a slot's supervisor has found, and names the cause if its samples fail. */
+/**
+ * Connects one slot and proof type to the rehearsal. The step proves nothing itself: the sample scheduler runs the
+ * samples, and the slot's supervisor records their results. The step reports those, and finds the cause of a failure.
+ *
+ * Invariant: only a proof that has verified makes the step pass, and each failed sample is reported at most once.
+ *
+ * Example: a sample fails on gpu0, and the supervisor will try again, so the step returns `later`. The second sample
+ * fails too, and the step returns the cause. When a proof verifies, `passedMs` advances and the runner clears the
+ * alarm.
+ */
 import { findReplicas } from '../../../../adapters/native/storage/replica-files.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
@@ -20,11 +29,18 @@ export class ProofStep implements Rehearsal {
 	readonly #parts: ProofStepParts;
 	readonly #target: SampleTarget;
 	readonly #files: ParamsStep;
+	/** The value of `ParamsStep.changes` that this step last saw. */
 	#fileChanges: number;
-	/** What kept the latest sample from starting. */
-	#obstacles: readonly Problem[] | undefined;
-	/** The failure that the runner has received. It takes a repeated result as a confirmation, so it gets each only once. */
-	#reported: object | undefined;
+	/**
+	 * The problems of the files or the verifier that kept the latest sample from starting. `isReady` sets them, and the
+	 * next attempt takes them.
+	 */
+	#startProblems: readonly Problem[] | undefined;
+	/**
+	 * The supervisor's `failedSamples` that the step last reported. The runner treats each report as a further failed
+	 * attempt, so reporting one failure twice could raise an alarm without a new sample.
+	 */
+	#reportedFailure: object | undefined;
 
 	constructor(parts: ProofStepParts, target: SampleTarget, files: ParamsStep) {
 		this.#parts = parts;
@@ -39,7 +55,7 @@ export class ProofStep implements Rehearsal {
 		const everyEpochs = this.#parts.settings.current.rehearsal.proofIntervalEpochs;
 		const miners = this.#miners();
 		if (everyEpochs === 0 || miners.length === 0 || isRetired) return [];
-		this.#followFiles();
+		this.#retestIfFilesChanged();
 		const { passedMs, failedSamples } = supervisor.record(proofType);
 		const step: Step = {
 			step: 'proof',
@@ -49,7 +65,7 @@ export class ProofStep implements Rehearsal {
 			everyEpochs,
 			passedMs,
 			failingSinceMs: failedSamples?.sinceMs,
-			inputs: [failedSamples, this.#obstacles],
+			inputs: [failedSamples, this.#startProblems],
 			isOverdue: supervisor.isOverdue,
 			isCostly: true,
 			run: (attempt) => this.#findProblems(attempt),
@@ -64,12 +80,13 @@ export class ProofStep implements Rehearsal {
 
 	async isReady(signal: AbortSignal): Promise<boolean> {
 		const problems = await this.#files.check({ signal, timeoutMs: this.#target.supervisor.patienceMs });
-		this.#followFiles();
-		this.#obstacles = problems.length > 0 ? problems : undefined;
+		this.#retestIfFilesChanged();
+		this.#startProblems = problems.length > 0 ? problems : undefined;
 		return problems.length === 0;
 	}
 
-	#followFiles(): void {
+	/** A proof made with the old files says nothing about the new ones, so the slot needs another sample. */
+	#retestIfFilesChanged(): void {
 		if (this.#fileChanges !== this.#files.changes) this.#target.supervisor.markStale(this.#target.proofType);
 		this.#fileChanges = this.#files.changes;
 	}
@@ -78,24 +95,27 @@ export class ProofStep implements Rehearsal {
 		return minersOfSize(this.#parts, this.#target.proofType).filter(this.#target.accepts);
 	}
 
-	/** It never returns a pass, which the runner takes from `passedMs`. */
+	/** Returns problems or `later`, but never a pass: the runner learns of passes through `Step.passedMs`. */
 	async #findProblems(attempt: Attempt): Promise<StepResult> {
 		const { supervisor, proofType } = this.#target;
-		const obstacles = this.#obstacles;
-		this.#obstacles = undefined;
-		if (obstacles !== undefined && supervisor.needsTest(proofType, false)) return obstacles;
+		const startProblems = this.#startProblems;
+		this.#startProblems = undefined;
+		if (startProblems !== undefined && supervisor.needsTest(proofType, false)) return startProblems;
 		const { health, failedSamples, passedMs } = supervisor.record(proofType);
-		if (failedSamples === undefined || failedSamples === this.#reported) return 'later';
-		// One failed sample is a retry.
+		if (failedSamples === undefined || failedSamples === this.#reportedFailure) return 'later';
+		// After a first failure we wait for the retry, unless the supervisor already counts the slot as failing.
 		if (health.state !== 'failing' && failedSamples.count === 1) return 'later';
-		this.#reported = failedSamples;
+		this.#reportedFailure = failedSamples;
 		const failure = { slot: supervisor.name, program: supervisor.traits.program, error: failedSamples.error };
 		const problems = await diagnose(this.#parts, this.#files, failure, attempt);
 		// Hashing the parameters takes minutes, in which a proof may have verified.
 		return supervisor.record(proofType).passedMs === passedMs ? problems : 'later';
 	}
 
-	/** The job is a challenge that this node's storage has just passed. */
+	/**
+	 * A sample job for an external prover that reads the sector files itself. It uses a challenge that this node's
+	 * storage has just passed, so that a failure points to the prover.
+	 */
 	async localJob(): Promise<ProofJob | undefined> {
 		const { storage, settings } = this.#parts;
 		const sample = storage.ownSample(this.#target.proofType);

@@ -1,4 +1,12 @@
-/** Rehearses what a proof needs from the machine: free memory, a GPU driver, and a parameter disk that is fast enough. */
+/**
+ * Rehearses what a proof needs from the machine: free memory, a GPU driver, and a parameter disk that is fast enough.
+ * These can change long after the start, and a proof would then fail or be late.
+ *
+ * Invariant: each resource has its own step and alarm subject, so one shortage does not hide another.
+ *
+ * Example: a sealing job on the same machine leaves less memory than the slots need. The step `memory` reports
+ * `prover-resources`, and passes again when the job has ended.
+ */
 import { limits } from '../../../../domain/limits.ts';
 import {
 	diskShortage,

@@ -1,4 +1,12 @@
-/** Runs checks once, for `doctor` and the role check. It raises no alarm. */
+/**
+ * Runs the checks once, for `doctor` and the role check. It returns the problems that it finds, and raises no alarm.
+ *
+ * Invariant: it returns after `waitMs` at the latest, and a check with a step that gave no result is marked
+ * incomplete.
+ *
+ * Example: a check has steps for the storage nodes a and b. That of a fails, and that of b is still running when the
+ * time is up. The report has the problem of a, and `isComplete: false`.
+ */
 import { raceSignal } from 'race-signal';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -11,8 +19,9 @@ import type { Problem, Step, StepResult, StepSource } from './step.ts';
 const STEPS_AT_ONCE = 16;
 
 export interface RehearsalCheck {
-	/** Its name in `doctor`, and what a pass shows. */
+	/** The name under which `doctor` lists it. Several checks can have the same name. */
 	readonly name: string;
+	/** What a pass shows, such as "the key files are readable". */
 	readonly shows: string;
 	readonly steps: StepSource | undefined;
 }
@@ -24,7 +33,7 @@ export interface CheckReport extends Omit<RehearsalCheck, 'steps'> {
 	readonly isComplete: boolean;
 }
 
-/** With `miner`, it omits the steps of other miners. */
+/** The role check passes `miner`, which leaves out the steps that concern only other miners. `doctor` passes none. */
 export function runChecks(
 	clock: Clock,
 	checks: readonly RehearsalCheck[],
@@ -35,10 +44,11 @@ export function runChecks(
 			raceSignal(step.run({ signal, timeoutMs: limits.checksStepMs }), signal).catch((error: unknown) =>
 				signal.aborted ? 'later' : Promise.reject(error),
 			);
+		const isDoctor = miner === undefined;
+		const concernsMiner = ({ miners }: Step): boolean =>
+			miner === undefined || miners.length === 0 || miners.includes(miner);
 		const reports = checks.map(async ({ steps, ...check }) => {
-			const wanted = (steps?.(miner === undefined) ?? []).filter(
-				(step) => !step.isCostly && (miner === undefined || step.miners.length === 0 || step.miners.includes(miner)),
-			);
+			const wanted = (steps?.(isDoctor) ?? []).filter((step) => !step.isCostly && concernsMiner(step));
 			const results = await mapAtOnce(wanted, STEPS_AT_ONCE, async (step) => (signal.aborted ? 'later' : run(step)));
 			const problems = results.filter((result) => result !== 'later').flat();
 			return wanted.length === 0 ? [] : [{ ...check, problems, isComplete: !results.includes('later') }];

@@ -1,4 +1,15 @@
-/** Runs the steps that are due, raises the alarms of confirmed failures, and publishes the evidence. */
+/**
+ * Runs the rehearsal: it starts the steps that are due, raises the alarms of those that keep failing, and publishes
+ * the outcomes as evidence for the verdict.
+ *
+ * Invariant: a failure changes the alarms and the evidence only once it is confirmed, so that a restart elsewhere or a
+ * burst of work raises nothing. It must have lasted `REHEARSAL_PATIENCE_EPOCHS` and, unless the step is costly, have
+ * happened twice. One pass ends it.
+ *
+ * Example: a step passes at epoch 100, and fails at its next turn, at 106. It is retried every epoch. If it passes at
+ * 108, there is only a line in the log. If it still fails at 109, its alarm is raised and its outcome is published as
+ * failed.
+ */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { CoreReader } from '../../../../core/reader.ts';
@@ -11,10 +22,10 @@ import { routinePauseMs } from '../../../base/runtime/pace.ts';
 import { EVIDENCE, type Outcome } from './evidence.ts';
 import type { Problem, Step, StepResult, StepSource } from './step.ts';
 
-/** The shortest and longest pause between two looks for due steps. Within these, it is a quarter of an epoch. */
+/** The shortest and longest pause between two ticks. Within these, it is a quarter of an epoch. */
 const REHEARSAL_TICK_MIN_MS = 100;
 export const REHEARSAL_TICK_MAX_MS = 2_000;
-/** One look starts at most one in this many steps, so that a round causes no burst. */
+/** One tick starts only about one in this many steps, so that a round causes no burst. */
 const REHEARSAL_SPREAD = 8;
 /**
  * An attempt may take this long, and a step must fail for this long before it raises an alarm. With the default
@@ -35,26 +46,39 @@ export interface RunnerPorts extends Needs<'clock' | 'log' | 'alarms' | 'tasks' 
 	readonly renewalRounds?: () => number;
 }
 
-/** Steps that one look starts. In a large mesh, each may need a connection of its own. */
+/** The most steps that one tick starts. In a large mesh, each may need a connection of its own. */
 const MAX_STARTS = 8;
 
+/** What the runner knows about one step. It is kept for as long as a source lists the step. */
 interface Progress {
+	/** The step as its source last listed it. Each tick replaces it. */
 	step: Step;
-	/** The inputs when the last attempt that decided something started. */
+	/** The step's inputs at its last pass or failure. If the current ones differ, the step is due early. */
 	inputs: readonly unknown[];
-	/** A failure changes these three only once it is confirmed. */
+	/**
+	 * The confirmed result, or null before the first. A pass sets it at once, and a failure only when it is confirmed.
+	 */
 	passed: boolean | null;
+	/** When `passed` was last set, even to the same value. Before that, when the step was first listed. */
 	decidedMs: number;
+	/** The problems of the last confirmed failure, which are raised as alarms. Empty unless `passed` is false. */
 	problems: readonly Problem[];
-	/** Consecutive failed attempts. */
+	/**
+	 * The failed attempts since the last pass, confirmed or not: their number, when the failure began, and how long the
+	 * latest attempt took. A pass clears it.
+	 */
 	failures: { readonly count: number; readonly sinceMs: number; readonly lastTookMs: number } | undefined;
-	/** When the last attempt ended, and whether it decided nothing. */
+	/** When the last attempt ended, and whether it gave no result. Undefined until the first has ended. */
 	last: { readonly endedMs: number; readonly wasDeferred: boolean } | undefined;
+	/** Set while an attempt runs. It is aborted if the step is no longer listed. */
 	running: AbortController | undefined;
 }
 
+/** The evidence that was last published for one miner. */
 interface Published {
+	/** The settings and results as one string, without their times. It shows whether anything has changed since. */
 	readonly summary: string;
+	/** The result of each step, by `keyOf`. */
 	readonly results: ReadonlyMap<string, boolean | null>;
 	readonly atMs: number;
 }
@@ -63,10 +87,16 @@ export class RehearsalRunner {
 	readonly #ports: RunnerPorts;
 	readonly #config: () => Config['rehearsal'];
 	readonly #sources: readonly StepSource[];
+	/** The listed steps, by `keyOf`. Each tick adds new ones and removes those that are gone. */
 	readonly #steps = new Map<string, Progress>();
+	/** The alarms that the last tick raised, by code and subject. */
 	#raised = new Map<string, Problem>();
-	/** Every step has a confirmed result, and none waits for its start. */
-	#isCalm = false;
+	/**
+	 * True if, at the last tick, every step had a confirmed result and no due step had to wait. Ticks can then slow
+	 * down.
+	 */
+	#isSettled = false;
+	/** By miner. An entry is removed, and its evidence retracted, when the node stops serving the miner. */
 	readonly #published = new Map<ActorId, Published>();
 
 	constructor(ports: RunnerPorts, config: () => Config['rehearsal'], sources: readonly StepSource[]) {
@@ -78,7 +108,7 @@ export class RehearsalRunner {
 	start(): void {
 		const { tasks, core } = this.#ports;
 		const pauseMs = (): number => {
-			const routineMs = this.#isCalm || core.overload() > 0 ? routinePauseMs(this.#ports) : 0;
+			const routineMs = this.#isSettled || core.overload() > 0 ? routinePauseMs(this.#ports) : 0;
 			return Math.max(routineMs, REHEARSAL_TICK_MIN_MS, Math.min(core.shortEpochMs() / 4, REHEARSAL_TICK_MAX_MS));
 		};
 		tasks.every('rehearsal', pauseMs, () => this.tick());
@@ -90,10 +120,9 @@ export class RehearsalRunner {
 		const due = [...this.#steps]
 			.filter(([, progress]) => progress.running === undefined && this.#dueMs(progress) <= now)
 			.sort(([, a], [, b]) => (a.last?.endedMs ?? -1) - (b.last?.endedMs ?? -1));
-		const room = Math.min(Math.ceil(this.#steps.size / REHEARSAL_SPREAD) + 1, MAX_STARTS);
-		this.#isCalm =
-			due.length <= room && this.#steps.values().every(({ passed, failures }) => passed === (failures === undefined));
-		for (const [key, progress] of due.slice(0, room))
+		const maxStarts = Math.min(Math.ceil(this.#steps.size / REHEARSAL_SPREAD) + 1, MAX_STARTS);
+		this.#isSettled = due.length <= maxStarts && this.#steps.values().every(hasConfirmedResult);
+		for (const [key, progress] of due.slice(0, maxStarts))
 			void this.#ports.tasks.run(`rehearsal/${key}`, () => this.#attempt(progress));
 		this.#raiseAlarms();
 		this.#publish();
@@ -101,16 +130,17 @@ export class RehearsalRunner {
 
 	#listSteps(): void {
 		const sources = this.#config().enabled ? this.#sources : [];
-		const owed = new Map(sources.flatMap((source) => source()).map((step) => [keyOf(step), step]));
+		const listed = new Map(sources.flatMap((source) => source()).map((step) => [keyOf(step), step]));
 		for (const [key, { running }] of this.#steps) {
-			if (owed.has(key)) continue;
+			if (listed.has(key)) continue;
 			running?.abort();
 			this.#steps.delete(key);
 		}
-		for (const [key, step] of owed) {
+		for (const [key, step] of listed) {
 			const progress = this.#steps.get(key) ?? untested(step, this.#ports.clock.now());
 			progress.step = step;
 			this.#steps.set(key, progress);
+			// Real work, such as a proof that has verified, counts as a pass if it is newer than what we know.
 			const { passedMs } = step;
 			const knownMs = progress.passed === null && progress.failures === undefined ? -1 : lastFindingMs(progress);
 			if (passedMs === undefined || passedMs <= knownMs) continue;
@@ -119,6 +149,7 @@ export class RehearsalRunner {
 		}
 	}
 
+	/** When the step's next attempt should start. */
 	#dueMs({ step, inputs, passed, decidedMs, failures, last }: Progress): number {
 		const epochMs = this.#ports.core.shortEpochMs();
 		const everyMs = (step.everyEpochs ?? this.#config().intervalEpochs) * epochMs;
@@ -127,7 +158,9 @@ export class RehearsalRunner {
 		if (last === undefined) return 0;
 		if (last.wasDeferred) return last.endedMs + Math.min(epochMs, limits.rehearsalPatienceMs);
 		if (isChanged || failures === undefined) return last.endedMs + epochMs;
+		// Until the failure is confirmed, attempts start an epoch apart, so that a slow one does not delay the alarm more.
 		if (passed !== false) return last.endedMs - failures.lastTookMs + epochMs;
+		// The alarm is raised. Retries should find the repair soon, but slow ones must not keep the machine busy.
 		const backoffMs = failures.lastTookMs * Math.min(failures.count, REHEARSAL_BACKOFF);
 		return last.endedMs + Math.max(epochMs, Math.min(backoffMs, everyMs / 2));
 	}
@@ -161,7 +194,8 @@ export class RehearsalRunner {
 		progress.failures = { count: count + 1, sinceMs, lastTookMs: now - startedMs };
 		const { step, target } = progress.step;
 		if (count === 0) log.info({ step, target, reason: problems[0]?.facts.reason }, 'a rehearsal failed and is retried');
-		if ((count === 0 && progress.step.isCostly !== true) || now - sinceMs < this.#patienceMs()) return;
+		const needsSecondAttempt = count === 0 && progress.step.isCostly !== true;
+		if (needsSecondAttempt || now - sinceMs < this.#patienceMs()) return;
 		progress.passed = false;
 		progress.decidedMs = now;
 		progress.problems = problems;
@@ -189,7 +223,7 @@ export class RehearsalRunner {
 		this.#raised = current;
 	}
 
-	/** Publishes changed results, and newer times with each renewal. */
+	/** Publishes a miner's evidence when a result changes, and otherwise often enough that it does not become stale. */
 	#publish(): void {
 		const { clock, core, values } = this.#ports;
 		const { enabled } = this.#config();
@@ -198,19 +232,21 @@ export class RehearsalRunner {
 			if (!miners.includes(miner) && this.#published.delete(miner)) values.retract(EVIDENCE, minerAddress(miner));
 		}
 		for (const miner of miners) {
-			const owed = [...this.#steps].filter(([, { step }]) => step.miners.includes(miner));
-			const results = new Map(owed.map(([key, one]) => [key, passedFor(one, miner)]));
+			const listed = [...this.#steps].filter(([, { step }]) => step.miners.includes(miner));
+			const results = new Map(listed.map(([key, one]) => [key, passedFor(one, miner)]));
 			const summary = [enabled, this.#renewalEpochs(), ...results].join();
 			const before = this.#published.get(miner);
 			const isWorse = results
 				.entries()
 				.some(([key, passed]) => !passed && passed !== (before?.results.get(key) ?? null));
-			// Each member that starts adds a step, and then passes it. A large mesh collects such changes for an epoch.
-			const collectEpochs = isWorse || (this.#ports.renewalRounds?.() ?? 1) === 1 ? 0 : 1;
+			// Each member that starts adds a step, which then passes. A large mesh collects such changes for an epoch, to
+			// publish less often. A result that has become worse is never delayed.
+			const publishesAtOnce = isWorse || (this.#ports.renewalRounds?.() ?? 1) === 1;
+			const collectEpochs = publishesAtOnce ? 0 : 1;
 			const waitEpochs = before?.summary === summary ? this.#renewalEpochs() : collectEpochs;
 			if (before && clock.now() - before.atMs < waitEpochs * core.shortEpochMs()) continue;
 			this.#published.set(miner, { summary, results, atMs: clock.now() });
-			const outcomes = owed.slice(0, REHEARSAL_OUTCOMES).map(([, progress]) => this.#outcomeOf(progress, miner));
+			const outcomes = listed.slice(0, REHEARSAL_OUTCOMES).map(([, progress]) => this.#outcomeOf(progress, miner));
 			values.publish(EVIDENCE, minerAddress(miner), { enabled, outcomes });
 		}
 	}
@@ -232,9 +268,15 @@ export class RehearsalRunner {
 	}
 }
 
+/** False before the first result, and while a failure awaits its confirmation. */
+function hasConfirmedResult({ passed, failures }: Progress): boolean {
+	return failures === undefined ? passed === true : passed === false;
+}
+
+/** The step's result for one miner, or null if unknown. A failed step passes if its problems name only other miners. */
 function passedFor({ step, passed, problems }: Progress, miner: ActorId): boolean | null {
 	if (passed && step.isOverdue) return null;
-	if (problems.some(({ doubted }) => doubted?.includes(miner))) return null;
+	if (problems.some(({ untestedMiners }) => untestedMiners?.includes(miner))) return null;
 	return passed === false ? problems.every(({ miners }) => miners?.includes(miner) === false) : passed;
 }
 
@@ -243,8 +285,16 @@ function keyOf({ step, target, variant }: Step): string {
 }
 
 function untested(step: Step, now: number): Progress {
-	const idle = { failures: undefined, last: undefined, running: undefined };
-	return { step, inputs: step.inputs ?? [], passed: null, decidedMs: now, problems: [], ...idle };
+	return {
+		step,
+		inputs: step.inputs ?? [],
+		passed: null,
+		decidedMs: now,
+		problems: [],
+		failures: undefined,
+		last: undefined,
+		running: undefined,
+	};
 }
 
 function pass(progress: Progress, atMs: number): void {
@@ -254,7 +304,7 @@ function pass(progress: Progress, atMs: number): void {
 	progress.failures = undefined;
 }
 
-/** When the step last passed or failed, confirmed or not. */
+/** The time of the last confirmed result, or the start of the current failure if that is later. */
 function lastFindingMs({ decidedMs, failures }: Progress): number {
 	return Math.max(decidedMs, failures?.sinceMs ?? decidedMs);
 }

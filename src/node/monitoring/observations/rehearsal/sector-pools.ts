@@ -1,4 +1,14 @@
-/** Finds sectors of each storage node, with their commitments, for a prover to fetch. */
+/**
+ * Finds sectors that a prover can fetch from each storage node in the rehearsal. Checking a vanilla proof needs the
+ * sector's commitment, and looking that up in every round would load the full node. So a small pool is kept for each
+ * storage node and miner. Without an answer from a chain node, it comes from a recent job or from the storage node.
+ *
+ * Invariant: a cached pool is used for at most `limits.rehearsalPoolEpochs`, and without the sectors that the node has
+ * stopped listing.
+ *
+ * Example: the first call for node s and f01000 draws 16 of its sectors that are live and not faulty. Two of them then
+ * move to another node, so later calls return 14. After 240 epochs, or after `forget`, a new pool is drawn.
+ */
 import type { CommittedSector } from '../../../../codec/mesh/manifest.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { expected, PosterError } from '../../../../domain/errors.ts';
@@ -21,17 +31,23 @@ export interface PoolParts extends StepParts {
 	readonly manifestStore: Pick<ManifestStore, 'get'>;
 }
 
-interface Kept<T> {
+interface Cached<T> {
 	readonly value: T;
 	readonly atMs: number;
 }
 
 export class SectorPools {
 	readonly #parts: PoolParts;
-	/** By `miner/storage node`. */
-	readonly #pools = new Map<string, Kept<SectorPool> & { readonly hasChain: boolean }>();
-	/** The sectors to prove in each partition, by `miner/deadline`. All storage nodes share one query. */
-	readonly #partitions = new Map<string, Kept<Promise<readonly Bitfield[]>>>();
+	/**
+	 * The pools by `miner/storage node`. `hasChain` says whether a chain node had reported the miner when the pool was
+	 * drawn. If that changes, the pool is drawn again.
+	 */
+	readonly #pools = new Map<string, Cached<SectorPool> & { readonly hasChain: boolean }>();
+	/**
+	 * Each partition's live sectors that are not faulty, by `miner/deadline`. The promise is cached, so that the steps
+	 * of all storage nodes share one query. It expires like a pool, and is removed if the query fails.
+	 */
+	readonly #partitions = new Map<string, Cached<Promise<readonly Bitfield[]>>>();
 
 	constructor(parts: PoolParts) {
 		this.#parts = parts;
@@ -71,10 +87,8 @@ export class SectorPools {
 	async #fromChain(peer: NodeId, miner: ActorId, signal: AbortSignal): Promise<SectorPool | undefined> {
 		const { health } = this.#parts;
 		const summary = health.summaries().find(({ minerId }) => minerId === miner);
-		for (const { index } of rotated(
-			this.#parts.random,
-			summary?.deadlines.filter(({ duePartitions }) => duePartitions > 0) ?? [],
-		)) {
+		const dueDeadlines = summary?.deadlines.filter(({ duePartitions }) => duePartitions > 0) ?? [];
+		for (const { index } of rotated(this.#parts.random, dueDeadlines)) {
 			signal.throwIfAborted();
 			for (const partition of rotated(this.#parts.random, await this.#partitionsOf(miner, index, signal))) {
 				const sectors = randomSectors(
@@ -104,13 +118,14 @@ export class SectorPools {
 		return value;
 	}
 
-	/** The jobs that an outside system requested also name sectors of storage nodes before release 0.4. */
+	/**
+	 * Draws from the sector lists of the miner's recent jobs, such as those that the miner software has requested.
+	 * Unlike `#fromStorage`, this also works for a storage node before release 0.4.
+	 */
 	async #fromJobs(peer: NodeId, miner: ActorId): Promise<SectorPool | undefined> {
 		const { core, manifestStore } = this.#parts;
-		for (const { item } of rotated(
-			this.#parts.random,
-			core.partitions().filter(({ item }) => item.miner === miner),
-		)) {
+		const jobs = core.partitions().filter(({ item }) => item.miner === miner);
+		for (const { item } of rotated(this.#parts.random, jobs)) {
 			const manifest = (await manifestStore.get(item.sectorRoot)) ?? [];
 			const chosen = randomSectors(
 				this.#parts.random,
@@ -135,7 +150,7 @@ export class SectorPools {
 		return this.#parts.core.holdingsOf(peer, miner)?.intersect(sectors) ?? Bitfield.empty;
 	}
 
-	#expire(entries: Map<string, Kept<unknown>>): void {
+	#expire(entries: Map<string, Cached<unknown>>): void {
 		const { clock, core } = this.#parts;
 		const oldestMs = clock.now() - limits.rehearsalPoolEpochs * core.longEpochMs();
 		for (const [key, { atMs }] of entries) if (atMs < oldestMs) entries.delete(key);

@@ -1,4 +1,11 @@
-/** Tests a prover's spool and check worker with a synthetic sector, so that no storage node is needed. */
+/**
+ * Tests a prover's spool and its check worker, which verifies each fetched vanilla proof and writes it to the spool.
+ *
+ * Invariant: the test uses a synthetic sector and no storage node, so any problem that it finds is on this machine.
+ *
+ * Example: the spool's disk has 1 MiB free, too little for a partition of 32 GiB sectors, so the step reports
+ * `spool-unusable`. Once there is room, it sends one valid vanilla proof through the check worker, and passes.
+ */
 
 import { constants } from 'node:fs';
 import { dirname } from 'node:path';
@@ -23,11 +30,14 @@ export class SpoolStep {
 	readonly #parts: LocalParts;
 	readonly #gatherer: Pick<Gatherer, 'probe'> | undefined;
 	readonly #folder: string;
-	/** Why the check worker last failed, until it works again. */
+	/**
+	 * Why the check worker last failed. Every probe replaces or clears it, except one that times out waiting for the
+	 * worker.
+	 */
 	#workerFault: Problem | undefined;
 	readonly #disk: DiskCheck<Diagnosis | undefined>;
 
-	/** Without a gatherer, it checks only the folder. */
+	/** A stopped node has no gatherer. The step then checks only the folder. */
 	constructor(parts: LocalParts, gatherer: Pick<Gatherer, 'probe'> | undefined) {
 		this.#parts = parts;
 		this.#gatherer = gatherer;
@@ -53,7 +63,8 @@ export class SpoolStep {
 	/** The problems that a probe met on this machine. */
 	localProblems({ localError, waitedFor }: ProbeResult): readonly Problem[] {
 		if (waitedFor === 'checker') {
-			// A worker that cannot start is retried so rarely that the wait for it times out.
+			// A worker that cannot start is retried so rarely that most probes only time out. They report the earlier fault,
+			// which names the cause.
 			if (this.#workerFault !== undefined) return [this.#workerFault];
 			const advice = `The node restarts the worker within a minute. If this repeats, check the memory and the disk of ${this.#folder}.`;
 			return [this.#checkProblem({ reason: 'the check worker does not answer', advice })];
@@ -72,7 +83,7 @@ export class SpoolStep {
 		const { workers, core, log } = this.#parts;
 		const [proofType] = this.#proofTypes();
 		if (proofType === undefined || this.#gatherer === undefined) return [];
-		// This also shows that a worker can still be started, which every cancelled proof needs.
+		// Making the sample starts a new worker. That must keep working, because each cancelled proof needs a new one.
 		const job = await workers.sample(proofType, signal).catch(expected);
 		if (job instanceof PosterError) return [workerProblem(this.#parts, CHECK_WORKER, 'a new worker cannot run', job)];
 		await using cleanup = new AsyncDisposableStack();
@@ -107,7 +118,7 @@ export class SpoolStep {
 				advice: `Free space on the disk that \`${shellCommand(['df', folder])}\` shows.`,
 			};
 		} catch (error) {
-			// A start creates a missing folder.
+			// A stopped node will create a missing folder when it starts, so check that it can write to the parent.
 			if (this.#gatherer === undefined && hasCode(error, 'ENOENT')) return this.#inspect(dirname(folder));
 			return accessFacts(folder, error as Error);
 		}

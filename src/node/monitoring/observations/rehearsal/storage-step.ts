@@ -1,4 +1,13 @@
-/** A prover fetches and checks a few sectors of each storage node, with fresh challenges. */
+/**
+ * A prover fetches and checks a few sectors from each storage node, as it would for a real proof. That tests the link,
+ * the node's disks and the workers at both ends. A node's miners share these, so each round samples only one.
+ *
+ * Invariant: when a miner's sample newly fails, the node's other miners have no result until each has been sampled,
+ * because their sectors may be on the same disk.
+ *
+ * Example: node s stores f01000 and f01001, and no sector in the sample of f01000 can be read. The problem names
+ * f01000, and lists f01001 as untested. The next attempt samples f01001 first. If that passes, only f01000 has failed.
+ */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { SECTOR_FAILURES, type VanillaRequest } from '../../../../codec/mesh/vanilla.ts';
@@ -36,48 +45,64 @@ export interface StorageStepParts extends StepParts {
 }
 
 /** What a prover remembers about one storage node. */
-interface Holder {
+interface StorageNode {
+	/** The storage node. Each call of `steps` updates this field and the next two. */
 	member: MemberView;
+	/** The miners that this prover proves, and for which the node has published holdings. */
 	miners: readonly ActorId[];
+	/**
+	 * The node's published holdings for each miner that this prover proves. A new object means that they have changed.
+	 */
 	holdings: readonly unknown[];
+	/** When `holdings` last changed. */
 	holdingsChangedMs: number;
-	/** Counts the changes of the holdings that start a round. */
-	changes: number;
-	/** The miners take turns, because they share the link and the workers. */
+	/**
+	 * Counts the changes of `holdings` that came after a quiet interval. It is an input of the step, so each causes a
+	 * test.
+	 */
+	retests: number;
+	/** The number of times that `#sample` has run. It selects the miner whose turn is next. */
 	turns: number;
-	/** The miners whose last sample failed, the oldest failure first. */
+	/** The miners whose last sample failed, the oldest failure first. A sample that passes removes its miner. */
 	readonly failures: Map<ActorId, Problem>;
-	/** The miners that have not been sampled since another one failed. They may share its disk. */
-	doubted: Set<ActorId>;
+	/** The miners that have not been sampled since another one newly failed. Each is removed when it is sampled. */
+	untestedMiners: Set<ActorId>;
+	/** Whether the last attempt that had a result found a problem. The step then does not give way to real fetches. */
 	isFailing: boolean;
+	/** Since when the step has been giving way to a real fetch. It is cleared when an attempt goes ahead. */
 	waitingSinceMs: number | undefined;
-	/** Without a chain node nothing else tracks damaged sectors, so their challenge is repeated until it passes. */
+	/**
+	 * By miner, the challenge that found damaged sectors. It is kept only if the miner has no chain node, because
+	 * nothing else then tracks the damage. It replaces the random sample until it passes or the sectors are removed.
+	 */
 	readonly damaged: Map<ActorId, VanillaRequest>;
 }
 
 export class StorageStep {
 	readonly #parts: StorageStepParts;
-	#holders = new Map<NodeId, Holder>();
+	/** The running storage nodes, as of the last call of `steps`. A node that goes down loses its state. */
+	#nodes = new Map<NodeId, StorageNode>();
+	/** See `ownSample`. Each sample of this node's own storage in which all sectors pass replaces an entry. */
 	readonly #ownSamples = new Map<PoStProofType, VanillaRequest>();
 
 	constructor(parts: StorageStepParts) {
 		this.#parts = parts;
 	}
 
-	/** A member that is down has its own alarm. It is tested again as soon as it returns. */
+	/** One step for each running storage node. A node that is down has its own alarm, and is tested when it returns. */
 	steps(): readonly Step[] {
 		const { core, roster, links } = this.#parts;
 		const miners = provableMiners(this.#parts);
 		const running = miners.length === 0 ? [] : core.members('storage').filter((member) => links.isRunning(member));
-		this.#holders = new Map(running.map((member) => [member.id, this.#update(member, miners)]));
-		return [...this.#holders.values()]
-			.filter((holder) => holder.miners.length > 0)
-			.map((holder) => ({
+		this.#nodes = new Map(running.map((member) => [member.id, this.#update(member, miners)]));
+		return [...this.#nodes.values()]
+			.filter((node) => node.miners.length > 0)
+			.map((node) => ({
 				step: 'storage',
-				target: holder.member.id,
-				miners: holder.miners,
-				inputs: [roster(), holder.changes, ...links.inputsOf(holder.member)],
-				run: (attempt) => this.#run(holder, attempt),
+				target: node.member.id,
+				miners: node.miners,
+				inputs: [roster(), node.retests, ...links.inputsOf(node.member)],
+				run: (attempt) => this.#run(node, attempt),
 			}));
 	}
 
@@ -86,79 +111,88 @@ export class StorageStep {
 		return this.#ownSamples.get(proofType);
 	}
 
-	#update(member: MemberView, proven: readonly ActorId[]): Holder {
+	#update(member: MemberView, proven: readonly ActorId[]): StorageNode {
 		const { core, clock, settings } = this.#parts;
 		const holdings = proven.map((miner) => core.holdingsOf(member.id, miner));
 		const miners = proven.filter((_, index) => holdings[index] !== null);
-		const holder = this.#holders.get(member.id) ?? newHolder(member, holdings);
-		if (holdings.some((held, index) => held !== holder.holdings[index])) {
-			// A node that keeps sealing changes its holdings all the time, and the regular rounds cover it.
-			const quietMs = clock.now() - holder.holdingsChangedMs;
-			if (quietMs >= settings.current.rehearsal.intervalEpochs * core.shortEpochMs()) holder.changes++;
-			holder.holdingsChangedMs = clock.now();
+		const node = this.#nodes.get(member.id) ?? newStorageNode(member, holdings);
+		if (holdings.some((held, index) => held !== node.holdings[index])) {
+			// Changed holdings call for an early test. But those of a sealing node change all the time, so a change counts
+			// only after a quiet interval. The regular rounds cover the others.
+			const quietMs = clock.now() - node.holdingsChangedMs;
+			if (quietMs >= settings.current.rehearsal.intervalEpochs * core.shortEpochMs()) node.retests++;
+			node.holdingsChangedMs = clock.now();
 		}
-		return Object.assign(holder, { member, miners, holdings });
+		return Object.assign(node, { member, miners, holdings });
 	}
 
-	async #run(holder: Holder, attempt: Attempt): Promise<StepResult> {
+	async #run(node: StorageNode, attempt: Attempt): Promise<StepResult> {
 		const { clock, gatherer } = this.#parts;
-		holder.waitingSinceMs ??= clock.now();
-		// A partition goes first, but not for ever, because it may be stuck on the fault that this step would find.
-		const mayWait = !holder.isFailing && clock.now() - holder.waitingSinceMs < attempt.timeoutMs;
+		node.waitingSinceMs ??= clock.now();
+		// The fetch for a real partition goes first. The wait is limited, because that fetch may be stuck on the very
+		// fault that this step would find.
+		const mayWait = !node.isFailing && clock.now() - node.waitingSinceMs < attempt.timeoutMs;
 		if (gatherer.isFetching && mayWait) return 'later';
-		holder.waitingSinceMs = undefined;
-		const result = (await this.#linkProblems(holder, attempt)) ?? (await this.#sample(holder, attempt));
-		if (result !== 'later') holder.isFailing = result.length > 0;
+		node.waitingSinceMs = undefined;
+		const result = (await this.#linkProblems(node, attempt)) ?? (await this.#sample(node, attempt));
+		if (result !== 'later') node.isFailing = result.length > 0;
 		return result;
 	}
 
-	/** Undefined if the link works. A sample cannot show that, because its request is much smaller than a partition's. */
-	async #linkProblems({ member }: Holder, { signal }: Attempt): Promise<StepResult | undefined> {
+	/**
+	 * Undefined if the link works. The link needs its own test, because a sample's request is small enough to pass a
+	 * link that would drop the request for a partition.
+	 */
+	async #linkProblems({ member }: StorageNode, { signal }: Attempt): Promise<StepResult | undefined> {
 		const facts = await this.#parts.links.test(member, signal);
 		return facts === 'down' ? 'later' : facts && [{ code: 'storage-unreachable', subject: member.name, facts }];
 	}
 
-	/** Samples the doubted miners, the one whose turn it is and the failed ones, until one fails. */
-	async #sample(holder: Holder, attempt: Attempt): Promise<StepResult> {
-		const { miners, failures } = holder;
-		const turn = miners[holder.turns++ % miners.length] as ActorId;
-		for (const miner of new Set([...holder.doubted, turn, ...failures.keys()])) {
-			const result = miners.includes(miner) ? await this.#fetch(holder, miner, attempt) : [];
-			// A fault of the link or of this prover names no miner.
+	/**
+	 * Samples the untested miners, then the one whose turn it is, then those that failed before. It stops at the first
+	 * failure, and returns the problems of all miners that are still failing.
+	 */
+	async #sample(node: StorageNode, attempt: Attempt): Promise<StepResult> {
+		const { miners, failures } = node;
+		const turn = miners[node.turns++ % miners.length] as ActorId;
+		for (const miner of new Set([...node.untestedMiners, turn, ...failures.keys()])) {
+			const result = miners.includes(miner) ? await this.#fetch(node, miner, attempt) : [];
+			// A problem without `miners` is a fault of the link or of this prover. It affects them all, so stop here.
 			if (result === 'later' || result.some((problem) => problem.miners === undefined)) return result;
 			const [problem] = result;
-			const isNew = !failures.delete(miner) && !holder.doubted.delete(miner);
+			const wasSuspected = failures.delete(miner) || node.untestedMiners.delete(miner);
 			if (problem === undefined) continue;
 			failures.set(miner, problem);
-			if (isNew) holder.doubted = new Set(miners.filter((other) => !failures.has(other)));
+			if (!wasSuspected) node.untestedMiners = new Set(miners.filter((other) => !failures.has(other)));
 			break;
 		}
-		return [...failures.values()].map((problem) => ({ ...problem, doubted: [...holder.doubted] }));
+		return [...failures.values()].map((problem) => ({ ...problem, untestedMiners: [...node.untestedMiners] }));
 	}
 
-	async #fetch(holder: Holder, miner: ActorId, attempt: Attempt): Promise<StepResult> {
+	async #fetch(node: StorageNode, miner: ActorId, attempt: Attempt): Promise<StepResult> {
 		const { clock, gatherer, spool } = this.#parts;
 		const unusable = await spool.folderProblems(attempt);
 		if (unusable.length > 0) return unusable;
-		// A slow chain node must not use up the time of the storage node.
+		// Choosing the sectors may need a chain node. It gets its own timeout, so that a slow chain node does not use up
+		// the time of the storage node.
 		const search = { ...attempt, timeoutMs: attempt.timeoutMs / 3 };
-		const request = await withTimeout(clock, search, (signal) => this.#request(holder, miner, signal));
-		const peer = holder.member.id;
+		const request = await withTimeout(clock, search, (signal) => this.#request(node, miner, signal));
+		const peer = node.member.id;
 		const result = await withTimeout(clock, attempt, (signal) => gatherer.probe({ peer, request, signal }));
 		const local = spool.localProblems(result);
 		if (local.length > 0) return local;
-		if (holder.member.self && result.ok.size === request.sectors.length)
-			this.#ownSamples.set(request.proofType, request);
+		if (node.member.self && result.ok.size === request.sectors.length) this.#ownSamples.set(request.proofType, request);
 		if (result.streamError === 'stream-busy') return 'later';
-		const facts = this.#streamFacts(holder, result);
-		if (facts === undefined) return this.#sectorProblems(holder, request, result, search);
-		const { name } = holder.member;
+		const facts = this.#streamFacts(node, result);
+		if (facts === undefined) return this.#sectorProblems(node, request, result, search);
+		const { name } = node.member;
 		return [{ code: 'storage-unreachable', subject: name, facts: { ...facts, node: name } }];
 	}
 
-	async #request(holder: Holder, miner: ActorId, signal: AbortSignal): Promise<VanillaRequest> {
+	async #request(node: StorageNode, miner: ActorId, signal: AbortSignal): Promise<VanillaRequest> {
 		const { core, settings, random, pools, proofTypes } = this.#parts;
-		const [{ member }, damaged] = [holder, holder.damaged.get(miner)];
+		const { member } = node;
+		const damaged = node.damaged.get(miner);
 		const repeated = damaged && pools.stillHeld(member.id, miner, damaged);
 		if (repeated !== undefined) return repeated;
 		const pool = await pools.of(member.id, miner, signal);
@@ -178,10 +212,11 @@ export class StorageStep {
 	}
 
 	/** Undefined if the stream works. */
-	#streamFacts({ member }: Holder, result: ProbeResult): Diagnosis | undefined {
+	#streamFacts({ member }: StorageNode, result: ProbeResult): Diagnosis | undefined {
 		const { core } = this.#parts;
 		const { streamError, failed } = result;
-		const [prover, storage] = [core.nameOf(core.self), member.name];
+		const prover = core.nameOf(core.self);
+		const storage = member.name;
 		const invalid = failed.find(({ code }) => !SECTOR_FAILURES.some((failure) => failure === code));
 		if (invalid !== undefined) {
 			return {
@@ -189,7 +224,7 @@ export class StorageStep {
 				advice: `Test the memory of ${storage} and ${prover}, and check any [storage] worker of ${storage}.`,
 			};
 		}
-		// The link has just passed its test, so silence is the fault of the disks.
+		// The link has just passed its test, so a timeout points to the disks. `#sectorProblems` reports that.
 		if (streamError === null || streamError === 'stream-timeout') return undefined;
 		return {
 			reason: `${prover} connects to ${storage}, but the stream of vanilla proofs breaks: ${streamError}`,
@@ -198,25 +233,26 @@ export class StorageStep {
 	}
 
 	async #sectorProblems(
-		holder: Holder,
+		node: StorageNode,
 		request: VanillaRequest,
 		result: ProbeResult,
 		attempt: Attempt,
 	): Promise<readonly Problem[]> {
 		const { clock, core, health, pools } = this.#parts;
 		const { miner, randomness } = request;
-		const silent = numbersOf(request.sectors)
+		const unanswered = numbersOf(request.sectors)
 			.subtract(result.ok)
 			.subtract(Bitfield.of(result.failed.map(({ sector }) => sector)));
 		const failed = [
 			...result.failed.filter(({ sector }) => sector !== ABSENT_SECTOR.number),
-			...[...silent].map((sector) => ({ sector: sectorNumber(sector), code: NO_ANSWER })),
+			...[...unanswered].map((sector) => ({ sector: sectorNumber(sector), code: NO_ANSWER })),
 		];
-		holder.damaged.delete(miner);
+		node.damaged.delete(miner);
 		if (failed.length === 0) return [];
-		pools.forget(holder.member.id, miner);
-		if (core.members('chain', miner).length > 0 && silent.size === 0) {
-			// The storage node remembers the sectors that fail this check, and `sectors-at-risk` then names their path.
+		pools.forget(node.member.id, miner);
+		if (core.members('chain', miner).length > 0 && unanswered.size === 0) {
+			// Repeat the challenge as a sector check. The storage node remembers the sectors that fail it, and the chain
+			// node's `sectors-at-risk` then names their path.
 			const sectors = Bitfield.of(failed.map(({ sector }) => sector));
 			await withTimeout(clock, attempt, (signal) =>
 				health.check(miner, sectors, { signal, randomness }).catch(expected),
@@ -225,20 +261,31 @@ export class StorageStep {
 			const sectors = request.sectors.filter(({ number }) =>
 				failed.some(({ sector, code }) => sector === number && DAMAGE.has(code)),
 			);
-			if (sectors.length > 0 && silent.size === 0) holder.damaged.set(miner, { ...request, sectors });
+			if (sectors.length > 0 && unanswered.size === 0) node.damaged.set(miner, { ...request, sectors });
 		}
-		if (result.ok.size > 0 && !holder.damaged.has(miner)) return [];
-		return [{ ...badSectors(holder.member.name, miner, failed), miners: [miner] }];
+		// One good sector shows that fetching works. The step then fails only for damage that nothing else tracks.
+		if (result.ok.size > 0 && !node.damaged.has(miner)) return [];
+		return [{ ...badSectors(node.member.name, miner, failed), miners: [miner] }];
 	}
 }
 
-function newHolder(member: MemberView, holdings: readonly unknown[]): Holder {
-	const idle = { changes: 0, turns: 0, isFailing: false, waitingSinceMs: undefined };
-	const sound = { failures: new Map(), doubted: new Set<ActorId>(), damaged: new Map() };
-	return { member, miners: [], holdings, holdingsChangedMs: Number.NEGATIVE_INFINITY, ...idle, ...sound };
+function newStorageNode(member: MemberView, holdings: readonly unknown[]): StorageNode {
+	return {
+		member,
+		miners: [],
+		holdings,
+		holdingsChangedMs: Number.NEGATIVE_INFINITY,
+		retests: 0,
+		turns: 0,
+		isFailing: false,
+		waitingSinceMs: undefined,
+		failures: new Map(),
+		untestedMiners: new Set(),
+		damaged: new Map(),
+	};
 }
 
-/** A warning, because another copy may exist. */
+/** The problem of a node that cannot read some sectors. It is only a warning, because another copy may exist. */
 export function badSectors(node: string, miner: ActorId, failed: readonly SectorFault[]): Problem {
 	const named = failed.map(({ sector, code }) => `${sector} (${code})`).join(', ');
 	const fix = failed.every(({ code }) => code === NO_ANSWER)

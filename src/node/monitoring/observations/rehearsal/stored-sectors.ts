@@ -1,4 +1,11 @@
-/** Without a chain node, a prover learns the commitments of a few sectors from the storage node that holds them. */
+/**
+ * Helps to choose sectors for a sample. Without a chain node, a prover gets a few sectors and their commitments from
+ * the storage node itself, with the query `STORED_SECTORS`.
+ *
+ * Invariant: `randomSectors` picks by position, so every sector is equally likely, whatever gaps the numbers have.
+ *
+ * Example: among the sectors 1 to 3 and 900, the positions 0 and 3 give the sectors 1 and 900.
+ */
 import { z } from 'zod';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { hex32 } from '../../../../domain/ids.ts';
@@ -32,7 +39,8 @@ export function randomSectors(random: Random, sectors: Bitfield, wanted: number)
 
 function sectorAt({ bounds }: Bitfield, position: number): number {
 	for (let i = 0, left = position; ; i += 2) {
-		const [start, end] = [bounds[i] as number, bounds[i + 1] as number];
+		const start = bounds[i] as number;
+		const end = bounds[i + 1] as number;
 		if (left < end - start) return start + left;
 		left -= end - start;
 	}

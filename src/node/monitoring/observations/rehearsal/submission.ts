@@ -1,4 +1,12 @@
-/** Rehearses that this submitter could sign and pay for each of its miners now. It sends nothing. */
+/**
+ * Rehearses that this submitter could sign and pay for a proof of each of its miners now.
+ *
+ * Invariant: the trial message is never sent, so the step costs no gas and uses no nonce.
+ *
+ * Example: the trial for f01000 succeeds, but its sender has a transfer in the mpool with a fee cap of 100 attoFIL,
+ * while the base fee is 200. A proof would wait behind that nonce, so in active mode the step reports
+ * `sender-blocked`.
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView, PoolMessage } from '../../../../core/api.ts';
 import type { TipSet } from '../../../../domain/chain.ts';
@@ -11,7 +19,10 @@ import type { Wallets } from '../../../proving/chain/wallets.ts';
 import { ownProblem, type StepParts } from './parts.ts';
 import type { Problem, StepResult, StepSource } from './step.ts';
 
-/** Trial messages that a submitter signs per epoch. With many miners, each one's turn comes less often than a round. */
+/**
+ * The average number of trial messages that a submitter signs per epoch, at most. With 40 miners, each is therefore
+ * tested only every 20 epochs.
+ */
 const REHEARSAL_SENDERS_PER_EPOCH = 2;
 
 export interface SubmissionParts {
@@ -32,17 +43,22 @@ export function submissionSteps(
 	chain: SubmissionParts | undefined,
 ): StepSource {
 	if (chain === undefined) return () => [];
-	/** A lost full node, a refused token and a refused sender have their own alarms, so they decide nothing here. */
+	/**
+	 * A lost full node, a refused token and a refused sender have their own alarms, so the step returns `later` for
+	 * them.
+	 */
 	const run = async (miner: ActorId, sender: string): Promise<StepResult> => {
-		const [view, { head, status }] = [core.chainView(miner), chain.follower];
-		if (head === undefined || status === 'lost' || view?.sender.address !== sender || view.sender.fault) return 'later';
+		const view = core.chainView(miner);
+		const { head, status } = chain.follower;
+		if (head === undefined || status === 'lost') return 'later';
+		if (view?.sender.address !== sender || view.sender.fault) return 'later';
 		const fault = await chain.senders.rehearse({ miner, sender, at: head.key }).catch(expected);
 		if (fault instanceof Error) return 'later';
 		if (fault === null) return blockedSender(view, () => wallet?.sendersInFiles().includes(sender) === true);
 		return [ownProblem({ core }, 'submitter-fails', minerAddress(miner), { ...fault, miner: minerAddress(miner) })];
 	};
 	return () => {
-		// The senders often share a wallet, so the first fault gives all of them their turn.
+		// Senders often share a wallet, so when one fails the others may too. This input makes all their steps run early.
 		const hasFault = roster().miners.some(({ miner }) => core.chainView(miner)?.sender.fault);
 		return roster()
 			.miners.filter((entry) => hasSender(entry) && chain.signs(entry.miner) && core.hasRole('submitter', entry.miner))
@@ -65,7 +81,10 @@ export function submissionSteps(
 	};
 }
 
-/** The mesh raises the fees of proofs and recoveries. It must not replace any other message. */
+/**
+ * A message of the sender whose fee cap is below the base fee, and that is neither a proof nor a recovery. The mesh
+ * raises the fees of those two itself, but it must not replace any other message.
+ */
 function stuckMessage(view: ChainView | undefined): PoolMessage | undefined {
 	return view?.sender.pool?.find(({ call, signed }) => call === null && signed.message.gasFeeCap < view.baseFee);
 }
@@ -83,7 +102,8 @@ function blockedSender(view: ChainView, isInFile: () => boolean): readonly Probl
 	const facts = {
 		reason: `Message ${nonce} of ${address} has a fee cap of ${gasFeeCap} attoFIL, below the base fee of ${baseFee}. Proofs would wait behind it.`,
 		advice: 'Raise its fee in the program that sent it, and give the mesh a control address of its own.',
-		// The full node signs the replacement with its own wallet (lotus `cli/mpool.go`).
+		// The full node signs the replacement with its own wallet (lotus `cli/mpool.go`), so a key that is in one of our
+		// files must be imported there first.
 		step: isInFile() ? 'import-and-replace' : 'replace',
 		target: address,
 		nonce,

@@ -1,6 +1,11 @@
 /**
- * The WinningPoSt prover proves a sample by itself after a start and every hour. This step reports those results, and
- * asks for another if the step is due sooner. It makes the prover start over when its parameters change.
+ * Reports whether the WinningPoSt prover works. That prover proves a sample by itself after a start and every hour.
+ * The step reads the latest result, and makes the prover load its parameters again when they change.
+ *
+ * Invariant: one valid proof makes the step pass for at most `proof_interval_epochs`. After that, it needs a new one.
+ *
+ * Example: the interval is 20 epochs, and the step first sees a valid proof at epoch 100. At 120 there is no newer
+ * one, so it asks for a sample and returns `later`. If there is still none at 123, it reports the prover as hung.
  */
 import { PosterError } from '../../../../domain/errors.ts';
 import type { PoStProofType } from '../../../../domain/proof.ts';
@@ -12,14 +17,24 @@ import type { Attempt, Step, StepResult } from './step.ts';
 
 const HUNG_ADVICE = 'Check the load and the memory of the machine, and restart the node.';
 
+interface PassedResult {
+	/** The entry of `ObservedSlot.latest`. Each proof makes a new object. */
+	readonly result: object;
+	/** When the step first passed with it. */
+	readonly atMs: number;
+	/** When the step first asked for a newer proof, because this one had become too old. */
+	askedMs?: number;
+}
+
 export class WinningStep {
 	readonly #parts: StepParts;
 	readonly #slot: ObservedSlot;
 	readonly #proofType: PoStProofType;
 	readonly #files: ParamsStep;
-	#changes = 0;
-	/** The result that passed last, when it first did, and since when the step waits for a newer one. */
-	#passed: { readonly result: object; readonly atMs: number; askedMs?: number } | undefined;
+	/** The value of `ParamsStep.changes` when the prover was last told to load its parameters again. */
+	#fileChanges = 0;
+	/** The last result with which the step passed. The next valid proof replaces it. */
+	#passed: PassedResult | undefined;
 
 	constructor(parts: StepParts, slot: ObservedSlot, proofType: PoStProofType, files: ParamsStep) {
 		this.#parts = parts;
@@ -42,7 +57,7 @@ export class WinningStep {
 	}
 
 	async #run(attempt: Attempt, everyEpochs: number): Promise<StepResult> {
-		if (this.#changes !== this.#files.changes) this.#proveAgain();
+		if (this.#fileChanges !== this.#files.changes) this.#reloadProver();
 		const latest = this.#slot.latest.get(this.#proofType);
 		if (latest === undefined) return 'later';
 		const proof = { slot: this.#slot.name, program: this.#parts.config.winning?.worker?.[0] };
@@ -58,14 +73,19 @@ export class WinningStep {
 		const { error } = latest;
 		const result = error === undefined ? [] : await diagnose(this.#parts, this.#files, { ...proof, error }, attempt);
 		if (result === 'later') return result;
-		if (result.length === 0) this.#passed = passed ?? { result: latest, atMs: now };
-		// Blame for the verifier or its key must not take a working prover out of use.
-		else if ((await this.#files.check(attempt)).length === 0) this.#proveAgain();
+		if (result.length === 0) {
+			this.#passed = passed ?? { result: latest, atMs: now };
+			return result;
+		}
+		// Reloading takes the prover out of use for a while. If the fault is in the verifier or a file, the prover may
+		// still work with what it has loaded, so it is left alone.
+		const fileProblems = await this.#files.check(attempt);
+		if (fileProblems.length === 0) this.#reloadProver();
 		return result;
 	}
 
-	#proveAgain(): void {
-		this.#changes = this.#files.changes;
+	#reloadProver(): void {
+		this.#fileChanges = this.#files.changes;
 		this.#slot.latest.delete(this.#proofType);
 		this.#slot.cool();
 	}

@@ -1,4 +1,12 @@
-/** Explains why a worker process failed. */
+/**
+ * Turns the error of a worker process into a problem with a cause and a fix.
+ *
+ * Invariant: a program that cannot be started has its path as the alarm's subject. So it raises one alarm, however
+ * many workers need it.
+ *
+ * Example: /opt/prover loses its execute permission, and the slots gpu0 and gpu1 both fail with EACCES. Both problems
+ * have the subject /opt/prover, and advise `chmod +x /opt/prover`.
+ */
 import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { hasCode, isPosterError } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -9,19 +17,19 @@ import { type LocalParts, ownProblem } from './parts.ts';
 import type { Problem } from './step.ts';
 
 /** The error and its causes, outermost first. */
-function chainOf(error: unknown): readonly Error[] {
-	return error instanceof Error ? [error, ...chainOf(error.cause)] : [];
+function causesOf(error: unknown): readonly Error[] {
+	return error instanceof Error ? [error, ...causesOf(error.cause)] : [];
 }
 
 /** The messages of the error and its causes, without repeats. */
 export function causeText(error: Error): string {
-	return chainOf(error)
+	return causesOf(error)
 		.map(({ message }) => message)
 		.reduce((text, message) => (text.includes(message) ? text : `${text}: ${message}`))
 		.slice(0, limits.errorChars);
 }
 
-/** `what` is the start of the reason. A program that cannot be started is one problem, whichever workers need it. */
+/** `what` begins the reason, such as "the check worker fails". */
 export function workerProblem(
 	parts: Pick<LocalParts, 'core'>,
 	{ subject, component }: { readonly subject: string; readonly component: Component },
@@ -35,15 +43,15 @@ export function workerProblem(
 		const advice = `Free memory on ${node}, or raise the memory and task limits of its service. \`dmesg\` lists out-of-memory kills.`;
 		return problem(`${what}, probably for lack of memory`, advice);
 	}
-	const unstarted = chainOf(error).find(isSpawnError);
-	if (unstarted !== undefined)
-		return ownProblem(parts, 'rehearsal-failed', unstarted.path, {
-			...spawnFacts(unstarted),
+	const spawnError = causesOf(error).find(isSpawnError);
+	if (spawnError !== undefined)
+		return ownProblem(parts, 'rehearsal-failed', spawnError.path, {
+			...spawnFacts(spawnError),
 			component,
-			path: unstarted.path,
+			path: spawnError.path,
 		});
-	const own = chainOf(error).findLast((one) => isPosterError(one) && one.advice !== undefined);
-	const advice = isPosterError(own) ? `${sentence(own.advice ?? '')} ` : '';
+	const advised = causesOf(error).findLast((one) => isPosterError(one) && one.advice !== undefined);
+	const advice = isPosterError(advised) ? `${sentence(advised.advice ?? '')} ` : '';
 	return problem(
 		what,
 		`${advice}If the cause is unclear, check the memory of ${node} and the worker's lines in its log.`,

@@ -81,8 +81,9 @@ test('a member keeps its name after it is removed, even if this node was stopped
 	]);
 });
 
-test("two members' reports of an incident become one, a repeat stays apart, and replication ends", async () => {
-	const [{ events: a }, { events: b }] = [await open(), await open()];
+test('overlapping reports of an incident merge, a later occurrence stays separate, and replication ends', async () => {
+	const { events: a } = await open();
+	const { events: b } = await open();
 	a.add(past(10, 20));
 	a.add(past(40, 50));
 	b.add(past(12, 22));
@@ -105,7 +106,7 @@ test("two members' reports of an incident become one, a repeat stays apart, and 
 		]);
 });
 
-test('the oldest events give way', async () => {
+test('the oldest events are dropped when the log is full', async () => {
 	const { store, events } = await open();
 	for (let i = 0; i <= limits.historyEvents; i++) events.add(past(i, i, `id-${i}`));
 	await events.save();

@@ -8,7 +8,8 @@ import { ManualClock } from '../../../../../support/manual-clock.ts';
 import { historyRow } from '../../../../../support/operations.ts';
 
 function filled(rows: number, maxRows?: number) {
-	const [store, clock] = [new MemoryStore(), new ManualClock()];
+	const store = new MemoryStore();
+	const clock = new ManualClock();
 	const history = new History(store, clock, maxRows);
 	for (let i = 0; i < rows; i++) history.add(historyRow(i));
 	const reopen = async () => {
@@ -51,7 +52,7 @@ test("a prover's and a submitter's row combine in either order", () => {
 	assert.equal(mergeRows(landed, { ...proven, prover: 'another' }).stepMs, null);
 });
 
-test('replication resumes from a stored cursor and does not echo', async () => {
+test('replication resumes from a stored cursor, and rows that return to their source cause no new change', async () => {
 	const { history: source } = filled(limits.historyPage + 2);
 	const { history, reopen } = filled(0);
 	history.addChanges('a', source.changesAfter(0));

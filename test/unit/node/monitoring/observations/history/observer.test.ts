@@ -10,7 +10,8 @@ import { ManualClock } from '../../../../../support/manual-clock.ts';
 import { NOW, SubmitBench, secondsOf, workOf } from '../../../../../support/submit-bench.ts';
 
 function observed() {
-	const [bench, clock] = [new SubmitBench(), new ManualClock()];
+	const bench = new SubmitBench();
+	const clock = new ManualClock();
 	const history = new History(new MemoryStore(), clock);
 	const observer = new OutcomeObserver(new CoreReader(bench.state, () => clock.now()), clock, history);
 	const rowsAt = (epoch: number, posted: number[] = []) => {
@@ -23,14 +24,14 @@ function observed() {
 	return { bench, observer, rowsAt };
 }
 
-test('a proof that a reorg removes ends as missed', () => {
+test('a partition whose proof is removed by a reorg is recorded as missed', () => {
 	const { rowsAt } = observed();
 	assert.deepEqual([rowsAt(NOW, [0]), rowsAt(NOW + 2, [0]), rowsAt(NOW + 3)], [[], [], []]);
 	const missed = { outcome: 'missed', prover: null };
 	assert.partialDeepStrictEqual(rowsAt(workOf(0).close + limits.confirmationEpochs + 1), [missed, missed]);
 });
 
-test("another system's proof is recorded with its epoch, and our lead over it", () => {
+test("the miner software's proof is recorded with its epoch, and with how much earlier ours was ready", () => {
 	const { bench, observer, rowsAt } = observed();
 	bench.prove(0);
 	assert.partialDeepStrictEqual(rowsAt(NOW), [{ outcome: 'proven', prover: 'p' }]);

@@ -26,7 +26,7 @@ test('a key file that would fail the next start raises an alarm until it is rest
 	assert.deepEqual(await step.run(attempt), []);
 });
 
-test('a key that is in use and has left its directory raises the alarm', async (t) => {
+test('deleting a key that is in use from a directory of keys raises the alarm', async (t) => {
 	const folder = await mkdtemp(join(tmpdir(), 'poster-key-files-'));
 	t.after(() => rm(folder, { recursive: true }));
 	const settings = { current: { submitter: { miners: [], wallets: [folder] } } };

@@ -24,7 +24,7 @@ async function world({ program } = {}) {
 		health: { summaries: () => [{ minerId: MINER, proofType: 10, deadlines: [] }] },
 	};
 	node.samples.followDeadlines(parts.health.summaries);
-	const files = { changes: 0, check: async () => [], blame: async () => [{ code: 'params-unusable' }] };
+	const files = { changes: 0, check: async () => [], diagnoseParameters: async () => [{ code: 'params-unusable' }] };
 	const step = new ProofStep(parts, node.samples.targets[0], files);
 	/** Lets time pass and the due sample run, and returns what the step then finds. */
 	const run = async (epochs = 1) => {
@@ -55,7 +55,7 @@ test('a slot proves after the start, the interval, a changed file, an idle crash
 	}
 });
 
-test('one crashed sample is a retry, and no problem', async () => {
+test('a sample that crashes once is retried, and the step reports no problem', async () => {
 	const { run, step, slots, clock } = await world();
 	slots[0].failNext.push(new PosterError('prover-crashed', 'died'));
 	assert.deepEqual([await run(), await run(), step.steps()[0].passedMs], ['later', 'later', clock.now()]);

@@ -6,7 +6,7 @@ import { ManualClock } from '../../../../../support/manual-clock.ts';
 const BROKEN = [{ code: 'spool-unusable', subject: '/spool', facts: { reason: 'full', advice: 'Free space.' } }];
 const check = (name, ...steps) => ({ name, steps: () => steps.map((step) => ({ miners: [], ...step })) });
 
-test("one run omits costly steps and other miners' steps", async (t) => {
+test('the checks for one miner omit costly steps and the steps of other miners', async (t) => {
 	const checks = [
 		check('disk', { run: async () => [] }, { miners: [1000], run: async () => BROKEN }),
 		check('sender', { miners: [1001], run: assert.fail }),
@@ -18,7 +18,7 @@ test("one run omits costly steps and other miners' steps", async (t) => {
 	]);
 });
 
-test('a step that gives way or outlasts the wait is neither a pass nor a failure', async (t) => {
+test('a step that is deferred or times out leaves its check incomplete, without a problem', async (t) => {
 	const clock = new ManualClock();
 	const checks = [check('a', { run: async () => 'later' }), check('b', { run: () => new Promise(() => undefined) })];
 	const reports = runChecks(clock, checks, { signal: t.signal, waitMs: 100 });

@@ -14,7 +14,7 @@ function world(options = {}, ports = {}) {
 	const clock = new ManualClock();
 	const { alarms, changes } = recordedAlarms();
 	const published = [];
-	const state = { result: [], runs: 0, isOwed: true, fields: {}, miners: [1000], others: [] };
+	const state = { result: [], runs: 0, isListed: true, fields: {}, miners: [1000], others: [] };
 	const run = async (attempt) => {
 		state.runs++;
 		return typeof state.result === 'function' ? state.result(attempt) : state.result;
@@ -35,7 +35,7 @@ function world(options = {}, ports = {}) {
 		},
 		() => ({ enabled: true, intervalEpochs: 6, ...options }),
 		[
-			() => (state.isOwed ? [{ step: 'spool', target: 'spool', miners: [1000], run, ...state.fields }] : []),
+			() => (state.isListed ? [{ step: 'spool', target: 'spool', miners: [1000], run, ...state.fields }] : []),
 			() => state.others,
 		],
 	);
@@ -61,7 +61,7 @@ test('a healthy step runs once per round, and its published evidence never goes 
 	assert.deepEqual(changes, []);
 });
 
-test('a large mesh hears of starting members once per epoch, and of a doubt at once', async () => {
+test('a large mesh publishes new steps at most once per epoch, but a pass that no longer counts at once', async () => {
 	const { state, epochs, published, outcome } = world({}, { renewalRounds: () => 5 });
 	for (let member = 0; member < 11; member++) {
 		state.others.push({ step: 'storage', target: `s${member}`, miners: [1000], run: async () => [] });
@@ -73,7 +73,7 @@ test('a large mesh hears of starting members once per epoch, and of a doubt at o
 	assert.equal(outcome().passed, null);
 });
 
-test('a failure of two epochs raises nothing and leaves the evidence alone', async () => {
+test('a failure that lasts only two epochs raises no alarm and is not published', async () => {
 	const { state, epochs, changes, published } = world();
 	await epochs(6);
 	state.result = BROKEN;
@@ -118,7 +118,7 @@ test('a deferred step is neither a pass nor a failure', async () => {
 	assert.equal(outcome().passed, true);
 });
 
-test('real work replaces a run, and clears an earlier failure but not a later one', async () => {
+test('successful real work counts as a pass, and clears a failure that came before it but not one after it', async () => {
 	const { clock, state, epochs, changes } = world();
 	state.result = BROKEN;
 	state.fields = { passedMs: 0, everyEpochs: 10 };
@@ -131,7 +131,7 @@ test('real work replaces a run, and clears an earlier failure but not a later on
 	assert.equal(changes.at(-1), '-spool-unusable /spool');
 });
 
-test('a step that is no longer owed is cancelled and loses its alarm, and other alarms of the code stay', async () => {
+test('a step that is no longer listed is cancelled and loses its alarm, while other alarms with that code stay', async () => {
 	const { state, epochs, alarms, published } = world();
 	alarms.raise('spool-unusable', 'other', BROKEN[0].facts);
 	state.result = BROKEN;
@@ -142,7 +142,7 @@ test('a step that is no longer owed is cancelled and loses its alarm, and other 
 		return new Promise(() => undefined);
 	};
 	await epochs(2);
-	state.isOwed = false;
+	state.isListed = false;
 	await epochs(1);
 	assert.equal(signal?.aborted, true);
 	assert.deepEqual(

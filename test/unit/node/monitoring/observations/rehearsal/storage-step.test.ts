@@ -5,7 +5,7 @@ import { badSectors, StorageStep } from '../../../../../../src/node/monitoring/o
 import { ManualClock } from '../../../../../support/manual-clock.ts';
 import { host } from '../../../../../support/system-host.ts';
 
-test('nobody is told to restore or remove sectors that only gave no answer', () => {
+test('the advice for sectors that gave no answer is about a hang, and not to restore or remove their files', () => {
 	const adviceFor = (code) => badSectors('disks', 1000, [{ sector: 7, code }]).facts.advice;
 	assert.match(adviceFor('short'), /Restore the files/);
 	assert.match(adviceFor('no answer'), /hangs/);

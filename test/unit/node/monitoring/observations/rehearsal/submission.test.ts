@@ -28,7 +28,7 @@ test('a submitter rehearses the miners that the roster gives it and that it can 
 	assert.deepEqual(await run(), []);
 });
 
-test('a fault that has its own alarm is not a pass', async () => {
+test('the step gives no result while the sender, the full node or its token has a fault with its own alarm', async () => {
 	const breaks = [
 		({ view }) => Object.assign(view.sender, { fault: { reason: 'no funds' } }),
 		({ chain }) => Object.assign(chain.follower, { status: 'lost' }),
