@@ -10,7 +10,7 @@ import { json, raised, run } from './operator-steps.ts';
 const MINER = 1450;
 const disk = (...sectors: number[]) => ({ [MINER]: sectors });
 
-test('a bad path harms only its own sectors', async (t) => {
+test('a hung or slow path affects only the copies that are stored on it', async (t) => {
 	const disks = { '/mnt/hung': disk(1, 2), '/mnt/slow': disk(3), '/mnt/near': disk(1, 4) };
 	using world = await World.start({
 		...TIMING,
@@ -60,7 +60,7 @@ test('a bad path harms only its own sectors', async (t) => {
 		assert.deepEqual(world.chain.faults(MINER), []);
 	});
 
-	await t.test('a repair is told which path is known to hang', async () => {
+	await t.test('`sectors repair` reports that it did not search the hung path', async () => {
 		await raised(world, node, 'storage-unavailable', /\/mnt\/hung is not responding/);
 		// An unknown sector needs no worker.
 		const { unsearched } = await json(node, 'sectors repair 99', 1);
@@ -68,14 +68,15 @@ test('a bad path harms only its own sectors', async (t) => {
 	});
 });
 
-test('a path that is attached to lotus-miner is named in the report of a node with a fixed list', async () => {
+test("the alarm and `check` name a path that lotus-miner has, but that the node's config lacks", async () => {
 	using world = await World.create({
 		...TIMING,
 		caller: 'lotus',
 		miners: [{ id: MINER, mode: 'shadow', deadlines: { 9: [0, 1] } }],
 		machines: [{ name: 'fixed', roles: ['chain', 'storage'], disks: { '/mnt/a': disk(0) }, hasAdapter: true }],
 	});
-	const [[node], [lotus]] = [world.machines, world.callers as LotusMiner[]];
+	const [node] = world.machines;
+	const [lotus] = world.callers as LotusMiner[];
 	Object.assign(lotus.server.methods, { StorageLocal: () => ({ a: '/mnt/a', b: '/mnt/b' }) });
 	await node.start();
 	await raised(world, node, 'sectors-at-risk', /lotus-miner also has \/mnt\/b/);

@@ -45,7 +45,7 @@ test('a prover names a firewall, damaged parameters and a lost spool', async (t)
 		await world.until('sectors are fetched', () => served(world));
 	});
 
-	await t.test('the first valid sample times the slot, whose first measurement has failed', async () => {
+	await t.test('a slot whose first measurement has failed gets its timing from the first valid sample', async () => {
 		const times = async () => (await prover.get('/status')).proofTimes;
 		await world.until('the timing', async () => (await times()).length > 0);
 		assert.partialDeepStrictEqual(await times(), [{ engine: 'own', whole: { proofs: 1 } }]);

@@ -1,4 +1,7 @@
-/** Faults behind a part that still answers must page. What a member only guesses must not. */
+/**
+ * A prover or a program can be broken although it still answers, and that must page. A member that merely lacks
+ * information, such as access to a wallet, must not page.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MachineLayout } from '../whole/layout.ts';
@@ -105,7 +108,7 @@ test("lotus-miner's dead daemon pages, although the mesh's full node works", asy
 	assert.equal(pages(world).length, 1);
 });
 
-test('a chain node that cannot see the wallet believes one that sees the key of the paying owner', async () => {
+test('a chain node that cannot see the wallet does not page if another finds the key of the paying owner there', async () => {
 	using world = await World.create(layoutOf([ATTACHED, { name: 'blind', roles: ['chain'] }], LOTUS));
 	const { chain } = world;
 	const { worker: owner, control } = chain.miner(1000);

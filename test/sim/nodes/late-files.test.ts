@@ -10,9 +10,11 @@ import { World } from '../whole/world.ts';
 import { alarmsOf, claimsOf, epochsOf, TIMING, untilLanded } from './deadline-steps.ts';
 
 const MINER = 1000;
-/** The smallest partition in which one skip is not many. */
+/** The smallest partition whose proof is not held merely because it skips one sector. */
 const PARTITION = 1_000 / limits.manySkipsPermille;
-const [COPYING, NEW, DAMAGED] = [7, PARTITION + 7, 2 * PARTITION + 7];
+const COPYING = 7;
+const NEW = PARTITION + 7;
+const DAMAGED = 2 * PARTITION + 7;
 const SECTORS = range(3 * PARTITION);
 const { challenge, open, close } = epochsOf(1);
 

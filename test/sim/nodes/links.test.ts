@@ -1,4 +1,4 @@
-/** Bad links, and what only looks like one. `npm run drill` has the cases with real packets. */
+/** Bad links, and faults that only look like one. `npm run drill` has the cases with real packets. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeCbor } from '../../../src/codec/cbor.ts';
@@ -23,7 +23,7 @@ const MACHINES = [
 ] as const;
 const start = () => startHealthy(MACHINES, { epochMs: 6000 });
 
-test('a busy tunnel that passes only handshakes is named as a link, and its member is not down', async () => {
+test('a tunnel that passes only handshakes is reported as a bad link, and not as a member that is down', async () => {
 	using world = await start();
 	const { network, machines } = world;
 	const repair = breakTunnel(world, 'mtu');
@@ -54,7 +54,7 @@ test('resets are blamed on the link, unless the member restarts each time', asyn
 	assert.match((await expectNext(world, 'critical storage-unreachable')).text, /keeps resetting.*firewall or NAT/s);
 });
 
-test('the link test passes with older members, and still finds their MTU', async () => {
+test('the link test passes with members of older releases, and still finds a wrong MTU on their links', async () => {
 	using world = await start();
 	const { served } = world.network.get(world.machine('disks').id).streams;
 	const found = async () =>
@@ -88,7 +88,7 @@ for (const caller of ['curio', 'damocles', 'lotus'] as const) {
 	});
 }
 
-test('a covered fault is a warning also on a chain node that cannot see the sectors', async () => {
+test('a fault on a spare machine is only a warning, even if the notifying chain node cannot reach the storage node', async () => {
 	const spare = { ...CHAIN, name: 'spare', receivers: [] };
 	using world = await startHealthy([CHAIN, spare, { ...storage('disks'), roles: ['storage', 'prover'] }], {
 		epochMs: 4000,

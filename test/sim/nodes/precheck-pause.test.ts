@@ -7,7 +7,8 @@ import type { World } from '../whole/world.ts';
 import { epochsOf, pushPost } from './deadline-steps.ts';
 import { expectNext, inject, startHealthy } from './monitored.ts';
 
-const [DEADLINES, SECTORS] = [6, 300];
+const DEADLINES = 6;
+const SECTORS = 300;
 const { challenge, open } = epochsOf(1);
 
 /** Returns the world, and a function that counts the sectors read up to an epoch. */
@@ -28,7 +29,7 @@ async function start(t: TestContext, mode: Mode): Promise<[World, (epoch: number
 	return [world, readUntil];
 }
 
-test('a watcher reads no sector from the challenge until the proof lands', async (t) => {
+test("in shadow mode, no sector is read from the start of the miner software's proof until it lands", async (t) => {
 	const [world, readUntil] = await start(t, 'shadow');
 	assert.ok((await readUntil(challenge)) > 0);
 	assert.ok((await readUntil(challenge + 2)) < SECTORS, 'nothing is read for a shadow proof');

@@ -56,7 +56,7 @@ test('the alarm names the last place of the sectors, and its fix fits the cause'
 	}
 });
 
-test('sectors that were never seen are blamed on the empty path', async () => {
+test('the alarm for sectors that were never seen names the empty path', async () => {
 	const empty = { ...disksWith([]), disks: { '/a': { 1000: [1, 2] }, '/b': {} } };
 	using world = await World.start(layoutOf([CHAIN, empty, PROVER], { miners: [MINER] }));
 	assert.partialDeepStrictEqual(await raised(world), { count: 2, node: 's1', path: '/b' });
@@ -101,7 +101,7 @@ test('a restart of the storage node neither ends the alarm about a damaged secto
 	assert.deepEqual(await incidentsOn(world, 'sectors-at-risk'), []);
 });
 
-test('a faulty sector is reported with its partition, also after a restart, and is not at risk a second time', async () => {
+test('a faulty sector is reported with its partition, also after a restart, and no longer counts as at risk', async () => {
 	using world = await start();
 	await inject(world, 'sector-deleted /a f01000');
 	await world.skipTo(world.chain.deadline(1000, 20).close + 1);

@@ -12,7 +12,7 @@ const raised = (world: World) => world.until('an alarm', async () => (await inci
 const fault = (world: World, sector: number) =>
 	world.chain.parts.node.chain.amend(faultSectors('f01000', Bitfield.of([sector])));
 
-test('a loss while the chain nodes were down is critical on each, and has the date of its termination', async () => {
+test('a sector that became faulty while the chain nodes were down is critical on each, with its termination date', async () => {
 	using world = await startHealthy([CHAIN, { name: 'second', roles: ['chain'] }, storage('a'), PROVER]);
 	const chainNodes = world.machines.slice(0, 2);
 	for (const machine of chainNodes) await machine.stop();
@@ -31,7 +31,7 @@ test('a loss while the chain nodes were down is critical on each, and has the da
 	}
 });
 
-test('a new sector without files leaves the miner safe, and its later loss outlasts a restart', async () => {
+test('a new sector leaves the miner safe until its files arrive, and the alarm for their later loss survives a restart', async () => {
 	const miners = [{ id: 1000, deadlines: { [DUE]: SECTORS, 30: [9] }, activations: { 9: 2870 } }];
 	using world = await startHealthy([CHAIN, storage('a'), PROVER], { miners });
 	await world.machine('chain').restart();

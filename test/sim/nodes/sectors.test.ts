@@ -1,4 +1,4 @@
-/** Early warning and the sector commands, seen from a node without a full node. */
+/** The sector alarms and commands, seen from a node without a full node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SECTOR_BYTES } from '../whole/fakes/disk.ts';
