@@ -38,7 +38,7 @@ export function includedAt({ status }: WithStatus): number | null {
 	return 'height' in status ? status.height : null;
 }
 
-/** The reason code of a status (docs/reason-codes.md). */
+/** The reason code of a status (docs/development/decisions.md). */
 export function statusCode({ status }: WithStatus): string {
 	if (status.name === 'failed') return `exit-${status.exitCode}`;
 	return status.name === 'invalid' ? `bad-${status.fault}` : status.name;

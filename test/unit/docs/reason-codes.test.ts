@@ -4,17 +4,17 @@ import { UNSENT, WHY } from '../../../src/cli/render/claims.ts';
 import { namesIn, page, rowsOf } from '../../support/pages.ts';
 import { literalsIn, sourceOf, unionOf } from './source.ts';
 
-const written = page('reason-codes');
+const written = page('development/decisions');
 const core = sourceOf('src/core/**/*.ts');
 
-test('docs/reason-codes.md lists every reason not to claim, as the CLI prints it', () => {
+test('docs/development/decisions.md lists every reason not to claim, as the CLI prints it', () => {
 	const rows = rowsOf(written, 'On this node').map(([why, words]) => [namesIn(why)[0], words]);
 	const reasons = unionOf('WaitReason');
 	assert.ok(reasons.length > 20);
 	assert.deepEqual(Object.fromEntries(rows), Object.fromEntries(reasons.map((why) => [why, WHY[why]])));
 });
 
-test('docs/reason-codes.md lists every reason not to send, as the CLI prints it', () => {
+test('docs/development/decisions.md lists every reason not to send, as the CLI prints it', () => {
 	const rows = rowsOf(written, 'Why no message').flatMap(([codes, words = '']) =>
 		words === '' ? [] : namesIn(codes).map((reason) => [reason, words]),
 	);
@@ -29,7 +29,7 @@ test('docs/reason-codes.md lists every reason not to send, as the CLI prints it'
 });
 
 test('docs/development/decisions.md lists every decision and every literal reason in the core', () => {
-	const rows = rowsOf(page('development/decisions'), 'What was decided');
+	const rows = rowsOf(written, 'What was decided');
 	const documented = new Map<string, Set<string>>();
 	for (const [decision, reason] of rows) {
 		const [name = ''] = namesIn(decision);

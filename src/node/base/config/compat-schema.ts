@@ -40,33 +40,36 @@ export const listenAddress = z.string().superRefine((text, context) => {
 /** More options of [storage]. */
 export const foreignStorage = {
 	lotus_storage: z.array(path).max(64).optional().register(optionDocs, {
-		what: 'storage.json files of Lotus or Curio, or their repos. Their storage paths are added to paths.',
+		what: 'The `storage.json` files of Lotus or Curio, or their repos. The node reads their storage paths in addition to `paths`.',
 		unit: 'paths',
 		trade: 'A running node picks up new paths. Run `poster-node reload` after detaching one.',
 		example: '["~/.lotusminer/storage.json"]',
 	}),
 	lotus_miner: z.strictObject({ url: apiInfo.trim(), token_file: path.optional() }).optional().register(optionDocs, {
-		what: "A lotus-miner's API. Its storage paths that exist on this machine are added to paths.",
+		what: 'The API of a lotus-miner. The node asks it for its storage paths, and also reads those that exist on this machine.',
 		unit: '{ url = URL, token_file = path }',
-		trade: 'Needs an admin token. Keep the known paths in paths too, so that they are read while the miner is down.',
+		trade:
+			"It needs an admin token. List today's paths in `paths` too, so that the node finds them while lotus-miner is down.",
 		example: '{ url = "http://127.0.0.1:2345", token_file = "~/.lotusminer/token" }',
 	}),
 	damocles_config: path.optional().register(optionDocs, {
-		what: 'sector-manager.cfg of Damocles. Its PersistStores and ScanPersistStores are added to paths.',
+		what: 'The `sector-manager.cfg` of Damocles. The node reads its PersistStores and ScanPersistStores in addition to `paths`.',
 		unit: 'path',
 		trade: 'A running node picks up new stores. The stores must be mounted at the same paths as on the manager.',
 		example: '"~/.damocles-manager/sector-manager.cfg"',
 	}),
 	proxy: minerEndpoints.optional().register(optionDocs, {
-		what: 'lotus-miner or Curio nodes whose sectors this node serves without mounting them.',
+		what: 'The APIs of lotus-miner or Curio, through which this node reads the sectors that it does not mount.',
 		unit: MINER_ENDPOINTS,
-		trade: 'Needs an admin token. These sectors are unreadable while that node is down. Local paths are read first.',
+		trade:
+			'It needs an admin token. While that program is down, the mesh cannot prove these sectors. Local paths are read first.',
 		example: '["$MINER_API_INFO"]',
 	}),
 	curio_secret_file: path.optional().register(optionDocs, {
 		what: "File with Curio's StorageRPCSecret, mode 0600.",
 		unit: 'path',
-		trade: 'It signs the token for proxy entries that have none, and authenticates callers of [remote_vanilla].',
+		trade:
+			'The node uses it to create a token for each `proxy` entry that has none, and to check the tokens that Curio sends to [remote_vanilla].',
 		example: '"/etc/poster-node/curio-secret"',
 	}),
 };
@@ -82,7 +85,7 @@ const lotusWorker = z
 			what: 'The repos of those lotus-miner nodes. The node reads their proving and fee settings from config.toml.',
 			unit: 'paths',
 			trade:
-				'A repo belongs to the miner that has its token. Those of storage.lotus_storage, and the default one, are also tried.',
+				'You need not list the default repo, or those in `storage.lotus_storage`. The node matches each repo to its miner by the token in it.',
 			example: '["/srv/lotusminer"]',
 		}),
 		listen: listenAddress.default('127.0.0.1:4160').register(optionDocs, {
@@ -131,13 +134,15 @@ const remoteVanilla = z
 			.min(1)
 			.optional()
 			.register(optionDocs, {
-				what: "The lotus-miner nodes that verify callers' tokens.",
+				what: 'The lotus-miner nodes that this node asks whether the token of a request is valid.',
 				unit: `${ENDPOINTS} (default: "$MINER_API_INFO" unless storage.curio_secret_file is set)`,
-				trade: 'A caller needs an admin token of one of them.',
+				trade: 'A request needs an admin token of one of them.',
 				example: '["$MINER_API_INFO"]',
 			}),
 	})
-	.register(sectionDocs, { what: 'Serves POST /remote/vanilla/single from the local storage paths.' });
+	.register(sectionDocs, {
+		what: "Lets lotus-miner or Curio fetch vanilla proofs from this node's storage paths, at /remote/vanilla/single.",
+	});
 
 export const compatSections = {
 	lotus_worker: lotusWorker.optional(),

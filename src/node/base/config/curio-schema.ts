@@ -22,17 +22,19 @@ export const curioSettings = {
 	max_fee_fil: filAmount.optional().register(optionDocs, {
 		what: "A copy of Curio's Fees.MaxWindowPoStGasFee, with which the mesh checks that Curio can pay.",
 		unit: 'FIL',
-		trade: "The mesh cannot read Curio's database, so change both together. Without it, the limit is unknown.",
+		trade:
+			"The mesh cannot read Curio's database, so update this copy when you change the limit there. Without a copy, the mesh does not know how much Curio may pay.",
 		example: '"5 FIL"',
 	}),
 	maximize_fee_cap: z.boolean().optional().register(optionDocs, {
 		what: "A copy of Curio's Fees.MaximizeFeeCap.",
 		unit: 'true or false (default: true, as in Curio)',
-		trade: 'With it, the address that Curio picks needs the whole limit.',
+		trade:
+			'If it is true, Curio offers its whole fee limit for each proof, so the sending address must hold that much.',
 		example: 'false',
 	}),
 	addresses: z.array(addresses).max(1024).optional().register(optionDocs, {
-		what: "A copy of Curio's [[Addresses]]. reserved lists its PreCommitControl, CommitControl, DealPublishControl and TerminateControl.",
+		what: "A copy of Curio's [[Addresses]], which tells the mesh whose balance to check. `reserved` lists the addresses of PreCommitControl, CommitControl, DealPublishControl and TerminateControl.",
 		unit: '[{ miners = [addresses], reserved = [addresses], disable_worker_fallback = true or false, disable_owner_fallback = true or false }]',
 		trade: 'For a miner without an entry, the mesh expects proofs from any of its addresses.',
 		example: '[{ miners = ["f01000"], reserved = ["f01234"] }]',
@@ -44,7 +46,8 @@ export const curio = z
 		listen: checked(parseListen).default('127.0.0.1:9820').register(optionDocs, {
 			what: "Address of the gRPC server. Set Curio's Cuzk.Address to it.",
 			unit: 'host:port',
-			trade: 'The protocol has no authentication, so an address other than loopback needs allow.',
+			trade:
+				'The protocol has no authentication. To listen on another address than loopback, you must also set `allow`.',
 		}),
 		allow: z
 			.array(checked((text) => allowList([text])))

@@ -4,10 +4,10 @@ import { optionDocs, sectionDocs } from './fields.ts';
 export const precheck = z
 	.strictObject({
 		sectors_per_minute: z.int().min(0).max(1_000_000).default(1200).register(optionDocs, {
-			what: 'Maximum rate at which this chain node has sectors challenged, for all miners together.',
+			what: 'How many sectors this chain node may ask the storage nodes to check per minute, for all miners together.',
 			unit: 'sectors per minute (0 turns pre-checks off)',
 			trade:
-				'A check costs the storage node one vanilla proof. The default covers 1.7 million sectors a day, or half of that for one miner outside active mode.',
+				"Each check reads as much as one vanilla proof. The default covers 1.7 million sectors a day. Outside active mode, a miner's checks pause while your miner software reads, so a single miner may get only half of that.",
 		}),
 	})
 	.register(sectionDocs, {

@@ -28,7 +28,7 @@ const entry = z
 		program: z.enum(CALLERS).register(optionDocs, {
 			what: 'The program: lotus-miner, Curio or Damocles.',
 			unit: 'lotus, curio or damocles',
-			trade: 'It selects the probes, the rules for fees, and the commands that alarms print.',
+			trade: 'It decides how the node checks the program and its funds, and whose commands the alarms show.',
 			example: '"curio"',
 		}),
 		miners: z.array(miner).min(1).max(1024).register(optionDocs, {

@@ -16,14 +16,14 @@ const url = z
 export const alerts = z
 	.strictObject({
 		webhook: z.array(url).max(8).default([]).register(optionDocs, {
-			what: 'Webhooks that receive a JSON event when an incident begins and when it ends. A URL of PagerDuty, Telegram, Slack, Discord, Feishu, DingTalk or WeCom gets the format of that service.',
+			what: 'Webhooks that get a notification when a problem begins and when it ends. A URL of PagerDuty, Telegram, Slack, Discord, Feishu, DingTalk or WeCom gets the format of that service, and any other gets plain JSON.',
 			unit: 'URLs',
 			trade:
 				'Set the same URL on two or more nodes, so that one can report the death of another. Only one of them sends.',
 			example: '["https://hooks.example.net/poster"]',
 		}),
 		alertmanager: z.array(url).max(8).default([]).register(optionDocs, {
-			what: 'Alertmanagers that receive the incidents.',
+			what: 'Alertmanagers that get the notifications.',
 			unit: 'URLs',
 			trade: 'List every instance of a cluster. This needs no Prometheus.',
 			example: '["http://192.0.2.9:9093"]',
@@ -45,10 +45,10 @@ export const alerts = z
 			trade: 'Let the service wait for several intervals before it alerts.',
 		}),
 		member_down_ms: duration(2_000, DAY_MS).optional().register(optionDocs, {
-			what: 'Time without a connection or a heartbeat after which a member counts as down and is notified. Without it, a member is down after 45s, and is notified after 5 minutes if time allows.',
+			what: 'How long a member may be silent before it counts as down and you are notified. By default, it counts as down after 45 s, and the notification waits up to 5 minutes in case it is only restarting.',
 			unit: 'duration',
 			trade:
-				'A longer time lets a machine reboot unreported. Below 40s, a member without a direct connection looks down between its heartbeats. Takeovers do not wait for it.',
+				'Raise it if your machines take longer to reboot. Below 40 s, a healthy member without a direct connection can look down. This does not change how soon another prover takes over.',
 			example: '"10m"',
 		}),
 	})

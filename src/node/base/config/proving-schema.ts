@@ -91,6 +91,31 @@ const external = z.strictObject({
 	...jobFilter,
 });
 
+const SLOT_KEYS = `See docs/proving.md#memory for what a slot needs, and docs/gpus.md for GPU slots, which are untested on hardware.
+
+| Key of a slot | Meaning |
+|---|---|
+| \`kind\` | \`"cpu"\` (the default) or \`"gpu"\` |
+| \`device\` | the index of the GPU |
+| \`lock_dir\` | the TMPDIR of a sealing process that shares the GPU |
+| \`reserve\` | \`true\` for a CPU slot that proves only what the others cannot finish in time |
+| \`threads\` | the number of threads; by default, the slots share the cores equally |
+| \`cpus\`, \`nice\` | the cores to run on, such as \`"0-7,16"\`, and the nice level |
+| \`proof_types\` | the only sizes to prove, such as \`["window-32GiB"]\` |
+| \`miners\` | the only miners to prove for, such as \`["f01000"]\` |
+| \`worker\` | a command to run in place of the native worker |`;
+
+const EXTERNAL_KEYS = `A Damocles ext-prover reads the sectors itself, so this node must have all sectors of the partition.
+
+| Key of a prover | Meaning |
+|---|---|
+| \`bin\`, \`args\`, \`env\` | the program, a list of arguments, and a table of variables |
+| \`protocol\` | \`"damocles"\`, or by default \`"frames"\` (docs/development/worker-protocol.md) |
+| \`concurrency\` | how many proofs it computes at once; 1 by default |
+| \`weight\` | its priority; 1 by default, like a built-in slot |
+| \`ready_timeout_ms\` | how long it may take to start; 5 s by default |
+| \`cpus\`, \`nice\`, \`proof_types\`, \`miners\` | as for a slot |`;
+
 export const prover = z
 	.strictObject({
 		slots: z
@@ -113,10 +138,9 @@ export const prover = z
 			)
 			.transform((slots) => (typeof slots === 'number' ? Array.from({ length: slots }, () => slot.parse({})) : slots))
 			.register(optionDocs, {
-				what: 'Proofs to compute in parallel: a number of CPU slots, or one table per slot.',
-				unit: 'count, or [{ kind = "cpu" or "gpu", device = index, lock_dir = path, threads = count, worker = command, reserve = true, cpus = "0-7,16" (Linux), nice = level, proof_types = ["window-32GiB"], miners = ["f01000"] }]',
-				trade:
-					'threads defaults to cores / slots. A reserve slot proves only what the other slots of the mesh cannot finish in time (docs/gpus.md). A GPU slot runs native.gpu_worker, which sees only its own device. To share a GPU with a sealing process, set lock_dir to the TMPDIR of that process. Unless engine is stock, each GPU gets a second slot that prepares the next proof, if 8.6 GB more memory is available (32 GiB sectors). GPU slots are untested on hardware. The first start benchmarks each sector size in the background. See docs/proving.md for memory needs.',
+				what: 'A slot computes one proof at a time. Give a number of CPU slots, or a list with one table per slot.',
+				unit: 'count, or a list of tables',
+				trade: SLOT_KEYS,
 			}),
 		memory_bytes: byteSize(MIB, 64 * 1024 * GIB)
 			.optional()
@@ -124,21 +148,20 @@ export const prover = z
 				what: 'Memory that all built-in slots may use together.',
 				unit: 'size (default: all memory of the machine or its cgroup)',
 				trade:
-					'Decides whether the slots keep the parameters in memory or stream them, and whether spare and reserve slots fit. The node refuses to start if its slots do not fit even when streaming (docs/proving.md).',
+					'Set it on a machine that also seals or runs Lotus. The node picks the fastest memory mode that fits, and refuses to start if none does. See docs/proving.md#memory.',
 				example: '"128 GiB"',
 			}),
 		memory_mode: z.enum(['auto', 'low']).optional().register(optionDocs, {
-			what: 'Memory mode of the built-in slots (docs/proving.md#memory). `init` writes low beside a miner.',
+			what: 'Set it to `low` to leave as much memory as possible to other programs. `init` does so for a first node that only watches beside your miner software.',
 			unit: 'auto or low (default: auto, the fastest mode that fits)',
 			trade:
-				'low locks no parameters in memory, and has no fallback to rust-fil-proofs. With engine = "stock" it saves nothing.',
+				'The slots then read the parameters for every proof, and cannot fall back to rust-fil-proofs. With `engine = "stock"` it saves nothing. See docs/proving.md#memory.',
 			example: '"low"',
 		}),
 		external: z.array(external).max(limits.externalProvers).default([]).register(optionDocs, {
-			what: 'External provers (docs/development/worker-protocol.md). Set slots = 0 to use only these.',
-			unit: '[{ bin = path, args = [strings], env = { NAME = "value" }, protocol = "frames" or "damocles", concurrency = parallel proofs, weight = priority (built-in slots have 1), ready_timeout_ms = ms, cpus, nice, proof_types, miners }]',
-			trade:
-				'The node verifies every proof that they return. A Damocles ext-prover needs all sectors of a partition on this node.',
+			what: 'Other programs that compute proofs for this node. Set `slots = 0` to use only these. The node verifies every proof that they return.',
+			unit: 'a list of tables',
+			trade: EXTERNAL_KEYS,
 			example: '[{ bin = "/opt/my-prover", args = ["--gpu", "0"], proof_types = ["window-32GiB"] }]',
 		}),
 	})
@@ -156,9 +179,9 @@ export const winning = z
 			.max(5)
 			.optional()
 			.register(optionDocs, {
-				what: 'Sector sizes that this node proves. Needs [prover].',
+				what: 'Sector sizes for which this node computes WinningPoSt. Needs [prover].',
 				unit: '["winning-32GiB"] (default: every size whose WinningPoSt parameters are installed)',
-				trade: 'Each size keeps 200 MB of parameters in memory.',
+				trade: 'The parameters of each size stay in memory.',
 				example: '["winning-32GiB"]',
 			}),
 		miners: z.array(miner).min(1).max(1024).optional().register(optionDocs, {
@@ -170,12 +193,14 @@ export const winning = z
 		per_epoch: z.int().min(1).max(64).default(4).register(optionDocs, {
 			what: 'Maximum proofs per miner and epoch that this node requests, or computes for one member.',
 			unit: 'count',
-			trade: 'A miner needs one per epoch that it wins. A high limit lets a member starve WindowPoSt.',
+			trade:
+				'A miner needs only one in an epoch that it wins. The limit keeps a faulty member from using up the time that WindowPoSt needs.',
 		}),
 		max_proof_ms: duration(1, 3_600_000).default(15_000).register(optionDocs, {
-			what: 'Longest measured proof time at which this prover is offered to lotus-miner. A slower one raises `winning-slow`.',
+			what: 'The longest time that a WinningPoSt may take. A slower prover raises `winning-slow`, and is not offered to lotus-miner.',
 			unit: 'duration',
-			trade: 'Lotus starts a block 20 s before it is due, and must also read the sector and select messages.',
+			trade:
+				'Keep it well below 20 s. Lotus starts a block that long before it is due, and must also read the sector and select messages.',
 		}),
 		worker: command.optional().register(optionDocs, {
 			what: 'Program that computes WinningPoSt instead of the native CPU worker.',
@@ -194,7 +219,7 @@ export const proofs = z
 			what: 'Directory with the published parameters and verifying keys.',
 			unit: 'path (default: FIL_PROOFS_PARAMETER_CACHE, or /var/tmp/filecoin-proof-parameters)',
 			trade:
-				'A node only reads it, so it can be shared with Lotus or Curio. Every node needs the verifying keys. Only provers need the parameters.',
+				'You can share it with Lotus or Curio. Provers need the large parameter files, and the other nodes only the verifying keys.',
 			example: '"/var/tmp/filecoin-proof-parameters"',
 		}),
 		sources: z
@@ -221,19 +246,19 @@ export const proofs = z
 			trade: 'No role works until the download is complete.',
 		}),
 		engine: z.enum(['auto', 'stock', 'own']).default('auto').register(optionDocs, {
-			what: 'SNARK engine of the built-in slots: own (post-prover, see docs/proving.md) or stock (bellperson).',
+			what: 'The code that computes the SNARKs: `own` is the built-in prover, and `stock` is rust-fil-proofs, which Lotus uses.',
 			unit: 'auto, stock or own',
 			trade:
-				'auto uses the own engine, and another one after a failure. A slot that has proven with stock so far keeps urgent jobs on stock until the own engine has made a valid proof; own does not wait for that. On a GPU the node tries each set of kernels and keeps the fastest. Every proof is verified.',
+				'`auto` is the same as `own`. If the built-in prover fails, the slot tries another engine. See docs/proving.md#choosing-the-engine.',
 		}),
 		arithmetic: z.enum(['auto', 'ifma', 'avx512', 'avx2', 'blst']).default('auto').register(optionDocs, {
-			what: 'Field arithmetic of the own engine on a CPU (docs/proving.md#cpu-arithmetic).',
+			what: 'The CPU instructions that the built-in prover computes with.',
 			unit: 'auto, ifma, avx512, avx2 or blst',
 			trade:
-				'auto takes the fastest that the CPU supports. Name a slower one if `own-prover` blames the arithmetic. A worker does not start with one that its CPU lacks.',
+				'`auto` takes the fastest that the CPU supports. Choose a slower one if the `own-prover` alarm advises it. The worker does not start if the CPU lacks your choice. See docs/proving.md#cpu-arithmetic.',
 		}),
 		decoded: path.optional().register(optionDocs, {
-			what: 'Directory for the self-test records of an older worker (docs/compatibility.md).',
+			what: 'Directory in which the worker of an earlier release keeps its self-test results.',
 			unit: 'path (default: decoded/ in the home)',
 			trade: 'The current worker does not use it, and its files can be deleted.',
 			example: '"/var/lib/poster-node/decoded"',
@@ -264,7 +289,7 @@ export const native = z
 			example: '["/opt/poster-native"]',
 		}),
 		gpu_backend: z.enum(['cuda', 'opencl']).default('cuda').register(optionDocs, {
-			what: 'Which GPU worker to use if gpu_worker is not set.',
+			what: 'Which build of the worker the GPU slots use, unless you set `gpu_worker`.',
 			unit: 'cuda or opencl',
 			trade:
 				'cuda includes the kernels of sppark, and building it needs the CUDA toolkit. opencl also supports AMD cards.',
@@ -279,7 +304,9 @@ export const native = z
 			what: 'Nice level of the worker processes.',
 			unit: 'nice level',
 			trade:
-				'At a low level the workers compete with the node for CPU, and late lease renewals make the node look dead. Linux autogroups may ignore the level when the node is started from a terminal.',
+				'A higher level leaves more CPU to the node and to other programs. If the workers starve the node, the other members take it for dead and repeat its proofs. Linux may ignore the level for a node that you start from a terminal.',
 		}),
 	})
-	.register(sectionDocs, { what: 'Native worker processes.' });
+	.register(sectionDocs, {
+		what: 'The native worker, whose processes read sectors and compute and verify proofs for the node.',
+	});

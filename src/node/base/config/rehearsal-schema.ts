@@ -6,22 +6,23 @@ export const rehearsal = z
 		enabled: z.boolean().default(true).register(optionDocs, {
 			what: 'Test between deadlines that this node can fetch, prove, verify and submit.',
 			unit: 'true or false',
-			trade: 'Without it, a fault may first show at a deadline, and the mesh cannot report power as safe.',
+			trade: 'If you turn it off, you may learn of a problem only at a deadline, and no verdict can be safe.',
 		}),
 		interval_epochs: z.int().min(1).max(2880).default(6).register(optionDocs, {
-			what: 'Pause between two rounds. A change of the roster, members, holdings or slots also starts a round.',
+			what: 'Pause between two rounds of the rehearsal. A change of the members, sectors or slots also starts a round.',
 			unit: 'epochs',
-			trade: 'A fault raises its alarm up to 7 epochs after the next round.',
+			trade: 'A longer pause costs fewer reads, but finds a problem later. Its alarm can take up to 7 more epochs.',
 		}),
 		sectors: z.int().min(1).max(16).default(3).register(optionDocs, {
-			what: 'Sectors that a prover fetches from each storage node in a round.',
+			what: 'How many vanilla proofs a prover fetches from each storage node in a round.',
 			unit: 'sectors',
-			trade: 'Each costs the storage node one vanilla proof. In a mesh with many provers, each fetches fewer.',
+			trade: 'In a mesh with many provers, each fetches fewer, to limit the load on the disks.',
 		}),
 		proof_interval_epochs: z.int().min(0).max(86_400).default(2880).register(optionDocs, {
-			what: 'A slot proves a sample after a start, and when it has made no verified proof for this long.',
+			what: 'How long a slot may go without a valid proof before it computes a test proof. It also computes one after each start.',
 			unit: 'epochs (0 turns these proofs off)',
-			trade: 'A sample takes as long as a full partition. Only a whole proof reveals damaged parameters or a bad GPU.',
+			trade:
+				'A test proof takes as long as a full partition, but nothing shorter reveals damaged parameters or a bad GPU.',
 		}),
 	})
 	.register(sectionDocs, {

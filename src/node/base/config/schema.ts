@@ -31,9 +31,10 @@ const LOOPBACK = /^(127\.\d{1,3}\.\d{1,3}\.\d{1,3}|localhost|\[::1\]):(\d{1,5})$
 const network = z
 	.strictObject({
 		listen: z.array(listenAddress).min(1).max(16).default(['/ip4/0.0.0.0/tcp/4101']).register(optionDocs, {
-			what: 'Addresses to listen on.',
+			what: 'Addresses on which the other members reach this node.',
 			unit: 'multiaddrs (TCP)',
-			trade: 'Port 0 picks a free port. Peers learn it only after this node dials one of them.',
+			trade:
+				'Open the port in your firewall. Port 0 picks a free port at each start, so the others cannot connect until this node has dialed one of them.',
 		}),
 		announce: z.array(address).max(16).default([]).register(optionDocs, {
 			what: 'Addresses to advertise instead of the listen addresses.',
@@ -48,9 +49,10 @@ const network = z
 			example: '["/ip4/192.0.2.1/tcp/4101"]',
 		}),
 		dht: z.boolean().default(true).register(optionDocs, {
-			what: 'Publish and look up sector holders in the DHT.',
+			what: "Use the mesh's private DHT to find the storage nodes of a sector.",
 			unit: 'true or false',
-			trade: 'Turning it off saves background traffic. Holders are then found only among connected peers.',
+			trade:
+				'Turning it off saves background traffic, but this node then finds storage nodes only among its connected peers.',
 		}),
 	})
 	.register(sectionDocs, { what: 'Peer-to-peer connections.' });
@@ -70,7 +72,7 @@ const chain = z
 			what: "File that contains the full node's API token.",
 			unit: 'path',
 			trade:
-				'Following the chain needs read permission. A submitter needs write with a key file, and sign with wallet = "node".',
+				'Following the chain needs read permission. A submitter needs write permission if it has key files, and sign permission if it signs in the full node.',
 			example: '"~/.lotus/token"',
 		}),
 		fallback: z
@@ -85,7 +87,7 @@ const chain = z
 				example: '[{ url = "ws://192.0.2.7:1234/rpc/v1", token_file = "/etc/poster-node/token-2" }]',
 			}),
 	})
-	.register(sectionDocs, { what: 'Chain role: follows the chain and announces due partitions.' });
+	.register(sectionDocs, { what: 'Chain role: follows the chain, and tells the mesh which partitions are due.' });
 
 const storage = z
 	.strictObject({
@@ -99,13 +101,13 @@ const storage = z
 		threads: z.int().min(1).max(1024).optional().register(optionDocs, {
 			what: 'Threads that hash vanilla proofs.',
 			unit: 'threads (default: all cores)',
-			trade: 'It does not limit disk reads, whose concurrency adapts to each storage path.',
+			trade: 'This limits CPU use only. The node adapts the number of parallel disk reads to each storage path.',
 			example: '8',
 		}),
 		cache_bytes: byteSize(MIB, 64 * GIB)
 			.prefault('512 MiB')
 			.register(optionDocs, {
-				what: 'Memory for prefetched vanilla proofs.',
+				what: 'Memory for the vanilla proofs that this node generates before a prover asks for them.',
 				unit: 'size',
 				trade: 'A full 32 GiB partition takes 59 MB. When the cache is full, vanilla proofs are generated on request.',
 			}),
@@ -140,16 +142,17 @@ const submitter = z
 					'The node never signs a more expensive message, so a low limit can miss a deadline when the base fee is high.',
 			}),
 		wallets: z.array(wallet).max(1024).default(['node']).register(optionDocs, {
-			what: 'Where the keys of the senders are. The node submits for every miner of the roster whose key it finds.',
+			what: "Where to look for the senders' keys. The node sends for every miner whose key it finds there.",
 			unit: '"node", paths of Lotus key files, or directories of *.key files',
 			trade:
 				'"node" signs in the full node and needs a token with sign permission. A key file (mode 0600) signs locally and needs a token with write permission. A new key in the full node or in a directory needs no reload. With an empty list the node signs nothing, and a read token suffices.',
 			example: '["/etc/poster-node/keys"]',
 		}),
 		miners: z.array(signedMiner).max(1024).default([]).register(optionDocs, {
-			what: 'The only miners to submit for, each with its wallet. An empty list means all miners.',
+			what: 'Restricts this node to sending for these miners, each with its own wallet.',
 			unit: '[{ miner = id, wallet = "node" or path }]',
-			trade: 'With a list, `wallets` is not used, and each new miner must be added here too.',
+			trade:
+				'Leave it empty to send for all miners. If you set it, `wallets` is ignored, and you must add each new miner here too.',
 			example: '[{ miner = "f01000", wallet = "node" }]',
 		}),
 	})
@@ -160,7 +163,7 @@ const spool = z
 		path: path.optional().register(optionDocs, {
 			what: 'Directory for verified vanilla proofs that are waiting for a proving slot.',
 			unit: 'path (default: spool/ in the home)',
-			trade: 'Use a local disk or tmpfs. The prover reads each byte once.',
+			trade: 'Use a local disk or tmpfs.',
 			example: '"/var/cache/poster-node"',
 		}),
 		max_bytes: byteSize(MIB, 1024 * GIB)
@@ -168,7 +171,8 @@ const spool = z
 			.register(optionDocs, {
 				what: 'Maximum size of the spool.',
 				unit: 'size',
-				trade: 'Limits how many partitions are fetched ahead. A full 32 GiB partition takes 59 MB.',
+				trade:
+					'It limits how many partitions a prover can fetch before it has a free slot for them. A full 32 GiB partition takes 59 MB.',
 			}),
 	})
 	.register(sectionDocs, { what: 'Temporary storage for vanilla proofs on a prover.' });
@@ -190,22 +194,21 @@ const control = z
 
 export const configSchema = z.strictObject({
 	extends: path.optional().register(optionDocs, {
-		what: 'A shared config file. This file overrides it key by key.',
+		what: 'A shared config file, which supplies every option that this file does not set.',
 		unit: 'path',
-		trade:
-			'An array replaces the shared one. To drop a shared section, write `prover = false` above the first section.',
+		trade: 'See docs/config.md#share-a-config.',
 		example: '"/mnt/share/poster-node/config.toml"',
 	}),
 	log_level: z.enum(['debug', 'info', 'warn', 'error']).default('info').register(optionDocs, {
 		what: 'Lowest severity to log.',
 		unit: 'debug, info, warn or error',
-		trade: 'info logs every state change. The volume of debug grows with the traffic.',
+		trade: '`debug` also logs each decision, so its volume grows with the number of partitions.',
 	}),
 	epoch_ms: duration(50, 600_000).optional().register(optionDocs, {
 		what: 'Duration of an epoch.',
 		unit: 'duration (default: 30000 on mainnet and calibrationnet, measured elsewhere)',
 		trade:
-			'Set it only on a custom network, because a wrong value shifts every deadline. Without it, a chain node starts from the block delay of its full node and measures five heads. Other nodes start from 30 s and measure eight epochs.',
+			'Leave it unset on a public network, because a wrong value shifts every deadline. On a private network, it saves the node from measuring the first few epochs after each start.',
 		example: '1000',
 	}),
 	network: network.prefault({}),

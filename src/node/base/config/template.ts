@@ -65,7 +65,13 @@ export function configReference(): string {
 			const title = section.name === '' ? '## Top-level options' : `## \`${headerOf(section)}\`\n\n${section.what}`;
 			return [`${title}\n`, ...section.options.map((option) => optionReference(section, option))].join('\n');
 		})
+		.map(linkPages)
 		.join('\n');
+}
+
+/** Descriptions name a page by its path, because some also become comments in config.toml. The reference links to it. */
+function linkPages(text: string): string {
+	return text.replaceAll(/docs\/([\w/-]+\.md(?:#[\w-]+)?)/g, '[$1]($1)');
 }
 
 function optionReference({ name }: Section, { key, doc, fallback }: Option): string {

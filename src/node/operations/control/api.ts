@@ -69,7 +69,7 @@ export interface StatusReport extends NodeFacts, MeshFacts, Partial<Connections>
 	readonly counters: View['counters'];
 }
 
-/** Why the members with a role have not done a partition's next step (docs/reason-codes.md). */
+/** Why the members with a role have not done a partition's next step (docs/development/decisions.md). */
 export interface MeshWait {
 	readonly role: 'prover' | 'submitter';
 	/** The member that gave the reason, if one did. */
