@@ -11,7 +11,7 @@ export const PATH = ['getting-started', 'evaluate', 'watch', 'stand-by', 'attach
 export const GUIDES = [
 	...PATH.slice(1),
 	...['adapters', 'modes', 'proving', 'readiness', 'monitoring'],
-	...['lost-sectors', 'sectors', 'troubleshooting', 'setup'],
+	...['lost-sectors', 'troubleshooting', 'setup'],
 ];
 
 /** Commands that cannot run against a devnet mesh, by what they need. Every other command must run there. */
