@@ -1,4 +1,7 @@
-/** The one answer to "is this miner's power safe?". Every report, the metrics and the notifications show it. */
+/**
+ * The verdict answers "is this miner's power safe?". Reports, metrics and notifications all show this one value, so
+ * they cannot disagree. decide.ts computes it.
+ */
 import { type RescueState, rescueAdvice } from '../../../domain/mode.ts';
 
 export const VERDICT_STATES = ['safe', 'at-risk', 'unknown'] as const;
@@ -9,7 +12,7 @@ export const FALLBACK_TEXTS = {
 	available: 'If this lasts, lotus-miner falls back to its own prover, which the mesh cannot test.',
 } as const;
 
-/** Plain JSON. */
+/** The control API and `--json` return this as it is, so it must stay plain JSON and keep its keys. */
 export interface Verdict {
 	/** Such as `f01000`. */
 	readonly miner: string;
@@ -18,11 +21,13 @@ export interface Verdict {
 	readonly cause: string | null;
 	readonly reason: string;
 	readonly advice: string | null;
-	/** The raw power at stake and the time left to act. Null unless power is or may be at risk, and where the mesh cannot tell. */
+	/** The raw power at risk. Null if there is none, or if the mesh cannot tell. */
 	readonly powerBytes: number | null;
+	/** How long a repair of the first cause can still save the next proof. Null if no known deadline depends on it. */
 	readonly epochsLeft: number | null;
+	/** The same time in milliseconds. */
 	readonly leftMs: number | null;
-	/** The age of the oldest rehearsal on the miner's freshest whole path. Null if no whole path has passed. */
+	/** The age of the oldest rehearsal on which the verdict relies. Null unless the miner's whole path has passed. */
 	readonly evidenceAgeMs: number | null;
 	/** Set if no chain node follows the miner. `safe` then means only that the mesh can serve a request. */
 	readonly requestsOnly?: true;
@@ -32,7 +37,7 @@ export interface Verdict {
 	readonly awaitsRequest?: true;
 	/** The headline of a critical incident that concerns a safe miner, but not its next deadline. */
 	readonly despite?: string;
-	/** Set if the other system will not land a deadline that the mesh could. `advice` has the command. */
+	/** Set if the miner software will miss a deadline that the mesh could prove. `advice` has the command. */
 	readonly rescue?: RescueState & { readonly advice: string };
 	/** Set on a verdict other than safe if lotus-miner now proves without the mesh, or will do so if the fault lasts. */
 	readonly fallback?: keyof typeof FALLBACK_TEXTS;
@@ -42,7 +47,10 @@ export interface Verdict {
 	readonly warnings: readonly string[];
 }
 
-/** Texts say `ready` instead of `safe` while nothing shows that the miner is being proven. */
+/**
+ * A mesh without a chain node, or one that Curio has never called, knows only that it could serve a request. Texts
+ * then say `ready`, because `safe` would suggest that the miner is being proven.
+ */
 export function shownState({ state, requestsOnly, awaitsRequest }: Verdict): Verdict['state'] | 'ready' {
 	return state === 'safe' && (requestsOnly || awaitsRequest) ? 'ready' : state;
 }

@@ -1,11 +1,19 @@
-/** What a verdict says about lotus-miner's own prover, which stands in for a mesh that cannot prove. */
+/**
+ * What a verdict says about lotus-miner's own prover. If the mesh cannot prove, its adapter disconnects, and
+ * lotus-miner proves by itself. This is called handing the deadline back.
+ *
+ * Invariant: the fallback never makes a miner safe, because the mesh cannot test it.
+ *
+ * Example: the only prover of f01000 dies. The miner is at risk, with the fallback `available`. Once the adapter has
+ * disconnected, the fallback is `in-use`. If the prover returns while the adapter stays away, the verdict is unknown.
+ */
 import { stoppedRoles } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Verdict } from './api.ts';
 import { type Unknown, unknown } from './path/evidence.ts';
 import type { MinerPath } from './path/miner-path.ts';
 
-/** `stopping` are the incidents that cost the miner whole proofs. Lotus's prover covers those of the mesh's members. */
+/** `stopping` are the incidents that stop whole proofs. Lotus's prover helps only if one is the fault of a member. */
 export function fallbackOf(path: MinerPath, stopping: readonly Incident[]): Verdict['fallback'] {
 	const caller = path.callers().find(({ needsWindow, provesItself }) => needsWindow && provesItself);
 	if (caller === undefined) return undefined;
@@ -20,7 +28,10 @@ export function handBackDoubt(path: MinerPath): Unknown | undefined {
 	return unknown('no-adapter', alarm.detail, alarm.fix);
 }
 
-/** True if lotus-miner is known to have another prover, and has been left to it. The mesh's proof times then do not matter. */
+/**
+ * True if the adapters have disconnected, and lotus-miner is known to have another prover. The time left then does
+ * not depend on the mesh's proof times.
+ */
 export function usesKnownFallback(path: MinerPath): boolean {
 	return path.callers().some(({ needsWindow, provesItself, hasLeft, setup: { window } }) => {
 		const isKnown = window.hasBuiltin === true || window.otherWorkers > 0;

@@ -1,4 +1,12 @@
-/** The third stage of monitoring: from the mesh's incidents to the miners' verdicts, and to what each incident means. */
+/**
+ * The third stage of monitoring. It decides every miner's verdict, and then rates each incident by its effect on the
+ * miners. It also raises the two alarms that need a verdict: `plan-does-not-fit` and `verdict-unknown`.
+ *
+ * Invariant: the verdicts and the severities of one judgment come from the same snapshot, so they agree.
+ *
+ * Example: the only prover of f01000 stops reporting rehearsals, and no alarm says why. Its evidence expires at epoch
+ * 1000, and the verdict becomes unknown. If that lasts, `verdict-unknown` is raised at epoch 1040.
+ */
 
 import { type Alarm, alarmOf, type Facts } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -14,7 +22,10 @@ import type { Situation } from './path/situation.ts';
 import { PlanWatch } from './plan-watch.ts';
 import { rate, withOpenAlarms } from './rating.ts';
 
-/** Delay of `verdict-unknown` for a slot's first proof, which waits for a gap in real work and can take 80 epochs. */
+/**
+ * A slot's first proof waits for a gap in real work, and can take 80 epochs. So `verdict-unknown` waits this long if
+ * that proof is all that is missing.
+ */
 export const PROOF_PENDING_EPOCHS = 240;
 
 export interface Judgment {
@@ -26,13 +37,22 @@ export interface Judgment {
 	readonly stakesOf: (miner: string, incidents: readonly Incident[]) => Stakes | undefined;
 }
 
+interface UnknownSince {
+	/** When the miner began to lack evidence, for any cause. */
+	readonly sinceMs: number;
+	/** Since when the cause is something other than a slot's pending proof. Undefined while it is that proof. */
+	readonly otherCauseSinceMs: number | undefined;
+}
+
 export class Judge {
 	readonly #ports: Needs<'clock' | 'alarms' | 'metrics'>;
 	readonly #plan = new PlanWatch();
+	/** The previous judgment. Each call of `judge` reads it and then replaces it. */
 	#last: Judgment = { verdicts: [], incidents: [], stakesOf: () => undefined };
-	#head = { epoch: Number.NaN, atMs: 0 };
-	/** By miner: since when its verdict is unknown, and since when for another cause than a pending proof. */
-	#blind = new Map<string, { readonly sinceMs: number; readonly stuckMs: number | undefined }>();
+	/** The current epoch, and when we first saw it. Its age tells how far the chain has moved without us. */
+	#lastEpoch = { epoch: Number.NaN, atMs: 0 };
+	/** By miner address. An entry is dropped by the first judgment in which the miner has no `missingEvidence`. */
+	#unknownSince = new Map<string, UnknownSince>();
 
 	constructor(ports: Needs<'clock' | 'alarms' | 'metrics'>) {
 		this.#ports = ports;
@@ -40,28 +60,31 @@ export class Judge {
 
 	judge(situation: Situation & Pick<Standing, 'inRoster' | 'synced'>, delays: Delays): Judgment {
 		const { inRoster, synced, epoch, epochMs } = situation;
-		const [now, last] = [this.#ports.clock.now(), this.#last];
-		if (epoch !== this.#head.epoch) this.#head = { epoch, atMs: now };
+		const now = this.#ports.clock.now();
+		const last = this.#last;
+		if (epoch !== this.#lastEpoch.epoch) this.#lastEpoch = { epoch, atMs: now };
 		const misfits = this.#plan.update(situation, now, inRoster && synced, delays.startMs);
 		const reported = [...situation.incidents, ...this.#raise('plan-does-not-fit', misfits, situation)];
-		// Only a verdict can tell that a fault reaches beyond its own place, so the last one stands in.
+		// The verdicts need the incidents linked to their causes. But those links depend on which miners a fault
+		// endangers, which only a verdict can tell. So we link them with the previous ratings first, and again below with
+		// the new ones.
 		const before = new Map(last.incidents.map((incident) => [incident.id, incident]));
 		const unrated = reported.map((incident): Incident => {
 			const { endangers = [], stops } = before.get(incident.id) ?? {};
 			return { ...incident, endangers, stops };
 		});
-		const placed = { ...situation, incidents: explain(unrated, delays) };
+		const linked = { ...situation, incidents: explain(unrated, delays) };
 		const decisions = situation.miners.map((miner) =>
-			decide(placed, miner, {
+			decide(linked, miner, {
 				inRoster,
 				synced,
-				stalledEpochs: Math.floor((now - this.#head.atMs) / epochMs),
+				stalledEpochs: Math.floor((now - this.#lastEpoch.atMs) / epochMs),
 				planDoubt: this.#plan.doubtOf(miner),
 				fitsWithReserve: this.#plan.fitsWithReserve(miner),
 			}),
 		);
-		const blind = this.#raise('verdict-unknown', this.#overdue(decisions, now, epochMs), situation);
-		const rated = mergeIncidents([...rate(reported, decisions, last.incidents), ...blind]);
+		const unknowns = this.#raise('verdict-unknown', this.#unknownTooLong(decisions, now, epochMs), situation);
+		const rated = mergeIncidents([...rate(reported, decisions, last.incidents), ...unknowns]);
 		const incidents = explain(
 			rated.map((one) => withGrace(one, situation.wallMs, delays)),
 			delays,
@@ -75,7 +98,10 @@ export class Judge {
 		return this.#last;
 	}
 
-	/** These alarms join the incidents here. The node's table of alarms only reports them. */
+	/**
+	 * Raises the alarms and returns them as incidents. The earlier stage does not turn these two codes into incidents, so
+	 * the node's table of alarms only reports them.
+	 */
 	#raise<C extends 'plan-does-not-fit' | 'verdict-unknown'>(
 		code: C,
 		byMiner: ReadonlyMap<string, Facts<C>>,
@@ -87,23 +113,26 @@ export class Judge {
 		return keepStarts(incidentsOf(alarms, reporter, String, wallMs), this.#last.incidents);
 	}
 
-	#overdue(
+	/** Updates `#unknownSince`, and returns an alarm for each miner that has lacked evidence for too long. */
+	#unknownTooLong(
 		decisions: readonly Decision[],
 		now: number,
 		epochMs: number,
 	): ReadonlyMap<string, Facts<'verdict-unknown'>> {
-		const blind = decisions.flatMap(({ verdict: { miner }, blindness }) => (blindness ? { ...blindness, miner } : []));
-		this.#blind = new Map(
-			blind.map(({ miner, doubt }) => {
-				const { sinceMs = now, stuckMs = now } = this.#blind.get(miner) ?? {};
-				return [miner, { sinceMs, stuckMs: doubt === 'proof-pending' ? undefined : stuckMs }];
+		const doubts = decisions.flatMap(({ verdict: { miner }, missingEvidence }) =>
+			missingEvidence ? { ...missingEvidence, miner } : [],
+		);
+		this.#unknownSince = new Map(
+			doubts.map(({ miner, doubt }) => {
+				const { sinceMs = now, otherCauseSinceMs = now } = this.#unknownSince.get(miner) ?? {};
+				return [miner, { sinceMs, otherCauseSinceMs: doubt === 'proof-pending' ? undefined : otherCauseSinceMs }];
 			}),
 		);
 		const hasLasted = (fromMs: number | undefined, epochs: number): boolean =>
 			now - (fromMs ?? now) >= Math.max(limits.unknownAlarmMs, epochs * epochMs);
-		const overdue = blind.filter(({ miner }) => {
-			const { sinceMs, stuckMs } = this.#blind.get(miner) ?? {};
-			return hasLasted(stuckMs, limits.unknownAlarmEpochs) || hasLasted(sinceMs, PROOF_PENDING_EPOCHS);
+		const overdue = doubts.filter(({ miner }) => {
+			const { sinceMs, otherCauseSinceMs } = this.#unknownSince.get(miner) ?? {};
+			return hasLasted(otherCauseSinceMs, limits.unknownAlarmEpochs) || hasLasted(sinceMs, PROOF_PENDING_EPOCHS);
 		});
 		return new Map(overdue.map(({ miner, reason, advice }) => [miner, { miner, reason, advice: advice ?? '' }]));
 	}

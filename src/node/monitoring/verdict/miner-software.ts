@@ -1,4 +1,12 @@
-/** What a verdict requires of the miner software itself, with or without an adapter. */
+/**
+ * What a verdict requires of the miner software itself, with or without an adapter.
+ *
+ * Invariant: if a member is set up to probe the software of a miner that is not active, "safe" needs a passed probe
+ * from a member that is not down. A dead member raises no alarm, so its silence proves nothing.
+ *
+ * Example: f01000 is in standby mode, and only chain-1 probes its Curio. When chain-1 goes down, the verdict is
+ * unknown: "No member checks Curio while chain-1 is down."
+ */
 import { type Component, SOFTWARE } from '../../../domain/path.ts';
 import { countOf } from '../../../text/format.ts';
 import type { Incident } from '../alarms/incident.ts';
@@ -17,7 +25,7 @@ export function softwareOf({ situation, miner }: MinerPath): MinerCaller {
 	return callerOf(situation.members, situation.setupOf, miner);
 }
 
-/** The members whose record lets them probe this part, whether they run or not. */
+/** The members whose config lets them probe this part of the miner software, whether they run or not. */
 export function probersOf({ situation, miner }: MinerPath, part: Part): readonly Member[] {
 	return situation.members.filter(({ profile }) =>
 		profile?.software?.some(({ miners, probes }) => miners.includes(miner) && probes.includes(part)),
@@ -29,7 +37,7 @@ export function isCoveredOutage({ situation, miner }: MinerPath, { component }: 
 	return OUTAGE.includes(component) && isSubmitting(situation, miner);
 }
 
-/** A probe that nobody runs any more raises no alarm, so "safe" needs a pass from a member that is up. */
+/** Undefined if each probed part has passed, if an alarm already reports an outage, or if the miner is active. */
 export function probeDoubt(path: MinerPath): Check | undefined {
 	const { situation, miner } = path;
 	const hasOutage = SOFTWARE.some((part) => path.faults(part).length > 0);
@@ -38,7 +46,8 @@ export function probeDoubt(path: MinerPath): Check | undefined {
 		const probers = probersOf(path, part);
 		const running = probers.filter(({ state }) => state !== 'down');
 		const first = running[0] ?? probers[0];
-		if (first === undefined || running.some(({ id }) => situation.hasPassedProbe(id, part, miner))) continue;
+		if (first === undefined) continue;
+		if (running.some(({ id }) => situation.hasPassedProbe(id, part, miner))) continue;
 		const { name } = softwareOf(path).program;
 		const what = part === 'caller-process' ? name : `the full node of ${name}`;
 		if (running.length === 0) {

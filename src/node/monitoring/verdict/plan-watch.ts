@@ -1,4 +1,14 @@
-/** Keeps a plan of the coming deadlines at hand, and finds the misfits that last. */
+/**
+ * Keeps a current plan for the verdict, and finds when to raise `plan-does-not-fit`. A misfit is a coming deadline
+ * that the mesh would not prove fully and in time.
+ *
+ * Invariant: a misfit is a doubt at once, but becomes an alarm only after it has lasted while no member was starting
+ * or stopping. So a restart does not raise it.
+ *
+ * Example: at epoch 1000, new proof times show that deadline 7 of f01000 would end too late. The verdict becomes
+ * unknown, and the alarm follows at epoch 1006. If a member restarts at 1003, the 6 epochs begin again after its
+ * start.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Facts } from '../../../domain/alarms.ts';
@@ -11,19 +21,30 @@ import type { Situation } from './path/situation.ts';
 import { type PlannedDeadline, plan } from './planning/plan.ts';
 import { fixesOf, whyNot } from './planning/problems.ts';
 
-/** A plan must not fit for both of these to raise `plan-does-not-fit`, so that the alarm of a cause comes first. */
+/** A misfit must last for both of these to raise the alarm, so that the alarm of its cause comes first. */
 export const PLAN_ALARM_EPOCHS = 6;
 const PLAN_ALARM_MS = 6_000;
 /**
- * How long the verdict reuses a plan while no member, incident or rehearsal changes. Unless a misfit could raise
- * the alarm, this is per two miners. At least one epoch.
+ * How long a plan is reused while no member, incident or rehearsal changes, but at least one epoch. If no misfit
+ * could raise the alarm, a large mesh waits longer: this time for every two miners.
  */
 const PLAN_REUSE_MS = 10_000;
 
+interface CachedPlan {
+	/** Describes the inputs. A different key, or reaching `untilMs`, causes a new plan. */
+	readonly key: string;
+	readonly untilMs: number;
+	/** By miner address, with the earliest close first. */
+	readonly misfits: ReadonlyMap<string, readonly PlannedDeadline[]>;
+	/** The addresses of the miners that need a reserve slot for some deadline. */
+	readonly onReserve: ReadonlySet<string>;
+}
+
 export class PlanWatch {
-	#planned = { key: '', untilMs: 0, misfits: new Map<string, PlannedDeadline[]>(), onReserve: new Set<string>() };
-	/** When each miner's plan stopped fitting, by address. */
-	#sinceMs = new Map<string, number>();
+	#cached: CachedPlan = { key: '', untilMs: 0, misfits: new Map(), onReserve: new Set() };
+	/** When each miner's plan stopped fitting, by address. It is reset to now while the members have not settled. */
+	#misfitSinceMs = new Map<string, number>();
+	/** The result of the last update. A raised alarm stays while its misfit lasts, even if a member restarts. */
 	#raised = new Map<string, Facts<'plan-does-not-fit'>>();
 
 	/** Returns the facts of `plan-does-not-fit`, by miner. A member counts as starting for `startMs`. */
@@ -41,17 +62,18 @@ export class PlanWatch {
 		for (const [miner, deadlines] of misfits) {
 			const certain = deadlines.filter((deadline) => !isUntimed(deadline) && !lacksOnlySectors(deadline));
 			if (certain.length === 0) continue;
-			const since = isSettled ? (this.#sinceMs.get(miner) ?? now) : now;
+			const since = isSettled ? (this.#misfitSinceMs.get(miner) ?? now) : now;
 			sinceMs.set(miner, since);
 			if (this.#raised.has(miner) || now - since >= delayMs) raised.set(miner, factsOf(situation, miner, certain));
 		}
-		this.#sinceMs = sinceMs;
+		this.#misfitSinceMs = sinceMs;
 		this.#raised = raised;
 		return raised;
 	}
 
+	/** Undefined if all the miner's deadlines fit in the plan of the last `update`. */
 	doubtOf(miner: ActorId): Unknown | undefined {
-		const [first] = this.#planned.misfits.get(minerAddress(miner)) ?? [];
+		const [first] = this.#cached.misfits.get(minerAddress(miner)) ?? [];
 		if (first === undefined) return undefined;
 		const advice = 'If this lasts, run `poster-node plan`.';
 		if (isUntimed(first)) return unknown('proof-pending', 'The plan needs a prover that is not timed yet.', advice);
@@ -61,11 +83,10 @@ export class PlanWatch {
 
 	/** True if all the miner's deadlines fit, and some of them only with a reserve slot. */
 	fitsWithReserve(miner: ActorId): boolean {
-		const { onReserve, misfits } = this.#planned;
+		const { onReserve, misfits } = this.#cached;
 		return onReserve.has(minerAddress(miner)) && (misfits.get(minerAddress(miner)) ?? []).every(lacksOnlySectors);
 	}
 
-	/** A plan is reused for a while, unless a member, an incident or a rehearsal changes. */
 	#misfits(situation: Situation, now: number): ReadonlyMap<string, readonly PlannedDeadline[]> {
 		const { epoch, members, incidents, summaries } = situation;
 		const miners = situation.miners.filter((miner) => epoch >= 0 && summaries.some(({ minerId }) => minerId === miner));
@@ -80,7 +101,7 @@ export class PlanWatch {
 				miners.map((miner) => situation.outcomes(id, miner).filter(({ passed }) => passed === false).length),
 			]),
 		]);
-		if (key !== this.#planned.key || now >= this.#planned.untilMs) {
+		if (key !== this.#cached.key || now >= this.#cached.untilMs) {
 			const { deadlines } = plan({ ...situation, miners }, {});
 			const misfits = Map.groupBy(
 				deadlines.filter(({ fits }) => !fits),
@@ -89,14 +110,15 @@ export class PlanWatch {
 			const onReserve = new Set(
 				deadlines.flatMap(({ miner, reservePartitions }) => (reservePartitions > 0 ? miner : [])),
 			);
-			const reuseMs = PLAN_REUSE_MS * (deadlines.every(lacksOnlySectors) ? Math.max(1, miners.length / 2) : 1);
-			this.#planned = { key, untilMs: now + Math.max(reuseMs, situation.epochMs), misfits, onReserve };
+			const cannotRaiseAlarm = deadlines.every(lacksOnlySectors);
+			const reuseMs = PLAN_REUSE_MS * (cannotRaiseAlarm ? Math.max(1, miners.length / 2) : 1);
+			this.#cached = { key, untilMs: now + Math.max(reuseMs, situation.epochMs), misfits, onReserve };
 		}
-		return this.#planned.misfits;
+		return this.#cached.misfits;
 	}
 }
 
-/** False while a member drains, restarts or has only just started. */
+/** False while a member drains, restarts or has only just started. One that is reported as down has settled. */
 function areMembersSettled({ members, incidents, wallMs }: Situation, startMs: number): boolean {
 	return members.every((member) => {
 		if (incidents.some(({ code, node }) => code === 'member-down' && node === member.name)) return true;
@@ -111,12 +133,15 @@ function isUntimed({ untimedSlots, problems }: PlannedDeadline): boolean {
 	return untimedSlots > 0 && problems.every((problem) => problem === 'no-prover' || problem === 'too-slow');
 }
 
-/** `sectors-at-risk` reports that. If the plan did too, one lost sector would hide a prover that gets too slow. */
+/**
+ * True if the deadline has no problem apart from lost sectors, which `sectors-at-risk` reports. If they raised the
+ * plan's alarm too, one lost sector would keep it open and hide a prover that becomes too slow.
+ */
 function lacksOnlySectors({ problems }: PlannedDeadline): boolean {
 	return problems.every((problem) => problem === 'sectors-lost');
 }
 
-/** A mesh that is too slow must not keep the deadlines from a program that has a prover of its own. */
+/** lotus-miner prefers a connected worker to its own prover. If the mesh is too slow, detaching it may help. */
 function detachAdvice(situation: Situation, miner: string, misfits: readonly PlannedDeadline[]): readonly string[] {
 	if (!misfits.some(({ problems }) => problems.includes('too-slow'))) return [];
 	const callers = new MinerPath(situation, parseMiner(miner)).callers();

@@ -1,4 +1,12 @@
-/** An incident is as severe as its effect on the miner that it harms most. */
+/**
+ * Gives each incident its final severity. The node that raises an alarm cannot know whether another member covers the
+ * fault, but the verdicts can.
+ *
+ * Invariant: an incident is as severe as its effect on the miner that it harms most.
+ *
+ * Example: prover-1 works for f01000 and f01001, and only f01000 has a second prover. Its `member-down` is raised as
+ * a warning. It is rated critical, with `endangers: ['f01001']`.
+ */
 import type { Severity } from '../../../domain/alarms.ts';
 import { minersOf } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
@@ -6,28 +14,28 @@ import type { Incident } from '../alarms/incident.ts';
 import type { Verdict } from './api.ts';
 import type { Decision } from './decide.ts';
 
-/** A fault keeps its severity from `before` while a miner's path is unknown, so that a restart elsewhere notifies nobody. */
+/** `before` are the incidents of the previous judgment. An incident that concerns no miner is returned unchanged. */
 export function rate(
 	incidents: readonly Incident[],
 	decisions: readonly Decision[],
 	before: readonly Incident[],
 ): Incident[] {
-	const kept = new Map(before.flatMap(({ id, severity, raisedSeverity }) => (raisedSeverity ? [[id, severity]] : [])));
+	const lastRatings = new Map(
+		before.flatMap(({ id, severity, raisedSeverity }) => (raisedSeverity ? [[id, severity]] : [])),
+	);
 	const causes = new Map(decisions.map(({ verdict }) => [verdict, new Set(verdict.causes)]));
 	return incidents.map((incident) => {
 		const { id, severity: raisedSeverity } = incident;
 		const concerned = decisions.filter(({ severities }) => severities.has(id));
 		if (concerned.length === 0) return incident;
-		const has = (wanted: Severity | null): boolean => concerned.some(({ severities }) => severities.get(id) === wanted);
-		const severity = has('critical') ? 'critical' : has(null) ? (kept.get(id) ?? raisedSeverity) : 'warning';
-		const staked = concerned.filter(({ hasStake }) => hasStake);
-		const endangered = staked.filter(
-			({ verdict, severities }) =>
-				verdict.state === 'unknown' ||
-				causes.get(verdict)?.has(id) ||
-				(verdict.state === 'at-risk' && severities.get(id) !== 'warning'),
-		);
-		const stops = staked.filter(({ stopping }) => stopping.has(id)).map(({ verdict }) => verdict.miner);
+		const severity = worstSeverity(id, concerned, lastRatings.get(id) ?? raisedSeverity);
+		const withSectors = concerned.filter(({ hasStake }) => hasStake);
+		const endangered = withSectors.filter(({ verdict, severities }) => {
+			if (verdict.state === 'unknown') return true;
+			if (causes.get(verdict)?.has(id)) return true;
+			return verdict.state === 'at-risk' && severities.get(id) !== 'warning';
+		});
+		const stops = withSectors.filter(({ stopping }) => stopping.has(id)).map(({ verdict }) => verdict.miner);
 		const epochsLeft = Math.min(...endangered.flatMap((decision) => decision.stakesOf([id]).epochsLeft ?? []));
 		return {
 			...incident,
@@ -35,12 +43,24 @@ export function rate(
 			...(stops.length > 0 && { stops }),
 			...(epochsLeft < Infinity && { epochsLeft }),
 			endangers: endangered.map(({ verdict }) => verdict.miner),
-			...(staked.length === 0 && minersOf(incident) !== undefined && { hasNoStake: true }),
+			...(withSectors.length === 0 && minersOf(incident) !== undefined && { hasNoStake: true }),
 		};
 	});
 }
 
-/** A safe verdict names the critical incident beside which it stands. Any verdict lists its own `verdict-unknown`. */
+function worstSeverity(id: string, concerned: readonly Decision[], previous: Severity): Severity {
+	const has = (wanted: Severity | null): boolean => concerned.some(({ severities }) => severities.get(id) === wanted);
+	if (has('critical')) return 'critical';
+	// While another member restarts, a verdict cannot tell whether this fault is covered. The fault then keeps its
+	// severity, so that the restart sends no notification.
+	if (has(null)) return previous;
+	return 'warning';
+}
+
+/**
+ * Adds what is known only after the rating. A safe miner can have a critical incident, such as a lost block, and
+ * `despite` names it. The miner's `verdict-unknown` joins its warnings.
+ */
 export function withOpenAlarms(verdict: Verdict, incidents: readonly Incident[]): Verdict {
 	const critical = incidents.find(({ id, severity }) => severity === 'critical' && verdict.warnings.includes(id));
 	const own = incidents.filter(({ code, miners }) => code === 'verdict-unknown' && miners?.includes(verdict.miner));

@@ -1,9 +1,17 @@
-/** Words a safe verdict: what the mesh has shown, and what it does not check. */
+/**
+ * Writes the reason of a safe verdict.
+ *
+ * Invariant: the text claims only what the mesh has tested, and names what it cannot test.
+ *
+ * Example: an active miner gets "The mesh can prove every sector and send the proofs." One whose Curio uses the mesh
+ * gets "The mesh can prove every sector. Curio must request and send the proofs, which only a deadline can test."
+ */
 import { isFaulty } from '../alarms/faults.ts';
 import { hasConfig, unreadText } from '../observations/callers/programs/setup.ts';
 import type { Verdict } from './api.ts';
 import { probersOf, softwareOf } from './miner-software.ts';
-import type { Caller, MinerPath } from './path/miner-path.ts';
+import type { Caller } from './path/find-callers.ts';
+import type { MinerPath } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed } from './path/situation.ts';
 
 const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
@@ -17,12 +25,18 @@ export function safeReason(
 ): Pick<Verdict, 'reason' | 'awaitsRequest'> {
 	const callers = path.callers().filter(({ needsWindow }) => needsWindow);
 	const caller = callers.find(({ isUntested }) => isUntested) ?? callers[0];
-	const lost = path.incidents.filter(isFaulty).map(({ detail }) => ` ${detail}`);
-	const reason = `${abilityText(path, canProve)}${callerText(path, caller)}${isOnReserve ? ON_RESERVE : ''}${lost.join('')}`;
+	const faultySectors = path.incidents.filter(isFaulty).map(({ detail }) => ` ${detail}`);
+	// Each part after the first is empty or begins with a space.
+	const reason = [
+		abilityText(path, canProve),
+		callerText(path, caller),
+		isOnReserve ? ON_RESERVE : '',
+		...faultySectors,
+	].join('');
 	return { reason, ...(caller?.isUntested && { awaitsRequest: true }) };
 }
 
-/** Says what the mesh cannot check about the other system before a deadline. */
+/** Says what the mesh cannot check about the miner software before a deadline. */
 function callerText(path: MinerPath, caller: Caller | undefined): string {
 	if (caller === undefined) return path.situation.modeOf(path.miner) === 'active' ? '' : softwareText(path);
 	const { name } = caller.program;

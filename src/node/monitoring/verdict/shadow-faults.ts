@@ -1,4 +1,12 @@
-/** Finds the faults that cost only shadow proofs. */
+/**
+ * Finds the faults that cost only shadow proofs, which the mesh makes but never sends.
+ *
+ * Invariant: such a fault touches neither the miner's disks nor the mesh's view of the miner, and the miner proves
+ * without the mesh. So it is only a warning.
+ *
+ * Example: f01000 is in shadow mode and has no adapter. A full spool on its only prover costs only shadow proofs. A
+ * dead storage node costs more, because lotus-miner reads the same disks.
+ */
 import type { Component } from '../../../domain/path.ts';
 import type { Role } from '../../../domain/roster.ts';
 import { brokenBy, hostsOf } from '../alarms/faults.ts';
@@ -8,7 +16,6 @@ import type { MinerPath } from './path/miner-path.ts';
 const PROVING: readonly (Component | null)[] = ['params', 'verifier', 'slot', 'spool', 'capacity'];
 const WATCHING: readonly Role[] = ['chain', 'storage'];
 
-/** True if the miner proves without the mesh, and the fault touches neither its disks nor the mesh's view of it. */
 export function costsOnlyShadow(path: MinerPath, incident: Incident): boolean {
 	if (!path.isIndependent()) return false;
 	const { component, nodes } = incident;

@@ -1,4 +1,7 @@
-/** Gathers the observations from which the verdicts and the plans are computed. */
+/**
+ * Collects this node's observations into a `Situation`, from which the verdicts and the plans are computed. It reads
+ * only memory, so a hung peer or full node cannot delay a verdict.
+ */
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { StoredResult } from '../../../core/api.ts';
 import { percentile } from '../../../core/slots/index.ts';
@@ -29,11 +32,12 @@ export interface Observers {
 
 export type Situations = (incidents: readonly Incident[]) => Situation;
 
-/** Returns a function that takes a snapshot. It reads the history rarely, and the stored proofs only for a plan. */
+/** Returns a function that takes a snapshot. */
 export function situations(
 	{ clock, roster, core, values }: Needs<'clock' | 'roster' | 'core' | 'values'>,
 	{ members, health, history, modes }: Observers,
 ): Situations {
+	// The median time to fetch a partition's vanilla proofs. It is computed again after `untilMs`.
 	let gather = { ms: 0, untilMs: -Infinity };
 	return (incidents) => {
 		if (clock.now() >= gather.untilMs) {
@@ -41,12 +45,13 @@ export function situations(
 			gather = { ms: percentile(times, 50), untilMs: clock.now() + PLAN_GATHER_MS };
 		}
 		const modeOf = new Map(roster().miners.map((entry) => [entry.miner, modes.of(entry).mode]));
-		let made: Map<string, StoredResult[]> | undefined;
-		const byMiner = Map.groupBy(values.list(EVIDENCE), ({ subject }) => subject);
+		// By kind, miner and close. It is filled on first use, because many snapshots never need it.
+		let storedProofs: Map<string, StoredResult[]> | undefined;
+		const evidenceByAddress = Map.groupBy(values.list(EVIDENCE), ({ subject }) => subject);
 		const evidence = new Map(
 			minerIds(roster()).map((miner) => [
 				miner,
-				new Map(byMiner.get(minerAddress(miner))?.map(({ author, value }) => [author, value])),
+				new Map(evidenceByAddress.get(minerAddress(miner))?.map(({ author, value }) => [author, value])),
 			]),
 		);
 		return {
@@ -63,8 +68,8 @@ export function situations(
 			summaries: health.summaries(),
 			gatherMs: gather.ms,
 			proofsMade: (miner, close, filter) => {
-				made ??= Map.groupBy(core.storedResults(), ({ item }) => `${item.kind}/${item.miner}/${item.close}`);
-				const all = made.get(`post/${miner}/${close}`) ?? [];
+				storedProofs ??= Map.groupBy(core.storedResults(), ({ item }) => `${item.kind}/${item.miner}/${item.close}`);
+				const all = storedProofs.get(`post/${miner}/${close}`) ?? [];
 				const counted = filter?.withoutSkips ? all.filter(({ result }) => result.skipped.size === 0) : all;
 				return new Set(counted.map(({ item }) => item.partition)).size;
 			},

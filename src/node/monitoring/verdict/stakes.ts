@@ -1,4 +1,12 @@
-/** The power that a miner stands to lose, and the time left to act. */
+/**
+ * Computes what some incidents put at stake for a miner: the power at risk, and the time left to act.
+ *
+ * Invariant: the power never exceeds that of the miner's live sectors. Different kinds of alarm often describe the
+ * same sectors, so the largest estimate counts, and not their sum.
+ *
+ * Example: a dead disk makes 300 sectors of 32 GiB unreadable, and raises both `storage-unavailable` and
+ * `sectors-at-risk`. Together they put 9,600 GiB at risk. A blocked sender puts every due sector at risk.
+ */
 import { isAftermath, minersOf } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
@@ -6,8 +14,8 @@ import type { Verdict } from './api.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import { dueSectors, hidesSectors, holdersHitBy, TimeLeft } from './time-left.ts';
 
-/** A path is asked once for each of its incidents. */
-const TIMES = new WeakMap<MinerPath, TimeLeft>();
+/** A judgment asks for the time left of each incident of a miner. They share one `TimeLeft`, to save work. */
+const TIME_LEFT_CACHE = new WeakMap<MinerPath, TimeLeft>();
 
 /** The most power and the least time of any cause. `lostSectors` is Infinity if the causes stop all proofs. */
 export function stakesOf(
@@ -17,9 +25,10 @@ export function stakesOf(
 	lostSectors: number,
 ): Pick<Verdict, 'powerBytes' | 'epochsLeft' | 'leftMs'> {
 	const { summary, situation } = path;
-	if (summary !== undefined && epoch >= 0 && TIMES.get(path)?.epoch !== epoch)
-		TIMES.set(path, new TimeLeft(path, summary, epoch));
-	const epochsLeft = TIMES.get(path)?.epochsFor(causes, lostSectors === Infinity) ?? null;
+	const knowsDeadlines = summary !== undefined && epoch >= 0;
+	if (knowsDeadlines && TIME_LEFT_CACHE.get(path)?.epoch !== epoch)
+		TIME_LEFT_CACHE.set(path, new TimeLeft(path, summary, epoch));
+	const epochsLeft = TIME_LEFT_CACHE.get(path)?.epochsFor(causes, lostSectors === Infinity) ?? null;
 	return {
 		powerBytes: powerOf(path, causes, lostSectors) || null,
 		epochsLeft,
@@ -31,19 +40,26 @@ function powerOf(path: MinerPath, causes: readonly Incident[], lostSectors: numb
 	const { summary } = path;
 	// The figures of an incident that several miners share are not this miner's.
 	const own = causes.filter((cause) => minersOf(cause)?.length === 1);
-	const reported = Math.max(0, ...own.flatMap(({ powerBytes }) => powerBytes ?? []));
-	if (summary === undefined) return reported;
+	const reportedBytes = Math.max(0, ...own.flatMap(({ powerBytes }) => powerBytes ?? []));
+	if (summary === undefined) return reportedBytes;
 	const { deadlines, sectorSize, atRisk, live } = summary;
 	// An incident that names a deadline and no power costs the whole deadline.
-	const indexes = own.flatMap(({ deadline, powerBytes }) => (powerBytes === undefined ? (deadline ?? []) : []));
-	const named = deadlines.reduce((sum, one) => sum + (indexes.includes(one.index) ? dueSectors(one) : 0), 0);
+	const namedDeadlines = own.flatMap(({ deadline, powerBytes }) => (powerBytes === undefined ? (deadline ?? []) : []));
+	const inNamedDeadlines = deadlines.reduce(
+		(sum, one) => sum + (namedDeadlines.includes(one.index) ? dueSectors(one) : 0),
+		0,
+	);
 	const counts = own.flatMap(({ component, count = atRisk }) => (component === 'sectors' ? count : []));
 	const unreadable = counts.reduce((sum, count) => sum + count, 0);
-	let sectors = Math.max(reported / sectorSize, named, unreadable, lostSectors);
-	if (sectors === 0 && indexes.length === 0) {
+	let sectors = Math.max(reportedBytes / sectorSize, inNamedDeadlines, unreadable, lostSectors);
+	if (sectors === 0 && namedDeadlines.length === 0) {
+		// No cause gives a size. A storage fault then costs the sectors without another copy, and any other fault costs
+		// all.
 		const holders = [...new Set(causes.flatMap((cause) => holdersHitBy(path, cause)))];
 		sectors = causes.every((one) => hidesSectors(path, one)) ? atRisk + sectorsLostWith(summary, holders) : Infinity;
 	}
-	const lost = Math.max(0, ...own.filter(isAftermath).flatMap(({ powerBytes }) => powerBytes ?? [])) / sectorSize;
-	return Math.min(sectors, Math.max(dueSectors(summary), lost), live) * sectorSize;
+	// Only due sectors can still lose power. A past loss can be larger, because its sectors are no longer due.
+	const alreadyLost =
+		Math.max(0, ...own.filter(isAftermath).flatMap(({ powerBytes }) => powerBytes ?? [])) / sectorSize;
+	return Math.min(sectors, Math.max(dueSectors(summary), alreadyLost), live) * sectorSize;
 }

@@ -1,4 +1,14 @@
-/** The last epoch in which a repair still helps. It depends on the fault, the miner's mode and its caller. */
+/**
+ * Computes how long the operator has for a repair. That depends on the fault, the mode and the miner software.
+ *
+ * Invariant: the time ends at the last epoch in which a repair still saves the proof, and not at the close. A
+ * repaired prover still needs time to prove, and the miner software skips unreadable sectors long before the close.
+ *
+ * Example: it is epoch 900. The next deadline has its challenge at 980, closes at 1060, and needs 15 epochs of
+ * proving. The safety margin is 8 epochs, and a repair takes effect after 2.
+ * - The only prover of an active miner is down: 1060 - 8 - 15 - 2 = 1035, so 135 epochs are left.
+ * - A disk of a watched lotus-miner is gone. Lotus reads the sectors at 981, so 79 epochs are left.
+ */
 import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Component } from '../../../domain/path.ts';
@@ -21,62 +31,73 @@ type Components = readonly (Component | null)[];
 const READING: Components = ['sectors', 'path', 'reader', 'read', 'link', 'proof'];
 const PROVING: Components = ['params', 'slot', 'spool', 'capacity'];
 const SENDING: Components = ['submitter', 'signers', 'sender', 'message'];
-const UNTIMED: Components = [null, 'block', 'debt'];
+const WITHOUT_DEADLINE: Components = [null, 'block', 'debt'];
 
 export class TimeLeft {
+	/** The epoch from which the time is counted. */
 	readonly epoch: number;
 	readonly #path: MinerPath;
 	readonly #summary: MinerSummary;
+	/** The coming deadlines that need a proof, with the earliest close first. */
 	readonly #due: readonly DeadlineSummary[];
-	/** The epochs from a challenge until the other system reads the sectors. */
+	/** The epochs from a challenge until the miner software reads the sectors. */
 	readonly #startEpochs: number;
-	/** By close. */
+	/** Caches the proving time of each deadline, by its close. */
 	readonly #workEpochs = new Map<number, number>();
 
 	constructor(path: MinerPath, summary: MinerSummary, epoch: number) {
 		this.epoch = epoch;
 		this.#path = path;
 		this.#summary = summary;
-		this.#due = unproven(summary, epoch);
+		this.#due = nextUnproven(summary, epoch);
 		const { program, setup } = softwareOf(path);
 		this.#startEpochs = setup.startEpochs ?? program.startEpochs;
 	}
 
-	/** Null if no deadline depends on a repair. Power that is already lost counts only if no more is at risk. */
+	/**
+	 * Null if no deadline depends on a repair. If the causes have cost power and endanger no more, the time runs to the
+	 * next cutoff for declaring a recovery.
+	 */
 	epochsFor(causes: readonly Incident[], stopsAll: boolean): number | null {
-		const timed = causes.filter(({ component }) => !UNTIMED.includes(component));
+		const timed = causes.filter(({ component }) => !WITHOUT_DEADLINE.includes(component));
 		const threats = timed.filter((cause) => !isAftermath(cause));
 		const holders = [...new Set(threats.flatMap((cause) => holdersHitBy(this.#path, cause)))];
-		// The sectors at risk in earlier deadlines belong to other faults.
-		const firsts = threats.flatMap(({ component, deadline = -1 }) =>
+		// An alarm about sectors names the first deadline that it affects. Sectors at risk in earlier deadlines belong to
+		// other faults, and must not shorten this one's time.
+		const firstCloses = threats.flatMap(({ component, deadline = -1 }) =>
 			component === 'sectors' ? (this.#summary.deadlines[deadline]?.close ?? 0) : [],
 		);
-		const from = firsts.length === 0 ? 0 : Math.min(...firsts);
-		const isHit = (one: DeadlineSummary): boolean =>
+		const from = firstCloses.length === 0 ? 0 : Math.min(...firstCloses);
+		const lacksSectors = (one: DeadlineSummary): boolean =>
 			(one.atRisk > 0 && one.close >= from) || sectorsLostWith(one, holders) > 0;
-		const last = Math.min(...threats.map((cause) => this.#lastEpoch(cause, isHit, stopsAll))) - RESUME_EPOCHS;
+		const last = Math.min(...threats.map((cause) => this.#lastEpoch(cause, lacksSectors, stopsAll))) - RESUME_EPOCHS;
 		const end = last === Infinity && timed.some(isAftermath) ? this.#recoveryCutoff() : last;
 		return end === Infinity ? null : Math.max(0, end - this.epoch);
 	}
 
-	#lastEpoch(cause: Incident, isHit: (deadline: DeadlineSummary) => boolean, stopsAll: boolean): number {
+	/** The last epoch by which the broken part must work again. Infinity if no coming deadline needs it. */
+	#lastEpoch(cause: Incident, lacksSectors: (deadline: DeadlineSummary) => boolean, stopsAll: boolean): number {
+		// A broken part affects every deadline. Any other incident of this one miner affects the deadline that it names.
 		const named = minersOf(cause)?.length === 1 && brokenBy(cause) === null ? cause.deadline : undefined;
-		// A deadline beyond the next two has a whole window more for its proofs.
+		// The second deadline may be so large that its proofs must start first. A third has a whole window more for them.
 		const soonest = (due: readonly DeadlineSummary[], epochOf: (one: DeadlineSummary) => number): number =>
 			Math.min(...due.slice(0, 2).map(epochOf));
 		const stopped = this.#due.filter(({ index }) => index === (named ?? index));
 		const toProve = (): number => soonest(stopped, (one) => this.#lastToProve(cause, one));
 		if (!hidesSectors(this.#path, cause)) return toProve();
-		const hit = this.#due.filter((one) => one.index === named || isHit(one));
+		const hit = this.#due.filter((one) => one.index === named || lacksSectors(one));
 		const toRead = soonest(hit, (one) => this.#lastToRead(cause, one));
 		return stopsAll && brokenBy(cause) !== null ? Math.min(toRead, toProve()) : toRead;
 	}
 
-	/** Another system skips at once what it cannot read. The mesh holds its proof, unless a holder refuses a few sectors. */
+	/** The last epoch by which the sectors must be readable, so that the proof does not skip them. */
 	#lastToRead({ component, error, node }: Incident, deadline: DeadlineSummary): number {
 		const { situation, miner } = this.#path;
 		const { challenge, open, close, atRisk, duePartitions } = deadline;
+		// The miner software reads each sector once, and skips it if that fails.
 		if (situation.modeOf(miner) !== 'active') return challenge + this.#startEpochs;
+		// The mesh holds a proof with skips until shortly before the close. But if a working storage node refuses only a
+		// few sectors, the proof is not held, so they must be proven by the opening.
 		const few = Math.min(limits.manySkips * duePartitions, (dueSectors(deadline) * limits.manySkipsPermille) / 1000);
 		const isOffline = error === 'stream-not-connected' || this.#path.faults('path').some((one) => one.node === node);
 		const isHeld = component !== 'sectors' || isOffline || atRisk > few;
@@ -85,6 +106,7 @@ export class TimeLeft {
 			: this.#latestStart(deadline, open);
 	}
 
+	/** The last epoch by which proving or sending must work again. */
 	#lastToProve(cause: Incident, deadline: DeadlineSummary): number {
 		const { situation, miner } = this.#path;
 		const { challenge, close, duePartitions } = deadline;
@@ -92,10 +114,13 @@ export class TimeLeft {
 		// Storage that is too slow needs the whole window.
 		if (cause.component === 'plan' && cause.path !== undefined) return challenge;
 		const hasProofs = challenge <= this.epoch && situation.proofsMade(miner, close) >= duePartitions;
+		// If the proofs are made and can be sent, this deadline needs a prover again only in the next proving period.
 		if (hasProofs && this.#stopsOnlyProving(cause)) return this.#latestStart(deadline) + this.#summary.provingPeriod;
-		return hasProofs || SENDING.includes(cause.component) ? close - limits.marginEpochs : this.#latestStart(deadline);
+		const needsOnlySending = hasProofs || SENDING.includes(cause.component);
+		return needsOnlySending ? close - limits.marginEpochs : this.#latestStart(deadline);
 	}
 
+	/** Curio and Damocles abandon a deadline when certain steps fail. Such a fault must be repaired before they start. */
 	#makesCallerGiveUp(cause: Incident): boolean {
 		const { component } = cause;
 		if (component === 'caller-sender') return softwareOf(this.#path).program.givesUpOn.includes('send');
@@ -103,10 +128,12 @@ export class TimeLeft {
 			if (!needsWindow) return false;
 			if (verifierFaults.includes(cause)) return givesUpOn.includes('proof');
 			const isOnAdapter = adapters.some(({ member }) => hostsOf(cause).includes(member.name));
-			return givesUpOn.includes('call') && isOnAdapter && (component === 'member' || component === 'adapter');
+			const breaksAdapter = isOnAdapter && (component === 'member' || component === 'adapter');
+			return breaksAdapter && givesUpOn.includes('call');
 		});
 	}
 
+	/** True if the mesh can still send a finished proof despite the fault. */
 	#stopsOnlyProving(cause: Incident): boolean {
 		const path = this.#path;
 		if (!isSubmitting(path.situation, path.miner)) return false;
@@ -114,7 +141,7 @@ export class TimeLeft {
 		return ![...path.members('chain'), ...path.members('submitter')].some(({ name }) => hostsOf(cause).includes(name));
 	}
 
-	/** The proofs must be ready by `end`. */
+	/** The last epoch in which proving can start and still finish by `end`. It is never before the challenge. */
 	#latestStart(deadline: DeadlineSummary, end = deadline.close - limits.marginEpochs): number {
 		const { challenge, close } = deadline;
 		const work = this.#workEpochs.get(close) ?? workEpochs(this.#path, this.#summary, deadline, this.epoch);
@@ -122,6 +149,7 @@ export class TimeLeft {
 		return Math.max(challenge, end - work);
 	}
 
+	/** The next fault cutoff of a deadline with faulty sectors that are not yet declared recovered. */
 	#recoveryCutoff(): number {
 		const { deadlines, provingPeriod } = this.#summary;
 		const cutoffs = deadlines.flatMap(({ faulty, recovering, faultCutoff }) =>
@@ -135,6 +163,7 @@ export function dueSectors({ live, faulty, recovering }: MinerSummary | Deadline
 	return live - faulty + recovering;
 }
 
+/** True if the fault keeps some sectors from being read. */
 export function hidesSectors(path: MinerPath, cause: Incident): boolean {
 	return READING.includes(cause.component) || holdersHitBy(path, cause).length > 0;
 }
@@ -152,7 +181,7 @@ function shiftPast(epoch: number, time: number, period: number): number {
 }
 
 /** The next window of each deadline that needs a proof, by close. */
-function unproven({ deadlines, provingPeriod }: MinerSummary, epoch: number): readonly DeadlineSummary[] {
+function nextUnproven({ deadlines, provingPeriod }: MinerSummary, epoch: number): readonly DeadlineSummary[] {
 	const next = (one: DeadlineSummary): DeadlineSummary => {
 		const isProven = one.provenPartitions >= one.duePartitions;
 		const shift = shiftPast(isProven ? Math.max(epoch, one.close) : epoch, one.close, provingPeriod);
@@ -177,15 +206,16 @@ function workEpochs(path: MinerPath, { proofType }: MinerSummary, deadline: Dead
 		const finished = path.situation.proofsMade(miner, close, { withoutSkips: true });
 		return Math.max(0, duePartitions - Math.max(provenPartitions, finished));
 	};
-	const rivalProofs = summaries
+	const otherMinersProofs = summaries
 		.filter(({ minerId }) => minerId !== path.miner && provers.some((one) => isAssigned(one, actorId(minerId))))
 		.flatMap(({ minerId, deadlines }) =>
 			deadlines
 				.filter(({ close }) => close > Math.max(epoch, deadline.open) && close <= deadline.close)
 				.map((one) => proofsToMake(actorId(minerId), one)),
 		);
-	const proofs = rivalProofs.reduce((sum, count) => sum + count, proofsToMake(path.miner, deadline));
-	let [slots, proofsPerMs] = [0, 0];
+	const proofs = otherMinersProofs.reduce((sum, count) => sum + count, proofsToMake(path.miner, deadline));
+	let slots = 0;
+	let proofsPerMs = 0;
 	for (const { record, profile, slots: granted } of provers) {
 		const times = record?.estimates.flatMap((one) => (one.proofType === proofType ? one.p95Ms : [])) ?? [];
 		const count = Math.min(granted, profile?.slots.length || 1);
@@ -193,5 +223,8 @@ function workEpochs(path: MinerPath, { proofType }: MinerSummary, deadline: Dead
 		proofsPerMs += count / (Math.max(0, ...times) || UNTIMED_EPOCHS * epochMs);
 	}
 	if (slots === 0) return proofs * UNTIMED_EPOCHS;
-	return Math.ceil((gatherMs + (Math.ceil(proofs / slots) * slots) / proofsPerMs) / epochMs);
+	// The last round takes a whole proof time, even if it leaves some slots idle.
+	const rounds = Math.ceil(proofs / slots);
+	const provingMs = (rounds * slots) / proofsPerMs;
+	return Math.ceil((gatherMs + provingMs) / epochMs);
 }

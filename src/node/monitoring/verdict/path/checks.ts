@@ -1,4 +1,11 @@
-/** The state of a part of a miner's path, and how parts combine. A combination passes only on the pass of a part. */
+/**
+ * A check is the state of one part of a miner's path: passed, unknown or failed. This file combines checks.
+ *
+ * Invariant: a combination never makes a pass of its own. It passes only by returning the pass of one of its parts.
+ *
+ * Example: prover-1 has failed, and prover-2 is unknown. `allOf` the two fails. `anyOf` them is unknown, because
+ * prover-2 may work.
+ */
 import type { Incident } from '../../alarms/incident.ts';
 import { DOUBTS, type Evidence, type Passed, type Unknown } from './evidence.ts';
 
@@ -12,7 +19,7 @@ interface Failed {
 
 export type Check = Evidence | Failed;
 
-/** An empty list shows nothing. The parts after the first may be undefined, if the miner does not need them. */
+/** Never empty, because an empty list is no evidence. A later part is undefined if the miner does not need it. */
 export type Checks = readonly [Check, ...(Check | undefined)[]];
 
 /** Undefined without an incident. */
@@ -22,13 +29,13 @@ export function failedBy(incidents: readonly Incident[], sectors: number = Infin
 
 /** Every part is needed. A pass has the age of the oldest evidence. */
 export function allOf(...checks: Checks): Check {
-	const { passes, doubts, incidents, sectors } = split(checks);
+	const { passes, doubts, incidents, sectors } = byState(checks);
 	return failedBy(incidents, Math.max(...sectors)) ?? doubts[0] ?? passes.at(-1) ?? checks[0];
 }
 
 /** One part is enough. Of several doubts it keeps the one that is closest to passing. Undefined without a part. */
 export function anyOf(checks: readonly Check[]): Check | undefined {
-	const { passes, doubts, incidents, sectors } = split(checks);
+	const { passes, doubts, incidents, sectors } = byState(checks);
 	return passes[0] ?? doubts.at(-1) ?? failedBy(incidents, Math.min(...sectors));
 }
 
@@ -39,7 +46,7 @@ export function doubtsIn(checks: readonly (Check | undefined)[]): Unknown[] {
 		.sort((a, b) => DOUBTS.indexOf(a.doubt) - DOUBTS.indexOf(b.doubt));
 }
 
-function split(checks: readonly (Check | undefined)[]): {
+function byState(checks: readonly (Check | undefined)[]): {
 	passes: Passed[];
 	doubts: Unknown[];
 	incidents: Incident[];

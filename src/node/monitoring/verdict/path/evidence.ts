@@ -1,4 +1,12 @@
-/** Turns observations into evidence. Only this file can make a pass, and it needs a fresh observation for each. */
+/**
+ * Turns heartbeats, sector summaries and rehearsals into evidence.
+ *
+ * Invariant: only this file can make a `Passed`, and only from a fresh observation. One that is missing, old or
+ * negative gives `Unknown`.
+ *
+ * Example: prover-1 passed its `spool` step with a result that is valid for 10 minutes. After 4 minutes that is a
+ * pass with `ageMs: 240_000`. After 10 minutes it is the doubt `evidence-stale`.
+ */
 import type { Role } from '../../../../domain/roster.ts';
 import { coarseDuration, countOf } from '../../../../text/format.ts';
 import { sectorsOf } from '../../alarms/group.ts';
@@ -28,6 +36,7 @@ export const DOUBTS = [
 ] as const;
 export type Doubt = (typeof DOUBTS)[number];
 
+/** Exists only for the compiler. It is not exported, so no other file can write a `Passed`. */
 declare const observed: unique symbol;
 
 export interface Passed {
@@ -41,7 +50,7 @@ export interface Unknown {
 	readonly doubt: Doubt;
 	readonly reason: string;
 	readonly advice: string | null;
-	/** The faults that leave the mesh blind, if no redundant member covers them. */
+	/** The faults that cause this doubt. They count as not covered by another member. */
 	readonly incidents?: readonly Incident[];
 }
 
@@ -79,8 +88,8 @@ export function fromSummary(
 	return unknown('unconfirmed', reason, `Run \`poster-node sectors --miner ${address} --no-holder\`.`);
 }
 
-/** A step that has not run yet has only these fields. */
-export type OwedStep = Partial<Outcome> & Pick<Outcome, 'step' | 'target'>;
+/** A rehearsal step that a member must pass. Until it has run, it has only `step` and `target`. */
+export type RequiredStep = Partial<Outcome> & Pick<Outcome, 'step' | 'target'>;
 
 /** What a passed step shows about its member. */
 const ACTIONS: ReadonlyMap<string, (target: string) => string> = new Map([
@@ -91,8 +100,8 @@ const ACTIONS: ReadonlyMap<string, (target: string) => string> = new Map([
 	['submission', (target: string) => `sign and pay as ${target}`],
 ]);
 
-/** `wallMs` is this node's time. */
-export function fromRehearsal({ name, clockOffsetMs }: Member, outcome: OwedStep, wallMs: number): Evidence {
+/** `wallMs` is this node's time. The outcome has the member's time, so its age allows for the clock offset. */
+export function fromRehearsal({ name, clockOffsetMs }: Member, outcome: RequiredStep, wallMs: number): Evidence {
 	const { step, target, passed: hasPassed = null, wallMs: ranWallMs = 0, validMs = 0 } = outcome;
 	const ageMs = Math.max(0, wallMs + (clockOffsetMs ?? 0) - ranWallMs);
 	if (hasPassed && ageMs < validMs) return passed(ageMs);

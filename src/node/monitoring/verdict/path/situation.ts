@@ -1,4 +1,6 @@
-/** What the plans and the verdict are computed from. */
+/**
+ * The input of the verdicts and the plans. They read the mesh only through it, so a plan can try out a changed copy.
+ */
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import type { MinerMode } from '../../../../domain/mode.ts';
 import { isGranted } from '../../../../domain/roster.ts';
@@ -11,6 +13,7 @@ import type { MinerSummary } from '../../observations/sectors/api.ts';
 
 /** A snapshot of the running mesh. */
 export interface Situation {
+	/** Negative until this node has learned the chain's epoch. */
 	readonly epoch: number;
 	readonly epochMs: number;
 	readonly wallMs: number;
@@ -18,6 +21,7 @@ export interface Situation {
 	readonly incidents: readonly Incident[];
 	/** The roster's miners. */
 	readonly miners: readonly ActorId[];
+	/** The sectors and deadlines of each miner that a chain node has reported. */
 	readonly summaries: readonly MinerSummary[];
 	/** The usual time to fetch a partition's vanilla proofs. Later fetches overlap with proving. */
 	readonly gatherMs: number;
@@ -31,7 +35,9 @@ export interface Situation {
 	outcomes(member: NodeId, miner: ActorId): readonly Outcome[];
 }
 
-/** True if the mesh sends the miner's messages, at least when the other system fails to. */
+/**
+ * True if the mesh sends the miner's proofs: always in active mode, and in standby if the miner software does not.
+ */
 export function isSubmitting(situation: Situation, miner: ActorId): boolean {
 	return ['active', 'standby'].includes(situation.modeOf(miner));
 }

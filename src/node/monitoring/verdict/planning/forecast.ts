@@ -1,4 +1,12 @@
-/** Lays out the coming deadlines of all miners, and finds what would go wrong with a given set of members. */
+/**
+ * Lays out the coming deadlines of all miners, and finds what would go wrong in each with a given set of members. It
+ * combines the times for proving (schedule.ts) and for reading (reading.ts).
+ *
+ * Invariant: all miners are forecast together, because they compete for the same slots and disks.
+ *
+ * Example: a deadline has 36 minutes from its challenge to the safety margin. Its one proof takes 5 minutes. If its
+ * sectors are read after 20 minutes, 11 are to spare. If reading takes 33, it has the problem `slow-storage`.
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
@@ -25,7 +33,7 @@ export interface Window extends Demand {
 	readonly partitions: number;
 }
 
-/** It refers to its parts, because copying their fields is slow with thousands of windows. */
+/** The outcome of one window. `window` and `proving` are references, because copying thousands of them is slow. */
 export interface Forecast extends Misfit {
 	readonly window: Window;
 	readonly proving: Finish;
@@ -33,7 +41,7 @@ export interface Forecast extends Misfit {
 	readonly endMs: number | null;
 	/** The time between the last proof and the safety margin before the close. */
 	readonly spareMs: number | null;
-	/** Those of `lostSectors` that have several holders, of which one may remain. */
+	/** Those of `lostSectors` that are stored on several nodes. The summary does not say which, so a copy may remain. */
 	readonly doubtfulSectors: number;
 }
 
@@ -54,10 +62,12 @@ export function windowsOf(calendar: Calendar): readonly Window[] {
 	return summaries.flatMap(({ minerId, proofType, provingPeriod, deadlines }) =>
 		deadlines.flatMap((summary) => {
 			const miner = actorId(minerId);
-			const passed = Math.max(0, Math.floor((epoch - summary.close) / provingPeriod) + 1);
-			return [passed, passed + 1, passed + 2].map((periods): Window => {
+			const firstPeriod = Math.max(0, Math.floor((epoch - summary.close) / provingPeriod) + 1);
+			return [firstPeriod, firstPeriod + 1, firstPeriod + 2].map((periods): Window => {
 				const shift = periods * provingPeriod;
-				const [challenge, open, close] = [summary.challenge + shift, summary.open + shift, summary.close + shift];
+				const challenge = summary.challenge + shift;
+				const open = summary.open + shift;
+				const close = summary.close + shift;
 				const partitions = Math.max(0, summary.duePartitions - (shift === 0 ? summary.provenPartitions : 0));
 				const unproven = summary.duePartitions - (challenge <= epoch ? calendar.proofsMade(miner, close) : 0);
 				const proofs = Math.max(0, Math.min(partitions, unproven));
@@ -97,19 +107,22 @@ export function nextDeadline(known: Pick<Situation, 'epoch' | 'epochMs' | 'summa
 	};
 }
 
-/** Ordered by close, and computed on demand. Members that are down or draining count as lost too. */
+/**
+ * Forecasts each window without the member `lost`, and without those that are down or draining. The results are
+ * ordered by close, and computed as the iterator advances.
+ */
 export function forecast(situation: Situation, windows: readonly Window[], lost?: Member): IteratorObject<Forecast> {
 	const { epoch, epochMs, summaries } = situation;
 	const paths = summaries.map(({ minerId }) => new PlannedPath(situation, actorId(minerId), lost));
-	const miners = new Map(paths.map((path) => [path.miner, minerWith(path)]));
+	const miners = new Map(paths.map((path) => [path.miner, resourcesOf(path)]));
 	const present = situation.members.filter((member) => member.state === 'up' && member !== lost);
 	const reads = new ReadSchedule(present.map(({ name }) => name));
 	return schedule(windows, slotsOf(present, paths), epochMs).map(([window, proving]) => {
 		const { partitions, proofs, summary, challenge, closeMs } = window;
-		const { whole, absent, unserved } = miners.get(window.miner) as ReturnType<typeof minerWith>;
+		const { minerSummary, absent, missingServices } = miners.get(window.miner) as MinerResources;
 		const limitMs = closeMs - limits.marginEpochs * epochMs;
 		const scale = proofs / Math.max(1, summary.duePartitions);
-		const reading = reads.place(whole, {
+		const reading = reads.place(minerSummary, {
 			summary,
 			scale,
 			closeMs,
@@ -122,18 +135,18 @@ export function forecast(situation: Situation, windows: readonly Window[], lost?
 		const doubtfulSectors = absent.length > 1 ? sharedSectors(summary) : 0;
 		const lostSectors = partitions === 0 ? 0 : summary.atRisk + sectorsLostWith(summary, absent);
 		const isProvingLate = proofs > 0 && (proving.endMs ?? 0) > limitMs;
-		// If one proof alone takes too long, faster storage would not help.
+		const isReadingLast = reading !== undefined && readEndMs > Math.max(limitMs, proving.endMs ?? 0);
+		// If one proof alone takes too long, any read looks late, but faster storage would not help. The storage is then
+		// blamed only if the reading itself exceeds the limit.
 		const fitsOneProof = window.startMs + proving.proofMs <= limitMs;
-		const isReadingLate =
-			reading !== undefined &&
-			readEndMs > Math.max(limitMs, proving.endMs ?? 0) &&
-			(fitsOneProof || !isProvingLate || reading.endMs > limitMs);
+		const isProofTooLong = isProvingLate && !fitsOneProof;
+		const isReadingLate = isReadingLast && (!isProofTooLong || reading.endMs > limitMs);
 		const problems: Problem[] = [];
 		if (endMs === null) problems.push('no-prover');
 		if (isProvingLate) problems.push('too-slow');
 		if (isReadingLate) problems.push('slow-storage');
 		if (lostSectors > 0) problems.push('sectors-lost');
-		if (partitions > 0) problems.push(...unserved);
+		if (partitions > 0) problems.push(...missingServices);
 		const slowStorage = isReadingLate ? withoutEnd(reading) : null;
 		return { window, proving, endMs, spareMs, lostSectors, doubtfulSectors, slowStorage, problems };
 	});
@@ -143,21 +156,25 @@ function withoutEnd({ endMs: _endMs, ...path }: Reading): Misfit['slowStorage'] 
 	return path;
 }
 
-/** What a miner lacks: holders of its sectors, roles and an adapter. */
-function minerWith(path: PlannedPath): {
-	whole: MinerSummary;
-	absent: readonly string[];
-	unserved: readonly Problem[];
-} {
+/** What is the same for all windows of a miner. */
+interface MinerResources {
+	readonly minerSummary: MinerSummary;
+	/** The names of the storage nodes that have its sectors but cannot serve them. */
+	readonly absent: readonly string[];
+	/** The chain node, submitter or adapter that it needs and lacks. */
+	readonly missingServices: readonly Problem[];
+}
+
+function resourcesOf(path: PlannedPath): MinerResources {
 	const { situation, miner } = path;
-	const whole = path.summary as MinerSummary;
+	const minerSummary = path.summary as MinerSummary;
 	const isServing = (holder: string): boolean =>
 		situation.members.some((member) => member.name === holder && path.can(member, 'storage'));
-	const unserved: Problem[] = [];
-	if (path.needsChain() && path.inRole('chain').length === 0) unserved.push('no-chain');
-	if (isSubmitting(situation, miner) && path.inRole('submitter').length === 0) unserved.push('no-submitter');
-	if (path.lacksAdapter()) unserved.push('no-adapter');
-	return { whole, absent: holdersOf(whole).filter((holder) => !isServing(holder)), unserved };
+	const missingServices: Problem[] = [];
+	if (path.needsChain() && path.inRole('chain').length === 0) missingServices.push('no-chain');
+	if (isSubmitting(situation, miner) && path.inRole('submitter').length === 0) missingServices.push('no-submitter');
+	if (path.lacksAdapter()) missingServices.push('no-adapter');
+	return { minerSummary, absent: holdersOf(minerSummary).filter((holder) => !isServing(holder)), missingServices };
 }
 
 /** What goes wrong for a miner that no chain node follows. Any of its storage nodes may hold a sector's only copy. */
@@ -169,7 +186,10 @@ export function attachedProblems(path: PlannedPath): readonly Problem[] {
 	return problems;
 }
 
-/** A forecast that omits a miner would promise too much. `except` lists the miners that the caller covers otherwise. */
+/**
+ * Throws `plan-no-deadlines` if a miner's deadlines are unknown, because a forecast without its load would promise
+ * too much. The miners in `except` are checked with `attachedProblems` instead.
+ */
 export function requireDeadlines({ epoch, miners, summaries }: Situation, except: readonly ActorId[]): void {
 	const unread = miners.filter(
 		(miner) => !except.includes(miner) && (epoch < 0 || !summaries.some(({ minerId }) => minerId === miner)),

@@ -1,4 +1,11 @@
-/** What `plan --lose` takes away: a member, or one of its slots. */
+/**
+ * Resolves the argument of `plan --lose` to a member or one of its slots.
+ *
+ * Invariant: the given snapshot is not changed. A lost slot is removed from a copy.
+ *
+ * Example: `prover-1/gpu-0` gives a snapshot in which prover-1 lacks the slot `gpu-0-device-0`. `prover-1` gives the
+ * same snapshot as before, and the member for the forecast to leave out.
+ */
 import { PosterError } from '../../../../domain/errors.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { Situation } from '../path/situation.ts';
@@ -13,14 +20,16 @@ export interface Loss {
 	readonly member: Member | undefined;
 }
 
-/** `gpu-0` is enough for the slot `gpu-0-device-0`. Throws `member-unknown` or `slot-unknown`. */
+/** Throws `member-unknown` or `slot-unknown`. */
 export function lossOf(situation: Situation, wanted: string): Loss {
-	const at = wanted.lastIndexOf('/');
-	if (at < 0 || situation.members.some(({ name }) => name === wanted)) {
+	const slash = wanted.lastIndexOf('/');
+	const namesMember = slash < 0 || situation.members.some(({ name }) => name === wanted);
+	if (namesMember) {
 		const member = findMember(situation, wanted);
 		return { name: member.name, situation, member };
 	}
-	const [owner, slot] = [findMember(situation, wanted.slice(0, at)), wanted.slice(at + 1)];
+	const owner = findMember(situation, wanted.slice(0, slash));
+	const slot = wanted.slice(slash + 1);
 	const { profile } = owner;
 	const names = [...(profile?.slots ?? []), ...(profile?.reserves ?? [])].flatMap(({ name }) => name ?? []);
 	const lost = names.find((name) => name === slot || name.startsWith(`${slot}-device-`));

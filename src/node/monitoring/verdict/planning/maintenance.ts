@@ -1,4 +1,14 @@
-/** `maintenance`: the next interval in which no deadline depends on a member. */
+/**
+ * Answers `maintenance`: when can this member be switched off? It forecasts the deadlines without the member, and
+ * looks for a gap between those that would then fail.
+ *
+ * Invariant: an interval never overlaps a deadline that needs the member, from its challenge until its messages
+ * should be confirmed.
+ *
+ * Example: it is epoch 900, and store-1 has the only copy of sectors whose challenge is at 980. The first gap runs
+ * from now to 979, which is 39.5 minutes. A request for 30 minutes gets that gap. One for 60 must wait until after
+ * that deadline.
+ */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
@@ -50,8 +60,16 @@ export interface MaintenanceReport {
 	readonly alarms: readonly string[];
 }
 
+/** A window that would have problems without the member. */
+interface Need {
+	readonly window: Window;
+	/** When its proofs end with the member's help. Null if the member may be needed until the close. */
+	readonly endMs: number | null;
+	readonly problems: readonly Problem[];
+}
+
 const MINUTE_MS = 60_000;
-/** A miner has 144 windows. */
+/** The forecast yields to the event loop after this many windows. Each miner has 144. */
 const WINDOWS_PER_TURN = 1024;
 
 export async function maintenance(
@@ -60,22 +78,24 @@ export async function maintenance(
 	node: string,
 	minutes: number,
 ): Promise<MaintenanceReport> {
-	const { epoch, epochMs, wallMs, summaries } = situation;
+	const { epoch, summaries } = situation;
 	const member = findMember(situation, node);
 	const onRequest = situation.miners.filter((miner) => isUnfollowed(situation, miner));
 	requireDeadlines(situation, onRequest);
 	const attached = onRequest
 		.map((miner) => ({
 			miner: minerAddress(miner),
-			problems: attachedProblems(new PlannedPath(situation, miner, member)).filter((one) => solves(member, one, miner)),
+			problems: attachedProblems(new PlannedPath(situation, miner, member)).filter((one) =>
+				canSolve(member, one, miner),
+			),
 		}))
 		.filter(({ problems }) => problems.length > 0);
 	const windows = windowsOf(situation).map((window) => withRecovery(window, epoch));
-	const without = await collect(clock, forecast(situation, windows, member));
+	const without = await collectInTurns(clock, forecast(situation, windows, member));
 	// A slow deadline may be the result of a backlog, so the member must help with the ones before it too.
 	const backlog = backlogOf(without);
 	const independent = new Set(situation.miners.filter((miner) => new PlannedPath(situation, miner).isIndependent()));
-	const needs = (await collect(clock, forecast(situation, windows)))
+	const needs: readonly Need[] = (await collectInTurns(clock, forecast(situation, windows)))
 		.map(({ window, endMs }, i) => ({
 			window,
 			// A miner that proves without the mesh needs only its disks, and may read them until the close.
@@ -86,20 +106,8 @@ export async function maintenance(
 		}))
 		.filter(({ problems }) => problems.length > 0)
 		.sort((a, b) => a.window.neededFrom - b.window.neededFrom);
-	const gaps: Interval[] = [];
-	let startInMs = 0;
-	for (const { window, endMs } of needs) {
-		// The current epoch may be almost over.
-		const endInMs = (window.neededFrom - epoch - 1) * epochMs;
-		const endedBy = { miner: minerAddress(window.miner), deadline: window.summary.index };
-		if (endInMs > startInMs)
-			gaps.push({ startInMs, startWallMs: wallMs + startInMs, endWallMs: wallMs + endInMs, endedBy });
-		startInMs = Math.max(startInMs, confirmedInMs(situation, window, endMs));
-	}
-	if (needs.every(({ window }) => window.challenge <= epoch)) {
-		gaps.push({ startInMs, startWallMs: wallMs + startInMs, endWallMs: null, endedBy: null });
-	}
-	if (attached.length > 0) gaps.length = 0;
+	// If a miner with unknown deadlines needs the member, no time is safe.
+	const gaps = attached.length > 0 ? [] : gapsBetween(situation, needs);
 	const interval = gaps.find((gap) => lengthMs(gap) >= minutes * MINUTE_MS) ?? null;
 	const [longest = null] = interval === null ? gaps.sort((a, b) => lengthMs(b) - lengthMs(a)) : [];
 	return {
@@ -111,12 +119,32 @@ export async function maintenance(
 		alarms: seriousAlarms(situation.incidents),
 		problems: [...new Set([...needs, ...attached].flatMap(({ problems }) => problems))],
 		soleSectors: summaries.reduce((sum, summary) => sum + soleSectors(summary, member.name), 0),
-		awaitingRecovery: summaries.reduce((sum, summary) => sum + summary.recovering + undeclared(summary), 0),
+		awaitingRecovery: summaries.reduce((sum, summary) => sum + summary.recovering + recoverableSectors(summary), 0),
 		attached: attached.map(({ miner }) => miner),
 	};
 }
 
-async function collect(clock: Clock, forecasts: Iterable<Forecast>): Promise<readonly Forecast[]> {
+/** `needs` must be ordered by the epoch from which they need the member. */
+function gapsBetween(situation: Situation, needs: readonly Need[]): Interval[] {
+	const { epoch, epochMs, wallMs } = situation;
+	const gaps: Interval[] = [];
+	let startInMs = 0;
+	for (const { window, endMs } of needs) {
+		// The current epoch may be almost over.
+		const endInMs = (window.neededFrom - epoch - 1) * epochMs;
+		const endedBy = { miner: minerAddress(window.miner), deadline: window.summary.index };
+		if (endInMs > startInMs)
+			gaps.push({ startInMs, startWallMs: wallMs + startInMs, endWallMs: wallMs + endInMs, endedBy });
+		startInMs = Math.max(startInMs, confirmedInMs(situation, window, endMs));
+	}
+	// If no future challenge needs the member, the last gap has no end.
+	if (needs.every(({ window }) => window.challenge <= epoch)) {
+		gaps.push({ startInMs, startWallMs: wallMs + startInMs, endWallMs: null, endedBy: null });
+	}
+	return gaps;
+}
+
+async function collectInTurns(clock: Clock, forecasts: Iterable<Forecast>): Promise<readonly Forecast[]> {
 	const all: Forecast[] = [];
 	for (const one of forecasts) {
 		if (all.length % WINDOWS_PER_TURN === 0) await clock.nextTurn();
@@ -126,16 +154,25 @@ async function collect(clock: Clock, forecasts: Iterable<Forecast>): Promise<rea
 }
 
 /** Faulty sectors that have a usable copy and are not declared recovered yet. */
-function undeclared({ faulty, recovering, noHolder, atRisk, arriving = 0 }: DeadlineSummary | MinerSummary): number {
+function recoverableSectors({
+	faulty,
+	recovering,
+	noHolder,
+	atRisk,
+	arriving = 0,
+}: DeadlineSummary | MinerSummary): number {
 	return Math.max(0, faulty - recovering - (noHolder - atRisk - arriving));
 }
 
-/** Such sectors are checked and declared before the fault cutoff, and proven in the deadline that follows. */
+/**
+ * Faulty sectors with a usable copy will be checked and declared before the fault cutoff, and then proven. So their
+ * deadline may get more partitions, and it needs its members earlier.
+ */
 function withRecovery(window: Window, epoch: number): Window {
 	const { summary, open, close } = window;
 	const faultCutoff = summary.faultCutoff + close - summary.close;
-	if (undeclared(summary) === 0 || faultCutoff <= epoch) return window;
-	const partitions = Math.min(summary.partitions, window.partitions + undeclared(summary));
+	if (recoverableSectors(summary) === 0 || faultCutoff <= epoch) return window;
+	const partitions = Math.min(summary.partitions, window.partitions + recoverableSectors(summary));
 	// The last checks and the declaration fall into the challenge window before the cutoff.
 	return { ...window, partitions, proofs: partitions, neededFrom: faultCutoff - (close - open) };
 }
@@ -156,7 +193,7 @@ function backlogOf(forecasts: readonly Forecast[]): ReadonlySet<number> {
 	return backlog;
 }
 
-function solves(member: Member, problem: Problem, miner: ActorId): boolean {
+function canSolve(member: Member, problem: Problem, miner: ActorId): boolean {
 	const { role } = PROBLEMS[problem];
 	return role === null ? Boolean(member.profile?.adapters?.length) : serves(member, role, miner);
 }
@@ -170,7 +207,7 @@ function problemsWithout(
 	// The summary does not say whose sectors are missing, so they may belong to any member that is down.
 	const hasSectors = member.state === 'down' || soleSectors(summary, member.name) + doubtfulSectors > 0;
 	return [...problems, ...(isBacklog ? (['too-slow'] as const) : [])].filter(
-		(problem) => solves(member, problem, miner) && (problem !== 'sectors-lost' || hasSectors),
+		(problem) => canSolve(member, problem, miner) && (problem !== 'sectors-lost' || hasSectors),
 	);
 }
 

@@ -1,4 +1,12 @@
-/** `plan`: whether each deadline of the next proving period fits. */
+/**
+ * Answers `plan`: does each deadline of the next proving period fit, also after losing a member or adding sectors?
+ *
+ * Invariant: the report lists each deadline once, at its next challenge. Deadlines that are already being proven are
+ * not listed, but their remaining proofs still occupy the slots.
+ *
+ * Example: a deadline has 4 partitions and 36 minutes. Two provers that need 10 minutes per proof finish after 20, so
+ * it fits. With `--lose prover-2` it takes 40 minutes, and has the problem `too-slow`.
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import { PosterError } from '../../../../domain/errors.ts';
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
@@ -56,16 +64,18 @@ export interface PlanReport {
 	}[];
 }
 
-export function plan(whole: Situation, { lose, addBytes, miner }: PlanRequest): PlanReport {
-	const loss = lose === undefined ? undefined : lossOf(whole, lose);
-	const { situation = whole, member: lost } = loss ?? {};
+export function plan(current: Situation, { lose, addBytes, miner }: PlanRequest): PlanReport {
+	const loss = lose === undefined ? undefined : lossOf(current, lose);
+	const situation = loss?.situation ?? current;
+	const lost = loss?.member;
 	const { epoch, epochMs, members } = situation;
-	const onRequest = situation.miners.filter((id) => addBytes === undefined && isUnfollowed(situation, id));
+	// Growth cannot be planned without the deadlines, so with `--add` every miner must have them.
+	const onRequest = addBytes === undefined ? situation.miners.filter((id) => isUnfollowed(situation, id)) : [];
 	requireDeadlines(situation, onRequest);
 	const { windows, add } =
 		addBytes === undefined ? { windows: windowsOf(situation), add: null } : grow(situation, addBytes, miner);
-	const next = nextOf(windows, epoch);
-	// Windows that close after the last of the next ones cannot delay them.
+	const next = nextWindows(windows, epoch);
+	// Slots take the earliest close first, so a window that closes after all the listed ones cannot delay them.
 	const lastClose = next.values().reduce((last, { close }) => Math.max(last, close), -Infinity);
 	const relevant = windows.filter(({ close }) => close <= lastClose);
 	const forecasts = forecast(situation, relevant, lost)
@@ -110,13 +120,14 @@ export function plan(whole: Situation, { lose, addBytes, miner }: PlanRequest): 
 }
 
 /** The first window of each deadline whose challenge is still ahead. */
-function nextOf(windows: readonly Window[], epoch: number): ReadonlySet<Window> {
+function nextWindows(windows: readonly Window[], epoch: number): ReadonlySet<Window> {
 	const first = new Map<DeadlineSummary, Window>();
 	for (const window of windows)
 		if (window.challenge > epoch && !first.has(window.summary)) first.set(window.summary, window);
 	return new Set(first.values());
 }
 
+/** The windows after adding `bytes` of sectors to the miner `wanted`, or else to the largest miner. */
 function grow(
 	situation: Situation,
 	bytes: number,
@@ -132,7 +143,7 @@ function grow(
 	}
 	// This ignores the free room in existing partitions, which errs on the safe side.
 	const partitions = Math.ceil(bytes / growing.sectorSize / growing.partitionSectors);
-	const added = spread(growing, partitions);
+	const added = spreadPartitions(growing, partitions);
 	const windows = windowsOf(situation).map((window) => {
 		const grows = window.miner === growing.minerId && window.challenge > situation.epoch;
 		const more = grows ? (added.get(window.summary.index) ?? 0) : 0;
@@ -145,7 +156,10 @@ function grow(
  * New partitions by deadline index. The miner actor fills the deadlines with the fewest live sectors first
  * (builtin-actors, `deadline_assignment.rs`).
  */
-function spread({ deadlines, partitionSectors }: MinerSummary, partitions: number): ReadonlyMap<number, number> {
+function spreadPartitions(
+	{ deadlines, partitionSectors }: MinerSummary,
+	partitions: number,
+): ReadonlyMap<number, number> {
 	const levels = deadlines.map(({ index, live }) => ({ index, level: Math.ceil(live / partitionSectors) }));
 	let total = levels.reduce((sum, { level }) => sum + level, partitions);
 	const added = new Map<number, number>();

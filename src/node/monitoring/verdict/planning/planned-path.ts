@@ -1,4 +1,13 @@
-/** The members and slots that a plan can count on. */
+/**
+ * Decides which members and slots a plan can count on. It reads the same checks as the verdict, but accepts a part
+ * that is only untested.
+ *
+ * Invariant: a plan never counts a member that is absent or has failed a check. If the plan takes a member away, the
+ * others must also have passed their rehearsal, because the operator may switch that machine off.
+ *
+ * Example: prover-2 has just restarted, and has not run its `spool` step yet. `plan` counts it.
+ * `plan --lose prover-1` does not, until its steps have passed.
+ */
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Role } from '../../../../domain/roster.ts';
 import { endingOf, stoppedRoles } from '../../alarms/faults.ts';
@@ -11,9 +20,9 @@ import { MinerPath } from '../path/miner-path.ts';
 import type { Situation } from '../path/situation.ts';
 
 export class PlannedPath extends MinerPath {
+	/** The member that `plan --lose` or `maintenance` takes away. */
 	readonly #lost: Member | undefined;
 
-	/** Members that are down or draining count as lost too. */
 	constructor(situation: Situation, miner: ActorId, lost?: Member) {
 		super(situation, miner);
 		this.#lost = lost;
@@ -27,7 +36,7 @@ export class PlannedPath extends MinerPath {
 	}
 
 	can(member: Member, role: Role): boolean {
-		return member !== this.#lost && this.parts(member, role).every((check) => this.#counts(check, member));
+		return member !== this.#lost && this.parts(member, role).every((check) => this.#canCountOn(check, member));
 	}
 
 	/** A slot's timed proofs show that it works, so it counts before its first rehearsal. */
@@ -48,32 +57,35 @@ export class PlannedPath extends MinerPath {
 
 	/** True if a caller that cannot prove by itself has nowhere to send a deadline. */
 	lacksAdapter(): boolean {
-		return this.callers().some(
-			({ provesItself, needsWindow, adapters }) =>
-				needsWindow &&
-				!provesItself &&
-				!adapters.some(({ member, check }) => member !== this.#lost && !isBroken(check)),
-		);
+		return this.callers().some(({ provesItself, needsWindow, adapters }) => {
+			if (!needsWindow || provesItself) return false;
+			return !adapters.some(({ member, check }) => member !== this.#lost && !isBroken(check));
+		});
 	}
 
+	/** True if the prover's broken links cost no sectors beyond those that are lost to every prover. */
 	#reachesSectors(prover: Member): boolean {
 		const hasFailed = this.situation.outcomes(prover.id, this.miner).some(({ passed }) => passed === false);
 		const isCut = this.faults('link').some(({ nodes }) => nodes.includes(prover.name));
 		if (this.#lost === undefined && !hasFailed && !isCut) return true;
 		const links = this.links(prover);
 		const absent = links.filter(({ holder }) => !this.can(holder, 'storage'));
-		const lacking = links.filter(({ holder, check }) => !this.can(holder, 'storage') || !this.#counts(check, prover));
+		const lacking = links.filter(
+			({ holder, check }) => !this.can(holder, 'storage') || !this.#canCountOn(check, prover),
+		);
 		const lostWith = (some: typeof links): number => this.sectorsLostWith(some.map(({ holder }) => holder));
 		return lostWith(lacking) === lostWith(absent);
 	}
 
-	/** A member that rehearses stands in for a lost one only once it has passed. */
-	#counts(check: Check, { profile }: Member): boolean {
+	#canCountOn(check: Check, { profile }: Member): boolean {
+		if (isBroken(check)) return false;
 		const mustPass = this.#lost !== undefined && profile?.rehearsal?.enabled === true;
-		return !isBroken(check) && !(mustPass && check.state === 'unknown' && check.doubt !== 'rehearsal-off');
+		const isUntested = check.state === 'unknown' && check.doubt !== 'rehearsal-off';
+		return !(mustPass && isUntested);
 	}
 }
 
+/** True for a failure, and for the two doubts that precede an alarm. */
 function isBroken(check: Check): boolean {
 	return check.state === 'unknown' ? ['member-absent', 'unconfirmed'].includes(check.doubt) : check.state === 'failed';
 }

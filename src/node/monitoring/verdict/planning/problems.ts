@@ -1,4 +1,11 @@
-/** Why a deadline does not fit, and what helps. */
+/**
+ * The reasons for which a deadline may not fit, with their texts and fixes.
+ *
+ * Invariant: `plan` and the alarm `plan-does-not-fit` both take their words from here, so they give the same advice.
+ *
+ * Example: for the problems `too-slow` and `sectors-lost` with 3 lost sectors, `whyNot` gives "too slow, 3 sectors
+ * unavailable".
+ */
 import type { Role } from '../../../../domain/roster.ts';
 import { countOf } from '../../../../text/format.ts';
 import type { Reading } from './reading.ts';
@@ -50,6 +57,7 @@ export function fixesOf(misfits: readonly Pick<Misfit, 'problems'>[]): readonly 
 export function tightestFirst<
 	Row extends { readonly partitions: number; readonly fits: boolean; readonly spareMs: number | null },
 >(deadlines: readonly Row[]): Row[] {
+	// A deadline may have no time to compare. It comes last if it needs no proof, and first if it does not fit.
 	const spareTimeOf = ({ spareMs, fits }: Row): number => spareMs ?? (fits ? Number.MAX_VALUE : -Number.MAX_VALUE);
 	return deadlines
 		.filter(({ partitions }) => partitions > 0)

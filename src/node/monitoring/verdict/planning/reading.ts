@@ -1,6 +1,12 @@
 /**
- * Estimates when the storage nodes have read each deadline's sectors, from the measured speed of their paths. A node's
- * paths work in parallel, and a deadline is assumed to use them in proportion to their sectors.
+ * Estimates when the storage nodes have read each deadline's sectors, from the measured speed of their paths. A
+ * deadline is assumed to use a node's paths in proportion to their sectors.
+ *
+ * Invariant: paths work in parallel, so a node takes as long as its slowest path. Deadlines that share that path wait
+ * for each other, even if they belong to different miners.
+ *
+ * Example: store-1 has half of its sectors on /a, which reads 10 per second, and half on /b, which reads 2. For a
+ * deadline with 1,200 sectors, /b needs 300 s for its 600. The reading ends then, and names /b.
  */
 import type { DeadlineSummary, MinerSummary } from '../../observations/sectors/api.ts';
 import { sharedSectors, soleSectors } from '../../observations/sectors/holders.ts';
@@ -14,19 +20,22 @@ export interface Reading {
 	readonly endMs: number;
 }
 
+/** A storage node, represented by the path that takes longest. */
 interface Reader extends Omit<Reading, 'endMs'> {
 	/** Identifies the node and path. */
 	readonly key: string;
+	/** The time that this path adds for each sector that the node reads from any path. 0 if it is not measured. */
 	readonly msPerSector: number;
 	/** The node's part of the sectors that several nodes serve. */
 	readonly sharedPart: number;
 }
 
-/** The holders of a miner's sectors that are up. */
+/** The running storage nodes that have sectors of a miner. */
 interface Readers {
 	readonly present: readonly Reader[];
+	/** Those of them that have sectors which another node has too. */
 	readonly sharers: readonly Reader[];
-	/** While every holder is present, the shared sectors of the slowest one can be read elsewhere. */
+	/** While all storage nodes are up, the shared sectors of the slowest one can be read elsewhere. */
 	readonly isRedundant: boolean;
 }
 
@@ -44,12 +53,13 @@ export interface ReadDemand {
 }
 
 export class ReadSchedule {
+	/** The names of the members that are up. */
 	readonly #present: readonly string[];
+	/** A cache that is filled at each miner's first deadline. */
 	readonly #readers = new Map<MinerSummary, Readers>();
-	/** By node and path. */
+	/** When each path has read the deadlines placed so far, by `Reader.key`. `place` moves it, at most to the close. */
 	readonly #freeAtMs = new Map<string, number>();
 
-	/** `present` names the members that are up. */
 	constructor(present: readonly string[]) {
 		this.#present = present;
 	}
@@ -62,12 +72,12 @@ export class ReadSchedule {
 			const ms = (soleSectors(summary, reader.node) + sharedCount * reader.sharedPart) * scale * reader.msPerSector;
 			return { reader, endMs: ms === 0 ? 0 : Math.max(startMs, this.#freeAtMs.get(reader.key) ?? 0) + ms };
 		};
-		const relieved = isRedundant
+		const slowestSharer = isRedundant
 			? sharers.map((reader) => finish(reader, shared)).sort(lastFirst)[0]?.reader
 			: undefined;
 		let last: Finished | undefined;
 		for (const reader of present) {
-			const reading = finish(reader, reader === relieved ? 0 : shared);
+			const reading = finish(reader, reader === slowestSharer ? 0 : shared);
 			if (reading.endMs > 0) this.#freeAtMs.set(reader.key, Math.min(reading.endMs, closeMs));
 			if (reading.endMs > (last?.endMs ?? 0)) last = reading;
 		}

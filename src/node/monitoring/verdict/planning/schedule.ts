@@ -1,10 +1,19 @@
-/** Estimates when each deadline's proofs end, if the slots take deadlines in order of their close. */
+/**
+ * Estimates when each deadline's proofs end. Deadlines are taken in order of their close, and each proof goes to the
+ * slot that would finish it first.
+ *
+ * Invariant: a slot makes one proof at a time, and counts only with a measured proof time. Reserve slots are used
+ * only if the ordinary ones cannot finish before the safety margin.
+ *
+ * Example: slot A needs 4 minutes per proof, and slot B needs 10. Of 4 proofs, A finishes three after 4, 8 and 12
+ * minutes, and B one after 10. The deadline ends after 12 minutes, and B is free for the next after 10.
+ */
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Member } from '../../observations/members/members.ts';
 import type { PlannedPath } from './planned-path.ts';
 
-/** Times are in milliseconds from now. */
+/** The proofs that one deadline still needs. Times are in milliseconds from now. */
 export interface Demand {
 	readonly miner: ActorId;
 	readonly proofType: number;
@@ -39,6 +48,7 @@ interface ListedSlot {
 	readonly timeOf: (proofType: number) => ReturnType<Slot['proofMs']>;
 }
 
+/** A slot as one deadline sees it: from `fromMs` on, it finishes a proof every `proofMs`. */
 interface Queue {
 	readonly slot: Slot;
 	readonly fromMs: number;
@@ -67,7 +77,10 @@ export function slotsOf(present: readonly Member[], paths: readonly PlannedPath[
 	return slots.sort((a, b) => Number(a.isGeneral) - Number(b.isGeneral));
 }
 
-/** An untimed reserve slot is left out, because it must not make a plan look pending that fails without it. */
+/**
+ * The slots that a member lists, up to the number that the roster grants it. A reserve slot without a timing gives
+ * null instead of `untimed`. Otherwise a plan that fails would seem only to wait for that timing.
+ */
 function listedSlots({ profile, record, slots }: Member): readonly ListedSlot[] {
 	const unknown = Array.from({ length: record?.slots ?? 0 }, () => ({ device: null, miners: null, proofTypes: null }));
 	const ordinary = (profile?.slots ?? unknown).slice(0, slots).map(({ device, ...slot }) => ({
@@ -88,29 +101,30 @@ function listedSlots({ profile, record, slots }: Member): readonly ListedSlot[] 
 	return [...ordinary, ...reserves];
 }
 
-/**
- * Gives each proof to the slot that would finish it first. Reserve slots get only the proofs that would otherwise end
- * within the safety margin.
- */
+/** Yields the demands in order of their close. Each one occupies its slots when the iterator reaches it. */
 export function schedule<D extends Demand>(
 	demands: readonly D[],
 	slots: readonly Slot[],
 	epochMs: number,
 ): IteratorObject<readonly [D, Finish]> {
-	const freeAt = new Map<Slot, number>();
-	/** Returns the end of the last proof, and the number of proofs in reserve slots. */
-	const occupy = (queues: readonly Queue[], proofs: number, closeMs: number): readonly [number, number] => {
+	// When each slot has finished the demands that were placed so far.
+	const freeAtMs = new Map<Slot, number>();
+	const occupy = (queues: readonly Queue[], proofs: number, closeMs: number): { endMs: number; inReserve: number } => {
 		const endMs = earliestEnd(queues, proofs);
-		let last = proofs - finishedBy(queues, endMs - 1);
+		// Several slots may be able to finish a proof exactly at `endMs`. Only as many as are needed get one.
+		let finalProofs = proofs - finishedBy(queues, endMs - 1);
 		let inReserve = 0;
 		for (const queue of queues) {
 			let count = finishedBy([queue], endMs - 1);
-			if (finishedBy([queue], endMs) > count && last-- > 0) count++;
+			if (finishedBy([queue], endMs) > count && finalProofs > 0) {
+				count++;
+				finalProofs--;
+			}
 			// Provers abandon a partition at its close.
-			if (count > 0) freeAt.set(queue.slot, Math.min(queue.fromMs + count * queue.proofMs, closeMs));
+			if (count > 0) freeAtMs.set(queue.slot, Math.min(queue.fromMs + count * queue.proofMs, closeMs));
 			if (queue.slot.isReserve) inReserve += count;
 		}
-		return [endMs, inReserve];
+		return { endMs, inReserve };
 	};
 	// A slot's time depends only on the miner and its proof type.
 	const timesByMiner = new Map<ActorId, readonly { slot: Slot; proofMs: ReturnType<Slot['proofMs']> }[]>();
@@ -122,9 +136,10 @@ export function schedule<D extends Demand>(
 		for (const { slot, proofMs } of times) {
 			if (typeof proofMs !== 'number') continue;
 			const readyMs = startMs + (slot.isReserve ? limits.reserveWaitEpochs * epochMs : 0);
-			all.push({ slot, proofMs, fromMs: Math.max(readyMs, freeAt.get(slot) ?? 0) });
+			all.push({ slot, proofMs, fromMs: Math.max(readyMs, freeAtMs.get(slot) ?? 0) });
 		}
-		const [ordinary, reserves] = [all.filter(({ slot }) => !slot.isReserve), all.filter(({ slot }) => slot.isReserve)];
+		const ordinary = all.filter(({ slot }) => !slot.isReserve);
+		const reserves = all.filter(({ slot }) => slot.isReserve);
 		const limitMs = closeMs - limits.marginEpochs * epochMs;
 		const late = Math.max(0, proofs - finishedBy(ordinary, limitMs));
 		const queues = late === 0 ? ordinary : all;
@@ -137,10 +152,16 @@ export function schedule<D extends Demand>(
 		});
 		if (proofs === 0) return finish(startMs);
 		if (queues.length === 0) return finish(null);
-		if (late === 0 || late === proofs || finishedBy(reserves, limitMs) < late)
-			return finish(...occupy(queues, proofs, closeMs));
-		const ends = [occupy(ordinary, proofs - late, closeMs), occupy(reserves, late, closeMs)].map(([endMs]) => endMs);
-		return finish(Math.max(...ends), late);
+		// If the reserve slots can make the late proofs in time, they get only those. Otherwise all usable slots share the
+		// work.
+		const areSomeLate = late !== 0 && late !== proofs;
+		if (!areSomeLate || finishedBy(reserves, limitMs) < late) {
+			const { endMs, inReserve } = occupy(queues, proofs, closeMs);
+			return finish(endMs, inReserve);
+		}
+		const ordinaryEndMs = occupy(ordinary, proofs - late, closeMs).endMs;
+		const reserveEndMs = occupy(reserves, late, closeMs).endMs;
+		return finish(Math.max(ordinaryEndMs, reserveEndMs), late);
 	};
 	return demands
 		.toSorted((a, b) => a.closeMs - b.closeMs)
@@ -154,7 +175,7 @@ function finishedBy(queues: readonly Queue[], ms: number): number {
 	return proofs;
 }
 
-/** Bisects, because `--add` can ask for any number of proofs. */
+/** The first time by which the queues have made `proofs` proofs. It bisects, because `--add` allows huge numbers. */
 function earliestEnd(queues: readonly Queue[], proofs: number): number {
 	let early = Math.ceil(Math.min(...queues.map(({ fromMs, proofMs }) => fromMs + proofMs))) - 1;
 	let late = Math.min(...queues.map(({ fromMs, proofMs }) => fromMs + proofs * proofMs));
