@@ -1,4 +1,14 @@
-/** Finds the program that proves a miner. */
+/**
+ * Finds the program that proves a miner. In this folder, that program is also named the caller, because it may call
+ * the mesh's adapters. A record is a member's description of it: either written in [[miner_software]], or implied by
+ * another section of the config, such as an adapter's.
+ *
+ * Invariant: the answer depends only on what the members publish, so a member without a record applies the same
+ * program's rules as one that has it.
+ *
+ * Example: node-1 has a Curio adapter for any miner, and node-2 has a written record of a lotus-miner for f01000.
+ * That miner gets lotus-miner, and the others get Curio. Once Lotus has DisableWindowPoSt set, f01000 gets Curio too.
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Caller as Kind } from '../../../../compat/adapter-list.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
@@ -16,6 +26,7 @@ import { type ProgramSetup, type Setups, UNKNOWN_SETUP } from './programs/setup.
 
 export const PROGRAMS: Readonly<Record<Kind, KnownProgram>> = { lotus, curio, damocles };
 
+/** An adapter, and the member that runs it. */
 export type Offer = NonNullable<Profile['adapters']>[number] & { readonly member: Member };
 
 export interface MinerCaller {
@@ -58,9 +69,15 @@ export function impliedClaims(profiles: readonly Profile[]): Claim[] {
 	return claims;
 }
 
-/** The first claim that names the miner decides, unless its program is switched off, as after a move to another program. */
+/**
+ * A claim that names the miner beats one for any miner. A program whose WindowPoSt is switched off comes last,
+ * because the miner has probably moved to another. Among equal claims, the first wins.
+ */
 export function programOf(claims: readonly Claim[], setups: Setups, miner: ActorId): Kind | undefined {
-	const rank = ({ program, miners }: Claim): number => (setups(program, miner).isOff ? 2 : Number(miners === null));
+	const rank = ({ program, miners }: Claim): number => {
+		if (setups(program, miner).isOff) return 2;
+		return miners === null ? 1 : 0;
+	};
 	const fitting = claims.filter(({ miners }) => miners?.includes(miner) ?? true);
 	return fitting.sort((a, b) => rank(a) - rank(b))[0]?.program;
 }
@@ -85,7 +102,7 @@ function unknownProgram(miner: ActorId): Program {
 		suppliesVanilla: 'never',
 		paymentFault: (payment) => lowBalance(name, payment, anyPayer(payment)),
 		feeSetting: 'its fee limit',
-		asking: () => advice,
-		sending: advice,
+		noRequestAdvice: () => advice,
+		noMessageAdvice: advice,
 	};
 }

@@ -1,4 +1,11 @@
-/** What this node has found out about each miner, and must still know after a restart. */
+/**
+ * Keeps one note per miner across restarts, for alarms that the node could not find again at once.
+ *
+ * Invariant: `list` shows every earlier `set` of this run, although the store applies a write only a step later.
+ *
+ * Example: a note says that Curio requested nothing for deadline 7 of f01000. The node restarts after that deadline
+ * has closed. `list` loads the note from the store, so the alarm is raised again.
+ */
 import { isDeepStrictEqual } from 'node:util';
 import type { z } from 'zod';
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
@@ -10,7 +17,10 @@ import type { Needs } from '../../../base/node-base.ts';
 export class MinerNotes<T> {
 	readonly #node: Needs<'core' | 'values'>;
 	readonly #type: ValueType<T>;
-	/** Null for a deleted note. The stored values follow a step later. */
+	/**
+	 * The notes that this run has set or loaded. A deleted note stays as null, so that `list` does not load its stored
+	 * value again before the deletion is applied.
+	 */
 	readonly #known = new Map<ActorId, T | null>();
 
 	constructor(node: Needs<'core' | 'values'>, name: string, schema: z.ZodType<T>) {
@@ -21,12 +31,14 @@ export class MinerNotes<T> {
 	list(): ReadonlyMap<ActorId, T> {
 		const { core, values } = this.#node;
 		for (const { author, subject, value } of values.list(this.#type)) {
-			const miner = author === core.self ? actorId(Number(subject)) : undefined;
-			if (miner !== undefined && !this.#known.has(miner)) this.set(miner, value);
+			if (author !== core.self) continue;
+			const miner = actorId(Number(subject));
+			if (!this.#known.has(miner)) this.set(miner, value);
 		}
 		return new Map(this.#known.entries().flatMap(([miner, one]) => (one ? [[miner, one] as const] : [])));
 	}
 
+	/** Null deletes the note. */
 	set(miner: ActorId, note: T | null): void {
 		if (isDeepStrictEqual(note, this.#known.get(miner) ?? null)) return;
 		this.#known.set(miner, note);

@@ -1,4 +1,13 @@
-/** Probes the machines and the full nodes of the miner software. software-faults.ts decides what the answers mean. */
+/**
+ * Asks the machines and the full nodes of the miner software whether they work. software-faults.ts decides what the
+ * answers mean for a miner.
+ *
+ * Invariant: each server gets its own result, so one that fails does not hide the others. A refused token is marked
+ * as our problem, because that server is running.
+ *
+ * Example: a record names two Curio machines and one full node, and the second machine is off. The probe has the
+ * first machine's miners, the problem "Curio does not answer" for the second, and the full node's height.
+ */
 import { z } from 'zod';
 import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
 import { expected, isPosterError, type PosterError } from '../../../../domain/errors.ts';
@@ -48,7 +57,7 @@ export async function probeProgram(
 		const answer = await probe(target, http, signal).catch(expected);
 		if (!isPosterError(answer)) return { host, ...answer };
 		const advice = `Start ${name} on ${host}. If it is running, check its log and the network.`;
-		return failed(host, answer, { title: `${name} does not answer`, advice });
+		return failedServer(host, answer, { title: `${name} does not answer`, advice });
 	};
 	const askFullNode = async (target: RpcTarget): Promise<Server> => {
 		const { host } = new URL(target.label);
@@ -58,7 +67,7 @@ export async function probeProgram(
 		const head = await call;
 		if (!isPosterError(head)) return { host, height: head.Height };
 		const advice = `Start or repair the full node on ${host}.`;
-		return failed(host, head, { title: `${name} cannot use its full node`, advice });
+		return failedServer(host, head, { title: `${name} cannot use its full node`, advice });
 	};
 	const targets = targetsOf(record);
 	const [machines, fullNodes] = await Promise.all([
@@ -68,7 +77,7 @@ export async function probeProgram(
 	return { machines, fullNodes };
 }
 
-function failed(host: string, error: PosterError, outage: Omit<Problem, 'reason'>): Server {
+function failedServer(host: string, error: PosterError, outage: Omit<Problem, 'reason'>): Server {
 	if (error.code !== 'adapter-token')
 		return { host, problem: { ...outage, reason: `The probe failed: ${error.message}.` } };
 	const problem = {

@@ -1,4 +1,13 @@
-/** Says where a caller's proof of the open deadline has stopped, and whether it has stopped for too long. */
+/**
+ * Finds the step at which the miner software's proof of the open deadline is stuck, and what the operator should do.
+ * A partition is requested, proven, sent to the mpool, and then lands.
+ *
+ * Invariant: `isStopped` raises an alarm early, so it is set only for a step that is overdue. Such a finding comes
+ * before any step that may still be running.
+ *
+ * Example: the mesh is still proving partition 1. The message for partition 0 entered the mpool at epoch 1010, with a
+ * fee cap below the base fee. From 1013 the finding is stopped, and advises replacing that message.
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { filText, marketPrice, priceText, roundUp } from '../../../../domain/fees.ts';
@@ -12,7 +21,7 @@ import type { Request } from './request-log.ts';
 export const STALL_EPOCHS = 10;
 /** A message whose cap is below the base fee gets this long, because the base fee may fall again. */
 const UNDERPRICED_EPOCHS = 3;
-/** With this many epochs left, it no longer helps that the caller is busy with other deadlines. */
+/** A caller that is busy with other deadlines does not count as stopped, until only this many epochs are left. */
 const LATE_EPOCHS = 35;
 
 /** A partition without a proof on chain. */
@@ -48,18 +57,22 @@ export interface Progress {
 export interface Finding extends Diagnosis {
 	/** Replaces the title of the alarm. */
 	readonly title?: string;
-	/** That of a message which must be replaced. */
+	/** The nonce of a message that must be replaced. */
 	readonly nonce?: number;
-	/** Set if the fault lies before the caller. */
+	/** Set if unreadable sectors are at fault, and not the caller. */
 	readonly component?: 'proof';
 	/** False if the caller may still be at work. */
 	readonly isStopped: boolean;
 }
 
+/** `unproven` must not be empty. */
 export function diagnose(progress: Progress): Finding {
 	const { unproven, unreadable, caller } = progress;
 	const lacking = [...partitionsIn(progress, 'failed'), ...partitionsIn(progress, undefined)];
-	if (lacking.length > 0 && lacking.reduce((sum, { sectorCount }) => sum + sectorCount, 0) <= unreadable) {
+	const lackingSectors = lacking.reduce((sum, { sectorCount }) => sum + sectorCount, 0);
+	// A caller gets no proof for a partition without a readable sector. If enough sectors are unreadable to explain
+	// all the failed and missing requests, we blame the storage.
+	if (lacking.length > 0 && lackingSectors <= unreadable) {
 		const reason = `${caller.name} probably cannot read any sector of ${partitionsText(lacking)}.`;
 		const advice = withRetry(progress, lacking, 'Restore the sectors that `poster-node alerts` names.');
 		const rest = unproven.filter((one) => !lacking.includes(one));
@@ -68,11 +81,12 @@ export function diagnose(progress: Progress): Finding {
 	}
 	const all = [
 		...unproven.flatMap(({ pending }) => (pending ? inMpool(progress, pending) : [])),
-		...[failed, unfinished, unrequested, unsent].flatMap((step) => step(progress) ?? []),
+		...[failedRequest, unfinishedProof, missingRequest, unsentProof].flatMap((step) => step(progress) ?? []),
 	];
 	return all.find(({ isStopped }) => isStopped) ?? (all[0] as Finding);
 }
 
+/** The partitions without a message whose request has this state. Undefined selects those without a request. */
 function partitionsIn({ unproven }: Progress, state: Request['state'] | undefined): readonly Unproven[] {
 	return unproven.filter(({ request, pending }) => pending === undefined && request?.state === state);
 }
@@ -81,6 +95,7 @@ function partitionsText(all: readonly Unproven[]): string {
 	return `partition${all.length === 1 ? '' : 's'} ${all.map(({ partition }) => partition).join(', ')}`;
 }
 
+/** Appends how to make a caller that has given up try these partitions again. */
 function withRetry(
 	{ caller, challenge }: Progress,
 	all: readonly Unproven[],
@@ -91,10 +106,15 @@ function withRetry(
 	return [advice, caller[retry]?.(challenge, partitions)].filter(Boolean).join(' ');
 }
 
-/** Lotus and Damocles request one batch after another, and Curio limits its tasks across all miners. */
+/**
+ * A healthy caller can make a partition wait: Lotus and Damocles request one batch after another, and Curio limits
+ * its tasks across all miners. So it has stalled only if it has no other request either, or if time is running out.
+ */
 function hasStalled({ challenge, epoch, stepEpoch = 0, busyEpoch }: Progress): boolean {
-	const isIdle = epoch - busyEpoch >= STALL_EPOCHS || challenge.close - epoch <= LATE_EPOCHS;
-	return isIdle && epoch - Math.max(stepEpoch, challenge.open) >= STALL_EPOCHS;
+	const isIdle = epoch - busyEpoch >= STALL_EPOCHS;
+	const isNearClose = challenge.close - epoch <= LATE_EPOCHS;
+	const lacksRecentStep = epoch - Math.max(stepEpoch, challenge.open) >= STALL_EPOCHS;
+	return (isIdle || isNearClose) && lacksRecentStep;
 }
 
 function inMpool(
@@ -104,11 +124,11 @@ function inMpool(
 	const { from, nonce, gasFeeCap, gasLimit } = message;
 	const isUnderpriced = gasFeeCap < baseFee;
 	const isStopped = epoch - seen.epoch >= (isUnderpriced ? UNDERPRICED_EPOCHS : STALL_EPOCHS);
-	const isClose = priceText(gasFeeCap) === priceText(baseFee);
-	const text = (price: bigint): string => (isClose ? `${price} attoFIL` : priceText(price));
+	const lookEqual = priceText(gasFeeCap) === priceText(baseFee);
+	const text = (price: bigint): string => (lookEqual ? `${price} attoFIL` : priceText(price));
 	const prices = `a fee cap of ${text(gasFeeCap)}, and the base fee is ${text(baseFee)}`;
 	const reason = `${caller.name} sent the proof from ${from} with nonce ${nonce}. It waits in the mpool with ${prices}.`;
-	if (caller.replacing !== undefined) return { reason, isStopped, advice: caller.replacing };
+	if (caller.replaceAdvice !== undefined) return { reason, isStopped, advice: caller.replaceAdvice };
 	if (!isUnderpriced) {
 		const advice = 'Replace any earlier message of that address that waits, and then the proof, with a higher fee.';
 		return { reason, isStopped, advice, step: 'pending', target: from };
@@ -118,11 +138,12 @@ function inMpool(
 	return { reason, isStopped, advice, step: 'replace', target: from, nonce, amountFil };
 }
 
-function failed(progress: Progress): Finding | undefined {
+function failedRequest(progress: Progress): Finding | undefined {
 	const { caller, challenge, epoch, mayBypass } = progress;
 	const all = partitionsIn(progress, 'failed');
 	if (all.length === 0) return undefined;
-	// An adapter before release 0.7 may have answered unseen. The caller's message then follows soon after the open.
+	// An adapter before release 0.7 can answer a request without telling the mesh, so it only seems to have failed.
+	// The caller's message would then follow soon after the opening, and we wait for that.
 	const isOverdue = ({ request }: Unproven): boolean =>
 		epoch - Math.max(request?.epoch ?? epoch, challenge.open) >= STALL_EPOCHS;
 	return {
@@ -136,8 +157,8 @@ function failed(progress: Progress): Finding | undefined {
 	};
 }
 
-/** The mesh's own alarms cover its provers. */
-function unfinished(progress: Progress): Finding | undefined {
+/** The caller is waiting for us, so it has not stopped. A slow or broken prover has its own alarm. */
+function unfinishedProof(progress: Progress): Finding | undefined {
 	if (partitionsIn(progress, 'open').length === 0) return undefined;
 	return {
 		reason: `The mesh has not finished a proof that ${progress.caller.name} requested.`,
@@ -146,12 +167,13 @@ function unfinished(progress: Progress): Finding | undefined {
 	};
 }
 
-function unrequested(progress: Progress): Finding | undefined {
+function missingRequest(progress: Progress): Finding | undefined {
 	const { caller, challenge, epoch, mayBypass, isUnusuallyLate } = progress;
 	const all = partitionsIn(progress, undefined);
 	if (all.length === 0) return undefined;
 	if (mayBypass) return provenElsewhere(progress, all);
-	const isStopped = isUnusuallyLate || (epoch >= challenge.open + caller.askEpochs && hasStalled(progress));
+	const shouldHaveAsked = epoch >= challenge.open + caller.askEpochs;
+	const isStopped = isUnusuallyLate || (shouldHaveAsked && hasStalled(progress));
 	if (progress.mayHaveLostCall) {
 		return {
 			reason: `${caller.name} has no open request for ${partitionsText(all)}. A node of the mesh was down during this deadline, so its request may have been lost.`,
@@ -161,7 +183,7 @@ function unrequested(progress: Progress): Finding | undefined {
 	}
 	return {
 		reason: `${caller.name} has not requested ${partitionsText(all)}.`,
-		advice: withRetry(progress, all, caller.asking(minerAddress(challenge.miner))),
+		advice: withRetry(progress, all, caller.noRequestAdvice(minerAddress(challenge.miner))),
 		isStopped,
 	};
 }
@@ -178,20 +200,20 @@ function provenElsewhere(progress: Progress, all: readonly Unproven[]): Finding 
 		title: `${caller.name} is late with a proof`,
 		reason: `${caller.name} has not sent ${proofs} for ${deadline}, which closes in ${timeLeft}.${comparison}`,
 		// A program that gives up must be made to try again after the repair.
-		advice: caller.sendAgain ? withRetry(progress, all, check, 'sendAgain') : caller.sending,
+		advice: caller.sendAgain ? withRetry(progress, all, check, 'sendAgain') : caller.noMessageAdvice,
 		isStopped: false,
 	};
 }
 
-/** Lotus sends its proofs only when it has them all. */
-function unsent(progress: Progress): Finding | undefined {
+/** Lotus sends its proofs only when it has them all. So a message is overdue only once every request is answered. */
+function unsentProof(progress: Progress): Finding | undefined {
 	const { caller, unproven } = progress;
 	const all = partitionsIn(progress, 'answered');
 	if (all.length === 0) return undefined;
 	const isComplete = unproven.every(({ request, pending }) => pending !== undefined || request?.state === 'answered');
 	return {
 		reason: `The mesh has proven ${partitionsText(all)} for ${caller.name}, which has not sent the proof.`,
-		advice: withRetry(progress, all, caller.sending, 'sendAgain'),
+		advice: withRetry(progress, all, caller.noMessageAdvice, 'sendAgain'),
 		isStopped: isComplete && hasStalled(progress),
 	};
 }

@@ -1,7 +1,14 @@
 /**
- * Raises `recovery-undeclared` for faulty sectors that the mesh can prove, and that the miner software has not declared
- * recovered. Lotus, Curio and Damocles each try that once a day, two deadlines ahead. If that attempt fails or skips a
- * sector, the sector has no power for another day.
+ * Raises `recovery-undeclared` for faulty sectors that the mesh can prove, and that the miner software has not
+ * declared recovered. Lotus, Curio and Damocles each try that once a day, two deadlines ahead. If that attempt fails
+ * or skips a sector, the sector has no power for another day.
+ *
+ * Invariant: the alarm names only sectors that have passed a check after the software's own attempt was due. It
+ * outlasts the cutoff, so that a lost day is not reported as a repair.
+ *
+ * Example: sector 17 is faulty, its disk is back, and its deadline's fault cutoff is at epoch 1000. At 960 it is
+ * still undeclared and passes the check. The alarm gives the command that declares it, and ends when the chain shows
+ * that.
  */
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
@@ -27,10 +34,15 @@ import { setupsIn } from './programs/setup.ts';
 const OVERDUE_EPOCHS = 40;
 /** The check is repeated until the cutoff, because the operator may still repair a sector. */
 const RECHECK_EPOCHS = 10;
-/** The check stops once it has found more healthy sectors than this. The miner software is proving from the same disks. */
+/**
+ * The check stops after finding more healthy sectors than this, because the software is proving from the same disks.
+ */
 const NAMED_SECTORS = 20;
 const BATCH_SECTORS = 128;
-/** One cause often affects every deadline. An alarm shares the notification of an open one from this many deadlines before. */
+/**
+ * One cause often affects every deadline in turn. So a new alarm shares the notification of an open one that is at
+ * most this many deadlines earlier.
+ */
 const SAME_CAUSE_DEADLINES = 4;
 
 const Overdue = z.object({
@@ -51,8 +63,9 @@ interface RecoverySources extends Needs<'core' | 'values' | 'alarms'> {
 
 export class RecoveryWatch {
 	readonly #sources: RecoverySources;
-	/** An entry outlasts the cutoff, so that a lost day is not reported as a repair. */
+	/** One entry for each deadline with an alarm. A check replaces it, and a sector leaves it once it is declared. */
 	readonly #overdue: MinerNotes<readonly Overdue[]>;
+	/** The epoch in which each miner's last check of its sectors began. */
 	readonly #checkedEpochs = new Map<ActorId, number>();
 
 	constructor(sources: RecoverySources) {
@@ -69,7 +82,9 @@ export class RecoveryWatch {
 		const near = state.deadlines.find((deadline) => isNearCutoff(deadline, height));
 		if (near === undefined || undeclared(near.partitions).size === 0) return;
 		const isDue = height - (this.#checkedEpochs.get(miner) ?? -Infinity) >= RECHECK_EPOCHS;
-		if (!isDue && !this.#entriesOf(miner).some(({ deadline }) => deadline === near.index)) return;
+		// Between two checks, an open alarm still needs the chain's state, so that it ends as soon as a declaration lands.
+		const hasAlarm = (): boolean => this.#entriesOf(miner).some(({ deadline }) => deadline === near.index);
+		if (!isDue && !hasAlarm()) return;
 		// The cached state of a large miner can be older than the program's declaration.
 		const partitions = await chain.partitions(miner, deadlineIndex(near.index), key);
 		this.#dropDeclared(miner, near.index, partitions);
@@ -154,7 +169,7 @@ export class RecoveryWatch {
 		}
 		const epochsLeft = times.faultCutoff - state.head.height;
 		const periodStart = times.open - deadline * state.current.challengeWindow;
-		const command = program.recovering?.({
+		const command = program.recoverAdvice?.({
 			miner: state.miner,
 			periodStart,
 			deadline,

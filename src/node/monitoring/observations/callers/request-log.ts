@@ -1,4 +1,13 @@
-/** Which partitions a caller has requested. Requests reach every member, with their randomness and their sectors. */
+/**
+ * Remembers which proofs the miner software has requested, and how each request ended. Requests reach every member,
+ * so this also works on a node without an adapter.
+ *
+ * Invariant: a request counts for a partition only if it has that deadline's randomness and one of the partition's
+ * sectors. A request does not say which deadline it is for.
+ *
+ * Example: partition 0 has the sectors 1 to 2349, and lotus-miner requests all but sector 17. `find` gives `open` for
+ * that partition. If the request then vanishes from the core without a proof, it gives `failed`.
+ */
 import { requestItem } from '../../../../codec/mesh/requests.ts';
 import { workItem } from '../../../../codec/mesh/work-id.ts';
 import type { CoreReader } from '../../../../core/reader.ts';
@@ -25,12 +34,16 @@ export interface Request {
 
 /** From a challenge to the close, and a little longer. */
 const KEPT_EPOCHS = 100;
+/** If a partition has several requests, the first of these states counts. */
 const BEST_FIRST: readonly RequestState[] = ['open', 'answered', 'failed'];
 
 export class RequestLog {
 	readonly #core: CoreReader;
 	readonly #history: Pick<History, 'get'>;
-	/** The core forgets a failed request at once. */
+	/**
+	 * The core forgets a failed request at once, so we keep our own list. `update` copies each request's state, and drops
+	 * the entry `KEPT_EPOCHS` after it ended.
+	 */
 	readonly #requests = new Map<WorkId, Request>();
 
 	constructor(core: CoreReader, history: Pick<History, 'get'>) {
@@ -38,6 +51,7 @@ export class RequestLog {
 		this.#history = history;
 	}
 
+	/** `answered` are the requests that the adapters have published as answered. */
 	update(answered: readonly SharedValue<readonly Answered[]>[]): void {
 		const core = this.#core;
 		const epoch = core.epoch();
@@ -48,9 +62,9 @@ export class RequestLog {
 		}
 		for (const partition of core.partitions().filter(({ item }) => item.kind === 'request')) {
 			const { item } = partition;
-			const { result, rejected } = core.outcomeOf(partition);
-			const [known, isWhole] = [this.#requests.get(item.id), result !== null && result.skipped === 0];
-			const state = isWhole ? 'answered' : result === null && !rejected ? 'open' : 'failed';
+			const state = stateOf(core.outcomeOf(partition));
+			const known = this.#requests.get(item.id);
+			// An ended request keeps the epoch in which it ended.
 			if (known?.state === state && state !== 'open') continue;
 			const sectors = core.sectorsOf(partition) ?? known?.sectors ?? null;
 			setBounded(this.#requests, item.id, { item, sectors, state, epoch }, limits.works);
@@ -68,24 +82,24 @@ export class RequestLog {
 	}
 
 	/**
-	 * Undefined if no request had this challenge and one of the partition's `live` sectors. A caller leaves out sectors
-	 * that it cannot read, and Lotus and Damocles then fill the gap from the next partition.
+	 * Finds the request for a partition. Its sectors need only overlap the partition's `live` ones, because a caller
+	 * leaves out those that it cannot read, and Lotus and Damocles then fill the gap from the next partition.
 	 */
 	find(
 		challenge: Challenge,
 		due: DuePartition,
 		live: Bitfield | undefined,
 	): Pick<Request, 'state' | 'epoch'> | undefined {
-		const isSame = ({ item, sectors }: Request): boolean =>
+		const coversPartition = ({ item, sectors }: Request): boolean =>
 			item.sectorRoot === due.sectorRoot || (live !== undefined && (sectors?.intersect(live).size ?? 0) > 0);
 		const [best] = this.of(challenge)
-			.filter(isSame)
+			.filter(coversPartition)
 			.sort((a, b) => BEST_FIRST.indexOf(a.state) - BEST_FIRST.indexOf(b.state) || b.epoch - a.epoch);
 		const { network } = this.#core.config;
-		const own = this.#core.partition(workItem(network, challenge, due).id);
-		// In shadow and standby mode the mesh's own proof answers a request, which then ends without a result.
-		// An adapter of a release before 0.7 does not publish that.
-		if (best?.state === 'failed' && own && this.#core.outcomeOf(own).result?.skipped === 0)
+		const meshJob = this.#core.partition(workItem(network, challenge, due).id);
+		// In shadow and standby mode the mesh's own proof answers a request, which then ends without a result. An adapter
+		// before release 0.7 does not publish such an answer, so we infer it.
+		if (best?.state === 'failed' && meshJob && this.#core.outcomeOf(meshJob).result?.skipped === 0)
 			return { state: 'answered', epoch: best.epoch };
 		// This node has not seen the requests from before its start, but the history has those that were answered.
 		const { id } = requestItem(network, { ...challenge, ...due });
@@ -95,4 +109,9 @@ export class RequestLog {
 	of({ miner, randomness }: Challenge): Request[] {
 		return this.list().filter(({ item }) => item.miner === miner && item.randomness === randomness);
 	}
+}
+
+function stateOf({ result, rejected }: ReturnType<CoreReader['outcomeOf']>): RequestState {
+	if (result === null) return rejected ? 'failed' : 'open';
+	return result.skipped === 0 ? 'answered' : 'failed';
 }

@@ -1,6 +1,12 @@
 /**
- * Decides what a probe means for each miner. A program needs two parts: a machine that works for the miner, and a full
- * node. Only the program's own servers can replace each other. A second full node of the mesh does not help it.
+ * Decides what a probe means for each miner. The miner software needs two parts: a machine that works for the miner,
+ * and a full node.
+ *
+ * Invariant: only the software's own servers can replace each other, and only if they do the same job. A second full
+ * node of the mesh does not help it.
+ *
+ * Example: Curio has two WindowPoSt machines and one that only seals. With one of the two dead, the part `works` and
+ * lists one fault. With both dead it is `down`, although the sealing machine answers.
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
@@ -13,8 +19,9 @@ export type Part = (typeof SOFTWARE)[number];
 
 export interface Fault extends Problem {
 	readonly host: string;
+	/** The server refuses our token, so it may well work. */
 	readonly isRefusing?: boolean | undefined;
-	/** It has already lasted longer than a restart takes. */
+	/** The full node answers, but its head has stalled. That has already lasted longer than a restart takes. */
 	readonly isStalled?: boolean;
 	/** The program itself cannot use the server, so it does not help that a member can. */
 	readonly isSelfReported?: boolean;
@@ -23,7 +30,7 @@ export interface Fault extends Problem {
 export interface PartState {
 	/** `unknown` if a server may work although the probe cannot tell. */
 	readonly state: 'works' | 'down' | 'unknown';
-	/** They can stand beside a server that works. */
+	/** The servers with a problem. There can be some even if the part works. */
 	readonly faults: readonly Fault[];
 	/** Whether a machine that answers mines the miner's blocks. Set only if the process works. */
 	readonly minesBlocks?: boolean;
@@ -43,9 +50,11 @@ export function processState(
 	const faults = faultsOf(machines);
 	const running = machines.filter(({ problem }) => problem === undefined);
 	const own = running.filter(({ miners }) => miners?.includes(miner) ?? true);
-	// If every machine answers and none mines, the operator has left the blocks to another program.
-	const doesJob = ({ idle, minesBlocks = true }: Server): boolean =>
-		needsWindow ? idle === undefined : minesBlocks || faults.length === 0;
+	const doesJob = ({ idle, minesBlocks = true }: Server): boolean => {
+		if (needsWindow) return idle === undefined;
+		// If every machine answers and none mines, the operator has left the blocks to another program.
+		return minesBlocks || faults.length === 0;
+	};
 	if (own.some(doesJob)) return { state: 'works', faults, minesBlocks: own.some((one) => one.minesBlocks ?? true) };
 	if (machines.some(({ isRefusing }) => isRefusing)) return { state: 'unknown', faults };
 	const idle = own.flatMap(({ host, idle: problem }) => (needsWindow && problem ? { host, ...problem } : []));
@@ -78,12 +87,14 @@ export function fullNodeState(
 		return { state: 'down', faults: [fault, ...faults] };
 	}
 	if (fullNodes.length === 0) return undefined;
+	// lotus-miner stays with the first full node that answers. If that one has stalled, a healthy second does not
+	// help.
 	const inUse = usesFirstFullNode ? fullNodes.find(({ height }) => height !== undefined) : undefined;
 	if (inUse?.problem !== undefined) return { state: 'down', faults };
 	if (faults.length < fullNodes.length) return { state: 'works', faults };
 	// If lotus-miner reaches a daemon and we reach none, the fault lies between us and that daemon.
-	const isOnlyHidden = machines.some(({ hasFullNode }) => hasFullNode) && !faults.some(({ isStalled }) => isStalled);
-	const mayWork = isOnlyHidden || fullNodes.some(({ isRefusing }) => isRefusing);
+	const isOurLinkBroken = machines.some(({ hasFullNode }) => hasFullNode) && !faults.some(({ isStalled }) => isStalled);
+	const mayWork = isOurLinkBroken || fullNodes.some(({ isRefusing }) => isRefusing);
 	return { state: mayWork ? 'unknown' : 'down', faults };
 }
 

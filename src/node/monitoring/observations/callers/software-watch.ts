@@ -1,4 +1,12 @@
-/** Probes the miner software of this node's records, shares the result, and raises `miner-software-down`. */
+/**
+ * Probes the miner software of this node's records in rounds, shares the passes, and raises `miner-software-down`.
+ *
+ * Invariant: one call can fail by chance, so a fault raises the alarm or withdraws a pass only when two rounds in a
+ * row have found it.
+ *
+ * Example: the only Curio machine dies. The next round changes nothing. The one after it, 15 s later, withdraws the
+ * pass and raises the alarm. While another member's probe still passes, that alarm is only a warning.
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { AdapterList } from '../../../../compat/adapter-list.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
@@ -16,12 +24,11 @@ import { callerOf, PROGRAMS } from './callers.ts';
 import { type Heads, type Probe, probeProgram, type Server, targetsOf } from './probe.ts';
 import { PASSED_PROBES, passedProbesIn } from './probe-results.ts';
 import { setupsIn } from './programs/setup.ts';
-import { type Fault, fullNodeState, type Part, type PartState, processState } from './software-faults.ts';
+import { blockFacts, minersIn, outageFacts, type Result, warningFacts } from './software-alarms.ts';
+import { type Fault, fullNodeState, type Part, processState } from './software-faults.ts';
 
 /** A head must stay for at least this long to count as stalled, because a test chain has short epochs and can pause. */
 const STALL_MIN_MS = 60_000;
-/** The servers that one alarm describes. */
-const NAMED_SERVERS = 3;
 /** The key among the shared passes for the miners that have a machine which mines blocks. */
 const MINING = 'mining';
 
@@ -30,15 +37,6 @@ type Ports = Needs<'settings' | 'clock' | 'http' | 'roster' | 'core' | 'tasks' |
 	readonly adapters: Pick<AdapterList, 'setDaemonFaults'>;
 	readonly modes: Pick<MinerModes, 'isKnown' | 'of'>;
 };
-
-/** The state of one part for one miner. */
-interface Result extends PartState {
-	readonly record: MinerSoftware;
-	/** Names the record in the same way on every member, so that their alarms become one incident. */
-	readonly subject: string;
-	readonly part: Part;
-	readonly miner: ActorId;
-}
 
 type Alarms = Map<string, Facts<'miner-software-down'>>;
 
@@ -65,41 +63,42 @@ class SoftwareWatch {
 	readonly #ports: Ports;
 	/** By host: a full node's head, and when we first saw it. */
 	readonly #heads = new Map<string, { readonly height: number; readonly sinceMs: number }>();
-	/** By host: the miners that a machine named in its last answer. */
+	/** By host: the miners that a machine named in its last answer. They tell whom its outage affects. */
 	readonly #miners = new Map<string, readonly ActorId[]>();
-	/** The hosts that this run has seen ready for WindowPoSt. */
+	/** The hosts that this run has ever seen ready for WindowPoSt. An outage names them first. */
 	readonly #provingHosts = new Set<string>();
 	/** The hosts that mined blocks when they last answered. */
 	readonly #miningHosts = new Set<string>();
-	/** What the previous round found. */
-	#alarms: Alarms = new Map();
-	#results: readonly Result[] = [];
+	/** The alarms that the previous round found, whether it raised them or not. Only these can be raised now. */
+	#lastAlarms: Alarms = new Map();
+	/** The results of the previous round. Their passes are published for one more round. */
+	#lastResults: readonly Result[] = [];
 
 	constructor(ports: Ports) {
 		this.#ports = ports;
 	}
 
-	/** One call can fail by chance, so only a fault that two rounds in a row have found counts. */
 	async round(signal: AbortSignal): Promise<void> {
 		const results = await this.#probeAll(signal);
 		const { core, values } = this.#ports;
 		// A node whose record was removed must withdraw its passes, or they would hide an outage from the other members.
-		if (results.length === 0 && !values.list(PASSED_PROBES).some(({ author }) => author === core.self)) return;
-		const passed = [...results, ...this.#results].filter(({ state }) => state === 'works');
+		const hasPublished = (): boolean => values.list(PASSED_PROBES).some(({ author }) => author === core.self);
+		if (results.length === 0 && !hasPublished()) return;
+		const passed = [...results, ...this.#lastResults].filter(({ state }) => state === 'works');
 		const minersOf = (part: Part): ActorId[] => minersIn(passed.filter((one) => one.part === part));
 		const shared = Object.fromEntries(SOFTWARE.map((part) => [part, minersOf(part)]));
 		shared[MINING] = minersIn(passed.filter(({ minesBlocks }) => minesBlocks));
 		values.publish(PASSED_PROBES, '', shared);
-		this.#tellAdapters(results.filter(isForAdapter));
+		this.#reportToAdapters(results.filter(isForAdapter));
 		const alarms = this.#alarmsOf(results.filter((result) => !isForAdapter(result)));
-		const confirmed = [...alarms].filter(([subject]) => this.#alarms.has(subject));
+		const confirmed = [...alarms].filter(([subject]) => this.#lastAlarms.has(subject));
 		this.#ports.alarms.replace('miner-software-down', new Map(confirmed));
-		this.#alarms = alarms;
-		this.#results = results;
+		this.#lastAlarms = alarms;
+		this.#lastResults = results;
 	}
 
-	#tellAdapters(outages: readonly Result[]): void {
-		const before = minersIn(this.#results.filter(isForAdapter));
+	#reportToAdapters(outages: readonly Result[]): void {
+		const before = minersIn(this.#lastResults.filter(isForAdapter));
 		const faults = outages
 			.filter(({ miner }) => before.includes(miner))
 			.map((result) => [result.miner, outageFacts([result], this.#provingHosts)] as const);
@@ -113,21 +112,24 @@ class SoftwareWatch {
 		const heads: Heads = new Map();
 		const probes = minerSoftwareOf(settings.current).map(async (record) => {
 			const { machines, fullNodes } = await probeProgram(record, http, signal, heads);
-			for (const machine of machines) this.#noteTasks(machine);
+			for (const machine of machines) this.#recordTasks(machine);
 			const judged = fullNodes.map((server) => this.#withStall(PROGRAMS[record.program].name, server, epoch));
 			return this.#resultsOf(record, { machines, fullNodes: judged });
 		});
 		return (await Promise.all(probes)).flat();
 	}
 
-	#noteTasks({ host, problem, idle, minesBlocks }: Server): void {
+	#recordTasks({ host, problem, idle, minesBlocks }: Server): void {
 		if (problem !== undefined) return;
 		if (idle === undefined) this.#provingHosts.add(host);
 		if (minesBlocks) this.#miningHosts.add(host);
 		else this.#miningHosts.delete(host);
 	}
 
-	/** If the mesh follows the same stalled full node, its epoch stalls too. Then only the clock shows the lag. */
+	/**
+	 * Gives a full node a problem if its head is far behind the mesh's epoch, or has not moved for long. Both tests are
+	 * needed: if the mesh follows the same full node, its epoch stalls too, and only the clock shows the lag.
+	 */
 	#withStall(name: string, server: Server, meshEpoch: number): Server {
 		const { clock, core } = this.#ports;
 		const { host, height } = server;
@@ -156,7 +158,8 @@ class SoftwareWatch {
 		const results: Result[] = [];
 		for (const entry of entries) {
 			const common = { record, subject, miner: entry.miner };
-			const process = processState(name, probe, entry.miner, modes.isKnown && modes.of(entry).mode !== 'active');
+			const needsWindow = modes.isKnown && modes.of(entry).mode !== 'active';
+			const process = processState(name, probe, entry.miner, needsWindow);
 			if (process !== undefined) results.push({ ...common, ...process, part: 'caller-process' });
 			if (fullNode !== undefined) results.push({ ...common, ...fullNode, part: 'caller-full-node' });
 		}
@@ -170,10 +173,11 @@ class SoftwareWatch {
 		if (machine.miners !== undefined) this.#miners.set(machine.host, machine.miners);
 		const possible = PROGRAMS[program].servesMany ? servedMinerIds(roster(), core.self) : [];
 		const written = settings.current.minerSoftware?.flatMap(({ api, miners }) => (api.length > 0 ? miners : []));
-		return (this.#miners.get(machine.host) ?? possible).filter(
-			(miner) =>
-				!written?.includes(miner) && (callerOf(members.list(), setupsIn(values), miner).kind ?? program) === program,
-		);
+		return (this.#miners.get(machine.host) ?? possible).filter((miner) => {
+			if (written?.includes(miner)) return false;
+			const { kind } = callerOf(members.list(), setupsIn(values), miner);
+			return kind === undefined || kind === program;
+		});
 	}
 
 	#alarmsOf(results: readonly Result[]): Alarms {
@@ -191,8 +195,10 @@ class SoftwareWatch {
 			.filter(({ fault }) => !fault.sparesBlocks);
 		for (const [host, group] of Map.groupBy(faults, ({ fault }) => fault.host)) {
 			const affected = group.map(({ result }) => result);
-			// An outage names its servers itself. But an earlier warning must stay, because its end would announce a repair.
-			if (affected.some((result) => outages.includes(result)) && !this.#alarms.has(host)) continue;
+			// The alarm of an outage names its servers, so they get no warnings of their own. But a server's earlier warning
+			// must stay, because its end would be announced as a repair.
+			const isPartOfOutage = affected.some((result) => outages.includes(result));
+			if (isPartOfOutage && !this.#lastAlarms.has(host)) continue;
 			const fault = group[0]?.fault as Fault;
 			const withoutBlocks = affected.filter((result) => this.#stopsBlocks(fault, result));
 			alarms.set(host, withoutBlocks.length > 0 ? blockFacts(withoutBlocks, fault) : warningFacts(affected, fault));
@@ -200,7 +206,9 @@ class SoftwareWatch {
 		return alarms;
 	}
 
-	/** A cluster can mine on one machine and make its WindowPoSt on others, which do not replace it. */
+	/**
+	 * True if the failed machine was the last that mined blocks. Machines that only make WindowPoSt do not replace it.
+	 */
 	#stopsBlocks({ host, isRefusing }: Fault, { miner, minesBlocks }: Result): boolean {
 		if (isRefusing || !this.#miningHosts.has(host)) return false;
 		return minesBlocks === false && !this.#passesElsewhere(MINING, miner);
@@ -224,61 +232,4 @@ class SoftwareWatch {
  */
 function isForAdapter({ record, part, state }: Result): boolean {
 	return record.miners === null && part === 'caller-full-node' && state === 'down';
-}
-
-function minersIn(results: readonly Result[]): ActorId[] {
-	return [...new Set(results.map(({ miner }) => miner))].sort((a, b) => a - b);
-}
-
-function addressesIn(results: readonly Result[]): string {
-	return minersIn(results)
-		.map((miner) => minerAddress(miner))
-		.join();
-}
-
-/** No server is left for this part. A cluster's sealing machines may have been off for weeks, so they are named last. */
-function outageFacts(results: readonly Result[], provingHosts: ReadonlySet<string>): Facts<'miner-software-down'> {
-	const { record, part, faults: all } = results[0] as Result;
-	const faults = all.toSorted((a, b) => Number(provingHosts.has(b.host)) - Number(provingHosts.has(a.host)));
-	const { title, advice, isStalled, sparesBlocks } = faults[0] as Fault;
-	const reasons = faults.slice(0, NAMED_SERVERS).map(({ reason }) => reason);
-	const lost = sparesBlocks
-		? 'sends no proofs and declares no recoveries'
-		: 'mines no blocks, sends no proofs and declares no recoveries';
-	return {
-		component: part,
-		miner: addressesIn(results),
-		title,
-		reason: `${reasons.join(' ')} Until this is fixed, ${PROGRAMS[record.program].name} ${lost}.`,
-		advice,
-		...(!isStalled && { graceEpochs: limits.restartEpochs }),
-	};
-}
-
-/** The program still sends its proofs, so the miners stay safe. */
-function blockFacts(results: readonly Result[], { reason, advice }: Fault): Facts<'miner-software-down'> {
-	const { record } = results[0] as Result;
-	return {
-		component: 'block',
-		miner: addressesIn(results),
-		title: `${PROGRAMS[record.program].name} mines no blocks`,
-		reason: `${reason} No other machine runs WinningPoSt.`,
-		advice,
-		graceEpochs: limits.restartEpochs,
-	};
-}
-
-/** One server fails, and the program may still work. */
-function warningFacts(results: readonly Result[], { reason, advice }: Fault): Facts<'miner-software-down'> {
-	const { record, part } = results[0] as Result;
-	const server = part === 'caller-process' ? 'machine' : 'full node';
-	return {
-		component: 'caller-spare',
-		severity: 'warning',
-		miner: addressesIn(results),
-		title: `A ${server} of ${PROGRAMS[record.program].name} fails its probe`,
-		reason,
-		advice,
-		graceEpochs: limits.restartEpochs,
-	};
 }

@@ -1,7 +1,12 @@
 /**
- * Raises `standby-sending` when the mesh sends a proof for a miner in standby mode. The power is safe then, but whatever
- * has stopped the proofs of the miner software may also have stopped its blocks and recoveries. The alarm lasts until
- * that software proves a whole deadline again, so that one outage sends one notification.
+ * Raises `standby-sending` when the mesh sends a proof for a miner in standby mode. The power is safe then, but
+ * whatever has stopped the proofs of the miner software may also have stopped its blocks and recoveries.
+ *
+ * Invariant: while the miner stays in standby mode, the alarm lasts until its software proves a whole deadline again.
+ * So one outage sends one notification.
+ *
+ * Example: Curio dies, and the mesh sends the proofs of deadlines 7, 8 and 9. The alarm begins in deadline 7, and
+ * keeps naming it. It ends when Curio has landed all of deadline 10 without a message from the mesh.
  */
 import { z } from 'zod';
 import { minerAddress } from '../../../../codec/chain/address.ts';
@@ -34,10 +39,11 @@ interface Watched {
 
 export class StandbyWatch {
 	readonly #node: Needs<'core' | 'alarms'>;
+	/** One entry for each miner with the alarm. It is written at the mesh's first message, and never updated. */
 	readonly #outages: MinerNotes<Outage>;
 	/** The opening of each miner's last deadline that its software proved alone. */
 	readonly #provenOpens = new Map<ActorId, number>();
-	/** The epoch in which this node first saw each miner in standby mode. */
+	/** The epoch in which this node first saw each miner in standby mode. Leaving that mode deletes the entry. */
 	readonly #standbyEpochs = new Map<ActorId, number>();
 
 	constructor(node: Needs<'core' | 'values' | 'alarms'>) {
@@ -72,8 +78,10 @@ export class StandbyWatch {
 		const { challenge, due, posted } = open;
 		const { miner, deadline, close } = challenge;
 		const outage = this.#outages.list().get(miner);
-		if (outage?.close === close || this.#provenOpens.get(miner) === challenge.open) return;
-		// The mesh sends nothing before its time. An earlier message from a borrowed key is that of the miner software.
+		const isDecided = outage?.close === close || this.#provenOpens.get(miner) === challenge.open;
+		if (isDecided) return;
+		// The mesh sends only in the last `beforeCloseEpochs`. If it borrows the software's key, an earlier message can
+		// look like ours, but it is the software's.
 		const sent = view.epoch < close - beforeCloseEpochs ? [] : this.#partitionsWithMessage(challenge);
 		if (sent.length === 0 && due.every(({ partition }) => posted?.has(partition))) {
 			this.#provenOpens.set(miner, challenge.open);

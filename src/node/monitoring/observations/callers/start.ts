@@ -1,4 +1,7 @@
-/** Watches the other system of each miner that is not active. */
+/**
+ * Starts to watch the miner software: its settings and, for each miner that is not active, its progress in the open
+ * deadline, its funds and its recoveries. software-watch.ts starts the probes separately.
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../core/api.ts';
 import { expected } from '../../../../domain/errors.ts';
@@ -27,25 +30,24 @@ export function watchCallers(
 	const watch = new CallerWatch(sources);
 	const funds = new CallerFunds(sources);
 	const recoveries = new RecoveryWatch(sources);
-	let seen: unknown;
+	let lastHead: unknown;
 	// The pause is short, because the core forgets a failed request at once.
 	tasks.onChange('callers', limits.requestCheckMs, () => {
 		const miners = servedMinerIds(roster(), core.self);
 		const views = miners
 			.flatMap((miner): ChainView | never[] => core.chainView(miner) ?? [])
-			.filter(
-				({ miner, mode }) => (sendsNothing(mode?.mode) || mode?.mode === 'standby') && core.hasRole('chain', miner),
-			);
+			.filter(({ mode }) => sendsNothing(mode?.mode) || mode?.mode === 'standby')
+			.filter(({ miner }) => core.hasRole('chain', miner));
 		const isActive = (view: ChainView | undefined): boolean =>
 			view !== undefined && (view.mode?.mode ?? 'active') === 'active';
 		const notActive = miners.filter((miner) => !isActive(core.chainView(miner)));
 		watch.update(views, notActive);
 		const { head } = chain.follower;
-		if (head === undefined || head === seen) return;
-		seen = head;
-		const dependent = views.filter(({ mode }) => sendsNothing(mode?.mode));
+		if (head === undefined || head === lastHead) return;
+		lastHead = head;
+		const paidBySoftware = views.filter(({ mode }) => sendsNothing(mode?.mode));
 		void tasks.run('callers/mpool', () => watch.readMpool(views, head));
-		void tasks.run('callers/funds', () => funds.update(dependent, head.key));
+		void tasks.run('callers/funds', () => funds.update(paidBySoftware, head.key));
 		recoveries.updateAlarms(notActive);
 		for (const { miner } of views) {
 			void tasks.run(`callers/recoveries/${minerAddress(miner)}`, async (signal) => {

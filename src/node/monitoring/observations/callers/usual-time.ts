@@ -1,4 +1,13 @@
-/** Decides when a proof of the miner software is late, from the times at which its earlier proofs landed. */
+/**
+ * Decides when a proof of the miner software is late, from the times at which its earlier proofs landed. A fixed time
+ * would page too late for a fast miner, and every day for a slow one.
+ *
+ * Invariant: the page comes later than the default of 20 epochs before the close only if most deadlines were slow,
+ * and never later than the safety margin.
+ *
+ * Example: a miner that usually lands with 54 epochs left is late with 44 left. One that always lands with 15 left is
+ * late with 11 left.
+ */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChallengeView } from '../../../../core/api.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -9,9 +18,9 @@ import type { MinerState } from '../sectors/api.ts';
 /** The comparison uses at most this many deadlines, from at most this many proving periods. */
 const RECENT_DEADLINES = 48;
 const RECENT_PERIODS = 7;
-/** Fewer deadlines than this are no history. */
-const LEAST_DEADLINES = 3;
-/** Among this many deadlines the slowest is ignored, so that one outage does not delay the page for the next. */
+/** With fewer past deadlines than this, the default time applies. */
+const MIN_DEADLINES = 3;
+/** From this many deadlines on, the slowest is ignored, so that one outage does not delay the page for the next. */
 const OUTLIER_DEADLINES = 10;
 /** A proof is clearly late this long after the usual time. */
 const LATE_EPOCHS = 10;
@@ -44,18 +53,16 @@ export function recentLandings(
 			.flatMap((_, partition) => history.get(rowKey({ work: '', kind: 'post', miner, close, partition })) ?? [])
 			.filter(({ outcome, marginEpochs }) => outcome === 'posted' && marginEpochs !== null);
 		const sectors = rows.reduce((sum, row) => sum + row.sectors, 0);
-		if (rows.length < due.length || sectors < SIMILAR_SHARE * dueSectors) continue;
+		const isSmaller = rows.length < due.length || sectors < SIMILAR_SHARE * dueSectors;
+		if (isSmaller) continue;
 		landings.push({ deadline, marginEpochs: Math.min(...rows.flatMap((row) => row.marginEpochs ?? [])) });
 	}
 	return landings;
 }
 
-/**
- * The number of epochs before the close from which a missing proof of `deadline` is late. A miner that usually lands
- * with 54 epochs left is late with 44 left, and one that always lands with 15 left is late with 11 left.
- */
+/** The number of epochs before the close from which a missing proof of `deadline` is late. */
 export function lateEpochsLeft(landings: readonly Landing[], deadline: number): number {
-	if (landings.length < LEAST_DEADLINES) return limits.atRiskEpochs;
+	if (landings.length < MIN_DEADLINES) return limits.atRiskEpochs;
 	const slowestFirst = landings.map(({ marginEpochs }) => marginEpochs).sort((a, b) => a - b);
 	const slowest = slowestFirst[landings.length < OUTLIER_DEADLINES ? 0 : 1] as number;
 	// One deadline can be slow every day, for example because its sectors are on a slow disk.

@@ -1,26 +1,23 @@
-/** The rules of Damocles. Lines are those of damocles 4235a895 in damocles-manager/modules, and of sophon-messager 8254efe. */
-import { join } from 'node:path';
-import { parse as parseToml } from 'smol-toml';
-import { z } from 'zod';
-import { lowerKeys } from '../../../../../compat/storage/store-paths.ts';
+/**
+ * How Damocles proves, pays and gives up, and the commands that repair it. Line numbers are those of damocles
+ * 4235a895 in damocles-manager/modules, and of sophon-messager 8254efe.
+ *
+ * Invariant: the mesh cannot read the fee limit of sophon-messager, so a price that exceeds only its default is a
+ * warning.
+ *
+ * Example: GasFeeCap is 5 nanoFIL, and a proof takes 26 million gas. At a price of 3 nanoFIL it costs 0.078 FIL,
+ * above the messager's default of 0.07, which gives a warning. At 6 nanoFIL the cap itself is too low, which is
+ * critical.
+ */
 import { filText, marketPrice, min, pricesText, priceText, roundUp } from '../../../../../domain/fees.ts';
 import { limits } from '../../../../../domain/limits.ts';
-import { decodeText, parseFil } from '../../../../../input/values.ts';
-import { mounts } from '../../../../../mounts/index.ts';
-import { anyPayer, bySettings, funding, lowBalance, PROOF_GAS, proofCost, richest } from './payment.ts';
+import { parseFil } from '../../../../../input/values.ts';
+import { DEFAULT_FEE_CAP, DEFAULT_START_EPOCHS, shareDamoclesSetups } from './damocles-setup.ts';
+import { anyPayer, funding, lowBalance, PROOF_GAS, proofCost, richest, warnIfSettingsUnknown } from './payment.ts';
 import { probeDamocles } from './probe-api.ts';
 import type { Account, KnownProgram, Payment, PaymentFault } from './program.ts';
-import {
-	hasConfig,
-	type ProgramSetup,
-	publishSetup,
-	recordsByMiner,
-	reportConfigError,
-	type SetupPorts,
-} from './setup.ts';
+import { hasConfig } from './setup.ts';
 
-/** Per unit of gas (config.go:345). */
-const DEFAULT_FEE_CAP = parseFil('5 nanoFIL');
 /** The default of sophon-messager's own limit (service/shared_params_service.go:15). The mesh cannot read it. */
 const MESSAGER_MAX_FEE = parseFil('0.07');
 const RESTART = 'If it has given up, a restart of damocles-manager makes it start the open deadline again.';
@@ -28,10 +25,9 @@ const RESTART = 'If it has given up, a restart of damocles-manager makes it star
 export const damocles: KnownProgram = {
 	name: 'Damocles',
 	probe: probeDamocles,
-	shareSetups,
+	shareSetups: shareDamoclesSetups,
 	servesMany: true,
-	// `DefaultChallengeConfidence` (poster/poster.go:25, poster/scheduler.go:39)
-	startEpochs: 10,
+	startEpochs: DEFAULT_START_EPOCHS,
 	askEpochs: 10,
 	// It tries each once (poster/runner.go:130,198,429). It does not start without a valid sender (poster/poster.go:217).
 	givesUpOn: ['proof', 'send'],
@@ -46,15 +42,15 @@ export const damocles: KnownProgram = {
 		reason: 'Its sector-manager.cfg has Enabled = false under [Miners.PoSt].',
 		advice: 'Set Enabled = true there, and restart damocles-manager.',
 	},
-	revealing: 'Set config_file',
-	asking: (miner) =>
+	settingsAdvice: 'Set config_file',
+	noRequestAdvice: (miner) =>
 		`Check that damocles-manager runs with --poster, with PoSt enabled and a sender for ${miner}, and that its full node is in sync. Its log shows errors under \`poster\`.`,
-	sending:
+	noMessageAdvice:
 		'Look for `poster` errors in the log of damocles-manager. Check the message in sophon-messager, and the balance of its sender.',
 	// sophon-messager keeps the messages, and their keys are not in the full node.
-	replacing: 'Raise its fee, and that of any earlier message, with `sophon-messager msg replace`.',
+	replaceAdvice: 'Raise its fee, and that of any earlier message, with `sophon-messager msg replace`.',
 	// `utilSealerProvingRecoverFaultsCmd` in its CLI
-	recovering: ({ miner, deadline }) =>
+	recoverAdvice: ({ miner, deadline }) =>
 		`Run \`damocles-manager util sealer proving recover-faults --miner f0${miner} --deadline ${deadline}\`. It declares every faulty sector of the deadline.`,
 	requestAgain: () => RESTART,
 	sendAgain: () => RESTART,
@@ -75,19 +71,23 @@ function paymentFault(payment: Payment): PaymentFault | null {
 	const cap = BigInt(setup.feeCap ?? DEFAULT_FEE_CAP);
 	const fee = min(cap * PROOF_GAS, MESSAGER_MAX_FEE);
 	const shortfall = lowBalance(damocles.name, payment, payer) ?? lowCap(payment, payer, cap);
-	if (shortfall !== null || payer.balance >= fee) return shortfall;
+	if (shortfall !== null) return shortfall;
+	if (payer.balance >= fee) return null;
 	const reason = `Damocles sends with a fixed fee cap, for which the mpool needs ${filText(fee)} FIL. Its richest sender ${payer.address} has ${filText(payer.balance)} FIL.`;
-	return bySettings(damocles, payment, { reason, ...funding(payer, parseFil('1')) });
+	return warnIfSettingsUnknown(damocles, payment, { reason, ...funding(payer, parseFil('1')) });
 }
 
-/** The manager sets the cap (poster/runner.go:870), or leaves it to the messager if it is 0. The messager's limit lowers it. */
+/**
+ * Two settings can keep a proof below the market price. The manager sets the fee cap (poster/runner.go:870), or
+ * leaves it to the messager if it is 0. The messager then lowers the cap to fit its own limit.
+ */
 function lowCap({ prices, setup }: Payment, { address, key }: Account, cap: bigint): PaymentFault | null {
 	const price = marketPrice(prices);
 	const isCapped = cap > 0n && cap < price;
 	if (!isCapped && proofCost(prices) <= MESSAGER_MAX_FEE) return null;
 	const wanted = roundUp(limits.feeRoom * price);
 	const limit = roundUp(wanted * PROOF_GAS);
-	const raiseLimit = `If sophon-messager allows less than ${filText(limit)} FIL, run \`sophon-messager address set-fee-params --max-fee ${limit} ${key}\`. A proof that waits keeps its low cap. ${damocles.replacing}`;
+	const raiseLimit = `If sophon-messager allows less than ${filText(limit)} FIL, run \`sophon-messager address set-fee-params --max-fee ${limit} ${key}\`. A proof that waits keeps its low cap. ${damocles.replaceAdvice}`;
 	const fault = { code: 'wallet-fee-cap', sender: address } as const;
 	if (!isCapped) {
 		const reason = `The fee limit of sophon-messager is unknown. Its default of ${filText(MESSAGER_MAX_FEE)} FIL does not pay for a proof at ${pricesText(prices)}.`;
@@ -98,72 +98,5 @@ function lowCap({ prices, setup }: Payment, { address, key }: Account, cap: bigi
 		...fault,
 		reason: `The fee cap of Damocles ${known} ${priceText(cap)} per gas. That lands no proof at ${pricesText(prices)}.`,
 		advice: `Set GasFeeCap = "${priceText(wanted)}" under [Miners.PoSt], and restart damocles-manager. ${raiseLimit}`,
-	};
-}
-
-/** Damocles writes an amount that is not set as an empty string. */
-const Amount = z.coerce.string().transform((text): bigint => parseFil(text || '0'));
-/** config.go:530-573 */
-const Post = z.object({
-	enabled: z.boolean().default(true),
-	sender: z.string().optional(),
-	senders: z.array(z.string()).max(256).default([]),
-	gasfeecap: Amount.default(DEFAULT_FEE_CAP),
-	maxfeecap: Amount.default(0n),
-	challengeconfidence: z.int().default(0),
-});
-const ConfigFile = z.object({
-	miners: z.array(z.object({ actor: z.int().default(0), post: Post.prefault({}) })).default([]),
-});
-
-/** The last content of a file holds while the file cannot be read. */
-interface Reading extends Pick<ProgramSetup, 'configError'> {
-	readonly config?: z.infer<typeof ConfigFile>;
-}
-
-/** A miner that the file lacks may belong to another manager. */
-function shareSetups(ports: SetupPorts): void {
-	let readings = new Map<string, Reading>();
-	ports.tasks.every('damocles-setup', limits.healthPollMaxMs, async () => {
-		const before = readings;
-		readings = new Map();
-		for (const [miner, { configFile, miners }] of recordsByMiner(ports, 'damocles')) {
-			if (configFile === undefined || (miners === null && mayHaveOldCopy(ports))) continue;
-			const reading = readings.get(configFile) ?? (await readConfig(ports, configFile, before.get(configFile)));
-			readings.set(configFile, reading);
-			const { config, ...unread } = reading;
-			const entry = config?.miners.find(({ actor }) => actor === miner);
-			publishSetup(ports.values, 'damocles', miner, entry === undefined ? unread : setupOf(entry.post));
-		}
-	});
-}
-
-/**
- * A storage node may name an old copy of the file in storage.damocles_config, only to find its paths. Without a written
- * record, we therefore trust that file only on a node that the manager works with.
- */
-function mayHaveOldCopy({ adapters }: SetupPorts): boolean {
-	return !adapters.list().some(({ caller }) => caller === 'damocles');
-}
-
-async function readConfig(ports: SetupPorts, path: string, before: Reading = {}): Promise<Reading> {
-	let file = path;
-	try {
-		if ((await mounts.stat(file)).kind === 'directory') file = join(file, 'sector-manager.cfg');
-		const text = decodeText(await mounts.readFile(file));
-		return { config: ConfigFile.parse(lowerKeys(parseToml(text, { integersAsBigInt: 'asNeeded' }))) };
-	} catch (error) {
-		return { ...before, configError: reportConfigError(ports, file, error, before.configError) };
-	}
-}
-
-function setupOf(post: z.infer<typeof Post>): Partial<ProgramSetup> {
-	return {
-		isOff: !post.enabled,
-		startEpochs: post.challengeconfidence || damocles.startEpochs,
-		maximizesCap: false,
-		// `MaxFeeCap` counts only if `GasFeeCap` is 0 (config.go:327).
-		feeCap: String(post.gasfeecap || post.maxfeecap),
-		senders: post.senders.concat(post.sender ?? []),
 	};
 }

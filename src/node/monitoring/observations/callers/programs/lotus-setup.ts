@@ -1,4 +1,13 @@
-/** Reads what the API and the repo of each recorded lotus-miner tell about its next proof, and shares it with the mesh. */
+/**
+ * Reads the settings, workers and sector index of each recorded lotus-miner from its API and its repo, and shares
+ * them with the mesh.
+ *
+ * Invariant: a part that cannot be read keeps its last value, and does not hold back the others. Only the config is
+ * forgotten when lotus-miner restarts.
+ *
+ * Example: a record names the repo, and has a token with read permission. Lotus refuses the call for its paths, so we
+ * stop making admin calls. The setup still has the fees from config.toml, and `otherWorkers: -1` for unknown.
+ */
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { parse as parseToml } from 'smol-toml';
@@ -31,7 +40,10 @@ import {
  */
 const MAX_PAUSE_MS = 600_000;
 
-/** They let an alarm name a path that the mesh does not read. The subject is the miner's actor id. */
+/**
+ * The storage paths of a lotus-miner, so that an alarm can name one that the mesh does not read. The subject is the
+ * miner's actor id.
+ */
 const LOTUS_PATHS: ValueType<string[]> = {
 	name: 'lotus-paths',
 	schema: z.array(z.string()),
@@ -66,7 +78,7 @@ const ConfigFile = z.object({
 		.prefault({}),
 });
 
-/** The probe reports a lotus-miner that does not answer. */
+/** A lotus-miner that does not answer is skipped without an alarm, because software-watch.ts reports that. */
 export function shareLotusSetups(node: SetupPorts): void {
 	node.settings.follow(['lotus_worker.repos']);
 	let readers = new Map<string, SetupReader>();
@@ -78,7 +90,8 @@ export function shareLotusSetups(node: SetupPorts): void {
 		);
 		const before = readers;
 		readers = new Map();
-		// A record and [lotus_worker] can name one lotus-miner by two addresses. The last one has the admin token.
+		// A record and [lotus_worker] can name one lotus-miner by two addresses. We read each miner once, and start from
+		// the end of the list, because [lotus_worker] comes last and has the admin token.
 		const taken = new Set<ActorId>();
 		for (const target of targets.toReversed()) {
 			const key = `${target.token}:${target.href}`;
@@ -98,24 +111,37 @@ export function lotusPathsOf(values: Pick<SharedValues, 'list'>, miner: ActorId)
 	return values.list(LOTUS_PATHS).flatMap(({ subject, value }) => (subject === String(miner) ? value : []));
 }
 
-/** A part that cannot be read keeps its last value, and does not hold back the others. */
+/** Reads one lotus-miner. */
 class SetupReader {
 	readonly #ports: SetupPorts;
 	readonly #target: RpcTarget;
 	readonly #rpc: RpcClient;
 	readonly #index: LotusIndex;
-	/** The running process. It reads its config only at its start, so an edit does not switch its proving on. */
+	/**
+	 * The running process. It is replaced when the session id changes, which shows a restart. `startedOff` records
+	 * DisableWindowPoSt as we first saw it: Lotus reads its config only at its start, so an edit does not switch proving
+	 * on.
+	 */
 	#process: { readonly session: string; readonly miner: ActorId; startedOff?: boolean } | undefined;
-	/** Its paths, its index and its workers need an admin token. Lotus logs each refused call, so we do not repeat one. */
+	/**
+	 * Whether to make the calls that need an admin token: those for the paths, the index and the workers. Lotus logs each
+	 * refused call, so one refusal clears this until lotus-miner restarts.
+	 */
 	#isAdmin = false;
+	/** The repo that last matched this lotus-miner. It is tried first. */
 	#repo: string | undefined;
+	/** The last config.toml that could be read while this process ran. */
 	#config: z.infer<typeof ConfigFile> | undefined;
+	/** Why the last attempt to read it failed. A successful read clears it. */
 	#configError: string | undefined;
+	/** Which addresses may send proofs, from the last answer to `ActorAddressConfig`. */
 	#addresses: Partial<ProgramSetup> = {};
-	/** The tasks of each enabled worker outside the mesh. */
+	/** The tasks of each enabled worker outside the mesh. Undefined until `WorkerStats` has answered. */
 	#workers: readonly (readonly string[])[] | undefined;
+	/** The local storage paths. Each round with an admin token replaces them. */
 	#paths: readonly string[] = [];
-	#last: { readonly state: string; readonly pauseMs: number; readonly untilMs: number } | undefined;
+	/** The costly calls wait until `untilMs`, unless `state` changes. That lists the session, paths and lost stores. */
+	#schedule: { readonly state: string; readonly pauseMs: number; readonly untilMs: number } | undefined;
 
 	constructor(ports: SetupPorts, target: RpcTarget) {
 		this.#ports = ports;
@@ -136,6 +162,7 @@ class SetupReader {
 			this.#isAdmin = this.#target.token !== undefined;
 		}
 		const { miner } = this.#process;
+		// If this node has restarted after an edit of the config, only the shared setup still knows how the process began.
 		if (setupsIn(this.#ports.values)('lotus', miner).offSession === session) this.#process.startedOff = true;
 		this.#config = (await this.#readConfig(miner)) ?? this.#config;
 		if (this.#config !== undefined) this.#process.startedOff ??= this.#config.subsystems.disablewindowpost;
@@ -143,7 +170,7 @@ class SetupReader {
 			const error = await this.#sharePaths(miner, signal).catch(expected);
 			this.#isAdmin = !isPosterError(error, 'adapter-token');
 		}
-		const isDue = this.#isDue([session, ...this.#paths, ...this.#index.lostStores(miner)].join());
+		const isDue = this.#takeTurn([session, ...this.#paths, ...this.#index.lostStores(miner)].join());
 		const parts = this.#isAdmin ? [this.#index.update(miner, isDue, signal)] : [];
 		if (isDue) parts.push(this.#readAddresses(signal));
 		if (isDue && this.#isAdmin) parts.push(this.#readWorkers(signal));
@@ -151,20 +178,26 @@ class SetupReader {
 		publishSetup(this.#ports.values, 'lotus', miner, this.#setup());
 	}
 
-	#isDue(state: string): boolean {
+	/** True if the costly calls are due now. It then schedules their next turn. */
+	#takeTurn(state: string): boolean {
 		const now = this.#ports.clock.now();
-		const last = this.#last?.state === state ? this.#last : undefined;
+		const last = this.#schedule?.state === state ? this.#schedule : undefined;
 		if (last !== undefined && now < last.untilMs) return false;
 		const pauseMs = Math.min(2 * (last?.pauseMs ?? limits.healthPollMaxMs / 2), MAX_PAUSE_MS);
-		this.#last = { state, pauseMs, untilMs: now + pauseMs };
+		this.#schedule = { state, pauseMs, untilMs: now + pauseMs };
 		return true;
 	}
 
 	#setup(): Partial<ProgramSetup> {
 		const config = this.#config;
 		const { hasRemoteSectors } = this.#index;
+		const hasBuiltin = (kind: 'window' | 'winning'): boolean | null => {
+			if (hasRemoteSectors) return false;
+			if (config === undefined) return null;
+			return !config.proving[`disablebuiltin${kind}post`];
+		};
 		const fallback = (kind: 'window' | 'winning'): ProgramSetup['window'] => ({
-			hasBuiltin: hasRemoteSectors ? false : config === undefined ? null : !config.proving[`disablebuiltin${kind}post`],
+			hasBuiltin: hasBuiltin(kind),
 			otherWorkers: this.#workers?.filter((tasks) => tasks.includes(TASK_TYPES[kind])).length ?? -1,
 		});
 		return {
@@ -181,7 +214,7 @@ class SetupReader {
 		};
 	}
 
-	/** Only the paths that the mesh does not read are ever named. */
+	/** The list may be cut to fit one statement. Alarms name only paths that the mesh lacks, so our own go last. */
 	async #sharePaths(miner: ActorId, signal: AbortSignal): Promise<void> {
 		const { settings, values } = this.#ports;
 		const stores = await minerStores(this.#rpc, signal);
@@ -205,7 +238,10 @@ class SetupReader {
 			.map(({ Tasks }) => Tasks ?? []);
 	}
 
-	/** No method of the API returns the config. Unless the record names the repo, it is the one that has the same token. */
+	/**
+	 * No method of the API returns the config, so we read it from the repo. Unless the record names that, we try the
+	 * likely places and take the one whose `token` file matches our token.
+	 */
 	async #readConfig(miner: ActorId): Promise<z.infer<typeof ConfigFile> | undefined> {
 		const { storage, lotusWorker } = this.#ports.settings.current;
 		const files = storage?.lotusStorage ?? [];
@@ -218,7 +254,7 @@ class SetupReader {
 			if (repo !== recorded) {
 				if (this.#target.token === undefined) continue;
 				const token = await read('token').catch((error: unknown) => {
-					// The other places are only guesses.
+					// Only a repo that the operator has named is worth an error. The other places are guesses.
 					if (lotusWorker?.repos?.includes(repo)) failure ??= { file: join(repo, 'token'), error };
 				});
 				if (token === undefined || token.trim() !== this.#target.token) continue;

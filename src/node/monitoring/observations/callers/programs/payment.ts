@@ -1,4 +1,12 @@
-/** What the chain and the mpool require of any program's message, and the words for it. */
+/**
+ * The payment checks that all programs share: a proof needs enough balance, and a fee limit that covers its price.
+ *
+ * Invariant: a balance that cannot pay for one proof is critical, whatever the settings. One that is only below what
+ * the program reserves is a warning while its settings are unknown.
+ *
+ * Example: a proof costs 0.003 FIL. A sender with 0.001 FIL gets a critical fault from `lowBalance`. A sender with 2
+ * FIL fails only Lotus's default of reserving 5, so without its config `warnIfSettingsUnknown` makes that a warning.
+ */
 import { filText, findShortfall, marketPrice, max, min, type Prices } from '../../../../../domain/fees.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import { parseFil } from '../../../../../input/values.ts';
@@ -16,7 +24,7 @@ export function richest(accounts: readonly Account[]): Account | undefined {
 	return accounts.toSorted((a, b) => Number(b.balance - a.balance))[0];
 }
 
-/** The best case, for a program whose senders are unknown. */
+/** The richest address with a key. We assume this best case for a program whose senders are unknown. */
 export function anyPayer({ owner, worker, controls }: Payment): Account {
 	return richest([worker, ...controls, owner].filter(({ hasKey }) => hasKey)) ?? worker;
 }
@@ -32,15 +40,18 @@ export function funding({ address }: Account, amount: bigint): Omit<PaymentFault
 	};
 }
 
-/** The advised amount is at least `funds`. */
+/** Null if the payer can afford one proof. Otherwise the advice is to send at least `funds`. */
 export function lowBalance(name: string, { prices }: Payment, payer: Account, funds = 0n): PaymentFault | null {
-	const poor = findShortfall(ONE_PROOF, prices, { address: payer.address, actor: payer });
-	if (poor === null) return null;
-	const reason = `${name} cannot pay from any address that it uses for proofs. ${poor.reason}`;
-	return { code: poor.code, reason, ...funding(payer, max(funds, 2n * parseFil(poor.neededFil))) };
+	const shortfall = findShortfall(ONE_PROOF, prices, { address: payer.address, actor: payer });
+	if (shortfall === null) return null;
+	const reason = `${name} cannot pay from any address that it uses for proofs. ${shortfall.reason}`;
+	return { code: shortfall.code, reason, ...funding(payer, max(funds, 2n * parseFil(shortfall.neededFil))) };
 }
 
-/** A message that waits has the nonce of its sender's actor. */
+/**
+ * Null if `maxFee` covers one proof. Otherwise a proof may already be stuck in the mpool, so the advice also replaces
+ * the payer's first waiting message. That message has the account's current nonce.
+ */
 export function lowLimit(
 	program: Program,
 	{ prices, setup }: Payment,
@@ -63,11 +74,15 @@ export function lowLimit(
 }
 
 /** A fault that follows from the program's settings is only a warning while those are unknown. */
-export function bySettings({ name, revealing }: Program, { setup }: Payment, fault: PaymentFault): PaymentFault {
+export function warnIfSettingsUnknown(
+	{ name, settingsAdvice }: Program,
+	{ setup }: Payment,
+	fault: PaymentFault,
+): PaymentFault {
 	if (hasConfig(setup)) return fault;
 	const fix = setup.configError
 		? 'Repair that file.'
-		: `${revealing} in its [[miner_software]] entry, and run \`poster-node reload\`.`;
+		: `${settingsAdvice} in its [[miner_software]] entry, and run \`poster-node reload\`.`;
 	const reason = `The settings of ${name} are unknown.${unreadText(setup)} With its defaults, ${fault.reason} ${fix}`;
 	return { ...fault, reason, severity: 'warning' };
 }

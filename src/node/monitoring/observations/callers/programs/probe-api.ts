@@ -1,4 +1,11 @@
-/** Asks one machine of each program whether it can work. Read permission suffices, and no call changes any state. */
+/**
+ * Asks one machine of lotus-miner, Curio or Damocles whether it can work.
+ *
+ * Invariant: read permission suffices, and no call changes the program's state.
+ *
+ * Example: Curio's `Info` lists the miner f01000 and the task WinPost, but not WdPost. The answer has
+ * `miners: [1000]`, `minesBlocks: true`, and an `idle` problem that advises EnableWindowPost.
+ */
 import { z } from 'zod';
 import { RpcClient, type RpcTarget } from '../../../../../compat/rpc-client.ts';
 import { expected, isPosterError } from '../../../../../domain/errors.ts';

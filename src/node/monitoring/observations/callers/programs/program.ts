@@ -1,4 +1,7 @@
-/** What monitoring needs to know about a miner program. docs/programs.md lists the ways in which each one gives up. */
+/**
+ * The interface behind which lotus.ts, curio.ts and damocles.ts describe their program, so that the rest of
+ * monitoring need not know which one it watches. In the comments below, "it" is that program.
+ */
 import type { Diagnosis } from '../../../../../domain/alarms.ts';
 import type { Prices } from '../../../../../domain/fees.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
@@ -14,7 +17,9 @@ export interface Program {
 	readonly servesMany: boolean;
 	/** By default it reads the sectors this many epochs after the challenge, and skips those that fail. */
 	readonly startEpochs: number;
-	/** It has requested its first proof this many epochs after the opening. That leaves it 20 or more to read its sectors. */
+	/**
+	 * Its first request is overdue this many epochs after the opening. By then it has had 20 or more to read its sectors.
+	 */
 	readonly askEpochs: number;
 	/** The steps that it abandons within seconds if they fail: the call of the adapter, the proof, and the message. */
 	readonly givesUpOn: readonly ('call' | 'proof' | 'send')[];
@@ -28,7 +33,7 @@ export interface Program {
 	readonly suppliesVanilla: 'always' | 'on-demand' | 'never';
 
 	// How it pays.
-	/** Why its next proof would not land, if it were sent now. */
+	/** Why its next proof would not land if it were sent now, or null if it would. */
 	paymentFault(payment: Payment): PaymentFault | null;
 	/** The setting that limits the fee of a proof. */
 	readonly feeSetting: string;
@@ -37,13 +42,13 @@ export interface Program {
 	/** What switches its proving off, and how to undo that. Absent if the mesh cannot read it. */
 	readonly off?: Pick<Diagnosis, 'reason' | 'advice'>;
 	/** The edit of [[miner_software]] that lets the mesh read its settings. */
-	readonly revealing?: string;
+	readonly settingsAdvice?: string;
 	/** What to do if it requests no proof. */
-	asking(miner: string): string;
+	noRequestAdvice(miner: string): string;
 	/** What to do if it has a proof and does not send it. */
-	readonly sending: string;
+	readonly noMessageAdvice: string;
 	/** How to raise the fee of a waiting message, if the full node cannot. */
-	readonly replacing?: string;
+	readonly replaceAdvice?: string;
 	/** What makes it find the sectors that were moved between its stores. Absent if the mesh cannot read its index. */
 	readonly redeclaring?: string;
 	/** What makes it request these partitions again. */
@@ -51,10 +56,10 @@ export interface Program {
 	/** What makes it send their finished proofs again. Absent if it keeps trying. */
 	sendAgain?(challenge: Challenge, partitions: readonly number[]): string;
 	/** What makes it declare these sectors recovered, after its own attempt and before the cutoff. */
-	recovering?(recovery: Recovery): string;
+	recoverAdvice?(recovery: Recovery): string;
 }
 
-/** The healthy faulty sectors of a coming deadline. */
+/** The faulty sectors of a coming deadline that can be proven again. */
 export interface Recovery {
 	readonly miner: ActorId;
 	/** The start of the proving period in which the deadline opens next. */
@@ -93,10 +98,10 @@ export interface Accounts {
 }
 
 export interface Payment extends Accounts {
-	/** Its addresses are ID addresses. */
+	/** The addresses in it have been resolved to ID addresses. */
 	readonly setup: ProgramSetup;
 	readonly prices: Prices;
-	/** Of the miner's largest deadline. */
+	/** The number of partitions in the miner's largest deadline. */
 	readonly partitions: number;
 }
 
@@ -106,6 +111,6 @@ export interface PaymentFault extends Diagnosis {
 	readonly code?: 'wallet-fee-cap' | 'not-enough-funds';
 	/** Set if the fault depends on timing, or on a setting that the mesh cannot read. */
 	readonly severity?: 'warning';
-	/** That of a message which must be replaced. */
+	/** The nonce of a message that must be replaced. */
 	readonly nonce?: number;
 }

@@ -1,4 +1,12 @@
-/** What a node with a record has read about the program that proves a miner. It shares that with every member. */
+/**
+ * A setup is what the mesh has read about the program that proves a miner: its fees, senders, workers and index. Each
+ * node with a record publishes its reading, and this file combines them.
+ *
+ * Invariant: a reading that lacks the config or the admin calls never hides one that has them, even if it is newer.
+ *
+ * Example: store-1 can read lotus-miner's repo, and finds a fee limit of 2 FIL. prover-1 has only the admin token,
+ * and finds one other worker. `setupsIn` gives every member both facts.
+ */
 import { basename } from 'node:path';
 import { z } from 'zod';
 import type { AdapterList, Caller } from '../../../../../compat/adapter-list.ts';
@@ -17,6 +25,7 @@ import type { Health, Stores } from '../../sectors/api.ts';
 
 const attoFil = z.string().regex(/^\d+$/);
 
+/** What the program can prove with if it cannot use the mesh. */
 const Fallback = z.object({
 	/** Its own prover is on, and can read every sector. Null if no member can read the program's config. */
 	hasBuiltin: z.boolean().nullable(),
@@ -34,7 +43,7 @@ const ProgramSetup = z.object({
 	configError: z.string().exactOptional(),
 	/** Its WindowPoSt is switched off. */
 	isOff: z.boolean().exactOptional(),
-	/** The session of a process that started with it off. An edit of the config does not change that process. */
+	/** The session id of a process that started with WindowPoSt off. It stays off until it restarts, despite any edit. */
 	offSession: z.string().exactOptional(),
 	/** Replaces `Program.startEpochs`. */
 	startEpochs: z.int().exactOptional(),
@@ -52,7 +61,7 @@ const ProgramSetup = z.object({
 	usesOwner: z.boolean().exactOptional(),
 	/** The sectors that the mesh's storage has, and that its index lacks or has in another store. They need not be live. */
 	unindexed: bitfield(Number.MAX_SAFE_INTEGER),
-	/** The ids of its own stores that hold some of them. */
+	/** The ids of the program's stores that really hold those sectors. */
 	undeclared: z.array(z.string()).exactOptional(),
 });
 export type ProgramSetup = z.infer<typeof ProgramSetup>;
@@ -109,6 +118,7 @@ export function setupsIn(values: Pick<SharedValues, 'list'>): Setups {
 	};
 }
 
+/** Only an admin token shows the workers, so their count tells whether the reading had one. */
 function hasAdminParts({ window }: ProgramSetup): boolean {
 	return window.otherWorkers >= 0;
 }
@@ -122,6 +132,7 @@ function withAdminParts(setup: ProgramSetup, admin: ProgramSetup): ProgramSetup 
 	return { ...admin, ...setup, window: fallback('window'), winning: fallback('winning'), unindexed: admin.unindexed };
 }
 
+/** True if the program's settings are known. Every reading that knows them sets `maximizesCap`. */
 export function hasConfig({ maximizesCap }: ProgramSetup): boolean {
 	return maximizesCap !== null;
 }
@@ -131,7 +142,7 @@ export function unreadText({ configError }: ProgramSetup): string {
 	return configError === undefined ? '' : ` ${configError}.`;
 }
 
-/** Describes the error without quoting the file, and logs it unless it is the one from `before`. */
+/** Describes the error without quoting the file. It is logged only if it differs from the previous one, `before`. */
 export function reportConfigError({ log, core }: SetupPorts, file: string, error: unknown, before?: string): string {
 	const problem = isPosterError(error) ? `cannot be used (${error.message})` : problemOf(error, basename(file));
 	const reason = `${file} on ${core.nameOf(core.self)} ${problem}`.slice(0, limits.errorChars);
