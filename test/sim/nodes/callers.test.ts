@@ -1,4 +1,4 @@
-/** The other system is part of a watched miner's path. Each test breaks it, and reads what the operator is told. */
+/** A watched miner depends on its miner software, the caller. Each test breaks it, and reads the notifications. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { LotusMiner } from '../whole/callers/lotus.ts';
@@ -72,7 +72,8 @@ test('after a take-over the deadlines are safe, and the dead lotus-miner stays c
 
 test('only the addresses from which lotus-miner sends proofs count as its funds', async () => {
 	using world = await watching('lotus');
-	const [{ chain }, { server }] = [world, lotusOf(world)];
+	const { chain } = world;
+	const { server } = lotusOf(world);
 	await setBalance(world, chain.workerOf(1000), 0n);
 	await expectNone(world);
 
@@ -119,7 +120,7 @@ test("the fix for a base fee above the caller's limit also replaces the proof th
 	assert.match(next.text, /--borrow/);
 });
 
-test('a request that a shadow proof answers has not failed', async () => {
+test('a request that a shadow proof has answered is not reported as failed', async () => {
 	using world = await watching('damocles', { miners: [{ ...MINER, mode: 'shadow' }] });
 	await inject(world, 'caller-sends-nothing f01000');
 	await world.skipTo(dueOf(world).challenge);
@@ -139,11 +140,12 @@ test('a chain node learns of a request that a shadow proof answers at once on an
 	assert.match((await expectNext(world, 'critical deadline-at-risk')).text, /which has not sent the proof/);
 });
 
-test('a prepared sender that lotus-miner would choose without having its key is reported', async () => {
+test("an alarm is raised if lotus-miner would pick the mesh's sender, whose key it lacks", async () => {
 	using world = await watching('lotus', { miners: [{ ...MINER, mode: 'standby' }] }, [
 		{ ...complete('one'), hasAdapter: true, hasKeyFiles: true },
 	]);
-	const [{ chain }, lotus] = [world, lotusOf(world)];
+	const { chain } = world;
+	const lotus = lotusOf(world);
 	lotus.maximizesCap = false;
 	lotus.writeRepo();
 	await world.machine('one').restart();
@@ -205,7 +207,7 @@ test('a lotus-miner that cannot use the mesh is critical only without its built-
 	}
 });
 
-test('a lotus-miner with another worker need not ask the mesh', async () => {
+test('missing requests raise no alarm if lotus-miner has another WindowPoSt worker', async () => {
 	using world = await watching('lotus');
 	const lotus = lotusOf(world);
 	const other = { Info: { Hostname: 'gpu' }, Tasks: ['post/v0/windowproof'], Enabled: true };
@@ -217,10 +219,12 @@ test('a lotus-miner with another worker need not ask the mesh', async () => {
 	await expectNone(world, 15);
 });
 
-test('a partition that Curio has given up is named in time, and the printed statement saves it', async () => {
+test('a partition that Curio has given up is reported in time, and the printed SQL saves it', async () => {
 	const machines = [{ ...ONE, roles: ['chain', 'prover'], disks: undefined, hasAdapter: false }, storage('adapter')];
 	using world = await watching('curio', {}, [machines[0], { ...machines[1], hasAdapter: true }] as MachineLayout[]);
-	const [[curio], adapter, { open, close, periodStart }] = [world.callers, world.machine('adapter'), dueOf(world)];
+	const [curio] = world.callers;
+	const adapter = world.machine('adapter');
+	const { open, close, periodStart } = dueOf(world);
 	await world.skipTo(open - 2);
 	await world.until(
 		'the first proof',
@@ -247,7 +251,7 @@ for (const [caller, advice] of [
 	['damocles', /damocles-manager/],
 	['curio', /\[Cuzk\]/],
 ] as const) {
-	test(`a deadline that ${caller} does not request is notified in time, until it does`, async () => {
+	test(`${caller} requesting no proof pages in time, and its next request resolves the alarm`, async () => {
 		using world = await watching(caller);
 		const { challenge, open, close } = dueOf(world);
 		const repair = await inject(world, 'caller-idle f01000');
@@ -262,9 +266,10 @@ for (const [caller, advice] of [
 	});
 }
 
-test('a silent caller stays reported after its miss', async () => {
+test('the alarm for missing requests stays open after the deadline is missed', async () => {
 	using world = await watching('curio');
-	const [{ open, close }, node] = [dueOf(world), world.machine('one')];
+	const { open, close } = dueOf(world);
+	const node = world.machine('one');
 	await inject(world, 'caller-idle f01000');
 	await world.skipTo(open + 20);
 	await expectNext(world, 'critical requests-missing');
@@ -273,7 +278,7 @@ test('a silent caller stays reported after its miss', async () => {
 	assert.equal((await incidentsOf(node, 'requests-missing')).length, 1);
 });
 
-test('no request is expected from a system that has no adapter', async () => {
+test('miner software without an adapter is reported for a late proof, and not for missing requests', async () => {
 	using world = await World.start(layoutOf([{ ...ONE, hasAdapter: false }], { miners: [MINER] }));
 	await world.skipTo(dueOf(world).open + 20);
 	await expectNone(world);
@@ -291,14 +296,14 @@ test('a proof that the caller does not send is blamed on that step, also after a
 	assert.match(text, /has proven partitions 0, 1 for Curio, which has not sent the proof/);
 });
 
-test('a deadline at risk in shadow mode is fixed by letting the mesh submit', async () => {
+test('the page for a late deadline in shadow mode advises switching to active mode', async () => {
 	using world = await startHealthy([complete('one')]);
 	await world.setMode(1000, 'shadow');
 	await world.skipTo(dueOf(world).close - 26);
 	assert.match((await expectNext(world, 'critical deadline-at-risk')).text, /`poster-node mode f01000 active`/);
 });
 
-test('a silent caller is a warning in standby mode, and the miner stays safe', async () => {
+test('missing requests are a warning in standby mode, and the miner stays safe', async () => {
 	const machine = { ...complete('one'), hasAdapter: true };
 	using world = await watching('damocles', { miners: [{ ...MINER, mode: 'standby' }] }, [machine]);
 	await inject(world, 'caller-idle f01000');
@@ -320,7 +325,7 @@ test('a shadow miner with a caller is unknown without its chain node, and its de
 	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 15);
 });
 
-test('a link from a prover to the storage is no risk while lotus-miner can read the sectors for it', async () => {
+test("a prover's broken link to the storage is no risk while lotus-miner can read the sectors for it", async () => {
 	const machines = [
 		{ ...ONE, roles: ['chain'], disks: undefined },
 		storage('disks'),
@@ -334,9 +339,10 @@ test('a link from a prover to the storage is no risk while lotus-miner can read 
 	await world.until('the deadline lands', () => world.chain.hasLanded(1000, DUE), 40);
 });
 
-test('a dead Curio stays reported across a close and a restart, with the statement for the open deadline', async () => {
+test('a dead Curio stays reported across a close and a restart, with the SQL for the open deadline', async () => {
 	using world = await watching('curio', { miners: [{ ...MINER, deadlines: { [DUE]: [1, 2], [DUE + 1]: [3, 4] } }] });
-	const [{ open, close }, node] = [dueOf(world), world.machine('one')];
+	const { open, close } = dueOf(world);
+	const node = world.machine('one');
 	const repair = await inject(world, 'caller-killed f01000');
 	await world.skipTo(open + 20);
 	await expectNext(world, 'critical requests-missing');
@@ -352,7 +358,7 @@ test('a dead Curio stays reported across a close and a restart, with the stateme
 	await world.until('the alarm ends', async () => (await incidentsOf(node, 'requests-missing')).length === 0, 5);
 });
 
-test('a dead Curio is one message for all its miners, and one request clears those that were not due', async () => {
+test('a dead Curio sends one page for all its miners, and its return also clears those that were not due', async () => {
 	const ids = [1000, 1001, 1002];
 	const miners = ids.map((id, i) => ({ ...MINER, id, periodOffset: [0, 17, 500][i] }));
 	using world = await watching('curio', { miners }, [{ ...ONE, disks: storage('one', ids).disks }]);

@@ -1,4 +1,7 @@
-/** A lotus-miner lands beside a faulty mesh what it would land alone. Where it cannot, the mesh keeps trying and pages. */
+/**
+ * A faulty mesh must not cost lotus-miner a proof that it would have landed alone. If Lotus cannot prove alone, the
+ * mesh keeps trying and pages.
+ */
 import assert from 'node:assert/strict';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -20,14 +23,15 @@ function create(more: Partial<Layout> = {}, config = {}): Promise<World> {
 
 const lotusOf = (world: World): LotusMiner => world.callers[0] as LotusMiner;
 const isWorker = (world: World, kind = 'window'): boolean => lotusOf(world).server.worker(kind) !== undefined;
-const lands = (world: World, epochs = 80) => world.until('it lands', () => world.chain.hasLanded(1000, DUE), epochs);
+const untilLanded = (world: World, epochs = 80) =>
+	world.until('it lands', () => world.chain.hasLanded(1000, DUE), epochs);
 
 async function attach(world: World, kind = 'window'): Promise<void> {
 	await world.machine('one').start();
 	await world.until('the worker registers', () => isWorker(world, kind), 8);
 }
 
-test('the worker waits quietly for its first proof, but not again after a restart', async () => {
+test('the worker registers after its first proof without an alarm, and needs no new proof after a restart', async () => {
 	using world = await create({ proveMs: 100_000, startEpoch: 2800 });
 	const node = world.machine('one');
 	await node.start();
@@ -44,7 +48,7 @@ test('damaged parameters fail the call after some retries, and a self-test bring
 	const repair = await inject(world, 'params-damaged one');
 	await world.runTo(CHALLENGE + 12);
 	assert.ok(world.logs.some(({ message }) => message === 'a lotus-miner request failed'));
-	await lands(world);
+	await untilLanded(world);
 	await world.machine('one').restart();
 	assert.equal(await world.find(() => isWorker(world), 6), undefined);
 	await repair();
@@ -68,7 +72,7 @@ for (const kind of ['proofs-invalid', 'prover-hangs', 'spool-full', 'verifier-ou
 		const [{ fallback, reason }] = await world.verdicts();
 		assert.equal(fallback, 'in-use');
 		assert.match(reason, /lotus-miner now proves without the mesh/);
-		await lands(world, 39);
+		await untilLanded(world, 39);
 		// A full spool is no fault of a slot, so the worker returns after its pause.
 		assert.equal(isWorker(world), kind === 'spool-full', 'whether the next deadline goes to the mesh');
 		const pages = world.notifications.filter(({ status, severity }) => status === 'firing' && severity === 'critical');
@@ -81,7 +85,7 @@ test('a slow prover leaves the deadline to Lotus, and its page blames no disk an
 	using world = await create({ epochMs: 2000, startEpoch: CHALLENGE - 125 });
 	world.machine('one').hardware.proveMs = 218_000;
 	await world.machine('one').start();
-	await lands(world, 205);
+	await untilLanded(world, 205);
 	const pages = world.notifications.filter(({ severity }) => severity === 'critical').map(({ text }) => text);
 	assert.match(pages.join(), /lotus_worker\.window = false on one.*too slow/s);
 	assert.doesNotMatch(pages.join(), /f01000 active|sectors per second/);
@@ -115,7 +119,7 @@ for (const hasNoBuiltin of [true, false]) {
 		assert.equal(await world.find(() => !isWorker(world), 35), undefined);
 		assert.ok(world.notifications.some(({ severity }) => severity === 'critical'));
 		await repair();
-		await lands(world, 10);
+		await untilLanded(world, 10);
 		assert.equal(world.chain.miner(1000).deadlines[DUE].partitions[0].faults.size, 0);
 	});
 }
@@ -131,8 +135,8 @@ for (const [store, info, severity] of [
 		await world.untilHealthy();
 		await inject(world, 'lotus-token-changed f01000');
 		const { text } = await expectAmong(world, `${severity} adapter-disconnected`);
-		const said = text + (await world.troubles()).join();
-		assert.deepEqual([/falls back/.test(said), /only local paths/.test(said)], [info.CanSeal, !info.CanSeal]);
+		const texts = text + (await world.troubles()).join();
+		assert.deepEqual([/falls back/.test(texts), /only local paths/.test(texts)], [info.CanSeal, !info.CanSeal]);
 	});
 }
 
@@ -148,7 +152,7 @@ test('the verdict names the error in the config of lotus-miner, and does not quo
 	assert.doesNotMatch(JSON.stringify([reason, logged]), /SECRET/);
 });
 
-test('the verdict names the error in the config of Damocles too', async () => {
+test('the verdict names the error in the config of Damocles', async () => {
 	using world = await create({ caller: 'damocles', startEpoch: 2800 });
 	appendFileSync(join(world.folder, 'sector-manager.cfg'), '\n[[Miners]]\nActor = "one"');
 	await world.machine('one').start();

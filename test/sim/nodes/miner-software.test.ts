@@ -41,7 +41,7 @@ for (const [caller, mode, fault, text] of [
 	['curio', 'shadow', 'caller-daemon-killed', /Curio cannot use its full node/],
 	['lotus', 'standby', 'caller-daemon-stalled', /full node of lotus-miner has stalled/],
 ] as const) {
-	test(`${fault} beside ${caller} in ${mode} mode ends "safe", and pages once`, async (t) => {
+	test(`${fault} beside ${caller} in ${mode} mode puts the miner at risk, and pages once`, async (t) => {
 		using world = await beside(caller, mode);
 		const repair = await inject(world, `${fault} f01000`);
 		const page = await expectInTenMinutes(t, world, PAGE);
@@ -99,7 +99,7 @@ test('in active mode Curio needs no WindowPoSt task, and its death pages for the
 	assert.partialDeepStrictEqual(await world.verdicts(), [{ state: 'safe', despite: 'Curio does not answer: f01000' }]);
 });
 
-test('a program is not down while another member reaches it, and not safe while no member probes it', async () => {
+test("a failed probe only warns while another member's passes, and the verdict is unknown if nobody probes", async () => {
 	const probers = ['a', 'b'].map((name) => ({ name, roles: ['bootstrap'], hasRecord: true }) as const);
 	using world = await beside('lotus', 'shadow', { ...QUICK, machines: [{ ...WATCHER, hasRecord: false }, ...probers] });
 	world.firewall(world.machine('a'), world.callers[0]);
@@ -138,7 +138,7 @@ test('a program is unknown until a reload adds its record, and then the advised 
 	await world.until('the proof', () => chain.hasLanded(1000, DUE), 12);
 });
 
-test('the page for a proof that Curio gave up on has the statement that revives it', async () => {
+test('the page for a proof that Curio gave up on has the SQL that makes Curio send it', async () => {
 	using world = await beside('curio', 'shadow', QUICK);
 	const repair = await inject(world, 'caller-wallet-locked f01000');
 	const { open, close } = world.chain.deadline(1000, DUE);

@@ -113,7 +113,7 @@ test('the plan of a broken shadow prover does not fit, and says that no power de
 	assert.match(await run(world, 'plan'), /will not fit.*f01000 does not depend on the provers.*f01000: safe/s);
 });
 
-test('a watcher that gets a prover makes shadow proofs, and offers them for a late deadline', async () => {
+test('a watching node that gets a prover makes shadow proofs, and offers them for a late deadline', async () => {
 	using world = await beside([WATCHER]);
 	world.machines[0].editConfig((config) => Object.assign(config, { prover: { slots: 1 } }));
 	await run(world, 'roster set one --add-roles prover --slots 1');
@@ -130,14 +130,14 @@ test('a broken prover pages for the active miner alone', async () => {
 	assert.deepEqual([await statesOf(world), await statesOf(world, 'f01001')], [['safe'], ['at-risk']]);
 });
 
-test('a watcher that gets an adapter needs a prover', async () => {
+test('a watching node that gets an adapter pages if it has no prover', async () => {
 	using world = await beside([WATCHER]);
 	world.machines[0].editConfig((config) => Object.assign(config, { curio: { listen: '127.0.0.1:9820' } }));
 	await world.machines[0].restart();
 	assert.match((await expectNext(world, 'critical role-missing')).text, /no prover node/);
 });
 
-test('the page for sectors that no node has seen covers those on another machine', async () => {
+test('the page for sectors that no node has seen says what to do if they are on another machine', async () => {
 	const miners = [{ id: 1000, mode: 'shadow' as const, deadlines: { 5: [1, 2, 3, 4, 5, 6, 7, 8] } }];
 	using world = await World.start(layoutOf([WATCHER], { miners }));
 	const { fix } = await expectNext(world, 'critical sectors-at-risk');

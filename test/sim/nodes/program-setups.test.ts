@@ -19,7 +19,8 @@ const lotusOf = (world: World): LotusMiner => world.callers[0] as LotusMiner;
 
 test('`mode watch` warns of DisableWindowPoSt, which holds until lotus-miner restarts without it', async () => {
 	using world = await start([{ ...complete('one'), hasAdapter: true }], { miners: [{ ...MINER, mode: 'standby' }] });
-	const [lotus, node] = [lotusOf(world), world.machine('one')];
+	const lotus = lotusOf(world);
+	const node = world.machine('one');
 	await world.setMode(1000, 'active');
 	writeFileSync(join(lotus.repo, 'config.toml'), '[Subsystems]\nDisableWindowPoSt = true');
 	lotus.server.restart();
@@ -36,9 +37,10 @@ test('`mode watch` warns of DisableWindowPoSt, which holds until lotus-miner res
 	await expectNext(world, 'resolved requests-missing');
 });
 
-test('the config of a repo without stores is known, also while other calls fail', async () => {
+test('the config of lotus-miner is read from its repo, even while the calls for its stores and workers fail', async () => {
 	using world = await start([ONE, ADAPTER], { hasNoBuiltin: true });
-	const [lotus, adapter] = [lotusOf(world), world.machine('adapter')];
+	const lotus = lotusOf(world);
+	const adapter = world.machine('adapter');
 	for (const method of ['WorkerStats', 'StorageLocal', 'StorageList']) delete lotus.server.methods[method];
 	lotus.writeRepo();
 	adapter.editConfig((config) => Object.assign(config.lotus_worker, { repos: [lotus.repo] }));
@@ -48,7 +50,7 @@ test('the config of a repo without stores is known, also while other calls fail'
 	assert.match((await expectNext(world, 'critical adapter-disconnected')).text, /DisableBuiltinWindowPoSt is set/);
 });
 
-test("an adapter without a full node tells a move by hand from one of Lotus's own", async () => {
+test('a sector that was moved by hand is at risk, and one that Lotus has moved itself is not', async () => {
 	using world = await start([ONE, ADAPTER]);
 	const [a, b] = world.machine('one').disks;
 	const entries = (sectors: number[]) => sectors.map((number) => ({ Miner: 1000, Number: number, SectorFileType: 6 }));
@@ -62,7 +64,7 @@ test("an adapter without a full node tells a move by hand from one of Lotus's ow
 	};
 	move(3);
 	declare();
-	// After this long, no routine reading of the index is near.
+	// The pause between routine readings of the index grows meanwhile, so only the next move can cause a reading.
 	assert.equal(await world.find(async () => (await statesOf(world)).includes('at-risk'), 50), undefined);
 
 	move(2);
@@ -91,9 +93,10 @@ test('restored sectors are at risk until lotus-miner forgets their hung store', 
 	await world.until('safe', async () => (await statesOf(world)).join() === 'safe', 12);
 });
 
-test('a store that lotus-miner attaches waits for no reload', async () => {
+test('a store that lotus-miner attaches does not show as an edit that needs a reload', async () => {
 	using world = await start([{ ...ONE, hasAdapter: true }]);
-	const [lotus, node] = [lotusOf(world), world.machine('one')];
+	const lotus = lotusOf(world);
+	const node = world.machine('one');
 	node.editConfig((config) => delete config.storage.paths);
 	lotus.unlisted.add('/b');
 	lotus.writeRepo();

@@ -1,4 +1,7 @@
-/** The mesh predicts what a miner program will do, and the program's model then does it. The chain is the judge. */
+/**
+ * The mesh predicts whether a setup of the miner software will lose power. Each test then lets a model of that
+ * software run the deadline, and compares the prediction with the chain.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Curio } from '../whole/callers/curio.ts';
@@ -39,7 +42,7 @@ async function watching(caller: CallerKind): Promise<World> {
 	return world;
 }
 
-const printed = (text: string, pattern: RegExp): string[] =>
+const capturesIn = (text: string, pattern: RegExp): string[] =>
 	pattern.exec(text)?.slice(1) ?? assert.fail(`no ${pattern} in: ${text}`);
 const atto = (fil: number | string): bigint => (BigInt(Math.round(Number(fil) * 1e9)) * FIL) / 10n ** 9n;
 const pageOf = ({ notifications }: World): string | undefined =>
@@ -67,7 +70,7 @@ async function fundOnlyOwner(world: World): Promise<void> {
 }
 
 async function sendFunds({ chain, callers: [{ daemon }] }: World, text: string): Promise<void> {
-	const [address, amount] = printed(text, /`\w+ send (\w+) ([\d.]+)`/);
+	const [address, amount] = capturesIn(text, /`\w+ send (\w+) ([\d.]+)`/);
 	await chain.call('Devnet.SetBalance', address, `${daemon.account(address).balance + atto(amount)}`);
 }
 
@@ -80,8 +83,8 @@ const switchOn =
 
 function raiseCaps({ callers }: World, text: string): void {
 	const damocles = callers[0] as Damocles;
-	damocles.gasFeeCap = atto(printed(text, /GasFeeCap = "([\d.]+) nanoFIL"/)[0]) / 10n ** 9n;
-	damocles.maxFee = BigInt(printed(text, /set-fee-params --max-fee (\d+)/)[0]);
+	damocles.gasFeeCap = atto(capturesIn(text, /GasFeeCap = "([\d.]+) nanoFIL"/)[0]) / 10n ** 9n;
+	damocles.maxFee = BigInt(capturesIn(text, /set-fee-params --max-fee (\d+)/)[0]);
 	damocles.writeConfig();
 }
 
@@ -131,13 +134,15 @@ const SETUPS: readonly Setup[] = [
 ];
 
 for (const setup of SETUPS) {
-	const [title, isHarmful] = [`${setup.caller} with ${setup.name}`, 'follow' in setup];
+	const title = `${setup.caller} with ${setup.name}`;
+	const isHarmful = 'follow' in setup;
 	test(`${title} is ${isHarmful ? 'at risk, and loses' : 'safe, and keeps its'} power`, async () => {
 		using world = await watching(setup.caller);
 		await world.skipTo(world.chain.deadline(MINER, DUE).challenge - NOTICE_EPOCHS - 2);
 		await setup.arrange(world);
 		await world.epochs(NOTICE_EPOCHS);
-		const [states, page] = [await statesOf(world), pageOf(world)];
+		const states = await statesOf(world);
+		const page = pageOf(world);
 		assert.equal(await keepsPower(world), !isHarmful, 'the outcome');
 		assert.deepEqual([states, page !== undefined], [[isHarmful ? 'at-risk' : 'safe'], isHarmful], page);
 		if (!isHarmful) assert.equal(pageOf(world), undefined);
@@ -167,7 +172,7 @@ for (const isFollowed of [false, true]) {
 	});
 }
 
-test('a proof that Curio has given up sending is offered the rescue first, and lands after the first statement', async () => {
+test('when Curio gives up sending, the page offers the rescue first, and its first SQL lands the proof', async () => {
 	using world = await watching('curio');
 	const repair = await inject(world, 'caller-wallet-locked f01000');
 	await world.skipTo(world.chain.deadline(MINER, DUE).open);
@@ -175,7 +180,7 @@ test('a proof that Curio has given up sending is offered the rescue first, and l
 	await repair();
 	await world.epochs(5);
 	assert.equal(world.chain.hasLanded(MINER, DUE), false);
-	const [sql] = printed(page, /`((?:UPDATE|DELETE) [^`]+)`/);
+	const [sql] = capturesIn(page, /`((?:UPDATE|DELETE) [^`]+)`/);
 	assert.match(page.slice(0, page.indexOf(sql)), /--borrow/);
 	(world.callers[0] as Curio).execute(sql);
 	assert.ok(await keepsPower(world), page);

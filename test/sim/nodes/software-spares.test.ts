@@ -46,7 +46,7 @@ test('the death of the only Curio machine that mines blocks pages once, although
 	await expectNext(world, 'resolved miner-software-down');
 });
 
-test('that machine is not dead while another member reaches it', async () => {
+test('an unreachable Curio machine that mines blocks is only a warning while another member reaches it', async () => {
 	using world = await beside('curio', { name: 'two', roles: ['bootstrap'], hasRecord: true });
 	const [proving, mining] = (world.callers[0] as Curio).machines;
 	proving.enablesWinningPost = false;

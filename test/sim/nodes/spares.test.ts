@@ -1,4 +1,4 @@
-/** Faults that a spare or the other system covers, and the loss of that spare. */
+/** Faults that a spare member or the miner software covers, and the loss of that spare. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -29,7 +29,7 @@ test('a lost key is critical if the other submitter has no full node', async () 
 	await expectAmong(world, 'critical sender-refused');
 });
 
-test('a chain node that also proves loses sight of the sectors, which another prover still reads', async () => {
+test('a miner is not at risk if its chain node cannot reach the sectors, but another prover can', async () => {
 	using world = await startHealthy([{ ...CHAIN, roles: [...CHAIN.roles, 'prover'] }, PROVING_STORAGE, RELAY], {
 		epochMs: 6000,
 	});
@@ -47,7 +47,7 @@ test('a chain node that is cut off does not call a miner at risk that Damocles p
 	assert.deepEqual(await statesOf(world), ['unknown']);
 });
 
-test('a cut to the prover is critical, although it endangers only one of two miners', async () => {
+test('a broken link from the adapter to the prover is critical, even if it endangers only one of two miners', async () => {
 	const prover = { ...PROVING_STORAGE, disks: storage('s1', [1000, 1001]).disks };
 	const machines = [{ ...CHAIN, hasAdapter: true }, prover, storage('s2', [1000, 1001])];
 	const more = { caller: 'lotus', miners: minersIn('watch', 'standby'), hasWinning: true, epochMs: 6000 };

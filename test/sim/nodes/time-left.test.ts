@@ -6,7 +6,7 @@ import { CHAIN, DUE, inject, PROVER, startHealthy } from './monitored.ts';
 
 interface Case {
 	readonly fault: string;
-	/** The time ends no earlier than this many epochs after the opening. */
+	/** The time left must not end earlier than this many epochs after the opening. Negative means before it. */
 	readonly earliest: number;
 	readonly caller?: Layout['caller'];
 	readonly mode?: Mode;
@@ -33,7 +33,7 @@ const CASES: readonly Case[] = [
 	{ fault: 'adapter-killed adapter', earliest: -3, caller: 'curio' },
 	{ fault: 'adapter-killed adapter', earliest: 40, caller: 'damocles' },
 	{ fault: 'prover-killed prover', earliest: 40, caller: 'curio' },
-	// A request's time, and so a prover's backoff, assumes the epochs of mainnet.
+	// A request's time limit and a prover's backoff assume mainnet's epochs, so this case needs those.
 	{ fault: 'params-deleted prover', earliest: 25, caller: 'damocles', proofEpochs: 10, epochMs: 30_000 },
 	{ fault: 'caller-wallet-empty f01000', earliest: -3, caller: 'curio' },
 ];
@@ -43,7 +43,7 @@ for (const { fault, earliest, ...setup } of CASES) {
 		const { caller, mode = caller ? 'watch' : 'active', sectors = 4, partitions = 1, proofEpochs = 2 } = setup;
 		const { miners = 1, epochMs = 5_000 } = setup;
 		const ids = range(miners, 1000);
-		const holder = (name: string, numbers: number[]): MachineLayout => ({
+		const storageNode = (name: string, numbers: number[]): MachineLayout => ({
 			name,
 			roles: ['storage'],
 			disks: { [`/${name}`]: Object.fromEntries(ids.map((id) => [id, numbers])) },
@@ -51,7 +51,7 @@ for (const { fault, earliest, ...setup } of CASES) {
 		const adapter: MachineLayout[] = caller ? [{ name: 'adapter', roles: ['chain'], hasAdapter: true }] : [];
 		const miner = { mode, deadlines: { [DUE]: range(sectors) }, partitionSectors: sectors / partitions };
 		using world = await startHealthy(
-			[CHAIN, PROVER, holder('small', [0]), holder('large', range(sectors - 1, 1)), ...adapter],
+			[CHAIN, PROVER, storageNode('small', [0]), storageNode('large', range(sectors - 1, 1)), ...adapter],
 			{ caller, miners: ids.map((id) => ({ id, ...miner })), epochMs, proveMs: proofEpochs * epochMs },
 		);
 		const { chain } = world;

@@ -43,7 +43,7 @@ for (const epochsLeft of [10, 1]) {
 	});
 }
 
-test('a member without a full node reports no overload for partitions that another system has landed', async () => {
+test('a member without a full node reports no overload for partitions that Curio has landed', async () => {
 	const main: MachineLayout = { ...CHAIN, roles: ['chain', 'submitter', 'prover'] };
 	using world = await startHealthy([main, storage('store')], { caller: 'curio', miners: minerIn('standby', 4) });
 	await world.setMode(1000, 'watch');
@@ -55,7 +55,7 @@ test('a member without a full node reports no overload for partitions that anoth
 	await expectNone(world, 22);
 });
 
-test("a call that the node's death cut off is not reported as a Curio that requests nothing", async () => {
+test("if the node dies during Curio's call, the page says that the request may have been lost", async () => {
 	const layout = { caller: 'curio', miners: minerIn('watch'), proveMs: 10_000 } as const;
 	using world = await startHealthy([{ ...complete('one'), hasAdapter: true }], layout);
 	const node = world.machine('one');
@@ -86,7 +86,7 @@ test('Curio is not blamed for a deadline during which its adapter was down', asy
 });
 
 for (const fault of ['full-node-stalled', 'full-node-hangs']) {
-	test(`only the verdict gives a time left, and the node is not in sync: ${fault}`, async () => {
+	test(`after ${fault}, status gives one time left and does not claim to be in sync`, async () => {
 		using world = await startHealthy([complete('one')]);
 		const node = world.machine('one');
 		await untilProven(world, node, DUE, 1);

@@ -8,7 +8,7 @@ import { json, run } from './operator-steps.ts';
 
 const MINER = 1100;
 
-test('one verdict follows a mesh', async (t) => {
+test('all commands and the metrics show the same verdict as the mesh changes', async (t) => {
 	const disks = { '/mnt/disk-1': { [MINER]: [0, 1, 2, 3, 4] }, '/mnt/disk-2': { [MINER]: [5, 6, 7] } };
 	using world = await World.start({
 		...TIMING,
@@ -21,12 +21,12 @@ test('one verdict follows a mesh', async (t) => {
 		],
 	});
 	const [node, storage, , relay] = world.machines;
-	const reached = (state, cause) =>
+	const untilVerdict = (state, cause) =>
 		world.until(`the verdict ${state} ${cause}`, async () => {
 			const [verdict] = (await node.get('/verdicts')).verdicts;
 			return verdict.state === state && verdict.cause === cause;
 		});
-	const reports = async () => {
+	const reportedStates = async () => {
 		const states = new Set([
 			/^poster_miner_verdict\{miner="f01100",state="(.*)"\} 1$/m.exec(await node.get('/metrics'))[1],
 		]);
@@ -35,15 +35,16 @@ test('one verdict follows a mesh', async (t) => {
 		return [...states];
 	};
 
-	await t.test('a tested mesh is safe everywhere', async () => {
-		await reached('safe', null);
-		assert.deepEqual(await reports(), ['safe']);
+	await t.test('every report says safe once the rehearsal has passed', async () => {
+		await untilVerdict('safe', null);
+		assert.deepEqual(await reportedStates(), ['safe']);
 		assert.match(await run(node, 'status'), /^Verdict +f01100: safe\. The mesh can prove every sector and send/);
 		assert.match(await run(node, 'nodes'), /^relay +up .* bootstrap /m);
 	});
 
 	await t.test('a config that is edited but not loaded does not change the verdict', async () => {
-		// `doctor` tries an edited config itself, so this member has no simulated full node, disk or worker.
+		// `doctor` tries an edited config outside the simulator. So we use the relay, which needs no simulated full node,
+		// disk or worker.
 		await world.untilHealthy();
 		const file = relay.home.paths.config;
 		const config = readFileSync(file);
@@ -58,20 +59,20 @@ test('one verdict follows a mesh', async (t) => {
 
 	await t.test('a restart makes the verdict unknown', async () => {
 		await storage.stop();
-		await reached('unknown', 'member-absent');
+		await untilVerdict('unknown', 'member-absent');
 	});
 
-	await t.test('a lost disk is a risk everywhere', async () => {
+	await t.test('every report says at risk after a disk is lost', async () => {
 		storage.disks[1].outage = 'unmounted';
 		await storage.start();
-		await reached('at-risk', 'storage-unavailable');
+		await untilVerdict('at-risk', 'storage-unavailable');
 		await world.until('the scan of the other disk', async () => (await node.get('/miners')).miners[0].atRisk === 3);
-		assert.deepEqual(await reports(), ['at-risk']);
+		assert.deepEqual(await reportedStates(), ['at-risk']);
 		assert.match(await run(node, 'status'), /f01100: AT RISK \(96 GiB of power, \S+ left\)\. .*disk-2 on storage-1/);
 	});
 });
 
-test('a mesh that only serves another system has a verdict and a plan', async () => {
+test('a mesh that only answers requests has a verdict and a plan', async () => {
 	using world = await World.start({
 		...TIMING,
 		miners: [{ id: MINER, mode: 'shadow', deadlines: { 9: [0, 1] } }],

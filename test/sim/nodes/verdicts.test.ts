@@ -28,7 +28,7 @@ const OFTEN_PROVING = { rehearsal: { proof_interval_epochs: 6 } };
 
 const assertSafe = async (world: World) => assert.deepEqual(await statesOf(world), ['safe']);
 
-/** Each fault with the code of its notification. */
+/** The faults that the spare covers, each with the code of its notification. */
 const COVERED = {
 	machine: { 'chain-killed spare': 'member-down' },
 	component: {
@@ -102,14 +102,14 @@ const SHARED_DISK_FAULTS = {
 	unmounted: (world) => inject(world, 'disk-unmounted /a/all'),
 };
 
-for (const [name, strike] of Object.entries(SHARED_DISK_FAULTS)) {
+for (const [name, breakDisk] of Object.entries(SHARED_DISK_FAULTS)) {
 	test(`no miner is safe when the disk that they share is ${name}`, async () => {
 		const ids = [1000, 1001, 1002];
 		const shared = { ...storage('a'), disks: { '/a/all': Object.fromEntries(ids.map((id) => [id, SECTORS])) } };
 		using world = await startHealthy([{ ...CHAIN, roles: [...CHAIN.roles, 'prover'] }, shared], {
 			miners: minersOf(...ids),
 		});
-		await strike(world);
+		await breakDisk(world);
 		await world.epochs(NOTICE_EPOCHS);
 		for (const id of ids) assert.deepEqual(await statesOf(world, `f0${id}`), ['at-risk'], `f0${id}`);
 	});
@@ -159,7 +159,7 @@ test('a miner whose only submitter is dead is at risk, although another chain no
 test('a prover whose proofs are invalid puts the miner at risk before any deadline', async () => {
 	using world = await startHealthy([{ ...ALONE, config: OFTEN_PROVING }]);
 	await inject(world, 'proofs-invalid node');
-	// Test parameters have no digest that could clear them.
+	// Test parameters have no published digest, so the node cannot rule them out as the cause.
 	await expectNext(world, 'critical params-unusable');
 	assert.deepEqual(await statesOf(world), ['at-risk']);
 });

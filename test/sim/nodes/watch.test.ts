@@ -1,4 +1,4 @@
-/** One node with a read-only token watches a miner. The test plays the other system. */
+/** One node with a read-only token watches a miner. The test plays the miner software. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { test } from 'node:test';
@@ -9,8 +9,9 @@ import { epochsOf, incidentsOf, metricOf, pushPost, TIMING, windowRequest } from
 const MINER = 1100;
 const { challenge, open, close } = epochsOf(1);
 
-test('watch mode proves only requests, and reports what the other system fails to do', async (t) => {
-	const [disks, config] = [{ '/disk': { [MINER]: [0, 1, 2] } }, { curio: { listen: '127.0.0.1:9820' } }];
+test('watch mode proves only requests, and reports what the miner software fails to do', async (t) => {
+	const disks = { '/disk': { [MINER]: [0, 1, 2] } };
+	const config = { curio: { listen: '127.0.0.1:9820' } };
 	using world = await World.start({
 		...TIMING,
 		machines: [{ name: 'one', roles: ['chain', 'storage', 'prover'], disks, config }],

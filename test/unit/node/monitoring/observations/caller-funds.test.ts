@@ -1,4 +1,7 @@
-/** The setups that whole nodes do not cover. f01 is the owner, f02 the worker, and f03 and f04 are control addresses. */
+/**
+ * Tests the payment rules for setups that test/sim/nodes/programs.test.ts does not cover. f01 is the owner, f02 the
+ * worker, and f03 and f04 are control addresses.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
@@ -9,9 +12,10 @@ import { UNKNOWN_SETUP } from '../../../../../src/node/monitoring/observations/c
 
 const DEFAULTS = { maximizesCap: true };
 
-/** `wallet` is null for a token that may not ask it. */
+/** `fil` has the balances. `wallet` lists the keys in the full node, or is null if our token may not ask for them. */
 function watch(caller, setup, fil, { wallet = ['f01', 'f02', 'f03', 'f04'], baseFee = 100n, partitions = 1 } = {}) {
-	let [epoch, raised] = [0, new Map()];
+	let epoch = 0;
+	let raised = new Map();
 	const funds = new CallerFunds({
 		chain: {
 			actor: async (id) => ({ balance: parseFil(`${fil[id] ?? 0}`), nonce: 0 }),
@@ -35,6 +39,7 @@ function watch(caller, setup, fil, { wallet = ['f01', 'f02', 'f03', 'f04'], base
 		},
 		alarms: { replace: (_code, all) => (raised = all) },
 	});
+	/** Returns the alarm's severity and the address that it blames, or undefined without an alarm. */
 	const check = async () => {
 		epoch += 4;
 		const challenges = [{ challenge: { close: 60 }, due: [{}], posted: Bitfield.empty }];
@@ -52,10 +57,10 @@ for (const [name, expected, ...setup] of [
 	['Lotus without the key of its rich control address', 'critical f02', 'lotus', DEFAULTS, { f03: 100, f02: 1 }, { wallet: ['f02'] }],
 	["Lotus on another full node than the mesh's", undefined, 'lotus', DEFAULTS, { f03: 100 }, { wallet: [] }],
 	['Curio with one poor control address of two', 'critical f04', 'curio', DEFAULTS, { f03: 100, f04: 2 }],
-	['Curio that keeps it for sealing', undefined, 'curio', { ...DEFAULTS, reserved: ['key-f04'] }, { f03: 100, f04: 2 }],
+	['Curio that reserves its poor control address for sealing', undefined, 'curio', { ...DEFAULTS, reserved: ['key-f04'] }, { f03: 100, f04: 2 }],
 	['Curio without MaximizeFeeCap', undefined, 'curio', { maximizesCap: false }, { f03: 2 }],
 	['Curio with unknown settings', 'warning f03', 'curio', {}, { f02: 100, f03: 2 }],
-	['Curio with one limit for two partitions', 'warning f03', 'curio', DEFAULTS, { f03: 6 }, { partitions: 2 }],
+	['Curio with the funds for one message and two partitions', 'warning f03', 'curio', DEFAULTS, { f03: 6 }, { partitions: 2 }],
 	['Damocles with 1 FIL', undefined, 'damocles', {}, { f03: 1 }],
 	['Damocles with a sender that the miner has dropped', 'critical f02', 'damocles', { senders: ['f09'] }, { f02: 100 }],
 	["Damocles above the messager's default limit", 'warning f02', 'damocles', {}, { f02: 100 }, { baseFee: 4n * 10n ** 9n }],

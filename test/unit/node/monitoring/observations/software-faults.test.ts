@@ -38,7 +38,7 @@ test('a refused token is no outage, but a stopped database is', async (t) => {
 	assert.equal(await stateOf([machines[0].url]), 'down');
 });
 
-test("a record names the program of its own miners, and an adapter's section that of the others", () => {
+test("a miner's program comes from its [[miner_software]] entry, or else from an adapter's section", () => {
 	assert.equal(programIn(configOf(RECORD), 1001), undefined);
 	const config = configOf(`${RECORD}[damocles_worker]`);
 	assert.deepEqual([programIn(config, 1000), programIn(config, 1001)], ['curio', 'damocles']);

@@ -1,4 +1,7 @@
-/** A deadline has 36 minutes from its challenge to the safety margin. */
+/**
+ * Tests `plan` and `maintenance`. A deadline has 36 minutes from its challenge to the safety margin, and
+ * `prover('a', 10)` needs 10 minutes per proof. `minerWith` takes the number of partitions by deadline.
+ */
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -47,7 +50,7 @@ test('a prover counts only if it is up, timed, fast enough and allowed for the m
 	}
 });
 
-test('losing a member shows what depends on it', () => {
+test('a plan without a member reports the problems that its roles leave behind', () => {
 	const situation = situationOf([minerWith(1000, { 0: 4 })], [...two, member('constructor', ['bootstrap'])]);
 	const problems = (lose: string) => plan(situation, { lose }).tightest?.problems;
 	assert.deepEqual(['a', 'store', 'CHAIN', 'constructor'].map(problems), [
@@ -71,7 +74,7 @@ test('added storage fills the emptiest deadlines first', () => {
 	assert.equal(plan(situation, { addBytes: 2 ** 66 }).fits, false);
 });
 
-test('nothing is promised while the deadlines of a miner are unknown', async () => {
+test('plan and maintenance refuse to answer while the deadlines of a miner are unknown', async () => {
 	const situation = { ...situationOf([minerWith(1000, {})], two), miners: [actorId(1000), actorId(2000)] };
 	assert.throws(() => plan(situation, {}), { code: 'plan-no-deadlines' });
 	await assert.rejects(maintenance(systemClock, situation, 'a', 1), { code: 'plan-no-deadlines' });
@@ -176,7 +179,7 @@ const path = (node, name, sectors, sectorsPerSecond) => ({
 	speed: { readMs: 20, sectorsPerSecond },
 });
 
-test('a storage node that cannot read its partitions in time does not fit, and is named', () => {
+test('a deadline does not fit if its sectors cannot be read in time, and the plan names the slow path', () => {
 	const tightest = (partitions, ...speeds) => {
 		const paths = speeds.map((speed, i) => path('store', `/mnt/${i}`, 2349, speed));
 		const miner = { ...minerWith(1000, { 0: partitions }), paths };
@@ -211,7 +214,7 @@ test('a fast mirror covers a slow storage node for as long as it runs', () => {
 	);
 });
 
-test('maintenance keeps a member up from the check of faulty sectors to their proof', async () => {
+test('a recovery needs its members from before the fault cutoff, unless the sectors are declared or lost', async () => {
 	const report = async (node, change) => {
 		const miner = minerWith(1000, { 5: 1 });
 		for (const counts of [miner, miner.deadlines[5]])
@@ -289,7 +292,7 @@ test('losing a GPU slot leaves the reserve slot, if it is timed and fast enough'
 	assert.throws(() => without('a/gpu-1', 30), { code: 'slot-unknown', advice: /gpu-0-device-0, reserve-1/ });
 });
 
-test('a miner that is proven on request is told when only a reserve slot is left', () => {
+test('the plan says when a miner that is proven on request has only a reserve slot left', () => {
 	const base = situationOf([], [withReserve(30)]);
 	const members = base.members.filter(({ roles }) => !roles.includes('chain'));
 	const situation = { ...base, members, miners: [actorId(1000)], modeOf: () => 'shadow' };

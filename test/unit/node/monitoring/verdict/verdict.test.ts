@@ -1,3 +1,4 @@
+/** Tests the verdict on snapshots of a mesh. Each test starts from a healthy one, and changes evidence or alarms. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
@@ -33,7 +34,7 @@ function meshOf(others = [prover('a', 10)], summaries = [minerWith(1000, { 0: 1 
 			rehearsal: { enabled: true, proves: true },
 		},
 	}));
-	const owed = ({ roles }) => [
+	const requiredSteps = ({ roles }) => [
 		...(roles.includes('submitter') ? [['submission', 'f3sender']] : []),
 		...(roles.includes('prover') ? [['proof', 'gpu0'], ['spool', ''], ...reads] : []),
 	];
@@ -41,7 +42,13 @@ function meshOf(others = [prover('a', 10)], summaries = [minerWith(1000, { 0: 1 
 	const steps = new Map(
 		members.map((one) => [
 			one.id,
-			owed(one).map(([step, target]) => ({ step, target, passed: true, wallMs: -MINUTE, validMs: 10 * MINUTE })),
+			requiredSteps(one).map(([step, target]) => ({
+				step,
+				target,
+				passed: true,
+				wallMs: -MINUTE,
+				validMs: 10 * MINUTE,
+			})),
 		]),
 	);
 	const state = { ...base, members, inRoster: true, synced: true, outcomes: (id) => steps.get(id) };
@@ -64,7 +71,7 @@ function meshOf(others = [prover('a', 10)], summaries = [minerWith(1000, { 0: 1 
 			return incident;
 		},
 		verdict: () => judged().verdicts[0],
-		/** The codes of the verdict's own alarms after this time. */
+		/** Lets `ms` pass, and returns the codes of the alarms that the judge itself has raised. */
 		after(ms) {
 			judged();
 			clock.advance(ms);
@@ -74,9 +81,9 @@ function meshOf(others = [prover('a', 10)], summaries = [minerWith(1000, { 0: 1 
 	};
 }
 
-const two = () => [prover('a', 10), prover('b', 10)];
+const twoProvers = () => [prover('a', 10), prover('b', 10)];
 
-function mirrored(provers) {
+function mirroredMesh(provers) {
 	const miner = minerWith(1000, { 0: 1 });
 	for (const counts of [miner, ...miner.deadlines]) counts.lostWith = {};
 	miner.paths = ['store', 'mirror'].map((node) => ({ node, sectors: 2349, problem: null }));
@@ -93,7 +100,7 @@ function attach(mesh, name, caller, lastRequestWallMs = null) {
 	mesh.member(name).profile.adapters.push(adapter);
 }
 
-test('a miner is safe with a whole tested path, whose oldest step gives the age', () => {
+test('a miner is safe when every step has passed, and its evidence is as old as the oldest step', () => {
 	const mesh = meshOf();
 	mesh.step('a', 'proof').wallMs = -5 * MINUTE;
 	assert.partialDeepStrictEqual(mesh.verdict(), { miner: 'f01000', state: 'safe', evidenceAgeMs: 5 * MINUTE });
@@ -103,7 +110,7 @@ test('a miner is safe with a whole tested path, whose oldest step gives the age'
 	assert.deepEqual([...mesh.gauges.values()], [0, 0, 0, 0]);
 });
 
-test('no step can be missing, untried, failed or old', () => {
+test('the verdict is unknown if any rehearsal step is missing, untried, failed or old', () => {
 	const changes = [
 		[{ passed: null }, 'rehearsal-pending'],
 		[{ passed: false }, 'unconfirmed'],
@@ -120,6 +127,7 @@ test('no step can be missing, untried, failed or old', () => {
 	}
 });
 
+/** The expected doubt, the change that causes it, and whether it raises `verdict-unknown`. */
 // biome-ignore format: one row per case
 const DOUBTS = [
 	['not-synced', ({ state }) => (state.synced = false), true],
@@ -139,7 +147,7 @@ const DOUBTS = [
 	['rehearsal-pending', (mesh) => Object.assign(mesh.member('a'), { self: true, profile: null }), true],
 ] as const;
 
-test('a verdict says why it is unknown, and raises an alarm in the end unless the operator chose that', () => {
+test('an unknown verdict names its cause, and raises an alarm if it lasts, unless the operator chose it', () => {
 	for (const [cause, change, isAlarm] of DOUBTS) {
 		const mesh = meshOf();
 		change(mesh);
@@ -151,13 +159,13 @@ test('a verdict says why it is unknown, and raises an alarm in the end unless th
 	}
 });
 
-test('a member whose profile has not arrived may have just joined', () => {
+test('the verdict says that a member without a profile may have just joined', () => {
 	const mesh = meshOf();
 	mesh.member('a').profile = null;
 	assert.match(mesh.verdict().reason, /just joined/);
 });
 
-test("a slot's first proof has longer, and a brief restart meanwhile raises nothing", () => {
+test("the alarm waits longer for a slot's first proof, and a brief restart does not shorten that wait", () => {
 	for (const change of [
 		(mesh) => (mesh.step('a', 'proof').passed = null),
 		(mesh) => (mesh.member('a').record.estimates = []),
@@ -172,13 +180,13 @@ test("a slot's first proof has longer, and a brief restart meanwhile raises noth
 	}
 });
 
-test('a member of an earlier release casts no doubt if another has its role', () => {
-	const mesh = meshOf(two());
+test('a miner is safe despite a member that does not rehearse, if a tested member has the same role', () => {
+	const mesh = meshOf(twoProvers());
 	mesh.member('a').profile = null;
 	assert.equal(mesh.verdict().state, 'safe');
 });
 
-test("the age of evidence allows for the author's clock", () => {
+test('the age of evidence allows for the clock offset of the member that reported it', () => {
 	const mesh = meshOf();
 	for (const outcome of mesh.steps.get(idOf('a'))) outcome.wallMs -= 60 * MINUTE;
 	mesh.member('a').clockOffsetMs = -60 * MINUTE;
@@ -202,7 +210,7 @@ const PROVER_FAULTS = [
 	},
 ];
 
-test("a fault of the only prover is critical, and costs the miner's power unless the proof can still start in time", () => {
+test('a fault of the only prover is critical, and the time left ends when proving must start', () => {
 	for (const fault of PROVER_FAULTS) {
 		const mesh = meshOf();
 		const { id, code, fix } = fault(mesh);
@@ -214,9 +222,9 @@ test("a fault of the only prover is critical, and costs the miner's power unless
 	}
 });
 
-test('the same fault is a warning if another prover has a tested path, also while a member restarts', () => {
+test("a prover's fault is a warning if another prover has passed, and stays one while a member restarts", () => {
 	for (const fault of PROVER_FAULTS) {
-		const mesh = meshOf(two());
+		const mesh = meshOf(twoProvers());
 		const { id, code } = fault(mesh);
 		assert.partialDeepStrictEqual(mesh.verdict(), { state: 'safe', warnings: [id] }, code);
 		mesh.member('chain').state = 'down';
@@ -226,16 +234,16 @@ test('the same fault is a warning if another prover has a tested path, also whil
 });
 
 test('an untested substitute does not lower the severity of a fault', () => {
-	const mesh = meshOf(two());
+	const mesh = meshOf(twoProvers());
 	mesh.step('b', 'proof').passed = null;
 	const { id } = mesh.raise('a', 'spool-unusable', '/spool');
 	assert.deepEqual([mesh.verdict().state, mesh.severityOf(id)], ['unknown', 'critical']);
 });
 
-test('one prover must reach every sector', () => {
+test('a miner is at risk if no single prover reaches all its sectors', () => {
 	const miner = minerWith(1000, { 0: 1 });
 	for (const counts of [miner, miner.deadlines[0]]) counts.lostWith = { store: 2000, other: 349 };
-	const mesh = meshOf([member('other', ['storage']), ...two()], [miner]);
+	const mesh = meshOf([member('other', ['storage']), ...twoProvers()], [miner]);
 	cutOff(mesh, 'a', 'store');
 	assert.equal(mesh.verdict().state, 'safe');
 	cutOff(mesh, 'b', 'other');
@@ -243,7 +251,7 @@ test('one prover must reach every sector', () => {
 });
 
 test('a mirror covers an unreachable storage node, and then the plan needs it', () => {
-	const mesh = mirrored([prover('a', 10)]);
+	const mesh = mirroredMesh([prover('a', 10)]);
 	cutOff(mesh, 'a', 'store');
 	assert.equal(mesh.verdict().state, 'safe');
 	assert.deepEqual([plan(mesh.state, {}).fits, plan(mesh.state, { lose: 'mirror' }).fits], [true, false]);
@@ -273,14 +281,14 @@ test('a bad token stops a submitter, and a bad token file does not', () => {
 });
 
 test('a failed WinningPoSt is not covered by the WindowPoSt slots', () => {
-	const mesh = meshOf(two());
+	const mesh = meshOf(twoProvers());
 	mesh.steps.get(idOf('a')).push({ ...mesh.step('a', 'proof'), target: 'winning', passed: false });
 	mesh.raise('a', 'rehearsal-failed', 'winning');
 	assert.equal(mesh.verdict().state, 'at-risk');
 });
 
-test('any other critical incident is a risk for the miners that it concerns, and the verdict names its root', () => {
-	const mesh = meshOf(two(), [minerWith(1000, { 0: 1, 5: 2 }), minerWith(2000, { 9: 1 })]);
+test('a critical incident puts only its own miner at risk, and the verdict names the root cause', () => {
+	const mesh = meshOf(twoProvers(), [minerWith(1000, { 0: 1, 5: 2 }), minerWith(2000, { 9: 1 })]);
 	const late = mesh.raise('chain', 'deadline-at-risk', 'work', { miner: 'f01000', deadline: 5, partition: 0 });
 	const [first, second] = mesh.verdicts();
 	assert.partialDeepStrictEqual(first, { cause: 'deadline-at-risk', powerBytes: 2 * POWER, epochsLeft: 430 });
@@ -290,7 +298,7 @@ test('any other critical incident is a risk for the miners that it concerns, and
 	assert.partialDeepStrictEqual(mesh.verdict(), { cause: 'submission-fails', causes: [root.id, late.id] });
 });
 
-test('a few faulty sectors hide neither the cause nor the stakes of a fault that stops every proof', () => {
+test('a fault that stops every proof sets the cause, power and time left, despite a few faulty sectors', () => {
 	const times = { infeasible: 130, 'role-missing': 130, 'sender-blocked': 150, 'submission-stuck': 150 };
 	for (const [code, epochsLeft] of Object.entries(times)) {
 		const mesh = meshOf();
@@ -317,15 +325,15 @@ test('the time left runs down while no full node delivers heads', () => {
 	assert.equal(mesh.verdict().epochsLeft, 120);
 });
 
-test("a stuck message has the whole miner's stakes, also if it is notified with another miner's", () => {
-	const mesh = meshOf(two(), [minerWith(1000, { 0: 1 }), minerWith(2000, { 9: 1 })]);
+test("a stuck message puts all of a miner's power at risk, even if it is grouped with another miner's", () => {
+	const mesh = meshOf(twoProvers(), [minerWith(1000, { 0: 1 }), minerWith(2000, { 9: 1 })]);
 	mesh.raise('chain', 'sectors-faulty', 'f01000', { powerBytes: 3, epochsLeft: 2000 });
 	mesh.raise('chain', 'submission-stuck', 'f3b/1', { miner: 'f02000' }).sinceWallMs = -1;
 	mesh.raise('chain', 'submission-stuck', 'f3a/1', { miner: 'f01000' });
 	assert.partialDeepStrictEqual(mesh.verdict(), { powerBytes: POWER, epochsLeft: 150 });
 });
 
-test('a silent Curio puts the next deadline at stake, and one that has never called is named', () => {
+test('the verdict says if Curio has never called, and its missing requests put all power at risk', () => {
 	const mesh = meshOf();
 	mesh.state.modeOf = () => 'watch';
 	attach(mesh, 'a', 'curio');
@@ -344,7 +352,7 @@ test('a watched miner is unknown, not at risk, while the mesh has no full node',
 });
 
 test("a mirror does not replace the link to the member that has Curio's vanilla proofs", () => {
-	const mesh = mirrored([prover('a', 10)]);
+	const mesh = mirroredMesh([prover('a', 10)]);
 	mesh.state.modeOf = () => 'watch';
 	attach(mesh, 'store', 'curio', 0);
 	cutOff(mesh, 'a', 'store');
@@ -357,7 +365,7 @@ test('a lost block puts no power at risk', () => {
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'safe', warnings: [id] });
 });
 
-test('fee debt puts no deadline at stake', () => {
+test('fee debt has no power at risk and no time left, and does not hide a fault that has', () => {
 	const mesh = meshOf();
 	mesh.raise('chain', 'fee-debt', 'f01000');
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', powerBytes: null, epochsLeft: null });
@@ -384,7 +392,7 @@ test('an adapter that fails is a risk if its caller cannot prove by itself and h
 		['damocles', 'at-risk', 'critical'],
 		['lotus', 'unknown', 'warning'],
 	]) {
-		const mesh = meshOf(two());
+		const mesh = meshOf(twoProvers());
 		mesh.state.modeOf = () => 'watch';
 		attach(mesh, 'a', caller, 0);
 		assert.equal(mesh.verdict().state, 'safe');
@@ -397,13 +405,13 @@ test('an adapter that fails is a risk if its caller cannot prove by itself and h
 });
 
 test('a member stands in for a lost one only once it has passed its rehearsal', () => {
-	const mesh = meshOf(two());
+	const mesh = meshOf(twoProvers());
 	mesh.step('b', 'storage').passed = null;
 	assert.deepEqual([plan(mesh.state, {}).tightest.slots, plan(mesh.state, { lose: 'a' }).fits], [2, false]);
 });
 
 test("a verdict shows only its own miner's power", () => {
-	const mesh = meshOf(two(), [minerWith(1000, { 0: 1 }), minerWith(2000, { 9: 3 })]);
+	const mesh = meshOf(twoProvers(), [minerWith(1000, { 0: 1 }), minerWith(2000, { 9: 3 })]);
 	mesh.raise('chain', 'chain-stalled', 'chain', { miner: 'f01000,f02000', powerBytes: 3 * POWER });
 	assert.deepEqual(
 		mesh.verdicts().map(({ powerBytes }) => powerBytes),
@@ -432,7 +440,7 @@ test('a plan raises no alarm while a member restarts, starts or is not timed', (
 		(b) => (b.record.estimates = []),
 	];
 	for (const change of changes) {
-		const mesh = meshOf(two(), [minerWith(1000, { 0: 4 })]);
+		const mesh = meshOf(twoProvers(), [minerWith(1000, { 0: 4 })]);
 		change(mesh.member('b'));
 		assert.deepEqual([mesh.after(10 * MINUTE), mesh.verdict().state], [[], 'unknown'], String(change));
 	}
@@ -474,14 +482,14 @@ test('a slot that fails for the sector size of one miner still counts for anothe
 	assert.deepEqual(states, ['safe', 'at-risk']);
 });
 
-test('a safe verdict names the critical alarm beside it', () => {
+test('a safe verdict names a critical alarm that is open for its miner', () => {
 	const mesh = meshOf();
 	mesh.raise('a', 'block-lost', 'f01000', { reason: 'The proof was late.' });
 	assert.equal(mesh.verdict().state, 'safe');
 	assert.match(mesh.verdict().despite, /block.*f01000/i);
 });
 
-test("the mesh's own sender cannot harm a watched miner", () => {
+test("a fault of the mesh's sender is only a warning for a miner in watch mode", () => {
 	const mesh = meshOf();
 	mesh.state.modeOf = () => 'watch';
 	attach(mesh, 'a', 'lotus');
@@ -489,7 +497,7 @@ test("the mesh's own sender cannot harm a watched miner", () => {
 	assert.deepEqual([mesh.verdict().state, mesh.severityOf(id)], ['safe', 'warning']);
 });
 
-test('a member from which the holders are withheld cannot know', () => {
+test('the verdict is unknown on a member that is not told which storage nodes have the sectors', () => {
 	const mesh = meshOf(undefined, [{ ...minerWith(1000, { 0: 1 }), paths: [], lostWith: {} }]);
 	assert.equal(mesh.verdict().state, 'unknown');
 });
@@ -503,7 +511,7 @@ test('in standby, sectors that the mesh reads only through the miner software ar
 	assert.deepEqual(mesh.after(30 * MINUTE), ['verdict-unknown']);
 });
 
-test('missing blocks of an unknown program get the commands of none', () => {
+test('the fix for missing blocks names no commands if the miner software is unknown', () => {
 	const { fix } = meshOf().raise('chain', 'blocks-missing', 'f01000');
 	assert.match(fix, /does not know which miner software/);
 	assert.doesNotMatch(fix, /lotus|curio|sophon/i);

@@ -22,7 +22,7 @@ test('one slow deadline delays only its own page', () => {
 	assert.equal(lateAt([35, ...FAST], 0), 25);
 });
 
-test('only a miner that is mostly slow gets a later page than one without a history, and it still gets one', () => {
+test('the page comes later than the default only for a mostly slow miner, and never after the safety margin', () => {
 	assert.equal(lateAt([5, 5, 5, ...FAST]), 20);
 	assert.equal(lateAt([15, 16, 15]), 11);
 	assert.equal(lateAt([3, 3, 3]), 8);
