@@ -14,7 +14,7 @@ export {
 	unnamedIn,
 } from '../monitoring/notifications/notification.ts';
 export type { SilenceReport } from '../monitoring/notifications/routes.ts';
-export type { Silence } from '../monitoring/notifications/silences.ts';
+export type { Silence } from '../monitoring/notifications/silence-record.ts';
 export type { PastEvent } from '../monitoring/observations/history/past-event.ts';
 export { gatherMs, type HistoryReport, type HistoryRow } from '../monitoring/observations/history/row.ts';
 export type { NodeEngine, NodeProofTime, NodeRow, NodesReport } from '../monitoring/observations/members/report.ts';

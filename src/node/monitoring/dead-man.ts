@@ -1,7 +1,15 @@
 /**
- * Sends one fixed message while the stages of monitoring do not reach their end, or while the sector watch keeps
- * throwing. It uses none of their results.
- * It counts its own ticks instead of time, so a process that was frozen sends nothing.
+ * A dead man's switch for monitoring itself. It sends one fixed page if the passes stop reaching their end, or if the
+ * sector watch keeps throwing. Without it, a bug in monitoring would look like a healthy mesh.
+ *
+ * Invariant: it uses no result of the stages that it watches. It counts its own ticks instead of time, so a process
+ * that was only frozen sends nothing.
+ *
+ * Example: every pass throws on the members a and b, which have the same webhook.
+ *
+ *     tick 15    both publish that their monitoring fails
+ *     tick 17    a, which has the lower peer id, pages and publishes that it has done so
+ *     tick 19    it is the turn of b, which sees that and sends nothing
  */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
@@ -12,12 +20,14 @@ import type { Receiver } from './notifications/receivers.ts';
 import { type NotificationNeeds, receiversOf } from './notifications/start.ts';
 
 const TICK_MS = 10_000;
-/** An overloaded member pauses for about half as long between two passes. */
+/** Monitoring has failed after this many ticks without progress. That is about twice an overloaded member's pause. */
 const EXPIRY_TICKS = 15;
 /** The delay between the turns of two members. It exceeds the request timeout. */
 const TURN_TICKS = 2;
 
-/** The author's monitoring fails. True once it has told the receiver, whose id is the subject. */
+/**
+ * Published while the author's monitoring fails. The subject is a receiver's id. The value is true once it is paged.
+ */
 const FAILING: ValueType<boolean> = {
 	name: 'monitoring-failed',
 	schema: z.boolean(),
@@ -29,8 +39,10 @@ export class DeadMan {
 	readonly #node: NotificationNeeds;
 	/** The ticks since the last verdict, the last round of notifications, and the last sector watch without an error. */
 	readonly #ticks = { judged: 0, notified: 0, watched: 0 };
+	/** When a round of notifications last finished. Undefined until the first one of this run. */
 	#notifiedWallMs: number | undefined;
 	readonly #startedWallMs: number;
+	/** Its own clients for the receivers. They are built again when a reload replaces the config. */
 	#receivers: { readonly config: object; readonly all: readonly Receiver[] } | undefined;
 
 	constructor(node: NotificationNeeds) {
@@ -39,14 +51,17 @@ export class DeadMan {
 		node.tasks.every('verdict/expiry', TICK_MS, () => this.#tick());
 	}
 
+	/** True if the last verdict is too old to be shown. */
 	get isExpired(): boolean {
 		return this.#ticks.judged >= EXPIRY_TICKS;
 	}
 
+	/** Call this when a pass has produced its verdicts. */
 	judged(): void {
 		this.#ticks.judged = 0;
 	}
 
+	/** Call this when a round of notifications has finished without throwing. */
 	notified(): void {
 		this.#ticks.notified = 0;
 		this.#notifiedWallMs = this.#node.clock.wallMs();
@@ -82,37 +97,38 @@ export class DeadMan {
 		await Promise.all(ready.map((receiver) => this.#update(receiver)));
 	}
 
-	/** The later stages keep running on the last report of the sectors, so they would miss every new loss. */
+	/**
+	 * If the sector watch throws, the passes still finish. But they use its last report, and would miss every new loss.
+	 */
 	#isSectorWatchFailing(): boolean {
 		return this.#node.alarms
 			.list()
 			.some(({ code, subject }) => code === 'task-failed' && subject.split('/')[0] === 'health');
 	}
 
-	/** One error can hit every member, so those that fail take turns. */
+	/** Sends or resolves the page for one receiver. One bug can hit every member, so those that fail take turns. */
 	async #update(receiver: Receiver): Promise<void> {
 		const { core, values } = this.#node;
-		const failing = values
-			.list(FAILING)
-			.filter(
-				({ subject, author }) =>
-					subject === receiver.id && core.members().some(({ id, isUp }) => id === author && isUp),
-			);
+		const isRunning = (member: string): boolean => core.members().some(({ id, isUp }) => id === member && isUp);
+		const failing = values.list(FAILING).filter(({ subject, author }) => subject === receiver.id && isRunning(author));
 		const own = failing.find(({ author }) => author === core.self);
+		const hasPaged = own?.value === true;
 		const send = async (status: 'firing' | 'resolved'): Promise<boolean> =>
 			(await receiver.send([{ status, incident: this.incident() }])) === null;
 		const lateTicks = Math.max(this.#ticks.notified, this.#ticks.watched) - EXPIRY_TICKS;
 		if (lateTicks < 0) {
-			// A restart alone is no repair.
-			if (own === undefined || this.#notifiedWallMs === undefined) return;
-			if (!own.value || (await send('resolved'))) values.retract(FAILING, receiver.id);
+			if (own === undefined) return;
+			// A restart resets the ticks without repairing anything. So the resolve waits for a finished round in this run.
+			if (this.#notifiedWallMs === undefined) return;
+			if (!hasPaged || (await send('resolved'))) values.retract(FAILING, receiver.id);
 			return;
 		}
 		if (own === undefined) values.publish(FAILING, receiver.id, false);
 		const turn = 1 + failing.filter(({ author }) => author < core.self).length;
-		const isDue = lateTicks >= turn * TURN_TICKS && !failing.some(({ value }) => value);
+		const hasAnyonePaged = failing.some(({ value }) => value);
+		const isDue = lateTicks >= turn * TURN_TICKS && !hasAnyonePaged;
 		// Alertmanager expects a firing alert to be repeated.
-		const isRepeated = own?.value === true && receiver.kind === 'alertmanager';
+		const isRepeated = hasPaged && receiver.kind === 'alertmanager';
 		if ((isDue || isRepeated) && (await send('firing'))) values.publish(FAILING, receiver.id, true);
 	}
 }

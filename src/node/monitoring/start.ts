@@ -1,6 +1,12 @@
 /**
- * Runs the stages of monitoring in their order: observations, alarms, verdict, notifications. No stage calls an earlier
- * or a later one. Every report reads the result of the last pass, and changes nothing.
+ * Runs the stages of monitoring in their order: observations, alarms, verdict, notifications. One such run is a pass.
+ * docs/development/monitoring.md follows a fault through them.
+ *
+ * Invariant: every report reads the result of the last pass, and changes nothing. If that pass has failed or is too
+ * old, every verdict is "unknown".
+ *
+ * Example: a pass finds f01000 safe, and the next one throws. `status` shows f01000 as unknown at once. If the passes
+ * keep throwing, dead-man.ts pages after about three minutes.
  */
 import { minerAddress } from '../../codec/chain/address.ts';
 import { PosterError } from '../../domain/errors.ts';
@@ -68,21 +74,22 @@ function startStages(
 		inRoster: isInRoster(),
 		synced: core.hasSynced(true),
 	}));
+	/** The result of the last pass. Undefined before the first one, during each, and after one that threw. */
 	let status: Status | undefined;
 	const current = (): Status | undefined => (deadMan.isExpired ? undefined : status);
 	const latest = (): Status => current() ?? fail();
 	const alerts: Alerts = startNotifications(node, {
 		latest,
 		inTurn: (key, ids) => observers.members.inTurn(key, ids),
-		// The other members ignore a node that was removed, so all that it sees is wrong.
-		maySend: (receiver) => isInRoster() && !relay.isRelieved(receiver),
+		// The members ignore a node that was removed from the roster, so it would wrongly report them all as down.
+		maySend: (receiver) => isInRoster() && !relay.hasOtherSender(receiver),
 	});
 	const notify = tasks.guard('alerts', () => alerts.notify().then(() => deadMan.notified()));
 
 	const notifies = (): boolean => alerts.notified().length > 0;
 
 	const pass = (): void => {
-		// A pass that throws must not leave an old "safe" behind. It also stops the heartbeat.
+		// If this pass throws, no old "safe" may be left behind. `notify` is then skipped too, which stops the heartbeat.
 		status = undefined;
 		alerts.silences.sync();
 		let snapshot: Situation | undefined;
@@ -103,9 +110,12 @@ function startStages(
 		deadMan.judged();
 		notify();
 	};
-	// A quiet member is woken late. Only a notification must not wait for that.
-	const isWaiting = (): boolean =>
-		(core.hasQuietRoles() ? notifies() : verdicts.isWaiting) || alerts.isWaiting() || state().storeStalledMs > 0;
+	// True if the next pass must run soon even without a change. A quiet member of a large mesh is woken late after a
+	// change. Its verdicts can wait for that, but its notifications cannot, so it polls if it has a receiver.
+	const isWaiting = (): boolean => {
+		const mustPoll = core.hasQuietRoles() ? notifies() : verdicts.isWaiting;
+		return mustPoll || alerts.isWaiting() || state().storeStalledMs > 0;
+	};
 	const passPauseMs = (): number => limits.alertTickMs + (notifies() ? 0 : overloadPauseMs(node));
 	tasks.onChange('verdict', passPauseMs, pass, isWaiting);
 
@@ -117,7 +127,7 @@ function startStages(
 	tasks.onChange(
 		'alerts/relay',
 		pauseMs,
-		() => relay.tell(ownStall()),
+		() => relay.broadcast(ownStall()),
 		() => isStalling() || ownStall() !== undefined,
 	);
 	const notifiable = (): Status | undefined =>
@@ -128,14 +138,16 @@ function startStages(
 }
 
 function noVerdict(miner: string, { id, detail, fix }: Incident): Verdict {
-	const figures = { powerBytes: null, epochsLeft: null, leftMs: null, evidenceAgeMs: null };
 	return {
 		miner,
 		state: 'unknown',
 		cause: 'monitoring-failed',
 		reason: detail,
 		advice: fix,
-		...figures,
+		powerBytes: null,
+		epochsLeft: null,
+		leftMs: null,
+		evidenceAgeMs: null,
 		causes: [],
 		warnings: [id],
 	};

@@ -1,11 +1,16 @@
 /**
- * Guesses which incident explains which. A cause did not begin after its effect, and one of three things holds:
+ * Guesses which incident explains which, so that one fault is reported once. A cause must not have begun clearly after
+ * its effect, and one of three rules must hold. They are tried in this order, with the dependencies of domain/path.ts.
  *
  * 1. The effect's component uses the cause's, in the same place.
  * 2. The cause comes earlier on the miner's path, and costs at least the proofs that the effect costs.
  * 3. They began together and look like the same fault.
  *
- * The guess only groups and words. What it gets wrong is still sent if it adds harm (notifications/harm.ts).
+ * Invariant: `causedBy` names a root, which has no cause itself. The guess decides only grouping and wording. An
+ * incident that is put under the wrong cause is still sent if it adds harm (notifications/harm.ts).
+ *
+ * Example: /mnt/1 fails on the member "disks". The `sectors-at-risk` of that path gets it as its cause, by rule 1. So
+ * does the failure of /mnt/2 ten seconds later, by rule 3. If /mnt/3 fails an hour later, it is a root of its own.
  */
 import { ALARMS } from '../../../domain/alarms.ts';
 import { COMPONENTS, type Component, type Dependencies } from '../../../domain/path.ts';
@@ -20,58 +25,73 @@ const rankOf = ({ code }: Incident): number => RANKS.get(code) ?? RANKS.size;
 const inOrder = (a: Incident, b: Incident): number =>
 	rankOf(a) - rankOf(b) || a.sinceWallMs - b.sinceWallMs || a.id.localeCompare(b.id);
 
-const traitsOf = ({ component }: Incident): Dependencies => (component === null ? {} : COMPONENTS[component]);
+const dependenciesOf = ({ component }: Incident): Dependencies => (component === null ? {} : COMPONENTS[component]);
 const gapMs = (effect: Incident, cause: Incident): number => effect.sinceWallMs - cause.sinceWallMs;
 const beganTogether: Relation = (effect, cause, { togetherMs }) => gapMs(effect, cause) <= togetherMs;
 const sameMiner = (a: Incident, b: Incident): boolean => overlap(minersOf(a), minersOf(b));
 
-/** A check can find a cause later than its effect. A missed deadline has an exact time. */
+/**
+ * An incident usually begins when a check finds it, so a cause may appear up to `togetherMs` after its effect. An event
+ * such as a missed deadline has an exact time, and nothing that began later can explain it.
+ */
 const beganBefore: Relation = (effect, cause, { togetherMs }) =>
 	gapMs(effect, cause) >= (endingOf(effect) === 'event' ? 0 : -togetherMs);
 
-/** An incident that blames nobody happens where it is reported. So does an absence, which may be the reporter's own. */
+/** True if the effect is on the cause's member and, if the cause is a storage path, on that path. */
 function samePlace(effect: Incident, cause: Incident): boolean {
 	const isHost = (name: string): boolean => hostsOf(cause).includes(name);
 	const atFault = membersAtFault(effect);
-	const isSeenThere = (atFault.length === 0 || effect.component === 'member') && effect.nodes.every(isHost);
-	return (
-		(isSeenThere || atFault.some(isHost)) && (cause.component !== 'path' || overlap(pathsOf(effect), pathsOf(cause)))
-	);
+	// An effect that blames no member is placed where it is reported. So is the absence of a member, because the reporter
+	// itself may be the one that is cut off.
+	const isPlacedAtReporters = atFault.length === 0 || effect.component === 'member';
+	const isSameMember = (isPlacedAtReporters && effect.nodes.every(isHost)) || atFault.some(isHost);
+	if (!isSameMember) return false;
+	return cause.component !== 'path' || overlap(pathsOf(effect), pathsOf(cause));
 }
 
-const isUsed: Relation = (effect, cause, delays) =>
-	sameMiner(effect, cause) &&
-	samePlace(effect, cause) &&
-	(brokenBy(cause) !== null || cause.severity === 'critical' || beganTogether(effect, cause, delays));
-
-const costsAsMuch: Relation = (effect, cause, delays) => {
-	if (!sameMiner(effect, cause)) return false;
-	const [{ stops = [] }, isTogether] = [effect, beganTogether(effect, cause, delays)];
-	const isSameDeadline = cause.deadline === undefined ? isTogether : cause.deadline === effect.deadline;
-	if (stops.length > 0)
-		return (brokenBy(cause) !== null || isSameDeadline) && stops.every((miner) => cause.stops?.includes(miner));
-	const endangers = cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
-	const isCostly = endangers && cause.severity === 'critical';
-	return traitsOf(effect).isOutcome ? isCostly || effect.severity === 'warning' : isCostly && isTogether;
+/** Rule 1. A mere warning about a component that still works explains only what began together with it. */
+const dependsOn: Relation = (effect, cause, delays) => {
+	if (!sameMiner(effect, cause) || !samePlace(effect, cause)) return false;
+	const isSerious = brokenBy(cause) !== null || cause.severity === 'critical';
+	return isSerious || beganTogether(effect, cause, delays);
 };
 
-/** The earlier row of the catalogue, or else the older incident, stands for both. */
+/** Rule 2. */
+const costsAsMuch: Relation = (effect, cause, delays) => {
+	if (!sameMiner(effect, cause)) return false;
+	const { stops = [] } = effect;
+	const isTogether = beganTogether(effect, cause, delays);
+	// An effect that stops whole proofs needs a cause that stops them too. A few unreadable sectors do not explain it.
+	if (stops.length > 0) {
+		const isSameDeadline = cause.deadline === undefined ? isTogether : cause.deadline === effect.deadline;
+		const affectsThatDeadline = brokenBy(cause) !== null || isSameDeadline;
+		return affectsThatDeadline && stops.every((miner) => cause.stops?.includes(miner));
+	}
+	const endangers = cause.endangers?.length !== 0 && overlap(minersOf(effect), cause.endangers);
+	const isCostly = endangers && cause.severity === 'critical';
+	// An outcome, such as a skipped sector, can show hours after its cause.
+	if (dependenciesOf(effect).isOutcome) return isCostly || effect.severity === 'warning';
+	return isCostly && isTogether;
+};
+
+/** Rule 3. The cause is the one with the earlier row in the catalogue of alarms, or else the older one. */
 const isSameFault: Relation = (effect, cause, delays) => {
 	if (inOrder(effect, cause) <= 0) return false;
 	if (effect.code !== cause.code) {
 		const isSamePart = effect.component !== null && sameMiner(effect, cause) && effect.deadline === cause.deadline;
 		return isSamePart && samePlace(effect, cause) && beganTogether(effect, cause, delays);
 	}
-	// After a restart, old and new losses seem to have begun together.
+	// After a restart, old and new losses seem to have begun together. Their severity still tells them apart.
 	if (isFaulty(effect) && effect.severity !== cause.severity) return false;
+	if (cause.causedBy !== undefined) return false;
 	// The mute of one member must not hide another.
-	if (cause.causedBy !== undefined || effect.silenced?.kind !== cause.silenced?.kind) return false;
+	if (effect.silenced?.kind !== cause.silenced?.kind) return false;
 	if (cause.outage !== undefined) return effect.outage === cause.outage;
 	if (gapMs(effect, cause) <= delays.settleMs) return true;
 	return beganTogether(effect, cause, delays) && (effect.subject === cause.subject || samePlace(effect, cause));
 };
 
-/** Sets `causedBy` to the first cause of each incident. */
+/** Returns copies of the incidents, in the same order, with `causedBy` set to the root cause of each. */
 export function explain(incidents: readonly Incident[], delays: Delays): Incident[] {
 	const all = incidents.map(({ causedBy: _causedBy, ...incident }): Incident => incident);
 	const byId = new Map(all.map((incident) => [incident.id, incident]));
@@ -81,15 +101,15 @@ export function explain(incidents: readonly Incident[], delays: Delays): Inciden
 	};
 	const ordered = all.toSorted(inOrder);
 	const byComponent = Map.groupBy(ordered, ({ component }) => component);
-	// A lost block names its own cause, which the request's record shows.
+	// The text of a lost block already gives its cause, from the record of its request. That needs no guess.
 	for (const effect of ordered.filter(({ code }) => code !== 'block-lost')) {
 		const find = (holds: Relation, components: readonly (Component | null)[] = []): Incident | undefined =>
 			components
 				.values()
 				.flatMap((component) => byComponent.get(component) ?? [])
 				.find((one) => beganBefore(effect, one, delays) && holds(effect, one, delays) && rootOf(one) !== effect);
-		const { uses, follows } = traitsOf(effect);
-		const cause = find(isUsed, uses) ?? find(costsAsMuch, follows) ?? find(isSameFault, [effect.component]);
+		const { uses, follows } = dependenciesOf(effect);
+		const cause = find(dependsOn, uses) ?? find(costsAsMuch, follows) ?? find(isSameFault, [effect.component]);
 		if (cause !== undefined) effect.causedBy = cause.id;
 	}
 	return all.map((incident) => (incident.causedBy ? { ...incident, causedBy: rootOf(incident).id } : incident));

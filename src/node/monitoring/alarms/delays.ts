@@ -1,4 +1,12 @@
-/** How long alerting waits. The delays count epochs, so they are shorter on a fast network. */
+/**
+ * Works out how long monitoring waits in each situation. The delays count epochs, so they are shorter on a fast
+ * network.
+ *
+ * Invariant: an epoch counts as at least a second, because restarts and gossip do not get faster with the chain.
+ *
+ * Example: on mainnet, `settleMs` is 30 s, `downMs` 45 s and `restartMs` 5 minutes. With epochs of a second or less,
+ * they are 3 s, 10 s and 10 s.
+ */
 import { PROVING_PERIOD_EPOCHS } from '../../../domain/limits/units.ts';
 import { limits } from '../../../domain/limits.ts';
 
@@ -15,17 +23,17 @@ export interface Delays {
 	readonly restartMs: number;
 	/** Slow growth is collected for this long. An incident that returns within this time is the same one. */
 	readonly collectMs: number;
-	/** Between two notifications of a critical incident that nobody has acknowledged. */
+	/** A page that nobody has acknowledged is repeated after this time. */
 	readonly repeatMs: number;
 	/** Lost power is critical for at most this long, and gets one reminder in this time. */
 	readonly dayMs: number;
 	/** Incidents that begin this close may belong to one fault. */
 	readonly togetherMs: number;
-	/** Before an absent member counts as down. */
+	/** An absent member counts as down after this time. */
 	readonly downMs: number;
 	/** The time that a member's restart may take: `member_down_ms` if that is set. */
 	readonly memberRestartMs: number;
-	/** Before a restarted node has run its quick checks. */
+	/** A node needs this long after its start to run its quick checks. Until then, a missing alarm shows no repair. */
 	readonly startMs: number;
 }
 
@@ -33,7 +41,7 @@ export function delaysFor(chainEpochMs: number, memberDownMs: number | undefined
 	const epochMs = Math.max(chainEpochMs, limits.alertEpochMinMs);
 	const restartMs = limits.restartEpochs * epochMs;
 	const wantedMs = memberDownMs ?? limits.memberDownMs;
-	// An operator who asks for more than the default wants it on any network.
+	// A fast network shortens this delay, unless the operator has asked for more than the default.
 	const downMs = wantedMs > limits.memberDownMs ? wantedMs : Math.min(restartMs, wantedMs);
 	return {
 		epochMs,

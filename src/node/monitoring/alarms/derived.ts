@@ -1,4 +1,12 @@
-/** Alarms that follow from a node's status. */
+/**
+ * Derives the three alarms that follow from a node's status: `store-stalled`, `chain-lost` and `deadline-at-risk`.
+ *
+ * Invariant: a node without a full node reports no deadline as at risk, because it cannot see whether a proof has
+ * landed.
+ *
+ * Example: a partition has no proof 20 epochs before its close, so `deadline-at-risk` says "No proof exists yet." The
+ * alarm ends when the proof lands, or when `deadline-missed` replaces it a few epochs after the close.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { ItemFilter, ItemView } from '../../../core/api.ts';
@@ -6,14 +14,18 @@ import type { Alarm } from '../../../domain/alarms.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Explanation } from '../observations/callers/caller-watch.ts';
-import { ONLY_LOST_SECTORS } from './miss-cost.ts';
+import { UNREADABLE_PARTITION } from './miss-cost.ts';
 
 /** Selects the partitions that should have a proof on chain by now. */
 export function overdueFilter(explainLate: OwnStatus['explainLate']): ItemFilter {
 	return ({ id, kind }, epochsLeft) => {
-		if (kind !== 'post' || epochsLeft <= -limits.atRiskEpochs) return false;
+		if (kind !== 'post') return false;
+		const isLongClosed = epochsLeft <= -limits.atRiskEpochs;
+		if (isLongClosed) return false;
 		const explanation = explainLate?.(id);
-		return explanation?.finding.isStopped === true || epochsLeft <= (explanation?.atRiskEpochs ?? limits.atRiskEpochs);
+		// The miner software will not send this proof, so there is no point in waiting until it is late.
+		if (explanation?.finding.isStopped === true) return true;
+		return epochsLeft <= (explanation?.atRiskEpochs ?? limits.atRiskEpochs);
 	};
 }
 
@@ -23,7 +35,7 @@ export interface OwnStatus {
 	/** Why the full node is unreachable. */
 	readonly chainError?: string | undefined;
 	readonly isStoreStalled: boolean;
-	/** Those that `overdueFilter` selects. Only partitions that this node's full node shows as due. */
+	/** The partitions that `overdueFilter` selects, among those that this node's full node shows as due. */
 	readonly items: readonly ItemView[];
 	readonly alarms: readonly Alarm[];
 	/** Why a partition has no proof on chain, if another system sends it. */
@@ -47,17 +59,22 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 			facts: { reason: 'writes fail or hang, so it neither claims nor submits' },
 		});
 	if (isChainLost) return [...all, { code: 'chain-lost', subject: self, facts: { reason: chainError } }];
-	// The alarm lasts until `deadline-missed` replaces it, so that a miss never looks like a recovery.
-	const reported = new Set(alarms.filter(({ code }) => code === 'deadline-missed').map(({ subject }) => subject));
+	// `deadline-at-risk` lasts beyond the close until `deadline-missed` replaces it. A gap would look like a repair.
+	const missed = new Set(alarms.filter(({ code }) => code === 'deadline-missed').map(({ subject }) => subject));
 	for (const item of items) {
 		const { work, miner, deadline, partition, posted, result } = item;
-		if (posted || status.hasJustLanded?.(work) || reported.has(work)) continue;
+		const hasLanded = posted || status.hasJustLanded?.(work);
+		if (hasLanded || missed.has(work)) continue;
 		const reason = result === null ? 'No proof exists yet.' : 'The proof has not landed.';
 		const { finding, isKnownOutage } = status.explainLate?.(work) ?? {};
 		const { isStopped = false, ...late } = finding ?? {};
-		const isCovered = status.isOnSchedule?.(item) === true;
-		if (isCovered && (!isStopped || isKnownOutage)) continue;
+		// If the mesh will send the proof in time, no power is at risk. Miner software that has stopped still gets a
+		// warning, unless its outage already has an alarm.
+		const willMeshSend = status.isOnSchedule?.(item) === true;
+		const isUnreportedStop = isStopped && !isKnownOutage;
+		if (willMeshSend && !isUnreportedStop) continue;
 		const place = { miner: minerAddress(miner), deadline, partition };
+		const hasNothingToProve = result === null && !isStopped && status.isUnreadable?.(place);
 		all.push({
 			code: 'deadline-at-risk',
 			subject: work,
@@ -65,8 +82,8 @@ export function withDerivedAlarms(status: OwnStatus): Alarm[] {
 				...place,
 				reason,
 				...late,
-				...(result === null && !isStopped && status.isUnreadable?.(place) && ONLY_LOST_SECTORS),
-				...(isCovered && { severity: 'warning' }),
+				...(hasNothingToProve && UNREADABLE_PARTITION),
+				...(willMeshSend && { severity: 'warning' }),
 			},
 		});
 	}

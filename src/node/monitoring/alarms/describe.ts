@@ -1,4 +1,12 @@
-/** Turns this node's alarms into incidents, with their texts. */
+/**
+ * Turns this node's alarms into incidents, with their texts.
+ *
+ * Invariant: an incident's id depends only on its code and subject, and on its reporter if the alarm's scope is `node`.
+ * So all members that see one problem give it the same id, also after a restart.
+ *
+ * Example: partitions 0 and 1 each raise `deadline-missed` with 2 sectors. They become one incident with the subject
+ * "f01000 deadline 7" and a count of 4.
+ */
 import { hash } from 'node:crypto';
 import { TEXTS, textsOf } from '../../../domain/alarm-texts.ts';
 import { ALARMS, type Alarm, type Severity } from '../../../domain/alarms.ts';
@@ -6,7 +14,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { SetupOf } from '../observations/members/setup.ts';
 import { type Incident, incidentSchema } from './incident.ts';
 
-/** The partitions of a deadline become one incident. `nameOf` translates peer ids. */
+/** `reporter` is this node's name. `nameOf` turns a peer id into a member's name, and returns other text unchanged. */
 export function incidentsOf(
 	alarms: readonly Alarm[],
 	reporter: string,
@@ -46,7 +54,7 @@ export function incidentsOf(
 	});
 }
 
-/** Gives each incident the start that it had in `before`. */
+/** `incidentsOf` dates each incident anew. This gives those that were already open their original start. */
 export function keepStarts(incidents: readonly Incident[], before: readonly Incident[]): Incident[] {
 	const starts = new Map(before.map(({ id, sinceWallMs }) => [id, sinceWallMs]));
 	return incidents.map((incident) => ({ ...incident, sinceWallMs: starts.get(incident.id) ?? incident.sinceWallMs }));
@@ -56,7 +64,10 @@ export function severityOf({ code, facts }: Alarm): Severity {
 	return facts.severity ?? ALARMS[code].severity;
 }
 
-/** The optional fields. CBOR has no `undefined`, so unknown ones are left out. */
+/**
+ * Combines the facts of the alarms into an incident's optional fields. CBOR has no `undefined`, so unknown ones are
+ * left out.
+ */
 function figuresOf(group: readonly Alarm[], nameOf: (id: string) => string): Partial<Incident> {
 	const all = <K extends keyof Alarm['facts']>(key: K): NonNullable<Alarm['facts'][K]>[] =>
 		group.flatMap(({ facts }) => (facts[key] === undefined || facts[key] === 'unknown' ? [] : [facts[key]]));

@@ -1,4 +1,12 @@
-/** Members before release 0.7 leave an incident's place on the path to its subject. Only this file reads a subject's form. */
+/**
+ * Completes the incidents of other releases. Members before 0.7 send no component, and may name the miner, the deadline
+ * or the path only in the subject. This file recovers those fields, so that later stages need not parse subjects.
+ *
+ * Invariant: the result has a component that this release knows, or null.
+ *
+ * Example: `deadline-missed` with the subject "f01000 deadline 7" and no component gets `{ component: 'deadline',
+ * miners: ['f01000'], deadline: 7 }`.
+ */
 import { type Code, rowOf } from '../../../domain/alarms.ts';
 import { COMPONENTS, type Component } from '../../../domain/path.ts';
 
@@ -21,18 +29,18 @@ interface Place {
 	readonly path?: string;
 }
 
+/** The codes that can concern several components. False selects the one in the catalogue of alarms. */
 const COMPONENT_OF: Partial<Record<Code, (incident: Received) => Component | false>> = {
 	'chain-permission': ({ severity, raisedSeverity = severity }) => raisedSeverity === 'warning' && 'token-file',
 	'sender-refused': ({ error }) => error === 'not-enough-funds' && 'sender',
 	'params-unusable': ({ subject }) => subject.endsWith('.vk') && 'verifier',
 	'storage-unavailable': ({ subject }) => subject === 'worker' && 'reader',
 	'role-missing': ({ subject }) => subject.endsWith('/submitter') && 'signers',
-	'rehearsal-failed': ({ subject }) =>
-		subject.startsWith('sectors of ')
-			? 'read'
-			: subject === 'check worker'
-				? 'spool'
-				: subject === 'verifier' && subject,
+	'rehearsal-failed': ({ subject }) => {
+		if (subject.startsWith('sectors of ')) return 'read';
+		if (subject === 'check worker') return 'spool';
+		return subject === 'verifier' && 'verifier';
+	},
 	'adapter-disconnected': ({ subject, error }) => {
 		const isWinning = subject.includes('-winning/');
 		if (error === 'request-no-prover') return isWinning ? 'block' : 'capacity';
@@ -40,7 +48,10 @@ const COMPONENT_OF: Partial<Record<Code, (incident: Received) => Component | fal
 	},
 };
 
-/** The fields that place a received incident. A code or component of a later release has no place. */
+/**
+ * The fields that place a received incident on the proving path. An unknown code or component of a later release gives
+ * null.
+ */
 export function withPlace(incident: Received): Place {
 	const { code, subject, component, miners, node } = incident;
 	if (component !== undefined)

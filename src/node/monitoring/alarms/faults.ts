@@ -1,4 +1,12 @@
-/** Places an incident on the proving path: its component, its members and its miners. */
+/**
+ * Answers what kind an incident is, and where on the proving path it lies: its component, members, miners and paths.
+ *
+ * Invariant: the kinds come from the catalogue in domain/alarms.ts. A code of a later release counts as a fault that
+ * needs a repair and breaks nothing.
+ *
+ * Example: `params-unusable` on the member c breaks the component `params`, which stops the role `prover` on c. If it
+ * names no miner, it concerns all miners of c.
+ */
 import { type Ending, rowOf } from '../../../domain/alarms.ts';
 import { COMPONENTS, type Component } from '../../../domain/path.ts';
 import type { Role } from '../../../domain/roster.ts';
@@ -8,12 +16,15 @@ export function endingOf(incident: Pick<Incident, 'code'>): Ending {
 	return rowOf(incident)?.ends ?? 'repair';
 }
 
-/** True if it stays for up to a day after its cause is repaired, and needs no action. */
+/**
+ * True for an incident that reports what has already happened, such as a missed deadline, faulty sectors or an invalid
+ * proof. It stays listed after its cause is repaired, so it does not show that anything is still broken.
+ */
 export function isAftermath(incident: Pick<Incident, 'code'>): boolean {
 	return ['event', 'quiet', 'recovery'].includes(endingOf(incident));
 }
 
-/** True for an event that has cost the operator something. */
+/** True for a missed deadline or a lost block, unless it is only a warning. */
 export function isLoss(incident: Pick<Incident, 'code' | 'severity'>): boolean {
 	return endingOf(incident) === 'event' && incident.severity === 'critical';
 }
@@ -23,7 +34,9 @@ export function isFaulty(incident: Pick<Incident, 'code'>): boolean {
 	return endingOf(incident) === 'recovery';
 }
 
-/** True for a fault that can be the cause of a miss. A forecast of the miss is none. */
+/**
+ * True for a fault that can be named as the cause of a miss. A lack of capacity only predicts the miss, so it is not.
+ */
 export function canCauseLoss(incident: Incident): boolean {
 	return incident.component !== 'capacity' && (brokenBy(incident) !== null || incident.component === 'message');
 }
@@ -33,7 +46,10 @@ export function brokenBy(incident: Incident): Component | null {
 	return rowOf(incident)?.breaks ? incident.component : null;
 }
 
-/** The roles that its members cannot do. Undefined unless it breaks a component of a member, which a redundant member may cover. */
+/**
+ * The roles that the incident's members cannot perform. Undefined unless it breaks a part of a member, which is the
+ * only kind of fault that a redundant member can make up for.
+ */
 export function stoppedRoles(incident: Incident): readonly Role[] | undefined {
 	const component = brokenBy(incident);
 	return component === null ? undefined : COMPONENTS[component].stops;
@@ -50,7 +66,10 @@ export function hostsOf(incident: Incident): readonly string[] {
 	return atFault.length > 0 ? atFault : incident.nodes;
 }
 
-/** Undefined if it concerns every miner of its members. A fault of a whole member may name the miners that it hits first. */
+/**
+ * The miners that the incident concerns, or undefined for all miners of its members. A fault of a whole member concerns
+ * all of them, even if its `miners` field lists only those that it hits first.
+ */
 export function minersOf(incident: Incident): readonly string[] | undefined {
 	return rowOf(incident)?.blames ? undefined : incident.miners;
 }
@@ -60,7 +79,7 @@ export function pathsOf({ path }: Incident): readonly string[] | undefined {
 	return path?.split(',');
 }
 
-/** An unknown side matches everything. */
+/** True if the lists share an entry. An undefined list stands for "all", and so matches any other. */
 export function overlap(a: readonly string[] | undefined, b: readonly string[] | undefined): boolean {
 	return a === undefined || b === undefined || a.some((one) => b.includes(one));
 }

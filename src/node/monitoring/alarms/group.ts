@@ -1,24 +1,33 @@
-/** A cause with its consequences. It is what the operator reads as one fault. */
+/**
+ * Presents a cause and its consequences as one fault, with one severity, one headline and one fix.
+ *
+ * Invariant: a group is critical if any of its incidents is.
+ *
+ * Example: the members b and c go down together, and 8 sectors become unreadable. The group's cause is the
+ * `member-down` of b. That of c is "alike", so the title names both members, and the fix adds "Do the same for c."
+ */
 
 import { TEXTS } from '../../../domain/alarm-texts.ts';
 import type { Code, Severity } from '../../../domain/alarms.ts';
 import { joinFixes } from '../../../text/fix.ts';
 import { compareNames, countOf } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
-import { byNeed, headline, type Incident } from './incident.ts';
+import { byPriority, headline, type Incident } from './incident.ts';
 
 export interface Group {
 	readonly cause: Incident;
 	readonly consequences: readonly Incident[];
 }
 
-/** What needs action comes first. An incident whose cause is not listed forms its own group. */
+/**
+ * Groups the incidents by cause, the most pressing group first. An incident whose cause is not listed forms its own.
+ */
 export function groupsOf(incidents: readonly Incident[]): Group[] {
 	const ids = new Set(incidents.map(({ id }) => id));
 	const byCause = Map.groupBy(incidents, ({ causedBy }) => (ids.has(causedBy ?? '') ? causedBy : undefined));
 	return (byCause.get(undefined) ?? [])
 		.map((cause) => ({ cause, consequences: byCause.get(cause.id) ?? [] }))
-		.sort((a, b) => byNeed({ ...a.cause, severity: severityOf(a) }, { ...b.cause, severity: severityOf(b) }));
+		.sort((a, b) => byPriority({ ...a.cause, severity: severityOf(a) }, { ...b.cause, severity: severityOf(b) }));
 }
 
 export function severityOf({ cause, consequences }: Group): Severity {
@@ -28,19 +37,19 @@ export function severityOf({ cause, consequences }: Group): Severity {
 /** The cause, and the consequences that have the same code and so need the same repair. Critical ones come first. */
 export function alikeIn({ cause, consequences }: Group): readonly [Incident, ...Incident[]] {
 	const alike: [Incident, ...Incident[]] = [cause, ...consequences.filter(({ code }) => code === cause.code)];
-	// The verdict gives the cause the severity of its whole group.
-	const own = ({ severity, raisedSeverity = severity }: Incident): Severity => raisedSeverity;
-	return alike.sort((a, b) => own(a).localeCompare(own(b)));
+	// The verdict gives the cause the severity of its whole group, so sort by the severity that each was raised with.
+	const ownSeverity = ({ severity, raisedSeverity = severity }: Incident): Severity => raisedSeverity;
+	return alike.sort((a, b) => ownSeverity(a).localeCompare(ownSeverity(b)));
 }
 
-/** Of the faults that are like `lead`, the critical one with the least time left. */
+/** Of the incidents with the code of `lead`, the critical one with the least time left. In a tie, `lead` stays. */
 export function mostUrgent(lead: Incident, all: readonly Incident[]): Incident {
 	const leftOf = ({ severity, epochsLeft = Infinity }: Incident): number =>
 		severity === 'critical' ? epochsLeft : Infinity;
 	return all.reduce((best, one) => (one.code === lead.code && leftOf(one) < leftOf(best) ? one : best), lead);
 }
 
-/** One fix for all that are alike. */
+/** One fix for the cause and for the consequences with its code. */
 export function fixOf(group: Group): string {
 	const [{ code, fix, fleetFix = fix }, ...others] = alikeIn(group);
 	if (others.every((one) => one.fix === fix)) return fix;
@@ -53,15 +62,20 @@ export function fixOf(group: Group): string {
 
 /** The incident that stands for the group. Members that are down together, or several losses, get one title and fix. */
 export function leadOf(group: Group): Incident {
-	const [{ cause }, alike] = [group, alikeIn(group)];
-	const many = alike.length > 1 && Object.hasOwn(TEXTS, cause.code) ? TEXTS[cause.code as Code].many : undefined;
-	if (many === undefined) return cause;
+	const { cause } = group;
+	const alike = alikeIn(group);
+	if (alike.length === 1) return cause;
+	// A member with a later release can report a code that has no texts here.
+	const pluralTitle = Object.hasOwn(TEXTS, cause.code) ? TEXTS[cause.code as Code].many : undefined;
+	if (pluralTitle === undefined) return cause;
 	const miners = [...new Set(alike.flatMap((one) => one.miners ?? []))].sort(compareNames);
 	const names = alike.flatMap(({ node }) => node ?? []).sort(compareNames);
 	const sites = [...new Set(alike.flatMap(({ site }) => site ?? []))];
-	const event = alike.every(({ ownSite }) => ownSite !== undefined)
+	const isSplit = alike.every(({ ownSite }) => ownSite !== undefined);
+	const atSite = sites.length === 1 ? ` at the site ${sites[0]}` : '';
+	const event = isSplit
 		? `The site ${cause.ownSite} cannot reach ${sites.join(' and ')}, so the mesh is split or a site is down`
-		: many(alike.length) + (sites.length === 1 ? ` at the site ${sites[0]}` : '');
+		: pluralTitle(alike.length) + atSite;
 	const title = `${event}: ${names.length > 0 ? names.join(', ') : minersText(miners)}`;
 	return { ...cause, title, detail: alike[0].detail, fix: fixOf(group), ...(miners.length > 0 && { miners }) };
 }

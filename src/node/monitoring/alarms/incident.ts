@@ -1,4 +1,12 @@
-/** An incident is one problem, however many nodes and partitions raise an alarm for it. */
+/**
+ * Defines the incident: one problem, however many nodes and partitions raise an alarm for it.
+ *
+ * Invariant: a merged list has each id once, and at most `limits.incidents` entries. If it must be cut, a flood of one
+ * alarm code does not push out the others.
+ *
+ * Example: a reports an incident as a warning, and b reports the same id as critical. The merged incident has the
+ * severity and the texts of b, and `nodes: ['a', 'b']`.
+ */
 import { z } from 'zod';
 import { rowOf } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -7,17 +15,19 @@ import { inTurns } from '../../../domain/turns.ts';
 import { fixText, shownText as text, wallMs } from '../../base/messaging/bounds.ts';
 import { withPlace } from './earlier-releases.ts';
 
-/** It carries its own texts, so that a node can show the alarms of a later release. */
+/** An incident carries its own texts, so that a node can show the alarms of a later release. */
 export const incidentFields = z.object({
 	/** The same on every node. */
 	id: z.hex().length(16),
 	code: text,
+	/** What it is about, such as a member's name, a path or "f01000 deadline 7". */
 	subject: text,
 	/** The part of the proving path that it concerns. Null if no proof depends on it. */
 	component: text.nullish(),
 	severity: z.enum(['critical', 'warning']),
-	/** The severity that its raiser gave it, if the verdict has changed that. */
+	/** The severity that it was raised with. Set only if the verdict has changed that, or it has become a known loss. */
 	raisedSeverity: z.enum(['critical', 'warning']).optional(),
+	/** `node`: each reporter has an incident of its own. `mesh`: all reporters share one. */
 	scope: z.enum(['node', 'mesh']),
 	/** The names of the members that report it. */
 	nodes: z.array(text).max(limits.rosterPeers),
@@ -28,6 +38,7 @@ export const incidentFields = z.object({
 	fix: fixText,
 	/** The same fix for all miners, if it names one in a command that accepts several. */
 	fleetFix: fixText.optional(),
+	/** When it began, as far as its reporter knows. A restart of the reporter can reset it. */
 	sinceWallMs: wallMs,
 	/** The addresses of the affected miners. If absent, every miner that the incident's nodes serve. */
 	miners: z.array(text).max(limits.rosterMiners).optional(),
@@ -47,12 +58,13 @@ export const incidentFields = z.object({
 	recovering: z.number().optional(),
 	/** How often it has ended and soon begun again. Each node counts for itself. */
 	returns: z.number().optional(),
-	/** Set while it is listed only because it may return again. */
+	/** Set while a flapping fault is absent, and is listed only because it may return (recurrence.ts). */
 	isPaused: z.boolean().optional(),
 	/** Incidents of one code that share this number are one event. */
 	outage: z.number().optional(),
 	/** Raw power. */
 	powerBytes: z.number().optional(),
+	/** The time left for a repair. The verdict replaces the reporter's figure with its own, if it has one. */
 	epochsLeft: z.number().optional(),
 	/** The number of further incidents with this code that a limit keeps out of the list. */
 	omitted: z.number().optional(),
@@ -62,7 +74,7 @@ export const incidentFields = z.object({
 	stops: z.array(text).max(limits.rosterMiners).optional(),
 	/** Set if it concerns only miners without live sectors. It is listed, but not notified. */
 	hasNoStake: z.boolean().optional(),
-	/** Set if a restart of the other system looks the same. */
+	/** Set if an ordinary restart of the miner software raises the same alarm. */
 	graceEpochs: z.number().optional(),
 	/** Set while it may be a restart, and time allows its notification to wait. */
 	isInGrace: z.boolean().optional(),
@@ -79,39 +91,44 @@ export const incidentSchema: z.ZodType<Incident> = z.codec(incidentFields, z.cus
 	encode: (incident) => incident,
 });
 
-/** What the operator has silenced comes last. Otherwise critical comes first, and then what a repair can still save. */
-export function byNeed(a: Incident, b: Incident): number {
-	const rankOf = (one: Incident): number =>
-		(one.silenced ? 4 : 0) +
-		(one.severity === 'warning' ? 2 : 0) +
-		Number(['event', 'recovery'].includes(rowOf(one)?.ends ?? ''));
-	return rankOf(a) - rankOf(b);
+/**
+ * Sorts the most pressing first: unsilenced before silenced, then critical before warning, then faults before losses.
+ */
+export function byPriority(a: Incident, b: Incident): number {
+	const isSilenced = (one: Incident): boolean => Boolean(one.silenced);
+	const isWarning = (one: Incident): boolean => one.severity === 'warning';
+	const isPastLoss = (one: Incident): boolean => ['event', 'recovery'].includes(rowOf(one)?.ends ?? '');
+	const lastIf = (holds: (one: Incident) => boolean): number => Number(holds(a)) - Number(holds(b));
+	return lastIf(isSilenced) || lastIf(isWarning) || lastIf(isPastLoss);
 }
 
-/** Merges the reports of several nodes, and sorts them by need and then by age. */
+/** Merges the reports of several nodes. They are sorted by priority and then by age, and the first of each id wins. */
 export function mergeIncidents(reports: readonly Incident[]): Incident[] {
-	const sorted = reports.toSorted((a, b) => byNeed(a, b) || a.sinceWallMs - b.sinceWallMs);
+	const sorted = reports.toSorted((a, b) => byPriority(a, b) || a.sinceWallMs - b.sinceWallMs);
 	const merged = [...Map.groupBy(sorted, ({ id }) => id).values()].map((group) => ({
 		...(group[0] as Incident),
 		nodes: [...new Set(group.flatMap(({ nodes }) => nodes))].sort().slice(0, limits.rosterPeers),
 	}));
-	return merged.length > limits.incidents ? fairShare(merged, (all) => all.slice(0, limits.incidents)) : merged;
+	return merged.length > limits.incidents ? truncateFairly(merged, (all) => all.slice(0, limits.incidents)) : merged;
 }
 
 /**
- * Shortens a list with `cut`, which keeps a prefix. The codes and the miners take turns, so that a flood hides no other fault.
- * The first incident of each code counts those that are left out.
+ * Shortens a list with `cut`, which keeps a prefix. The codes and the miners take turns, so that a flood hides no other
+ * fault. The first incident of each code counts those that are left out.
  */
-export function fairShare(incidents: readonly Incident[], cut: (all: Incident[]) => readonly Incident[]): Incident[] {
+export function truncateFairly(
+	incidents: readonly Incident[],
+	cut: (all: Incident[]) => readonly Incident[],
+): Incident[] {
 	const byCode = Map.groupBy(incidents, ({ code }) => code);
 	const byMiner = [...byCode.values()].flatMap((all) => inTurns(all, ({ miners }) => miners?.join()));
 	const kept = new Set(cut(inTurns(byMiner, ({ code }) => code)));
 	return incidents.flatMap((incident) => {
 		if (!kept.has(incident)) return [];
 		const all = byCode.get(incident.code) ?? [];
-		const lost = incident === all[0] ? all.filter((one) => !kept.has(one)) : [];
-		const omitted = lost.reduce((sum, one) => sum + 1 + (one.omitted ?? 0), incident.omitted ?? 0);
-		return lost.length === 0 ? incident : { ...incident, omitted };
+		const dropped = incident === all[0] ? all.filter((one) => !kept.has(one)) : [];
+		const omitted = dropped.reduce((sum, one) => sum + 1 + (one.omitted ?? 0), incident.omitted ?? 0);
+		return dropped.length === 0 ? incident : { ...incident, omitted };
 	});
 }
 
@@ -123,5 +140,6 @@ export function isNotifiable({ hasNoStake }: Incident): boolean {
 export function headline({ code, title, summary, subject, scope, nodes }: Incident): string {
 	const isLink = code === 'storage-unreachable' || code === 'member-unreachable';
 	if (isLink) return title ?? `${summary}: from ${nodes[0]} to ${subject}`;
-	return title ?? `${summary}: ${subject}${scope === 'node' && nodes[0] !== subject ? ` on ${nodes[0]}` : ''}`;
+	const needsReporter = scope === 'node' && nodes[0] !== subject;
+	return title ?? `${summary}: ${subject}${needsReporter ? ` on ${nodes[0]}` : ''}`;
 }

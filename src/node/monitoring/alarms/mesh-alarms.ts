@@ -1,4 +1,15 @@
-/** Shares this node's alarms with every member, and merges theirs into one list of incidents. */
+/**
+ * Shares this node's alarms with every member, and merges theirs into one list of incidents.
+ *
+ * Invariant: an incident that leaves the list has not necessarily ended, because its reporter may have restarted or
+ * lost its full node. `hasEnded` is true only with evidence of the repair.
+ *
+ * Example: the member "disks" reports a lost path.
+ *
+ *     it dies             the incident stays listed, from its last report
+ *     it starts again     its first report is empty and says `starting`, so `hasEnded` is false
+ *     45 s later          its checks have run and raised nothing, so `hasEnded` is true
+ */
 import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import { minerAddress } from '../../../codec/chain/address.ts';
@@ -15,7 +26,7 @@ import { Absence, isolated, type Liveness, memberDown } from './absence.ts';
 import type { Delays } from './delays.ts';
 import { incidentsOf, keepStarts } from './describe.ts';
 import { brokenBy, endingOf, membersAtFault } from './faults.ts';
-import { fairShare, type Incident, incidentSchema, mergeIncidents } from './incident.ts';
+import { type Incident, incidentSchema, mergeIncidents, truncateFairly } from './incident.ts';
 import { Recurrence } from './recurrence.ts';
 
 /** Minimum interval between two statements that differ only in an alarm's figures. */
@@ -44,6 +55,7 @@ export interface MeshAlarmsOptions {
 	readonly values: Pick<SharedValues, 'publish' | 'list'>;
 }
 
+/** The result of the alarms stage. */
 export interface MeshStatus {
 	/** The addresses of the roster's miners. */
 	readonly miners: readonly string[];
@@ -51,7 +63,9 @@ export interface MeshStatus {
 	/** The `member-down` incidents that follow unless the absent members return. */
 	readonly impending: readonly Incident[];
 	readonly delays: Delays;
-	/** False until this node has caught up after a start or a pause. It lacks the others' receipts and acks until then. */
+	/**
+	 * False until this node has caught up after a start or a pause. It lacks the others' receipts and acks until then.
+	 */
 	readonly synced: boolean;
 	/** The members that send no notifications, because they are down or cannot write their store. */
 	readonly idle: ReadonlySet<NodeId>;
@@ -67,6 +81,7 @@ export interface MeshStatus {
 	readonly notifiers: readonly string[];
 }
 
+/** The input of the alarms stage: what this node knows by itself (observe.ts). */
 export interface Observation {
 	readonly alarms: readonly Alarm[];
 	readonly peers: readonly Liveness[];
@@ -75,9 +90,9 @@ export interface Observation {
 	readonly notifies: boolean;
 	readonly synced: boolean;
 	readonly delays: Delays;
-	/** The node takes in no heartbeats meanwhile, so it cannot tell who is absent. */
+	/** A node whose store has stalled processes no heartbeats, so it cannot tell who is absent. */
 	readonly isStoreStalled?: boolean;
-	/** The incidents that members told this node directly, because they cannot publish. */
+	/** The incidents that members have sent directly, because they cannot publish (relay.ts). */
 	readonly relayed?: readonly Incident[];
 	/** True for another member's incident that this node knows to be a past event. */
 	readonly isPast?: (incident: Incident) => boolean;
@@ -88,8 +103,11 @@ export interface Observation {
 	readonly clockOffsetsMs?: ReadonlyMap<NodeId, number>;
 }
 
-/** False if the incident's members are absent, have only just started, or no longer see the chain. */
-function isObserved(
+/**
+ * True if the incident would be reported if it were still there. That is not so while its members are absent, have only
+ * just started, or lack the full node through which they saw it.
+ */
+function wouldBeReported(
 	incident: Incident,
 	open: readonly Incident[],
 	absent: ReadonlySet<string>,
@@ -97,12 +115,15 @@ function isObserved(
 ): boolean {
 	const { code, subject, component, nodes } = incident;
 	if (code === 'member-down') return !absent.has(subject);
-	const isBlind = (name: string): boolean =>
+	const lacksFullNode = (name: string): boolean =>
 		open.some((one) => brokenBy(one) === 'full-node' && one.nodes.includes(name));
-	if ((component === 'head' || endingOf(incident) === 'loss') && nodes.every(isBlind)) return false;
-	// Sectors can be restored elsewhere while their old holder stays dead.
+	const needsChain = component === 'head' || endingOf(incident) === 'loss';
+	if (needsChain && nodes.every(lacksFullNode)) return false;
+	// Each node works out an unshared alarm by itself, without the member at fault. For example, sectors can be restored
+	// elsewhere while their old storage node stays dead.
 	const needed = rowOf(incident)?.isUnshared ? [] : membersAtFault(incident);
-	return !needed.some((name) => absent.has(name)) && !nodes.some((name) => starting.has(name));
+	if (needed.some((name) => absent.has(name))) return false;
+	return !nodes.some((name) => starting.has(name));
 }
 
 export class MeshAlarms {
@@ -110,10 +131,13 @@ export class MeshAlarms {
 	readonly #startedMs: number;
 	readonly #absence = new Absence();
 	readonly #recurrence = new Recurrence();
+	/** The incidents that this node reports. Each keeps its start for as long as it stays in this list. */
 	#own: readonly Incident[] = [];
+	/** See `MeshStatus.impending`. */
 	#impending: readonly Incident[] = [];
-	/** All that the texts of `#own` and `#impending` depend on. */
+	/** The inputs from which those two were built. Their texts are written again only when an input changes. */
 	#described: readonly unknown[] = [];
+	/** When the last report was published. A change of its `key` is published at once, and any other change later. */
 	#published = { key: '', atMs: 0 };
 
 	constructor(options: MeshAlarmsOptions) {
@@ -128,12 +152,15 @@ export class MeshAlarms {
 		const nameOf = (id: string): string => members.get(id)?.name ?? id;
 		const describe = (alarms: readonly Alarm[]): Incident[] =>
 			incidentsOf(alarms, nameOf(self), nameOf, clock.wallMs(), observation.setupOf);
+
+		// Describe what this node sees.
 		const shared = values.list(REPORT).filter(({ author }) => author !== self);
 		const views = shared.map(({ author, value }) => ({ author, absent: value.absent }));
 		const away = this.#absence.update(isStoreStalled ? [] : peers, clock.now(), delays.downMs, views);
 		const { absences, down, impending } = away;
 		const outages = (ids: Iterable<NodeId>): Alarm[] =>
 			[...ids].flatMap((id) => members.get(id) ?? []).map((peer) => memberDown(peer, self, roster, away));
+		// The verdict stage adds its own alarms. They must not come back to it as input.
 		const observed = observation.alarms.filter(({ code }) => ALARMS[code].source !== 'verdict');
 		const cutOff = isolated(self, away, roster, delays.downMs);
 		const inputs = [observed, cutOff.length, roster, [...absences.keys()], [...down], impending, values.list(PROFILE)];
@@ -142,18 +169,22 @@ export class MeshAlarms {
 			this.#own = mergeIncidents(keepStarts(describe([...observed, ...cutOff, ...outages(down)]), this.#own));
 			this.#described = inputs;
 		}
-		// The clock may have been set back.
+		// If the clock was set back, a start would lie in the future.
 		this.#own = this.#own.map((one) =>
 			one.sinceWallMs > clock.wallMs() ? { ...one, sinceWallMs: clock.wallMs() } : one,
 		);
+
+		// Publish it.
 		const uptimeMs = clock.now() - this.#startedMs;
 		const missed = [...absences].flatMap(([id, ms]) => (ms >= delays.downMs / 2 ? id : []));
 		const absent = delays.downMs < limits.memberDownMs && { absent: missed };
 		const report = { starting: uptimeMs <= delays.startMs, notifies, incidents: [...this.#own], ...absent };
 		this.#publish(report);
 
+		// Merge it with the reports of the other members.
 		const up = roster.peers.filter(({ id }) => !down.has(id));
-		// A node's death does not fix its alarms. They stay, unless a member with the same roles can judge them.
+		// A member's death does not repair what it has reported, so its last report still counts. Its alarms about the mesh
+		// are dropped only if a running member has the same roles, and so would raise them too.
 		const isReplaced = (author: NodeId): boolean =>
 			down.has(author) && up.some(({ roles }) => members.get(author)?.roles.every((role) => roles.includes(role)));
 		const reported = shared
@@ -171,7 +202,7 @@ export class MeshAlarms {
 		const starting = new Set(namesWith('starting'));
 		const silent = new Set(peers.flatMap(({ id, isUp }) => (isUp ? [] : nameOf(id))));
 		const hasEnded = (incident: Incident): boolean =>
-			isObserved(incident, open, silent, starting) && (isRetested?.(incident, open) ?? true);
+			wouldBeReported(incident, open, silent, starting) && (isRetested?.(incident, open) ?? true);
 		const incidents = this.#recurrence.update(open, clock.now(), delays, hasEnded);
 		return {
 			miners: roster.miners.map(({ miner }) => minerAddress(miner)),
@@ -190,7 +221,7 @@ export class MeshAlarms {
 
 	#publish(report: z.infer<typeof reportSchema>): void {
 		const { clock, values } = this.#options;
-		const incidents = fairShare(
+		const incidents = truncateFairly(
 			report.incidents.filter(({ code }) => !rowOf({ code })?.isUnshared),
 			fitStatement,
 		);
@@ -201,7 +232,9 @@ export class MeshAlarms {
 	}
 }
 
-/** Start times tell causes from effects, so a wrong clock must not shift them. */
+/**
+ * Converts an incident's start to this node's clock. Start times tell causes from effects, so they must be comparable.
+ */
 function onOwnClock(incident: Incident, offsetMs = 0): Incident {
 	if (Math.abs(offsetMs) <= limits.clockToleranceMs) return incident;
 	return { ...incident, sinceWallMs: Math.max(0, incident.sinceWallMs - offsetMs) };

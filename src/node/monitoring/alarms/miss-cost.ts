@@ -1,4 +1,12 @@
-/** Says what a partition without a proof costs. */
+/**
+ * Adds to an alarm what its partition costs if it has no proof.
+ *
+ * Invariant: a sector is counted once. If none of a partition's sectors was readable, other alarms already count them,
+ * and its miss is only a warning.
+ *
+ * Example: a partition has 4 sectors of 32 GiB. Until the close, its `deadline-at-risk` gets a count of 4. Afterwards
+ * `sectors-faulty` counts them, and `deadline-missed` gets 128 GiB of power.
+ */
 import type { CoreReader } from '../../../core/reader.ts';
 import { ALARMS, type Alarm, alarmOf } from '../../../domain/alarms.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
@@ -6,13 +14,13 @@ import type { WorkId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { MinerSummary } from '../observations/sectors/api.ts';
 
-/** A partition without a readable sector adds no harm to the alarms that count those sectors. */
-export const ONLY_LOST_SECTORS = { component: 'proof', severity: 'warning' } as const;
+/** The facts that make a warning of a late or missed partition without a readable sector. */
+export const UNREADABLE_PARTITION = { component: 'proof', severity: 'warning' } as const;
 
 export class MissCost {
 	readonly #core: Pick<CoreReader, 'epoch' | 'partition'>;
 	readonly #summaries: () => readonly MinerSummary[];
-	/** By missed partition. A later repair or loss does not change what the miss has cost. */
+	/** Whether each missed partition was unreadable when its miss was first seen. A later repair does not change that. */
 	readonly #wasUnreadable = new Map<string, boolean>();
 
 	constructor(core: Pick<CoreReader, 'epoch' | 'partition'>, summaries: () => readonly MinerSummary[]) {
@@ -20,6 +28,7 @@ export class MissCost {
 		this.#summaries = summaries;
 	}
 
+	/** True if no sector of the partition has a usable copy. */
 	isUnreadable({ miner, deadline = -1, partition = -1 }: Alarm['facts']): boolean {
 		return this.#summaryOf(miner)?.deadlines[deadline]?.unreadablePartitions?.includes(partition) === true;
 	}
@@ -36,11 +45,11 @@ export class MissCost {
 		return alarmOf(code, subject, {
 			...facts,
 			...(sectors && { powerBytes: sectors * summary.sectorSize }),
-			...(wasUnreadable && ONLY_LOST_SECTORS),
+			...(wasUnreadable && UNREADABLE_PARTITION),
 		});
 	}
 
-	/** After the close the sectors are faulty, and must not be counted twice. */
+	/** Adds the count only until the close. After it, `sectors-faulty` counts the same sectors. */
 	#withSectors(alarm: Alarm): Alarm {
 		const { code, subject, facts } = alarm;
 		const { component } = ALARMS[code];

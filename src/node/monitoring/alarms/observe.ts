@@ -1,4 +1,12 @@
-/** Collects what this node has observed: the alarms of the core and of the features, and who is alive. */
+/**
+ * Collects the input of a pass: the alarms of the core and of the features, and which members are alive.
+ *
+ * Invariant: if the real start of a fault is known, its alarm carries that and not the time when this node noticed it.
+ * causes.ts relies on the order of starts.
+ *
+ * Example: a node returns 100 epochs after a deadline has closed, and finds it missed. The alarm is dated 100 epochs
+ * back, so a disk that failed 10 epochs ago cannot be taken for its cause.
+ */
 
 import { type Alarm, alarmOf } from '../../../domain/alarms.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -13,11 +21,13 @@ import { type OwnStatus, overdueFilter, withDerivedAlarms } from './derived.ts';
 import { endingOf } from './faults.ts';
 import type { Observation } from './mesh-alarms.ts';
 import { MissCost } from './miss-cost.ts';
-import { Past } from './past.ts';
+import { PastAlarms } from './past.ts';
 import { SendTimes } from './send-times.ts';
 
 export type OwnState = Pick<OwnStatus, 'isChainLost' | 'chainError' | 'explainLate' | 'hasJustLanded'> & {
+	/** For how long writes to the store have failed or hung, or 0. */
 	readonly storeStalledMs: number;
+	/** The time since the full node's last sign of life. */
 	readonly chainQuietMs: number;
 };
 
@@ -26,14 +36,14 @@ export function observations(
 	{ health, members }: { readonly health: Pick<Health, 'summaries'>; readonly members: Pick<MemberDirectory, 'list'> },
 	state: () => OwnState,
 ): () => Omit<Observation, 'notifies' | 'relayed'> {
-	const past = new Past(core, () => health.summaries());
+	const past = new PastAlarms(core, () => health.summaries());
 	const sendTimes = new SendTimes(core);
 	const costs = new MissCost(core, () => health.summaries());
 	/** An event begins at the close of its deadline, and an outage of a full node at its last sign of life. */
 	const ageMsOf = (alarm: Alarm): number => {
 		const epochMs = core.longEpochMs();
 		if (alarm.code === 'chain-lost') return state().chainQuietMs;
-		// A node that syncs can be days behind.
+		// A full node that syncs can be days behind, although its outage has only just begun. So the age is capped.
 		if (alarm.code === 'chain-stalled') return Math.min(alarm.facts.epochsBehind, limits.restartEpochs) * epochMs;
 		return endingOf(alarm) === 'event' ? (core.epoch() - (alarm.facts.close ?? Infinity)) * epochMs : 0;
 	};
@@ -53,7 +63,7 @@ export function observations(
 			isOnSchedule: (item) => sendTimes.isOnSchedule(item),
 			isUnreadable: (facts) => costs.isUnreadable(facts),
 		});
-		const current = all.filter((alarm) => !past.hasAlarm(alarm)).map((alarm) => costs.addTo(dated(alarm)));
+		const current = all.filter((alarm) => !past.isAlarmOver(alarm)).map((alarm) => costs.addTo(dated(alarm)));
 		return {
 			alarms: [...current, ...members.list().flatMap(crashLoop)],
 			peers: core.members(),
@@ -61,7 +71,7 @@ export function observations(
 			synced: view.synced,
 			delays,
 			isStoreStalled,
-			isPast: (incident) => past.hasIncident(incident),
+			isPast: (incident) => past.isIncidentOver(incident),
 			setupOf: setups({ core, values }),
 		};
 	};

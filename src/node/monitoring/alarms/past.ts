@@ -1,4 +1,13 @@
-/** Tells past events from current problems. The core keeps a partition's alarms until it drops the partition. */
+/**
+ * Finds the alarms that are no longer current. The core keeps a partition's alarms until it drops the partition, which
+ * is long after the operator can do anything about them.
+ *
+ * Invariant: an event stays current for `limits.pastEventEpochs` after this node has learned of it, however late that
+ * is. So a miss during an outage is still notified.
+ *
+ * Example: a deadline closes at epoch 100. Its `many-skips` is over at 100. Its `deadline-missed` is over at 166 if
+ * this node found it at 105, and at 961 if it found it at 900.
+ */
 
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { CoreReader, PartitionView } from '../../../core/reader.ts';
@@ -12,7 +21,7 @@ import type { Incident } from './incident.ts';
 
 type Core = Pick<CoreReader, 'epoch' | 'partition' | 'partitions' | 'outcomeOf'>;
 
-export class Past {
+export class PastAlarms {
 	readonly #core: Core;
 	readonly #summaries: () => readonly MinerSummary[];
 	/** The epoch in which this node learned of each event. That can be long after the close. */
@@ -23,7 +32,7 @@ export class Past {
 		this.#core = core;
 	}
 
-	hasAlarm(alarm: Alarm): boolean {
+	isAlarmOver(alarm: Alarm): boolean {
 		if (alarm.code === 'infeasible') return this.#countsLandedPartitions(alarm.facts.close);
 		const partition = this.#core.partition(alarm.subject as WorkId);
 		if (partition !== undefined) return this.#isOver(alarm, partition);
@@ -32,11 +41,13 @@ export class Past {
 	}
 
 	/**
-	 * Releases 0.2 and 0.3 keep sharing past events, and so does the last report of a member that is down. A message's
-	 * incident may concern a recovery, which has the same subject as the deadline's last proof.
+	 * The same for another member's incident. Releases 0.2 and 0.3 keep sharing past events, and so does the last report
+	 * of a member that is down.
 	 */
-	hasIncident(incident: Incident): boolean {
-		if (!['close', 'event'].includes(endingOf(incident)) || incident.component === 'message') return false;
+	isIncidentOver(incident: Incident): boolean {
+		if (!['close', 'event'].includes(endingOf(incident))) return false;
+		// The message may be a pending recovery, which has the same subject as the deadline's last proof.
+		if (incident.component === 'message') return false;
 		return this.#isDeadlineOver(incident, incident.miners ?? [], incident.deadline);
 	}
 
@@ -48,17 +59,16 @@ export class Past {
 	}
 
 	/**
-	 * A core without a full node never learns that another system has landed a partition. After a switch from watch mode,
-	 * it counts such partitions as work to do. Its overload is then not reported. The chain nodes report a real one.
+	 * A core without a full node never learns that the miner software has landed a partition. After a switch from watch
+	 * mode, it counts such partitions as work to do, and may raise a false `infeasible`. Returns true if it counts more
+	 * partitions than the chain still needs. Dropping its alarm is safe, because the chain nodes report a real overload.
 	 */
 	#countsLandedPartitions(lastClose: number): boolean {
 		const now = this.#core.epoch();
 		const unproven = this.#core
 			.partitions()
-			.filter(
-				({ item, localView }) =>
-					item.kind === 'post' && item.close > now && item.close <= lastClose && localView === 'unknown',
-			)
+			.filter(({ item, localView }) => item.kind === 'post' && localView === 'unknown')
+			.filter(({ item }) => item.close > now && item.close <= lastClose)
 			.filter((partition) => this.#core.outcomeOf(partition).result === null);
 		return this.#summaries().some(({ minerId, deadlines, currentDeadline }) => {
 			const open = deadlines[currentDeadline];
@@ -77,7 +87,8 @@ export class Past {
 	}
 
 	#isOver(alarm: Pick<Incident, 'code'>, partition: PartitionView): boolean {
-		const [now, { miner, close }] = [this.#core.epoch(), partition.item];
+		const now = this.#core.epoch();
+		const { miner, close } = partition.item;
 		if (endingOf(alarm) === 'close') return now >= close || this.#hasLanded(partition);
 		if (endingOf(alarm) !== 'event' || now < close) return false;
 		const key = `${alarm.code}/${miner}/${close}`;

@@ -1,4 +1,16 @@
-/** Makes one incident of a fault that keeps returning, such as a flapping mount. */
+/**
+ * Makes one incident of a fault that keeps returning, so that it does not send a page and a resolve each time.
+ *
+ * Invariant: a report counts as a return only if there was evidence that the fault had ended. An alarm that vanishes
+ * while its reporter restarts has not returned.
+ *
+ * Example: a mount fails for two minutes in every ten.
+ *
+ *     first failure     an ordinary incident, which is resolved
+ *     second failure    `returns` is 1, and `hasReturned` now holds back the resolve
+ *     third failure     it is flapping, so it stays listed between failures, with `isPaused`
+ *     30 min without    it is forgotten, and can be resolved
+ */
 import { setBounded } from '../../../domain/bounded-map.ts';
 import { limits } from '../../../domain/limits.ts';
 import { coarseDuration } from '../../../text/format.ts';
@@ -7,17 +19,22 @@ import { endingOf } from './faults.ts';
 import type { Incident } from './incident.ts';
 
 interface Seen {
+	/** Its last report, with the number of returns. */
 	readonly incident: Incident;
+	/** When it was first and last reported, over all its returns. */
 	readonly firstMs: number;
 	readonly lastMs: number;
-	/** The last time without evidence that it has ended. A check's result can arrive just before its alarm. */
-	doubtedMs: number;
-	/** That evidence has lasted, so its next report is a return. */
+	/** The last time at which there was no evidence of its end. */
+	unconfirmedMs: number;
+	/**
+	 * True once that evidence has lasted for `settleMs`, so that the next report is a return. It must last because a
+	 * check's result can arrive just before the alarm that it raises.
+	 */
 	isOver: boolean;
 }
 
 const isFlapping = ({ returns = 0 }: Incident): boolean => returns + 1 >= limits.flappingTimes;
-/** The other incidents belong to one deadline, or outlast their cause anyway. */
+/** Only lasting faults can flap. The other incidents belong to one deadline, or outlast their cause anyway. */
 const canReturn = (one: Incident): boolean => endingOf(one) === 'repair' || one.component === 'sectors';
 
 function inPause(incident: Incident, collectMs: number): Incident {
@@ -29,6 +46,7 @@ function inPause(incident: Incident, collectMs: number): Incident {
 }
 
 export class Recurrence {
+	/** By id: the incidents that are open, or were within the last `collectMs`. */
 	readonly #seen = new Map<string, Seen>();
 
 	/** Counts each incident's returns. One that flaps stays listed until it has been gone for `collectMs`. */
@@ -38,13 +56,15 @@ export class Recurrence {
 		{ settleMs, collectMs }: Delays,
 		hasEnded: (incident: Incident) => boolean,
 	): Incident[] {
-		const listed = new Map(incidents.map((one) => [one.id, canReturn(one) ? this.#note(one, now) : one]));
+		const listed = new Map(incidents.map((one) => [one.id, canReturn(one) ? this.#recordReport(one, now) : one]));
 		for (const [id, seen] of this.#seen) {
 			const { incident, firstMs, lastMs } = seen;
 			if (listed.has(id)) continue;
-			if (!seen.isOver && !hasEnded(incident)) seen.doubtedMs = now;
-			seen.isOver = now - seen.doubtedMs >= settleMs;
-			if (now - lastMs >= collectMs || lastMs - firstMs < settleMs) this.#seen.delete(id);
+			if (!seen.isOver && !hasEnded(incident)) seen.unconfirmedMs = now;
+			seen.isOver = now - seen.unconfirmedMs >= settleMs;
+			const hasStayedAway = now - lastMs >= collectMs;
+			const wasTooBriefToSend = lastMs - firstMs < settleMs;
+			if (hasStayedAway || wasTooBriefToSend) this.#seen.delete(id);
 			else if (isFlapping(incident)) listed.set(id, seen.isOver ? inPause(incident, collectMs) : incident);
 		}
 		return [...listed.values()];
@@ -55,13 +75,13 @@ export class Recurrence {
 		return Boolean(this.#seen.get(id)?.incident.returns);
 	}
 
-	#note(reported: Incident, now: number): Incident {
+	#recordReport(reported: Incident, now: number): Incident {
 		const seen = this.#seen.get(reported.id);
 		const returns = (seen?.incident.returns ?? 0) + Number(seen?.isOver ?? false);
 		const incident = returns === 0 ? reported : { ...reported, returns };
 		if (returns > 0) incident.detail = `This keeps returning (${returns + 1} times so far). ${reported.detail}`;
 		if (seen !== undefined && isFlapping(incident)) incident.sinceWallMs = seen.incident.sinceWallMs;
-		const next = { incident, firstMs: seen?.firstMs ?? now, lastMs: now, doubtedMs: now, isOver: false };
+		const next = { incident, firstMs: seen?.firstMs ?? now, lastMs: now, unconfirmedMs: now, isOver: false };
 		setBounded(this.#seen, incident.id, next, 2 * limits.incidents);
 		return incident;
 	}

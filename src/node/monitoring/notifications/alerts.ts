@@ -1,4 +1,12 @@
-/** The last stage of monitoring: it keeps the receivers up to date. Nothing on the path of a proof waits for it. */
+/**
+ * The last stage of monitoring. It owns this node's receivers and silences, and gives each receiver's notifier the
+ * result of every pass.
+ *
+ * Invariant: no receiver waits for another, and nothing on the path of a proof waits for any of them.
+ *
+ * Example: a node has a webhook and Alertmanager, and the webhook answers 503 to a page. Alertmanager still gets the
+ * page. The third failure raises `alert-delivery`, which is sent to Alertmanager but not to the webhook.
+ */
 
 import type { Severity } from '../../../domain/alarms.ts';
 import { PosterError } from '../../../domain/errors.ts';
@@ -16,7 +24,8 @@ import { type Notification, withVerdicts } from './notification.ts';
 import { Notifier } from './notifier.ts';
 import { RECEIPTS, Receipts } from './receipts.ts';
 import type { Receiver } from './receivers.ts';
-import { type Silence, Silences } from './silences.ts';
+import type { Silence } from './silence-record.ts';
+import { Silences } from './silences.ts';
 
 /** What the earlier stages have found. */
 export type Status = MeshStatus & Judgment;
@@ -26,6 +35,7 @@ export interface AlertsOptions extends Needs<'clock' | 'metrics' | 'alarms'>, Jo
 	readonly values: Pick<SharedValues, 'publish' | 'retract' | 'list'>;
 	readonly config: Pick<Config['alerts'], 'heartbeatMs' | 'minSeverity'>;
 	readonly receivers: readonly Receiver[];
+	/** The result of the last pass. It throws if that pass has failed. */
 	readonly latest: () => Status;
 	readonly inTurn: InTurn;
 	/** False if this node must leave the receiver to the other members. */
@@ -46,14 +56,18 @@ export interface AlertsReport extends Pick<Status, 'verdicts' | 'incidents' | 'n
 	readonly receivers: readonly ReceiverRow[];
 }
 
+/** One receiver, with the state of this node's deliveries to it. */
 interface Channel {
+	/** A reload replaces it, and keeps the rest of the channel. */
 	receiver: Receiver;
 	/** Both are undefined for a heartbeat. */
 	notifier?: Notifier;
 	receipts?: Receipts;
+	/** The failed requests since the last success. */
 	failures: number;
-	/** When the receiver's server first answered again, while this node was cut off. */
+	/** When the receiver's server first answered again while this node was cut off. See `#mayBeRejoining`. */
 	answeredMs?: number | undefined;
+	/** What `alerts` shows. Each request updates it. */
 	row: ReceiverRow;
 }
 
@@ -63,6 +77,7 @@ export class Alerts {
 	readonly #journal: Journal;
 	#channels: readonly Channel[] = [];
 	#config: AlertsOptions['config'];
+	/** When the next heartbeat is due. A new heartbeat URL resets it, so that it is called at once. */
 	#heartbeatMs = 0;
 
 	constructor(options: AlertsOptions) {
@@ -72,14 +87,16 @@ export class Alerts {
 		this.#journal = new Journal(options);
 		this.silences = new Silences(values, clock);
 		this.configure(options.config, receivers);
+		// Receipts mark this node as a sender. Retract those of receivers that left the config while the node was stopped.
 		for (const { author, subject } of values.list(RECEIPTS)) {
 			if (author === self && !receivers.some(({ id }) => subject.startsWith(id))) values.retract(RECEIPTS, subject);
 		}
 	}
 
 	/**
-	 * A receiver keeps its receipts and its undelivered notifications. So does one whose URL is replaced by another on the
-	 * same server, because that is how the secret of a webhook changes.
+	 * Applies the config, at the start and at each reload. A receiver that stays keeps its receipts and its undelivered
+	 * notifications. So does one whose URL is replaced by another on the same server, because that is how the secret of a
+	 * webhook changes.
 	 */
 	configure(config: AlertsOptions['config'], receivers: readonly Receiver[]): void {
 		const byId = new Map(receivers.map((receiver) => [receiver.id, receiver]));
@@ -89,7 +106,8 @@ export class Alerts {
 			const channel = same ?? dropped.values().find((old) => old.receiver.server === receiver.server);
 			if (same === undefined && receiver.kind === 'heartbeat') this.#heartbeatMs = 0;
 			if (channel === undefined) return this.#open(receiver);
-			if (dropped.delete(channel)) channel.receipts?.moveTo(receiver.id);
+			const hasNewUrl = dropped.delete(channel);
+			if (hasNewUrl) channel.receipts?.moveTo(receiver.id);
 			channel.receiver = receiver;
 			channel.row = { ...channel.row, receiver: receiver.label };
 			return channel;
@@ -104,7 +122,7 @@ export class Alerts {
 		return this.#channels.flatMap(({ receiver, notifier }) => (notifier === undefined ? [] : receiver.id));
 	}
 
-	/** It changes nothing. An ack or a mute shows at once. */
+	/** Reads the last pass, and changes nothing. The silences are applied again, so that a new one shows at once. */
 	report(): AlertsReport {
 		const status = this.#options.latest();
 		const { notifiers, verdicts } = status;
@@ -125,7 +143,7 @@ export class Alerts {
 		const incident: Incident = {
 			id: `test-${sinceWallMs}`,
 			code: 'test',
-			// Alertmanager would not notify again for equal labels.
+			// Alertmanager does not notify twice for equal labels, so each test gets its own subject.
 			subject: new Date(sinceWallMs).toISOString(),
 			component: null,
 			severity: this.#config.minSeverity,
@@ -157,14 +175,21 @@ export class Alerts {
 		return channel;
 	}
 
-	/** A node that was cut off reaches its receivers before it has reconnected. It must not page with its old view. */
+	/**
+	 * When the network of an isolated node returns, the node reaches its receiver before it has reconnected to the
+	 * members, and would page that they are all down. So it only probes the receiver's server, and sends nothing until
+	 * `downMs` after the first answer.
+	 */
 	async #mayBeRejoining(channel: Channel): Promise<boolean> {
 		const { clock, latest } = this.#options;
 		const { isAlone, delays } = latest();
 		const isCutOff = channel.failures > 0 && isAlone;
-		if (!isCutOff) channel.answeredMs = undefined;
-		else if (channel.answeredMs === undefined && (await channel.receiver.answers())) channel.answeredMs = clock.now();
-		return isCutOff && clock.now() < (channel.answeredMs ?? Infinity) + delays.downMs;
+		if (!isCutOff) {
+			channel.answeredMs = undefined;
+			return false;
+		}
+		if (channel.answeredMs === undefined && (await channel.receiver.answers())) channel.answeredMs = clock.now();
+		return clock.now() < (channel.answeredMs ?? Infinity) + delays.downMs;
 	}
 
 	/** True if time alone can make a request to a receiver due soon. */
@@ -178,8 +203,10 @@ export class Alerts {
 		const { clock, latest, maySend } = this.#options;
 		const mesh = { ...latest(), incidents: this.report().incidents };
 		this.#journal.update(mesh.incidents);
-		// Every member publishes each change, so only those that notify make one.
-		if (mesh.synced && (this.notified().length > 0 || mesh.notifiers.length === 0)) this.silences.update(mesh);
+		// Every member republishes each change of a silence. To keep those few, only members with a receiver make changes,
+		// unless the mesh has no such member.
+		const maintainsSilences = this.notified().length > 0 || mesh.notifiers.length === 0;
+		if (mesh.synced && maintainsSilences) this.silences.update(mesh);
 		const isHeartbeatDue = clock.now() >= this.#heartbeatMs;
 		if (isHeartbeatDue) this.#heartbeatMs = clock.now() + this.#config.heartbeatMs;
 		this.#reportFailures();
@@ -187,15 +214,15 @@ export class Alerts {
 			this.#channels.map(async (channel) => {
 				const { notifier, receiver } = channel;
 				if (notifier === undefined && isHeartbeatDue) await this.#send(channel, []);
-				const incidents = mesh.incidents.filter(
-					(one) => isNotifiable(one) && (one.code !== 'alert-delivery' || one.subject !== receiver.label),
-				);
+				const isOwnFailure = ({ code, subject }: Incident): boolean =>
+					code === 'alert-delivery' && subject === receiver.label;
+				const incidents = mesh.incidents.filter((one) => isNotifiable(one) && !isOwnFailure(one));
 				if (mesh.synced && maySend(receiver.id)) await notifier?.tick({ ...mesh, incidents });
 			}),
 		);
 	}
 
-	/** A receiver that fails is an observation like any other. */
+	/** Raises `alert-delivery` for each receiver that keeps failing. The next pass treats it like any other alarm. */
 	#reportFailures(): void {
 		const failing = this.#channels.filter(
 			({ failures, notifier }) => failures >= limits.alertFailures && (notifier?.isFailing ?? true),

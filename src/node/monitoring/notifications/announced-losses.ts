@@ -19,10 +19,11 @@ import { isAftermath, isFaulty, overlap } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { type Coverage, Harms, unrecoveredIn } from './harm.ts';
-import { lostPowerOf } from './loss-reminder.ts';
+import { hasCurrentFaultCount } from './loss-reminder.ts';
 
 const recordSchema = z.object({
 	miner: text,
+	/** The number of faulty sectors that need no further page. A page raises it, and a recovery lowers it. */
 	sectors: count,
 	/** The version. Each sender publishes all records, and the newest version of each wins. */
 	changedWallMs: wallMs,
@@ -45,14 +46,19 @@ export interface Unannounced {
 	readonly threats: readonly Incident[];
 }
 
-const names = ({ id, joined }: Coverage, incident: Incident): boolean =>
+export function hasUnannouncedLoss(incidents: readonly Incident[], { faults }: Unannounced): boolean {
+	return incidents.some((one) => faults.includes(one));
+}
+
+const mentions = ({ id, joined }: Coverage, incident: Incident): boolean =>
 	id === incident.id || joined.includes(incident.id);
 
+/** The muted critical faults that no page has named together with sectors at risk. */
 function mutedThreats(incidents: readonly Incident[], pages: readonly Coverage[]): Incident[] {
-	const ofThreats = pages.filter(({ harm = {} }) => Object.values(harm).some(({ atRisk }) => atRisk > 0));
+	const pagesWithRisk = pages.filter(({ harm = {} }) => Object.values(harm).some(({ atRisk }) => atRisk > 0));
 	return incidents
 		.filter((one) => one.silenced?.kind === 'mute' && one.severity === 'critical' && !isAftermath(one))
-		.filter((one) => !ofThreats.some((page) => names(page, one)));
+		.filter((one) => !pagesWithRisk.some((page) => mentions(page, one)));
 }
 
 /** The threats to the miners of these losses, and all that share a cause with such a threat or with a loss. */
@@ -66,22 +72,26 @@ export function threatsBehind(losses: readonly Incident[], threats: readonly Inc
 }
 
 /**
- * A new miner, a new receiver and an upgrade all begin without a record. The faults that exist then need no page if they
- * are a known loss, or if the operator has had any message about them. A mute shows neither, because it may precede them.
+ * A new miner, a new receiver and an upgrade all begin without a record. The faults that exist then need no page if
+ * they are a known loss, or if the operator has had any message about them. A mute is not enough, because it may have
+ * been typed before the sectors failed.
  */
 function isOldLoss(faults: Incident, sent: readonly Coverage[], harms: Harms): boolean {
 	if (faults.severity === 'warning') return true;
-	return sent.some((one) => (one.harm === undefined ? names(one, faults) : harms.hasCounted(one.harm, faults)));
+	return sent.some((one) => (one.harm === undefined ? mentions(one, faults) : harms.hasCounted(one.harm, faults)));
 }
 
 export class AnnouncedLosses {
 	readonly #values: Pick<SharedValues, 'publish' | 'list'>;
 	/** The receiver's id, which a reload can change. */
 	readonly #receiver: () => string;
+	/** The newest record of each miner, from this node or another sender. */
 	readonly #records = new Map<string, LossRecord>();
 	/** By miner: since when the chain has shown fewer faulty sectors than its record. */
 	#lowerSinceMs = new Map<string, number>();
-	/** The id under which the present records are published. */
+	/**
+	 * The receiver id under which the records were published. A changed record clears it, so they are published again.
+	 */
 	#publishedAs: string | undefined;
 
 	constructor(values: Pick<SharedValues, 'publish' | 'list'>, receiver: () => string) {
@@ -107,8 +117,9 @@ export class AnnouncedLosses {
 				const isOld = announced === undefined && isOldLoss(faults, sent, harms);
 				if (isOld || pages.some(({ harm }) => harms.hasCounted(harm, faults))) this.#write(miner, lost, nowWallMs);
 				else unannounced.push(faults);
-			} else if (lost !== announced && mesh.hasEnded(lostPowerOf([miner]))) {
-				// Recovered sectors leave the record, so that a relapse pages. But this node may only lag behind another sender.
+			} else if (lost !== announced && hasCurrentFaultCount(miner, mesh.hasEnded)) {
+				// Recovered sectors leave the record, so that a relapse pages. But this node may only lag behind another
+				// sender, so a lower number must last first. A miner without faults gets its first record here.
 				const sinceMs = this.#lowerSinceMs.get(miner) ?? nowMs;
 				const waitMs = announced === undefined ? mesh.delays.settleMs : mesh.delays.togetherMs;
 				if (faults?.recovering || nowMs - sinceMs >= waitMs) this.#write(miner, lost, nowWallMs);
@@ -120,7 +131,7 @@ export class AnnouncedLosses {
 		return { faults: unannounced, threats };
 	}
 
-	/** Takes in the records of the other senders and of earlier runs, and drops those of removed miners. */
+	/** Merges the records of the other senders and of earlier runs, and drops those of removed miners. */
 	#merge(miners: ReadonlySet<string>): void {
 		const shared = this.#values.list(ANNOUNCED_LOSSES).filter(({ subject }) => subject === this.#receiver());
 		for (const record of shared.flatMap(({ value }) => value)) {
@@ -131,7 +142,7 @@ export class AnnouncedLosses {
 	}
 
 	#write(miner: string, sectors: number, nowWallMs: number): void {
-		// The clock of the last writer may be ahead.
+		// The new version must win, even if the clock of the last writer was ahead.
 		const changedWallMs = Math.max(nowWallMs, (this.#records.get(miner)?.changedWallMs ?? 0) + 1);
 		this.#set({ miner, sectors, changedWallMs });
 	}

@@ -1,13 +1,22 @@
 /**
  * Decides to which sent notification, or to which ack, each open incident belongs. An incident stays with the one that
  * names it, and otherwise follows its cause. An incident that belongs to none forms a new group under its own id.
+ *
+ * Invariant: each incident is in exactly one group.
+ *
+ * Example: the receiver has a page for /mnt/1, which has counted 20 sectors.
+ *
+ *     5 of the 20 become faulty     they join that page, because it has counted them
+ *     /mnt/2 fails an hour later    it forms a new group, and its sectors follow it there
  */
 import { canCauseLoss, isFaulty, isLoss } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
-import { ONLY_LOST_SECTORS } from '../alarms/miss-cost.ts';
+import { UNREADABLE_PARTITION } from '../alarms/miss-cost.ts';
 import { type Coverage, type Harms, includesProofs } from './harm.ts';
 
-/** Groups the incidents by the id of their coverage, or else of their cause. Nothing covers the `unannounced` faults. */
+/**
+ * Groups the incidents by the id of their coverage, or else of their cause. Nothing covers the `unannounced` faults.
+ */
 export function assign(
 	incidents: readonly Incident[],
 	coverages: readonly Coverage[],
@@ -15,7 +24,8 @@ export function assign(
 	unannounced: readonly Incident[] = [],
 ): ReadonlyMap<string, readonly Incident[]> {
 	const oldestFirst = coverages.toSorted((a, b) => a.wallMs - b.wallMs);
-	const naming = new Map(oldestFirst.flatMap((one) => [one.id, ...one.joined].map((id) => [id, one])));
+	// If several coverages name an incident, the newest wins.
+	const coverageById = new Map(oldestFirst.flatMap((one) => [one.id, ...one.joined].map((id) => [id, one])));
 	const byId = new Map(incidents.map((incident) => [incident.id, incident]));
 
 	/** All faulty sectors of a miner are one incident with many causes, so their number decides where they belong. */
@@ -28,35 +38,47 @@ export function assign(
 	};
 
 	/**
-	 * The miss of a partition without a readable sector goes with the miner's faulty sectors. Any other miss goes with its
+	 * The miss of a partition without a readable sector goes with the miner's faulty sectors. Any other miss goes with
+	 * its
 	 * cause, if the operator was told that this cause stops whole proofs.
 	 */
 	const coverageOfMiss = (miss: Incident, cause: Incident | undefined): Coverage | undefined => {
 		const [miner = ''] = miss.miners ?? [];
-		if (!isLoss(miss) || miss.component === ONLY_LOST_SECTORS.component) {
+		const hadNoReadableSector = !isLoss(miss) || miss.component === UNREADABLE_PARTITION.component;
+		if (hadNoReadableSector) {
 			const faults = incidents.find((one) => isFaulty(one) && one.subject === miner);
 			return faults && coverageOfFaults(faults);
 		}
-		const ofCause = cause !== undefined && canCauseLoss(cause) ? naming.get(cause.id) : undefined;
+		const ofCause = cause !== undefined && canCauseLoss(cause) ? coverageById.get(cause.id) : undefined;
 		return includesProofs(ofCause?.harm, miner) ? ofCause : undefined;
 	};
 
-	const ownerOf = (incident: Incident): string => {
+	/** Faulty sectors that nothing covers share the message of their cause only if both are new. */
+	const groupIdOfFaults = (faults: Incident, cause: Incident | undefined): string => {
+		const coverage = coverageOfFaults(faults);
+		if (coverage !== undefined) return coverage.id;
+		if (cause === undefined) return faults.id;
+		const areBothNew = !coverageById.has(faults.id) && !coverageById.has(cause.id);
+		const mustPageDespiteSilence = unannounced.includes(faults) && cause.silenced;
+		return areBothNew && !mustPageDespiteSilence ? groupIdOf(cause) : faults.id;
+	};
+
+	const groupIdOf = (incident: Incident): string => {
 		const { id, causedBy = '' } = incident;
-		const named = naming.get(id);
 		const cause = byId.get(causedBy);
-		if (isFaulty(incident)) {
-			const isNewWithCause = cause !== undefined && named === undefined && !naming.has(causedBy);
-			const isHeadedByCause = isNewWithCause && !(unannounced.includes(incident) && cause.silenced);
-			return coverageOfFaults(incident)?.id ?? (isHeadedByCause ? ownerOf(cause) : id);
-		}
-		// The same deadline can be missed again a day later, and that incident has the same id.
+		if (isFaulty(incident)) return groupIdOfFaults(incident, cause);
+
+		// The same deadline can be missed again a day later, with the same id. So a message about an event stands only for
+		// what began before it was sent.
+		const named = coverageById.get(id);
 		const isNamed = named !== undefined && (!named.isOfEvent || incident.sinceWallMs <= named.wallMs);
 		const ofMiss = incident.code === 'deadline-missed' && !isNamed ? coverageOfMiss(incident, cause) : undefined;
 		if (ofMiss !== undefined) return ofMiss.id;
 		if (isLoss(incident)) return isNamed ? named.id : id;
+
+		// A consequence that has outgrown the message that named it is placed anew, by its present cause.
 		if (named !== undefined && (named.id === id || harms.covers(named, [incident]))) return named.id;
-		return cause === undefined ? id : ownerOf(cause);
+		return cause === undefined ? id : groupIdOf(cause);
 	};
-	return Map.groupBy(incidents, ownerOf);
+	return Map.groupBy(incidents, groupIdOf);
 }

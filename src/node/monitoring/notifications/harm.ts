@@ -1,8 +1,9 @@
 /**
- * Counts the harm that a notification, an ack or a mute covers, so that the mesh can tell later whether it has grown.
+ * Counts the sectors that a notification, an ack or a mute is about. These counts are its harm. Comparing them with the
+ * present ones tells whether the operator already knows of a problem, or whether it has grown.
  *
- * Invariant: each of them covers only the sectors that it counted when it was made. A repair lowers its counts, and
- * nothing raises them but a new notification, ack or mute. Lost blocks need no count, because each is its own incident.
+ * Invariant: a notification, an ack or a mute covers only as many sectors as it has counted. `remaining` lowers its
+ * counts after a repair, and never raises them. Lost blocks need no count, because each is its own incident.
  *
  * Example: a miner with 3 faulty sectors loses a disk with 20 more.
  *
@@ -24,35 +25,45 @@ const Counts = z.object({
 	atRisk: z.number(),
 	/** The miner's faulty sectors that are not declared recovered. */
 	faulty: z.number(),
-	/** Those, and the sectors that the miner is about to lose. It is `ALL` only if the miner can prove nothing. */
+	/**
+	 * All that the miner has lost or is about to lose: its faulty sectors, its unreadable ones, and those whose proofs
+	 * the incidents stop. It stays the same when a threatened sector becomes faulty. It is `ALL` only if the miner can
+	 * prove nothing.
+	 */
 	total: z.number(),
 });
 type Counts = z.infer<typeof Counts>;
 const NONE: Counts = { atRisk: 0, faulty: 0, total: 0 };
 
-/** By miner. */
+/** The counts of each affected miner, by its address. */
 export const harmSchema = z.record(z.string(), Counts).refine(isSmall);
 export type Harm = z.infer<typeof harmSchema>;
 
 /** What a sent notification, an ack or a mute covers. */
 export interface Coverage {
+	/** The id of the incident that heads the notification or was acknowledged. A mute has an id of its own. */
 	readonly id: string;
 	/** The ids of the other incidents that it names. */
 	readonly joined: readonly string[];
 	readonly severity: Severity;
-	/** Undefined if a release before 0.8 made it. It then covers the harm that this release first sees. */
+	/** Undefined in a record from before release 0.8. The record then adopts the harm that this release first sees. */
 	readonly harm: Harm | undefined;
+	/** When the notification was last sent, or the silence last changed. */
 	readonly wallMs: number;
 	/** True if it reports a past event, such as a missed deadline. */
 	readonly isOfEvent?: boolean;
 }
 
+/** The incident's number of sectors, without those that are declared recovered. */
 export const unrecoveredIn = ({ count = 0, recovering = 0 }: Incident): number => count - recovering;
 
 /** True if the harm includes whole proofs of the miner, and not only some of its sectors. */
 export const includesProofs = (harm: Harm | undefined, miner: string): boolean => harm?.[miner]?.atRisk === ALL;
 
-/** True if the coverage is that of a warning, and the group now has a critical threat. Past losses are judged by their size. */
+/**
+ * True if the operator has only seen a warning, and the group now has a critical fault. Misses and faulty sectors do
+ * not count here, because they are compared by their number of sectors.
+ */
 export function hasTurnedCritical({ severity }: Coverage, group: readonly Incident[]): boolean {
 	return severity === 'warning' && group.some((one) => one.severity === 'critical' && !isAftermath(one));
 }
@@ -69,7 +80,7 @@ function sectorsByMiner(incidents: readonly Incident[]): Map<string, number> {
 	return sums;
 }
 
-/** By miner. For a plan that does not fit, the number of its late deadlines stands in for the sectors. */
+/** The `atRisk` count of each miner. For a plan that does not fit, the number of late deadlines is used instead. */
 function atRiskIn(group: readonly Incident[]): ReadonlyMap<string, number> {
 	const counted = group.filter(({ component, stops }) => component === 'sectors' || (component === 'plan' && stops));
 	const sums = sectorsByMiner(counted);
@@ -77,7 +88,9 @@ function atRiskIn(group: readonly Incident[]): ReadonlyMap<string, number> {
 	return sums;
 }
 
-/** The sectors whose proofs the group stops: all if a part of the miner's path is broken, or else those of one deadline. */
+/**
+ * The sectors whose proofs the group stops: all if a part of the miner's path is broken, or else those of one deadline.
+ */
 function stoppedSectors(group: readonly Incident[], miner: string): number {
 	const stopping = group.filter((one) => minersStoppedBy(one).includes(miner));
 	return Math.max(0, ...stopping.map((one) => (brokenBy(one) === null ? (one.count ?? 0) : ALL)));
@@ -86,6 +99,7 @@ function stoppedSectors(group: readonly Incident[], miner: string): number {
 /** Measures groups of open incidents against what a notification, an ack or a mute has counted. */
 export class Harms {
 	readonly #incidents: readonly Incident[];
+	/** By miner: the faulty sectors that are not declared recovered. */
 	readonly #faulty: ReadonlyMap<string, number>;
 	/** By miner: the faulty and the unreadable sectors. */
 	readonly #totals: ReadonlyMap<string, number>;
@@ -105,6 +119,7 @@ export class Harms {
 		return Object.fromEntries(
 			miners.map((miner) => {
 				const counts = this.#counts(miner, group, risks);
+				// The group threatens no more of this miner's sectors, so it must not cover those that another fault threatens.
 				return [miner, counts.atRisk > 0 ? counts : { ...counts, total: counts.faulty }];
 			}),
 		);
@@ -115,14 +130,17 @@ export class Harms {
 		const risks = atRiskIn(group);
 		const left = Object.entries(harm ?? this.of(group)).map(([miner, counted]) => {
 			const now = this.#counts(miner, group, risks);
-			const least = (key: keyof Counts): number => Math.min(counted[key], now[key]);
-			return [miner, { atRisk: least('atRisk'), faulty: least('faulty'), total: least('total') }];
+			const lowerOf = (key: keyof Counts): number => Math.min(counted[key], now[key]);
+			return [miner, { atRisk: lowerOf('atRisk'), faulty: lowerOf('faulty'), total: lowerOf('total') }];
 		});
 		return Object.fromEntries(left);
 	}
 
-	/** True if a declared recovery has lowered the counts. Unlike a check that passes once, that is certain at once. */
-	isRecovery(counted: Harm | undefined, remaining: Harm): boolean {
+	/**
+	 * True if the counts have dropped because a recovery was declared. Callers normally wait before they store lower
+	 * counts, because a flaky disk can pass one check. A declaration is on chain, so it needs no wait.
+	 */
+	isLoweredByRecovery(counted: Harm | undefined, remaining: Harm): boolean {
 		return this.#incidents.some(({ subject, recovering }) => {
 			const before = counted?.[subject] ?? NONE;
 			const now = remaining[subject] ?? NONE;
@@ -130,10 +148,16 @@ export class Harms {
 		});
 	}
 
-	/** The factor by which the sectors at risk have grown, for the miner that fares worst. It is 1 without growth. */
+	/**
+	 * The largest factor by which a miner's sectors at risk have grown. It is 1 without growth, and infinite for a miner
+	 * that had none at risk.
+	 */
 	growth({ harm }: Coverage, group: readonly Incident[]): number {
 		if (harm === undefined) return 1;
-		const factors = [...atRiskIn(group)].map(([miner, count]) => count && count / (harm[miner] ?? NONE).atRisk);
+		const factors = [...atRiskIn(group)].map(([miner, atRisk]) => {
+			const counted = harm[miner] ?? NONE;
+			return atRisk === 0 ? 0 : atRisk / counted.atRisk;
+		});
 		return Math.max(1, ...factors);
 	}
 
@@ -148,10 +172,15 @@ export class Harms {
 	hasCounted(harm: Harm | undefined, faults: Incident): boolean {
 		const counted = harm?.[faults.subject];
 		if (counted === undefined) return false;
-		return unrecoveredIn(faults) <= counted.faulty || (this.#totals.get(faults.subject) ?? 0) <= counted.total;
+		if (unrecoveredIn(faults) <= counted.faulty) return true;
+		// More sectors are faulty. If the total has not grown, they are taken to be those that were counted as at risk.
+		return (this.#totals.get(faults.subject) ?? 0) <= counted.total;
 	}
 
-	/** Like `hasCounted`, but a known loss (known-losses.ts) stays covered when a new threat raises the miner's total. */
+	/**
+	 * Like `hasCounted`, except for a known loss (known-losses.ts). A new fault raises the miner's total, so the old loss
+	 * would look uncounted and move into the new fault's page. It therefore stays covered by any harm of its miner.
+	 */
 	coversFaults(harm: Harm | undefined, faults: Incident): boolean {
 		const isKnown = faults.severity === 'warning' && faults.raisedSeverity === 'critical';
 		return isKnown ? harm?.[faults.subject] !== undefined : this.hasCounted(harm, faults);

@@ -1,4 +1,11 @@
-/** Reports the start and the end of each incident to the log and to `/events`, from which the history takes it. */
+/**
+ * Reports the start and the end of each incident to the log and to `/events`, from which the history takes it.
+ *
+ * Invariant: the end reports the worst that the incident has been, whether or not it was silenced or sent.
+ *
+ * Example: an incident begins with 3 sectors, grows to 20, and shrinks to 1 before it ends. `incident-began` has 3
+ * sectors, and `incident-ended` has 20.
+ */
 import type { Needs } from '../../base/node-base.ts';
 import type { EventHub } from '../../base/runtime/event-hub.ts';
 import { sectorsOf } from '../alarms/group.ts';
@@ -8,8 +15,9 @@ export type JournalPorts = Needs<'log'> & { readonly hub: Pick<EventHub, 'emit'>
 
 interface Entry {
 	readonly incident: Incident;
-	/** The worst that the incident has been. */
+	/** True if the incident has ever been critical. */
 	readonly isCritical: boolean;
+	/** The most sectors that it has affected at once. */
 	readonly sectors: number;
 	/** The code of its last known cause. */
 	readonly cause: string | undefined;
@@ -17,6 +25,7 @@ interface Entry {
 
 export class Journal {
 	readonly #ports: JournalPorts;
+	/** The incidents of the last update, by id. */
 	#open = new Map<string, Entry>();
 
 	constructor(ports: JournalPorts) {
@@ -27,12 +36,12 @@ export class Journal {
 		const before = this.#open;
 		const entryOf = (incident: Incident): Entry => {
 			const known = before.get(incident.id);
+			const cause = incidents.find(({ id, code }) => id === incident.causedBy && code !== incident.code);
 			return {
 				incident,
 				isCritical: incident.severity === 'critical' || known?.isCritical === true,
 				sectors: Math.max(sectorsOf([incident]), known?.sectors ?? 0),
-				cause:
-					incidents.find(({ id, code }) => id === incident.causedBy && code !== incident.code)?.code ?? known?.cause,
+				cause: cause?.code ?? known?.cause,
 			};
 		};
 		this.#open = new Map(incidents.map((incident) => [incident.id, entryOf(incident)]));

@@ -1,6 +1,6 @@
 /**
- * Turns old lost power into a warning, so that sectors that are gone for good do not keep their miner "at risk" for weeks.
- * It decides only the severity in reports and verdicts. announced-losses.ts decides whether a receiver is paged.
+ * Turns old lost power into a warning, so that sectors that are gone for good do not keep their miner "at risk" for
+ * weeks. It decides only the severity of the incident. announced-losses.ts decides whether a new loss pages.
  *
  * Invariant: a miner's faulty sectors are critical from each increase until the operator acknowledges them or a day has
  * passed. They are then a known loss, and stay a warning when the ack ends.
@@ -25,15 +25,17 @@ import { isFaulty } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { unrecoveredIn } from './harm.ts';
-import { lostPowerOf } from './loss-reminder.ts';
+import { hasCurrentFaultCount } from './loss-reminder.ts';
 
 const lossSchema = z.object({
 	miner: text,
-	/** The faulty sectors that are not recovering, and when their number last grew. */
+	/** The number of faulty sectors that are not declared recovered. It follows the chain up and down. */
 	sectors: count,
+	/** When `sectors` last rose. The day after which the loss is known counts from here. */
 	grownWallMs: wallMs,
+	/** Set by an ack or after that day. It is cleared when `sectors` rises beyond what an ack covers. */
 	isKnown: z.boolean(),
-	/** The version. */
+	/** The version. It rises with each change, and the highest wins. */
 	changedWallMs: wallMs,
 });
 type Loss = z.infer<typeof lossSchema>;
@@ -53,7 +55,9 @@ const LOSSES: ValueType<Loss[]> = {
 	renew: true,
 };
 
-/** Only release 0.8 writes this: the faults from before a miner's import, by actor id. They stay known after an upgrade. */
+/**
+ * Only release 0.8 writes this: the faults from before a miner's import, by actor id. They stay known after an upgrade.
+ */
 const OLD_FAULTS: ValueType<Bitfield> = {
 	name: 'old-faults',
 	schema: bitfield(2 ** 26),
@@ -64,61 +68,77 @@ const OLD_FAULTS: ValueType<Bitfield> = {
 export class KnownLosses {
 	readonly #values: Pick<SharedValues, 'publish' | 'list'>;
 	readonly #clock: Clock;
+	/** The newest record of each miner. A miner without one counts as having lost nothing. */
 	#byMiner: ReadonlyMap<string, Loss> = new Map();
+	/** False from a change of `#byMiner` until the next `update` publishes it. */
 	#isPublished = true;
-	/** Since when each record has counted more sectors than are lost. */
-	#tooHighMs = new Map<string, number>();
+	/** By miner: since when this node has seen fewer faulty sectors than the record has. Each `update` rebuilds it. */
+	#lowerSinceMs = new Map<string, number>();
 
 	constructor(values: Pick<SharedValues, 'publish' | 'list'>, clock: Clock) {
 		this.#values = values;
 		this.#clock = clock;
 	}
 
-	/** Takes in what the members have published. */
+	/** Merges the records that the members have published. */
 	sync(): void {
-		for (const loss of this.#values.list(LOSSES).flatMap(({ value }) => value))
-			if (loss.changedWallMs > (this.#byMiner.get(loss.miner)?.changedWallMs ?? -1)) this.#set(loss);
-		for (const { subject, value } of this.#values.list(OLD_FAULTS).toSorted((a, b) => a.value.size - b.value.size))
-			if (!this.#byMiner.has(`f0${subject}`)) this.#set(knownLoss(`f0${subject}`, value.size));
+		for (const loss of this.#values.list(LOSSES).flatMap(({ value }) => value)) {
+			const ownVersion = this.#byMiner.get(loss.miner)?.changedWallMs ?? -1;
+			if (loss.changedWallMs > ownVersion) this.#set(loss);
+		}
+		// If the members of release 0.8 disagree, the smallest set wins, because it hides the least.
+		const smallestFirst = this.#values.list(OLD_FAULTS).toSorted((a, b) => a.value.size - b.value.size);
+		for (const { subject, value } of smallestFirst) {
+			const miner = `f0${subject}`;
+			if (!this.#byMiner.has(miner)) this.#set(knownLoss(miner, value.size));
+		}
 	}
 
 	/** Lowers a known loss to a warning, and returns any other incident as it is. */
 	rate(incident: Incident): Incident {
 		if (!isFaulty(incident) || incident.severity === 'warning') return incident;
 		const loss = this.#byMiner.get(incident.subject);
-		const isKnown = incident.silenced?.kind === 'ack' || (loss?.isKnown && unrecoveredIn(incident) <= loss.sectors);
-		return isKnown ? { ...incident, severity: 'warning', raisedSeverity: 'critical' } : incident;
+		const isAcked = incident.silenced?.kind === 'ack';
+		const isRecordedAsKnown = loss?.isKnown && unrecoveredIn(incident) <= loss.sectors;
+		return isAcked || isRecordedAsKnown ? { ...incident, severity: 'warning', raisedSeverity: 'critical' } : incident;
 	}
 
-	/** Follows the chain. Recovered sectors leave the record, so that they are critical if they fail again. */
+	/** Brings the records up to date with the faulty sectors on chain, and publishes them if they have changed. */
 	update({ incidents, delays, hasEnded }: Pick<MeshStatus, 'incidents' | 'delays' | 'hasEnded'>): void {
 		const now = this.#clock.now();
 		const nowWallMs = this.#clock.wallMs();
-		const before = this.#tooHighMs;
-		const open = new Map(incidents.filter(isFaulty).map((one) => [one.subject, one]));
-		this.#tooHighMs = new Map();
-		for (const miner of new Set([...open.keys(), ...this.#byMiner.keys()])) {
-			const faults = open.get(miner);
+		const previousLowerSinceMs = this.#lowerSinceMs;
+		const faultsByMiner = new Map(incidents.filter(isFaulty).map((one) => [one.subject, one]));
+		this.#lowerSinceMs = new Map();
+		for (const miner of new Set([...faultsByMiner.keys(), ...this.#byMiner.keys()])) {
+			const faults = faultsByMiner.get(miner);
 			const sectors = faults === undefined ? 0 : unrecoveredIn(faults);
 			const old = this.#byMiner.get(miner) ?? knownLoss(miner, 0);
 			const write = (change: Partial<Loss>): void =>
 				this.#set({ ...old, ...change, changedWallMs: Math.max(nowWallMs, old.changedWallMs + 1) });
 			const isAcked = faults?.silenced?.kind === 'ack';
 			if (sectors === old.sectors) {
-				if (!old.isKnown && (isAcked || nowWallMs - old.grownWallMs >= delays.dayMs)) write({ isKnown: true });
+				const isDayOld = nowWallMs - old.grownWallMs >= delays.dayMs;
+				if (!old.isKnown && (isAcked || isDayOld)) write({ isKnown: true });
 				continue;
 			}
 			// A node without a current reading of the miner, as after a restart, must not change the record.
-			if (!hasEnded(lostPowerOf([miner]))) continue;
-			if (sectors > old.sectors) write({ sectors, grownWallMs: nowWallMs, isKnown: isAcked });
-			else if (faults?.recovering || now - (before.get(miner) ?? now) >= delays.togetherMs) write({ sectors });
-			else this.#tooHighMs.set(miner, before.get(miner) ?? now);
+			if (!hasCurrentFaultCount(miner, hasEnded)) continue;
+			if (sectors > old.sectors) {
+				write({ sectors, grownWallMs: nowWallMs, isKnown: isAcked });
+				continue;
+			}
+			// Recovered sectors leave the record, so that they are critical if they fail again. But this node may only lag
+			// behind the record's writer, so a lower number must last, unless a declared recovery explains it.
+			const sinceMs = previousLowerSinceMs.get(miner) ?? now;
+			if (faults?.recovering || now - sinceMs >= delays.togetherMs) write({ sectors });
+			else this.#lowerSinceMs.set(miner, sinceMs);
 		}
 		if (!this.#isPublished) this.#values.publish(LOSSES, 'all', fitStatement([...this.#byMiner.values()]));
 		this.#isPublished = true;
 	}
 
-	/** The latest changes come first, in case space runs out. */
+	/** Puts the record first, so that the oldest changes are dropped if the statement runs out of space. */
 	#set(loss: Loss): void {
 		const others = [...this.#byMiner].filter(([miner]) => miner !== loss.miner);
 		this.#byMiner = new Map([[loss.miner, loss], ...others.slice(0, limits.rosterMiners)]);

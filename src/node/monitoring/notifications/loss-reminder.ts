@@ -1,4 +1,11 @@
-/** The incident that heads the daily reminder of lost power. Only receivers see it. */
+/**
+ * Builds the synthetic incident that heads the daily reminder of lost power. Only receivers see it.
+ *
+ * Invariant: its id is the same on all nodes and for any set of miners, so a receiver has at most one open reminder.
+ *
+ * Example: f01000 and f01001 have 5 faulty sectors each. The reminder counts 10, under the title "Sectors are still
+ * faulty: f01000 and f01001".
+ */
 import { hash } from 'node:crypto';
 import { TEXTS } from '../../../domain/alarm-texts.ts';
 import { LAST_RESORT } from '../../../text/fix.ts';
@@ -9,8 +16,16 @@ import type { Incident } from '../alarms/incident.ts';
 
 export const REMINDER_ID: string = hash('sha256', 'sectors-faulty/all').slice(0, 16);
 
-/** Stands for the faulty sectors of these miners. */
-export function lostPowerOf(miners: string[]): Incident {
+/**
+ * True if this node has a current reading of the miner's faulty sectors. That is the evidence that
+ * `MeshStatus.hasEnded` requires for an incident about lost power, so it is asked about a synthetic one.
+ */
+export function hasCurrentFaultCount(miner: string, hasEnded: (incident: Incident) => boolean): boolean {
+	return hasEnded(lostPowerOf([miner]));
+}
+
+/** An incident that stands for the faulty sectors of these miners. */
+function lostPowerOf(miners: string[]): Incident {
 	return {
 		id: REMINDER_ID,
 		code: 'sectors-faulty',

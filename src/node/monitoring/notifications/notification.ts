@@ -1,4 +1,17 @@
-/** What a receiver is told about one fault, and its text. */
+/**
+ * Defines what a receiver is told about one fault, and writes its text.
+ *
+ * Invariant: a message says what happened, what is at stake and what to do, and only then explains. A step that gives
+ * something up comes last, with the ack. The reader may have just been woken, and runs the first command that they see.
+ *
+ * Example:
+ *
+ *     [critical] A storage path is slow: /mnt/1 on disks    the headline
+ *     f01000 is at risk: 1 TiB of power, 30 min left.       `stakeLines`
+ *     Fix: …
+ *     Details: …                                            `detailLines`
+ *     `poster-node alerts ack …` stops the reminders, …     `ackLines`
+ */
 
 import { ACCEPT_LOSS } from '../../../domain/alarm-texts.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -12,7 +25,7 @@ import { FALLBACK_TEXTS, jointRescueAdvice, shownState, type Verdict } from '../
 import type { Judgment } from '../verdict/judge.ts';
 import { REMINDER_ID } from './loss-reminder.ts';
 
-/** Consequences that an alarm lists one by one. More get one line for each code. */
+/** Up to this many consequences get a line each. If there are more, each alarm code gets one line. */
 const ALERT_CONSEQUENCES = 8;
 /** A resolve concerns one alarm, but is easily read as the end of all trouble. */
 const NO_ALL_CLEAR = '`poster-node status` shows whether other alarms or faulty sectors remain.';
@@ -24,7 +37,7 @@ export interface Notification {
 	readonly status: 'firing' | 'resolved';
 	/** The cause, with the severity of its worst consequence. */
 	readonly incident: Incident;
-	/** In a resolve, the consequences that are still open. */
+	/** The other incidents of the message. In a resolve, those that are still open. */
 	readonly consequences?: readonly Incident[];
 	/** Why it is sent again. */
 	readonly why?: 'changed' | 'grown' | 'reminder' | undefined;
@@ -35,10 +48,13 @@ export interface Notification {
 	readonly isRepeat?: boolean;
 	/** The incident that explains a loss. */
 	readonly cause?: Incident | undefined;
+	/** The verdicts of the affected miners. `withVerdicts` adds them just before the message is sent. */
 	readonly verdicts?: readonly Verdict[];
 }
 
-/** Adds the verdicts of the affected miners, with the power and the time left of this fault. The fix covers them all. */
+/**
+ * Adds the verdicts of the affected miners, the power and the time left of this fault, and one fix for the whole group.
+ */
 export function withVerdicts(notification: Notification, { verdicts: all, stakesOf }: Judgment): Notification {
 	const { status, incident, cause, consequences = [] } = notification;
 	if (status === 'resolved') return notification;
@@ -48,18 +64,32 @@ export function withVerdicts(notification: Notification, { verdicts: all, stakes
 		.filter(({ causes, warnings }) => isListed([...causes, ...warnings]))
 		.map((one) => ({ ...one, ...stakesOf(one.miner, cause ? [cause, ...group] : group) }));
 	const endangered = verdicts.filter(({ causes }) => isListed(causes));
+	const figures = figuresOf(incident, group, endangered);
+	// A heading with a title already has the fix for its whole group.
+	const repair = incident.title === undefined ? fixOf({ cause: incident, consequences }) : incident.fix;
+	// The operator has already acknowledged this, so the fix must not advise an ack.
+	const isAcked = incident.silenced?.kind === 'ack';
+	const fix = withRescue(isAcked ? repair.replace(` ${ACCEPT_LOSS}`, '') : repair, endangered);
+	return { ...notification, incident: { ...incident, ...figures, fix }, verdicts };
+}
+
+/**
+ * The power and the time left of a message. The power is what its misses have cost, or else what its miners have at
+ * risk, or else the largest figure of its incidents.
+ */
+function figuresOf(
+	lead: Incident,
+	group: readonly Incident[],
+	endangered: readonly Verdict[],
+): Pick<Incident, 'powerBytes' | 'epochsLeft'> {
 	const known = (key: 'powerBytes' | 'epochsLeft', from: readonly (Verdict | Incident)[]): number[] =>
 		from.flatMap((one) => one[key] ?? []);
 	const totalOf = (from: readonly (Verdict | Incident)[]): number =>
 		known('powerBytes', from).reduce((sum, bytes) => sum + bytes, 0);
-	const losses = endingOf(incident) === 'event' ? group.filter(({ code }) => code === incident.code) : [];
+	const losses = endingOf(lead) === 'event' ? group.filter(({ code }) => code === lead.code) : [];
 	const powerBytes = totalOf(losses) || totalOf(endangered) || Math.max(0, ...known('powerBytes', group));
 	const epochsLeft = Math.min(...known('epochsLeft', endangered.length > 0 ? endangered : group));
-	const figures = { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
-	const repair = incident.title === undefined ? fixOf({ cause: incident, consequences }) : incident.fix;
-	const isAcked = incident.silenced?.kind === 'ack';
-	const fix = withRescue(isAcked ? repair.replace(` ${ACCEPT_LOSS}`, '') : repair, endangered);
-	return { ...notification, incident: { ...incident, ...figures, fix }, verdicts };
+	return { ...(powerBytes > 0 && { powerBytes }), ...(epochsLeft < Infinity && { epochsLeft }) };
 }
 
 /** In an open deadline the rescue comes first, because the search for the cause may take too long. */
@@ -70,19 +100,15 @@ function withRescue(repair: string, verdicts: readonly Verdict[]): string {
 	return isOpen ? `${advice} ${AFTER_RESCUE} ${repair}` : joinFixes(repair, advice);
 }
 
-/**
- * The reader may have just been woken, and acts on the first command that they see. So a message says what happened,
- * what is at stake and what to do, and only then explains. A step that gives something up comes last, with the ack.
- */
+/** The whole message as plain text. */
 export function notificationText(notification: Notification): string {
 	const { status, incident, consequences = [] } = notification;
 	if (status === 'resolved') {
-		return [`[resolved] ${headline(incident)}`, ...consequenceLines('Still open', consequences), NO_ALL_CLEAR].join(
-			'\n',
-		);
+		const stillOpen = consequenceLines('Still open', consequences);
+		return [`[resolved] ${headline(incident)}`, ...stillOpen, NO_ALL_CLEAR].join('\n');
 	}
 	const fix = `${FIX_LABEL} ${incident.fix.replace(` ${AFTER_RESCUE}`, `\n${AFTER_RESCUE}`)}`;
-	// The line about a held proof has a fix of its own.
+	// The details are split too, because the line about a held proof has a fix with its own last resort.
 	const lines = [fix, ...detailLines(notification)].map(splitFix);
 	return [
 		`[${incident.severity}] ${headline(incident)}`,
@@ -98,12 +124,14 @@ export function bodyLines(notification: Notification): string[] {
 	return [...stakeLines(notification), ...detailLines(notification), ...ackLines(notification)];
 }
 
-/** What is lost and why, and what can still be lost. After a loss, "still safe" would read as a contradiction, so it is left out. */
+/** Says what is lost and why, and what can still be lost. */
 function stakeLines({ incident, cause, consequences = [], verdicts = [] }: Notification): string[] {
 	const group = [incident, ...consequences];
 	const losses = lossLines(incident, group);
 	const causes = cause === undefined ? [] : [`Caused by: ${headline(cause)}`];
-	const shown = losses.length > 0 || group.some(isFaulty) ? verdicts.filter(({ state }) => state !== 'safe') : verdicts;
+	// Next to a loss, "still safe" would read as a contradiction, so it is left out.
+	const reportsLoss = losses.length > 0 || group.some(isFaulty);
+	const shown = reportsLoss ? verdicts.filter(({ state }) => state !== 'safe') : verdicts;
 	return [...losses, ...causes, ...verdictLines(shown, group), ...fallbackLines(verdicts)];
 }
 
@@ -111,7 +139,7 @@ function lossLines(lead: Incident, group: readonly Incident[]): string[] {
 	// `withVerdicts` has added up the power of all misses.
 	if (lead.code === 'deadline-missed' && lead.powerBytes)
 		return [`This has cost ${powerText(lead.powerBytes)} of power until the sectors recover.`];
-	// The daily reminder only sums up the incidents that it lists.
+	// The heading of the daily reminder is the sum of the other incidents, and would count their sectors twice.
 	const faulty = group.filter((one) => isFaulty(one) && one.id !== REMINDER_ID);
 	const sectors = sectorsOf(faulty);
 	if (!isFaulty(lead) || sectors === 0) return [];
@@ -122,10 +150,11 @@ function lossLines(lead: Incident, group: readonly Incident[]): string[] {
 
 function detailLines(notification: Notification): string[] {
 	const { incident, consequences = [] } = notification;
+	// Some faults stop a member's role without naming the member. Only their reporters show where to look.
+	const needsReporters = stoppedRoles(incident) && membersAtFault(incident).length === 0;
 	return [
 		`Details: ${incident.detail}`,
-		// Such a fault names no member, and others may not have it.
-		stoppedRoles(incident) && membersAtFault(incident).length === 0 ? `Reported by ${incident.nodes.join(', ')}.` : '',
+		needsReporters ? `Reported by ${incident.nodes.join(', ')}.` : '',
 		repeatLine(notification),
 		silenceLine(notification),
 		...omittedLines([incident, ...consequences]),
@@ -157,7 +186,8 @@ function silenceLine({ status, incident, cause, consequences = [] }: Notificatio
 		return `Power was lost, so this is sent despite your ${fault.silenced.kind} of "${headline(fault)}".`;
 	}
 	const { silenced } = incident;
-	return silenced ? `Not repaired, but ${silenced.kind === 'ack' ? 'acknowledged' : 'muted'}.` : '';
+	if (!silenced) return '';
+	return `Not repaired, but ${silenced.kind === 'ack' ? 'acknowledged' : 'muted'}.`;
 }
 
 /** Empty unless an ack would stop later messages. */
@@ -170,9 +200,13 @@ function ackLines({ incident, why }: Notification): string[] {
 	return [`\`${ack}\` stops the reminders, and repairs nothing.${warning}`];
 }
 
-/** Leaves out the members that the title of `lead` already names. */
+/**
+ * The consequences that need a line of their own. The title of several members that are down already names each of
+ * them. The title of several losses lacks their deadlines and sizes, so those keep their lines.
+ */
 export function unnamedIn(lead: Incident, consequences: readonly Incident[]): readonly Incident[] {
-	return consequences.filter(({ code }) => lead.title === undefined || code !== lead.code || isAftermath(lead));
+	const titleNamesAll = lead.title !== undefined && !isAftermath(lead);
+	return consequences.filter(({ code }) => !titleNamesAll || code !== lead.code);
 }
 
 function consequenceLines(label: string, consequences: readonly Incident[]): string[] {
@@ -212,7 +246,7 @@ function fallbackLines(verdicts: readonly Verdict[]): string[] {
 	);
 }
 
-/** One line for each state. */
+/** One line for each verdict state, with all miners that are in it. Those at risk come first. */
 function verdictLines(verdicts: readonly Verdict[], incidents: readonly Incident[]): string[] {
 	const worstFirst = verdicts.toSorted((a, b) => Number(b.state === 'at-risk') - Number(a.state === 'at-risk'));
 	return [...Map.groupBy(worstFirst, shownState)].map(([state, group]) => {
@@ -220,18 +254,20 @@ function verdictLines(verdicts: readonly Verdict[], incidents: readonly Incident
 		const subject = `${miners} ${group.length === 1 ? 'is' : 'are'}`;
 		if (state === 'ready') return `The mesh can still serve the requests of ${miners}.`;
 		if (state === 'safe') return `The power of ${miners} is still safe.`;
-		const powerBytes = group.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
-		const leftMs = Math.min(...group.flatMap((one) => one.leftMs ?? []));
-		const purpose = group.every(({ cause }) => isAftermath({ code: cause ?? '' })) ? ' to declare a recovery' : '';
-		const figures = [
-			...(powerBytes === 0 ? [] : [`${powerText(powerBytes)} of power`]),
-			...(leftMs === Infinity ? [] : [leftMs > 0 ? `${coarseDuration(leftMs)} left${purpose}` : 'repair it now']),
-		];
-		const isOurs = group.some(({ causes }) => incidents.some(({ id }) => causes.includes(id)));
-		const claim =
-			state === 'at-risk'
-				? `${subject} at risk${isOurs ? '' : ' because of another alarm'}`
-				: `It is unknown whether ${subject} safe`;
-		return `${claim}${figures.length === 0 ? '' : `: ${figures.join(', ')}`}.`;
+		const figures = figuresText(group);
+		if (state !== 'at-risk') return `It is unknown whether ${subject} safe${figures}.`;
+		const isCauseListed = group.some(({ causes }) => incidents.some(({ id }) => causes.includes(id)));
+		return `${subject} at risk${isCauseListed ? '' : ' because of another alarm'}${figures}.`;
 	});
+}
+
+/** Such as ": 1 TiB of power, 30 min left". It is empty if neither figure is known. */
+function figuresText(group: readonly Verdict[]): string {
+	const powerBytes = group.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
+	const leftMs = Math.min(...group.flatMap((one) => one.leftMs ?? []));
+	const purpose = group.every(({ cause }) => isAftermath({ code: cause ?? '' })) ? ' to declare a recovery' : '';
+	const figures: string[] = [];
+	if (powerBytes !== 0) figures.push(`${powerText(powerBytes)} of power`);
+	if (leftMs !== Infinity) figures.push(leftMs > 0 ? `${coarseDuration(leftMs)} left${purpose}` : 'repair it now');
+	return figures.length === 0 ? '' : `: ${figures.join(', ')}`;
 }

@@ -1,6 +1,16 @@
 /**
- * Keeps one receiver up to date. The nodes that have the receiver take turns: a node sends only
- * if no receipt has arrived by its turn. This covers a sender that is dead or has no route to the receiver.
+ * Carries out the changes (changes.ts) for one receiver. The members that have the receiver take turns, so that a
+ * sender that is dead or cannot reach the receiver loses no page.
+ *
+ * Invariant: a node sends only if no other sender's receipt has arrived by its turn, and it records a delivery only
+ * after the receiver has accepted it. A failure can therefore duplicate a message, but cannot mark an unsent one as
+ * sent.
+ *
+ * Example: a, b and c have the same webhook, in that order, and a page becomes due.
+ *
+ *     at once       a tries, and cannot connect
+ *     after 12 s    b has seen no receipt, so it sends the page and publishes one
+ *     after 24 s    it would be the turn of c, but a and c have dropped the change
  */
 
 import type { Severity } from '../../../domain/alarms.ts';
@@ -24,12 +34,16 @@ const ALERT_REFRESH_MS = 60_000;
 /** While a change waits, a longer gap between two ticks means that the process was frozen. */
 const FROZEN_MS = 30_000;
 
+/** A change that waits for its time, for this node's turn, or for the receiver. */
 interface Pending extends Change {
+	/** When it was first listed. A change of another kind for the same notification starts anew. */
 	readonly sinceMs: number;
+	/** The end of its wait for a restart, or 0. Each tick at which it is held moves this on, up to a limit. */
 	readonly heldUntilMs: number;
+	/** When the first sender may carry it out. */
 	readonly dueMs: number;
-	/** The time of the receipt that this change follows. Any other receipt makes it obsolete. */
-	readonly follows: number | undefined;
+	/** The version of the receipt from which it was worked out. Any other version makes it obsolete. */
+	readonly baseVersion: number | undefined;
 }
 
 export class Notifier {
@@ -38,14 +52,23 @@ export class Notifier {
 	readonly #self: NodeId;
 	readonly #clock: Clock;
 	readonly #minSeverity: () => Severity;
+	/** By the id of the notification. Each tick brings it in line with the current list of changes. */
 	readonly #pending = new Map<string, Pending>();
+	/** True during a request. Ticks go on meanwhile, but send and record nothing. */
 	#isSending = false;
+	/** True if Alertmanager held a firing alert at the last tick. */
 	#hasFiring = false;
+	/** The failed requests in a row. A success resets it, and so does having nothing left to send. */
 	#failures = 0;
+	/** After a failure: the earliest time of the next request. */
 	#retryMs = 0;
+	/** When the firing alerts are next repeated to Alertmanager. */
 	#refreshMs = 0;
-	/** When another sender last delivered something. A sender that works through a backlog keeps its turn. */
+	/**
+	 * When another sender last delivered a due change. Turns count from here, so a sender with a backlog keeps its turn.
+	 */
 	#progressMs = 0;
+	/** The time of the last tick, and of the last one that found that the process had been frozen. */
 	#tickedMs = 0;
 	#resumedMs = -Infinity;
 
@@ -78,14 +101,15 @@ export class Notifier {
 		const now = this.#clock.now();
 		if (this.#pending.size > 0 && now - this.#tickedMs > FROZEN_MS) this.#resumedMs = now;
 		this.#tickedMs = now;
-		// Another member may have notified meanwhile. Its receipts arrive once this node has reconnected.
+		// While this process was frozen, another member may have notified. Wait one turn for its receipts to arrive.
 		if (now < this.#resumedMs + ALERT_TURN_MS) return;
 		const { senders, newest } = this.#receipts.read(this.#clock.wallMs());
 		const running = senders.filter((id) => id === this.#self || !mesh.idle.has(id));
 		const rank = running.indexOf(this.#self);
 		const changes = this.#changes(mesh, [...newest.values()].map(bodyOf));
 		const authorOf = ({ receipt }: Change): NodeId | undefined => newest.get(receipt.incident.id)?.author;
-		// While the author of a receipt runs, the others may only fire. Otherwise nodes that disagree would alternate forever.
+		// Two nodes can disagree on whether an incident is open. One would then resolve what the other fires, forever. So
+		// while the author of a receipt is running, only that node may resolve, silence or update it.
 		const isOurs = (change: Change): boolean =>
 			change.kind === 'fire' || !running.some((id) => id !== this.#self && id === authorOf(change));
 		this.#enqueue(changes.list.filter(isOurs), newest, rank, mesh);
@@ -97,14 +121,17 @@ export class Notifier {
 			if (change.kind !== 'fire' && authorOf(change) === this.#self) return now >= change.dueMs;
 			return rank < limits.alertSenders && now >= Math.max(change.dueMs, this.#progressMs) + rank * ALERT_TURN_MS;
 		});
-		const requestOf = (change: Change): Notification[] => this.#request(change, newest);
+		const requestOf = (change: Change): Notification[] => this.#notificationsFor(change, newest);
 		const toSend = due
 			.filter((change) => requestOf(change).length > 0)
-			.sort((a, b) => rankOf(a, mesh) - rankOf(b, mesh));
+			.sort((a, b) => priorityOf(a, mesh) - priorityOf(b, mesh));
 		if (this.#isSending) return;
 		for (const note of due) if (!toSend.includes(note)) this.#record(note);
-		if (firing.length === 0 && !this.#pending.values().some(({ dueMs }) => dueMs <= now)) this.#failures = 0;
-		if ((this.isFailing && now < this.#retryMs) || !this.#receiver.isReady()) return;
+
+		const hasWork = firing.length > 0 || this.#pending.values().some(({ dueMs }) => dueMs <= now);
+		if (!hasWork) this.#failures = 0;
+		if (this.isFailing && now < this.#retryMs) return;
+		if (!this.#receiver.isReady()) return;
 		// Rotate after a failure, so that a notification that the receiver rejects does not block the others.
 		const next = toSend[this.#failures % toSend.length];
 		if (next !== undefined) {
@@ -121,35 +148,42 @@ export class Notifier {
 		return new Changes(mesh, receipts, unannounced, this.#minSeverity(), wallMs);
 	}
 
+	/** Drops the pending changes that are no longer needed, and works out when each listed one is due. */
 	#enqueue(list: readonly Change[], newest: ReadonlyMap<string, Receipt>, rank: number, mesh: MeshStatus): void {
 		const now = this.#clock.now();
 		const { settleMs, restartMs, downMs } = mesh.delays;
 		const changes = new Map(list.map((change) => [change.receipt.incident.id, change]));
-		for (const [id, { kind, receipt, dueMs, follows }] of this.#pending) {
-			const isDone = newest.has(id) && newest.get(id)?.wallMs !== follows;
-			if (isDone && dueMs <= now && kind !== 'note') this.#progressMs = now;
-			// An incident that ends while the receiver is down is still reported.
-			const isLate = kind === 'fire' && rank < limits.alertSenders && now > dueMs + ALERT_TURN_MS;
-			const isOwed = isLate && !mesh.incidents.some((incident) => incident.id === id) && !isTold(receipt, newest);
-			if (isDone || !(changes.has(id) || isOwed)) this.#pending.delete(id);
+		for (const [id, { kind, receipt, dueMs, baseVersion }] of this.#pending) {
+			const isSuperseded = newest.has(id) && newest.get(id)?.wallMs !== baseVersion;
+			if (isSuperseded && dueMs <= now && kind !== 'note') this.#progressMs = now;
+			// An incident can begin and end while the receiver is down. Its overdue message is kept, so that the operator
+			// still learns of it.
+			const isOverdue = kind === 'fire' && rank < limits.alertSenders && now > dueMs + ALERT_TURN_MS;
+			const hasEndedUnsent =
+				isOverdue &&
+				!mesh.incidents.some((incident) => incident.id === id) &&
+				!isCoveredByMemberOutage(receipt, newest);
+			const isNeeded = changes.has(id) || hasEndedUnsent;
+			if (isSuperseded || !isNeeded) this.#pending.delete(id);
 		}
 		for (const [id, change] of changes) {
 			const old = this.#pending.get(id);
 			if (old === undefined && this.#pending.size >= 2 * limits.incidents) continue;
 			const known = old?.kind === change.kind && old.receipt.status === change.receipt.status ? old : undefined;
 			const sinceMs = known?.sinceMs ?? now;
-			// Consequences need a moment to end after the member returns. A member that keeps restarting must not hide them.
-			const heldUntilMs = change.isHeld
-				? Math.min(now + settleMs, sinceMs + Math.max(downMs, restartMs) + settleMs)
-				: (known?.heldUntilMs ?? 0);
+			// A hold lasts `settleMs` longer than its reason, because consequences end a moment after a member returns. It
+			// also has a limit, or a member that keeps restarting would hide them forever.
+			const holdLimitMs = sinceMs + Math.max(downMs, restartMs) + settleMs;
+			const heldUntilMs = change.isHeld ? Math.min(now + settleMs, holdLimitMs) : (known?.heldUntilMs ?? 0);
 			// A shortened delay must not end in the past, or every sender's turn would come at once.
-			const dueMs = Math.max(sinceMs + change.delayMs, heldUntilMs, Math.min(known?.dueMs ?? now, now));
-			this.#pending.set(id, { ...change, sinceMs, heldUntilMs, dueMs, follows: newest.get(id)?.wallMs });
+			const earliestMs = Math.min(known?.dueMs ?? now, now);
+			const dueMs = Math.max(sinceMs + change.delayMs, heldUntilMs, earliestMs);
+			this.#pending.set(id, { ...change, sinceMs, heldUntilMs, dueMs, baseVersion: newest.get(id)?.wallMs });
 		}
 	}
 
-	/** Returns nothing for a change that the receiver need not hear of. */
-	#request(
+	/** What to send for a change. It is empty if only the receipt changes. */
+	#notificationsFor(
 		{ kind, receipt, cause, why, consequences = [] }: Change,
 		newest: ReadonlyMap<string, Receipt>,
 	): Notification[] {
@@ -169,7 +203,7 @@ export class Notifier {
 		};
 		if (this.#receiver.kind !== 'alertmanager') return kind === 'silence' ? [] : [notification];
 		if (kind !== 'fire') return isFiring ? [notification] : [];
-		// Alertmanager would keep the alert with the old labels firing beside the new one.
+		// To Alertmanager, new labels are a new alert. The old one must be resolved, or both would keep firing.
 		const isReplaced = isFiring && (old.incident.severity !== incident.severity || old.updates !== updates);
 		return isReplaced
 			? [{ status: 'resolved', incident: old.incident, grownTo: old.grownTo, updates: old.updates }, notification]
@@ -201,17 +235,21 @@ export class Notifier {
 }
 
 /** What can still be repaired comes first, critical before warning. Then come past events, and resolves last. */
-function rankOf({ kind, receipt: { incident } }: Change, { incidents }: MeshStatus): number {
+function priorityOf({ kind, receipt: { incident } }: Change, { incidents }: MeshStatus): number {
 	if (kind !== 'fire') return 3;
 	if (isAftermath(incident) || !incidents.some(({ id }) => id === incident.id)) return 2;
 	return incident.severity === 'critical' ? 0 : 1;
 }
 
-/** True if the other members notified the absence of a member that could not notify what it saw meanwhile. */
-function isTold({ incident }: ReceiptBody, newest: ReadonlyMap<string, Receipt>): boolean {
+/**
+ * A member that is cut off raises alarms that it cannot send, while the others report it as down. When it returns, its
+ * overdue messages would describe that outage a second time. Returns true for such a message, unless it reports a loss.
+ */
+function isCoveredByMemberOutage({ incident }: ReceiptBody, newest: ReadonlyMap<string, Receipt>): boolean {
+	if (isLoss(incident)) return false;
 	const names = [incident.subject, ...(incident.nodes.length === 1 ? incident.nodes : [])];
-	const isSame = (other: Incident): boolean => other.component === 'member' && names.includes(other.subject);
-	return !isLoss(incident) && newest.values().some((one) => isSame(one.incident) && one.wallMs >= incident.sinceWallMs);
+	const isItsOutage = (other: Incident): boolean => other.component === 'member' && names.includes(other.subject);
+	return newest.values().some((one) => isItsOutage(one.incident) && one.wallMs >= incident.sinceWallMs);
 }
 
 function bodyOf({ author: _author, wallMs, ...body }: Receipt): ReceiptBody {

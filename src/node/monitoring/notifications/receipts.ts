@@ -1,6 +1,15 @@
 /**
- * The notifications that one receiver has accepted. Each sender replicates a receipt for each notification that it delivered, and the
- * newest receipt of an incident wins. So a node that takes over or restarts repeats nothing.
+ * Records which notifications one receiver has accepted. Each member that has the receiver, called a sender here,
+ * publishes a receipt for each of its deliveries.
+ *
+ * Invariant: of all senders' receipts for an incident, the newest says what the receiver knows. So a node that takes
+ * over or restarts repeats nothing.
+ *
+ * Example:
+ *
+ *     a sends a page, and dies    a: firing                 b reads that, and sends nothing
+ *     b sends the resolve         a: firing, b: resolved    b keeps its receipt, or that of a would count again
+ *     a returns an hour later     none                      a drops its outdated receipt, and then b drops its own
  */
 
 import { z } from 'zod';
@@ -19,9 +28,15 @@ export const ALERT_RECEIPT_MS = 600_000;
 
 const receiptSchema = z.object({
 	status: z.enum(['firing', 'resolved']),
+	/** The heading of the message. Its id identifies the notification. */
 	incident: incidentSchema,
+	/** The version. It rises with each change of the receipt, also with one that sends nothing. */
 	wallMs,
-	/** `silenced`: an ack or a mute came after the delivery, or only known losses are left. Releases before 0.8 write the others for what they did not send. */
+	/**
+	 * Set while the notification is unresolved, but must not fire at the receiver. The next delivery clears it.
+	 * `silenced` means that an ack or a mute applies, or that only announced losses are left. Releases before 0.8 write
+	 * the other two values for incidents that they did not send.
+	 */
 	quiet: z.enum(['covered', 'unsent', 'silenced']).optional(),
 	/** The time of the last delivery, and the harm that it announced. */
 	sentWallMs: wallMs.optional(),
@@ -31,7 +46,11 @@ const receiptSchema = z.object({
 	/** The same number at the last delivery that reported growth, and the number of those deliveries. */
 	grownTo: z.number().optional(),
 	updates: z.number().optional(),
-	/** The incident has ended, and has left a loss or other incidents that keep its notification open. */
+	/**
+	 * Set once `incident` has ended while a loss or another incident keeps the notification open. The receiver got no
+	 * resolve, so this is the only sign that a later report is a return. The next firing message clears it. Stored
+	 * receipts and older members use this key, so it cannot be renamed.
+	 */
 	leftFaults: z.boolean().optional(),
 	/** The ids of the other incidents that the notification covers. */
 	joined: z
@@ -67,10 +86,14 @@ export class Receipts {
 	readonly #self: NodeId;
 	/** Undefined once this node no longer has the receiver. */
 	#receiver: string | undefined;
+	/** The subjects that this run has published under the present receiver id. */
 	readonly #published = new Set<string>();
 	readonly #inTurn: InTurn;
-	/** Newest first. Also held in memory, because a node with a full disk cannot publish. */
+	/**
+	 * This node's receipts, newest first. They are also held in memory, because a node with a full disk cannot publish.
+	 */
 	#own: OwnReceipt[] = [];
+	/** The newest receipt of each incident among all senders, as of the last `read`. */
 	#newest: ReadonlyMap<string, Receipt> = new Map();
 
 	constructor(
@@ -95,14 +118,15 @@ export class Receipts {
 		const all = [...others, { author: self, value: this.#own }]
 			.flatMap(({ author, value }) => value.map((receipt) => ({ ...receipt, author })))
 			.sort((a, b) => a.wallMs - b.wallMs || (a.author < b.author ? -1 : 1));
-		const newest = new Map(all.map((receipt) => [receipt.incident.id, this.#backdated(receipt, nowWallMs)]));
+		const newest = new Map(all.map((receipt) => [receipt.incident.id, this.#withCappedSendTime(receipt, nowWallMs)]));
 		this.#newest = newest;
 		// A resolve must stay for as long as a dead sender's receipt says that the incident is firing.
 		const firing = new Set(all.filter(({ status }) => status === 'firing').map(({ incident }) => incident.id));
-		const kept = this.#own.filter(
-			({ incident: { id }, wallMs }) =>
-				newest.get(id)?.author === self && (firing.has(id) || nowWallMs - wallMs < ALERT_RECEIPT_MS),
-		);
+		const kept = this.#own.filter(({ incident: { id }, wallMs }) => {
+			const isSuperseded = newest.get(id)?.author !== self;
+			if (isSuperseded) return false;
+			return firing.has(id) || nowWallMs - wallMs < ALERT_RECEIPT_MS;
+		});
 		if (kept.length < this.#own.length) this.#save(kept);
 		return {
 			senders: this.#inTurn(this.#receiver ?? '', [self, ...new Set(others.map(({ author }) => author))]),
@@ -112,7 +136,7 @@ export class Receipts {
 
 	add(receipt: ReceiptBody, nowWallMs: number): void {
 		const { incident } = receipt;
-		// The previous sender's clock may be ahead.
+		// The new receipt must win, even if the clock of the previous sender was ahead.
 		const wallMs = Math.max(nowWallMs, (this.read(nowWallMs).newest.get(incident.id)?.wallMs ?? 0) + 1);
 		this.#save([{ ...receipt, wallMs }, ...this.#own.filter((old) => old.incident.id !== incident.id)]);
 	}
@@ -129,14 +153,20 @@ export class Receipts {
 		this.#save(own);
 	}
 
-	/** A clock that was ahead must delay no message. So a delivery is no later than this node's first sight of it. */
-	#backdated(receipt: Receipt, nowWallMs: number): Receipt {
+	/**
+	 * A sender whose clock was ahead has recorded a delivery in the future, which would delay the reminders. So the time
+	 * of a delivery is capped at the moment when this node first saw its receipt.
+	 */
+	#withCappedSendTime(receipt: Receipt, nowWallMs: number): Receipt {
 		const seen = this.#newest.get(receipt.incident.id);
 		const { sentWallMs = receipt.wallMs } = seen?.wallMs === receipt.wallMs ? seen : receipt;
 		return { ...receipt, sentWallMs: Math.min(sentWallMs, nowWallMs) };
 	}
 
-	/** Takes over the receipts of earlier runs. A node that has lost its store gets them back only with a sync. */
+	/**
+	 * Loads the receipts of this node's earlier runs. It runs at each read, because a node that has lost its store gets
+	 * them back from its peers only some time after its start.
+	 */
 	#restore(): void {
 		const earlier = this.#list().filter(
 			({ author, subject }) => author === this.#self && !this.#published.has(subject),

@@ -1,4 +1,11 @@
-/** The HTTP requests to a webhook, to Alertmanager and to a dead man's switch (docs/monitoring.md). */
+/**
+ * Makes the HTTP requests to a webhook, to Alertmanager and to a heartbeat URL (docs/monitoring.md).
+ *
+ * Invariant: no label or failure text holds a URL's credentials, path or query, because any of them can be a secret.
+ *
+ * Example: https://hooks.example/T0KEN has the label "webhook hooks.example". If it answers 429 with `Retry-After:
+ * 120`, `send` resolves with "the receiver answered HTTP 429", and `isReady` is false for two minutes.
+ */
 import { hash } from 'node:crypto';
 import { unescape as unescapeUrl } from 'node:querystring';
 import { z } from 'zod';
@@ -18,6 +25,7 @@ const ALERT_RETRY_AFTER_MS = 3_600_000;
 const ALERT_VALID_MS = 3_600_000;
 /** Alertmanager resolves the alert of `alerts test` after this time. */
 const ALERT_TEST_MS = 120_000;
+/** The longest response body that is searched for a refusal. */
 const REFUSAL_BYTES = 16_384;
 const ACCEPTED = { errcode: 0, code: 0, ok: true };
 const seconds = z.object({ retry_after: z.number() }).transform(({ retry_after }) => retry_after);
@@ -69,7 +77,7 @@ export function httpReceiver(kind: ReceiverKind, address: string, options: Recei
 	const url = new URL(address);
 	const headers: Record<string, string> = { 'content-type': 'application/json', 'user-agent': 'poster-node' };
 	if (url.href !== `${url.origin}/`) registerSecret(address);
-	// `fetch` refuses a URL with credentials.
+	// `fetch` refuses a URL with credentials, so they move into a header.
 	if (url.username !== '' || url.password !== '') {
 		headers['authorization'] =
 			`Basic ${Buffer.from(unescapeUrl(`${url.username}:${url.password}`)).toString('base64')}`;
@@ -78,6 +86,7 @@ export function httpReceiver(kind: ReceiverKind, address: string, options: Recei
 	}
 	if (kind === 'alertmanager') url.pathname = url.pathname.replace(/(\/api\/v[12](\/alerts)?)?\/*$/, '/api/v2/alerts');
 	const { requires, requests, pauseMs = 0 } = formatOf(url);
+	/** The earliest time of the next request. The service's rate limit and its `Retry-After` move it on. */
 	let readyMs = 0;
 	const pause = (ms: number): void => {
 		readyMs = Math.max(readyMs, options.clock.now() + Math.min(ms, ALERT_RETRY_AFTER_MS));
@@ -95,7 +104,7 @@ export function httpReceiver(kind: ReceiverKind, address: string, options: Recei
 	const send: Receiver['send'] = async (notifications) => {
 		if (kind === 'heartbeat') return request(url, { headers }, options, pause);
 		if (kind === 'alertmanager') return post(notifications.map((one) => alertmanagerAlert(one, options)));
-		if (requires !== undefined && !settings.get(requires[0])) return `its URL must end with ${requires[1]}`;
+		if (requires !== undefined && !settings.get(requires.setting)) return `its URL must end with ${requires.example}`;
 		const context = { network: options.network, wallMs: options.clock.wallMs(), settings };
 		for (const { body, query } of notifications.flatMap((one) => requests(one, context))) {
 			const failure = await post(body, query);
@@ -106,11 +115,12 @@ export function httpReceiver(kind: ReceiverKind, address: string, options: Recei
 	const label = `${kind} ${url.host}`;
 	const isReady = (): boolean => options.clock.now() >= readyMs;
 	const { clock, http, signal } = options;
-	const head = (late: AbortSignal) =>
-		http.fetch(new URL(url.origin), { method: 'HEAD', redirect: 'manual', signal: late });
+	const head = (timeout: AbortSignal) =>
+		http.fetch(new URL(url.origin), { method: 'HEAD', redirect: 'manual', signal: timeout });
 	const answers = (): Promise<boolean> =>
 		withTimeout(clock, { signal, timeoutMs: limits.alertRequestMs }, head, 'alert-timeout').then(Boolean, () => false);
-	return { kind, id: hash('sha256', `${kind} ${url.href}`).slice(0, 16), server: label, label, isReady, answers, send };
+	const id = hash('sha256', `${kind} ${url.href}`).slice(0, 16);
+	return { kind, id, server: label, label, isReady, answers, send };
 }
 
 /** Returns only a status or an error code, because a response or an error message may quote the URL. */
@@ -120,9 +130,9 @@ async function request(
 	{ clock, http, signal }: ReceiverOptions,
 	pause: (ms: number) => void,
 ): Promise<string | null> {
-	const exchange = async (late: AbortSignal): Promise<string | null> => {
+	const exchange = async (timeout: AbortSignal): Promise<string | null> => {
 		// A followed redirect would turn the POST into a GET and lose the notification.
-		const response = await http.fetch(url, { ...init, redirect: 'manual', signal: late });
+		const response = await http.fetch(url, { ...init, redirect: 'manual', signal: timeout });
 		const body = parseJson(await shortBody(response));
 		if (response.ok) return init.method === 'POST' ? refusalIn(body) : null;
 		pause(retryAfterMs(response.headers.get('retry-after'), body, clock.wallMs()));
@@ -138,7 +148,9 @@ async function request(
 	}
 }
 
-/** Chat services report a refusal in the body of an HTTP 200. Some other receivers repeat their HTTP status as `code`. */
+/**
+ * Chat services report a refusal in the body of an HTTP 200. Some other receivers repeat their HTTP status as `code`.
+ */
 function refusalIn(body: unknown): string | null {
 	const { errcode, code, ok } = Refusal.parse(body);
 	const failed = errcode || (code >= 200 && code < 300 ? 0 : code);
@@ -160,7 +172,7 @@ function parseJson(text: string): unknown {
 	}
 }
 
-/** A long or broken body is no refusal, so it counts as empty. */
+/** Reads the body. A refusal is short, so a body that is long or breaks off is treated as empty. */
 async function shortBody({ body }: Response): Promise<string> {
 	let bytes = Buffer.alloc(0);
 	try {

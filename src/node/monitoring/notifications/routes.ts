@@ -1,4 +1,12 @@
-/** Serves `alerts` and its subcommands. */
+/**
+ * Serves `alerts` and its subcommands.
+ *
+ * Invariant: when a request to set or end a silence returns, every other member has confirmed it or is listed as
+ * unreached. Gossip alone is too slow, because the operator may stop this node right after the command.
+ *
+ * Example: the operator types a mute on a, while b is up and c is down. a stores the mute, sends it to b, and answers
+ * with `unreached: ['c']`.
+ */
 import { z } from 'zod';
 import type { MemberView } from '../../../core/reader.ts';
 import { ALARMS } from '../../../domain/alarms.ts';
@@ -12,7 +20,7 @@ import { isFaulty } from '../alarms/faults.ts';
 import { type Group, groupsOf } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Alerts, AlertsReport } from './alerts.ts';
-import { type Silence, silenceSchema } from './silences.ts';
+import { type Silence, silenceSchema } from './silence-record.ts';
 
 const name = z.string().min(1).max(limits.extensionKeyChars);
 const terms = {
@@ -40,16 +48,20 @@ export function alertRoutes(parts: Needs<'clock' | 'control' | 'core' | 'roster'
 		alerts.silences.adopt(silence);
 		return null;
 	});
-	/** The operator may stop this node right after the command, before its statement has spread. */
+	/** Sends the silences directly to every other member. */
 	const handOver = async (silences: readonly Silence[]): Promise<SilenceReport> => {
-		const tell = async ({ id, name, self, isUp }: MemberView): Promise<string[]> => {
-			for (const silence of self ? [] : silences) {
+		const sendTo = async ({ id, name, self, isUp }: MemberView): Promise<string[]> => {
+			if (self) return [];
+			for (const silence of silences) {
+				if (!isUp) return [name];
 				const options = { timeoutMs: limits.operatorAnswerMs };
-				if (!isUp || (await queries.ask(id, HAND_OVER, silence, options).catch(expected)) !== null) return [name];
+				const answer = await queries.ask(id, HAND_OVER, silence, options).catch(expected);
+				if (answer !== null) return [name];
 			}
 			return [];
 		};
-		return { silences, unreached: (await mapAtOnce(core.members(), limits.fullMeshPeers, tell)).flat().sort() };
+		const unreached = await mapAtOnce(core.members(), limits.fullMeshPeers, sendTo);
+		return { silences, unreached: unreached.flat().sort() };
 	};
 	const by = (): string => core.nameOf(core.self);
 	const end = (kind: Silence['kind'], target: string | undefined): Promise<SilenceReport> => {
@@ -65,9 +77,10 @@ export function alertRoutes(parts: Needs<'clock' | 'control' | 'core' | 'roster'
 		'POST /alerts/ack': withBody(AckBody, ({ target, ...rest }) => {
 			const { incidents } = alerts.report();
 			// `--all` must not shorten the long ack of an old fault.
-			const isAcked = ({ silenced }: Incident): boolean =>
+			const hasLongerAck = ({ silenced }: Incident): boolean =>
 				silenced?.kind === 'ack' && silenced.untilWallMs > clock.wallMs() + rest.forMs;
-			const groups = chooseGroups(target === undefined ? incidents.filter((one) => !isAcked(one)) : incidents, target);
+			const candidates = target === undefined ? incidents.filter((one) => !hasLongerAck(one)) : incidents;
+			const groups = chooseGroups(candidates, target);
 			return handOver(groups.map((group) => alerts.silences.ack(group, incidents, { ...rest, by: by() })));
 		}),
 		'POST /alerts/mute': withBody(MuteBody, ({ node, code, ...rest }) => {
@@ -94,10 +107,14 @@ function isNamed(target: string | undefined, id: string, ...names: (string | und
 	return target === undefined || names.includes(target) || (target.length >= MIN_ID_CHARS && id.startsWith(target));
 }
 
-/** Naming a consequence acknowledges its cause. Faulty sectors stand alone, because their cause may threaten more. */
+/**
+ * The groups that an ack of `target` applies to. Naming a consequence acknowledges its whole group. Faulty sectors are
+ * the exception: accepting their loss must not silence their cause, which may still threaten other sectors.
+ */
 function chooseGroups(incidents: readonly Incident[], target: string | undefined): readonly Group[] {
-	const namesFaults = incidents.filter(({ id, code }) => isNamed(target, id, code)).every(isFaulty);
-	const chosen = groupsOf(namesFaults ? incidents.filter(isFaulty) : incidents).filter(({ cause, consequences }) =>
+	const namesOnlyFaultySectors = incidents.filter(({ id, code }) => isNamed(target, id, code)).every(isFaulty);
+	const candidates = namesOnlyFaultySectors ? incidents.filter(isFaulty) : incidents;
+	const chosen = groupsOf(candidates).filter(({ cause, consequences }) =>
 		[cause, ...consequences].some(({ id, code }) => isNamed(target, id, code)),
 	);
 	if (target !== undefined && chosen.length === 0) throw unknown(`no open incident matches ${target}`, LIST_ADVICE);

@@ -1,9 +1,10 @@
 /**
- * Acks and mutes, which are both called silences. An ack stops the reminders of an open incident. A mute also keeps back
- * future incidents of a member or an alarm code. This file only marks incidents, and changes.ts decides what is sent.
+ * Stores acks and mutes, which are both called silences. An ack stops the reminders of an open incident. A mute also
+ * holds back future incidents of a member or an alarm code. This file marks the incidents that a silence applies to
+ * (silence-scope.ts), and changes.ts decides what is sent.
  *
- * Invariant: a silence holds only while its incidents do no more harm than it covers (harm.ts). An ack covers the harm at
- * the time when it was typed. A mute may precede its incident, so it covers the harm of that incident's first minutes.
+ * Invariant: a silence holds only while its incidents do no more harm than it covers (harm.ts). What is repaired is no
+ * longer covered.
  *
  * Example: the operator acknowledges a lost disk with 300 sectors.
  *
@@ -11,8 +12,8 @@
  *     200 are restored               it holds, and now covers only the other 100
  *     one of those 200 fails again   it no longer holds, so the disk pages again
  *
- * Every node publishes all silences that it knows, and the newest version of each wins. So a silence outlives the node on
- * which it was typed.
+ * Every node publishes all silences that it knows, and the newest version of each wins. So a silence outlives the node
+ * on which it was typed.
  */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -20,48 +21,17 @@ import { z } from 'zod';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { fitStatement, shownText as text, wallMs } from '../../base/messaging/bounds.ts';
+import { fitStatement } from '../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
-import { explain } from '../alarms/causes.ts';
-import { isAftermath, isLoss, membersAtFault } from '../alarms/faults.ts';
-import { alikeIn, type Group, groupsOf, sectorsOf, severityOf } from '../alarms/group.ts';
-import { type Incident, incidentFields } from '../alarms/incident.ts';
+import { type Group, sectorsOf, severityOf } from '../alarms/group.ts';
+import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
-import { assign } from './assign.ts';
-import { type Coverage, Harms, harmSchema, includesProofs } from './harm.ts';
+import { Harms } from './harm.ts';
 import { KnownLosses } from './known-losses.ts';
+import { type Silence, silenceSchema } from './silence-record.ts';
+import { coveredByAck, isMiss, isNewCause, type Mesh, type Scope, scopesOf } from './silence-scope.ts';
 
-export const silenceSchema = z.object({
-	/** An ack has the id of its incident. */
-	id: z.hex().length(16),
-	kind: z.enum(['ack', 'mute']),
-	/** A mute covers the incidents that match both. */
-	node: text.optional(),
-	code: text.optional(),
-	/** The incident of an ack, with the severity and the sectors of its group at that time. */
-	incident: incidentFields
-		.pick({ code: true, subject: true, severity: true, scope: true, nodes: true, summary: true, count: true })
-		.optional(),
-	/** The harm and the incidents that it covers. Absent before release 0.8. */
-	covered: z
-		.object({
-			severity: incidentFields.shape.severity,
-			harm: harmSchema,
-			joined: z.array(incidentFields.shape.id).max(limits.queryItems),
-		})
-		.optional(),
-	reason: text,
-	/** The member on which it was typed. */
-	by: text,
-	untilWallMs: wallMs,
-	/** The duration that was asked for. Absent before release 0.9. */
-	forMs: wallMs.optional(),
-	/** The version. */
-	changedWallMs: wallMs,
-	/** The last expiry of any version. Until then, a member that was away could bring back an older one. */
-	keptWallMs: wallMs,
-});
-export type Silence = z.infer<typeof silenceSchema>;
+/** Who sets a silence, why, and for how long. */
 export type Terms = Pick<Silence, 'reason' | 'by'> & { readonly forMs: number };
 
 const SILENCES: ValueType<Silence[]> = {
@@ -71,24 +41,17 @@ const SILENCES: ValueType<Silence[]> = {
 	renew: true,
 };
 
-type Mesh = Pick<MeshStatus, 'incidents' | 'delays'>;
-
-/** A silence with the open incidents that it concerns. */
-interface Scope {
-	readonly silence: Silence;
-	readonly coverage: Coverage;
-	readonly group: readonly Incident[];
-	/** True while the group does more harm than the silence covers. It then silences nothing. */
-	readonly isExceeded: boolean;
-}
-
 export class Silences {
 	readonly #values: Pick<SharedValues, 'publish' | 'list'>;
 	readonly #clock: Clock;
 	readonly #losses: KnownLosses;
-	#known = new Map<string, Silence>();
-	/** Since when each silence has had no incident, or has covered more than is left. */
-	#sinceMs = new Map<string, number>();
+	/** The newest version of each silence, by id. Ended ones stay until their `keptWallMs`. Only `#merge` changes it. */
+	#byId = new Map<string, Silence>();
+	/**
+	 * When each wait of `update` began. The key is `gone/ID` for an ack whose incidents are gone, and `ID` for a silence
+	 * that covers more than is left. Each update drops the waits whose condition no longer holds.
+	 */
+	#waitingSinceMs = new Map<string, number>();
 
 	constructor(values: Pick<SharedValues, 'publish' | 'list'>, clock: Clock) {
 		this.#values = values;
@@ -96,31 +59,37 @@ export class Silences {
 		this.#losses = new KnownLosses(values, clock);
 	}
 
-	/** Takes in what the members have published. */
+	/** Merges the silences and known losses that the members have published. */
 	sync(): void {
 		this.#merge(this.#values.list(SILENCES).flatMap(({ value }) => value));
 		this.#losses.sync();
 	}
 
-	/** Those that have not ended, the first to expire first. */
+	/** The silences that have not ended, the first to expire first. */
 	list(): Silence[] {
 		const now = this.#clock.wallMs();
-		return [...this.#known.values()]
+		return [...this.#byId.values()]
 			.filter((one) => one.untilWallMs > now)
 			.sort((a, b) => a.untilWallMs - b.untilWallMs);
 	}
 
+	/** Like `list`, but without the silences whose incidents have outgrown them. */
 	inForce(mesh: Mesh): Silence[] {
 		return this.#scopes(mesh).flatMap(({ silence, isExceeded }) => (isExceeded ? [] : silence));
 	}
 
-	/** Marks the silenced incidents and the known losses. An ack prevails over a mute, because the verdict depends on it. */
+	/**
+	 * Marks the silenced incidents, and lowers known losses to warnings. If both an ack and a mute apply, the mark is
+	 * that of the ack, because only an ack turns lost power into a known loss.
+	 */
 	apply(mesh: Mesh): readonly Incident[] {
 		const marks = new Map<string, NonNullable<Incident['silenced']>>();
 		for (const { silence, group, isExceeded } of this.#scopes(mesh)) {
+			if (isExceeded) continue;
 			const { kind, untilWallMs } = silence;
-			for (const { id } of isExceeded ? [] : group)
+			for (const { id } of group) {
 				if (marks.get(id)?.kind !== 'ack') marks.set(id, { kind, untilWallMs });
+			}
 		}
 		return mesh.incidents.map(({ silenced: _silenced, ...incident }) => {
 			const silenced = marks.get(incident.id);
@@ -144,6 +113,7 @@ export class Silences {
 		return this.#add({ id, kind: 'mute', ...(node && { node }), ...(code && { code }) }, terms);
 	}
 
+	/** Writes a version that has expired. A deleted silence would come back from the other members. */
 	end(silence: Silence): Silence {
 		return this.#write({ ...silence, untilWallMs: 0 });
 	}
@@ -153,81 +123,71 @@ export class Silences {
 		this.#merge([silence]);
 	}
 
-	/** A silence stops covering what is repaired. An ack ends once its incidents have stayed away for `collectMs`. */
+	/** Makes each silence follow its incidents, and publishes the changes. Call it after each pass. */
 	update(mesh: MeshStatus): void {
 		this.#losses.update(mesh);
-		this.#shorten(mesh);
+		this.#capDurations(mesh);
 		const now = this.#clock.now();
 		const harms = new Harms(mesh.incidents);
-		const before = this.#sinceMs;
-		this.#sinceMs = new Map();
-		const hasLasted = (key: string, forMs: number): boolean => {
-			this.#sinceMs.set(key, before.get(key) ?? now);
-			return now - (before.get(key) ?? now) >= forMs;
+		const isOpen = (id: string): boolean => mesh.incidents.some((incident) => incident.id === id);
+		const previousWaits = this.#waitingSinceMs;
+		this.#waitingSinceMs = new Map();
+		const hasWaited = (key: string, forMs: number): boolean => {
+			const sinceMs = previousWaits.get(key) ?? now;
+			this.#waitingSinceMs.set(key, sinceMs);
+			return now - sinceMs >= forMs;
 		};
-		for (const { silence, coverage, group } of this.#scopes(mesh)) {
+		for (const scope of this.#scopes(mesh)) {
+			const { silence, coverage, group } = scope;
 			const { id, kind } = silence;
-			if (kind === 'ack' && group.length === 0 && !mesh.incidents.some((one) => one.id === id)) {
-				if (hasLasted(`gone/${id}`, mesh.delays.collectMs)) this.end(silence);
+			// A fault that returns within `collectMs` is the same incident, so its ack is kept that long.
+			if (kind === 'ack' && group.length === 0 && !isOpen(id)) {
+				if (hasWaited(`gone/${id}`, mesh.delays.collectMs)) this.end(silence);
 				continue;
 			}
-			// A mute records the causes whose first minutes are over. An ack records its misses, which outlast its counts.
-			const isSettled = (one: Incident): boolean => !one.causedBy && !this.#isBeginning(one, coverage, mesh);
-			const added = group.filter(kind === 'mute' ? isSettled : isMiss);
-			const isOpen = (one: string): boolean => mesh.incidents.some((incident) => incident.id === one);
+			const added = this.#incidentsToRecord(scope, mesh);
 			const joined = [...new Set([...coverage.joined.filter(isOpen), ...added.map((one) => one.id)])];
 			const covered = { severity: coverage.severity, harm: harms.remaining(coverage.harm, group), joined };
 			if (isDeepStrictEqual(covered, silence.covered)) continue;
-			const isCertain =
-				silence.covered === undefined ||
-				coverage.harm !== silence.covered.harm ||
-				harms.isRecovery(coverage.harm, covered.harm) ||
-				joined.some((one) => !coverage.joined.includes(one));
-			if (isCertain || hasLasted(id, mesh.delays.togetherMs)) this.#write({ ...silence, covered });
+
+			// Lower counts wait, because a flaky disk can pass one check. These four changes do not depend on such a check.
+			const isFirstCount = silence.covered === undefined;
+			const hasWidened = coverage.harm !== silence.covered?.harm;
+			const isRecovery = harms.isLoweredByRecovery(coverage.harm, covered.harm);
+			const hasNewIncident = joined.some((one) => !coverage.joined.includes(one));
+			const isCertain = isFirstCount || hasWidened || isRecovery || hasNewIncident;
+			if (isCertain || hasWaited(id, mesh.delays.togetherMs)) this.#write({ ...silence, covered });
 		}
 	}
 
-	/** A silence that was typed while a clock was ahead would last too long. */
-	#shorten({ delays }: Mesh): void {
+	/** The incidents whose ids a silence must store. */
+	#incidentsToRecord({ silence, coverage, group }: Scope, mesh: Mesh): Incident[] {
+		// A miss stays listed after the repair has lowered the ack's counts. Only its id keeps it acknowledged then.
+		if (silence.kind === 'ack') return group.filter(isMiss);
+		// A mute stores the causes whose first minutes are over, so that they can never widen it again.
+		return group.filter((one) => !one.causedBy && !isNewCause(one, coverage, mesh, this.#clock));
+	}
+
+	/**
+	 * A silence that was typed while a clock was ahead would last too long. It is cut to the duration that was asked for.
+	 */
+	#capDurations({ delays }: Mesh): void {
 		for (const silence of this.list()) {
 			const untilWallMs = this.#clock.wallMs() + (silence.forMs ?? Infinity);
 			if (silence.untilWallMs > untilWallMs + delays.restartMs) this.#write({ ...silence, untilWallMs });
 		}
 	}
 
-	/** True in the first minutes of a cause. A restart makes old incidents look young, so those in `joined` never count. */
-	#isBeginning({ id, causedBy, sinceWallMs }: Incident, { joined }: Coverage, { delays }: Mesh): boolean {
-		const ageMs = Math.abs(this.#clock.wallMs() - sinceWallMs);
-		return !causedBy && !joined.includes(id) && ageMs < delays.downMs + delays.togetherMs;
-	}
-
 	#scopes(mesh: Mesh): Scope[] {
-		const { incidents } = mesh;
-		const silences = this.list();
-		if (silences.length === 0) return [];
-		const harms = new Harms(incidents);
-		const all = silences.map((silence) => ({ silence, coverage: coverageOf(silence, mesh) }));
-		const acks = all.flatMap(({ silence, coverage }) => (silence.kind === 'ack' ? coverage : []));
-		const assigned = assign(incidents, acks, harms);
-		return all.map(({ silence, coverage }) => {
-			const group =
-				silence.kind === 'ack'
-					? ackedBy(coverage, assigned.get(coverage.id) ?? [], incidents)
-					: mutedBy(silence, incidents);
-			const isExceeded = !harms.covers(coverage, group);
-			const mayWiden =
-				silence.covered === undefined || (isExceeded && group.some((one) => this.#isBeginning(one, coverage, mesh)));
-			if (silence.kind === 'ack' || !mayWiden) return { silence, coverage, group, isExceeded };
-			const severity = group.some((one) => one.severity === 'critical') ? 'critical' : 'warning';
-			return { silence, coverage: { ...coverage, severity, harm: harms.of(group) }, group, isExceeded: false };
-		});
+		return scopesOf(this.list(), mesh, this.#clock);
 	}
 
 	#add(target: Pick<Silence, 'id' | 'kind' | 'node' | 'code' | 'incident' | 'covered'>, terms: Terms): Silence {
 		const others = this.list().filter(({ id }) => id !== target.id);
 		const untilWallMs = this.#clock.wallMs() + terms.forMs;
 		const silence = silenceSchema.parse({ ...target, ...terms, untilWallMs, changedWallMs: 0, keptWallMs: 0 });
-		if (fit([...others, silence]).length <= others.length) {
+		const hasRoom = withinLimits([...others, silence]).length > others.length;
+		if (!hasRoom) {
 			throw new PosterError('alerts-too-many', `the mesh already has ${others.length} acks and mutes`, {
 				advice: 'End some with `poster-node alerts unack --all` or `poster-node alerts unmute --all`.',
 			});
@@ -236,7 +196,8 @@ export class Silences {
 	}
 
 	#write(silence: Silence): Silence {
-		const old = this.#known.get(silence.id);
+		const old = this.#byId.get(silence.id);
+		// The new version must win, even if the clock of the last writer was ahead.
 		const changedWallMs = Math.max(this.#clock.wallMs(), (old?.changedWallMs ?? 0) + 1);
 		const next = {
 			...silence,
@@ -249,77 +210,29 @@ export class Silences {
 
 	#merge(incoming: readonly Silence[]): void {
 		const now = this.#clock.wallMs();
-		// An earlier release passes a silence on without the fields that it does not know.
-		const knownFields = ({ covered, forMs }: Silence): number =>
-			Number(covered !== undefined) + Number(forMs !== undefined);
-		const all = [...incoming, ...this.#known.values()]
-			.filter(({ keptWallMs }) => keptWallMs > now)
-			.sort(
-				(a, b) => a.changedWallMs - b.changedWallMs || b.untilWallMs - a.untilWallMs || knownFields(a) - knownFields(b),
-			);
+		const all = [...incoming, ...this.#byId.values()].filter(({ keptWallMs }) => keptWallMs > now).sort(byVersion);
 		const newest = [...new Map(all.map((silence) => [silence.id, silence])).values()];
-		// If space runs out, ended ones go first.
-		const kept = fit(newest.sort((a, b) => b.untilWallMs - a.untilWallMs || b.changedWallMs - a.changedWallMs));
-		if (kept.length === this.#known.size && kept.every((one) => this.#known.get(one.id) === one)) return;
-		this.#known = new Map(kept.map((silence) => [silence.id, silence]));
+		// If space runs out, the silences that have ended are dropped first.
+		newest.sort((a, b) => b.untilWallMs - a.untilWallMs || b.changedWallMs - a.changedWallMs);
+		const kept = withinLimits(newest);
+		const isUnchanged = kept.length === this.#byId.size && kept.every((one) => this.#byId.get(one.id) === one);
+		if (isUnchanged) return;
+		this.#byId = new Map(kept.map((silence) => [silence.id, silence]));
 		this.#values.publish(SILENCES, 'all', kept);
 	}
 }
 
-const isMiss = ({ code }: Incident): boolean => code === 'deadline-missed';
-const fit = (silences: readonly Silence[]): Silence[] => fitStatement(silences.slice(0, limits.silences));
-
-type Covered = Omit<NonNullable<Silence['covered']>, 'severity'>;
-
-/** `open` lists all open incidents of the mesh. */
-function coveredByAck({ cause, consequences }: Group, open: readonly Incident[]): Covered {
-	const all = [cause, ...consequences];
-	// The other consequences follow their cause, and all silences must fit one statement.
-	const joined = all.filter((one) => one.code === cause.code || isAftermath(one)).map((one) => one.id);
-	return { harm: new Harms(open).of(all), joined };
-}
-
 /**
- * An ack from before release 0.8 has stored one incident of its group, and the group's number of sectors. A restart makes
- * separate faults look like one group. So the ack takes in only incidents that are older than it, or that this number bounds.
+ * Sorts the winning version last: the newest, then the one that ends first, then the most complete. Copies of one
+ * version can differ, because an earlier release passes a silence on without the fields that it does not know.
  */
-function coveredByOlderAck({ id, incident, changedWallMs }: Silence, { incidents, delays }: Mesh): Covered | undefined {
-	if (incident === undefined) return undefined;
-	const candidates = incidents
-		.filter((one) => !isLoss(one) && (one.id === id || one.sinceWallMs <= changedWallMs || sectorsOf([one]) > 0))
-		.map(({ silenced: _silenced, ...one }) => one);
-	const group = groupsOf(explain(candidates, delays)).find((one) => alikeIn(one).some((alike) => alike.id === id));
-	if (group === undefined || sectorsOf([group.cause, ...group.consequences]) > (incident.count ?? 0)) return undefined;
-	return coveredByAck(group, incidents);
+function byVersion(a: Silence, b: Silence): number {
+	const knownFields = ({ covered, forMs }: Silence): number =>
+		Number(covered !== undefined) + Number(forMs !== undefined);
+	return a.changedWallMs - b.changedWallMs || b.untilWallMs - a.untilWallMs || knownFields(a) - knownFields(b);
 }
 
-function coverageOf(silence: Silence, mesh: Mesh): Coverage {
-	const { id, incident, covered = coveredByOlderAck(silence, mesh), changedWallMs } = silence;
-	return {
-		id,
-		joined: incident === undefined ? [] : [id],
-		severity: incident?.severity ?? 'warning',
-		harm: undefined,
-		wallMs: changedWallMs,
-		...covered,
-	};
-}
-
-/** An operator who has acknowledged that a miner's proofs will not land also expects the missed deadline. */
-function ackedBy(ack: Coverage, assigned: readonly Incident[], incidents: readonly Incident[]): Incident[] {
-	// An ack has the id of its first incident. If that one has ended while others last, its return is a new fault.
-	const isCovered = ({ id }: Incident): boolean => id !== ack.id || ack.joined.includes(id);
-	const misses = incidents.filter((one) => isMiss(one) && one.miners?.some((miner) => includesProofs(ack.harm, miner)));
-	return [...new Set([...assigned.filter(isCovered), ...misses])];
-}
-
-/** A consequence is muted with its cause. One with the code of its cause is a like fault elsewhere, and is not muted. */
-function mutedBy({ node, code }: Silence, incidents: readonly Incident[]): Incident[] {
-	const matches = (incident: Incident): boolean => {
-		const members = [...membersAtFault(incident), ...(incident.scope === 'node' ? incident.nodes : [])];
-		return (code ?? incident.code) === incident.code && (node === undefined || members.includes(node));
-	};
-	const codes = new Map(incidents.filter(matches).map((incident) => [incident.id, incident.code]));
-	const isConsequence = (one: Incident): boolean => (codes.get(one.causedBy ?? '') ?? one.code) !== one.code;
-	return incidents.filter((one) => codes.has(one.id) || isConsequence(one));
+/** Cuts the list to what one statement can hold. */
+function withinLimits(silences: readonly Silence[]): Silence[] {
+	return fitStatement(silences.slice(0, limits.silences));
 }

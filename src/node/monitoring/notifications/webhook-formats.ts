@@ -1,4 +1,12 @@
-/** The request bodies of webhooks. The path of a URL shows which service it belongs to, also behind a proxy. */
+/**
+ * Builds the request bodies of webhooks. The service is recognized by the path of the URL, so it also works behind a
+ * proxy.
+ *
+ * Invariant: a chat message stays within its service's size limit, and a path or a name in it cannot add markup.
+ *
+ * Example: a URL that ends in /bot123:abc/sendMessage?chat_id=7 is Telegram's, and gets `{ chat_id: '7', text:
+ * 'poster-node [critical] …' }`. A URL of no known service gets the incident as JSON.
+ */
 
 import { createHmac } from 'node:crypto';
 import { shorten } from '../../../text/fix.ts';
@@ -22,7 +30,7 @@ export interface WebhookRequest {
 interface Format {
 	readonly path: RegExp;
 	/** A setting without which the service refuses every request, and how to add it. */
-	readonly requires?: readonly [setting: string, example: string];
+	readonly requires?: { readonly setting: string; readonly example: string };
 	/** The pause after each request. It leaves room below the service's rate limit for a second sender. */
 	readonly pauseMs?: number;
 	readonly requests: (notification: Notification, context: FormatContext) => readonly WebhookRequest[];
@@ -30,21 +38,34 @@ interface Format {
 
 /** The longest texts that the services accept, or less. Some count characters, which take at least a byte each. */
 const TEXT_BYTES = { pagerDutySummary: 1_024, discord: 1_990, weCom: 2_048, others: 4_096 };
-/** DingTalk, WeCom and Telegram's groups allow 20 messages a minute, and a Discord channel 30. The others allow one a second. */
-const SLOW = 4_000;
-const FAST = 1_500;
+/**
+ * DingTalk, WeCom and Telegram's groups allow 20 messages a minute, and a Discord channel 30. The others allow one a
+ * second.
+ */
+const SLOW_PAUSE_MS = 4_000;
+const FAST_PAUSE_MS = 1_500;
 const SHORTENED = '\n`poster-node alerts show --all` prints the rest.';
 /** The part of a shortened message that its fix may take. */
 const FIX_SHARE = 0.8;
 
 const FORMATS: readonly Format[] = [
-	{ path: /\/v2\/enqueue$/, requires: ['routing_key', '#routing_key=KEY'], pauseMs: FAST, requests: pagerDuty },
-	{ path: /\/bot\d+:[\w-]+\/sendMessage$/i, requires: ['chat_id', '?chat_id=ID'], pauseMs: SLOW, requests: telegram },
-	{ path: /\/services\/T\w+\/B\w+\/\w+$/, pauseMs: FAST, requests: slack },
-	{ path: /\/api(\/v\d+)?\/webhooks\/\d+\/[\w-]+$/, pauseMs: SLOW, requests: discord },
-	{ path: /\/open-apis\/bot\/v2\/hook\/[\w-]+$/, pauseMs: FAST, requests: feishu },
-	{ path: /\/robot\/send$/, pauseMs: SLOW, requests: dingTalk },
-	{ path: /\/cgi-bin\/webhook\/send$/, pauseMs: SLOW, requests: weCom },
+	{
+		path: /\/v2\/enqueue$/,
+		requires: { setting: 'routing_key', example: '#routing_key=KEY' },
+		pauseMs: FAST_PAUSE_MS,
+		requests: pagerDuty,
+	},
+	{
+		path: /\/bot\d+:[\w-]+\/sendMessage$/i,
+		requires: { setting: 'chat_id', example: '?chat_id=ID' },
+		pauseMs: SLOW_PAUSE_MS,
+		requests: telegram,
+	},
+	{ path: /\/services\/T\w+\/B\w+\/\w+$/, pauseMs: FAST_PAUSE_MS, requests: slack },
+	{ path: /\/api(\/v\d+)?\/webhooks\/\d+\/[\w-]+$/, pauseMs: SLOW_PAUSE_MS, requests: discord },
+	{ path: /\/open-apis\/bot\/v2\/hook\/[\w-]+$/, pauseMs: FAST_PAUSE_MS, requests: feishu },
+	{ path: /\/robot\/send$/, pauseMs: SLOW_PAUSE_MS, requests: dingTalk },
+	{ path: /\/cgi-bin\/webhook\/send$/, pauseMs: SLOW_PAUSE_MS, requests: weCom },
 ];
 
 export function formatOf({ pathname }: URL): Omit<Format, 'path'> {
@@ -53,7 +74,10 @@ export function formatOf({ pathname }: URL): Omit<Format, 'path'> {
 
 export const timestamp = (wallMs: number): string => new Date(wallMs).toISOString();
 
-/** Receivers rely on every field that a release has sent, so a new field of `Incident` or `Verdict` is sent only if it is listed here. */
+/**
+ * Receivers rely on every field that a release has sent, so a new field of `Incident` or `Verdict` is sent only if it
+ * is listed here.
+ */
 // biome-ignore format: a list
 const INCIDENT_FIELDS: readonly (keyof Incident)[] = [
 	'id', 'code', 'subject', 'component', 'severity', 'raisedSeverity', 'nodes', 'summary', 'title', 'detail', 'fix', 'fleetFix',
@@ -86,17 +110,19 @@ function plain(notification: Notification, { network, wallMs }: FormatContext): 
 }
 
 /**
- * Events API v2. A repeated trigger pages nobody. So a warning that turns critical gets an alert of its own, and any other
- * repeat first ends the open alert.
+ * Uses the Events API v2. PagerDuty pages nobody for a trigger whose alert is already open. So a warning that turns
+ * critical gets an alert of its own, and any other repeat first resolves the open alert.
  */
 function pagerDuty(notification: Notification, { network, settings }: FormatContext): readonly WebhookRequest[] {
 	const { id, code, severity, node, nodes, fix, sinceWallMs } = notification.incident;
-	const event = (action: string, of: string): object => ({
+	const event = (action: string, level: string): object => ({
 		routing_key: settings.get('routing_key'),
 		event_action: action,
-		dedup_key: `poster-node/${network}/${id}/${of}`,
+		dedup_key: `poster-node/${network}/${id}/${level}`,
 	});
-	if (notification.status === 'resolved') return ['critical', 'warning'].map((of) => ({ body: event('resolve', of) }));
+	if (notification.status === 'resolved') {
+		return ['critical', 'warning'].map((level) => ({ body: event('resolve', level) }));
+	}
 	const payload = {
 		summary: firstBytes(headline(notification.incident), TEXT_BYTES.pagerDutySummary),
 		source: node ?? nodes[0] ?? network,
@@ -121,7 +147,9 @@ function slack(notification: Notification): readonly WebhookRequest[] {
 	return [{ body: { text, mrkdwn: false } }];
 }
 
-/** A code block keeps Markdown from applying. Without `wait`, Discord reports success before it has saved the message. */
+/**
+ * A code block keeps Markdown from applying. Without `wait`, Discord reports success before it has saved the message.
+ */
 function discord(notification: Notification): readonly WebhookRequest[] {
 	const text = fit(chatText(notification).replace(/`(?=`)/g, '` '), TEXT_BYTES.discord);
 	return [{ body: { content: `\`\`\`\n${text}\n\`\`\``, allowed_mentions: { parse: [] } }, query: { wait: 'true' } }];
@@ -129,7 +157,8 @@ function discord(notification: Notification): readonly WebhookRequest[] {
 
 /** Feishu and Lark sign the empty string, with the time and the secret as the key. */
 function feishu(notification: Notification, { wallMs, settings }: FormatContext): readonly WebhookRequest[] {
-	const [secret, seconds] = [settings.get('secret'), String(Math.floor(wallMs / 1000))];
+	const secret = settings.get('secret');
+	const seconds = String(Math.floor(wallMs / 1000));
 	const signature = secret === null ? {} : { timestamp: seconds, sign: hmac(`${seconds}\n${secret}`, '') };
 	return [{ body: { ...signature, msg_type: 'text', content: { text: untagged(notification, TEXT_BYTES.others) } } }];
 }
@@ -154,7 +183,7 @@ function hmac(key: string, text: string): string {
 	return createHmac('sha256', key).update(text).digest('base64');
 }
 
-/** Feishu and WeCom mention users by tags, and have no escape for them. */
+/** Feishu and WeCom mention users by tags, and have no escape for them. A space after `<` breaks the tag. */
 function untagged(notification: Notification, bytes: number): string {
 	return fit(chatText(notification).replace(/<(?=\S)/g, '< '), bytes);
 }

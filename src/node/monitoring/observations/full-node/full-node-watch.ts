@@ -1,4 +1,12 @@
-/** Detects a full node that answers but does not keep up with the chain. */
+/**
+ * Raises `chain-stalled` for a full node that answers but does not keep up with the chain.
+ *
+ * Invariant: a lag below `limits.chainStallEpochs` raises nothing, because null rounds look the same. Nor does an
+ * unreachable full node, which `chain-lost` reports.
+ *
+ * Example: the head stays at epoch 100. After 9 epochs the full node is still healthy, and after 10 it is stalled. It
+ * is stalled at once if another chain node reports epoch 120.
+ */
 
 import type { TipSet } from '../../../../domain/chain.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -9,7 +17,7 @@ import type { Needs } from '../../../base/node-base.ts';
 import type { DeadlineSummary, MinerSummary } from '../sectors/api.ts';
 import type { ReportedAlarm } from '../sectors/sector-alarms.ts';
 
-/** Lower bound on the time of `limits.chainStallEpochs`, for chains with short epochs. */
+/** A head must be unchanged for at least this long to count as stalled, however short the epochs are. */
 const CHAIN_STALL_MIN_MS = 5_000;
 /** The lower bound until the head first advances, because a test chain may start paused. */
 const CHAIN_STALL_START_MS = 60_000;
@@ -29,9 +37,14 @@ export class FullNodeWatch {
 	readonly head: FullNodeOptions['head'];
 	readonly #clock: Clock;
 	readonly #options: FullNodeOptions;
+	/**
+	 * The head's height, when this node first saw it, and which of the two lower bounds applies. Each new height resets
+	 * it.
+	 */
 	#progress: { readonly height: number; readonly at: number; readonly minMs: number } | undefined;
 	/** The first head of the current network version, if this node saw the version change. */
 	#upgradeEpoch: number | undefined;
+	/** The network version, and the head at which it was last read. */
 	#version: { readonly value: number; readonly at: TipSet } | undefined;
 
 	constructor({ clock }: Needs<'clock'>, options: FullNodeOptions) {
@@ -44,7 +57,10 @@ export class FullNodeWatch {
 		return this.head() !== undefined && this.#epochsBehind() === 0;
 	}
 
-	/** A new version is no fault. It only explains a stall, because the full node pauses for the upgrade's migration. */
+	/**
+	 * Looks for a network upgrade. An upgrade raises no alarm. But the full node pauses for its migration, and the advice
+	 * for that stall must not suggest a restart.
+	 */
 	async readVersion(chain: Pick<Chain, 'networkVersion'>): Promise<void> {
 		const at = this.head();
 		if (at === undefined || at === this.#version?.at) return;
@@ -75,27 +91,23 @@ export class FullNodeWatch {
 			subject: node,
 			facts: { reason: stalled, advice, node, epoch, epochsBehind },
 		} as const;
-		const isDue = ({ close, provenPartitions, duePartitions }: DeadlineSummary): boolean =>
-			provenPartitions < duePartitions && close > epoch + epochsBehind;
-		const byClose = (a: DeadlineSummary, b: DeadlineSummary): number => a.close - b.close;
-		const [next] = miners
-			.flatMap(({ miner, sectorSize, deadlines }) => {
-				const [first] = deadlines.filter(isDue).sort(byClose);
-				return first === undefined ? [] : { miner, sectorSize, ...first };
-			})
-			.sort(byClose);
+		const next = nextDueDeadline(miners, epoch + epochsBehind);
 		if (next === undefined) return alarm;
 		const { miner, index: deadline } = next;
 		const count = next.live - next.faulty + next.recovering;
-		const [powerBytes, epochsLeft] = [count * next.sectorSize, next.close - epoch - epochsBehind];
+		const powerBytes = count * next.sectorSize;
+		const epochsLeft = next.close - epoch - epochsBehind;
 		// The stall concerns every miner, so the figures of one would be wrong for the others.
 		if (miners.length > 1) return { ...alarm, facts: { ...alarm.facts, epochsLeft } };
-		// The text gives no time. The verdict has the time left for a repair, which ends before the close.
+		// The text leaves out the time until the close. The verdict shows the time left for a repair, which is shorter.
 		const reason = `${stalled} Deadline ${deadline} of ${miner} (${powerText(powerBytes)}) is the next one due.`;
 		return { ...alarm, facts: { ...alarm.facts, reason, miner, deadline, count, powerBytes, epochsLeft } };
 	}
 
-	/** Returns 0 for a lag that null rounds can explain. */
+	/**
+	 * The largest lag by three measures: the time without a new head, the head's timestamp, and the other chain nodes.
+	 * Returns 0 for a lag that null rounds can explain.
+	 */
 	#epochsBehind(): number {
 		const { meshEpoch, epochMs, isPublic } = this.#options;
 		const head = this.head();
@@ -113,4 +125,20 @@ export class FullNodeWatch {
 		const behind = Math.max(Math.floor(ageMs / epochMs()), meshEpoch() - head.height);
 		return behind < limits.chainStallEpochs ? 0 : behind;
 	}
+}
+
+type MinerDeadline = DeadlineSummary & Pick<MinerSummary, 'miner' | 'sectorSize'>;
+
+/** The first deadline of any miner that closes after `epoch` and still needs a proof. */
+function nextDueDeadline(miners: readonly MinerSummary[], epoch: number): MinerDeadline | undefined {
+	const isDue = ({ close, provenPartitions, duePartitions }: DeadlineSummary): boolean =>
+		provenPartitions < duePartitions && close > epoch;
+	const byClose = (a: DeadlineSummary, b: DeadlineSummary): number => a.close - b.close;
+	const [next] = miners
+		.flatMap(({ miner, sectorSize, deadlines }) => {
+			const [first] = deadlines.filter(isDue).sort(byClose);
+			return first === undefined ? [] : { miner, sectorSize, ...first };
+		})
+		.sort(byClose);
+	return next;
 }

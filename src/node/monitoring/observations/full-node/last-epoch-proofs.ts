@@ -1,6 +1,11 @@
 /**
  * Finds the proofs that landed in a deadline's last tipset. The miner's state never lists those, and the core looks for
  * them only after `limits.confirmationEpochs`. Until then, their deadline would still be reported as at risk.
+ *
+ * Invariant: each head is read anew, so a reorg that drops the proof brings the alarm back.
+ *
+ * Example: a deadline closes at epoch 100, and its proof lands at 99. At the heads 100 to 105, this file reports the
+ * partition as landed, so `deadline-at-risk` ends at 100.
  */
 
 import type { TipSet } from '../../../../domain/chain.ts';
@@ -13,12 +18,14 @@ import type { Needs } from '../../../base/node-base.ts';
 import { readClosedDeadline } from '../../../proving/chain/closed-deadline.ts';
 import type { ChainFollower } from '../../../proving/chain/follower.ts';
 
-/** Returns a test for a partition. Each head is read anew, so a reorg that drops the proof brings the alarm back. */
+/** Returns a function that says whether a partition's proof has landed in that way. */
 export function watchLastEpochProofs(
 	{ core, tasks }: Needs<'core' | 'tasks'>,
 	{ client, follower }: { readonly client: Chain; readonly follower: Pick<ChainFollower, 'head'> },
 ): (work: WorkId) => boolean {
+	/** The partitions that the last finished read has found. Each read replaces the set. */
 	let landed = new Set<WorkId>();
+	/** The head of the last read, so that no head is read twice. */
 	let lastHead: TipSet | undefined;
 	tasks.onChange('last-epoch-proofs', limits.operationsPollMs, async () => {
 		const { head } = follower;

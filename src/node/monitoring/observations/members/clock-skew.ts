@@ -1,4 +1,11 @@
-/** Raises `clock-skew` on a node whose wall clock differs from those of the other members. */
+/**
+ * Raises `clock-skew` on a node whose wall clock differs from those of the other members.
+ *
+ * Invariant: a node blames its own clock only if at least two members differ from it in the same direction.
+ *
+ * Example: the clock of a is 10 minutes behind b and c, so a raises the alarm. b differs from a but agrees with c, and
+ * raises nothing. Without c, both would raise one alarm with the subject "a and b".
+ */
 import type { Facts } from '../../../../domain/alarms.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { shuffled } from '../../../../ports/random.ts';
@@ -21,6 +28,7 @@ export function watchClocks(
 	members: Pick<MemberDirectory, 'clockOffsetMs'>,
 ): void {
 	const pauseMs = (): number => CLOCK_CHECK_EPOCHS * core.shortEpochMs();
+	/** True while this node has the alarm. A round without any answer leaves it as it is. */
 	let isWrong = false;
 	tasks.every('clocks', pauseMs, async () => {
 		const connected = core.members().filter(({ self, isConnected }) => !self && isConnected);
@@ -31,8 +39,9 @@ export function watchClocks(
 		);
 		const all = answers.filter((answer): answer is ClockOffset => answer.ms !== null);
 		const differing = all.filter(({ ms }) => Math.abs(ms) > limits.clockToleranceMs);
-		// Only a majority ends the alarm, because another member may have the same wrong time.
-		const offsets = isWrong && differing.length > all.length / 2 ? differing.slice(0, CLOCK_PEERS) : all;
+		// Another member may have the same wrong time. Its answer must not end the alarm while most members still differ.
+		const isStillWrong = isWrong && differing.length > all.length / 2;
+		const offsets = isStillWrong ? differing.slice(0, CLOCK_PEERS) : all;
 		if (offsets.length === 0) return;
 		const skew = clockSkew(core.nameOf(core.self), offsets);
 		isWrong = skew.size > 0;
@@ -40,11 +49,14 @@ export function watchClocks(
 	});
 }
 
-/** The alarm by subject. This node is wrong if every member asked says so. Of only two clocks, either may be wrong. */
+/** Returns the alarm by its subject, if all these clocks differ from this node's in the same direction. */
 export function clockSkew(self: string, offsets: readonly ClockOffset[]): Map<string, Facts<'clock-skew'>> {
 	const [first] = offsets;
-	const agrees = ({ ms }: ClockOffset): boolean => Math.abs(ms) > limits.clockToleranceMs && ms * (first?.ms ?? 0) > 0;
-	if (first === undefined || !offsets.every(agrees)) return new Map();
+	if (first === undefined) return new Map();
+	const differsLikeFirst = ({ ms }: ClockOffset): boolean =>
+		Math.abs(ms) > limits.clockToleranceMs && ms * first.ms > 0;
+	if (!offsets.every(differsLikeFirst)) return new Map();
+	// Of only two clocks, either may be wrong.
 	const isCertain = offsets.length > 1;
 	const names = isCertain ? [self] : [self, first.name].sort();
 	const others = offsets.map(({ name }) => name).join(', ');

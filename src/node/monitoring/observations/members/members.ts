@@ -1,4 +1,12 @@
-/** Combines the roster, the heartbeats and the profiles into one description of each member. */
+/**
+ * Combines the roster, the heartbeats and the profiles into one description of each member.
+ *
+ * Invariant: a profile can only take away from the roles that the roster grants. A member without a profile is assumed
+ * to have them all.
+ *
+ * Example: the roster grants b the roles prover and storage, and its config enables storage and chain. Its only
+ * effective role is storage.
+ */
 import type { NodeRecord } from '../../../../codec/mesh/record.ts';
 import { rendezvousOrder } from '../../../../core/reader.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
@@ -15,7 +23,9 @@ import type { NodeRow, NodesReport } from './report.ts';
 import { WALL_CLOCK } from './wall-clock.ts';
 
 export interface Member extends RosterPeer, Pick<NodeRow, 'self' | 'state' | 'silentMs' | 'clockOffsetMs'> {
+	/** Null for a member that runs release 0.1, or has published none yet. */
 	readonly profile: Profile | null;
+	/** From its last heartbeat. */
 	readonly record: Pick<NodeRecord, 'slots' | 'leases' | 'estimates'> | null;
 }
 
@@ -28,7 +38,10 @@ export class MemberDirectory {
 	readonly #ports: Needs<'clock' | 'core' | 'values' | 'queries'>;
 	/** The last measured offset of each member's clock. */
 	readonly #offsetsMs = new Map<NodeId, number>();
-	/** The core renews its views after each step, and only a step changes a profile. */
+	/**
+	 * The cached result of `list`. Only a step of the core changes a profile, and the core returns new views after each
+	 * step. So the cache is valid for as long as the views are the same object.
+	 */
 	#listed: { readonly views: object; readonly members: readonly Member[] } | undefined;
 
 	constructor(ports: Needs<'clock' | 'core' | 'values' | 'queries'>) {
@@ -46,7 +59,8 @@ export class MemberDirectory {
 		const profiles = new Map(values.list(PROFILE).map(({ author, value }) => [author, value]));
 		const members = views.map((member): Member => {
 			const profile = profiles.get(member.id) ?? null;
-			const state = member.isUp ? (profile?.draining ? 'draining' : 'up') : 'down';
+			const runningState = profile?.draining ? 'draining' : 'up';
+			const state = member.isUp ? runningState : 'down';
 			return { ...member, profile, state, clockOffsetMs: this.#offsetsMs.get(member.id) ?? null };
 		});
 		this.#listed = { views, members };
@@ -54,9 +68,10 @@ export class MemberDirectory {
 	}
 
 	/**
-	 * The order in which members take on a duty that one of them should do. It is the rendezvous order for the key. Release
-	 * 0.2 orders by peer id, and so does every node while the roster has such a member. With two orders, two members could
-	 * each leave the duty to the other.
+	 * The order in which members take on a duty that only one of them should do: the rendezvous order for the key.
+	 *
+	 * Release 0.2 orders by peer id instead. With two orders, two members could each leave the duty to the other. So
+	 * while any member runs that release, every node orders by peer id.
 	 */
 	inTurn(key: string, ids: readonly NodeId[]): readonly NodeId[] {
 		const isMixed = this.#ports.values.list(PROFILE).some(({ value }) => ORDERS_BY_ID.test(value.version));
@@ -68,7 +83,9 @@ export class MemberDirectory {
 		return { nodes: nodes.sort((a, b) => compareNames(a.name, b.name)) };
 	}
 
-	/** It dials nobody, because a handshake would distort the measurement. */
+	/**
+	 * Like `report`, with clock offsets. Only connected members are asked, because a handshake would distort the result.
+	 */
 	async reportWithClocks(): Promise<NodesReport> {
 		const asked = new Set(
 			this.#ports.core
@@ -80,13 +97,14 @@ export class MemberDirectory {
 		return { nodes: await Promise.all(this.report().nodes.map(measure)) };
 	}
 
-	/** Assumes that the request and the response take equally long, as NTP does. */
+	/** Measures how far a member's clock is ahead. Like NTP, it assumes that request and response take equally long. */
 	async clockOffsetMs(id: NodeId): Promise<number | null> {
 		const { clock, queries } = this.#ports;
 		const sent = clock.wallMs();
 		const theirs = await queries.ask(id, WALL_CLOCK, null, { timeoutMs: limits.reportAnswerMs }).catch(expected);
-		// An overloaded node accepts a late answer, whose delay would look like an offset.
-		if (theirs instanceof Error || clock.wallMs() - sent > limits.reportAnswerMs) return null;
+		if (theirs instanceof Error) return null;
+		// On an overloaded node, an answer can get past the timeout. Its delay would look like an offset.
+		if (clock.wallMs() - sent > limits.reportAnswerMs) return null;
 		const offsetMs = Math.round(theirs - (sent + clock.wallMs()) / 2);
 		setBounded(this.#offsetsMs, id, offsetMs, limits.rosterPeers);
 		return offsetMs;
@@ -100,7 +118,7 @@ export function serves(member: Member, role: Role, miner: ActorId): boolean {
 	return effectiveRoles(member).includes(role);
 }
 
-/** The bootstrap role needs no config. */
+/** The roles that the roster grants and the member's config enables. The bootstrap role needs no config. */
 export function effectiveRoles({ roles, profile }: Member): readonly Role[] {
 	return roles.filter((role) => role === 'bootstrap' || (profile?.roles.includes(role) ?? true));
 }

@@ -1,4 +1,12 @@
-/** Finds the miners for which the mesh proves nothing: it has no sender for them, and no adapter takes their requests. */
+/**
+ * Finds the miners whose setup lacks a part: an adapter through which to request proofs, or the storage node that their
+ * adapter needs.
+ *
+ * Invariant: an adapter is reported as missing only if every member of the miner is known to have none.
+ *
+ * Example: f01000 has no sender, its mesh has no chain node, and its only adapter is removed from the config. After 15
+ * s, `role-missing` is raised for "f01000/adapter". If the adapter's member were merely down, it would not be.
+ */
 
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
@@ -15,6 +23,7 @@ export const ADAPTER_MISSING_MS = 15_000;
 
 export class MissingAdapters {
 	readonly #modes: Pick<MinerModes, 'isKnown' | 'of'>;
+	/** Since when each miner has lacked an adapter. Each call of `alarms` drops those that no longer do. */
 	#sinceMs = new Map<ActorId, number>();
 
 	constructor(modes: Pick<MinerModes, 'isKnown' | 'of'>) {
@@ -23,13 +32,12 @@ export class MissingAdapters {
 
 	/** The `role-missing` alarms, by subject. They wait, because a restarted node learns of its ext-provers late. */
 	alarms({ miners }: Roster, members: readonly Member[], nowMs: number): Map<string, Facts<'role-missing'>> {
+		// With a chain node and a storage node, the mesh makes shadow proofs without being asked.
+		const canShadow = (miner: ActorId): boolean =>
+			(['chain', 'storage'] as const).every((role) => members.some((one) => isGranted(one, role, miner)));
 		const lacking = miners
 			.filter((entry) => this.#modes.isKnown && !hasSender(entry) && this.#modes.of(entry).mode !== 'watch')
-			// A chain node and a storage node make shadow proofs.
-			.filter(
-				({ miner }) =>
-					!(['chain', 'storage'] as const).every((role) => members.some((one) => isGranted(one, role, miner))),
-			)
+			.filter(({ miner }) => !canShadow(miner))
 			.filter(({ miner }) => !members.some((member) => mayHaveAdapter(member, miner)));
 		this.#sinceMs = new Map(lacking.map(({ miner }) => [miner, this.#sinceMs.get(miner) ?? nowMs]));
 		const overdue = [...this.#sinceMs].filter(([, sinceMs]) => nowMs - sinceMs >= ADAPTER_MISSING_MS);
@@ -37,17 +45,17 @@ export class MissingAdapters {
 	}
 }
 
-/** The miners of a program that supplies no vanilla proofs need a storage node in every mode. */
+/** Some miner software sends no vanilla proofs with its requests. Its miners need a storage node in every mode. */
 export function missingStorage({ miners }: Roster, members: readonly Member[]): Map<string, Facts<'role-missing'>> {
 	const ready = members.find(({ profile }) => profile?.roles.includes('storage'));
-	const isCalled = (miner: ActorId): boolean => {
+	const needsStorage = (miner: ActorId): boolean => {
 		const offers = members.flatMap((one) => (isAssigned(one, miner) ? (one.profile?.adapters ?? []) : []));
 		const own = offers.filter((one) => one.miners?.includes(miner) ?? true);
 		return own.length > 0 && own.every(({ caller }) => PROGRAMS[caller].suppliesVanilla === 'never');
 	};
 	return new Map(
 		miners
-			.filter(({ miner }) => !members.some((one) => isGranted(one, 'storage', miner)) && isCalled(miner))
+			.filter(({ miner }) => !members.some((one) => isGranted(one, 'storage', miner)) && needsStorage(miner))
 			.map(({ miner }) => [
 				`${minerAddress(miner)}/storage`,
 				{ ...notGranted('storage', miner, ready), miner: minerAddress(miner) },
@@ -55,10 +63,12 @@ export function missingStorage({ miners }: Roster, members: readonly Member[]): 
 	);
 }
 
-/** A member that is down may return with another config, and one before release 0.6 does not list its adapters. */
 function mayHaveAdapter(member: Member, miner: ActorId): boolean {
+	if (!isAssigned(member, miner)) return false;
+	// A member that is down may return with another config, and one before release 0.6 does not list its adapters.
 	const adapters = member.state === 'down' ? undefined : member.profile?.adapters;
-	return isAssigned(member, miner) && (adapters?.some(({ miners }) => miners?.includes(miner) ?? true) ?? true);
+	if (adapters === undefined) return true;
+	return adapters.some(({ miners }) => miners?.includes(miner) ?? true);
 }
 
 function factsOf(miner: string): Facts<'role-missing'> {

@@ -1,4 +1,12 @@
-/** Raises `role-missing` for a miner that no running member serves in a required role. */
+/**
+ * Raises `role-missing` for a miner that needs a role which no member has been granted and has enabled.
+ *
+ * Invariant: the alarm reports a wrong setup, and never an outage. A member that is down counts as having all its
+ * roles, because `member-down` reports it.
+ *
+ * Example: the operator adds f01001 with a sender. For 3 s the other submitters are assumed to have its key, while
+ * their profiles catch up. If no profile lists the miner after that, the alarm is raised.
+ */
 import { limits } from '../../../../domain/limits.ts';
 import { minerIds } from '../../../../domain/roster.ts';
 import { type Enabled, missingRoles } from '../../../base/config/roles.ts';
@@ -16,21 +24,22 @@ export function watchRoles(
 	modes: MinerModes,
 ): void {
 	const { settings, roster, core, clock, alarms, tasks, keeper, wallet } = node;
-	/** The roster that the profiles have had time to follow. */
+	/** The last roster that has been unchanged for `limits.roleCheckWaitMs`, so that the profiles reflect it. */
 	let settled = roster();
+	/** When the roster last changed. */
 	let changedAt = clock.now();
 	const adapters = new MissingAdapters(modes);
 	const update = tasks.guard('roles', () => {
 		if (clock.now() - changedAt >= limits.roleCheckWaitMs) settled = roster();
 		const isNew = ({ miner, sender }: (typeof settled.miners)[number]): boolean =>
 			!settled.miners.some((old) => old.miner === miner && old.sender === sender);
-		const fresh = settled === roster() ? [] : minerIds({ miners: roster().miners.filter(isNew) });
-		// A member that is down may return with another config. `member-down` reports it.
+		const newMiners = settled === roster() ? [] : minerIds({ miners: roster().miners.filter(isNew) });
 		const enabled = new Map<typeof core.self, Enabled>();
 		const all = members.list();
 		for (const { id, state, profile } of all) {
-			if (state !== 'down' && profile !== null)
-				enabled.set(id, { ...profile, submits: [...profile.submits, ...fresh] });
+			// A member that is down may return with another config, so its last profile is not used.
+			if (state === 'down' || profile === null) continue;
+			enabled.set(id, { ...profile, submits: [...profile.submits, ...newMiners] });
 		}
 		enabled.set(core.self, { ...enabled.get(core.self), roles: core.config.roles, submits: wallet?.miners() ?? [] });
 		const roles = missingRoles(settings.current, roster(), core.self, enabled, core.watchedMiners());

@@ -30,13 +30,13 @@ const Engine = z.object({
 	fix: text.nullable(),
 });
 
-/** A reserve slot in service. The heartbeat has neither the slot nor its times, so no peer leaves work to it. */
+/** A reserve slot in service. Only the profile lists it: in the heartbeat, it would make peers leave work to it. */
 const Reserve = Slot.omit({ device: true }).extend({
 	name: text,
 	times: z.array(z.object({ proofType: z.int(), p95Ms: z.int() })).readonly(),
 });
 
-/** A way in which another system requests proofs through this node. */
+/** An adapter, through which miner software requests proofs from this node. */
 const Adapter = z.object({
 	caller: z.enum(CALLERS),
 	/** The subject of its `adapter-disconnected` alarm. */
@@ -45,9 +45,9 @@ const Adapter = z.object({
 	miners: z.array(z.int()).nullable(),
 	window: z.boolean(),
 	winning: z.boolean(),
-	/** Since the node started. Later requests within `ADAPTER_REQUEST_MS` do not change it. */
+	/** Null until the first request of this run. It is updated at most once in `ADAPTER_REQUEST_MS`. */
 	lastRequestWallMs: z.int().nullable(),
-	/** True while an adapter that calls the other system is not connected to it. */
+	/** True while an adapter that dials the miner software is not connected to it. */
 	connecting: z.boolean().optional(),
 });
 
@@ -62,7 +62,10 @@ const Software = z.object({
 const Profile = z.object({
 	version: text,
 	startedWallMs: z.int(),
-	/** Its short runs in a row that ended in a crash. Absent after a graceful shutdown, and before release 0.8. */
+	/**
+	 * How many runs in a row have crashed. A long run resets it. Absent after a graceful shutdown, and before release
+	 * 0.8.
+	 */
 	crashes: z.int().optional(),
 	/** The configured roles. */
 	roles: z.array(text),

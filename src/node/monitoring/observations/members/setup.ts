@@ -1,4 +1,12 @@
-/** The setup that a fix must fit. Each member publishes its own in its profile. */
+/**
+ * Finds out which programs the operator runs, so that a fix can give their commands. Each member publishes its part of
+ * that setup in its profile.
+ *
+ * Invariant: a fix names a miner tool only if one known program runs all the miners of its alarm.
+ *
+ * Example: Curio runs f01000, and lotus-miner runs f01001. An alarm about f01000 gets the tool `sptool`. An alarm about
+ * both gets none.
+ */
 import type { Caller } from '../../../../compat/adapter-list.ts';
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
 import { FULL_NODE_PROGRAMS, PATH_LISTS, type PathList, type Setup, type Tool } from '../../../../domain/setup.ts';
@@ -10,26 +18,28 @@ import { type Setups, setupsIn } from '../callers/programs/setup.ts';
 import type { Part } from '../callers/software-faults.ts';
 import { PROFILE, type Profile } from './profile.ts';
 
-/** `names` are the members that the fix concerns. Where they lack a part, such as a full node, the other members' applies. */
+/**
+ * `names` are the members that the fix concerns. If they lack a part, such as a full node, another member's is used.
+ */
 export type SetupOf = (names: readonly string[], miner?: string) => Setup;
 
 export const TOOLS: Record<Caller, Tool> = { lotus: 'lotus-miner', curio: 'sptool', damocles: 'damocles-manager' };
 
 /** Reads the profiles once, at the first call. */
 export function setups({ core, values }: Needs<'core' | 'values'>): SetupOf {
-	let read: readonly { name: string; value: Profile }[] | undefined;
+	let cached: readonly { name: string; value: Profile }[] | undefined;
 	return (names, miner) => {
-		read ??= values.list(PROFILE).map(({ author, value }) => ({ name: core.nameOf(author), value }));
-		const profiles = read;
+		cached ??= values.list(PROFILE).map(({ author, value }) => ({ name: core.nameOf(author), value }));
+		const profiles = cached;
 		const concerned = profiles.filter(({ name }) => names.includes(name));
 		const all = [...concerned, ...profiles].map(({ value }) => value);
-		const stores = concerned.filter(({ value }) => value.roles.includes('storage'));
-		const listed = (stores.length > 0 ? stores : profiles).flatMap(({ value }) => value.pathLists ?? []);
-		const kind = programFor(all, setupsIn(values), miner);
-		const program = all.find((profile) => profile.fullNodeProgram)?.fullNodeProgram;
+		const storageNodes = concerned.filter(({ value }) => value.roles.includes('storage'));
+		const listed = (storageNodes.length > 0 ? storageNodes : profiles).flatMap(({ value }) => value.pathLists ?? []);
+		const minerProgram = programFor(all, setupsIn(values), miner);
+		const fullNodeProgram = all.find((profile) => profile.fullNodeProgram)?.fullNodeProgram;
 		return {
-			fullNode: FULL_NODE_PROGRAMS.find((known) => known === program),
-			tool: kind && TOOLS[kind],
+			fullNode: FULL_NODE_PROGRAMS.find((known) => known === fullNodeProgram),
+			tool: minerProgram && TOOLS[minerProgram],
 			pathLists: (Object.keys(PATH_LISTS) as PathList[]).filter((known) => listed.includes(known)),
 		};
 	};
@@ -47,13 +57,16 @@ function programFor(profiles: readonly Profile[], setups: Setups, miners: string
 	return new Set(programs).size === 1 ? programs[0] : undefined;
 }
 
-/** For a command that has only the config. Undefined if the config names no program. */
+/** The miner tool, for a CLI command that has no running node to ask. Undefined if the config names no program. */
 export function toolOf(config: Config, miner?: ActorId): Tool | undefined {
 	const program = programIn(config, miner);
 	return program && TOOLS[program];
 }
 
-/** The entries of [[miner_software]], as the profile lists them. Equal ones are joined, so that a fleet's fit in it. */
+/**
+ * The entries of [[miner_software]], as the profile lists them. A profile has a size limit, so entries that differ only
+ * in their miners are merged.
+ */
 export function softwareIn({ minerSoftware = [] }: Config): Pick<Profile, 'software'> {
 	const joined = new Map<string, NonNullable<Profile['software']>[number]>();
 	for (const { program, miners, api, fullNodes } of minerSoftware) {
@@ -66,7 +79,10 @@ export function softwareIn({ minerSoftware = [] }: Config): Pick<Profile, 'softw
 	return joined.size === 0 ? {} : { software: [...joined.values()] };
 }
 
-/** `storage.paths` also holds the paths of the files of Lotus and Damocles. `listed` are those that they list. */
+/**
+ * The settings of [storage] from which this node gets its paths. The loaded `storage.paths` also holds the paths that
+ * were read from the files of Lotus and Damocles. Those are passed as `listed`, and do not count as a use of `paths`.
+ */
 export function pathListsOf({ storage }: Config, listed: readonly string[] = []): PathList[] {
 	const { paths = [], lotusStorage, lotusMiner, damoclesConfig, proxy } = storage ?? {};
 	const hasFiles = lotusStorage?.length || damoclesConfig;

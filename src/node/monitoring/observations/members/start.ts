@@ -41,6 +41,7 @@ export async function startInventory(
 	const publish = (): void =>
 		node.values.publish(PROFILE, '', {
 			...profile(),
+			// The last profile of a graceful shutdown has no count. That is how the next run tells it from a crash.
 			...(!stopping.aborted && { crashes: crashes() }),
 			engines: engines().slice(0, limits.engineRows),
 			adapters: adapters.list(),
@@ -49,7 +50,7 @@ export async function startInventory(
 			pathLists: pathListsOf(node.settings.current, node.workers.local?.listed),
 			droppedPaths: node.workers.local?.dropped.slice(0, limits.riskAlarms) ?? [],
 		});
-	// The state of an adapter changes outside the core.
+	// The state of an adapter changes outside the core and wakes no task, so a node with adapters polls.
 	node.tasks.onChange('profile', limits.operationsPollMs, publish, () => adapters.list().length > 0);
 	stopping.addEventListener('abort', publish);
 	node.queries.handle(WALL_CLOCK, () => node.clock.wallMs());
@@ -58,11 +59,15 @@ export async function startInventory(
 	});
 }
 
-/** The profile of the previous run is still in the store. A long run starts the count again. */
+/**
+ * Counts the crashes in a row. The profile of the previous run is still in the store, and has a count only if that run
+ * crashed. The count returns to 0 once this run has lasted for `limits.alertCollectEpochs`.
+ */
 function crashCounter({ clock, core, values }: Needs<'clock' | 'core' | 'values'>): () => number {
 	const startedMs = clock.now();
-	const { crashes = -1 } = values.list(PROFILE).find(({ author }) => author === core.self)?.value ?? {};
-	return () => (clock.now() - startedMs < limits.alertCollectEpochs * core.shortEpochMs() ? crashes + 1 : 0);
+	const previous = values.list(PROFILE).find(({ author }) => author === core.self)?.value.crashes;
+	const crashes = previous === undefined ? 0 : previous + 1;
+	return () => (clock.now() - startedMs < limits.alertCollectEpochs * core.shortEpochMs() ? crashes : 0);
 }
 
 /** Reads the hardware once, and returns a function that builds the current profile. */

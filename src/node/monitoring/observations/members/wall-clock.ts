@@ -1,3 +1,4 @@
+/** The query with which members compare their clocks. */
 import { z } from 'zod';
 import { u53 } from '../../../base/messaging/bounds.ts';
 import { query } from '../../../base/messaging/fields.ts';

@@ -1,3 +1,4 @@
+/** How alarms become incidents, and how those reach a receiver. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { renderAlarms } from '../../../../../src/cli/render/alarms.ts';
@@ -86,12 +87,15 @@ test('Alertmanager gets a firing alert repeatedly, and nothing after the resolve
 test('the heartbeat is sent at its interval', async () => {
 	const fixture = new AlertsFixture('heartbeat');
 	let beats = 0;
-	fixture.answer = () => ++beats && null;
+	fixture.answer = () => {
+		beats++;
+		return null;
+	};
 	await fixture.run(150);
 	assert.equal(beats, 3);
 });
 
-test("receipts do not pile up, but a resolve stays while a dead sender's receipt says that the incident fires", () => {
+test("old receipts are dropped, but that of a resolve is kept while a dead sender's receipt still says firing", () => {
 	const statements = new Map();
 	const [dead, next] = ['a', 'b'].map((author) => {
 		const publish = (_type, subject, value) => statements.set(author + subject, { author, subject, value });
@@ -151,15 +155,18 @@ test('a critical alarm that lasts a few seconds is not sent', async () => {
 test('a warning that turns critical is sent again, and Alertmanager drops the warning', async () => {
 	for (const kind of ['webhook', 'alertmanager']) {
 		const fixture = new AlertsFixture(kind);
-		const told = [];
-		fixture.answer = (all) => told.push(...all.map(({ status, incident }) => `${status} ${incident.severity}`)) && null;
+		const messages = [];
+		fixture.answer = (all) => {
+			messages.push(...all.map(({ status, incident }) => `${status} ${incident.severity}`));
+			return null;
+		};
 		for (const severities of [['warning'], ['critical'], ['warning'], ['critical'], []]) {
 			fixture.alarms.disks = severities.map((severity) => ({ ...unmounted, facts: { ...unmounted.facts, severity } }));
 			await fixture.run(300);
 		}
-		if (kind === 'webhook') assert.deepEqual(told, ['firing warning', 'firing critical', 'resolved critical']);
+		if (kind === 'webhook') assert.deepEqual(messages, ['firing warning', 'firing critical', 'resolved critical']);
 		else {
-			const changes = told.filter((line, i) => line !== told[i - 1]);
+			const changes = messages.filter((line, i) => line !== messages[i - 1]);
 			assert.deepEqual(changes, ['firing warning', 'resolved warning', 'firing critical', 'resolved critical']);
 		}
 	}

@@ -1,3 +1,4 @@
+/** Each loss of power pages each receiver once, whatever the operator has acknowledged or muted. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { groupsOf } from '../../../../../src/node/monitoring/alarms/group.ts';
@@ -16,18 +17,18 @@ for (const [kind, silence] of Object.entries({ ack, mute })) {
 		await fixture.run(30);
 		fixture.restart();
 		fixture.answer = () => null;
-		assert.deepEqual(await fixture.told(120), ['critical sectors-faulty']);
+		assert.deepEqual(await fixture.nextMessages(120), ['critical sectors-faulty']);
 	});
 }
 
-test('an ack of the faults that a miner had before it was watched is followed by no message', async () => {
+test('nothing is sent for sectors that were faulty at the first start, if the operator acknowledges them at once', async () => {
 	const fixture = new AlertsFixture();
 	fixture.alarms.b = [faulty(3)];
 	await fixture.run(5);
 	ack(fixture);
-	assert.deepEqual(await fixture.told(600), []);
+	assert.deepEqual(await fixture.nextMessages(600), []);
 	fixture.alarms.b = [faulty(4)];
-	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical sectors-faulty']);
 });
 
 test('a page about another disk does not announce the sectors of a muted one', async () => {
@@ -35,23 +36,23 @@ test('a page about another disk does not announce the sectors of a muted one', a
 	fixture.alerts.silences.mute({ code: 'storage-unavailable' }, TERMS);
 	const other = atRisk(5, '/mnt/2');
 	fixture.alarms = { disks: [lostDisk()], b: [atRisk(20), other] };
-	assert.deepEqual(await fixture.told(), ['critical sectors-at-risk']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical sectors-at-risk']);
 	fixture.alarms.b = [atRisk(18), other, faulty(2)];
-	assert.deepEqual(await fixture.told(10), ['critical sectors-faulty']);
+	assert.deepEqual(await fixture.nextMessages(10), ['critical sectors-faulty']);
 	fixture.alarms.b = [faulty(25)];
-	assert.deepEqual(await fixture.told(), []);
+	assert.deepEqual(await fixture.nextMessages(), []);
 });
 
-test('a page about a deadline announces its sectors, and no more', async () => {
+test("after a page about a late deadline, only faulty sectors beyond that deadline's page again", async () => {
 	const fixture = await AlertsFixture.settled();
 	const late = alarm('deadline-at-risk', 'work', { miner: 'f01000', deadline: 7, partition: 0, count: 4 });
 	fixture.alarms.a = [late];
-	await fixture.told();
+	await fixture.nextMessages();
 	fixture.alarms.b = [faulty(4)];
-	assert.deepEqual(await fixture.told(10), []);
+	assert.deepEqual(await fixture.nextMessages(10), []);
 	for (const count of [5, 6]) {
 		fixture.alarms.b = [faulty(count)];
-		assert.deepEqual(await fixture.told(7), ['critical sectors-faulty']);
+		assert.deepEqual(await fixture.nextMessages(7), ['critical sectors-faulty']);
 	}
 });
 
@@ -62,9 +63,9 @@ test('each receiver gets its own page for a muted loss', async () => {
 	mute(fixture);
 	fixture.answer = (_notifications, receiver) => (receiver === 'slow' ? 'HTTP 503' : null);
 	fixture.alarms.b = [faulty(3)];
-	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical sectors-faulty']);
 	fixture.answer = () => null;
-	assert.deepEqual(await fixture.told(120), ['critical sectors-faulty']);
+	assert.deepEqual(await fixture.nextMessages(120), ['critical sectors-faulty']);
 	assert.equal(fixture.last[0].receiver, 'slow');
 });
 
@@ -73,8 +74,8 @@ test('Alertmanager gets time to pass on the page for a muted loss, before the mu
 	fixture.epochMs = 30_000;
 	mute(fixture);
 	fixture.alarms.b = [faulty(3)];
-	assert.deepEqual(new Set(await fixture.told(300)), new Set(['critical sectors-faulty']));
-	assert.equal((await fixture.told(120)).at(-1), 'resolved sectors-faulty');
+	assert.deepEqual(new Set(await fixture.nextMessages(300)), new Set(['critical sectors-faulty']));
+	assert.equal((await fixture.nextMessages(120)).at(-1), 'resolved sectors-faulty');
 });
 
 const repair = (fixture) => Object.assign(fixture.alarms, { disks: [] });
@@ -83,14 +84,14 @@ for (const [state, reach] of Object.entries({ open() {}, acknowledged: ack, mute
 	test(`an upgrade from release 0.9 does not page again for the loss of a fault that is ${state}`, async () => {
 		const fixture = await AlertsFixture.settled();
 		fixture.alarms = { disks: [lostDisk()], b: [faulty(3)] };
-		await fixture.told();
+		await fixture.nextMessages();
 		reach(fixture);
-		await fixture.told();
+		await fixture.nextMessages();
 		assert.ok(fixture.statements.delete('announced-losses/r'));
 		fixture.restart();
-		assert.deepEqual(await fixture.told(), []);
+		assert.deepEqual(await fixture.nextMessages(), []);
 		fixture.alarms.b = [faulty(4)];
-		assert.ok((await fixture.told(10)).includes('critical sectors-faulty'));
+		assert.ok((await fixture.nextMessages(10)).includes('critical sectors-faulty'));
 	});
 }
 
@@ -112,13 +113,13 @@ for (const isMuted of [false, true]) {
 		await fixture.run(30);
 		if (isMuted) fixture.alerts.silences.mute({ node: 'disks' }, TERMS);
 		fixture.alarms.disks = [lostDisk()];
-		const told = [];
+		const messages = [];
 		for (let losers = 0; losers <= 4; losers++) {
 			fixture.alarms.b = MINERS.flatMap((miner, index) => sectorAlarms(miner, index < losers ? 2 : 0));
-			told.push(...(await fixture.told(15)));
+			messages.push(...(await fixture.nextMessages(15)));
 			if (!isMuted && losers === 0) ack(fixture);
 		}
-		assert.deepEqual(told, [isMuted ? 'critical sectors-faulty' : 'critical storage-unavailable']);
+		assert.deepEqual(messages, [isMuted ? 'critical sectors-faulty' : 'critical storage-unavailable']);
 	});
 }
 
@@ -128,5 +129,5 @@ test('a mute does not hide power that is lost during the upgrade from release 0.
 	assert.ok(fixture.statements.delete('announced-losses/r'));
 	fixture.alarms.b = [faulty(3)];
 	fixture.restart();
-	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical sectors-faulty']);
 });

@@ -1,4 +1,7 @@
-/** The alarms and notifications of member `a`, on a manual clock. A test gives it alarms, and reads what its receiver accepts. */
+/**
+ * The alarms and notifications of member `a`, on a manual clock. A test gives it alarms, and reads what its receiver
+ * accepts.
+ */
 import assert from 'node:assert/strict';
 import { setImmediate as settle } from 'node:timers/promises';
 import { encodeCbor } from '../../../../../src/codec/cbor.ts';
@@ -15,24 +18,25 @@ import { silentLog } from '../../../../support/silent-log.ts';
 
 const ROLES = { a: ['chain', 'submitter'], b: ['chain', 'submitter'], c: ['prover'], disks: ['storage'] };
 const PEERS = Object.entries(ROLES).map(([name, roles]) => ({ id: `id-${name}`, name, roles, miners: [] }));
+/** The alarms that the real verdict would rate as stopping whole proofs. */
 const STOPPING = ['params-unusable', 'infeasible', 'submission-stuck', 'nothing-left-to-prove'];
 const nameOf = (id: string): string => id.replace(/^id-/, '');
 
 export class AlertsFixture {
 	readonly clock = new ManualClock();
 	alerts: Alerts;
-	/** By the member that reports them. */
+	/** The open alarms, by the name of the member that reports them. */
 	alarms = {};
 	/** The names of the members that show no sign of life. */
 	down = new Set();
 	epochMs = 30_000;
-	/** What it has published, by type and subject. */
+	/** What member `a` has published, by type and subject. */
 	readonly statements = new Map();
 	/** What the receiver accepted during the last `run`. */
 	last: (Notification & { receiver: string })[] = [];
 	/** Returns the failure of a request, or null. */
 	answer = (_notifications, _receiver): string | null => null;
-	/** They stand in for the verdict stage. */
+	/** `verdicts` and `rate` stand in for the verdict stage. */
 	verdicts = [];
 	rate = (incident) =>
 		incident.component === 'deadline' || STOPPING.includes(incident.code)
@@ -47,7 +51,7 @@ export class AlertsFixture {
 		this.restart();
 	}
 
-	/** With 1 s epochs, and past its start. */
+	/** A fixture with epochs of 1 s, which has run for long enough that it no longer counts as starting. */
 	static async settled(kind = 'webhook') {
 		const fixture = new AlertsFixture(kind);
 		fixture.epochMs = 1000;
@@ -55,7 +59,7 @@ export class AlertsFixture {
 		return fixture;
 	}
 
-	/** Only the statements survive. */
+	/** Restarts member `a`. Only what it has published survives. */
 	restart() {
 		const { clock, statements, config } = this;
 		const self = 'id-a';
@@ -92,7 +96,7 @@ export class AlertsFixture {
 		};
 	}
 
-	/** All receivers are on one server. */
+	/** Replaces the receivers with those of these ids. They are all on one server. */
 	reload(...ids) {
 		this.alerts.configure(
 			this.config,
@@ -100,7 +104,7 @@ export class AlertsFixture {
 		);
 	}
 
-	/** Returns what the receiver accepted during this time, by subject. */
+	/** Runs one pass a second. Returns what the receiver has accepted meanwhile, such as "firing /mnt/1". */
 	async run(seconds = 150) {
 		this.last = [];
 		for (let second = 0; second < seconds; second++) {
@@ -112,14 +116,15 @@ export class AlertsFixture {
 		return this.last.map(({ status, incident }) => `${status} ${incident.subject}`);
 	}
 
-	/** As `run`, but by alarm code. */
-	async told(seconds = 45) {
+	/** Like `run`, but returns severities and codes, such as "critical storage-unavailable". */
+	async nextMessages(seconds = 45) {
 		await this.run(seconds);
 		return this.last.map(
 			({ status, incident }) => `${status === 'firing' ? incident.severity : status} ${incident.code}`,
 		);
 	}
 
+	/** Runs one pass without notifying, and returns the incidents that `alerts` would list. */
 	shown() {
 		this.#pass();
 		return this.alerts.report().incidents;

@@ -1,13 +1,14 @@
+/** One fault sends one notification, which is sent again only if the fault grows, returns or stays unrepaired. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { renderIncidents } from '../../../../../src/cli/render/alarms.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { NodeAlarms } from '../../../../../src/node/base/runtime/alarms.ts';
-import { Past } from '../../../../../src/node/monitoring/alarms/past.ts';
+import { PastAlarms } from '../../../../../src/node/monitoring/alarms/past.ts';
 import { notificationText } from '../../../../../src/node/monitoring/notifications/notification.ts';
 import { AlertsFixture, alarm, atRisk, faulty, lostDisk, ofDeadline } from './fixture.ts';
 
-const misfit = alarm('plan-does-not-fit', 'f01000', { miner: 'f01000' });
+const planDoesNotFit = alarm('plan-does-not-fit', 'f01000', { miner: 'f01000' });
 const unreachable = alarm('storage-unreachable', 'disks', { node: 'disks' });
 const warning = (one) => ({ ...one, facts: { ...one.facts, severity: 'warning' } });
 
@@ -16,21 +17,21 @@ test('a lost disk is one notification while its sectors are skipped and become f
 	fixture.alarms.b = [atRisk(20)];
 	await fixture.run(2);
 	fixture.alarms.disks = [warning(lostDisk())];
-	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical storage-unavailable']);
 	assert.match(notificationText(fixture.last[0]), /\nAlso: Sectors cannot be proven: f01000 \/mnt\/1 \(20 sectors\)$/m);
 	fixture.alarms.b = [atRisk(20), ofDeadline('many-skips'), ofDeadline('unbacked-skip')];
-	assert.deepEqual(await fixture.told(), []);
+	assert.deepEqual(await fixture.nextMessages(), []);
 	assert.equal(renderIncidents(fixture.shown(), 0).filter((line) => /CRITICAL|WARNING/.test(line)).length, 1);
 	for (const alarms of [[atRisk(18), faulty(2)], [faulty(20)]]) {
 		fixture.alarms.b = alarms;
-		assert.deepEqual(await fixture.told(), []);
+		assert.deepEqual(await fixture.nextMessages(), []);
 		fixture.restart();
 	}
 	fixture.alarms.disks = [];
-	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable', 'warning sectors-faulty']);
+	assert.deepEqual(await fixture.nextMessages(), ['resolved storage-unavailable', 'warning sectors-faulty']);
 	assert.match(notificationText(fixture.last[0]), /Still open: Sectors are faulty/);
 	fixture.alarms.b = [];
-	assert.deepEqual(await fixture.told(), ['resolved sectors-faulty']);
+	assert.deepEqual(await fixture.nextMessages(), ['resolved sectors-faulty']);
 });
 
 const token = alarm('chain-permission', 'http://lotus');
@@ -44,12 +45,12 @@ test('a fault of a storage node that two members report sends one notification w
 	]) {
 		const fixture = await AlertsFixture.settled();
 		fixture.alarms = { c: [fault] };
-		const early = await fixture.told(2);
+		const early = await fixture.nextMessages(2);
 		fixture.alarms.b = [fault];
-		assert.deepEqual([...early, ...(await fixture.told(6))], [`critical ${fault.code}`]);
-		assert.deepEqual(await fixture.told(), []);
+		assert.deepEqual([...early, ...(await fixture.nextMessages(6))], [`critical ${fault.code}`]);
+		assert.deepEqual(await fixture.nextMessages(), []);
 		fixture.alarms = {};
-		assert.deepEqual(await fixture.told(), [`resolved ${fault.code}`]);
+		assert.deepEqual(await fixture.nextMessages(), [`resolved ${fault.code}`]);
 	}
 });
 
@@ -58,7 +59,7 @@ test('a lost path whose sectors are counted two epochs later is sent once, as cr
 	fixture.alarms.disks = [warning(lostDisk())];
 	await fixture.run(60);
 	fixture.alarms.b = [atRisk(20)];
-	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical storage-unavailable']);
 });
 
 test('a dead storage node is named within 20 epochs of any length, although its consequences show first', async () => {
@@ -66,9 +67,12 @@ test('a dead storage node is named within 20 epochs of any length, although its 
 		const fixture = await AlertsFixture.settled();
 		fixture.epochMs = seconds * 1000;
 		fixture.down.add('disks');
-		const early = await fixture.told(2 * seconds);
-		fixture.alarms = { c: [unreachable], b: [atRisk(8), misfit] };
-		assert.deepEqual([...early, ...(await fixture.told(Math.min(17 * seconds, 100)))], ['critical member-down']);
+		const early = await fixture.nextMessages(2 * seconds);
+		fixture.alarms = { c: [unreachable], b: [atRisk(8), planDoesNotFit] };
+		assert.deepEqual(
+			[...early, ...(await fixture.nextMessages(Math.min(17 * seconds, 100)))],
+			['critical member-down'],
+		);
 		assert.match(fixture.shown().find(({ code }) => code === 'member-down').fix, /`poster-node roster remove disks`/);
 	}
 });
@@ -76,37 +80,37 @@ test('a dead storage node is named within 20 epochs of any length, although its 
 test('a member that keeps restarting does not hide its consequences', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.alarms.b = [atRisk(8)];
-	const told = [];
+	const messages = [];
 	for (let round = 0; round < 5; round++) {
 		fixture.down.add('disks');
-		told.push(...(await fixture.told(6)));
+		messages.push(...(await fixture.nextMessages(6)));
 		fixture.down.delete('disks');
-		told.push(...(await fixture.told(1)));
+		messages.push(...(await fixture.nextMessages(1)));
 	}
-	assert.deepEqual(told, ['critical sectors-at-risk']);
+	assert.deepEqual(messages, ['critical sectors-at-risk']);
 });
 
-test('a member that reaches nobody reports itself', async () => {
+test('a member that reaches no other member reports that it is isolated', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.down = new Set(['b', 'c', 'disks']);
-	assert.deepEqual(await fixture.told(), ['critical node-isolated']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical node-isolated']);
 });
 
 test('the restart of a storage node sends nothing, even if its consequences end a little later', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.down.add('disks');
 	fixture.alarms = { c: [unreachable], b: [atRisk(8)] };
-	const told = await fixture.told(8);
+	const messages = await fixture.nextMessages(8);
 	fixture.down.delete('disks');
-	told.push(...(await fixture.told(2)));
+	messages.push(...(await fixture.nextMessages(2)));
 	fixture.alarms = {};
-	assert.deepEqual([...told, ...(await fixture.told())], []);
+	assert.deepEqual([...messages, ...(await fixture.nextMessages())], []);
 });
 
-test('an open fault hides no unrelated one', async () => {
+test('an unrelated fault gets its own page while another fault is open', async () => {
 	const fixture = await AlertsFixture.settled();
-	fixture.alarms = { disks: [lostDisk()], b: [atRisk(20), misfit], a: [], c: [] };
-	await fixture.told();
+	fixture.alarms = { disks: [lostDisk()], b: [atRisk(20), planDoesNotFit], a: [], c: [] };
+	await fixture.nextMessages();
 	for (const [node, second] of [
 		['disks', lostDisk('/mnt/2')],
 		['b', atRisk(1, '/mnt/3')],
@@ -117,50 +121,50 @@ test('an open fault hides no unrelated one', async () => {
 		['a', refused],
 	]) {
 		fixture.alarms[node].push(second);
-		assert.deepEqual(await fixture.told(20), [`critical ${second.code}`]);
+		assert.deepEqual(await fixture.nextMessages(20), [`critical ${second.code}`]);
 	}
 });
 
 test('a consequence that stays after its cause is repaired is notified, and so is a cause that returns', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.alarms = { disks: [lostDisk()], b: [atRisk(20), faulty(2)] };
-	await fixture.told();
+	await fixture.nextMessages();
 	fixture.alarms.disks = [];
-	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable', 'critical sectors-at-risk']);
+	assert.deepEqual(await fixture.nextMessages(), ['resolved storage-unavailable', 'critical sectors-at-risk']);
 	fixture.alarms.disks = [lostDisk()];
-	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical storage-unavailable']);
 });
 
 test('a critical incident is repeated every four hours, also across a restart, and a warning is not', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.alarms = { disks: [lostDisk()], a: [alarm('clock-skew', 'c')] };
-	assert.equal((await fixture.told(300)).length, 2);
+	assert.equal((await fixture.nextMessages(300)).length, 2);
 	fixture.restart();
-	assert.deepEqual(await fixture.told(175), []);
-	assert.deepEqual(await fixture.told(20), ['critical storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(175), []);
+	assert.deepEqual(await fixture.nextMessages(20), ['critical storage-unavailable']);
 	assert.match(notificationText(fixture.last[0]), /`poster-node alerts ack \w{8}` stops the reminders/);
 });
 
 test('a flapping mount is one incident from its return on, and is resolved once it has stayed away', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.rate = (incident) => ({ ...incident, epochsLeft: 2000 });
-	const told = [];
+	const messages = [];
 	for (let round = 0; round < 4; round++) {
 		fixture.alarms.disks = [lostDisk()];
-		told.push(...(await fixture.told(6)));
+		messages.push(...(await fixture.nextMessages(6)));
 		if (round === 1) assert.match(notificationText(fixture.last[0]), /keeps returning/);
 		fixture.alarms.disks = [];
-		told.push(...(await fixture.told(10)));
+		messages.push(...(await fixture.nextMessages(10)));
 	}
 	assert.deepEqual(
-		told.map((line) => line.split(' ')[0]),
+		messages.map((line) => line.split(' ')[0]),
 		['critical', 'resolved', 'critical'],
 	);
 	assert.match(fixture.shown()[0].detail, /^It works now.*4 times/);
 	fixture.alarms.disks = [lostDisk()];
-	assert.deepEqual(await fixture.told(), ['critical storage-unavailable'], 'it fails for good');
+	assert.deepEqual(await fixture.nextMessages(), ['critical storage-unavailable'], 'it fails for good');
 	fixture.alarms.disks = [];
-	assert.deepEqual(await fixture.told(70), ['resolved storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(70), ['resolved storage-unavailable']);
 });
 
 test('sectors that turn faulty are not reported as repaired, and a new loss is notified', async () => {
@@ -174,24 +178,24 @@ test('sectors that turn faulty are not reported as repaired, and a new loss is n
 		[[], ['resolved sectors-at-risk', 'resolved sectors-faulty']],
 	]) {
 		fixture.alarms.b = alarms;
-		assert.deepEqual((await fixture.told(70)).sort(), expected);
+		assert.deepEqual((await fixture.nextMessages(70)).sort(), expected);
 	}
 });
 
 test('a fault is sent again when it has grown, and Alertmanager sees new labels', async () => {
 	for (const kind of ['webhook', 'alertmanager']) {
 		const fixture = await AlertsFixture.settled(kind);
-		const told = [];
+		const messages = [];
 		for (const count of [3, 19, 3, 12]) {
 			fixture.alarms.b = [faulty(count)];
 			await fixture.run(45);
-			told.push(...fixture.last.map(({ status, grownTo }) => `${status} ${grownTo ?? 'first'}`));
+			messages.push(...fixture.last.map(({ status, grownTo }) => `${status} ${grownTo ?? 'first'}`));
 		}
 		const expected = ['firing first', 'resolved first', 'firing 19', 'resolved 19', 'firing 12'];
-		if (kind === 'webhook') assert.deepEqual(told, ['firing first', 'firing 19', 'firing 12']);
+		if (kind === 'webhook') assert.deepEqual(messages, ['firing first', 'firing 19', 'firing 12']);
 		else
 			assert.deepEqual(
-				told.filter((line, i) => line !== told[i - 1]),
+				messages.filter((line, i) => line !== messages[i - 1]),
 				expected,
 			);
 	}
@@ -204,13 +208,13 @@ test('slow growth is collected for half an hour, unless time is short', async ()
 	]) {
 		const fixture = await AlertsFixture.settled();
 		fixture.rate = (incident) => ({ ...incident, epochsLeft });
-		const told = [];
+		const messages = [];
 		for (const count of [100, 101, 102, 103, 104, 104, 104]) {
 			fixture.alarms.b = [atRisk(count)];
 			await fixture.run(10);
-			told.push(...fixture.last.flatMap(({ grownTo }) => grownTo ?? []));
+			messages.push(...fixture.last.flatMap(({ grownTo }) => grownTo ?? []));
 		}
-		assert.deepEqual(told, expected);
+		assert.deepEqual(messages, expected);
 	}
 });
 
@@ -221,7 +225,7 @@ test("a notification carries the miner's power and time left", async () => {
 	const verdict = { miner: 'f01000', state: 'at-risk', powerBytes: 2 ** 40, epochsLeft: 60, leftMs: 1_800_000 };
 	fixture.verdicts = [{ ...verdict, causes: [id], warnings: [] }];
 	fixture.rate = (incident) => ({ ...incident, severity: 'critical' });
-	assert.deepEqual(await fixture.told(), ['critical slot-fails']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical slot-fails']);
 	assert.partialDeepStrictEqual(fixture.last[0].incident, {
 		powerBytes: 2 ** 40,
 		epochsLeft: 60,
@@ -233,11 +237,11 @@ test("a proof's alarm ends at the close, and a missed deadline a while after it 
 	const partition = { item: { miner: 1000, deadline: 7, close: 100 }, posted: false };
 	const isPast = (code, epochs) => {
 		const core = { partition: () => partition, partitions: () => [partition], outcomeOf: () => ({}) };
-		const past = new Past(core, () => []);
+		const past = new PastAlarms(core, () => []);
 		return epochs.map((epoch) => {
 			core.epoch = () => epoch;
-			assert.equal(past.hasIncident({ code, miners: ['f01000'], deadline: 7 }), past.hasAlarm(ofDeadline(code)));
-			return past.hasAlarm(ofDeadline(code));
+			assert.equal(past.isIncidentOver({ code, miners: ['f01000'], deadline: 7 }), past.isAlarmOver(ofDeadline(code)));
+			return past.isAlarmOver(ofDeadline(code));
 		});
 	};
 	assert.deepEqual(isPast('many-skips', [99, 100]), [false, true]);
@@ -253,13 +257,13 @@ test('a refused token explains a stalled head, but a bad token file explains not
 	]) {
 		const fixture = await AlertsFixture.settled();
 		fixture.alarms.a = [cause];
-		await fixture.told(10);
+		await fixture.nextMessages(10);
 		fixture.alarms.a = [cause, alarm('chain-stalled', 'a')];
-		assert.deepEqual(await fixture.told(), expected);
+		assert.deepEqual(await fixture.nextMessages(), expected);
 	}
 });
 
-test('a flood of one alarm hides no later one, and both the report and the statement count what is left out', async () => {
+test('a flood of one alarm does not push out a later one, and the omitted alarms are counted', async () => {
 	const fixture = await AlertsFixture.settled();
 	const raised = new NodeAlarms({ alarm() {}, alarmCleared() {} });
 	const paths = Array.from({ length: 2000 }, (_, i) => `/mnt/${i}`);

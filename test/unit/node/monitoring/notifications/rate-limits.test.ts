@@ -1,4 +1,4 @@
-/** Chat services that limit their callers. Each fake keeps the rule that its service documents, and posts nowhere. */
+/** Delivery to chat services with rate limits. Each fake enforces its service's documented rule, and posts nowhere. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { httpReceiver } from '../../../../../src/node/monitoring/notifications/receivers.ts';
@@ -28,7 +28,8 @@ async function notifying(url, refuse) {
 
 /** The robot takes 20 messages a minute, and then none for 10 minutes. It drops a message that lacks its keyword. */
 function dingTalk() {
-	let [times, blockedUntil] = [[], 0];
+	let times = [];
+	let blockedUntil = 0;
 	return notifying('https://oapi.dingtalk.com/robot/send?access_token=secret', (now, body) => {
 		times = [...times.filter((ms) => ms > now - MINUTE), now];
 		if (times.length > 20) blockedUntil = now + 10 * MINUTE;
@@ -49,7 +50,7 @@ test('80 misses of 40 miners are one message, and a disk that is lost meanwhile 
 	assert.match(accepted.join(), /80 deadlines/);
 });
 
-test('a backlog keeps within the limit, and a new critical fault passes the warnings in it', async () => {
+test('a backlog is sent within the rate limit, and a new page overtakes the warnings in it', async () => {
 	const { fixture, accepted } = await dingTalk();
 	fixture.clock.advance(10 * (MINERS.length + 1) * MINUTE);
 	const warnings = [];
@@ -84,7 +85,8 @@ for (const [form, [url, refusalAt]] of Object.entries(PAUSES)) {
 	test(`no request comes before the time that ${form} asks for`, async () => {
 		const times = [];
 		const { fixture, accepted } = await notifying(url, (now) => {
-			if (times.push(now) > 1) return undefined;
+			times.push(now);
+			if (times.length > 1) return undefined;
 			const [body, headers] = refusalAt(fixture.clock.wallMs());
 			return Response.json(body, { status: 429, headers });
 		});

@@ -1,3 +1,4 @@
+/** What is sent when a reload changes the receivers or `min_severity`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AlertsFixture } from './fixture.ts';
@@ -11,7 +12,7 @@ const lost = (subject) => ({
 async function notified() {
 	const fixture = await AlertsFixture.settled();
 	fixture.alarms.disks = [lost('/mnt/1')];
-	assert.deepEqual(await fixture.told(), ['warning storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(), ['warning storage-unavailable']);
 	return fixture;
 }
 
@@ -22,9 +23,9 @@ for (const [what, id] of [
 	test(`a reload with ${what} repeats nothing, and the incident is resolved once`, async () => {
 		const fixture = await notified();
 		fixture.reload(id);
-		assert.deepEqual(await fixture.told(), []);
+		assert.deepEqual(await fixture.nextMessages(), []);
 		fixture.alarms.disks = [];
-		assert.deepEqual(await fixture.told(), ['resolved storage-unavailable']);
+		assert.deepEqual(await fixture.nextMessages(), ['resolved storage-unavailable']);
 		assert.equal(fixture.last[0].receiver, id);
 	});
 }
@@ -34,28 +35,29 @@ test('a notification that the revoked URL refused reaches the new one, although 
 	fixture.answer = (_notifications, id) => (id === 'r' ? 'the receiver answered HTTP 403' : null);
 	for (const alarms of [[lost('/mnt/1')], []]) {
 		fixture.alarms.disks = alarms;
-		assert.deepEqual(await fixture.told(), []);
+		assert.deepEqual(await fixture.nextMessages(), []);
 	}
 	fixture.reload('rotated');
-	const told = (await fixture.told(90)).filter((line) => line.endsWith('storage-unavailable'));
-	assert.deepEqual(told, ['warning storage-unavailable', 'resolved storage-unavailable']);
+	const messages = (await fixture.nextMessages(90)).filter((line) => line.endsWith('storage-unavailable'));
+	assert.deepEqual(messages, ['warning storage-unavailable', 'resolved storage-unavailable']);
 });
 
-test('an added receiver gets the open incident once, and the other one hears nothing', async () => {
+test('an added receiver gets the open incident once, and the existing receiver gets nothing', async () => {
 	const fixture = await notified();
 	fixture.reload('r', 'pager');
-	assert.deepEqual([await fixture.told(), fixture.last[0].receiver], [['warning storage-unavailable'], 'pager']);
+	assert.deepEqual(await fixture.nextMessages(), ['warning storage-unavailable']);
+	assert.equal(fixture.last[0].receiver, 'pager');
 });
 
-test('a raised min_severity resolves no warning that lasts, and a lowered one sends the open warnings', async () => {
+test('raising min_severity does not resolve an open warning, and lowering it sends the open warnings', async () => {
 	const fixture = await notified();
 	fixture.config = { ...fixture.config, minSeverity: 'critical' };
 	fixture.reload('r');
-	assert.deepEqual(await fixture.told(), []);
+	assert.deepEqual(await fixture.nextMessages(), []);
 	fixture.alarms.disks = [];
-	assert.deepEqual(await fixture.told(), ['resolved storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(), ['resolved storage-unavailable']);
 	fixture.alarms.disks = [lost('/mnt/2')];
-	assert.deepEqual(await fixture.told(), []);
+	assert.deepEqual(await fixture.nextMessages(), []);
 	fixture.config = { ...fixture.config, minSeverity: 'warning' };
 	fixture.reload('r');
 	assert.deepEqual(await fixture.run(), ['firing /mnt/2']);

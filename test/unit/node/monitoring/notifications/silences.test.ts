@@ -1,3 +1,4 @@
+/** What an ack or a mute holds back, and when it stops doing so. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
@@ -14,45 +15,45 @@ test('what is still open is notified when a mute expires or is undone', async ()
 	fixture.alerts.silences.mute({}, terms(50));
 	const byCode = fixture.alerts.silences.mute({ code: 'spool-unusable' }, terms(3600));
 	fixture.alarms = { c: [alarm('spool-unusable', '/spool')], disks: [lostDisk()] };
-	assert.deepEqual(await fixture.told(), []);
-	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(), []);
+	assert.deepEqual(await fixture.nextMessages(), ['critical storage-unavailable']);
 	fixture.alerts.silences.end(byCode);
-	assert.deepEqual(await fixture.told(), ['critical spool-unusable']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical spool-unusable']);
 });
 
-test('the loss of a muted cause pages at once, and not again after the repair', async () => {
+test('power that is lost to a muted fault pages at once, and not again after the repair', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.alerts.silences.mute({ code: 'storage-unavailable' }, terms(3600));
 	fixture.alarms = { disks: [lostDisk()], b: [faulty(3)] };
-	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical sectors-faulty']);
 	fixture.alarms.disks = [];
-	assert.deepEqual(await fixture.told(), []);
+	assert.deepEqual(await fixture.nextMessages(), []);
 });
 
-test('an ack covers no further sector, and its expiry sends a reminder', async () => {
+test('an acknowledged fault pages again when the ack expires, or when one more sector is at risk', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.alarms = { disks: [lostDisk()], b: [atRisk(300)] };
-	await fixture.told();
+	await fixture.nextMessages();
 	ack(fixture, 50);
-	assert.deepEqual(await fixture.told(), []);
-	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(), []);
+	assert.deepEqual(await fixture.nextMessages(), ['critical storage-unavailable']);
 	ack(fixture, 3600);
-	await fixture.told();
+	await fixture.nextMessages();
 	fixture.alarms.b = [atRisk(301)];
-	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical storage-unavailable']);
 	assert.deepEqual(fixture.alerts.report().silences, []);
 });
 
 test('an ack ends once its incident has stayed away', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.alarms.disks = [lostDisk()];
-	await fixture.told();
+	await fixture.nextMessages();
 	ack(fixture, 3600);
-	await fixture.told();
+	await fixture.nextMessages();
 	fixture.alarms = {};
-	assert.deepEqual(await fixture.told(70), ['resolved storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(70), ['resolved storage-unavailable']);
 	fixture.alarms.disks = [lostDisk()];
-	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical storage-unavailable']);
 	assert.deepEqual(fixture.alerts.report().silences, []);
 });
 
@@ -65,52 +66,52 @@ for (const [kind, silence] of Object.entries(SILENCES)) {
 	test(`the ${kind} of a lost disk covers its sectors as they become faulty, and no others`, async () => {
 		const fixture = await AlertsFixture.settled();
 		fixture.alarms = { disks: [lostDisk()], b: [atRisk(90)] };
-		await fixture.told();
+		await fixture.nextMessages();
 		silence(fixture);
 		for (const count of [10, 20]) {
 			await fixture.run(2);
 			fixture.alarms.b = [atRisk(90 - count), faulty(count)];
-			assert.deepEqual(await fixture.told(), []);
+			assert.deepEqual(await fixture.nextMessages(), []);
 		}
 		fixture.alarms.b = [atRisk(70), faulty(21)];
-		await fixture.told();
+		await fixture.nextMessages();
 		assert.match(notificationText(fixture.last[0]), /^\[critical.*Sectors are faulty/s);
 	});
 
 	test(`the ${kind} of faulty sectors no longer covers those that have recovered`, async () => {
 		const fixture = await AlertsFixture.settled();
 		fixture.alarms.b = [faulty(40)];
-		await fixture.told();
+		await fixture.nextMessages();
 		silence(fixture);
 		await fixture.run(2);
 		fixture.alarms.b = [faulty(2)];
-		assert.deepEqual(await fixture.told(), []);
+		assert.deepEqual(await fixture.nextMessages(), []);
 		fixture.restart();
 		await fixture.run(20);
 		fixture.alarms.b = [faulty(30)];
-		assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+		assert.deepEqual(await fixture.nextMessages(), ['critical sectors-faulty']);
 	});
 
 	test(`a warning that turns critical pages despite its ${kind}`, async () => {
 		const fixture = await AlertsFixture.settled();
 		fixture.alarms.disks = [alarm('storage-unavailable', '/mnt/1', { node: 'disks', severity: 'warning' })];
-		await fixture.told();
+		await fixture.nextMessages();
 		silence(fixture);
-		await fixture.told();
+		await fixture.nextMessages();
 		fixture.alarms.disks = [lostDisk()];
-		assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+		assert.deepEqual(await fixture.nextMessages(), ['critical storage-unavailable']);
 	});
 }
 
 test('an ack ends the alert in Alertmanager, and undoing it fires the alert again', async () => {
 	const fixture = await AlertsFixture.settled('alertmanager');
 	fixture.alarms.disks = [lostDisk()];
-	await fixture.told();
+	await fixture.nextMessages();
 	const silence = ack(fixture, 3600);
-	assert.equal((await fixture.told(10)).at(-1), 'resolved storage-unavailable');
-	assert.deepEqual(await fixture.told(130), []);
+	assert.equal((await fixture.nextMessages(10)).at(-1), 'resolved storage-unavailable');
+	assert.deepEqual(await fixture.nextMessages(130), []);
 	fixture.alerts.silences.end(silence);
-	assert.deepEqual(new Set(await fixture.told()), new Set(['critical storage-unavailable']));
+	assert.deepEqual(new Set(await fixture.nextMessages()), new Set(['critical storage-unavailable']));
 });
 
 test('one mute too many is refused, and ended ones make room', async () => {
@@ -123,30 +124,30 @@ test('one mute too many is refused, and ended ones make room', async () => {
 	assert.equal(fixture.alerts.silences.list().length, limits.silences);
 });
 
-test('a receiver that got a resolve learns of the return, also after an ack and a restart', async () => {
+test('a fault that returns after its resolve pages again, even if its ack still runs and the node has restarted', async () => {
 	const fixture = await AlertsFixture.settled();
 	fixture.alarms.disks = [lostDisk()];
-	await fixture.told();
+	await fixture.nextMessages();
 	ack(fixture, 3600);
 	fixture.alarms.disks = [];
-	assert.deepEqual(await fixture.told(20), ['resolved storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(20), ['resolved storage-unavailable']);
 	fixture.restart();
 	fixture.alarms.disks = [lostDisk()];
-	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical storage-unavailable']);
 });
 
-test('a restart does not let an old mute cover more', async () => {
+test('a muted outage that grows still pages after a restart has made it look new', async () => {
 	const fixture = await AlertsFixture.settled();
 	SILENCES.mute(fixture);
 	fixture.down.add('disks');
-	assert.deepEqual(await fixture.told(60), []);
+	assert.deepEqual(await fixture.nextMessages(60), []);
 	fixture.restart();
 	await fixture.run(14);
 	fixture.alarms.b = [atRisk(1000)];
-	assert.deepEqual(await fixture.told(), ['critical member-down']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical member-down']);
 });
 
-test('each of two miners pages when it stops again while the other still lacks a block, with or without an ack', async () => {
+test('if two miners miss blocks, and one recovers and then stops again, it pages again with or without an ack', async () => {
 	const missing = (miner, outage) => alarm('blocks-missing', miner, { miner, outage });
 	for (const isAcked of [false, true]) {
 		for (const [large, small] of [
@@ -155,12 +156,12 @@ test('each of two miners pages when it stops again while the other still lacks a
 		]) {
 			const fixture = await AlertsFixture.settled();
 			fixture.alarms.a = [missing(large, 1), missing(small, 1)];
-			await fixture.told();
+			await fixture.nextMessages();
 			if (isAcked) ack(fixture, 3600);
 			fixture.alarms.a = [missing(small, 1)];
-			assert.deepEqual(await fixture.told(120), []);
+			assert.deepEqual(await fixture.nextMessages(120), []);
 			fixture.alarms.a = [missing(large, 2), missing(small, 1)];
-			assert.deepEqual(await fixture.told(), ['critical blocks-missing']);
+			assert.deepEqual(await fixture.nextMessages(), ['critical blocks-missing']);
 		}
 	}
 });
@@ -169,9 +170,9 @@ test('each of two miners pages when it stops again while the other still lacks a
 async function upgradedAfterAck(alarms) {
 	const fixture = await AlertsFixture.settled();
 	fixture.alarms = alarms;
-	await fixture.told();
+	await fixture.nextMessages();
 	ack(fixture, 3600);
-	await fixture.told();
+	await fixture.nextMessages();
 	for (const { value } of fixture.statements.values())
 		for (const entry of [value].flat())
 			for (const key of ['harm', 'joined', 'sentWallMs', 'covered', 'forMs']) delete entry[key];
@@ -179,22 +180,22 @@ async function upgradedAfterAck(alarms) {
 	return fixture;
 }
 
-test('the receipts and the ack of release 0.7 repeat nothing, and cover no later growth', async () => {
+test('after an upgrade from release 0.7, an acknowledged fault pages again only when it grows', async () => {
 	const fixture = await upgradedAfterAck({ disks: [lostDisk()], b: [atRisk(40)] });
-	assert.deepEqual(await fixture.told(), []);
+	assert.deepEqual(await fixture.nextMessages(), []);
 	fixture.alarms.b = [atRisk(41)];
-	assert.deepEqual(await fixture.told(), ['critical storage-unavailable']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical storage-unavailable']);
 });
 
 test('an ack of release 0.7 covers the faulty sectors of its disk, and no further one', async () => {
 	const fixture = await upgradedAfterAck({ disks: [lostDisk()], b: [faulty(40)] });
-	assert.deepEqual(await fixture.told(), []);
+	assert.deepEqual(await fixture.nextMessages(), []);
 	assert.deepEqual(
 		fixture.shown().map(({ silenced }) => silenced?.kind),
 		['ack', 'ack'],
 	);
 	fixture.alarms.b = [faulty(41)];
-	assert.deepEqual(await fixture.told(), ['critical sectors-faulty']);
+	assert.deepEqual(await fixture.nextMessages(), ['critical sectors-faulty']);
 });
 
 const faultyIn = (miner) => alarm('sectors-faulty', miner, { miner, count: 40 });
@@ -206,12 +207,12 @@ for (const [member, alarmOf] of Object.entries({ a: faultyIn, b: noBlocksIn })) 
 	test(`an ack of release 0.7 covers ${one.code} for both miners of its group, and for no third`, async () => {
 		for (const rest of [one, other]) {
 			const fixture = await upgradedAfterAck({ [member]: [one, other] });
-			assert.doesNotMatch(String(await fixture.told()), /critical/);
+			assert.doesNotMatch(String(await fixture.nextMessages()), /critical/);
 			fixture.alarms[member] = [rest];
-			assert.doesNotMatch(String(await fixture.told(120)), /critical/);
+			assert.doesNotMatch(String(await fixture.nextMessages(120)), /critical/);
 			assert.equal(fixture.shown()[0].silenced?.kind, 'ack');
 			fixture.alarms[member] = [rest, third];
-			assert.deepEqual(await fixture.told(), [`critical ${one.code}`]);
+			assert.deepEqual(await fixture.nextMessages(), [`critical ${one.code}`]);
 		}
 	});
 }
@@ -233,6 +234,6 @@ for (const [what, [before, after]] of Object.entries(NEW_AT_UPGRADE)) {
 	test(`an ack of release 0.7 does not hide what is new at the upgrade: ${what}`, async () => {
 		const fixture = await upgradedAfterAck({ a: before });
 		fixture.alarms.a = after;
-		assert.deepEqual(await fixture.told(), [`critical ${after.at(-1).code}`]);
+		assert.deepEqual(await fixture.nextMessages(), [`critical ${after.at(-1).code}`]);
 	});
 }

@@ -22,7 +22,7 @@ function curioAdvice(partitions) {
 	return curio.sendAgain(challenge, [...Array(partitions).keys()]);
 }
 
-test('every page gives the stake and then the fix, and ends with what gives something up', () => {
+test('every page says what is at stake, then gives the fix, and puts last resorts at the end', () => {
 	const consequences = [incidentOf('proof-held'), incidentOf('infeasible')];
 	for (const code of Object.keys(ALARMS)) {
 		const incident = incidentOf(code);

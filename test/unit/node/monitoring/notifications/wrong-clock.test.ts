@@ -1,3 +1,4 @@
+/** A wall clock that was hours ahead and is then corrected must not delay any page. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { limits } from '../../../../../src/domain/limits.ts';
@@ -18,10 +19,10 @@ test('a page that was sent while the clock was ahead delays neither growth nor t
 		const fixture = await AlertsFixture.settled();
 		const correct = setAhead(fixture);
 		fixture.alarms.a = [atRisk(2)];
-		await fixture.told();
+		await fixture.nextMessages();
 		correct();
 		fixture.alarms.a = [atRisk(count)];
-		assert.deepEqual(await fixture.told(seconds), ['critical sectors-at-risk']);
+		assert.deepEqual(await fixture.nextMessages(seconds), ['critical sectors-at-risk']);
 	}
 });
 
@@ -32,7 +33,7 @@ test('a mute that was typed while the clock was ahead keeps its duration, and so
 	for (const _mute of [1, 2]) {
 		fixture.alerts.silences.mute({}, { forMs: 60_000, reason: '', by: 'a' });
 		correct();
-		assert.deepEqual(await fixture.told(55), []);
-		assert.deepEqual(await fixture.told(20), ['critical storage-unavailable']);
+		assert.deepEqual(await fixture.nextMessages(55), []);
+		assert.deepEqual(await fixture.nextMessages(20), ['critical storage-unavailable']);
 	}
 });

@@ -38,7 +38,8 @@ test('a head that does not move is stalled after 10 epochs, until it moves', asy
 });
 
 test('a head that moves is stalled if it lags the other chain nodes or, on a public network, the clock', async () => {
-	const [lagging, syncing] = [setup({ meshEpoch: 120 }), setup({ isPublic: true })];
+	const lagging = setup({ meshEpoch: 120 });
+	const syncing = setup({ isPublic: true });
 	syncing.clock.advance(3_600_000);
 	for (const { pass } of [lagging, syncing]) {
 		assert.partialDeepStrictEqual(await pass(1), [{ code: 'chain-stalled' }]);

@@ -32,7 +32,7 @@ test('a miner with neither a sender nor an adapter lacks a role', () => {
 	for (const miners of [null, [1000]]) assert.deepEqual(missing([member(NONE), member(withAdapter(miners))]), []);
 });
 
-test('no adapter is missing while the mesh cannot know, or for a watched miner', () => {
+test("no adapter is reported as missing in watch mode, or while a member's adapters may be unknown", () => {
 	for (const other of [member(NONE, { state: 'down' }), member({}), member(null)]) {
 		assert.deepEqual(missing([member(NONE), other]), []);
 	}

@@ -18,7 +18,7 @@ test('only the member that differs from all others blames its clock', () => {
 	assert.deepEqual(judge('a', { b: 5_000, c: 5_000 }), []);
 });
 
-test('two members raise one alarm that blames neither', () => {
+test('two members whose clocks differ raise one alarm that blames neither', () => {
 	for (const [[subject, facts]] of [judge('a', { b: 9_000 }), judge('b', { a: -9_000 })]) {
 		assert.deepEqual([subject, facts.node], ['a and b', undefined]);
 	}

@@ -13,6 +13,6 @@ test('duties are spread over the members, in an order on which all of them agree
 	for (const key of KEYS) assert.deepEqual(mesh.inTurn(key, IDS), mesh.inTurn(key, IDS.toReversed()));
 });
 
-test('while a member runs release 0.2, every node uses its order', () => {
+test('while a member runs release 0.2, every node orders duties by peer id as that release does', () => {
 	for (const key of KEYS) assert.deepEqual(meshOf('0.3.0', '0.1.0').inTurn(key, IDS), ['a', 'b', 'c']);
 });

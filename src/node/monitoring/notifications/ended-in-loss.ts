@@ -1,0 +1,48 @@
+/**
+ * Tells a repair from a loss. An alarm that warns of a loss also ends when that loss happens, and a resolve would then
+ * read as good news.
+ *
+ * Invariant: such a notification stays open while the loss that it warned of is listed. Sectors that were already
+ * faulty before it do not keep it open.
+ *
+ * Example:
+ *
+ *     deadline 7 has no proof       `deadline-at-risk` pages
+ *     it closes, 4 sectors fail     that alarm is gone, but its notification stays open
+ *     the 4 sectors recover         the notification is resolved
+ */
+import { canCauseLoss, endingOf, isFaulty, isLoss, minersOf, overlap } from '../alarms/faults.ts';
+import type { Incident } from '../alarms/incident.ts';
+import { unrecoveredIn } from './harm.ts';
+import type { ReceiptBody } from './receipts.ts';
+
+/** The open fault that has caused a missed deadline. Undefined for an incident of any other kind. */
+export function causeOfLoss(loss: Incident, open: readonly Incident[]): Incident | undefined {
+	return isLoss(loss) ? open.find((one) => one.id === loss.causedBy && canCauseLoss(one)) : undefined;
+}
+
+/** Call this for a receipt whose incident is gone. `group` is the part of the `open` incidents that belongs to it. */
+export function hasEndedInLoss(
+	{ incident, harm }: ReceiptBody,
+	group: readonly Incident[],
+	open: readonly Incident[],
+): boolean {
+	const canEndWithoutRepair = incident.component === 'deadline' || ['loss', 'close'].includes(endingOf(incident));
+	if (!canEndWithoutRepair) return false;
+	// A miss leaves the list after a while. That is no repair while its cause is still open.
+	if (causeOfLoss(incident, open) !== undefined) return true;
+
+	const isSameDeadline = ({ component, deadline }: Incident): boolean =>
+		component === 'deadline' && (incident.deadline ?? deadline) === deadline;
+	const isResultingLoss = (faults: Incident): boolean => {
+		const isRecent = faults.severity === 'critical' || Boolean(faults.recovering);
+		if (group.includes(faults)) return isRecent || faults.raisedSeverity === 'critical';
+		// These sectors belong to another notification. Old ones must not keep every later notification open.
+		if (!isRecent) return false;
+		const faultyWhenSent = harm?.[faults.subject]?.faulty ?? 0;
+		return isLoss(incident) || unrecoveredIn(faults) > faultyWhenSent;
+	};
+	return open
+		.filter((one) => overlap(minersOf(incident), one.miners) || group.includes(one))
+		.some((one) => (isFaulty(one) ? isResultingLoss(one) : isSameDeadline(one)));
+}

@@ -1,0 +1,140 @@
+/**
+ * Works out which open incidents an ack or a mute applies to, and whether they have outgrown it.
+ *
+ * Invariant: an ack covers at most the harm at the time when it was typed. A mute may be typed before its incident
+ * begins, so it widens during the first minutes of each cause that it matches, and at no other time.
+ *
+ * Example: the operator mutes a storage node, and then stops it.
+ *
+ *     after 1 minute    the member is down, 300 sectors are at risk    the mute widens to 300 sectors
+ *     after 2 hours     its absence now puts 500 sectors at risk       the mute is exceeded, and silences nothing
+ */
+import type { Clock } from '../../../ports/clock.ts';
+import { explain } from '../alarms/causes.ts';
+import { isAftermath, isLoss, membersAtFault } from '../alarms/faults.ts';
+import { alikeIn, type Group, groupsOf, sectorsOf } from '../alarms/group.ts';
+import type { Incident } from '../alarms/incident.ts';
+import type { MeshStatus } from '../alarms/mesh-alarms.ts';
+import { assign } from './assign.ts';
+import { type Coverage, Harms, includesProofs } from './harm.ts';
+import { hasCritical } from './incident-kinds.ts';
+import type { Silence } from './silence-record.ts';
+
+export type Mesh = Pick<MeshStatus, 'incidents' | 'delays'>;
+type Covered = Omit<NonNullable<Silence['covered']>, 'severity'>;
+
+/** A silence with the open incidents that it concerns. */
+export interface Scope {
+	readonly silence: Silence;
+	/** What it covers now. While a mute widens, this is more than `silence.covered` has stored. */
+	readonly coverage: Coverage;
+	readonly group: readonly Incident[];
+	/** True while the group does more harm than the silence covers. It then silences nothing. */
+	readonly isExceeded: boolean;
+}
+
+export const isMiss = ({ code }: Incident): boolean => code === 'deadline-missed';
+
+export function scopesOf(silences: readonly Silence[], mesh: Mesh, clock: Clock): Scope[] {
+	const { incidents } = mesh;
+	if (silences.length === 0) return [];
+	const harms = new Harms(incidents);
+	const all = silences.map((silence) => ({ silence, coverage: coverageOf(silence, mesh) }));
+	const acks = all.flatMap(({ silence, coverage }) => (silence.kind === 'ack' ? coverage : []));
+	const assigned = assign(incidents, acks, harms);
+	return all.map(({ silence, coverage }) => {
+		const group =
+			silence.kind === 'ack'
+				? ackedBy(coverage, assigned.get(coverage.id) ?? [], incidents)
+				: mutedBy(silence, incidents);
+		const isExceeded = !harms.covers(coverage, group);
+		const scope = { silence, coverage, group, isExceeded };
+		if (silence.kind === 'ack') return scope;
+
+		const isNewMute = silence.covered === undefined;
+		const mayWiden = isNewMute || (isExceeded && group.some((one) => isNewCause(one, coverage, mesh, clock)));
+		if (!mayWiden) return scope;
+		const severity = hasCritical(group) ? 'critical' : 'warning';
+		return { silence, coverage: { ...coverage, severity, harm: harms.of(group) }, group, isExceeded: false };
+	});
+}
+
+/**
+ * True in the first minutes of a cause, while the checks are still finding its consequences. A restart of its reporter
+ * makes an old incident look young, so a cause that the mute has already recorded is never new.
+ */
+export function isNewCause(
+	{ id, causedBy, sinceWallMs }: Incident,
+	{ joined }: Coverage,
+	{ delays }: Mesh,
+	clock: Clock,
+): boolean {
+	const ageMs = Math.abs(clock.wallMs() - sinceWallMs);
+	return !causedBy && !joined.includes(id) && ageMs < delays.downMs + delays.togetherMs;
+}
+
+/** What an ack of this group covers if it is typed now. `open` lists all open incidents of the mesh. */
+export function coveredByAck({ cause, consequences }: Group, open: readonly Incident[]): Covered {
+	const all = [cause, ...consequences];
+	// All silences must fit one statement, so the ack stores only the ids that can outlast the cause. The other
+	// consequences are found through their cause.
+	const joined = all.filter((one) => one.code === cause.code || isAftermath(one)).map((one) => one.id);
+	return { harm: new Harms(open).of(all), joined };
+}
+
+/**
+ * An ack from before release 0.8 has stored only one incident and its group's number of sectors, so the group must be
+ * rebuilt. After the upgrade's restart, separate faults seem to have begun together, and a new one could slip in. So an
+ * incident joins only if it is older than the ack, or if it counts sectors and the group stays within the stored
+ * number.
+ */
+function coveredByOlderAck({ id, incident, changedWallMs }: Silence, { incidents, delays }: Mesh): Covered | undefined {
+	if (incident === undefined) return undefined;
+	const mayBelong = (one: Incident): boolean =>
+		one.id === id || one.sinceWallMs <= changedWallMs || sectorsOf([one]) > 0;
+	const candidates = incidents
+		.filter((one) => !isLoss(one) && mayBelong(one))
+		.map(({ silenced: _silenced, ...one }) => one);
+	const group = groupsOf(explain(candidates, delays)).find((one) => alikeIn(one).some((alike) => alike.id === id));
+	if (group === undefined || sectorsOf([group.cause, ...group.consequences]) > (incident.count ?? 0)) return undefined;
+	return coveredByAck(group, incidents);
+}
+
+function coverageOf(silence: Silence, mesh: Mesh): Coverage {
+	const { id, incident, covered = coveredByOlderAck(silence, mesh), changedWallMs } = silence;
+	return {
+		id,
+		joined: incident === undefined ? [] : [id],
+		severity: incident?.severity ?? 'warning',
+		harm: undefined,
+		wallMs: changedWallMs,
+		...covered,
+	};
+}
+
+/** The incidents that an ack applies to. `assigned` are those that assign.ts has given it. */
+function ackedBy(ack: Coverage, assigned: readonly Incident[], incidents: readonly Incident[]): Incident[] {
+	// An ack has the id of its first incident. That one leaves `joined` if it ends while the others last. If it then
+	// returns, it is a new fault, and the equal id must not silence it.
+	const isCovered = ({ id }: Incident): boolean => id !== ack.id || ack.joined.includes(id);
+	// An operator who has acknowledged that a miner's proofs will not land also expects the missed deadline.
+	const misses = incidents.filter((one) => isMiss(one) && one.miners?.some((miner) => includesProofs(ack.harm, miner)));
+	return [...new Set([...assigned.filter(isCovered), ...misses])];
+}
+
+/** The incidents that match a mute, and their consequences. */
+function mutedBy({ node, code }: Silence, incidents: readonly Incident[]): Incident[] {
+	const matches = (incident: Incident): boolean => {
+		if (code !== undefined && code !== incident.code) return false;
+		const members = [...membersAtFault(incident), ...(incident.scope === 'node' ? incident.nodes : [])];
+		return node === undefined || members.includes(node);
+	};
+	const codeById = new Map(incidents.filter(matches).map((incident) => [incident.id, incident.code]));
+	// Two members that go down together are grouped as cause and consequence. The mute of one must not hide the other, so
+	// a consequence with the code of its cause is not muted.
+	const hasMutedCause = (one: Incident): boolean => {
+		const codeOfCause = codeById.get(one.causedBy ?? '');
+		return codeOfCause !== undefined && codeOfCause !== one.code;
+	};
+	return incidents.filter((one) => codeById.has(one.id) || hasMutedCause(one));
+}
