@@ -20,7 +20,7 @@ const LAYOUT = {
 	miners: [{ id: MINER, deadlines: { 1: range(4) }, partitionSectors: 2 }],
 };
 
-test('a deadline lands although the first full node keeps messages to itself', async () => {
+test('a deadline lands although the first full node does not broadcast its messages', async () => {
 	using world = await World.create({ ...LAYOUT, startEpoch: open + 5 });
 	await world.chain.call('Devnet.Freeze', true, 0);
 	await world.machine('one').start();

@@ -1,4 +1,4 @@
-/** Trouble that the operator knows of lasts for days, and must not keep paging. */
+/** A fault that the operator already knows of can last for days, and must not keep paging. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FAULTS } from '../whole/faults/index.ts';
@@ -102,7 +102,9 @@ test('a submitter without its full node stops reporting a held proof once lotus-
 			{ name: 'main', roles: ['chain', 'submitter', 'storage', 'prover'], disks, hasAdapter: true },
 		],
 		miners: [{ id: 1000, mode: 'standby', deadlines: { 1: [0, 1] } }],
-		...{ caller: 'lotus', startEpoch: DAY + 15, epochMs: 6_000 },
+		caller: 'lotus',
+		startEpoch: DAY + 15,
+		epochMs: 6_000,
 	});
 	await world.untilHealthy();
 	deleteFiles(world, 1000, [1]);
@@ -171,7 +173,7 @@ test('of two faults that begin together, the more urgent one gives the title, th
 	}
 });
 
-test('a new loss pages, although more known sectors have just been declared recovered', async () => {
+test('one newly faulty sector pages, even just after two acknowledged ones were declared recovered', async () => {
 	using world = await start(provider({ due: [4, 30], per: 4 }));
 	markFaulty(world, 1000, [1, 2]);
 	await world.until('a page', () => pages(world)[0], 20);

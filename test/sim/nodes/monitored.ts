@@ -18,7 +18,7 @@ export const DUE = 5;
 export const CHAIN: MachineLayout = { name: 'chain', roles: ['chain', 'submitter'], receivers: ['ops'] };
 export const PROVER: MachineLayout = { name: 'prover', roles: ['prover'] };
 
-/** It has the path `/NAME/MINER` for each miner. */
+/** A storage node with the path `/NAME/MINER` for each miner. */
 export const storage = (name: string, miners = [1000]): MachineLayout => ({
 	name,
 	roles: ['storage'],
@@ -62,7 +62,7 @@ const briefly = ({ status, severity, code }: Notification): string =>
 /** How many of a world's notifications the test has seen. */
 const SEEN = new WeakMap<World, number>();
 
-function assertNews(world: World, expected: readonly string[]): Notification {
+function assertNewNotifications(world: World, expected: readonly string[]): Notification {
 	assert.deepEqual(world.notifications.slice(SEEN.get(world)).map(briefly), expected);
 	SEEN.set(world, world.notifications.length);
 	return world.notifications.at(-1);
@@ -74,7 +74,7 @@ export async function expectNext(world: World, expected: string, meanwhile?: () 
 		await meanwhile?.();
 		return world.notifications[SEEN.get(world) ?? 0];
 	}, NOTICE_EPOCHS);
-	return assertNews(world, [expected]);
+	return assertNewNotifications(world, [expected]);
 }
 
 /** Like `expectNext`, for a fault that also sends other notifications. */
@@ -88,7 +88,7 @@ export async function expectAmong(world: World, expected: string): Promise<Notif
 /** Asserts that no further notification has come after these epochs. The default outlasts a second sender's turn. */
 export async function expectNone(world: World, epochs = 12): Promise<void> {
 	await world.epochs(epochs);
-	assertNews(world, []);
+	assertNewNotifications(world, []);
 }
 
 /** The distinct states that the running members report for the miner. */

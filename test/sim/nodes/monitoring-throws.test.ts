@@ -18,10 +18,10 @@ function bug(): never {
 }
 
 const minutes = (world: World, count: number): Promise<void> => world.time.run(count * 60_000);
-const told = ({ notifications }: World): string[] => notifications.map(({ text }) => text.split(':')[0]);
+const headlinesOf = ({ notifications }: World): string[] => notifications.map(({ text }) => text.split(':')[0]);
 const FAILED = '[critical] Monitoring has failed';
 
-test('a throw between two passes hides no later fault', async (t) => {
+test('a fault still pages after monitoring has thrown between two passes', async (t) => {
 	using world = await startHealthy([complete('a')]);
 	const { mock } = t.mock.method(Alerts.prototype, 'isWaiting', bug, { times: 1 });
 	await world.until('the throw', () => mock.callCount() > 0);
@@ -29,11 +29,11 @@ test('a throw between two passes hides no later fault', async (t) => {
 	await world.until('a page', () => pages(world).some(({ text }) => text.includes('f01000 is at risk')), 40);
 });
 
-test('while every member fails, one message pages, and `status` and `claims` work', async (t) => {
+test('if monitoring throws on every member, one page is sent, and `status` and `claims` still work', async (t) => {
 	using world = await startHealthy([complete('a'), complete('b')], { epochMs: 30_000 });
 	const { mock } = t.mock.method(MeshAlarms.prototype, 'update', bug);
 	await minutes(world, 5);
-	assert.deepEqual([told(world), await statesOf(world)], [[FAILED], ['unknown']]);
+	assert.deepEqual([headlinesOf(world), await statesOf(world)], [[FAILED], ['unknown']]);
 	for (const [command, shown] of [
 		['status', /cannot work out its verdicts/],
 		['claims', /Next: deadline 5.*The task verdict failed/s],
@@ -43,8 +43,8 @@ test('while every member fails, one message pages, and `status` and `claims` wor
 	}
 	mock.restore();
 	await minutes(world, 2);
-	assert.ok(told(world).includes('[resolved] Monitoring has failed'));
-	assert.equal(told(world).filter((one) => one.startsWith('[critical]')).length, 1);
+	assert.ok(headlinesOf(world).includes('[resolved] Monitoring has failed'));
+	assert.equal(headlinesOf(world).filter((one) => one.startsWith('[critical]')).length, 1);
 });
 
 test('a verdict expires if no pass follows', async (t) => {
@@ -54,17 +54,17 @@ test('a verdict expires if no pass follows', async (t) => {
 		return name === 'verdict' ? Promise.withResolvers().promise : run.call(this, name, task);
 	});
 	await minutes(world, 4);
-	assert.deepEqual([told(world), await statesOf(world)], [[FAILED], ['unknown']]);
+	assert.deepEqual([headlinesOf(world), await statesOf(world)], [[FAILED], ['unknown']]);
 });
 
-test('a notifier that keeps throwing pages', async (t) => {
+test('if the notifier keeps throwing, a page says that monitoring has failed', async (t) => {
 	using world = await startHealthy([complete('a')], { epochMs: 30_000 });
 	t.mock.method(Notifier.prototype, 'tick', bug);
 	await minutes(world, 4);
-	assert.deepEqual(told(world), [FAILED]);
+	assert.deepEqual(headlinesOf(world), [FAILED]);
 });
 
-test("a throw at a member's death stops no other member", async (t) => {
+test("a node keeps running and notifying if its handler for another member's death throws", async (t) => {
 	using world = await startHealthy([complete('a'), complete('b')]);
 	const { mock } = t.mock.method(Links.prototype, 'onReset', bug);
 	world.machine('b').kill();
@@ -77,7 +77,7 @@ for (const [method, task] of [
 	['onChange', 'callers'],
 	['every', 'health'],
 ] as const) {
-	test(`a node whose task ${task} cannot start proves and pages`, async (t) => {
+	test(`if the task ${task} cannot start, the node still proves, and sends a page`, async (t) => {
 		const original = Tasks.prototype[method];
 		t.mock.method(Tasks.prototype, method, function (name, ...rest) {
 			return name === task ? bug() : original.call(this, name, ...rest);
@@ -95,15 +95,15 @@ test('a sector watch that keeps throwing pages once for all miners and members',
 	const { mock } = t.mock.method(MinerWatch.prototype, 'refresh', bug);
 	await minutes(world, 5);
 	assert.deepEqual(
-		told(world).filter((one) => one.startsWith('[critical]')),
+		headlinesOf(world).filter((one) => one.startsWith('[critical]')),
 		[FAILED],
 	);
 	mock.restore();
 	await minutes(world, 2);
-	assert.ok(told(world).includes('[resolved] Monitoring has failed'));
+	assert.ok(headlinesOf(world).includes('[resolved] Monitoring has failed'));
 });
 
-test("the mesh proves for lotus-miner although every look at that program's setup throws", async (t) => {
+test("the mesh proves for lotus-miner although every read of that program's setup throws", async (t) => {
 	const miners = minersOf(1000).map((miner) => ({ ...miner, mode: 'watch' as const }));
 	using world = await startHealthy([{ ...complete('a'), hasAdapter: true }], { caller: 'lotus', miners });
 	const { list } = SharedValues.prototype;

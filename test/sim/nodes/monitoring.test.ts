@@ -21,7 +21,7 @@ async function request(world: World, host: string, method: string, url: string |
 	return { status, text: Buffer.from(body as Uint8Array).toString() };
 }
 
-test('the notifications follow a mesh', async (t) => {
+test('commands and a webhook report a missing disk and a dead prover', async (t) => {
 	const alerts = { webhook: [webhookOf('ok'), 'http://hung.invalid/'], member_down_ms: '5s' };
 	const disks = { '/mnt/a': { [MINER]: [0, 1] }, '/mnt/b': {} };
 	using world = await World.create({

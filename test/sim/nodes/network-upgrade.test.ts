@@ -28,7 +28,7 @@ test('a new version alone raises no alarm, and the next proof lands', async () =
 	assert.deepEqual(world.notifications, []);
 });
 
-test('a version whose state cannot be read is critical', async () => {
+test('an upgrade after which the miner state cannot be read sends a page', async () => {
 	using world = await upgraded({ StateMinerProvingDeadline: { result: { Changed: true } } });
 	await world.epochs(30);
 	assert.ok(world.notifications.some(({ status, severity }) => status === 'firing' && severity === 'critical'));

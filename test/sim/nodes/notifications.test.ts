@@ -161,7 +161,7 @@ test('a mute outlives restarts and its author, and a member that was away does n
 	assert.deepEqual([await silencesOn(chain), await silencesOn(disks)], [[], []]);
 });
 
-test('a full node of two chain nodes, and a file server with two mounts, each send one notification', async () => {
+test('one notification covers a full node that two members share, and one covers two mounts that fail together', async () => {
 	const machines = [complete('disks', [1000, 1001]), { ...CHAIN, receivers: [] }];
 	using world = await startHealthy(machines, { miners: minersOf(1000, 1001) });
 	for (const [code, ...faults] of [
@@ -186,19 +186,20 @@ const CODES = {
 	'full-node-killed lotus-1': 'chain-lost',
 	'prover-killed prover': 'member-down',
 };
+/** For each lasting fault, the faults that then begin and end one after the other. */
 const PAIRS = {
 	[LOST_DISK]: ['disk-unmounted /disks/1001', 'sender-empty f01001', 'spool-full prover', 'prover-killed prover'],
 	'params-deleted prover': [LOST_DISK, 'sender-empty f01001', 'full-node-killed lotus-1'],
 	'sender-empty f01001': ['params-deleted prover', LOST_DISK],
 };
 
-for (const [first, seconds] of Object.entries(PAIRS)) {
+for (const [first, laterFaults] of Object.entries(PAIRS)) {
 	test(`a second fault gets its own notification and resolve while ${first} lasts`, async () => {
 		const node = { ...complete('disks', [1000, 1001]), roles: ['chain', 'submitter', 'storage'] } as const;
 		using world = await startHealthy([node, PROVER], { miners: minersOf(1000, 1001) });
 		await inject(world, first);
 		await expectNext(world, `critical ${CODES[first]}`);
-		for (const second of seconds) {
+		for (const second of laterFaults) {
 			const repair = await inject(world, second);
 			await expectNext(world, `critical ${CODES[second]}`);
 			await repair();
@@ -211,7 +212,7 @@ for (const [fault, code] of [
 	['sender-empty f01000', 'sender-refused'],
 	[LOST_DISK, 'storage-unavailable'],
 ]) {
-	test(`a deadline that is missed after ${fault} is listed, but is no news and resolves nothing`, async () => {
+	test(`a deadline that is missed after ${fault} is listed, but sends no page and no resolve`, async () => {
 		using world = await startHealthy([complete('disks')]);
 		const { challenge, close } = world.chain.deadline(1000, DUE);
 		await inject(world, fault);

@@ -1,4 +1,4 @@
-/** Old trouble must not hide new trouble, and what is harmless must not page. */
+/** A long-standing fault must not hide a new one, and what is harmless must not page. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FIL } from '../whole/callers/daemon.ts';
@@ -16,8 +16,8 @@ async function acknowledge(world: World): Promise<void> {
 	assert.ok((await world.machine('chain-1').post('/alerts/ack', KNOWN)).silences.length > 0);
 }
 
-/** Lets the present trouble be notified and grow old. */
-const age = (world: World): Promise<void> => world.epochs(28);
+/** Waits until the present fault has been notified, and is too old to be grouped with a new one. */
+const letFaultAge = (world: World): Promise<void> => world.epochs(28);
 
 /** Waits for a new critical notification whose text or codes match. */
 async function expectPage(world: World, about: RegExp, epochs: number): Promise<void> {
@@ -39,7 +39,7 @@ async function expectPageInDeadline(world: World, fault: string, about: RegExp):
 
 const killServer = (world: World): void => world.machine('storage-2').kill();
 
-const BEFORE_CURIO: Record<string, (world: World) => unknown> = {
+const EARLIER_FAULTS: Record<string, (world: World) => unknown> = {
 	'a dead server': killServer,
 	'a retired prover': (world) => world.machine('prover-2').kill(),
 	async 'a muted server'(world) {
@@ -53,11 +53,11 @@ const BEFORE_CURIO: Record<string, (world: World) => unknown> = {
 	},
 };
 
-for (const [trouble, begin] of Object.entries(BEFORE_CURIO)) {
+for (const [trouble, begin] of Object.entries(EARLIER_FAULTS)) {
 	test(`${trouble} does not hide the death of Curio`, async () => {
 		using world = await startProvider({ caller: 'curio', provers: trouble.includes('prover') ? 2 : 1 });
 		await begin(world);
-		await age(world);
+		await letFaultAge(world);
 		await expectPageInDeadline(world, 'caller-killed f01000', /requests-missing/);
 	});
 }
@@ -70,7 +70,7 @@ for (const [what, caller, fault, about] of [
 	test(`a dead server does not hide that ${what}`, async () => {
 		using world = await startProvider({ caller });
 		killServer(world);
-		await age(world);
+		await letFaultAge(world);
 		await expectPageInDeadline(world, fault, about);
 	});
 }
@@ -98,7 +98,7 @@ test('low funds and a lost sector do not hide an empty wallet', async () => {
 		fired(world).some(({ code, severity }) => code === 'sender-refused' && severity === 'warning'),
 	);
 	diskOf(world, 7).delete(1000, [7]);
-	await age(world);
+	await letFaultAge(world);
 	await inject(world, 'caller-wallet-empty f01000');
 	await expectPage(world, /sender-refused/, 20);
 });
@@ -110,7 +110,7 @@ test('a muted mirror does not hide that the other one has lost its files', async
 	using world = await startProvider({ machines });
 	await mute(world, 'storage-2');
 	killServer(world);
-	await age(world);
+	await letFaultAge(world);
 	await inject(world, 'disk-emptied /storage-1');
 	await expectPage(world, /storage-1|sectors-at-risk/, 20);
 });
@@ -120,7 +120,7 @@ test('a dead mirror does not hide that lotus-miner has dropped the other copy', 
 	const mirror = { name: 'mirror', roles: ['storage'], disks: { '/mnt/mirror': { 1000: range(4) } } };
 	using world = await startProvider({ caller: 'lotus', machines: [...layout.machines, mirror] });
 	world.machine('mirror').kill();
-	await age(world);
+	await letFaultAge(world);
 	await inject(world, 'lotus-store-unlisted f01000 /mnt/d0');
 	await expectPage(world, /no longer lists \/mnt\/d0/, 20);
 });
@@ -138,7 +138,7 @@ test('40 faulty sectors do not hide that lotus-miner skips 30 more', async () =>
 	await world.until('a page about the new loss', () => pages(world, open).length > 0, 20);
 });
 
-test('an acknowledged faulty sector leaves the miner safe, and a covered fault a warning', async () => {
+test('after the ack of a faulty sector, the miner is safe, and a fault of a spare prover is only a warning', async () => {
 	using world = await startProvider({ provers: 2, per: 4 });
 	await loseForGood(world, 1000, [7]);
 	await world.epochs(4);
@@ -151,11 +151,11 @@ test('an acknowledged faulty sector leaves the miner safe, and a covered fault a
 	assert.deepEqual(headlines(pages(world, from)), []);
 });
 
-test('beside a dead server, a lost sector has its own figures, and the ack of its fault spares the server', async () => {
+test('while a server is dead, a lost sector gets its own figures, and an ack of faulty sectors leaves the server unacknowledged', async () => {
 	using world = await startProvider({ due: [2, 30], per: 4 });
 	const node = world.machine('chain-1');
 	killServer(world);
-	await age(world);
+	await letFaultAge(world);
 	diskOf(world, 4).delete(1000, [4]);
 	await expectPage(world, /at risk: 32 GiB of power/, 20);
 	assert.ok(pages(world).at(-1).epochsLeft > 1000);
@@ -167,7 +167,7 @@ test('beside a dead server, a lost sector has its own figures, and the ack of it
 	assert.deepEqual((await ack({ forMs: 60_000 })).sort(), ['member-down', 'sectors-at-risk']);
 });
 
-test('the ack of a miss does not make a Curio safe that sends nothing', async () => {
+test('a miner whose Curio sends nothing stays at risk after its miss is acknowledged', async () => {
 	using world = await startProvider({ caller: 'curio', due: [1, 2] });
 	await inject(world, 'caller-sends-nothing f01000');
 	await world.skipTo(world.chain.deadline(1000, 1).open - 2);

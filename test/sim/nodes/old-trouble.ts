@@ -1,4 +1,4 @@
-/** A provider with single copies, for the tests of old trouble and of an ordinary day. */
+/** A provider with one copy of each sector, for the tests of long-standing faults and of an ordinary day. */
 import type { Disk } from '../whole/fakes/disk.ts';
 import { type Layout, type MachineLayout, range } from '../whole/layout.ts';
 import type { Notification } from '../whole/receivers.ts';
@@ -14,9 +14,11 @@ interface Provider extends Partial<Omit<Layout, 'miners'>> {
 	readonly per?: number;
 }
 
-/** Sector n lies in deadline `due[n / per]`, and on /mnt/d(n % 4). storage-1 has d0 and d1, and storage-2 the others. */
+/** Sector n is in deadline `due[n / per]`, and on /mnt/d(n % 4). storage-1 has d0 and d1, and storage-2 the others. */
 export function provider({ miners = 1, provers = 1, due = [6, 30], per = 2, ...rest }: Provider = {}): Layout {
-	const [ids, sectors, isAttached] = [range(miners, 1000), range(due.length * per), rest.caller !== undefined];
+	const ids = range(miners, 1000);
+	const sectors = range(due.length * per);
+	const isAttached = rest.caller !== undefined;
 	const disk = (index: number) => [
 		`/mnt/d${index}`,
 		Object.fromEntries(ids.map((id) => [id, sectors.filter((n) => n % 4 === index)])),

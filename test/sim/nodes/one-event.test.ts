@@ -1,4 +1,4 @@
-/** What the operator hears when one event has many effects, or none that matter. */
+/** What the operator is sent when one event has many effects, or none that matter. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { commROf, WINNING_TYPE } from '../whole/fakes/disk.ts';
@@ -75,7 +75,7 @@ test('the fix of a group names the member that costs power, and a mute of the ot
 	assert.deepEqual(open.slice(0, 2), ['member-down disks', 'sectors-at-risk f01000 disks']);
 });
 
-test('a split between sites is called that, and nobody is told to start a node that runs', async () => {
+test('a split between sites is reported as a split, without advice to start nodes that are running', async () => {
 	const remote = [PROVER, storage('copy')].map((machine) => ({ ...machine, site: 'west' }));
 	const local = [complete('node'), RELAY].map((machine) => ({ ...machine, site: 'east' }));
 	using world = await startHealthy([...local, ...remote]);
@@ -129,7 +129,7 @@ test('a prover that hangs in a real proof is notified before the close', async (
 	assert.notDeepEqual(await statesOf(world), ['safe']);
 });
 
-test('a lone survivor notifies once its router is back', async () => {
+test('the last running member reports its isolation once it can reach the receiver again', async () => {
 	using world = await startHealthy([complete('node'), PROVER, RELAY]);
 	const unblock = world.web.block(world.machine('node').host, RECEIVER_HOST);
 	await inject(world, 'rack-lost prover relay');

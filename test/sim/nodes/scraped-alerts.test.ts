@@ -1,4 +1,4 @@
-/** What Prometheus scrapes from any member is what a webhook is told. */
+/** Every member exports to Prometheus the same notifications that a webhook gets. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ProcessClock } from '../whole/fakes/time.ts';

@@ -1,4 +1,4 @@
-/** Work follows a change, and not an open alarm. The benchmarks measure the CPU time; these tests count the work. */
+/** An alarm that stays open must cause no extra work. The benchmarks measure the CPU time; these tests count the work. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Queries } from '../../../src/node/base/messaging/queries.ts';
@@ -20,7 +20,8 @@ async function start(machines: number) {
 
 /** Records the calls without their stack traces, which `mock.method` would keep. */
 async function callsOf(prototype, name: string, during: () => Promise<unknown>) {
-	const [calls, original] = [[], prototype[name]];
+	const calls = [];
+	const original = prototype[name];
 	prototype[name] = function (...args) {
 		calls.push(args);
 		return original.apply(this, args);
@@ -29,28 +30,28 @@ async function callsOf(prototype, name: string, during: () => Promise<unknown>) 
 	return calls;
 }
 
-async function assertTroubleIsFree(world: World) {
+async function assertFaultsAddNoPasses(world: World) {
 	const passes = async () => {
 		const runs = await callsOf(Tasks.prototype, 'run', () => world.epochs(ROUND_EPOCHS));
 		return runs.filter(([name]) => name === 'verdict').length / world.running.length;
 	};
-	const spotless = await passes();
+	const healthy = await passes();
 	await loseServer(world);
 	const { meshAlarms } = await world.machine('storage-1').get('/status');
 	assert.deepEqual(new Set(meshAlarms.map(({ code }) => code)), new Set(['member-down', 'sectors-faulty']));
-	const troubled = await passes();
-	assert.ok(spotless > 0 && troubled <= 1.2 * spotless, `${troubled} passes against ${spotless}`);
+	const withFaults = await passes();
+	assert.ok(healthy > 0 && withFaults <= 1.2 * healthy, `${withFaults} passes against ${healthy}`);
 }
 
 test('faulty sectors and a dead server add no monitoring passes to a small mesh', async () => {
 	using world = await start(7);
-	await assertTroubleIsFree(world);
+	await assertFaultsAddNoPasses(world);
 });
 
-test('a large mesh with old trouble', async (t) => {
+test('a large mesh with long-standing faults', async (t) => {
 	using world = await start(31);
 
-	await t.test('makes no more monitoring passes than a spotless one', () => assertTroubleIsFree(world));
+	await t.test('makes no more monitoring passes than a healthy one', () => assertFaultsAddNoPasses(world));
 
 	await t.test('fetches only the report of the miner that has changed', async () => {
 		const [changed, other] = world.layout.miners;
