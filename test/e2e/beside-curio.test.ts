@@ -130,7 +130,8 @@ async function evaluate(site: Site): Promise<string> {
 	const { steps, next } = await first.json(`${command} --from ${curio.layerFile}`);
 	assert.equal(steps.map(({ status }) => status).join(), 'passed,passed,passed,passed');
 	assert.equal(steps[3].facts.sectors, 2, 'the proof covers a sector of each machine');
-	assert.ok(next.startsWith(fromGuide('watch', 'init --roles')), next);
+	const withoutName = fromGuide('watch', 'init --roles').replace(' --name chain-1', '');
+	assert.ok(next.startsWith(withoutName), next);
 	return next;
 }
 

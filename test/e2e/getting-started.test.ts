@@ -20,6 +20,7 @@ const [prepare, devnet, firstNode, prover, look, kill, outcome, cleanUp, ...inst
 	page('guides/getting-started'),
 	'sh',
 );
+const [practiceStandby] = blocksOf(page('development/embedded-chain').split('## Practice the guides')[1], 'sh');
 const eventually = (what: string, holds: () => boolean | Promise<boolean>) => until(what, holds, 300_000, 500);
 
 /** A Bash that exits at the first failure. */
@@ -126,7 +127,7 @@ test('a node climbs from evaluate over watching and shadowing to standby, and la
 	await shows('poster-node claims', /chain-1 +proven/);
 	assert.ok(!(await chain.call('Filecoin.MpoolPending', [[]]))?.length);
 
-	await type(blocksOf(page('devnet'), 'sh').join(''));
+	await type(practiceStandby);
 	await mineTo(62);
 	await land();
 	assert.equal((await chain.stats()).acceptedPartitions, 1);
@@ -137,7 +138,7 @@ test('an attached node on the embedded chain gets a sender and lands a proof, wi
 	await type(`${started.attach} --listen 127.0.0.1:0`);
 	await type('sed -i s/:9820/:0/ ~/.poster-node/config.toml');
 	await type('poster-node params fetch\nposter-node start &', /is running/);
-	assert.match(await type(blocksOf(page('devnet'), 'sh').join('')), /no sender yet.*has a sender for f01000/s);
+	assert.match(await type(practiceStandby), /no sender yet.*has a sender for f01000/s);
 	await mineTo(62);
 	await land();
 	assert.equal((await chain.stats()).acceptedPartitions, 1);

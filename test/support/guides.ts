@@ -10,8 +10,13 @@ export const PATH = ['getting-started', 'evaluate', 'watch', 'stand-by', 'attach
 /** The later guides, and the reference pages that have steps too. getting-started.test.ts runs the first guide. */
 export const GUIDES = [
 	...PATH.slice(1),
-	...['adapters', 'modes', 'proving', 'readiness', 'monitoring'],
-	...['lost-sectors', 'troubleshooting', 'setup'],
+	'adapters',
+	'proving',
+	'readiness',
+	'monitoring',
+	'lost-sectors',
+	'troubleshooting',
+	'setup',
 ];
 
 /** Commands that cannot run against a devnet mesh, by what they need. Every other command must run there. */

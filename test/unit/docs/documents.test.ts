@@ -67,13 +67,15 @@ test('messages, comments and deployment files refer to existing pages and headin
 });
 
 test('the README links to every page for operators, and CONTRIBUTING.md to every page for developers', () => {
+	// Alerts of released nodes name docs/attach.md, which now only points to the guide.
+	const indexed = pages.filter((page) => page !== 'docs/attach.md');
 	for (const [index, folder] of [
 		['README.md', 'docs'],
 		['README.md', 'docs/guides'],
 		['CONTRIBUTING.md', 'docs/development'],
 	] as const) {
 		assert.deepEqual(
-			pages.filter((page) => dirname(page) === folder && !read(index).includes(`(${page})`)),
+			indexed.filter((page) => dirname(page) === folder && !read(index).includes(`(${page})`)),
 			[],
 		);
 	}
