@@ -20,12 +20,12 @@ export function endingOf(incident: Pick<Incident, 'code'>): Ending {
  * True for an incident that reports what has already happened, such as a missed deadline, faulty sectors or an invalid
  * proof. It stays listed after its cause is repaired, so it does not show that anything is still broken.
  */
-export function isAftermath(incident: Pick<Incident, 'code'>): boolean {
+export function outlastsCause(incident: Pick<Incident, 'code'>): boolean {
 	return ['event', 'quiet', 'recovery'].includes(endingOf(incident));
 }
 
 /** True for a missed deadline or a lost block, unless it is only a warning. */
-export function isLoss(incident: Pick<Incident, 'code' | 'severity'>): boolean {
+export function isLossEvent(incident: Pick<Incident, 'code' | 'severity'>): boolean {
 	return endingOf(incident) === 'event' && incident.severity === 'critical';
 }
 

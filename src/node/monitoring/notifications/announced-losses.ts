@@ -15,7 +15,7 @@ import { z } from 'zod';
 import { limits } from '../../../domain/limits.ts';
 import { count, fitStatement, text, wallMs } from '../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
-import { isAftermath, isFaulty, overlap } from '../alarms/faults.ts';
+import { isFaulty, outlastsCause, overlap } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { type Coverage, Harms, unrecoveredIn } from './harm.ts';
@@ -57,7 +57,7 @@ const mentions = ({ id, joined }: Coverage, incident: Incident): boolean =>
 function mutedThreats(incidents: readonly Incident[], pages: readonly Coverage[]): Incident[] {
 	const pagesWithRisk = pages.filter(({ harm = {} }) => Object.values(harm).some(({ atRisk }) => atRisk > 0));
 	return incidents
-		.filter((one) => one.silenced?.kind === 'mute' && one.severity === 'critical' && !isAftermath(one))
+		.filter((one) => one.silenced?.kind === 'mute' && one.severity === 'critical' && !outlastsCause(one))
 		.filter((one) => !pagesWithRisk.some((page) => mentions(page, one)));
 }
 

@@ -9,7 +9,7 @@
  *     5 of the 20 become faulty     they join that page, because it has counted them
  *     /mnt/2 fails an hour later    it forms a new group, and its sectors follow it there
  */
-import { canCauseLoss, isFaulty, isLoss } from '../alarms/faults.ts';
+import { canCauseLoss, isFaulty, isLossEvent } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { UNREADABLE_PARTITION } from '../alarms/miss-cost.ts';
 import { type Coverage, type Harms, includesProofs } from './harm.ts';
@@ -44,7 +44,7 @@ export function assign(
 	 */
 	const coverageOfMiss = (miss: Incident, cause: Incident | undefined): Coverage | undefined => {
 		const [miner = ''] = miss.miners ?? [];
-		const hadNoReadableSector = !isLoss(miss) || miss.component === UNREADABLE_PARTITION.component;
+		const hadNoReadableSector = !isLossEvent(miss) || miss.component === UNREADABLE_PARTITION.component;
 		if (hadNoReadableSector) {
 			const faults = incidents.find((one) => isFaulty(one) && one.subject === miner);
 			return faults && coverageOfFaults(faults);
@@ -74,7 +74,7 @@ export function assign(
 		const isNamed = named !== undefined && (!named.isOfEvent || incident.sinceWallMs <= named.wallMs);
 		const ofMiss = incident.code === 'deadline-missed' && !isNamed ? coverageOfMiss(incident, cause) : undefined;
 		if (ofMiss !== undefined) return ofMiss.id;
-		if (isLoss(incident)) return isNamed ? named.id : id;
+		if (isLossEvent(incident)) return isNamed ? named.id : id;
 
 		// A consequence that has outgrown the message that named it is placed anew, by its present cause.
 		if (named !== undefined && (named.id === id || harms.covers(named, [incident]))) return named.id;

@@ -16,7 +16,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Severity } from '../../../domain/alarms.ts';
-import { isAftermath, isFaulty, isLoss } from '../alarms/faults.ts';
+import { isFaulty, isLossEvent, outlastsCause } from '../alarms/faults.ts';
 import { mostUrgent } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
@@ -119,7 +119,7 @@ export class Changes {
 		const lead = active.find((one) => one.id === id) ?? active[0];
 		if (lead === undefined || !this.#meetsMinSeverity(active)) return;
 		// The operator has acknowledged these losses, and there is nothing to repair.
-		if (active.every((one) => isAftermath(one) && this.#isSilenced(one))) return;
+		if (active.every((one) => outlastsCause(one) && this.#isSilenced(one))) return;
 		const isAlreadyAnnounced = active.every((one) => this.#isAnnouncedLoss(one));
 		this.#drafts.push({ listed: ledBy(mostUrgent(lead, active), active), isAlreadyAnnounced });
 	}
@@ -134,7 +134,7 @@ export class Changes {
 			joined.includes(loss.id) &&
 			loss.sinceWallMs <= sentWallMs &&
 			this.#wallMs - sentWallMs < this.#mesh.delays.collectMs;
-		return isAftermath(loss) && this.#resolved.some(namedItRecently);
+		return outlastsCause(loss) && this.#resolved.some(namedItRecently);
 	}
 
 	/** Handles a notification that was sent. `group` holds the open incidents that belong to it now. */
@@ -252,7 +252,7 @@ export class Changes {
 
 		// The end of a restart cannot undo a loss. So a miss never waits, and faulty sectors wait only for a member that
 		// has just started, whose findings may belong in the same page.
-		const mayBeHeld = !isLoss(lead) && (!hasNewLoss || isSettling);
+		const mayBeHeld = !isLossEvent(lead) && (!hasNewLoss || isSettling);
 		const isHeld = mayBeHeld && this.#restartHold.appliesTo(listed);
 		// The delay lets the alarm of a cause arrive and share the message. An open deadline leaves little time for that.
 		const delayMs = lead.component === 'deadline' ? delays.settleMs / 3 : delays.settleMs;
@@ -287,7 +287,7 @@ export class Changes {
 		const ids = group.filter((one) => one.id !== incident.id && !isAdditionalFault(one, old)).map(({ id }) => id);
 		const harm = this.#harms.remaining(old.harm, group);
 		// A restarted node can report a past miss again, so the receipt of a miss forgets no id.
-		const kept = isLoss(incident) ? [...new Set([...joined, ...ids])] : ids;
+		const kept = isLossEvent(incident) ? [...new Set([...joined, ...ids])] : ids;
 
 		// The lead has ended, and something else keeps the notification open. Record that, so that its return is sent.
 		const isEndRecorded = old.leftFaults;
@@ -317,7 +317,7 @@ export class Changes {
 	#resolve(old: ReceiptBody, consequences: readonly Incident[]): void {
 		const { settleMs, togetherMs } = this.#mesh.delays;
 		const { silenced: _silenced, ...incident } = old.incident;
-		const delayMs = consequences.every(isAftermath) ? settleMs : togetherMs;
+		const delayMs = consequences.every(outlastsCause) ? settleMs : togetherMs;
 		const receipt: ReceiptBody = {
 			...old,
 			joined: consequences.map(({ id }) => id),

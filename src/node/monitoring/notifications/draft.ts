@@ -9,7 +9,7 @@
  * only that loss. `withNewLosses` adds the server and the sectors at risk of both miners. The receipt counts them all,
  * so the loss of f01001 at its next deadline needs no second page.
  */
-import { isFaulty, isLoss } from '../alarms/faults.ts';
+import { isFaulty, isLossEvent } from '../alarms/faults.ts';
 import { leadOf, sectorsOf, severityOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import { threatsBehind, type Unannounced } from './announced-losses.ts';
@@ -45,7 +45,7 @@ export function ledBy(lead: Incident, all: readonly Incident[]): Listed {
 export function mergeDrafts(drafts: readonly Draft[]): Draft[] {
 	const keyOf = ({ listed: [lead], isAlreadyAnnounced }: Draft): string => {
 		if (isAlreadyAnnounced) return 'already announced';
-		return isLoss(lead) || isFaulty(lead) ? lead.code + lead.severity : lead.id;
+		return isLossEvent(lead) || isFaulty(lead) ? lead.code + lead.severity : lead.id;
 	};
 	return [...Map.groupBy(drafts, keyOf).values()].map((all) => {
 		const [first, ...others] = all as [Draft, ...Draft[]];
@@ -65,7 +65,7 @@ export function withNewLosses(own: Listed, { incidents, drafts, harms, unannounc
 	const muted = threatsBehind(losses, threats);
 	const harm = harms.of([...own, ...muted]);
 	// The message about a missed deadline also gives the total of its miner's faulty sectors.
-	const candidates = isLoss(lead) ? incidents : [...faults, ...drafts.flatMap((one) => one.listed)];
+	const candidates = isLossEvent(lead) ? incidents : [...faults, ...drafts.flatMap((one) => one.listed)];
 	const named = candidates.filter((one) => isFaulty(one) && one.subject in harm);
 	return ledBy(lead, [...new Set([...own, ...named, ...muted])]);
 }

@@ -11,14 +11,14 @@
  *     it closes, 4 sectors fail     that alarm is gone, but its notification stays open
  *     the 4 sectors recover         the notification is resolved
  */
-import { canCauseLoss, endingOf, isFaulty, isLoss, minersOf, overlap } from '../alarms/faults.ts';
+import { canCauseLoss, endingOf, isFaulty, isLossEvent, minersOf, overlap } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { unrecoveredIn } from './harm.ts';
 import type { ReceiptBody } from './receipts.ts';
 
 /** The open fault that has caused a missed deadline. Undefined for an incident of any other kind. */
 export function causeOfLoss(loss: Incident, open: readonly Incident[]): Incident | undefined {
-	return isLoss(loss) ? open.find((one) => one.id === loss.causedBy && canCauseLoss(one)) : undefined;
+	return isLossEvent(loss) ? open.find((one) => one.id === loss.causedBy && canCauseLoss(one)) : undefined;
 }
 
 /** Call this for a receipt whose incident is gone. `group` is the part of the `open` incidents that belongs to it. */
@@ -40,7 +40,7 @@ export function hasEndedInLoss(
 		// These sectors belong to another notification. Old ones must not keep every later notification open.
 		if (!isRecent) return false;
 		const faultyWhenSent = harm?.[faults.subject]?.faulty ?? 0;
-		return isLoss(incident) || unrecoveredIn(faults) > faultyWhenSent;
+		return isLossEvent(incident) || unrecoveredIn(faults) > faultyWhenSent;
 	};
 	return open
 		.filter((one) => overlap(minersOf(incident), one.miners) || group.includes(one))

@@ -14,7 +14,7 @@
 import { z } from 'zod';
 import type { Severity } from '../../../domain/alarms.ts';
 import { isSmall } from '../../base/messaging/bounds.ts';
-import { brokenBy, isAftermath, isFaulty, isLoss } from '../alarms/faults.ts';
+import { brokenBy, isFaulty, isLossEvent, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 
 /** Stands for every sector of a miner, so that newly sealed sectors do not look like growth. */
@@ -65,12 +65,12 @@ export const includesProofs = (harm: Harm | undefined, miner: string): boolean =
  * not count here, because they are compared by their number of sectors.
  */
 export function hasTurnedCritical({ severity }: Coverage, group: readonly Incident[]): boolean {
-	return severity === 'warning' && group.some((one) => one.severity === 'critical' && !isAftermath(one));
+	return severity === 'warning' && group.some((one) => one.severity === 'critical' && !outlastsCause(one));
 }
 
 /** The miners whose coming proofs the incident stops. A plan is only a forecast, and a miss is in the past. */
 function minersStoppedBy(incident: Incident): readonly string[] {
-	return incident.component === 'plan' || isLoss(incident) ? [] : (incident.stops ?? []);
+	return incident.component === 'plan' || isLossEvent(incident) ? [] : (incident.stops ?? []);
 }
 
 function sectorsByMiner(incidents: readonly Incident[]): Map<string, number> {

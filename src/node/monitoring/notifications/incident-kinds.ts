@@ -6,13 +6,13 @@
  * Example: a disk with 20 sectors fails, and a deadline skips 5. The disk and the other 15 sectors are threats. The 5
  * are lost power, and become a known loss after an ack or a day.
  */
-import { isAftermath, isFaulty } from '../alarms/faults.ts';
+import { isFaulty, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { unrecoveredIn } from './harm.ts';
 
 /** False for the result of an earlier fault, and for a flapping fault that is absent at the moment. */
 export function needsRepair(incident: Incident): boolean {
-	return !isAftermath(incident) && !incident.isPaused;
+	return !outlastsCause(incident) && !incident.isPaused;
 }
 
 /** True while a repair can still save power or blocks. */

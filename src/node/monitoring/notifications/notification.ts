@@ -18,7 +18,7 @@ import { limits } from '../../../domain/limits.ts';
 import { joinFixes, splitFix } from '../../../text/fix.ts';
 import { coarseDuration, compareNames, countOf, powerText } from '../../../text/format.ts';
 import { minersText } from '../../../text/lists.ts';
-import { endingOf, isAftermath, isFaulty, membersAtFault, minersOf, stoppedRoles } from '../alarms/faults.ts';
+import { endingOf, isFaulty, membersAtFault, minersOf, outlastsCause, stoppedRoles } from '../alarms/faults.ts';
 import { fixOf, sectorsOf } from '../alarms/group.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import { FALLBACK_TEXTS, jointRescueAdvice, shownState, type Verdict } from '../verdict/api.ts';
@@ -193,7 +193,7 @@ function silenceLine({ status, incident, cause, consequences = [] }: Notificatio
 /** Empty unless an ack would stop later messages. */
 function ackLines({ incident, why }: Notification): string[] {
 	const { id, silenced, severity, endangers } = incident;
-	const willRepeat = severity === 'critical' && endangers?.length && !isAftermath(incident) && !silenced;
+	const willRepeat = severity === 'critical' && endangers?.length && !outlastsCause(incident) && !silenced;
 	if (!willRepeat && why !== 'reminder') return [];
 	const ack = `poster-node alerts ack ${id.slice(0, limits.incidentIdChars)}`;
 	const warning = willRepeat ? ' You may get no further page before the loss.' : '';
@@ -205,7 +205,7 @@ function ackLines({ incident, why }: Notification): string[] {
  * them. The title of several losses lacks their deadlines and sizes, so those keep their lines.
  */
 export function unnamedIn(lead: Incident, consequences: readonly Incident[]): readonly Incident[] {
-	const titleNamesAll = lead.title !== undefined && !isAftermath(lead);
+	const titleNamesAll = lead.title !== undefined && !outlastsCause(lead);
 	return consequences.filter(({ code }) => !titleNamesAll || code !== lead.code);
 }
 
@@ -265,7 +265,7 @@ function verdictLines(verdicts: readonly Verdict[], incidents: readonly Incident
 function figuresText(group: readonly Verdict[]): string {
 	const powerBytes = group.reduce((sum, one) => sum + (one.powerBytes ?? 0), 0);
 	const leftMs = Math.min(...group.flatMap((one) => one.leftMs ?? []));
-	const purpose = group.every(({ cause }) => isAftermath({ code: cause ?? '' })) ? ' to declare a recovery' : '';
+	const purpose = group.every(({ cause }) => outlastsCause({ code: cause ?? '' })) ? ' to declare a recovery' : '';
 	const figures: string[] = [];
 	if (powerBytes !== 0) figures.push(`${powerText(powerBytes)} of power`);
 	if (leftMs !== Infinity) figures.push(leftMs > 0 ? `${coarseDuration(leftMs)} left${purpose}` : 'repair it now');

@@ -17,7 +17,7 @@ import type { Severity } from '../../../domain/alarms.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
-import { isAftermath, isLoss } from '../alarms/faults.ts';
+import { isLossEvent, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
 import { type Change, Changes } from './changes.ts';
@@ -237,7 +237,7 @@ export class Notifier {
 /** What can still be repaired comes first, critical before warning. Then come past events, and resolves last. */
 function priorityOf({ kind, receipt: { incident } }: Change, { incidents }: MeshStatus): number {
 	if (kind !== 'fire') return 3;
-	if (isAftermath(incident) || !incidents.some(({ id }) => id === incident.id)) return 2;
+	if (outlastsCause(incident) || !incidents.some(({ id }) => id === incident.id)) return 2;
 	return incident.severity === 'critical' ? 0 : 1;
 }
 
@@ -246,7 +246,7 @@ function priorityOf({ kind, receipt: { incident } }: Change, { incidents }: Mesh
  * overdue messages would describe that outage a second time. Returns true for such a message, unless it reports a loss.
  */
 function isCoveredByMemberOutage({ incident }: ReceiptBody, newest: ReadonlyMap<string, Receipt>): boolean {
-	if (isLoss(incident)) return false;
+	if (isLossEvent(incident)) return false;
 	const names = [incident.subject, ...(incident.nodes.length === 1 ? incident.nodes : [])];
 	const isItsOutage = (other: Incident): boolean => other.component === 'member' && names.includes(other.subject);
 	return newest.values().some((one) => isItsOutage(one.incident) && one.wallMs >= incident.sinceWallMs);

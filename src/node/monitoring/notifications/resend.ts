@@ -11,7 +11,7 @@
  *     if nothing changes       'reminder', 4 hours after the page
  */
 import type { Delays } from '../alarms/delays.ts';
-import { isAftermath, isFaulty } from '../alarms/faults.ts';
+import { isFaulty, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { tolerableWaitMs } from '../alarms/urgency.ts';
 import { hasUnannouncedLoss, type Unannounced } from './announced-losses.ts';
@@ -63,7 +63,7 @@ export function reasonToResend(
 		return hasFlappedAgain && hasGapPassed ? 'reminder' : undefined;
 	}
 	// A warning is sent again when its ack or mute ends. If it has cost power, the daily reminder does that instead.
-	return wasSilenced && active.some(needsRepair) && !group.some(isAftermath) ? 'reminder' : undefined;
+	return wasSilenced && active.some(needsRepair) && !group.some(outlastsCause) ? 'reminder' : undefined;
 }
 
 /**

@@ -11,7 +11,7 @@
  */
 import type { Clock } from '../../../ports/clock.ts';
 import { explain } from '../alarms/causes.ts';
-import { isAftermath, isLoss, membersAtFault } from '../alarms/faults.ts';
+import { isLossEvent, membersAtFault, outlastsCause } from '../alarms/faults.ts';
 import { alikeIn, type Group, groupsOf, sectorsOf } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { MeshStatus } from '../alarms/mesh-alarms.ts';
@@ -78,7 +78,7 @@ export function coveredByAck({ cause, consequences }: Group, open: readonly Inci
 	const all = [cause, ...consequences];
 	// All silences must fit one statement, so the ack stores only the ids that can outlast the cause. The other
 	// consequences are found through their cause.
-	const joined = all.filter((one) => one.code === cause.code || isAftermath(one)).map((one) => one.id);
+	const joined = all.filter((one) => one.code === cause.code || outlastsCause(one)).map((one) => one.id);
 	return { harm: new Harms(open).of(all), joined };
 }
 
@@ -93,7 +93,7 @@ function coveredByOlderAck({ id, incident, changedWallMs }: Silence, { incidents
 	const mayBelong = (one: Incident): boolean =>
 		one.id === id || one.sinceWallMs <= changedWallMs || sectorsOf([one]) > 0;
 	const candidates = incidents
-		.filter((one) => !isLoss(one) && mayBelong(one))
+		.filter((one) => !isLossEvent(one) && mayBelong(one))
 		.map(({ silenced: _silenced, ...one }) => one);
 	const group = groupsOf(explain(candidates, delays)).find((one) => alikeIn(one).some((alike) => alike.id === id));
 	if (group === undefined || sectorsOf([group.cause, ...group.consequences]) > (incident.count ?? 0)) return undefined;

@@ -14,7 +14,7 @@
 
 import type { Severity } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { brokenBy, isAftermath } from '../alarms/faults.ts';
+import { brokenBy, outlastsCause } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { FALLBACK_TEXTS, type Verdict } from './api.ts';
@@ -193,7 +193,7 @@ function withConsequences({ threats, doubts, byId }: Assessment, ids: readonly s
 	const selected = dangers.filter((one) => ids.includes(one.id) || ids.includes(rootCauseOf(one, byId).id));
 	// All faulty sectors of a miner are one incident, whatever caused them. It is left out beside an open fault,
 	// because a new disk fault would otherwise show the power of an earlier loss.
-	return selected.every(isAftermath) ? selected : selected.filter((one) => !isAftermath(one));
+	return selected.every(outlastsCause) ? selected : selected.filter((one) => !outlastsCause(one));
 }
 
 function stakesWith({ path, whole }: Assessment, epoch: number, faults: readonly Incident[]): Stakes {

@@ -8,7 +8,7 @@
  * made 2 of the proofs. The verdict gets a `rescue` with `proofs: { ready: 2, due: 3 }`.
  */
 import { type RescueState, rescueAdvice } from '../../../domain/mode.ts';
-import { isAftermath } from '../alarms/faults.ts';
+import { outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { Verdict } from './api.ts';
 import type { MinerPath } from './path/miner-path.ts';
@@ -29,7 +29,7 @@ export function rescueOf(
 		component === 'member' &&
 		path.callers().some(({ adapters }) => adapters.some(({ member }) => member.name === node));
 	const stopsMinerSoftware = (one: Incident): boolean => {
-		if (risksNoPower(one) || isAftermath(one)) return false;
+		if (risksNoPower(one) || outlastsCause(one)) return false;
 		// An alarm has `graceEpochs` if it looks like a restart of the miner software.
 		return isAdapterNodeFault(one) || stopping.includes(one) || one.graceEpochs !== undefined;
 	};

@@ -7,7 +7,7 @@
  * Example: a dead disk makes 300 sectors of 32 GiB unreadable, and raises both `storage-unavailable` and
  * `sectors-at-risk`. Together they put 9,600 GiB at risk. A blocked sender puts every due sector at risk.
  */
-import { isAftermath, minersOf } from '../alarms/faults.ts';
+import { minersOf, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
 import type { Verdict } from './api.ts';
@@ -60,6 +60,6 @@ function powerOf(path: MinerPath, causes: readonly Incident[], lostSectors: numb
 	}
 	// Only due sectors can still lose power. A past loss can be larger, because its sectors are no longer due.
 	const alreadyLost =
-		Math.max(0, ...own.filter(isAftermath).flatMap(({ powerBytes }) => powerBytes ?? [])) / sectorSize;
+		Math.max(0, ...own.filter(outlastsCause).flatMap(({ powerBytes }) => powerBytes ?? [])) / sectorSize;
 	return Math.min(sectors, Math.max(dueSectors(summary), alreadyLost), live) * sectorSize;
 }

@@ -9,7 +9,7 @@
  * come last.
  */
 import { COMPONENTS, type Dependencies } from '../../../domain/path.ts';
-import { brokenBy, isAftermath, stoppedRoles } from '../alarms/faults.ts';
+import { brokenBy, outlastsCause, stoppedRoles } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { isCoveredOutage } from './miner-software.ts';
 import type { Check } from './path/checks.ts';
@@ -32,7 +32,7 @@ export function findThreats(path: MinerPath, whole: Check, all: IncidentsById): 
 	// A cause ranks with the threat that it explains. The cause of a past loss is not added in this way, because it
 	// may endanger nothing more.
 	const roots = threats
-		.filter((one) => !isAftermath(one))
+		.filter((one) => !outlastsCause(one))
 		.map((incident) => all.get(incident.causedBy ?? '') ?? incident);
 	return [...new Set([...roots.filter((root) => !costsOnlyShadow(path, root)), ...threats])];
 }
@@ -54,7 +54,7 @@ function isCriticalForMiner(path: MinerPath, incident: Incident): boolean {
  * must also have landed one, because nothing else shows that it works again.
  */
 function isAcceptedLoss({ situation, miner, summary }: MinerPath, incident: Incident): boolean {
-	if (!isAftermath(incident) || incident.silenced?.kind !== 'ack') return false;
+	if (!outlastsCause(incident) || incident.silenced?.kind !== 'ack') return false;
 	return isSubmitting(situation, miner) || !!summary?.deadlines.some((one) => one.provenPartitions > 0);
 }
 
@@ -104,7 +104,7 @@ export function leadingFault(
 
 function urgencyOf(incident: Incident): number {
 	// Lost power and fee debt can last for days.
-	if (risksNoPower(incident) || isAftermath(incident)) return URGENCY.lasting;
+	if (risksNoPower(incident) || outlastsCause(incident)) return URGENCY.lasting;
 	if (incident.silenced) return URGENCY.silenced;
 	if (brokenBy(incident) !== null) return URGENCY.broken;
 	return incident.component === 'sectors' ? URGENCY.unreadableSectors : URGENCY.other;

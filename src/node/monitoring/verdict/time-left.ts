@@ -13,7 +13,7 @@ import { type ActorId, actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Component } from '../../../domain/path.ts';
 import { isAssigned } from '../../../domain/roster.ts';
-import { brokenBy, hostsOf, isAftermath, minersOf } from '../alarms/faults.ts';
+import { brokenBy, hostsOf, minersOf, outlastsCause } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import type { DeadlineSummary, MinerSummary } from '../observations/sectors/api.ts';
 import { sectorsLostWith } from '../observations/sectors/holders.ts';
@@ -60,7 +60,7 @@ export class TimeLeft {
 	 */
 	epochsFor(causes: readonly Incident[], stopsAll: boolean): number | null {
 		const timed = causes.filter(({ component }) => !WITHOUT_DEADLINE.includes(component));
-		const threats = timed.filter((cause) => !isAftermath(cause));
+		const threats = timed.filter((cause) => !outlastsCause(cause));
 		const holders = [...new Set(threats.flatMap((cause) => holdersHitBy(this.#path, cause)))];
 		// An alarm about sectors names the first deadline that it affects. Sectors at risk in earlier deadlines belong to
 		// other faults, and must not shorten this one's time.
@@ -71,7 +71,7 @@ export class TimeLeft {
 		const lacksSectors = (one: DeadlineSummary): boolean =>
 			(one.atRisk > 0 && one.close >= from) || sectorsLostWith(one, holders) > 0;
 		const last = Math.min(...threats.map((cause) => this.#lastEpoch(cause, lacksSectors, stopsAll))) - RESUME_EPOCHS;
-		const end = last === Infinity && timed.some(isAftermath) ? this.#recoveryCutoff() : last;
+		const end = last === Infinity && timed.some(outlastsCause) ? this.#recoveryCutoff() : last;
 		return end === Infinity ? null : Math.max(0, end - this.epoch);
 	}
 

@@ -1,6 +1,6 @@
 /** The data behind the dashboard. */
 import { limits } from '../../../domain/limits.ts';
-import { isLoss } from '../../monitoring/alarms/faults.ts';
+import { isLossEvent } from '../../monitoring/alarms/faults.ts';
 import { fixOf, type Group, groupsOf, leadOf, severityOf } from '../../monitoring/alarms/group.ts';
 import { headline, type Incident } from '../../monitoring/alarms/incident.ts';
 import type { AlertsReport } from '../../monitoring/notifications/alerts.ts';
@@ -123,7 +123,9 @@ export function snapshotOf(reports: Reports, wallMs: number): Snapshot {
 function faultOf(group: Group): Fault {
 	const lead = leadOf(group);
 	// A shared title already names the members.
-	const listed = group.consequences.filter((one) => lead.title === undefined || one.code !== lead.code || isLoss(one));
+	const listed = group.consequences.filter(
+		(one) => lead.title === undefined || one.code !== lead.code || isLossEvent(one),
+	);
 	return {
 		...lead,
 		title: headline(lead),
