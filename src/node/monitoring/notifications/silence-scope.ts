@@ -2,7 +2,7 @@
  * Works out which open incidents an ack or a mute applies to, and whether they have outgrown it.
  *
  * Invariant: an ack covers at most the harm at the time when it was typed. A mute may be typed before its incident
- * begins, so it widens during the first minutes of each cause that it matches, and at no other time.
+ * begins, so it starts with the present harm and widens only in the first minutes of each cause that it matches.
  *
  * Example: the operator mutes a storage node, and then stops it.
  *
