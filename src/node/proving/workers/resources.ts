@@ -187,7 +187,7 @@ export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMo
 		`the prover slots (${own.length} for ${names}) need ${bytesText(needed)} of memory, but only ${bytesText(available)} are available`,
 		{
 			advice:
-				'Use fewer slots, limit them to smaller sectors with proof_types, or raise [prover] memory_bytes. For 32 GiB sectors a CPU slot needs 12 GB, a GPU slot 13 GB, and a slot with engine = "stock" 100 GB.',
+				'Use fewer slots, limit them to smaller sectors with proof_types, or raise [prover] memory_bytes. See docs/proving.md#memory for what a slot needs.',
 			meta: { needed, available },
 		},
 	);
