@@ -1,4 +1,4 @@
-/** Downloads and receivers honour HTTPS_PROXY, HTTP_PROXY and NO_PROXY, as Go programs do. No other connection uses a proxy. */
+/** Downloads and receivers honour HTTPS_PROXY, HTTP_PROXY and NO_PROXY. No other connection uses a proxy. */
 import type { Dispatcher } from 'undici';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';

@@ -67,7 +67,10 @@ export function latePartitions(
 		let best: number[] | undefined;
 		for (const { proofMs, freeMs } of queues) {
 			const ms = Math.min(...freeMs) + (proofMs(partition) ?? Infinity);
-			if (ms < endMs) [best, endMs] = [freeMs, ms];
+			if (ms < endMs) {
+				best = freeMs;
+				endMs = ms;
+			}
 		}
 		// A late partition also takes its turn in a slot, until about its close.
 		if (best !== undefined) {
