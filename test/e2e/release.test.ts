@@ -2,27 +2,37 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
+import { existsSync } from 'node:fs';
 import { copyFile, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { openStore } from '../../src/adapters/level/store.ts';
 import type { ClusterNode } from '../../src/cli/demo/cluster-node.ts';
 import { ownCommand } from '../../src/cli/demo/processes.ts';
+import { loadConfig } from '../../src/node/base/config/config.ts';
 import { openHome } from '../../src/node/base/home/home.ts';
 import { VanishedSectors } from '../../src/node/operations/repair/vanished-sectors.ts';
 import { CARDS_FILE, CardNumbers } from '../../src/node/proving/workers/card-numbers.ts';
 import { releasesAtJoin } from '../../src/node/setup/join/invitations.ts';
 import { CLI_MAIN, NOTHING_TO_DISCOVER } from '../support/cli.ts';
+import { fakeLotusMiner } from '../support/fakes/lotus-miner.ts';
 import { SENDER } from '../support/founder.ts';
-import { assertReleasedJson, RELEASE_0_7, RELEASE_0_8, RELEASES, type Release } from '../support/release.ts';
+import {
+	assertReleasedJson,
+	RELEASE_0_7,
+	RELEASE_0_8,
+	RELEASE_0_9,
+	RELEASES,
+	type Release,
+} from '../support/release.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { eventually, unpackHome } from '../support/stored-home.ts';
 
 const TEST_KEYS = join(import.meta.dirname, '../vectors/native/params');
 const TRUST_TEST_KEY = import.meta.resolve('../support/fakes/published-test-key.ts');
 const HELD_PROVER = resolve(import.meta.dirname, '../support/fakes/held-prover.ts');
-/** These need a whole demo, a benchmark or a ban. Their own tests call `assertReleasedJson`. */
-const CHECKED_ELSEWHERE = ['demo', 'bench prove', 'bans lift'];
+/** These need a whole demo, a benchmark, a ban or a miner's repo. Their own tests call `assertReleasedJson`. */
+const CHECKED_ELSEWHERE = ['demo', 'bench prove', 'bans lift', 'evaluate'];
 /** The new devnet has executed none of the stored messages, and its genesis may have a faulty sector. */
 const NEW_CHAIN_ALARMS = ['submission-stuck', 'sectors-faulty'];
 const STOPPING_ROUTES = ['POST /stop', 'POST /drain'];
@@ -171,6 +181,20 @@ for (const [release, source] of STORED) {
 				),
 			);
 		}
+
+		await keeps('afterLoan', 'borrowed token, and returns it with the key', async () => {
+			const { root, config } = node.home.paths;
+			const { miner } = stored.modes.find(({ borrowed }) => borrowed);
+			await onHome('roster miner remove', miner);
+			await eventually('the loan ends', async () => !existsSync(join(root, 'loan.json')));
+			assert.equal(existsSync(join(root, stored.savedToken)), false);
+			assert.match(await readFile(config, 'utf8'), /^token_file = "..\/devnet\/token-write"$/m);
+			assert.deepEqual((await loadConfig(config)).submitter.wallets, [join(root, 'keys')]);
+		});
+
+		await keeps('returnedConfig', 'config from after an earlier loan', async () => {
+			assert.deepEqual((await loadConfig(join(folder, stored.returnedConfig))).submitter.wallets, []);
+		});
 	});
 }
 
@@ -206,9 +230,38 @@ test('the stored prover of release 0.8', async (t) => {
 	});
 });
 
+test('the stored prover of release 0.9, whose last proof failed, serves lotus-miner only after a valid one', async (t) => {
+	const { stored, folder, cluster } = await unpackHome(t, RELEASE_0_9);
+	const { id, tokenFile } = stored.attachedNode;
+	const prover = cluster.add('prover', await openHome(join(folder, stored.attachedNode.folder, 'home')));
+	const { root, config } = prover.home.paths;
+	const lotusMiner = await fakeLotusMiner();
+	t.after(() => lotusMiner.close());
+	lotusMiner.methods.ActorAddress = () => 'f01000';
+	lotusMiner.token = (await readFile(join(root, tokenFile), 'utf8')).trim();
+	const held = join(folder, 'held');
+	const worker = JSON.stringify([process.execPath, HELD_PROVER, held, cluster.native]);
+	const edited = (await readFile(config, 'utf8'))
+		.replace('23504', '0')
+		.replace('23505', new URL(lotusMiner.target.href).port)
+		.replace(/^\[native\]$/m, `$&\nworker = ${worker}`);
+	await writeFile(config, edited);
+	await writeFile(held, '');
+
+	await cluster.startNodes([prover.name], []);
+	assert.equal((await prover.status()).id, id);
+	await eventually('the adapter waits for a valid proof', async () =>
+		(await prover.status()).alarms.some(({ facts }) => /no slot's latest WindowPoSt/.test(facts.reason)),
+	);
+	assert.equal(lotusMiner.worker('window'), undefined);
+
+	await rm(held);
+	await eventually('the worker registers', async () => lotusMiner.worker('window') !== undefined);
+});
+
 test('the interface of every release', async (t) => {
 	/** The home of 0.7 has the most kinds of data. Only that of 0.8 has a silent caller, an ack and ended incidents. */
-	let moreOutputs: Record<string, unknown[]> = {};
+	const moreOutputs: Record<string, unknown[]>[] = [];
 	await t.test('a rescue is advised, and an incident is acknowledged', async (t) => {
 		const { node, start, outputs, record, cli, onHome } = await unpackHome(t, RELEASE_0_8);
 		await start();
@@ -221,7 +274,17 @@ test('the interface of every release', async (t) => {
 		await onHome('alerts ack', 'sectors-faulty');
 		for (const name of ['status', 'alerts show', 'plan', 'history']) await onHome(name);
 		record('doctor', JSON.parse((await cli('doctor', '--home', node.home.paths.root, '--json')).stdout));
-		moreOutputs = outputs;
+		moreOutputs.push(outputs);
+	});
+
+	await t.test('a miner proves without the mesh', async (t) => {
+		const { start, outputs, onHome } = await unpackHome(t, RELEASE_0_9);
+		await start();
+		await eventually('a verdict says so', async () =>
+			(await onHome('status')).verdicts.some(({ independent }) => independent),
+		);
+		await onHome('alerts show');
+		moreOutputs.push(outputs);
 	});
 
 	const { stored, folder, cluster, node, receiver, editConfig, start, outputs, record, cli, run, onHome } =
@@ -420,7 +483,7 @@ test('the interface of every release', async (t) => {
 	for (const command of new Set(RELEASES.flatMap((release) => Object.keys(release.read('json-keys'))))) {
 		if (CHECKED_ELSEWHERE.includes(command)) continue;
 		await t.test(`${command} prints its released JSON keys`, () =>
-			assertReleasedJson(command, ...(outputs[command] ?? []), ...(moreOutputs[command] ?? [])),
+			assertReleasedJson(command, ...[outputs, ...moreOutputs].flatMap((one) => one[command] ?? [])),
 		);
 	}
 });

@@ -7,7 +7,7 @@ import { eventually, unpackHome, useRecordedWebhook } from '../support/stored-ho
 for (const release of RELEASES.filter((one) => 'receipts' in one.read('home'))) {
 	test(`what ${release.name} has sent is resolved when it ends, and repeated only if it grows`, async (t) => {
 		const home = await unpackHome(t, release);
-		const { open, ended, grown } = home.stored.receipts;
+		const { open, ended, grown, failed } = home.stored.receipts;
 		const sent = (status) => home.receiver.requests.map(({ body }) => body).filter((body) => body.status === status);
 		await useRecordedWebhook(t, home);
 		await home.start();
@@ -17,6 +17,17 @@ for (const release of RELEASES.filter((one) => 'receipts' in one.read('home'))) 
 			await eventually('the grown harm is sent', async () =>
 				sent('firing').some(({ code, subject }) => code === grown.code && subject === grown.subject),
 			);
+		}
+		if (failed !== undefined) {
+			await eventually('the failure of monitoring is resolved', async () =>
+				sent('resolved').some(({ id }) => id === failed.id),
+			);
+		}
+		for (const labels of home.stored.alertmanager ?? []) {
+			const alerts = () => home.receiver.requests.flatMap(({ body }) => (Array.isArray(body) ? body : []));
+			const find = () => alerts().find((alert) => alert.labels.id === labels.id);
+			await eventually('Alertmanager gets the update', async () => find() !== undefined);
+			assert.partialDeepStrictEqual(find().labels, labels);
 		}
 		assert.deepEqual(
 			sent('firing').filter(({ id }) => open.includes(id)),

@@ -19,6 +19,7 @@ import { FileServer } from '../support/fakes/file-server.ts';
 import { jsonServer, post } from '../support/fakes/json-server.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';
 import { epochsOf, MeshBench, PATIENCE_MS } from '../support/mesh-bench.ts';
+import { assertReleasedJson } from '../support/release.ts';
 import { silentLog } from '../support/silent-log.ts';
 import { systemClock } from '../support/system-clock.ts';
 import { until } from '../support/until.ts';
@@ -133,7 +134,9 @@ test('evaluate', async (t) => {
 
 	await bench.rule(t, 'passes a miner with an old fault, and its next command works', async () => {
 		const before = await readdir(storage, { recursive: true });
-		const { ok, statuses, steps, next } = await evaluate([...healthy, ...keys]);
+		const report = await evaluate([...healthy, ...keys]);
+		assertReleasedJson('evaluate', report);
+		const { ok, statuses, steps, next } = report;
 		assert.deepEqual([ok, statuses], [true, 'passed,passed,passed,passed']);
 		assert.partialDeepStrictEqual(
 			steps.map(({ facts }) => facts),

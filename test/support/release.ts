@@ -34,6 +34,7 @@ export type { Release };
 
 export const RELEASE_0_7 = new Release('0.7');
 export const RELEASE_0_8 = new Release('0.8');
+export const RELEASE_0_9 = new Release('0.9');
 export const RELEASES = [
 	new Release('0.1'),
 	new Release('0.2'),
@@ -41,6 +42,7 @@ export const RELEASES = [
 	new Release('0.6'),
 	RELEASE_0_7,
 	RELEASE_0_8,
+	RELEASE_0_9,
 ];
 
 /** Every key that the command printed in a release must appear in at least one of the outputs. */

@@ -51,6 +51,7 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 		const { code, stderr } = await cli('restore', join(release.dir, stored.backup), '--home', join(folder, 'home'));
 		assert.equal(code, 0, stderr);
 		for (const key of NOT_IN_BACKUP) delete stored[key];
+		if (stored.restoredIncident) stored.incidents = { 'its losses': stored.restoredIncident };
 	}
 	const node = cluster.add('stored', await openHome(join(folder, 'home')));
 	const editConfig = async (edit: (text: string) => string) =>
@@ -71,7 +72,7 @@ export async function unpackHome(t: TestContext, release: Release, source: 'home
 		text
 			.replace(/2350[1-4]/g, '0')
 			.replace(/2350[05]/, port)
-			.replace(RECORDED_RECEIVER, receiver.url)
+			.replaceAll(RECORDED_RECEIVER, receiver.url)
 			.replace(`${stored.root}/`, `${folder}/`),
 	);
 	// Each devnet has its own secret.
@@ -120,7 +121,7 @@ function residentCli(t: TestContext) {
 
 /** Restores the recorded webhook URL, to which the stored receipts belong. Its requests still reach `receiver`. */
 export async function useRecordedWebhook(t: TestContext, { receiver, editConfig }) {
-	await editConfig((text) => text.replace(receiver.url, RECORDED_RECEIVER));
+	await editConfig((text) => text.replaceAll(receiver.url, RECORDED_RECEIVER));
 	preloadInChildren(t, `${MOVED_SERVER}?from=${RECORDED_RECEIVER}&to=${receiver.url}`);
 }
 
