@@ -54,7 +54,8 @@ export function metricsCompliance(name: string, open: () => MetricsHarness): voi
 	});
 
 	test(`${name}: instances share no counts`, async () => {
-		const [one, other] = [open(), open()];
+		const one = open();
+		const other = open();
 		one.metrics.count('poster_alarms_total', { code: 'a' });
 		assert.equal(await other.total('poster_alarms_total', { code: 'a' }), 0);
 	});

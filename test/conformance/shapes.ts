@@ -35,7 +35,8 @@ export const someEpoch = (random: Random): number => random.between(5_500_000, 6
 
 /** Sector numbers with gaps, as sealing and the assignment to deadlines leave them. */
 export function someSectors(random: Random, count: number): Bitfield {
-	const [longestRun, widestGap] = [random.pick([1, 3, 20, 300, count]), random.pick([1, 15, 200, 20_000])];
+	const longestRun = random.pick([1, 3, 20, 300, count]);
+	const widestGap = random.pick([1, 15, 200, 20_000]);
 	const bounds: number[] = [];
 	let start = random.pick([0, random.between(0, 200), random.between(0, 30_000_000), someInteger(random, 40)]);
 	for (let left = count; left > 0; ) {
@@ -50,7 +51,8 @@ export function someSectors(random: Random, count: number): Bitfield {
 /** What lost disks take from a set: nothing, everything, or scattered runs. */
 export function someLoss(random: Random, sectors: Bitfield): Bitfield {
 	if (random.chance(200)) return random.chance(500) ? sectors : Bitfield.empty;
-	const [starts, ends] = [random.pick([2, 30, 300]), random.pick([20, 300, 1000])];
+	const starts = random.pick([2, 30, 300]);
+	const ends = random.pick([20, 300, 1000]);
 	let isLost = random.chance(300);
 	return Bitfield.of(
 		[...sectors].filter(() => {

@@ -73,7 +73,8 @@ test('the first guide lands a proof, and another one although its prover is kill
 	const joinLine = await printed(init, /poster-node start --bootstrap .*(?=\n)/);
 	await shows('poster-node compute --deadline 4 || echo exit $?', /no prover for f01000.*--bootstrap.*exit 1/s);
 	// The provers withhold their proofs on demand, so the kill comes in time on any machine.
-	const [held, worker] = [join(home, 'held'), join(home, 'worker')];
+	const held = join(home, 'held');
+	const worker = join(home, 'worker');
 	await writeFile(worker, `#!/bin/sh\nexec ${shellCommand([process.execPath, HELD_PROVER, held, native])} "$@"`, {
 		mode: 0o755,
 	});

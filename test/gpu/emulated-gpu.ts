@@ -88,7 +88,8 @@ export class EmulatedGpu {
 
 	/** Calls `start`, and resolves when its first kernel is running. That kernel ends only after `release`. */
 	async hold<T>(start: () => T) {
-		const [release, before] = [this.set('hold'), this.launches];
+		const release = this.set('hold');
+		const before = this.launches;
 		const result = start();
 		await eventually('a kernel runs', () => this.launches > before);
 		return { release, result };
@@ -151,7 +152,8 @@ export class EmulatedGpu {
 		await (need ? workers.startProvers(new Map([['gpu-0', need]])) : workers.requireProvers());
 		workers.setMemoryMode(memory);
 		const { slots } = workers;
-		const [first, spare] = [slots[0], slots.at(-1)];
+		const first = slots[0];
+		const spare = slots.at(-1);
 		const job = await workers.sample(WINDOW_2KIB, never);
 		const steps: string[] = [];
 		/** Proves a half-full partition and verifies the proof. */

@@ -103,7 +103,9 @@ test('the driver hangs in a kernel, and then in the start of the next worker', a
 });
 
 test('a node outlasts a driver mismatch at its start and full memory at the challenge, and its proof lands', async (t) => {
-	const [gpu, miner, deadline] = [newGpu(), 1100, 1];
+	const gpu = newGpu();
+	const miner = 1100;
+	const deadline = 1;
 	const bench = await MeshBench.start(t, [{ id: miner, deadlines: { [deadline]: [0, 1] } }]);
 	const config = {
 		...bench.chainConfig(),

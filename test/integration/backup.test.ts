@@ -107,7 +107,8 @@ test('a backup does not create its directory, whose disk may be unmounted', asyn
 test('a restored node that has reached no member stays unable to edit the roster', async () => {
 	const paths = homePaths(at('isolated'));
 	await restoreHome(at('one.backup'), paths.root, Date.now());
-	let [isAnswered, poll] = [false, async () => undefined];
+	let isAnswered = false;
+	let poll = async () => undefined;
 	startBackup({
 		control: { routes: { on: () => undefined } },
 		home: { paths },

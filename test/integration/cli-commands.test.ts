@@ -51,7 +51,9 @@ async function fakeNode(
 }
 
 test('a mesh grows: init, invite, init --join, roster add, show, remove', async () => {
-	const [home, joined, invite] = [await madeHome(), newHome(), join(root, 'invite.json')];
+	const home = await madeHome();
+	const joined = newHome();
+	const invite = join(root, 'invite.json');
 	assert.equal((await cli('roster', 'invite', '--home', home, '--out', invite, '--address', address)).code, 0);
 	assert.equal((await stat(invite)).mode & 0o777, 0o600);
 	const join_ = await cli('init', '--home', joined, '--join', invite, '--name', 'p1', '--json');
@@ -223,7 +225,8 @@ test('a misspelled option, test parameters on mainnet or a world-readable key pr
 });
 
 test('a benchmark is refused if the lock directory of a GPU slot is not writable', async () => {
-	const [home, locks] = [await madeHome(), join(root, 'locks')];
+	const home = await madeHome();
+	const locks = join(root, 'locks');
 	await mkdir(join(locks, 'bellman.gpu.lock'), { recursive: true });
 	await writeFile(homePaths(home).config, `[prover]\nslots = [{ kind = "gpu", lock_dir = "${locks}" }]`);
 	const { code, stderr } = await cli('bench', 'prove', '--home', home);
@@ -232,7 +235,8 @@ test('a benchmark is refused if the lock directory of a GPU slot is not writable
 });
 
 test('a roster of another operator in the home is refused', async () => {
-	const [home, other] = [await madeHome(), await madeHome()];
+	const home = await madeHome();
+	const other = await madeHome();
 	await writeFile(homePaths(home).roster, await readFile(homePaths(other).roster));
 	const result = await cli('roster', 'show', '--home', home);
 	assert.equal(result.code, 5);
@@ -240,7 +244,8 @@ test('a roster of another operator in the home is refused', async () => {
 });
 
 test("a key that is not the operator's changes nothing", async () => {
-	const [home, other] = [await madeHome(), await madeHome()];
+	const home = await madeHome();
+	const other = await madeHome();
 	const { operatorKey, roster } = homePaths(home);
 	const before = await readFile(roster);
 	await writeFile(operatorKey, await readFile(homePaths(other).operatorKey));
@@ -332,7 +337,8 @@ test("a roster change builds on the running node's roster and is sent there firs
 test('a roster command fails with the way to repeat it if a concurrent edit wins while it runs', async (t) => {
 	const home = await madeHome();
 	const source = await fakeNode(t, home);
-	const [base, key] = [source.current, await readSigningKey(await openHome(home), source.current.roster)];
+	const base = source.current;
+	const key = await readSigningKey(await openHome(home), source.current.roster);
 	const accept = source.accept.bind(source);
 	source.accept = async (bytes) => {
 		const own = await accept(bytes);

@@ -7,7 +7,8 @@ import { TagVerifier } from '../support/fakes/tag-verifier.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { systemClock } from '../support/system-clock.ts';
 
-const [BASE_FEE, PREMIUM] = [1_000_000_000n, 200_000_000n];
+const BASE_FEE = 1_000_000_000n;
+const PREMIUM = 200_000_000n;
 const ONE_FIL = { MaxFee: String(10n ** 18n) };
 
 /** A chain with two full nodes and 20 empty tipsets. */
@@ -29,8 +30,16 @@ async function start(t: TestContext) {
 	};
 	const sender = devnet.workers.get(MINER)?.address ?? '';
 	const transfer = {
-		...{ Version: 0, To: devnet.faucet, From: sender, Nonce: 0, Value: '0', Method: 0, Params: null },
-		...{ GasLimit: 0, GasFeeCap: '0', GasPremium: '0' },
+		Version: 0,
+		To: devnet.faucet,
+		From: sender,
+		Nonce: 0,
+		Value: '0',
+		Method: 0,
+		Params: null,
+		GasLimit: 0,
+		GasFeeCap: '0',
+		GasPremium: '0',
 	};
 	const mine = (count: number): Promise<unknown> => call('Devnet.Mine', [count, 0]);
 	await mine(20);

@@ -29,11 +29,15 @@ import { memoryLog } from '../support/memory-log.ts';
 import { ensureNative, ensureParams, ensureSectors } from '../support/native-fixtures.ts';
 import { systemClock } from '../support/system-clock.ts';
 
-const [MINER, POOR, LARGE] = [1001, 1002, 1003];
+const MINER = 1001;
+const POOR = 1002;
+const LARGE = 1003;
 const ROLES = ['chain', 'storage', 'prover', 'submitter'];
 const root = await mkdtemp(join(tmpdir(), 'poster-doctor-test-'));
 const at = (...names) => join(root, ...names);
-const [native, params, sealed] = [await ensureNative(), await ensureParams(), await ensureSectors(MINER, 4)];
+const native = await ensureNative();
+const params = await ensureParams();
+const sealed = await ensureSectors(MINER, 4);
 const miners = [
 	{ id: MINER, proofType: 10, sectors: sealed.sectors.map((sector) => ({ ...sector, sealProof: 5 })) },
 	{ id: POOR, proofType: 10, sectors: [], accountBalance: 1n },

@@ -16,13 +16,16 @@ import { ensureNative, ensureSectors, nativeChild } from '../support/native-fixt
 import { systemClock } from '../support/system-clock.ts';
 import { host } from '../support/system-host.ts';
 
-const [MINER, EPOCH_MS] = [1001, 30_000];
+const MINER = 1001;
+const EPOCH_MS = 30_000;
 const attempt = { signal: new AbortController().signal, timeoutMs: 60_000 };
-const [worker, sealed] = [[await ensureNative()], await ensureSectors(MINER, 4)];
+const worker = [await ensureNative()];
+const sealed = await ensureSectors(MINER, 4);
 
 async function world(t) {
 	const root = await mkdtemp(join(tmpdir(), 'poster-file-watch-'));
-	const [path, other] = [join(root, 'a'), join(root, 'b')];
+	const path = join(root, 'a');
+	const other = join(root, 'b');
 	await cp(sealed.dir, path, { recursive: true });
 	await cp(sealed.dir, other, { recursive: true, filter: (name) => !/s-t0/.test(name) });
 	const source = new NativeVanillaSource(
@@ -33,7 +36,8 @@ async function world(t) {
 		await source.close();
 		await rm(root, { recursive: true });
 	});
-	const [clock, store] = [new ManualClock(), new MemoryStore()];
+	const clock = new ManualClock();
+	const store = new MemoryStore();
 	const mesh = { chain: [], storage: [{ id: 'peer' }], atPeer: Bitfield.empty };
 	const core = {
 		self: 'self',
@@ -45,7 +49,10 @@ async function world(t) {
 	};
 	const ports = {
 		...host,
-		...{ clock, core, source, own: new OwnSectors(source, host.random) },
+		clock,
+		core,
+		source,
+		own: new OwnSectors(source, host.random),
 		roster: () => ({ peers: [{ id: 'self', miners: [] }], miners: [{ miner: MINER }] }),
 		replicas: (minerId, one) => listReplicas({ worker, storage: [one], minerId, timeoutMs: 30_000 }),
 		caches: async (minerId, one, sectors) =>
@@ -54,7 +61,11 @@ async function world(t) {
 			),
 	};
 	const self = {
-		...{ path, other, clock, mesh, source },
+		path,
+		other,
+		clock,
+		mesh,
+		source,
 		file: (kind, sector, ...names) => join(path, kind, `s-t0${MINER}-${sector}`, ...names),
 		async remove(sector, kinds = ['sealed', 'cache']) {
 			for (const kind of kinds) await rm(self.file(kind, sector), { recursive: true });

@@ -20,7 +20,8 @@ import { until } from '../support/until.ts';
 const root = await mkdtemp(join(tmpdir(), 'poster-import-'));
 const at = (...names) => join(root, ...names);
 const home = at('home');
-const [native, params] = [await ensureNative(), await ensureParams()];
+const native = await ensureNative();
+const params = await ensureParams();
 const ids = Array.from({ length: 40 }, (_, i) => 1000 + i);
 const devnet = await startDevnet(
 	{

@@ -109,7 +109,8 @@ test(`the verifier rejects ${FORGERIES} forged or malformed proofs without crash
 	t.after(() => verifier.close());
 	const job = await makeSample([native], folder, 10, never);
 	const { statement } = job;
-	const [one, two] = [await slot.prove(job, ignore, never), await slot.prove(job, ignore, never)];
+	const one = await slot.prove(job, ignore, never);
+	const two = await slot.prove(job, ignore, never);
 	for (const { proof } of [one, two]) assert.deepEqual(await verifier.verifyPost(statement, proof), { ok: true });
 	const { pid } = child;
 

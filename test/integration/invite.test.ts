@@ -34,7 +34,8 @@ Object.assign(process.env, NOTHING_TO_DISCOVER);
 const HOUR_MS = 3_600_000;
 const { signal } = new AbortController();
 const root = await mkdtemp(join(tmpdir(), 'poster-invite-'));
-const [identity, operator] = [Ed25519Identity.generate(), Ed25519Identity.generate()];
+const identity = Ed25519Identity.generate();
+const operator = Ed25519Identity.generate();
 const home = await createHome(join(root, 'host'), { identity, meshKey: MESH_KEY, operator: { key: operator } });
 const host = await createNode(0, { privateKey: identity.toProtobuf(), dht: false });
 const entry = { site: 'main', weight: 1, miners: [] };
@@ -95,7 +96,8 @@ test('a note names the submitter role and --wallet while no miner has a sender',
 });
 
 test('of two machines that race for one invitation, one is admitted, and other joins are not lost', async () => {
-	const [ticket, other] = [await invite('race', 'prover'), await invite('other', 'prover')];
+	const ticket = await invite('race', 'prover');
+	const other = await invite('other', 'prover');
 	const results = await Promise.allSettled([
 		joinAs('race-1', ticket),
 		joinAs('race-2', ticket),
@@ -206,7 +208,8 @@ test('a node with a shared config saves only its differences', async () => {
 });
 
 test('a new member fetches a published key from the mesh and refuses a damaged one', async () => {
-	const [served, params] = [join(root, 'served'), join(root, 'fetched')];
+	const served = join(root, 'served');
+	const params = join(root, 'fetched');
 	await joinAs('keys', await invite('keys', 'storage'), { storage: [root], params, sectorSize: ['2KiB'] });
 	const own = await openHome(join(root, 'keys'));
 	const config = await loadConfig(own.paths.config, { winning: false, proofs: { sources: ['mesh'] } });

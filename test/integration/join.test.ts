@@ -54,7 +54,9 @@ async function joined(home: string, operatorHome: string, name: string): Promise
 }
 
 test('an invited node waits, is added and is removed, and both nodes shut down gracefully', async () => {
-	const [first, second, invite] = [join(root, 'first'), join(root, 'second'), join(root, 'invite.json')];
+	const first = join(root, 'first');
+	const second = join(root, 'second');
+	const invite = join(root, 'invite.json');
 	await found(first, '--name', 'op');
 	await configured(first);
 	const operator = await started(first);
@@ -116,7 +118,9 @@ test('an invited node waits, is added and is removed, and both nodes shut down g
 });
 
 test("a restored operator key works only from a member's home", async () => {
-	const [lost, member, next] = [join(root, 'lost'), join(root, 'member'), join(root, 'next')];
+	const lost = join(root, 'lost');
+	const member = join(root, 'member');
+	const next = join(root, 'next');
 	await found(lost, '--name', 'op');
 	await configured(lost);
 	const operator = await started(lost);
@@ -126,7 +130,8 @@ test("a restored operator key works only from a member's home", async () => {
 	operator.kill('SIGKILL');
 	await rm(lost, { recursive: true });
 
-	const [invite, outside] = [join(root, 'outside.json'), join(root, 'outside')];
+	const invite = join(root, 'outside.json');
+	const outside = join(root, 'outside');
 	await succeeds('roster', 'invite', '--home', member, '--out', invite);
 	await succeeds('init', '--home', outside, '--join', invite);
 	await writeFile(homePaths(outside).operatorKey, backup, { mode: 0o600 });
@@ -144,7 +149,8 @@ test("a restored operator key works only from a member's home", async () => {
 });
 
 test('a second process with the same identity exits', async () => {
-	const [original, copy] = [join(root, 'original'), join(root, 'copy')];
+	const original = join(root, 'original');
+	const copy = join(root, 'copy');
 	await found(original);
 	await configured(original);
 	await cp(original, copy, { recursive: true });
@@ -157,8 +163,10 @@ test('a second process with the same identity exits', async () => {
 });
 
 test('a running mesh can add a miner and change its sender and network', async () => {
-	const [first, second] = [join(root, 'op-3'), join(root, 'p-3')];
-	const [sender, next] = ['f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq', 'f15ihq5ibzwki2b4ep2f46avlkrqzhpqgtga7pdrq'];
+	const first = join(root, 'op-3');
+	const second = join(root, 'p-3');
+	const sender = 'f134buwikwmjplvsoy67d26ypp6q5ekhu7qap6hwq';
+	const next = 'f15ihq5ibzwki2b4ep2f46avlkrqzhpqgtga7pdrq';
 	const spare = secpAddress(new Uint8Array(65));
 	const founding = ['--name', 'op', '--network', 'mistyped', '--miner', 'f01000', '--sender', sender];
 	await succeeds('init', '--home', first, ...founding);

@@ -10,7 +10,8 @@ const PATIENCE_MS = 240_000;
 
 test('one DHT lookup finds all holders of sectors that span 1,000 blocks and more than 20 nodes', async (t) => {
 	const miner = actorId(1000);
-	const [hub, seeker] = [await createNode(1), await createNode(2)];
+	const hub = await createNode(1);
+	const seeker = await createNode(2);
 	const holders = await Promise.all(Array.from({ length: HOLDERS }, (_, i) => createNode(i + 3)));
 	const nodes = [hub, seeker, ...holders];
 	t.after(() => stopAll(nodes));

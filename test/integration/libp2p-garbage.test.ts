@@ -64,7 +64,8 @@ for (const protocol of ['/poster/kad/1.0.0', '/ipfs/id/push/1.0.0', '/poster/pee
 
 test('a stream that is not closed after its request is reset', async () => {
 	await underAttack(async (victim, hostile) => {
-		const [pushes, pulls] = ['/ipfs/id/push/1.0.0', '/poster/bulk/1'];
+		const pushes = '/ipfs/id/push/1.0.0';
+		const pulls = '/poster/bulk/1';
 		victim.streams.onPull(pulls, MAX_REQUEST, async () => undefined);
 		const push = requestOf(pushes, hostile.id);
 		assert.ok(push);

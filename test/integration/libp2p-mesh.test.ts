@@ -102,7 +102,8 @@ test('a process with the same identity is noticed when one dials the other', asy
 });
 
 test('a node whose own address is among its bootstrap peers is not its own clone', async () => {
-	const [own, hidden] = [`/ip4/127.0.0.1/tcp/${await freePort()}`, `/ip4/127.0.0.1/tcp/${await freePort()}`];
+	const own = `/ip4/127.0.0.1/tcp/${await freePort()}`;
+	const hidden = `/ip4/127.0.0.1/tcp/${await freePort()}`;
 	const node = await createNode(1, { listen: [own], bootstrap: [own] });
 	const renamed = await createNode(2, { listen: [hidden], announce: ['/ip4/192.0.2.1/tcp/1'], bootstrap: [hidden] });
 	try {
@@ -158,10 +159,8 @@ const TOO_LONG = `/dns4/${`${'a'.repeat(60)}.`.repeat(5)}example/tcp/4101`;
 
 test('an overlong address is not relayed', async () => {
 	const address = `/ip4/127.0.0.1/tcp/${await freePort()}`;
-	const [hub, member] = [
-		await createNode(1),
-		await createNode(2, { listen: [address], announce: [TOO_LONG, address] }),
-	];
+	const hub = await createNode(1);
+	const member = await createNode(2, { listen: [address], announce: [TOO_LONG, address] });
 	let guest: HostilePeer | undefined;
 	try {
 		await connectAll([hub, member]);
@@ -188,7 +187,8 @@ test('an overlong address is not relayed', async () => {
 });
 
 test('a peer exchange response with an overlong address is accepted without a penalty', async () => {
-	const [node, friend] = [await createNode(1, {}, hurriedClock), await createNode(2)];
+	const node = await createNode(1, {}, hurriedClock);
+	const friend = await createNode(2);
 	let relay: HostilePeer | undefined;
 	try {
 		await Promise.all([node.start(), friend.start()]);

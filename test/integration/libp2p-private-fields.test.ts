@@ -81,7 +81,8 @@ test('a connection gives its muxer, which pings and reports received data', asyn
 });
 
 test('the muxer tells a graceful close from an abort', async (t) => {
-	const [closed, aborted] = [await connectedPair(t), await connectedPair(t)];
+	const closed = await connectedPair(t);
+	const aborted = await connectedPair(t);
 	await closed.outbound.close();
 	// The socket stays open, because its reset could discard the GoAway frame.
 	muxerOf(aborted.outbound).abort(new Error('aborted by the test'));

@@ -48,7 +48,8 @@ async function fleet(t, count: number, { deadline = 20, policy = {} } = {}) {
 	const direct = new LotusChain(ports, { endpoints: [{ url: devnet.url, token: devnet.tokens.write }] });
 	const { following, monitoring } = shareChain(direct, new ManualClock());
 	const miners = [...devnet.workers].map(([miner, { address }]) => ({ miner, sender: address }));
-	const [views, pending] = [new Map(), new Set()];
+	const views = new Map();
+	const pending = new Set();
 	const senders = new SenderCheck(following, () => 10n ** 18n, { checkKey() {}, sign() {} }, monitoring);
 	const partitions = new DuePartitions(following, new ManifestStore(new MemoryStore()), () => undefined);
 	const follower = new ChainFollower(

@@ -28,7 +28,8 @@ import { fakeManifest, workOf } from '../support/work-items.ts';
 const PHASE_MS = { read: 1_000, circuit: 5_000, synthesis: 60_000, prove: 110_000 };
 const WHOLE_MS = 176_000;
 const MADE: ProofOutput = { proof: new Uint8Array(192), phaseMs: PHASE_MS, device: 'a GPU', engine: 'own' };
-const [FIRST, SPARE] = ['gpu-0', 'gpu-0-ahead'];
+const FIRST = 'gpu-0';
+const SPARE = 'gpu-0-ahead';
 
 const died = (exitCode: number | null): PosterError =>
 	new PosterError('prover-crashed', 'gone', {
@@ -64,7 +65,8 @@ class WorkerSlot implements ProverSlot {
 
 async function setUp() {
 	const clock = new ManualClock();
-	const [first, spare] = [new WorkerSlot(FIRST), new WorkerSlot(SPARE)];
+	const first = new WorkerSlot(FIRST);
+	const spare = new WorkerSlot(SPARE);
 	const store = new MemoryStore();
 	const proofTimes = await ProofTimes.load(store, memoryLog());
 	const manifestStore = new ManifestStore(store);
@@ -114,7 +116,8 @@ const ALL = ['read', 'circuit', 'synthesis', 'prove'] as const;
 test('waiting for a worker is not a hang, and the proof time excludes the wait and the lost attempt', async () => {
 	const { clock, first, spare, proofTimes, events, work, other, prove, failures, run } = await setUp();
 	const runs = [prove(work, FIRST), prove(other, SPARE)];
-	const [one, two] = [await first.attempt(1), await spare.attempt(1)];
+	const one = await first.attempt(1);
+	const two = await spare.attempt(1);
 	one.heard({ phase: 'prove', state: 'start', engine: 'own' });
 	two.heard({ phase: 'read', state: 'start' });
 	clock.advance(500);

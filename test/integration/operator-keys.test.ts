@@ -167,7 +167,8 @@ describe('operator keys', { skip: release.skip }, () => {
 	});
 
 	test('release 0.4 refuses the home and both kinds of invitation, and this release joins with them', async () => {
-		const [manual, ticket] = [join(root, 'manual.json'), join(root, 'ticket')];
+		const manual = join(root, 'manual.json');
+		const ticket = join(root, 'ticket');
 		await succeeds('roster', 'invite', '--out', manual, '--home', a);
 		await succeeds('roster', 'invite', '--name', 'late', '--roles', 'bootstrap', '--out', ticket, '--home', a);
 		await kill(b);

@@ -38,9 +38,13 @@ test('auto starts with the own engine, falls back with an alarm, and returns aft
 	const worker = new NativeProverSlot('cpu-0', child, systemClock);
 	t.after(() => worker.close());
 	await worker.gpus();
-	const [clock, failures] = [new ManualClock(), []];
+	const clock = new ManualClock();
+	const failures = [];
 	const engines = await Engines.load({
-		...{ clock, log: silentLog, store: new MemoryStore(), setting: 'auto' },
+		clock,
+		log: silentLog,
+		store: new MemoryStore(),
+		setting: 'auto',
 		proofTimes: { latest: () => undefined },
 		builtIn: new Map([[worker, worker]]),
 		enqueue: ({ failure }) => failures.push(failure),

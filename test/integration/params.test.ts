@@ -84,7 +84,8 @@ test('a truncated file is reported before it is hashed', async () => {
 });
 
 test('fetch accepts complete test parameters, and names those that are missing', async () => {
-	const [folder, config] = [await ensureParams(), join(root, 'test.toml')];
+	const folder = await ensureParams();
+	const config = join(root, 'test.toml');
 	await writeFile(config, `[prover]\n[proofs]\nparams = "published"\ntest_parameters = "${folder}"`);
 	const fetch = (size: string) => cli('params', 'fetch', '--config', config, '--source', root, '--size', size);
 	assert.ok((await fetch('2KiB')).stdout.includes(`${folder} has all files needed to prove`));

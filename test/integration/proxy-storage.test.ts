@@ -198,7 +198,8 @@ test('the route returns the recorded bytes and refuses bad callers and requests'
 });
 
 test("a miner's token goes only to that miner and reads only its sectors", async (t) => {
-	const [other, own] = [await fakeLotusMiner(), await fakeLotusMiner()];
+	const other = await fakeLotusMiner();
+	const own = await fakeLotusMiner();
 	for (const { close } of [other, own]) t.after(close);
 	const seen = [];
 	other.methods.ActorAddress = () => 'f07';

@@ -81,7 +81,9 @@ async function recordedSteps(home: string): Promise<number[]> {
 }
 
 test('a killed node can be replayed, publishes immediately on restart and reuses no sequence number', async () => {
-	const [first, second, invite] = [join(root, 'first'), join(root, 'second'), join(root, 'invite.json')];
+	const first = join(root, 'first');
+	const second = join(root, 'second');
+	const invite = join(root, 'invite.json');
 	await found(first, '--name', 'op');
 	await configured(first, 'announce = []\n');
 	await started(first);

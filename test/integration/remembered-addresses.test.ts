@@ -53,10 +53,8 @@ test('saves a bounded number of addresses per connected member, and drops remove
 	const gone = await idOf(9);
 	await writeFile(path, `/ip4/192.0.2.9/tcp/1/p2p/${gone}\nno address at all\n`);
 	const announce = Array.from({ length: 10 }, (_, i) => `/ip4/127.0.0.1/tcp/${20_000 + i}`);
-	const [node, other] = [
-		await createNode(1, { addressFile: addressFile(path) }, hurriedClock),
-		await createNode(2, { announce }),
-	];
+	const node = await createNode(1, { addressFile: addressFile(path) }, hurriedClock);
+	const other = await createNode(2, { announce });
 	try {
 		await Promise.all([node.start(), other.start()]);
 		node.mesh.setMembers(unlisted(node, other, { id: await idOf(8) }));

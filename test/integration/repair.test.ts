@@ -54,7 +54,8 @@ async function repair(paths, run = {}, plan = {}) {
 }
 
 test('the worker lists replicas without a cache, and reads only usable p_aux files', async (t) => {
-	const [root, apart] = [storage(t), temporary(t)];
+	const root = storage(t);
+	const apart = temporary(t);
 	fs.writeFileSync(join(cache(root, 1), 'p_aux'), Buffer.alloc(64));
 	fs.writeFileSync(join(cache(root, 2), 'p_aux'), 'short');
 	fs.mkdirSync(join(apart, 'update-cache'));
@@ -66,7 +67,9 @@ test('the worker lists replicas without a cache, and reads only usable p_aux fil
 });
 
 test('the search for suspects goes on after a failed path among many', async (t) => {
-	const [root, broken, empty] = [storage(t), temporary(t), temporary(t)];
+	const root = storage(t);
+	const broken = temporary(t);
+	const empty = temporary(t);
 	fs.symlinkSync('sealed', join(broken, 'sealed'));
 	// The first and the last path share a process.
 	const paths = [broken, ...Array(REPAIR_LISTINGS - 1).fill(empty), root];
@@ -141,7 +144,8 @@ test('a hung mount ends each command, and later sectors do not wait for it', { s
 });
 
 test('a repair runs at the lowest priority, and a kill leaves the cache alone', { skip: WITHOUT_FUSE }, async (t) => {
-	const [root, replicas] = [storage(t), temporary(t)];
+	const root = storage(t);
+	const replicas = temporary(t);
 	const replica = join(root, 'sealed', `s-t0${MINER}-0`);
 	fs.renameSync(replica, join(replicas, 'replica'));
 	await using mount = await slowMount(replicas);

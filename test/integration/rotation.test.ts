@@ -19,7 +19,9 @@ after(() => rm(root, { recursive: true }));
 const { signal } = new AbortController();
 const K0 = { meshKey: MESH_KEY };
 const keyOf = (keyGeneration, fill) => ({ meshKey: new Uint8Array(32).fill(fill), keyGeneration });
-const [K1, K1B, K2] = [keyOf(1, 1), keyOf(1, 2), keyOf(2, 3)];
+const K1 = keyOf(1, 1);
+const K1B = keyOf(1, 2);
+const K2 = keyOf(2, 3);
 
 /** Only `from` knows the other's address. */
 function dial(from, to) {

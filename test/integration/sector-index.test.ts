@@ -16,7 +16,9 @@ const MINER = actorId(1000);
 /** Sector 1 is in path `a`, and sectors 2 and 70,000 are in path `b`. */
 async function storage(t: TestContext) {
 	const root = mkdtempSync(join(tmpdir(), 'poster-index-'));
-	const [a, b, index] = [join(root, 'a'), join(root, 'b'), join(root, 'index')];
+	const a = join(root, 'a');
+	const b = join(root, 'b');
+	const index = join(root, 'index');
 	addIndexedSector(a, MINER, 1);
 	for (const sector of [2, 70_000]) addIndexedSector(b, MINER, sector);
 	const child = await nativeChild('vanilla', '--storage', a, '--storage', b);

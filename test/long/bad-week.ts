@@ -14,7 +14,8 @@ import { World } from '../sim/whole/world.ts';
 
 const MODES = ['active', 'watch'];
 const PAGES_PER_FAULT = 2;
-const [HOUR, DAY] = [120, 2880];
+const HOUR = 120;
+const DAY = 2880;
 const MINERS = range(3, 1000);
 /** They open at 06:00 and 06:30. Sector n lies on /mnt/d(n % 4), so the server has all of the second one. */
 const DEADLINES = { 12: [0, 1, 2, 3], 13: [6, 7] };
@@ -120,7 +121,9 @@ class Week {
 
 	/** The new sector is due in two hours, and its files are ten minutes late. */
 	async #seal(day: number): Promise<void> {
-		const [world, miner, sector] = [this.#world, MINERS[day % MINERS.length], 100 + 4 * day];
+		const world = this.#world;
+		const miner = MINERS[day % MINERS.length];
+		const sector = 100 + 4 * day;
 		commit(world, miner, sector, DUE[0]);
 		await this.#pass(20);
 		store(world, miner, sector, diskOf(world, sector));
@@ -202,7 +205,8 @@ async function passes(mode: Mode): Promise<boolean> {
 	for (const loss of unannounced(losses, world.notifications)) problems.push(`no page counted ${lossText(loss)}`);
 	const all = pages(world);
 	const counts = FAULTS.map((fault) => {
-		const [{ place, from }, own] = [fault, all.filter((page) => faultOf(page) === fault)];
+		const { place, from } = fault;
+		const own = all.filter((page) => faultOf(page) === fault);
 		if (own.length > PAGES_PER_FAULT) problems.push(`${place} paged ${own.length} times`);
 		if (!own.some(({ epoch, text }) => epoch <= from + VERDICT_EPOCHS && text.includes(place)))
 			problems.push(`no page named ${place} in time`);

@@ -91,7 +91,8 @@ function eventsOf(world: World, pass: (epochs: number) => Promise<void>): Event[
 /** Prints each message with its event. */
 async function playDay(t: TestContext, world: World, first: readonly Event[] = []): Promise<void> {
 	const { chain, layout } = world;
-	let [ticks, eventTick] = [0, 0];
+	let ticks = 0;
+	let eventTick = 0;
 	const pass = async (epochs: number): Promise<void> => {
 		for (const end = ticks + epochs; ticks < end; ticks++) {
 			const depth = 1 + (ticks % 2);

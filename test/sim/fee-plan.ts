@@ -93,7 +93,8 @@ export function withFees(plan: Plan, random: Random): Plan {
 	const lost = Bitfield.of(struck ? drawLost(struck, Math.min(random.pick(SKIPS), plan.sectors - 2 * few - 1)) : []);
 	// A disk that returns brings back many sectors. They follow the late ones.
 	const isLarge = plan.recoveries === true && plan.sectors >= 1_000 && other.chance(300);
-	const [count, step] = [other.pick([74, 74, 1_000]), other.pick([1, 2, 12])];
+	const count = other.pick([74, 74, 1_000]);
+	const step = other.pick([1, 2, 12]);
 	const returned = sectorsOf(plan, 0, RECOVERY_AHEAD, 0).filter((_, i) => isLarge && i > 2 * few && i % step === 0);
 	const faulty = drawFaulty(plan, few, random).union(Bitfield.of(returned.slice(0, count)).subtract(lost));
 
@@ -111,7 +112,8 @@ export function withFees(plan: Plan, random: Random): Plan {
 	const isPoor = plan.faults.length === 0 && random.chance(400);
 	const balance = isPoor ? near(messages * (random.chance(500) ? gas() * price : maxFee / 4)) : AMPLE_BALANCE;
 
-	const [open, close] = [openEpoch(plan, 0, deadline), closeEpoch(plan, 0, deadline)];
+	const open = openEpoch(plan, 0, deadline);
+	const close = closeEpoch(plan, 0, deadline);
 	const ms = (from: number, to: number): number => random.between(from * plan.epochMs, to * plan.epochMs);
 	const span = () => {
 		const at = ms(challengeEpoch(plan, 0, deadline), random.chance(600) ? open + 3 : close - 5);

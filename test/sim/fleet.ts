@@ -63,7 +63,8 @@ function deal(plan: Fleet & Pick<Plan, 'machines' | 'partitions'>, random: Rando
 					firstSector(plan, miner, deadline, partition) + Math.floor((sectors * part) / parts);
 				const turn = random.between(0, parts - 1);
 				for (let i = 0; i < parts * copies; i++) {
-					const [part, copy] = [i % parts, Math.floor(i / parts)];
+					const part = i % parts;
+					const copy = Math.floor(i / parts);
 					const holder = (miner + ((part + turn) % parts) + copy) % storages;
 					runs[submitters + holder].push({ start: bound(part), end: bound(part + 1) });
 				}
@@ -124,7 +125,9 @@ export const DAY_DEADLINES = 48;
  * minutes, so the GPUs are busy half of the time. Fewer `deadlines` shorten the day and keep its miners' troubles.
  */
 export function dayPlan(seed: number, deadlines: number): Plan {
-	const [submitters, storages, provers] = [3, 35, 12];
+	const submitters = 3;
+	const storages = 35;
+	const provers = 12;
 	const random = Random.of(seed, 'day');
 	const minutes = (least: number, most: number): number => random.between(least * 60_000, most * 60_000);
 	const startOf = (deadline: number): number => deadline * WINDOW * EPOCH_MS;
@@ -144,7 +147,8 @@ export function dayPlan(seed: number, deadlines: number): Plan {
 			? kill(deadline, submitters, storages, minutes(1, 12))
 			: kill(deadline, 0, submitters, minutes(1, 45)),
 	]).flat();
-	const [quarter, half] = [Math.floor(deadlines / 4), Math.floor(deadlines / 2)];
+	const quarter = Math.floor(deadlines / 4);
+	const half = Math.floor(deadlines / 2);
 	const faults: readonly Fault[] = [
 		...kills,
 		{

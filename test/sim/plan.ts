@@ -310,7 +310,8 @@ function numberAt({ numbers, stride = 1 }: Layout, index: number): number {
 /** The inverse of `numberAt`. */
 export function indexOfSector({ numbers, stride = 1 }: Pick<Plan, 'numbers' | 'stride'>, sector: number): number {
 	if (numbers === undefined) return sector / stride;
-	let [low, high] = [0, numbers.length];
+	let low = 0;
+	let high = numbers.length;
 	while (low < high) {
 		const middle = (low + high) >> 1;
 		if (numbers[middle] < sector) low = middle + 1;

@@ -60,7 +60,8 @@ export function reservedBy({ signed: { message } }: PoolMessage): bigint {
 }
 
 function compareMessages(a: PoolMessage, b: PoolMessage): number {
-	const [left, right] = [a.signed.message, b.signed.message];
+	const left = a.signed.message;
+	const right = b.signed.message;
 	if (left.from !== right.from) return left.from < right.from ? -1 : 1;
 	return left.nonce - right.nonce || (a.cid < b.cid ? -1 : 1);
 }

@@ -10,7 +10,8 @@ import { Random } from './random.ts';
 import { runWorld } from './simulate.ts';
 import { World } from './world.ts';
 
-const [FIL, NANO_FIL] = [1e18, 1e9];
+const FIL = 1e18;
+const NANO_FIL = 1e9;
 const drawn = drawPlan({ seed: 1, nodes: 3, kind: 'short', classes: [], fees: true, recoveries: true });
 const layout = { miners: 1, partitions: 1, due: [1], sectors: 2_349, stride: 1, expiry: { days: 60, isMixed: true } };
 const QUIET: Plan = { ...drawn, ...layout, holdings: dealSectors({ ...drawn, ...layout }, new Random(1)) };

@@ -330,7 +330,8 @@ export class World {
 		}));
 		for (const [i, { sender }] of miners.entries()) chain.laterSenders.set(sender, chain.miners[i].sender);
 		for (const node of nodes) {
-			const [roster, hash] = [{ ...node.config.roster, version: 2, miners }, '22'.repeat(32)];
+			const roster = { ...node.config.roster, version: 2, miners };
+			const hash = '22'.repeat(32);
 			node.config = { ...node.config, roster, rosterHash: hash };
 			if (node.up) node.give({ type: 'roster', roster, hash });
 		}

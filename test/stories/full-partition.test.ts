@@ -5,7 +5,8 @@ import { Story } from './story.ts';
 
 const FULL = limits.manifestSectors;
 /** The first deadline of a story closes at epoch 85. */
-const [LOST_DISK, ARRIVING] = [85 - limits.doubtfulEpochs, 85 - limits.arrivingEpochs];
+const LOST_DISK = 85 - limits.doubtfulEpochs;
+const ARRIVING = 85 - limits.arrivingEpochs;
 
 /** `count` sector numbers from `first` on. */
 const numbers = (count: number, first = 0): string => Array.from({ length: count }, (_, i) => first + i).join(' ');

@@ -62,7 +62,9 @@ function membersOf() {
 }
 
 export function fleetSituation() {
-	const [members, summaries, clock] = [membersOf(), ids.map(summaryOf), new ManualClock()];
+	const members = membersOf();
+	const summaries = ids.map(summaryOf);
+	const clock = new ManualClock();
 	const reads = members.filter(({ roles }) => roles.includes('storage')).map(({ id }) => ['storage', id]);
 	const owed = ({ roles }) =>
 		roles.includes('prover') ? [['proof', 'gpu0'], ['spool', ''], ...reads] : [['submission', 'f3sender']];

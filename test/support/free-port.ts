@@ -4,7 +4,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 
 /** Below the ephemeral ports, which any connection or other listener could take before the server starts or restarts. */
-const [FIRST, END] = [12_000, 32_000];
+const FIRST = 12_000;
+const END = 32_000;
 const given = new Set<number>();
 
 export async function freePort(): Promise<number> {

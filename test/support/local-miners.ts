@@ -40,7 +40,8 @@ export interface Disk {
 }
 
 export function partition(sectors: readonly number[], faults: readonly number[] = []): PartitionState {
-	const [live, faulty] = [Bitfield.of(sectors), Bitfield.of(faults)];
+	const live = Bitfield.of(sectors);
+	const faulty = Bitfield.of(faults);
 	return { all: live, live, active: live.subtract(faulty), faulty, recovering: Bitfield.empty };
 }
 
@@ -73,7 +74,14 @@ export function holder(name: string, ...disks: readonly Disk[]) {
 	const ports = { ...host, reader, source: { folderOf: () => 0 }, clock, damage: new DamageStore(new MemoryStore()) };
 	const sectors = new SectorHealth({ ...ports, notices: { announce() {} } }, { handle });
 	const member = {
-		...{ id: nodeId(name), name, reachable: true, listed: Bitfield.empty, ask, clock, sectors, damage: ports.damage },
+		id: nodeId(name),
+		name,
+		reachable: true,
+		listed: Bitfield.empty,
+		ask,
+		clock,
+		sectors,
+		damage: ports.damage,
 		read: async (_sector: number, _randomness: string): Promise<ReadOutcome> => ({ proof: new Uint8Array() }),
 		scan(...now: readonly Disk[]) {
 			member.listed = Bitfield.of(now.flatMap((disk) => disk.sectors));

@@ -31,7 +31,8 @@ export function sectorFarm(root: string, { miner, sectors, nodes }: Farm): strin
 	writeFileSync(join(shared, 'cache/p_aux'), new Uint8Array(64));
 	for (const path of paths) for (const kind of ['sealed', 'cache']) mkdirSync(join(path, kind), { recursive: true });
 	for (let from = 0; from < sectors; from += LINKS_PER_INODE) {
-		const [replica, cache] = [join(shared, `replica-${from}`), join(shared, `cache-${from}`)];
+		const replica = join(shared, `replica-${from}`);
+		const cache = join(shared, `cache-${from}`);
 		writeFileSync(replica, new Uint8Array(1));
 		symlinkSync('../../shared/cache', cache);
 		for (let i = from; i < Math.min(sectors, from + LINKS_PER_INODE); i++) {
@@ -67,7 +68,8 @@ export async function sharedFarm(parent: string, farm: SharedFarm): Promise<stri
 	const shared = join(root, 'shared');
 	await writeZeroSectors(shared, 0, [], rowsToDiscard);
 	let links = 0;
-	let [replica, cache] = ['', ''];
+	let replica = '';
+	let cache = '';
 	for (const [i, path] of paths.entries()) {
 		for (const kind of ['sealed', 'cache']) mkdirSync(join(path, kind), { recursive: true });
 		writeFileSync(join(path, 'sectorstore.json'), JSON.stringify({ ID: randomUUID(), Weight: 10, CanStore: true }));

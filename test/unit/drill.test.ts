@@ -41,7 +41,13 @@ test('a run is ok only if it has cases, and all of them pass', () => {
 	const withExtra = (falseAlarms) => summarize([...Array(9).fill(passed), { ...passed, falseAlarms }]).ok;
 	assert.deepEqual([withExtra(3), withExtra(4)], [true, false]);
 	assert.deepEqual(summarize([passed, failed]), {
-		...{ ok: false, faults: 2, attached: 1, namedInTime: 2, cleared: 1, notifications: 3, falseAlarms: 1 },
+		ok: false,
+		faults: 2,
+		attached: 1,
+		namedInTime: 2,
+		cleared: 1,
+		notifications: 3,
+		falseAlarms: 1,
 		skipped: [],
 	});
 });

@@ -159,7 +159,9 @@ export const actor: Kind = async (random, tools) => {
 	// The unoptimized libraries need seconds for full partitions, so most are small.
 	const partitionSectors = random.chance(20) ? PARTITION_SECTORS : random.between(2, 24);
 	const sectors = someSectors(random, random.between(partitionSectors, 3 * partitionSectors));
-	const [open, index, period] = [someEpoch(random), random.between(0, 47), provingPeriod(policy)];
+	const open = someEpoch(random);
+	const index = random.between(0, 47);
+	const period = provingPeriod(policy);
 	const last = open + policy.challengeWindow - 1;
 	const expiring = someLoss(random, someLoss(random, sectors));
 	const expiration = last + random.pick([0, 1, period, random.between(-100, 2 * period)]);

@@ -63,7 +63,8 @@ export const address: Kind = async (random, { upstream }) => {
 	const prefixed = random.pick(['f', 't']) + text.slice(1);
 	assert.equal(read(prefixed), await upstream.ask('parse-address', prefixed));
 
-	const [badBytes, badText] = [damaged(random, bytes), damagedText(random, prefixed)];
+	const badBytes = damaged(random, bytes);
+	const badText = damagedText(random, prefixed);
 	assertAsStrict(() => write(badBytes), await upstream.answer('decode-address', hex(badBytes)));
 	assertAsStrict(() => read(badText), await upstream.answer('parse-address', badText));
 };
@@ -78,7 +79,8 @@ export const amount: Kind = async (random, { upstream }) => {
 	assert.equal(read(unhex(bytes)), String(value));
 	assert.equal(tokensFromJson(await upstream.ask('decode-amount', bytes), 'amount'), value);
 
-	const [badBytes, badText] = [damaged(random, unhex(bytes)), damagedText(random, String(value))];
+	const badBytes = damaged(random, unhex(bytes));
+	const badText = damagedText(random, String(value));
 	assertAsStrict(() => read(badBytes), await upstream.answer('decode-amount', hex(badBytes)));
 	assertAsStrict(() => write(tokensFromJson(badText, 'amount')), await upstream.answer('encode-amount', badText));
 };

@@ -118,7 +118,8 @@ test('a forbidden cache is not listed, and a read of its sector names the cause'
 	const path = join(root, 'cache-storage');
 	cpSync((await ensureSectors(1000, 4)).dir, path, { recursive: true });
 	const [name] = readdirSync(join(path, 'cache'));
-	const [cache, sector] = [join(path, 'cache', name), Number(name.split('-')[2])];
+	const cache = join(path, 'cache', name);
+	const sector = Number(name.split('-')[2]);
 	chmodSync(cache, 0);
 	t.after(() => chmodSync(cache, 0o700));
 	const source = new NativeVanillaSource(await nativeChild('vanilla', '--storage', path), systemClock);

@@ -34,7 +34,9 @@ import { host } from '../../support/system-host.ts';
 import { strictTasks } from '../../support/tasks.ts';
 import { until } from '../../support/until.ts';
 
-const [MEMBERS, PARTITIONS, ROWS] = [50, 500, 50_000];
+const MEMBERS = 50;
+const PARTITIONS = 500;
+const ROWS = 50_000;
 
 export async function startBusyNode(stack: AsyncDisposableStack) {
 	const home = await mkdtemp(join(tmpdir(), 'poster-bench-'));

@@ -45,7 +45,8 @@ async function measure(worker: string) {
 			return verdict;
 		};
 		const checks = new ShareChecks({ check }, () => undefined);
-		const [wall, cpu] = [clock.now(), cpuMs(pid)];
+		const wall = clock.now();
+		const cpu = cpuMs(pid);
 		for (const [index, { number }] of sectors.entries()) await checks.add(number, proofs[index]);
 		await checks.settled();
 		checks.throwIfFailed();

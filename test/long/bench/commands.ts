@@ -36,7 +36,8 @@ for (const command of COMMANDS) {
 	if (command !== 'version') line.push('--home', home);
 	const runs = [];
 	for (let i = 0; i < RUNS; i++) {
-		const [start, cpu] = [performance.now(), process.cpuUsage()];
+		const start = performance.now();
+		const cpu = process.cpuUsage();
 		const { stdout, stderr } = await promisify(execFile)(process.execPath, line, {
 			maxBuffer: 2 ** 28,
 			encoding: 'buffer',

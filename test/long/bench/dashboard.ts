@@ -4,7 +4,8 @@ import { launchBrowser, screenshot } from '../../support/browser.ts';
 import { startBusyNode } from './busy-node.ts';
 
 const { values } = parseArgs({ options: { 'open-seconds': { type: 'string', default: '30' } } });
-const [LOADS, OPEN_MS] = [3, 1000 * Number(values['open-seconds'])];
+const LOADS = 3;
+const OPEN_MS = 1000 * Number(values['open-seconds']);
 
 await using stack = new AsyncDisposableStack();
 const { dashboard } = await startBusyNode(stack);

@@ -38,7 +38,9 @@ const { values } = parseArgs({
 		profile: { type: 'string' },
 	},
 });
-const [epochs, epochMs, count] = [Number(values.epochs), Number(values['epoch-ms']), Number(values.miners)];
+const epochs = Number(values.epochs);
+const epochMs = Number(values['epoch-ms']);
+const count = Number(values.miners);
 const NETWORK = 'poster-fleet';
 const WINDOW_EPOCHS = 60;
 const WARM_UP_MS = 20_000;
@@ -108,9 +110,12 @@ function callsIn(metrics: string): Map<string, number> {
 }
 
 async function measure({ name, chain, pid, metrics, proxy }: Awaited<ReturnType<typeof start>>) {
-	const [before, began] = [callsIn(await metrics()), performance.now()];
+	const before = callsIn(await metrics());
+	const began = performance.now();
 	// Serving the metrics costs CPU time too.
-	const [cpuBefore, bytesBefore, heads] = [cpuMs(pid), proxy.bytes(), Number(values.heads)];
+	const cpuBefore = cpuMs(pid);
+	const bytesBefore = proxy.bytes();
+	const heads = Number(values.heads);
 	for (let i = 1; i <= epochs * heads; i++) {
 		// A further block of an epoch replaces the head with one of the same height and parents.
 		await ((i - 1) % heads === 0 ? chain.call('Devnet.Mine', [1, 0]) : chain.call('Devnet.Reorg', [1, 1]));

@@ -34,7 +34,8 @@ function cpuMs() {
 
 async function measure(what: string, epochs: number) {
 	const before = cpuMs();
-	let [last, longest] = [before, 0];
+	let last = before;
+	let longest = 0;
 	const sample = () => {
 		longest = Math.max(longest, cpuMs() - last);
 		last = cpuMs();

@@ -28,7 +28,8 @@ const IDLE_EPOCHS = 30;
 const { values } = parseArgs({
 	options: { machines: { type: 'string', default: '200' }, miners: { type: 'string', default: '40' } },
 });
-const [machines, miners] = [Number(values.machines), Number(values.miners)];
+const machines = Number(values.machines);
+const miners = Number(values.miners);
 const round = (value: number): number => Math.round(value * 10) / 10;
 const note = (text: string): void => console.log(`${Math.round(process.cpuUsage().user / 1e6)} CPU s: ${text}`);
 

@@ -18,7 +18,11 @@ import { rounded } from './measure.ts';
 
 const SECONDS = Number(process.argv[2] ?? 60);
 const RATE = precheck.parse({}).sectors_per_minute;
-const [MINER, NETWORK, EPOCH_MS, SEAL_32GIB, ROWS_TO_DISCARD] = [1000, 'poster-bench', 30_000, 8, 2];
+const MINER = 1000;
+const NETWORK = 'poster-bench';
+const EPOCH_MS = 30_000;
+const SEAL_32GIB = 8;
+const ROWS_TO_DISCARD = 2;
 /** The pass also covers the warm-up. The idle nodes are measured after it. */
 const SECTORS = Math.ceil((RATE * (SECONDS + 35)) / 60);
 
@@ -26,7 +30,8 @@ const native = await ensureNative();
 const folder = await mkdtemp(join(tmpdir(), 'poster-bench-'));
 await using stack = new AsyncDisposableStack();
 stack.defer(() => rm(folder, { recursive: true }));
-const [disk, testParameters] = [join(folder, 'disk'), join(folder, 'params')];
+const disk = join(folder, 'disk');
+const testParameters = join(folder, 'params');
 await writeZeroSectors(disk, MINER, [...Array(SECTORS).keys()], ROWS_TO_DISCARD);
 await runNative(
 	native,
@@ -66,7 +71,8 @@ await cluster.startNodes(['chain'], cluster.node('storage').addresses);
 async function reading() {
 	const { miners } = await cluster.node('chain').control.post('/miners', {}, EPOCH_MS);
 	const usages = await Promise.all([...cluster.nodes.values()].map((node) => usageOf(node.process)));
-	const [cpuMs, workerCpuMs] = [sum(usages.map((one) => one.cpuMs)), sum(usages.map((one) => one.workerCpuMs))];
+	const cpuMs = sum(usages.map((one) => one.cpuMs));
+	const workerCpuMs = sum(usages.map((one) => one.workerCpuMs));
 	return {
 		atMs: performance.now(),
 		cpuMs,

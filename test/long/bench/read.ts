@@ -67,7 +67,8 @@ async function timeWorker(worker: string, { profile, rows, proofType }: Load, se
 	try {
 		await source.holdings(MINER);
 		mount.resetCounts();
-		const [started, cpuBefore] = [performance.now(), cpuMs(child.pid)];
+		const started = performance.now();
+		const cpuBefore = cpuMs(child.pid);
 		const waiting = zeroManifest(sectors).values();
 		const feed = async (): Promise<void> => {
 			for (const sector of waiting) {
@@ -113,16 +114,15 @@ const aim = (name: string, value: number, target: number): void => {
 };
 
 try {
-	const [worker, released] = [await ensureNative(), options.released ?? (await releasedWorker())];
+	const worker = await ensureNative();
+	const released = options.released ?? (await releasedWorker());
 	const library = options.library ?? libraryProgram();
 	const numbers = (count: number): number[] => zeroManifest(capped(count)).map(({ number }) => number);
 	await writeZeroSectors(storage(2), MINER, numbers(500), 2);
 	for (const rows of [1, 3]) await writeZeroSectors(storage(rows), MINER, numbers(100), rows);
 	const compare = async (name: string, load: Load, sectors: number, releasedSectors: number) => {
-		const [now, before] = [
-			await timeWorker(worker, load, capped(sectors)),
-			await timeWorker(released, load, capped(releasedSectors)),
-		];
+		const now = await timeWorker(worker, load, capped(sectors));
+		const before = await timeWorker(released, load, capped(releasedSectors));
 		const wallRatio = Number((now.wallMs / before.wallMs).toPrecision(3));
 		console.log(`${name}: ${wallRatio} of release 0.2's wall time`);
 		console.table({ 'this worker': rounded(now), 'release 0.2': rounded(before) });

@@ -33,7 +33,10 @@ import { host } from '../../support/system-host.ts';
 import { writeZeroSectors, ZERO_COMM_R, ZERO_SECTOR_TYPE } from '../../support/zero-sectors.ts';
 
 const MEMBERS = Number(parseArgs({ options: { members: { type: 'string', default: '50' } } }).values.members);
-const [ROUNDS, MINER, EPOCH_MS, SECTORS] = [4, 1000, 30_000, 2349];
+const ROUNDS = 4;
+const MINER = 1000;
+const EPOCH_MS = 30_000;
+const SECTORS = 2349;
 /** The default of rust-fil-proofs, and the costlier one for a storage node. */
 const ROWS_TO_DISCARD = 2;
 
@@ -98,14 +101,18 @@ const parts = {
 	settings: { current: config },
 	// The peers serve only vanilla proofs.
 	links: { isRunning: () => true, inputsOf: () => [], test: async () => undefined },
-	...{ config, clock, log, core, workers, gatherer, roster: () => roster },
-	...{
-		health: { summaries: () => summaries, ask },
-		proofTypes: [ZERO_SECTOR_TYPE],
-		slotFilters: [],
-		keys: [],
-		slots: [],
-	},
+	config,
+	clock,
+	log,
+	core,
+	workers,
+	gatherer,
+	roster: () => roster,
+	health: { summaries: () => summaries, ask },
+	proofTypes: [ZERO_SECTOR_TYPE],
+	slotFilters: [],
+	keys: [],
+	slots: [],
 };
 const sources = listChecks(parts, parts).flatMap(({ steps }) => steps ?? []);
 const running = [];

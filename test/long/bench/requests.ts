@@ -89,7 +89,8 @@ async function measure() {
 		challenge,
 		zeroManifest(2349).map((sector) => zeroVanilla(challenge, sector)),
 	);
-	const [sentMs, cpuBefore] = [Date.now(), cpuMs(pid)];
+	const sentMs = Date.now();
+	const cpuBefore = cpuMs(pid);
 	await callProve(listen, request);
 	const answeredMs = Date.now();
 	await until('the events have arrived', () => at['result-stored'] > sentMs);

@@ -39,7 +39,8 @@ async function startWorker(paths: readonly string[], index: string) {
 }
 
 async function measureIndex(farms: string, scratch: string, sectors: number): Promise<Record<string, number>> {
-	const [extra, index] = [join(scratch, `extra-${sectors}`), join(scratch, `index-${sectors}`)];
+	const extra = join(scratch, `extra-${sectors}`);
+	const index = join(scratch, `index-${sectors}`);
 	const paths = [...sectorFarm(join(farms, String(sectors)), { miner: MINER, sectors, nodes: 4 }), SEALED, extra];
 	const cold = await startWorker(paths, index);
 	const firstScanCpuMs = await cold.scan(sectors);
@@ -51,7 +52,8 @@ async function measureIndex(farms: string, scratch: string, sectors: number): Pr
 	const memory = { workerPeakRssMb: peakRssMb(cold.child.pid), nodePeakRssMb: peakRssMb(process.pid) };
 	await cold.source.close();
 
-	const [started, before] = [performance.now(), cpuMs(process.pid)];
+	const started = performance.now();
+	const before = cpuMs(process.pid);
 	const warm = await startWorker(paths, index);
 	assert.equal(await warm.count(), sectors + 1);
 	await serveOneProof(warm.source);

@@ -130,7 +130,8 @@ interface Sample {
 async function sample(pids: readonly (number | undefined)[], transfer: () => Promise<void>): Promise<Sample> {
 	const delay = monitorEventLoopDelay({ resolution: 5 });
 	delay.enable();
-	const [before, started] = [pids.map(cpuMs), performance.now()];
+	const before = pids.map(cpuMs);
+	const started = performance.now();
 	await transfer();
 	const wallMs = performance.now() - started;
 	delay.disable();

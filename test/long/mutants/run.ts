@@ -101,7 +101,8 @@ async function judgeAll(queue: Mutant[], controls: Map<string, Promise<Run>>): P
 
 const names = process.argv.slice(2);
 const mutants = MUTANTS.filter(({ name }) => names.length === 0 || names.includes(name));
-const [queue, controls] = [[...mutants], new Map<string, Promise<Run>>()];
+const queue = [...mutants];
+const controls = new Map<string, Promise<Run>>();
 const copies = Math.min(availableParallelism(), mutants.length);
 const failures = (await Promise.all(Array.from({ length: copies }, () => judgeAll(queue, controls)))).flat();
 for (const failure of failures) console.error(failure);

@@ -128,7 +128,8 @@ export async function disputeProofs(mesh: Mesh, oldFaults = 0) {
 	// The sectors of the next deadline cannot be proven, so the nodes stop before its challenge.
 	if (!mesh.options.loseDisk) await mesh.end(mesh.running, 'stop');
 	await closeDeadline(mesh, FIRST_PERIOD);
-	let [faults, made] = [0, 0];
+	let faults = 0;
+	let made = 0;
 	for (const miner of dueMiners(mesh.options)) {
 		faults += (await mesh.until('the faults', () => chain.faults(miner))).size;
 		made += (await mesh.until('the mpool', () => chain.pushDisputes(miner, DEADLINE))).length;

@@ -137,8 +137,10 @@ async function measureIdle({ cluster, options }: Mesh, traffic: Traffic) {
 	};
 	const roles = { storage: racksOf(options).storage, chain: CHAIN_NODES, prover: PROVERS };
 	const figures = Object.entries(roles).flatMap(([role, names]) => {
-		const [cpu, workers] = [rate(names, 'cpuMs', 100), rate(names, 'workerCpuMs', 100)];
-		const [kb, packets] = [rate(names, 'bytes', 1), rate(names, 'packets', 1000)];
+		const cpu = rate(names, 'cpuMs', 100);
+		const workers = rate(names, 'workerCpuMs', 100);
+		const kb = rate(names, 'bytes', 1);
+		const packets = rate(names, 'packets', 1000);
 		note(`An idle ${role} node: ${cpu} % of a core (workers ${workers} %), ${kb} KB/s, ${packets} packets/s.`);
 		return [
 			[`${role}CpuPercent`, cpu],

@@ -12,7 +12,8 @@ const LOOPS_PER_NODE = 4;
 const LEAD_S = 5;
 
 export async function starve({ options }: Mesh) {
-	const [length, seconds] = [LOOPS_PER_NODE * options.machines, options.idleMs / 1000];
+	const length = LOOPS_PER_NODE * options.machines;
+	const seconds = options.idleMs / 1000;
 	note(`Running ${length} busy loops for ${seconds} s.`);
 	// Each loop has its own session, as a node has, and ends even if this process is killed.
 	const loop = `read end; sleep ${LEAD_S}; while ((EPOCHSECONDS < end)); do :; done`;

@@ -24,7 +24,8 @@ const ALERTS = `[alerts]\nwebhook = ["http://${CONTROLLER}:8080/${WEBHOOK_SECRET
 
 const [oldArchive, newArchive] = process.argv.slice(2).map((path) => resolve(path));
 const folder = await mkdtemp(join(tmpdir(), 'poster-fleet-'));
-const [key, log] = [join(folder, 'key'), join(folder, 'ansible.log')];
+const key = join(folder, 'key');
+const log = join(folder, 'ansible.log');
 // Neither this order nor that of the names is the order of an upgrade.
 const hosts = ['disks', 'gpu', 'main'].map((name, index) => new Host(folder, name, 11 + index));
 const [disks, gpu, main] = hosts;
@@ -122,7 +123,8 @@ async function play(archive: string, { hasDeadlines = false, flags = [], onResta
 		process.kill(group, 'SIGKILL');
 		throw error;
 	}
-	const [[code], after] = [await exited, await pids()];
+	const [code] = await exited;
+	const after = await pids();
 	for (const [index, host] of hosts.entries()) {
 		const home = `$(tr '\\0' '\\n' </proc/${after[index]}/cmdline | tail -1)`;
 		if (after[index] !== '0') secrets.push(JSON.parse(await host.sh(`cat "${home}/control.json"`)).token);

@@ -33,8 +33,14 @@ export function namesCause(codes: readonly string[], names: readonly Name[], sen
 export class Trial {
 	readonly #world: World;
 	readonly #outcome: Outcome = {
-		...{ namedEpochs: null, namedInTime: false, cleared: false, clearedEpochs: null },
-		...{ notifications: [], messages: [], falseAlarms: 0, problems: [] },
+		namedEpochs: null,
+		namedInTime: false,
+		cleared: false,
+		clearedEpochs: null,
+		notifications: [],
+		messages: [],
+		falseAlarms: 0,
+		problems: [],
 	};
 	/** The notifications that the case calls for. */
 	readonly #expected: Notification[] = [];

@@ -8,7 +8,8 @@ import { World } from '../whole/world.ts';
 import { alarmsOf, metricOf, TIMING } from './deadline-steps.ts';
 import { isLogged, json, raised, run } from './operator-steps.ts';
 
-const [MINER, OTHER_MINER] = [1200, 1201];
+const MINER = 1200;
+const OTHER_MINER = 1201;
 
 test('operator mistakes are reported with advice', async (t) => {
 	using world = await World.create({

@@ -38,7 +38,8 @@ test('a mesh whose members die one after another misses nothing and pays once', 
 		],
 		miners: [{ id: MINER, deadlines: { 1: range(4), 2: range(4, 4) }, partitionSectors: 2 }],
 	});
-	const [provers, submitters] = [world.machines.slice(0, 2), world.machines.slice(2)];
+	const provers = world.machines.slice(0, 2);
+	const submitters = world.machines.slice(2);
 	const compute = async (machine, deadline: number, ...more: string[]) => {
 		const { code, stdout } = await machine.cli('compute', '--deadline', String(deadline), '--json', ...more);
 		return { code, ...JSON.parse(stdout) };

@@ -5,7 +5,9 @@ import { limits } from '../../../src/domain/limits.ts';
 import { World } from '../whole/world.ts';
 import { alarmsOf, epochsOf, incidentsOf, TIMING, untilLanded, wasRaised } from './deadline-steps.ts';
 
-const [GIVEN_UP, RETURNS, LEFT] = [1000, 1001, 1002];
+const GIVEN_UP = 1000;
+const RETURNS = 1001;
+const LEFT = 1002;
 const MINERS = [GIVEN_UP, RETURNS, LEFT];
 const SECTOR_BYTES = 32 * 2 ** 30;
 const { challenge, open, close } = epochsOf(1);

@@ -118,7 +118,8 @@ test('a partly connected mesh', async (t) => {
 	});
 
 	await t.test('connects every member to one that can only dial out, and to one of release 0.6', async ({ mock }) => {
-		const [hidden, older] = [world.machine('storage-4'), world.machine('storage-6')];
+		const hidden = world.machine('storage-4');
+		const older = world.machine('storage-6');
 		for (const machine of [hidden, older]) await machine.stop();
 		world.network.behindNat.add(hidden.id);
 		await hidden.start();

@@ -32,9 +32,14 @@ import {
 } from './deadline-steps.ts';
 
 /** One miner per fault, each with one partition of two sectors. */
-const [DAMAGED, FORGED, DOWN, GONE, FALSE_RESULT, NEEDLESS, FAKE, MUTE] = [
-	1000, 1001, 1002, 1003, 1004, 1005, 1006, 1007,
-];
+const DAMAGED = 1000;
+const FORGED = 1001;
+const DOWN = 1002;
+const GONE = 1003;
+const FALSE_RESULT = 1004;
+const NEEDLESS = 1005;
+const FAKE = 1006;
+const MUTE = 1007;
 const MINERS = [DAMAGED, FORGED, DOWN, GONE, FALSE_RESULT, NEEDLESS, FAKE, MUTE];
 const BOTH = [0, 1];
 const JUNK = new Uint8Array(PROOF_BYTES).fill(7);
@@ -42,7 +47,9 @@ const { challenge, open, close } = epochsOf(1);
 
 const config = { network: { dht: false }, rehearsal: { enabled: false } };
 const holder = (name: string, sectors, ...roles) => ({
-	...{ name, config, roles: ['storage', ...roles] },
+	name,
+	config,
+	roles: ['storage', ...roles],
 	disks: { [`/${name}`]: sectors },
 });
 const MACHINES = [

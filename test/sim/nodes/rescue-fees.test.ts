@@ -15,7 +15,8 @@ test("a rescue pays for the lender's cheap transfers ahead of it, and replaces n
 		machines: [{ name: 'first', roles: ['chain', 'storage', 'prover'], disks: { '/disk': { [MINER]: [0, 1, 2] } } }],
 		miners: [{ id: MINER, mode: 'watch', deadlines: { 1: [0, 1, 2] }, partitionSectors: 2 }],
 	});
-	const [{ chain }, node] = [world, world.machine('first')];
+	const { chain } = world;
+	const node = world.machine('first');
 	await node.installToken('sign');
 	await world.epochs(2);
 	await run(node, 'roster miner senders --miner all --borrow');

@@ -16,7 +16,8 @@ import { epochsOf } from './deadline-steps.ts';
 // The nodes run in this process, and look for a token in its environment.
 Object.assign(process.env, NOTHING_TO_DISCOVER);
 
-const [MINER, OTHER] = [1100, 1101];
+const MINER = 1100;
+const OTHER = 1101;
 const { challenge, open, close } = epochsOf(1);
 const BORROW = ['roster', 'miner', 'senders', '--miner', 'all', '--borrow'];
 
@@ -101,7 +102,8 @@ function transferFrom(From: string) {
 }
 
 async function writeLotusRepo(world: World, url: string): Promise<string> {
-	const [repo, token] = [join(world.folder, 'lotus'), await world.chain.newToken('sign')];
+	const repo = join(world.folder, 'lotus');
+	const token = await world.chain.newToken('sign');
 	mkdirSync(repo, { recursive: true });
 	for (const [name, text] of Object.entries({ api: url, token, 'config.toml': '[Chainstore]\n' }))
 		writeFileSync(join(repo, name), text, { mode: 0o600 });
@@ -304,7 +306,8 @@ for (const isBatch of [false, true]) {
 
 test('a blocked, empty, absent or taken key is not borrowed, and the other miners are rescued', async () => {
 	using world = await attached({ ids: [MINER, OTHER] });
-	const [{ chain }, node] = [world, world.machine('first')];
+	const { chain } = world;
+	const node = world.machine('first');
 	await node.installToken('sign');
 	const controls = [chain.senderOf(MINER), chain.senderOf(OTHER), chain.workerOf(MINER)];
 	await chain.call('Devnet.SetAddresses', `f0${OTHER}`, chain.workerOf(OTHER), controls);
@@ -342,7 +345,8 @@ test('a rescue lands the proofs of one miner although the other gets no key', as
 
 test('a key whose messages wait behind a nonce gap is not borrowed', async () => {
 	using world = await attached();
-	const [{ chain }, node] = [world, world.machine('first')];
+	const { chain } = world;
+	const node = world.machine('first');
 	await node.installToken('sign');
 	await chain.call('Devnet.SetKeyHeld', chain.workerOf(MINER), false);
 	await chain.call('Devnet.DropMessage', await pushStuck(world, chain.senderOf(MINER)));
@@ -435,8 +439,10 @@ test('a rescue behind a dropped message pages in time, with the transfer that le
 
 test('with a read token, an owner that pays is safe although the worker seals and the node restarts', async () => {
 	using world = await attached();
-	const [{ chain }, node] = [world, world.machine('first')];
-	const [{ worker: owner, control }, key] = [chain.miner(MINER), chain.senderOf(MINER)];
+	const { chain } = world;
+	const node = world.machine('first');
+	const { worker: owner, control } = chain.miner(MINER);
+	const key = chain.senderOf(MINER);
 	world.callers[0].server.addresses.DisableOwnerFallback = false;
 	await chain.call('Devnet.SetBalance', key, `${3n * 10n ** 18n}`);
 	chain.parts.node.chain.amend((state) => {
@@ -472,7 +478,8 @@ test('a rescue at the last moment uses every slot for the open deadline', async 
 
 test('a proof that the full node sent while the node died is not sent again, and its fee is raised', async () => {
 	using world = await attached();
-	const [{ chain }, node] = [world, world.machine('first')];
+	const { chain } = world;
+	const node = world.machine('first');
 	await node.installToken('sign');
 	world.callers[0].kill();
 	await run(world, BORROW, ['mode', 'active']);

@@ -63,7 +63,8 @@ async function missesKey(world: World, machine: Machine, subject: Machine, reaso
 
 /** Does what `roster invite --out` does, and returns the file. */
 async function invitation(world: World, from: Machine, name: string): Promise<string> {
-	const [home, file] = [await homeOf(from), join(world.folder, name)];
+	const home = await homeOf(from);
+	const file = join(world.folder, name);
 	await writeInvite(file, home, await loadRoster(home), [`${ADDRESS}/p2p/${from.id}`]);
 	return file;
 }
@@ -142,7 +143,8 @@ test('a node that stopped with the only copy completes the rotation after the gr
 test('two concurrent rotations end with the key of the roster that wins', async () => {
 	using world = await relays('op', 'b');
 	const [op, b] = world.machines;
-	const [ours, theirs] = [await rotateUnheard(world, op, HOUR_MS), await rotateUnheard(world, b, HOUR_MS)];
+	const ours = await rotateUnheard(world, op, HOUR_MS);
+	const theirs = await rotateUnheard(world, b, HOUR_MS);
 	for (const machine of world.machines) await machine.start();
 	await uses(world, 1, op, b);
 	const winner = supersedes(ours, theirs) ? ours : theirs;
@@ -153,7 +155,8 @@ test('two concurrent rotations end with the key of the roster that wins', async 
 test('a home from an older backup comes back with an invitation or with a copy of mesh.key', async () => {
 	using world = await relays('op', 'b');
 	const [op, b] = world.machines;
-	const [{ root, meshKey }, backup] = [b.home.paths, join(world.folder, 'backup')];
+	const { root, meshKey } = b.home.paths;
+	const backup = join(world.folder, 'backup');
 	const first = await invitation(world, op, 'first.json');
 	await b.stop();
 	cpSync(root, backup, { recursive: true });

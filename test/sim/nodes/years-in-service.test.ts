@@ -11,7 +11,9 @@ import { World } from '../whole/world.ts';
 import { claimsOf, epochsOf, pendingMessages, TIMING, untilLanded, untilProven, wasRaised } from './deadline-steps.ts';
 import { json } from './operator-steps.ts';
 
-const [FIRST, SECOND, UNUSED] = [1100, 1101, 1102];
+const FIRST = 1100;
+const SECOND = 1101;
+const UNUSED = 1102;
 const HIGH_BASE_FEE = 20_000_000_000n;
 
 test('years in service', async (t) => {

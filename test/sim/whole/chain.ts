@@ -33,7 +33,8 @@ export class SimChain {
 		const { epochMs, startEpoch, policy } = layout;
 		const count = 2 + Math.max(0, ...layout.machines.flatMap(({ fullNodes = [] }) => fullNodes));
 		const options = { networkName: NETWORK, epochMs, startEpoch, policy, genesisTimestamp: START_WALL_MS / 1000 };
-		const [clock, random] = [new ProcessClock(time), Random.of(seed, 'heads')];
+		const clock = new ProcessClock(time);
+		const random = Random.of(seed, 'heads');
 		const showPartialHeads = async (nulls: number): Promise<void> => {
 			for (let heads = layout.hasManyHeads ? drawHeads(random) : 1; heads > 1; heads--) {
 				await this.parts.node.minePartial(nulls);

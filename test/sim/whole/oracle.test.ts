@@ -26,9 +26,16 @@ const OLD_PAGE = page({ id: 'old', epoch: -25, text: 'old-server' });
 /** A lost disk that costs f01000 its deadline, and that the mesh reports as it should. */
 const REPORTED = {
 	verdicts: [said('a', 'f01000', 'at-risk'), said('a', 'f01001', 'safe'), said('b', 'f01000', 'unknown')],
-	...{ laterVerdicts: [said('b', 'f01000', 'unknown')], informed: ['a'], repairEpoch: 112 },
-	...{ challenge: 21, close: 100, lostPower: ['f01000'], lostBlocks: [], savedByCaller: [] },
-	...{ sides: { ops: 1 }, notifications: [page()] },
+	laterVerdicts: [said('b', 'f01000', 'unknown')],
+	informed: ['a'],
+	repairEpoch: 112,
+	challenge: 21,
+	close: 100,
+	lostPower: ['f01000'],
+	lostBlocks: [],
+	savedByCaller: [],
+	sides: { ops: 1 },
+	notifications: [page()],
 };
 const rulesOf = (changes, plan = planOf('disk-unmounted')) =>
 	judgeHarm(plan, { ...REPORTED, ...changes }).map(({ rule }) => rule);

@@ -158,7 +158,8 @@ function judgeVerdicts(plan: Plan, harm: Harm): Finding[] {
 	// Nothing shows what the fault would have cost.
 	if (harm.isRepairedInTime) return [];
 	const { verdicts, laterVerdicts, lostPower, lostBlocks, savedByCaller, informed } = harm;
-	const [{ layout, old }, kinds] = [plan, kindsOf(plan)];
+	const { layout, old } = plan;
+	const kinds = kindsOf(plan);
 	const saying = (state: Said['state'], all: readonly Said[]) => all.filter((said) => said.state === state);
 	const judged = kinds.some((kind) => kind.showsInDeadline?.(layout)) ? laterVerdicts : verdicts;
 	const lost = kinds.some((kind) => kind.showsAsLoss) ? [] : judged.filter(({ miner }) => lostPower.includes(miner));
@@ -206,11 +207,13 @@ function judgeNotice(plan: Plan, harm: Harm): Finding[] {
 					detail: `${name} lacked ${what} by epoch ${dueEpoch}: ${heard.join(' | ') || 'none'}`,
 				};
 			});
-	const [{ old }, events] = [plan, eventsOf(plan)];
+	const { old } = plan;
+	const events = eventsOf(plan);
 	const findings = old
 		? expect(`a message about ${old.kind}`, naming(notifications, [old]), old.epoch + OLD_EPOCHS / 2)
 		: [];
-	const [named, lost] = [naming(notifications, events), [...new Set([...lostPower, ...lostBlocks])]];
+	const named = naming(notifications, events);
+	const lost = [...new Set([...lostPower, ...lostBlocks])];
 	if (lost.length > 0) {
 		const loss = `${lost.join(', ')} ${lostPower.length > 0 ? 'power' : 'a block'}`;
 		findings.push(
@@ -270,7 +273,8 @@ function judgeTimeLeft(plan: Plan, harm: Harm): Finding[] {
 
 /** The firing messages in each fault's first epochs, and those about a new sector. */
 function firstMessages({ faults, sealEpoch }: Plan, { notifications }: Harm, name: string): Notification[] {
-	const [from, to] = [sealEpoch ?? faults[0].epoch, faults.at(-1).epoch + VERDICT_EPOCHS];
+	const from = sealEpoch ?? faults[0].epoch;
+	const to = faults.at(-1).epoch + VERDICT_EPOCHS;
 	return notifications.filter(
 		({ receiver, status, epoch }) => receiver === name && status === 'firing' && epoch >= from && epoch < to,
 	);

@@ -184,7 +184,8 @@ function drawMachines(random: Random, miners: readonly MinerLayout[], hasChain: 
 
 /** Sectors are spread over the miner's storage nodes, once or twice. The miners share a disk, or each has its own. */
 function withDisks(random: Random, storage: readonly MachineLayout[], miners: readonly MinerLayout[]): MachineLayout[] {
-	const [copies, isShared] = [random.chance(600) ? 2 : 1, random.chance(400)];
+	const copies = random.chance(600) ? 2 : 1;
+	const isShared = random.chance(400);
 	return storage.map((machine) => {
 		const disks = {};
 		for (const { id, deadlines } of miners.filter((miner) => serves(machine, miner.id))) {

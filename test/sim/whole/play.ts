@@ -59,7 +59,8 @@ async function judge(world: World, plan: Plan): Promise<Omit<Played, 'digest' | 
 	const harm = await watch(world, plan, await inject(world, plan));
 	const epochs = REPAIR_EPOCHS + (plan.faults.some(({ kind }) => FAULTS[kind].flaps) ? 2 * PATIENT_EPOCHS : 0);
 	const left = await settle(world, plan, epochs, 'after the repair', harm.lostPower);
-	const [findings, messages] = [[...judgeHarm(plan, harm), ...left], countMessages(plan, harm)];
+	const findings = [...judgeHarm(plan, harm), ...left];
+	const messages = countMessages(plan, harm);
 	const isKnownThreat = plan.old?.answer === 'ack' && OLD_TROUBLES[plan.old.kind].costs === 'later';
 	const fired = isKnownThreat && left.length === 0 ? await passOldDeadline(world) : undefined;
 	// The latest loss may still have time for its page.
@@ -137,7 +138,8 @@ async function watch(world: World, plan: Plan, repair: Repair): Promise<Harm> {
 	const isHidden = kinds.some((kind) => kind.showsInDeadline?.(plan.layout) || kind.needsProof);
 	const isTimed = plan.repair === 'before the printed time';
 	const dueEpoch = (): number => plan.passEpoch ?? (isTimed ? printedEnd(plan, notifications) - 1 : Infinity);
-	const [sides, informed] = [sidesOf(world), informedOf(world)];
+	const sides = sidesOf(world);
+	const informed = informedOf(world);
 	const landed = new Set<number>();
 	let repairEpoch: number | undefined;
 	const runTo = async (height: number): Promise<void> => {
@@ -180,8 +182,18 @@ async function watch(world: World, plan: Plan, repair: Repair): Promise<Harm> {
 	const isSaved = ({ id, mode }): boolean =>
 		callers.some(({ provedAlone }) => provedAlone.has(id) || mode === 'standby');
 	return {
-		...{ verdicts, laterVerdicts, informed, challenge, close, repairEpoch, isRepairedInTime, sides },
-		...{ lostPower, lostBlocks, savedByCaller: addresses(miners.filter(isSaved)), notifications: [...notifications] },
+		verdicts,
+		laterVerdicts,
+		informed,
+		challenge,
+		close,
+		repairEpoch,
+		isRepairedInTime,
+		sides,
+		lostPower,
+		lostBlocks,
+		savedByCaller: addresses(miners.filter(isSaved)),
+		notifications: [...notifications],
 	};
 }
 

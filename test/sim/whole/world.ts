@@ -215,7 +215,12 @@ export class World implements Disposable {
 			submits(miner) ? { miner: miner.id, sender: this.chain.senderOf(miner.id) } : withoutSender(miner.id);
 		const [first, ...others] = this.machines.map(
 			({ id, layout: { name, site = 'main', roles, slots = 1, miners } }) => ({
-				...{ id, name, site, weight: 1, slots: roles.includes('prover') ? slots : 0, miners: miners ?? [] },
+				id,
+				name,
+				site,
+				weight: 1,
+				slots: roles.includes('prover') ? slots : 0,
+				miners: miners ?? [],
 				roles: ROLES.filter((role) => roles.includes(role)),
 			}),
 		);

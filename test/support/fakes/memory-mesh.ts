@@ -281,7 +281,8 @@ export class MemoryNode {
 
 	async probe(peer: NodeId, timeoutMs: number): Promise<boolean> {
 		this.#open(peer, 'ping');
-		const [isSilent, wasConnected] = [this.#network.isSilent(this.id, peer), this.peers.has(peer)];
+		const isSilent = this.#network.isSilent(this.id, peer);
+		const wasConnected = this.peers.has(peer);
 		await (isSilent ? this.clock.sleep(timeoutMs) : this.clock.nextTurn());
 		return !isSilent && wasConnected && this.#network.get(peer).accepts(this.id);
 	}

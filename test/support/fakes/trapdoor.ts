@@ -35,7 +35,8 @@ export async function forgeProof(
 		point: readPoint(key, INPUT_POINTS_OFFSET + i * G1_BYTES),
 	}));
 	const sum = await msm(terms, signal);
-	const [a, b] = [bytesToNumberLE(randomBytes(31)), bytesToNumberLE(randomBytes(31))];
+	const a = bytesToNumberLE(randomBytes(31));
+	const b = bytesToNumberLE(randomBytes(31));
 	const c = G1.BASE.multiplyUnsafe(Fr.create(a * b - secret('alpha') * secret('beta')))
 		.subtract(sum.multiplyUnsafe(secret('gamma')))
 		.multiplyUnsafe(Fr.inv(secret('delta')));

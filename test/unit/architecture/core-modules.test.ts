@@ -26,7 +26,8 @@ function moduleOf(file: string): string | undefined {
 }
 
 function violation(file: string, imported: string): string | undefined {
-	const [from, to] = [moduleOf(file), moduleOf(imported)];
+	const from = moduleOf(file);
+	const to = moduleOf(imported);
 	if (to === undefined || to === from) return undefined;
 	if (from !== undefined && MODULES.indexOf(to) < MODULES.indexOf(from)) return 'upward';
 	return [`core/${to}/index.ts`, `core/${to}.ts`].includes(imported) ? undefined : 'private';

@@ -19,8 +19,17 @@ test('doctor fails for a miner at risk, warns of an unknown one, and skips a nod
 });
 
 const down = (node, more) => ({
-	...{ id: node, code: 'member-down', subject: node, node, site: 'east', severity: 'warning', scope: 'mesh' },
-	...{ nodes: ['one'], summary: 'A member is down', fix: 'Check the site.', ...more },
+	id: node,
+	code: 'member-down',
+	subject: node,
+	node,
+	site: 'east',
+	severity: 'warning',
+	scope: 'mesh',
+	nodes: ['one'],
+	summary: 'A member is down',
+	fix: 'Check the site.',
+	...more,
 });
 
 test('members that are down together are one finding, with the severity of their notification', () => {
@@ -46,7 +55,10 @@ test('a single operator key is a warning with a fix', () => {
 
 test('the hundred links of one tunnel are one finding, even before their alarm', () => {
 	const results = Array.from({ length: 100 }, (_, index) => ({
-		...{ check: 'peers', status: 'warn', message: `chain cannot connect to s${index}`, fix: `Ping s${index}.` },
+		check: 'peers',
+		status: 'warn',
+		message: `chain cannot connect to s${index}`,
+		fix: `Ping s${index}.`,
 		alarm: { code: 'member-unreachable', subject: `s${index}` },
 	})).map((result) => withIncident(result, { meshAlarms: [] }));
 	assert.match(renderDoctor(results), /96 more, which --all lists\n +Fix: Ping s0\.\n\nFailures: 0\. Warnings: 1\./);

@@ -11,8 +11,15 @@ import { fail, ok } from '../../../src/node/operations/doctor/finding.ts';
 const MINERS = Array.from({ length: 40 }, (_, i) => `f0${1000 + i}`);
 const PATHS = Array.from({ length: 2000 }, (_, i) => `/mnt/${i}`);
 const alarm = (id, code, subject, more) => ({
-	...{ id, code, subject, summary: 'Broken', fix: `Fix ${id}.` },
-	...{ severity: 'critical', scope: 'node', nodes: ['one'], ...more },
+	id,
+	code,
+	subject,
+	summary: 'Broken',
+	fix: `Fix ${id}.`,
+	severity: 'critical',
+	scope: 'node',
+	nodes: ['one'],
+	...more,
 });
 
 function findings({ meshAlarms = [], lostPath = '', poor = [] }) {

@@ -26,7 +26,8 @@ function notificationOf(fleet) {
 
 test('a healthy fleet takes at most 30 lines in each report, and the flags give the rest', () => {
 	const fleet = fleetSituation();
-	const [report, { summaries }] = [fleet.status(), fleet.situation];
+	const report = fleet.status();
+	const { summaries } = fleet.situation;
 	const status = renderStatus(report, 0);
 	assert.ok(status.startsWith(`Verdict    ${ALL}: safe`), status);
 	assert.match(status, /^Fleet +40 miners: 6577200 live sectors \(200\.72 PiB\), no faults$/m);
@@ -101,7 +102,8 @@ test("one miner's fault leads the report, and many separate faults do not length
 });
 
 test('the fix of equal alarms names every miner, or says where the others are', () => {
-	const [unproven, poor] = [fleetSituation(), fleetSituation()];
+	const unproven = fleetSituation();
+	const poor = fleetSituation();
 	for (const miner of MINERS) {
 		unproven.raise('chain-0', 'sectors-at-risk', miner, { miner, count: 1, deadline: 3 });
 		poor.raise('chain-0', 'low-balance', miner, {

@@ -253,9 +253,16 @@ test('status lists a role that the roster does not grant apart from the effectiv
 
 test('200 members fit on a screen, and the one that is down comes first', () => {
 	const nodes = Array.from({ length: 200 }, (_, index) => ({
-		...{ name: `node-${index}`, site: `site-${index % 2}`, state: index === 150 ? 'down' : 'up', version: '0.7.0' },
-		...{ roles: [index < 20 ? 'prover' : 'storage'], slots: Number(index < 20), slotsInUse: 0, silentMs: 480_000 },
-		...{ cpu: { cores: 8 }, proofTimes: [] },
+		name: `node-${index}`,
+		site: `site-${index % 2}`,
+		state: index === 150 ? 'down' : 'up',
+		version: '0.7.0',
+		roles: [index < 20 ? 'prover' : 'storage'],
+		slots: Number(index < 20),
+		slotsInUse: 0,
+		silentMs: 480_000,
+		cpu: { cores: 8 },
+		proofTimes: [],
 	}));
 	const shown = lines(renderNodes({ nodes }));
 	assert.ok(shown.length <= 24, shown.join('\n'));

@@ -50,7 +50,8 @@ test('the chain form never ends in a zero byte, and the mesh form keeps the byte
 		[[100000, 1, 50, 16], '00b4d1203240'],
 	] as const) {
 		const field = bitfieldFromJson(runs);
-		const [chain, mesh] = [hexToBytes(hex), hexToBytes(`${hex}00`)];
+		const chain = hexToBytes(hex);
+		const mesh = hexToBytes(`${hex}00`);
 		assert.deepEqual([encodeBitfield(field), encodeMeshBitfield(field)], [chain, mesh]);
 		assert.ok(decodeBitfield(chain).equals(field) && decodeMeshBitfield(mesh).equals(field));
 		assert.throws(() => decodeBitfield(mesh), /not minimally encoded/);

@@ -113,7 +113,8 @@ test('a closing worker delivers its last answers and takes no new job', async (t
 
 test('removing a job cancels its proof and no other', async (t) => {
 	const { manager, ports, requested } = await setUp(t);
-	const [removed, kept] = [manager.add(batch(1)), manager.add(batch(2))];
+	const removed = manager.add(batch(1));
+	const kept = manager.add(batch(2));
 	await requested(2);
 	manager.jobs.delete(removed.Id);
 	await ports.runUntil('the proof is cancelled', () => ports.calls[0].signal.aborted && kept.heartbeats > 2);
@@ -122,7 +123,8 @@ test('removing a job cancels its proof and no other', async (t) => {
 
 test('the worker takes no job without a prover or for another miner, and fails a malformed one', async (t) => {
 	const { manager, ports, finished } = await setUp(t, 0);
-	const [foreign, malformed] = [manager.add({ ...batch(1), miner: 5 }), manager.add({ ...batch(1), randomness: '11' })];
+	const foreign = manager.add({ ...batch(1), miner: 5 });
+	const malformed = manager.add({ ...batch(1), randomness: '11' });
 	await ports.runUntil('the alarm is raised', () => ports.alarms.size === 1);
 	assert.equal(malformed.state, 'ready');
 	ports.slots.window = 1;

@@ -28,7 +28,8 @@ async function answerToStart(port: number, path: string, token?: string): Promis
 }
 
 test('the Lotus worker refuses a large request without an admin token before its end', async (t) => {
-	const [miner, ports] = [await fakeLotusMiner(), compatPorts()];
+	const miner = await fakeLotusMiner();
+	const ports = compatPorts();
 	const options = { miners: [miner.target], kinds: ['window'], listen: '127.0.0.1:0', name: 'a' };
 	const { port, close } = await startLotusWorker(ports, options);
 	t.after(async () => {

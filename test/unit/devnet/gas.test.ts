@@ -52,7 +52,8 @@ test('a full partition pays for its verification, and for the leaves and expiry 
 		return { ...BENCH_MINER.sectors[0], number, expiration: (100 + dayOf(number)) * 2_880 };
 	});
 	const miners = [{ ...BENCH_MINER, partitionSectors: 2349, sectors }];
-	const [recovering, skipping] = [new Bench({ miners }), new Bench({ miners })];
+	const recovering = new Bench({ miners });
+	const skipping = new Bench({ miners });
 	await recoverFirstSector(recovering);
 	assertNear(await gasUsed(recovering, { ...recovering.submission(0, [0]), gasLimit: 1e9 }), 366_900_000);
 	await skipping.openDeadline(0);

@@ -209,7 +209,8 @@ test('a dropped message is gone', async () => {
 
 test('the sender pays value, base fee of the used and the overestimated gas, and premium of the gas limit', async () => {
 	const bench = await started();
-	const [before, received] = [bench.balance(bench.worker), bench.balance(bench.faucet)];
+	const before = bench.balance(bench.worker);
+	const received = bench.balance(bench.faucet);
 	const { receipt } = await bench.send(plain(bench, { value: attoFil(77n) }));
 	assert.equal(receipt.exitCode, exitCode.ok);
 	assert.equal(bench.balance(bench.faucet), received + 77n);

@@ -138,7 +138,9 @@ test('refused: a proof before the current deadline is open', async () => {
 	const { miner } = bench;
 	const params = decodeSubmitWindowedPoSt(bench.submission(miner.currentDeadline, []).params);
 	const context = {
-		...{ policy: SHORT_POLICY, caller: miner.worker, epoch: epoch(miner.periodStart - 1) },
+		policy: SHORT_POLICY,
+		caller: miner.worker,
+		epoch: epoch(miner.periodStart - 1),
 		verify: () => assert.fail('nothing is verified'),
 		commitRandomness: () => assert.fail('no randomness is drawn'),
 		postChallenge: () => assert.fail('no challenge is drawn'),

@@ -49,7 +49,8 @@ test('a block lists its BLS messages first and without signatures', async () => 
 	const bench = new Bench({ miners: [{ ...BENCH_MINER, workerKey: { type: 'bls' } }] });
 	const send = (from, premium) =>
 		bench.push(bench.message(0, new Uint8Array(), { from, gasPremium: attoFil(premium) }));
-	const [secp, bls] = [await send(bench.faucet, 2n), await send(bench.worker, 1n)];
+	const secp = await send(bench.faucet, 2n);
+	const bls = await send(bench.worker, 1n);
 	await bench.node.mine();
 	const caller = { permissions: new Set(['read']), signal: new AbortController().signal };
 	const block = await chainMethods(bench.node).ChainGetBlockMessages?.call(caller, [bench.node.chain.head.cid]);

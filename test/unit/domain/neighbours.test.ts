@@ -12,7 +12,8 @@ test('neighbours are mutual and few, and they connect the mesh and each site by 
 				for (const other of others) assert.ok(graph.get(other).has(id));
 			}
 			for (const part of [peers, ...Map.groupBy(peers, ({ site }) => site).values()]) {
-				const [ids, reached] = [new Set(part.map(({ id }) => id)), new Set([part[0].id])];
+				const ids = new Set(part.map(({ id }) => id));
+				const reached = new Set([part[0].id]);
 				for (const id of reached) for (const other of graph.get(id).intersection(ids)) reached.add(other);
 				assert.equal(reached.size, part.length, `${size} members at ${sites} sites`);
 			}

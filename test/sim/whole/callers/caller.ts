@@ -215,7 +215,8 @@ export abstract class Caller implements Process {
 
 	/** SubmitWindowedPoSt without a sender, a nonce or gas. */
 	protected async messageOf({ miner, info, index, proof, skipped }: Post): Promise<Message> {
-		const [{ chain, layout }, { index: deadline, challenge }] = [this.world, info];
+		const { chain, layout } = this.world;
+		const { index: deadline, challenge } = info;
 		while (this.isMute) await this.clock.sleep(layout.epochMs / 2);
 		const { Cids } = await chain.call('Filecoin.ChainHead');
 		const ticket = await chain.call(

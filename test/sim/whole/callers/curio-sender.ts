@@ -44,7 +44,8 @@ export class CurioSender {
 				{ ...old, GasFeeCap: '0', GasPremium: '0' },
 				{ maxFee: REPLACE_MAX_FEE },
 			);
-			const [cap, premium] = [BigInt(fresh.GasFeeCap), BigInt(fresh.GasPremium)];
+			const cap = BigInt(fresh.GasFeeCap);
+			const premium = BigInt(fresh.GasPremium);
 			if (BigInt(old.GasFeeCap) >= cap && BigInt(old.GasPremium) >= premium) continue;
 			const bid = larger(premium, (BigInt(old.GasPremium) * 120n) / 100n + 1n);
 			const replacement = { ...fresh, GasPremium: `${bid}`, GasFeeCap: `${larger(cap, bid)}` };

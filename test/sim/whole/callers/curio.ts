@@ -11,7 +11,8 @@ import { FIL } from './daemon.ts';
 
 const PORT = 9820;
 /** `MaxFailures` in compute_task.go:458 and submit_task.go:199. */
-const [COMPUTE_ATTEMPTS, SUBMIT_ATTEMPTS] = [5, 10];
+const COMPUTE_ATTEMPTS = 5;
+const SUBMIT_ATTEMPTS = 10;
 /** lib/paths/local.go:513 */
 const REDECLARE_MS = 4 * 3_600_000;
 const ROW = String.raw`WHERE sp_id = (\d+) AND proving_period_start = (-?\d+)`;

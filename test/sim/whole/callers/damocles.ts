@@ -18,7 +18,8 @@ import { MESSAGER_MAX_FEE, Messager } from './messager.ts';
 
 const PORT = 1789;
 /** poster/poster.go:24-25 */
-const [SUBMIT_CONFIDENCE, CHALLENGE_CONFIDENCE] = [4, 10];
+const SUBMIT_CONFIDENCE = 4;
+const CHALLENGE_CONFIDENCE = 10;
 /** poster/runner.go:474 */
 const RETRY_MS = 5_000;
 /** `runNotifyJobDone` in modules/impl/prover/worker. */
@@ -108,7 +109,8 @@ export abstract class Damocles extends Caller {
 
 	/** poster/runner.go:859-888 */
 	async #publish(post: Post): Promise<void> {
-		const [From, GasFeeCap] = [this.#senderOf(post.miner), `${this.gasFeeCap || this.maxFeeCap}`];
+		const From = this.#senderOf(post.miner);
+		const GasFeeCap = `${this.gasFeeCap || this.maxFeeCap}`;
 		this.#messager.add({ ...(await this.messageOf(post)), From, GasFeeCap });
 		this.#messager.select(this.maxFee);
 	}

@@ -21,9 +21,11 @@ export async function submitPost(
 ): Promise<void> {
 	const { worker } = daemon.addressesOf(miner);
 	const message = await daemon.estimate({ ...call, From: worker }, spec);
-	const [good, frugal] = [requiredFunds(message), requiredFunds(await daemon.priced(message, 5, 4))];
+	const good = requiredFunds(message);
+	const frugal = requiredFunds(await daemon.priced(message, 5, 4));
 	// ctladdr/addresses.go:88-158. It does not ask whether the wallet has the key of a second choice.
-	let [From, available] = [worker, frugal < good ? frugal : good];
+	let From = worker;
+	let available = frugal < good ? frugal : good;
 	for (const key of candidates(daemon, miner, config)) {
 		const { balance } = daemon.account(key);
 		const isGood = balance >= good;

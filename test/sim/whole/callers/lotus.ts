@@ -20,7 +20,8 @@ const PORT = 2345;
 const CHECK_MS = 10_000;
 const SEALED_AND_CACHE = 2 | 4;
 /** wdpost_changehandler.go:16-17 */
-const [SUBMIT_CONFIDENCE, CHALLENGE_CONFIDENCE] = [4, 1];
+const SUBMIT_CONFIDENCE = 4;
+const CHALLENGE_CONFIDENCE = 1;
 /** wdpost_run.go:463 */
 const VERIFY_AGAIN_MS = 5_000;
 
@@ -145,7 +146,8 @@ export class LotusMiner extends Caller {
 
 	/** wdpost_changehandler.go:454-502. After a failed send, the next head sends all the kept proofs again. */
 	async #submitIfReady({ miner, info }: Window): Promise<void> {
-		const [cycle, { height }] = [this.#cycles.get(info.open), this.world.chain];
+		const cycle = this.#cycles.get(info.open);
+		const { height } = this.world.chain;
 		if (!cycle?.posts || cycle.isSubmitted || height < info.open + SUBMIT_CONFIDENCE || height >= info.close) return;
 		cycle.isSubmitted = true;
 		const errors: unknown[] = [];

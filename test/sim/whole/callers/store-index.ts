@@ -12,14 +12,16 @@ export class StoreIndex {
 	}
 
 	sectors(miner: number, path: string): readonly number[] {
-		const [sealed, scan] = [this.#sealed(miner, path), this.#scans.get(`${miner}${path}`)];
+		const sealed = this.#sealed(miner, path);
+		const scan = this.#scans.get(`${miner}${path}`);
 		return scan === undefined ? sealed : [...sealed.filter((sector) => !scan.dropped.has(sector)), ...scan.found];
 	}
 
 	/** A store with an outage keeps its entries. */
 	scan(miner: number, disk: Disk): void {
 		if (disk.outage !== undefined) return;
-		const [sealed, present] = [new Set(this.#sealed(miner, disk.path)), new Set(disk.sectors(miner))];
+		const sealed = new Set(this.#sealed(miner, disk.path));
+		const present = new Set(disk.sectors(miner));
 		this.#scans.set(`${miner}${disk.path}`, {
 			found: [...present.difference(sealed)],
 			dropped: sealed.difference(present),

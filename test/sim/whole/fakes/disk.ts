@@ -25,7 +25,8 @@ const READ_MS = 10;
 /** A sector takes about this many reads in a row. */
 const READS = 10;
 /** The worker reports a stuck call after the first time, and gives up on its sector after the second. */
-const [STUCK_MS, HUNG_MS] = [15_000, 30_000];
+const STUCK_MS = 15_000;
+const HUNG_MS = 30_000;
 /** It then also reads another copy, or answers at once on a path that is known to hang. */
 const SECOND_COPY_MS = 2_000;
 const OUTAGES: Readonly<Record<Outage, string>> = {
@@ -93,7 +94,8 @@ export class Disk {
 	/** Undefined if the sector can be read. */
 	failureOf(miner: number, sector: number): ReadFailure | undefined {
 		const name = `s-t0${miner}-${sector}`;
-		const [replica, pAux] = [`${this.path}/sealed/${name}`, `${this.path}/cache/${name}/p_aux`];
+		const replica = `${this.path}/sealed/${name}`;
+		const pAux = `${this.path}/cache/${name}/p_aux`;
 		const files = this.#files.get(miner);
 		if (!files?.has(sector)) return { failure: 'missing', detail: NO_FILES };
 		if (this.outage === 'denied') return { failure: 'unreadable', detail: `${pAux}: Permission denied (os error 13)` };
@@ -186,7 +188,8 @@ export class DiskSource implements VanillaSource {
 				2 * SECTOR_FAILURES.indexOf(failure) + Number(detail[0] === '/');
 			return failures.reduce((worst, one) => (rank(one) > rank(worst) ? one : worst));
 		}
-		const [name, found] = [`s-t0${miner}-${number}`, commROf(miner, number)];
+		const name = `s-t0${miner}-${number}`;
+		const found = commROf(miner, number);
 		if (commR !== found)
 			return { failure: 'mismatch', detail: `${good.path}/cache/${name}/p_aux belongs to comm_r ${found}` };
 		if (proofShape(request.proofType).sectorSize !== SECTOR_BYTES)
@@ -251,13 +254,16 @@ export class DiskSource implements VanillaSource {
 }
 
 /** Every simulated sector has 32 GiB. */
-export const [WINDOW_TYPE, WINNING_TYPE, SEAL_TYPE] = [13, 3, 8];
+export const WINDOW_TYPE = 13;
+export const WINNING_TYPE = 3;
+export const SEAL_TYPE = 8;
 export const SECTOR_BYTES = proofShape(WINDOW_TYPE).sectorSize;
 
 /** `held` is by path. */
 function pagesOf(held: readonly Bitfield[]): Pick<Holdings, 'pages' | 'copies'> {
 	const all = held.reduce((union, some) => union.union(some), Bitfield.empty);
-	const [pages, copies] = [new Map(), new Map()];
+	const pages = new Map();
+	const copies = new Map();
 	for (const page of new Set([...all].map((sector) => Math.floor(sector / PAGE_SECTORS)))) {
 		const first = page * PAGE_SECTORS;
 		const range = Bitfield.ofBounds([first, first + PAGE_SECTORS]);

@@ -23,7 +23,8 @@ const damage = (kind: Damage): FaultKind => ({
 	// The mesh reports a sector only when it has no usable copy.
 	isSilentIfCovered: true,
 	inject(world, path, address) {
-		const [disk, miner] = [diskAt(world, path), minerOf(address)];
+		const disk = diskAt(world, path);
+		const miner = minerOf(address);
 		const sectors = disk.sectors(miner).slice(0, 1);
 		disk.write(miner, sectors, kind);
 		return () => disk.write(miner, sectors);

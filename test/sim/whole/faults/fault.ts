@@ -56,7 +56,8 @@ export const sparesAdapter = (layout: Layout, ...place: string[]): boolean =>
 
 /** Calls `fail` once in each period, and `recover` after `downEpochs`. The returned function stops both. */
 export function flap(world: World, epochs: number, downEpochs: number, fail: Repair, recover: Repair): () => void {
-	const [clock, { epochMs }] = [new ProcessClock(world.time), world.layout];
+	const clock = new ProcessClock(world.time);
+	const { epochMs } = world.layout;
 	const round = (): void => {
 		fail();
 		clock.after(downEpochs * epochMs, recover);

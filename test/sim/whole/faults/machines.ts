@@ -65,7 +65,8 @@ export const MACHINE_FAULTS: FaultKinds = sharing(TRAITS, {
 		isLatent: true,
 		inject(world, name) {
 			const machine = world.machine(name);
-			const [crash, boot] = [() => machine.kill(), () => machine.boot()];
+			const crash = () => machine.kill();
+			const boot = () => machine.boot();
 			const restoreSpeed = set(machine.hardware, 'proveMs', 5 * world.layout.epochMs);
 			return allOf([flap(world, 4, 0.2, crash, boot), restoreSpeed, crash, () => machine.start()]);
 		},

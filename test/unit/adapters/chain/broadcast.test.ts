@@ -34,7 +34,8 @@ async function open(t: TestContext, ...answers) {
 			}),
 		),
 	);
-	const [clock, metrics] = [new ManualClock(), memoryMetrics()];
+	const clock = new ManualClock();
+	const metrics = memoryMetrics();
 	const endpoints = nodes.map(({ url }) => ({ url }));
 	const chain = new LotusChain({ clock, log: memoryLog(), metrics }, { endpoints, network: 'testing' });
 	t.after(() => Promise.all([chain.close(), ...nodes.map((node) => node.close())]));

@@ -70,7 +70,8 @@ function chainAt(t: TestContext, urls: readonly string[], clock: Clock = systemC
 }
 
 test("a fallback's network is checked once, before its first use", async (t) => {
-	const [first, fallback] = [new FullNode(undefined), new FullNode(NETWORK)];
+	const first = new FullNode(undefined);
+	const fallback = new FullNode(NETWORK);
 	const chain = await chainOf(t, first, fallback);
 	await chain.version();
 	await chain.version();
@@ -78,7 +79,8 @@ test("a fallback's network is checked once, before its first use", async (t) => 
 });
 
 test('a fallback on the wrong network is never used, even when all others are down', async (t) => {
-	const [first, fallback] = [new FullNode(NETWORK), new FullNode('mainnet')];
+	const first = new FullNode(NETWORK);
+	const fallback = new FullNode('mainnet');
 	const chain = await chainOf(t, first, fallback);
 	await chain.version();
 	first.network = undefined;
@@ -94,7 +96,8 @@ test('a fallback on the wrong network is never used, even when all others are do
 });
 
 test("a full node's network is checked again after an outage", async (t) => {
-	const [first, fallback] = [new FullNode(NETWORK), new FullNode(NETWORK)];
+	const first = new FullNode(NETWORK);
+	const fallback = new FullNode(NETWORK);
 	const chain = await chainOf(t, first, fallback);
 	await chain.version();
 	first.network = undefined;
@@ -142,10 +145,8 @@ test('a hung full node does not block startup once another has responded', async
 });
 
 test('each full node receives only its own token, and permissions are intersected', async (t) => {
-	const [first, fallback] = [
-		new FullNode(NETWORK, ['read', 'write', 'sign']),
-		new FullNode(NETWORK, ['read', 'write']),
-	];
+	const first = new FullNode(NETWORK, ['read', 'write', 'sign']);
+	const fallback = new FullNode(NETWORK, ['read', 'write']);
 	const chain = await chainOf(t, first, fallback);
 	assert.deepEqual(await chain.permissions(), ['read', 'write']);
 	assert.deepEqual([first.asked(), fallback.asked()], [['AuthVerify token-0'], ['AuthVerify token-1']]);
@@ -179,7 +180,8 @@ const refusals: Readonly<Record<string, (request: NodeRequest) => NodeAnswer>> =
 
 for (const [what, refuse] of Object.entries(refusals)) {
 	test(`a token refused with ${what} causes a failover, including at startup`, async (t) => {
-		const [first, fallback] = [new FullNode(NETWORK), new FullNode(NETWORK)];
+		const first = new FullNode(NETWORK);
+		const fallback = new FullNode(NETWORK);
 		const chain = await chainOf(t, first, fallback);
 		await chain.version();
 		first.refuse = refuse;

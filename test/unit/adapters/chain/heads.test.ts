@@ -540,13 +540,15 @@ test('a syncing full node is not followed while another one is near the tip', as
 });
 
 test('calls do not move to a syncing full node during a head comparison', async (t) => {
-	let [laterMs, compared] = [0, 0];
+	let laterMs = 0;
+	let compared = 0;
 	const clock: Clock = {
 		...promptClock,
 		now: () => monoMs(promptClock.now() + laterMs),
 		after: (ms, run) => systemClock.after(ms === HEAD_COMPARE_WAIT_MS && ++compared === 3 ? 500 : ms, run),
 	};
-	const [own, tip] = [100, 10_000];
+	const own = 100;
+	const tip = 10_000;
 	const hung: NodeScript = {
 		call: (request) => (request.method === 'ChainHead' ? new Promise(() => undefined) : answerVersion(request)),
 	};

@@ -229,7 +229,8 @@ test('gas estimates, mpool reads and pushes fail over on RPC errors', async (t) 
 
 test('a push succeeds if any full node has the message, and otherwise reports the first error', async (t) => {
 	const signed = signedMessageFromJson((resultOf('162') as unknown[])[0]);
-	const [tooLow, pooled] = ['message nonce too low', 'message already in mempool'];
+	const tooLow = 'message nonce too low';
+	const pooled = 'message already in mempool';
 	for (const [first, second] of [
 		[tooLow, pooled],
 		[pooled, tooLow],

@@ -24,7 +24,8 @@ test('a key made by libp2p is read and written without a change', async () => {
 });
 
 test('a signature verifies only if it is complete and matches its signer and bytes', () => {
-	const [alice, bob] = [Ed25519Identity.generate(), Ed25519Identity.generate()];
+	const alice = Ed25519Identity.generate();
+	const bob = Ed25519Identity.generate();
 	const signature = alice.sign(text);
 	assert.ok(bob.verify(alice.id, text, signature));
 	assert.ok(!bob.verify(bob.id, text, signature));

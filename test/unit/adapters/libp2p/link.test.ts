@@ -5,7 +5,9 @@ import { Link, TICK_MS } from '../../../../src/adapters/libp2p/connections/link.
 
 /** The peer answers one ping after `roundTripMs`, works for `healthyMs`, and hangs. Returns the time until the reset. */
 async function resetAfterMs(isMeshLarge: boolean, roundTripMs: number, healthyMs = 0) {
-	const [answers, maConn, reset] = [[roundTripMs], new EventTarget(), new AbortController()];
+	const answers = [roundTripMs];
+	const maConn = new EventTarget();
+	const reset = new AbortController();
 	const muxer = Object.assign(new EventTarget(), { maConn, ping: async () => answers.pop() ?? 0 });
 	const timeline = { open: Number.POSITIVE_INFINITY };
 	const remotePeer = '12D3KooWDrvVVrpjr2RSa2qichGfL7w8fofMzdfNonhEv5BqsVBx';

@@ -118,7 +118,8 @@ test('a slot returns to service only when both GPU and worker are healthy', asyn
 /** Two slots of one worker. */
 function pair() {
 	const clock = new ManualClock();
-	const [a, b] = [new Slot('gpu-0'), new Slot('gpu-0-ahead')];
+	const a = new Slot('gpu-0');
+	const b = new Slot('gpu-0-ahead');
 	const [first, spare] = new GpuDevice([a, b], new GpuWatch('gpu-0', NO_PROBES, clock, EPOCH_MS)).slots;
 	assert.ok(first !== undefined && spare !== undefined);
 	const told: (readonly [string, boolean, unknown])[] = [];

@@ -159,7 +159,8 @@ describe('a native child', { concurrency: 4 }, () => {
 		const { native } = child(t, 'pauses');
 		const heard = async (): Promise<unknown> => (await native.request({ type: 'ask' }, NOTHING)).header['heard'];
 		assert.deepEqual(await heard(), []);
-		const [first, second] = [native.pause(), native.pause()];
+		const first = native.pause();
+		const second = native.pause();
 		first?.();
 		first?.();
 		assert.deepEqual(await heard(), ['pause', 'pause']);

@@ -242,7 +242,8 @@ test('when all sources fail, each reason is reported and the partial file is kep
 });
 
 test('a folder works as a source, and its files are verified too', async () => {
-	const [good, bad] = [join(root, 'good'), join(root, 'bad')];
+	const good = join(root, 'good');
+	const bad = join(root, 'bad');
 	await mkdir(good);
 	await mkdir(bad);
 	await writeFile(join(good, made.entry.name), made.bytes);

@@ -188,7 +188,8 @@ test('housekeeping runs even if ticks are late', () => {
 test('a proven partition is kept even if chain nodes report a much earlier epoch', () => {
 	const bench = new ClaimBench({ others: 1 });
 	bench.give({ type: 'slots', slots: [] });
-	const [proven, open] = [itemOf(0), itemOf(1)];
+	const proven = itemOf(0);
+	const open = itemOf(1);
 	for (const item of [proven, open]) bench.announce(item);
 	const body = {
 		work: proven.id,

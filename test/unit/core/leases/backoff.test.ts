@@ -74,7 +74,8 @@ test('a partition that crashed is not left to a peer that cannot prove everythin
 });
 
 test('a slow engine may use only the time that the waiting partitions can spare', () => {
-	const [alone, crowded] = [afterFailures(0), afterFailures(0)];
+	const alone = afterFailures(0);
+	const crowded = afterFailures(0);
 	for (const partition of [1, 2]) crowded.announce(itemOf(partition));
 	assert.ok(start(alone).leftMs - start(crowded).leftMs >= 16 * EPOCH_MS);
 });

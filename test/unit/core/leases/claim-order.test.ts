@@ -188,7 +188,8 @@ test('the earliest close is claimed first, regardless of miner and rank', () => 
 
 test('two tombstones prevent a claim but do not cancel a running proof', () => {
 	const bench = new ClaimBench({ slots: 2 });
-	const [running, waiting] = [itemOf(0), itemOf(1)];
+	const running = itemOf(0);
+	const waiting = itemOf(1);
 	const bury = (id: WorkId) => {
 		const body = { challenge: DUE_CHALLENGE, reason: 'reorg', works: [id] } as const;
 		return ['a', 'b'].flatMap((name) => bench.receive(name, { kind: 'tomb', body }, 165));
@@ -264,7 +265,8 @@ test('an earlier close displaces a queued job, and past the point of no return a
 		[5_000, false],
 	] as const) {
 		const bench = new ClaimBench();
-		const [proven, ahead] = [itemOf(1, { close: epoch(260) }), itemOf(2, { close: epoch(260) })];
+		const proven = itemOf(1, { close: epoch(260) });
+		const ahead = itemOf(2, { close: epoch(260) });
 		const urgent = itemOf(0);
 		const gather = (item: WorkItem): readonly Effect[] =>
 			bench.give({
@@ -325,7 +327,8 @@ test('provers that could all displace a queued job claim an urgent partition in 
 
 test('a proof that is being verified is never displaced', () => {
 	const bench = new ClaimBench();
-	const [proven, ahead] = [itemOf(1, { close: epoch(260) }), itemOf(2, { close: epoch(260) })];
+	const proven = itemOf(1, { close: epoch(260) });
+	const ahead = itemOf(2, { close: epoch(260) });
 	busyWith(bench, [proven, ahead]);
 	bench.give({ type: 'proved', work: proven.id, slot: 'slot0', proof: new Uint8Array(192), proveMs: 1 });
 	bench.announce(itemOf(0));

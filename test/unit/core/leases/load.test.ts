@@ -86,7 +86,8 @@ test('partitions of several miners that share slots are counted together', () =>
 	] as const) {
 		const one = (miners: readonly ActorId[]) => ({ slots: 1, miners });
 		const bench = meshOf({ self: one(self), p: one(p), q: one(q) });
-		const [mine, others] = [due(bench, items[0]), due(bench, items[1], OTHER_MINER)];
+		const mine = due(bench, items[0]);
+		const others = due(bench, items[1], OTHER_MINER);
 		assert.deepEqual(
 			[rounds(bench, mine), rounds(bench, others)],
 			expected,

@@ -12,7 +12,11 @@ import { CoreBench, MINER, OTHER_MINER } from '../../../support/core.ts';
 
 const item = itemOf(0);
 const decision = (numbers: number[], changes = {}) => ({
-	...{ miner: MINER, version: 1, undo: false, sectors: Bitfield.of(numbers), lastClose: item.close },
+	miner: MINER,
+	version: 1,
+	undo: false,
+	sectors: Bitfield.of(numbers),
+	lastClose: item.close,
 	...changes,
 });
 

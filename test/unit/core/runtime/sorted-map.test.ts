@@ -9,8 +9,10 @@ test('the order and the groups follow every insertion, replacement and deletion'
 	const map = new SortedMap<number, number>();
 	const model = new Map<number, number>();
 	for (let i = 0; i < 500; i++) {
-		const [key, value] = [random.between(0, 20), random.between(0, 100)];
-		const [earlier, copy] = [map.keys(), [...map.keys()]];
+		const key = random.between(0, 20);
+		const value = random.between(0, 100);
+		const earlier = map.keys();
+		const copy = [...map.keys()];
 		const isDeleted = random.chance(400);
 		for (const each of [map, model]) {
 			if (isDeleted) each.delete(key);

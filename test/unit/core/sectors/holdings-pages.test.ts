@@ -61,7 +61,8 @@ const advance = (bench: CoreBench, to: number) => [
 ];
 
 test('5 million sectors reach a peer, and a change sends only the changed pages', () => {
-	const [store, reader] = [member('store'), member('reader')];
+	const store = member('store');
+	const reader = member('reader');
 	deliver(reader, published(hold(store, FIVE_MILLION), 'ext'));
 	assert.deepEqual(listed(reader), [0, 7, PAGE_SECTORS, 4_999_999]);
 	const change = { added: Bitfield.of([5_000_000]), removed: range(0, PAGE_SECTORS) };
@@ -75,7 +76,8 @@ test('5 million sectors reach a peer, and a change sends only the changed pages'
 });
 
 test('pages survive a restart and a snapshot, and unchanged pages are not sent again', () => {
-	const [store, reader] = [member('store'), member('reader')];
+	const store = member('store');
+	const reader = member('reader');
 	deliver(reader, published(hold(store, FIVE_MILLION), 'ext'));
 	assert.deepEqual(pageKeys([...store.restart(), ...hold(store, FIVE_MILLION), ...advance(store, NOW + 1)]), []);
 	reader.restart();
@@ -86,7 +88,8 @@ test('pages survive a restart and a snapshot, and unchanged pages are not sent a
 });
 
 test('holdings use HOLD whenever they fit, and peers follow each change of form', () => {
-	const [store, reader] = [member('store'), member('reader')];
+	const store = member('store');
+	const reader = member('reader');
 	const small = Bitfield.of([7]);
 	// Alternating sectors fit in 32 KiB, but have more runs than a receiver accepts.
 	const alternating = Bitfield.of(Array.from({ length: limits.bitfieldRuns + 1 }, (_, i) => 2 * i));
@@ -98,7 +101,8 @@ test('holdings use HOLD whenever they fit, and peers follow each change of form'
 });
 
 test('a node that lost its store retracts the pages of its previous run', () => {
-	const [store, reader] = [member('store'), member('reader')];
+	const store = member('store');
+	const reader = member('reader');
 	const previous = published(hold(store, FIVE_MILLION), 'ext');
 	deliver(reader, previous);
 	const wiped = member('store');
@@ -139,7 +143,8 @@ const unknownType = (subject: number, bytes = 3) =>
 	({ kind: 'ext', body: { key: `later/${subject}`, expires: epoch(NOW + 10), data: new Uint8Array(bytes) } }) as const;
 
 test('an extension of an unknown type is stored and synced until it expires', () => {
-	const [relay, reader] = [member('relay'), member('reader')];
+	const relay = member('relay');
+	const reader = member('reader');
 	// More than one pull answer holds.
 	for (let i = 0; i < 40; i++) relay.receive('store', unknownType(i, limits.extensionBytes), NOW);
 	relay.restart();

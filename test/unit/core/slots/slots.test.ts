@@ -174,7 +174,8 @@ for (const [when, ms] of [
 ] as const)
 	test(`a slot that would not finish ${when} is not used while another one would`, () => {
 		const on = bench([], 2);
-		const [first, second] = [itemOf(0), itemOf(1)];
+		const first = itemOf(0);
+		const second = itemOf(1);
 		const estimate = { proofType: first.proofType, device: 'cpu', p50Ms: ms, p95Ms: ms, p99Ms: ms };
 		on.give({ type: 'slot-time', slot: 'slot1', estimate });
 		for (const item of [first, second]) {
@@ -236,7 +237,8 @@ test('a lost spool does not count as a slot failure', () => {
 
 test('two crashes in the only slot cause quarantine, and ordinary failures do not', () => {
 	const on = withPeer();
-	const [crashing, failing] = [itemOf(0), itemOf(1)];
+	const crashing = itemOf(0);
+	const failing = itemOf(1);
 	on.announce(crashing);
 	for (let i = 0; i < 2; i++) assert.equal(fail(on, crashing, 'prover-crashed'), 'slot0');
 	assert.equal(whyNot(on, crashing), 'quarantined');
@@ -298,7 +300,8 @@ test('a slot out of service raises an alarm with its reason, once, until it is b
 
 test('the only prover retries a crashing partition, but only in a slot that no other partition needs', () => {
 	const on = bench([]);
-	const [crashing, other] = [itemOf(0), itemOf(1)];
+	const crashing = itemOf(0);
+	const other = itemOf(1);
 	on.announce(crashing);
 	for (let i = 0; i < 3; i++) assert.equal(fail(on, crashing, 'prover-crashed'), 'slot0');
 	on.announce(other);
@@ -425,7 +428,8 @@ function releaseOfUntimed(hasPeerCopy: boolean): string | undefined {
 	on.give({ type: 'measured', proofType: 10, sectors: 4, ms: 25_000 });
 	for (const name of ['a', 'b']) on.receive(name, { kind: 'rec', body: idleRecord({ chain: true, slots: 0 }) }, 165);
 	const close = epoch(165 + limits.marginEpochs + 4);
-	const [first, second] = [itemOf(0, { close }), itemOf(1, { close })];
+	const first = itemOf(0, { close });
+	const second = itemOf(1, { close });
 	for (const item of [first, second]) {
 		on.announce(item);
 		gathered(on, item);

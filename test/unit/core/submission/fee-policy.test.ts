@@ -35,7 +35,8 @@ test('the first replacement outbids what the last tipsets paid', () => {
 });
 
 test('a market just below the fee limit is outbid, and no message exceeds the limit', () => {
-	const [baseFee, maxFee] = [NANO_FIL, FIL];
+	const baseFee = NANO_FIL;
+	const maxFee = FIL;
 	const highest = maxFee / BigInt(PLAIN_GAS) - baseFee;
 	for (const [premium, posted] of [
 		[highest, [0, 1]],
@@ -53,7 +54,8 @@ test('a bid that no replacement could follow offers the whole fee cap', () => {
 	const cap = maxFee / BigInt(PLAIN_GAS);
 	// The first replacement reaches 85% of the cap. The market then rises to 95%.
 	const market = new Market([0]);
-	const [before, after] = [(cap * 68n) / 100n, (cap * 95n) / 100n];
+	const before = (cap * 68n) / 100n;
+	const after = (cap * 95n) / 100n;
 	run(market, NOW, NOW + limits.stuckEpochs + 1, { premium: after, marketPremium: before, maxFee });
 	run(market, NOW + limits.stuckEpochs + 1, close, { premium: after, marketPremium: after, maxFee });
 	assert.deepEqual(market.posted, [0]);
@@ -238,7 +240,8 @@ test('a message that pays the market keeps its nonce, although this node has a l
 test('a replacement keeps the fee cap that its message has reserved', () => {
 	const market = new Market([0]);
 	// The unproven partition has a share of the balance too. The first message exceeds its own to cover the base fee.
-	const [balance, premium] = [3n * BigInt(PLAIN_GAS) * NANO_FIL, NANO_FIL / 10n];
+	const balance = 3n * BigInt(PLAIN_GAS) * NANO_FIL;
+	const premium = NANO_FIL / 10n;
 	run(market, NOW, NOW + 2, { baseFee: 2n * NANO_FIL, premium, marketPremium: premium, maxFee: FIL, balance });
 	run(market, NOW + 2, NOW + 8, { baseFee: NANO_FIL, premium, marketPremium: premium, maxFee: FIL, balance });
 	assert.deepEqual(market.posted, [0]);

@@ -230,7 +230,8 @@ test('statements of every kind merge to the same state in any order and with dup
 			fc.array(speech, { minLength: 4, maxLength: 24 }),
 			fc.array(fc.nat(), { minLength: 24, maxLength: 24 }),
 			(speeches, order) => {
-				const [one, other] = [new Listener('x'), new Listener('x')];
+				const one = new Listener('x');
+				const other = new Listener('x');
 				const all = envelopes(one.bench, speeches);
 				for (const { kind } of all) kinds.add(kind);
 				// Sync redelivers statements that arrived before their dependencies.

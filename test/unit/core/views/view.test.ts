@@ -44,8 +44,14 @@ function benchWith(partitions: number, self: readonly Role[] = ['chain', 'submit
 		const params = { deadline, partition, skipped: Bitfield.empty, proofType, proof: new Uint8Array(192) };
 		const commit = { commitEpoch: at, commitRandomness: hex32('00'.repeat(32)) };
 		const message = {
-			...{ version: 0 as const, to: minerAddress(MINER), from, nonce: partition, value: attoFil(0n), gasLimit: 1 },
-			...{ gasFeeCap: attoFil(1n), gasPremium: attoFil(1n) },
+			version: 0 as const,
+			to: minerAddress(MINER),
+			from,
+			nonce: partition,
+			value: attoFil(0n),
+			gasLimit: 1,
+			gasFeeCap: attoFil(1n),
+			gasPremium: attoFil(1n),
 			...encodeMinerCall({ kind: 'submit-post', params: { ...params, ...commit } }),
 		};
 		const signed = { message, signatureType: 1 as const, signature: new Uint8Array(65) };

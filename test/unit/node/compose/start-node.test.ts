@@ -30,7 +30,8 @@ async function startSubmitter(t) {
 	await succeeds('roster', 'set', 'a', '--roles', 'chain,submitter', '--home', join(root, 'home'));
 	await configured(join(root, 'home'));
 	const home = await openHome(join(root, 'home'));
-	const [stack, end] = [new AsyncDisposableStack(), new AbortController()];
+	const stack = new AsyncDisposableStack();
+	const end = new AbortController();
 	const config = { ...(await loadConfig(home.paths.config)), logLevel: 'silent' };
 	const options = { home, config, bootstrap: [], version: '0.3.0', signal: end.signal };
 	const services = await openServices(options, stack);

@@ -18,7 +18,8 @@ function epochsToAlarm(blocksPerDay: number): number {
 test('40 healthy miners with 5% orphans get about one false alarm a year, whatever their size', () => {
 	const years = 50;
 	for (const blocksPerDay of [0.1, 1, 10, 50]) {
-		const [limit, random] = [epochsToAlarm(blocksPerDay), Random.of(1, `wins ${blocksPerDay}`)];
+		const limit = epochsToAlarm(blocksPerDay);
+		const random = Random.of(1, `wins ${blocksPerDay}`);
 		const uniform = (): number => (random.next() + 0.5) / 2 ** 32;
 		let alarms = 0;
 		for (let [time, last] = [0, 0]; time < 40 * years * 365 * DAY; ) {
@@ -33,7 +34,8 @@ test('40 healthy miners with 5% orphans get about one false alarm a year, whatev
 });
 
 test('blocks from before the count began have their expectation', () => {
-	const [miner, dayMs] = ['f01', 86_400_000];
+	const miner = 'f01';
+	const dayMs = 86_400_000;
 	const rows = Array.from({ length: 300 }, (_, i) => ({
 		miner,
 		randomness: `${i}`,

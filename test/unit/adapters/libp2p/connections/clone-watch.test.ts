@@ -16,7 +16,8 @@ async function process(seed: number): Promise<{ watch: CloneWatch; reported: unk
 }
 
 test('a signature from another process with the same identity proves a clone', async () => {
-	const [here, there] = [await process(1), await process(1)];
+	const here = await process(1);
+	const there = await process(1);
 	const proof = await there.watch.proveTo(here.watch.instance);
 	assert.ok(proof);
 	assert.equal(await here.watch.seenBy(peer, proof), true);
@@ -24,7 +25,9 @@ test('a signature from another process with the same identity proves a clone', a
 });
 
 test('a signature for a previous run, by another key or of random bytes proves no clone', async () => {
-	const [earlier, now, stranger] = [await process(1), await process(1), await process(2)];
+	const earlier = await process(1);
+	const now = await process(1);
+	const stranger = await process(2);
 	const other = await process(1);
 	const proofs = [
 		await other.watch.proveTo(earlier.watch.instance),

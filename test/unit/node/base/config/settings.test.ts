@@ -11,7 +11,8 @@ import { flagLayer } from '../../../../../src/node/setup/discovery/machine-flags
 
 const root = await mkdtemp(join(tmpdir(), 'poster-settings-'));
 after(() => rm(root, { recursive: true }));
-const [file, shared] = [join(root, 'config.toml'), join(root, 'shared.toml')];
+const file = join(root, 'config.toml');
+const shared = join(root, 'shared.toml');
 
 async function load(text, flags = {}, env = {}) {
 	const before = { ...process.env };

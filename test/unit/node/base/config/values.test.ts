@@ -153,7 +153,8 @@ test('letter case, quoted numbers and Windows encodings do not change a config',
 });
 
 test('an overlay overrides a shared config key by key, and paths stay relative to their own file', async () => {
-	const [own, shared] = [join(root, 'own.toml'), join(root, 'shared/config.toml')];
+	const own = join(root, 'own.toml');
+	const shared = join(root, 'shared/config.toml');
 	await writeFile(own, 'extends = "shared/config.toml"\nprover = false\n[storage]\npaths = "mine"');
 	await assert.rejects(loadConfig(own), { code: 'config-path' });
 	await mkdir(join(root, 'shared'));

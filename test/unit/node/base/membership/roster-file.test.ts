@@ -121,7 +121,8 @@ test('editing a member changes only the given fields and keeps names unique', ()
 
 test('adding, editing and removing a miner each increment the version', () => {
 	const next = 'f15ihq5ibzwki2b4ep2f46avlkrqzhpqgtga7pdrq';
-	const [second, third] = [secpAddress(new Uint8Array(65).fill(1)), otherSender];
+	const second = secpAddress(new Uint8Array(65).fill(1));
+	const third = otherSender;
 	let roster = withMiner(first, { miner: actorId(2000), sender: second });
 	roster = withMiner(roster, { miner: actorId(500), sender: third });
 	assert.deepEqual(

@@ -73,7 +73,8 @@ test("a command without the operator's signature changes nothing", async () => {
 
 test('the newest setting reaches every member, including one that was down', async () => {
 	const { start } = mesh();
-	const [a, b] = [await start('a'), await start('b')];
+	const a = await start('a');
+	const b = await start('b');
 	assert.deepEqual(await a.commands.submit(signed('shadow', 5)), { applied: ['a', 'b'], unreached: ['c'] });
 	await assert.rejects(b.commands.submit(signed('active', 4)), { code: 'operator-older' });
 	await b.commands.submit(signed('standby', b.commands.nextVersion()));
@@ -96,7 +97,8 @@ test('a setting outlives its statement and a restart', async () => {
 test('a command applies once, also after a restart, and the next one applies although the clock went back', async () => {
 	const { clock, published, start } = mesh();
 	const reset = (value, version) => signCommand(operator, RESET, { subject: '', value, version });
-	const [a, b] = [await start('a'), await start('b')];
+	const a = await start('a');
+	const b = await start('b');
 	const future = clock.wallMs() + 1000;
 	const used = [reset('first', future), reset('second', future + 1)];
 	for (const bytes of used) await a.commands.submit(bytes);
@@ -162,7 +164,8 @@ const onlySpare = (roster) => withoutOperatorKey(withSpare(roster), operator.id,
 test('a setting that arrives before the roster that adds its key applies once that roster arrives', async () => {
 	const { clock, rosters, start } = mesh();
 	rosters.a = withSpare(rosters.a);
-	const [a, b] = [await start('a'), await start('b')];
+	const a = await start('a');
+	const b = await start('b');
 	assert.deepEqual((await a.commands.submit(signed('shadow', 5, spare))).applied, ['a']);
 	await poll(clock);
 	assert.deepEqual(b.applied, []);
@@ -189,7 +192,8 @@ test("a removed key's setting stays in force after a restart, and nothing else o
 
 test('a setting that was signed again reaches a new member, and replaces what the removed key signed since', async () => {
 	const { clock, rosters, start } = mesh();
-	const [added, removed] = [withSpare(rosters.a), onlySpare(rosters.a)];
+	const added = withSpare(rosters.a);
+	const removed = onlySpare(rosters.a);
 	Object.assign(rosters, { a: added, b: added });
 	const a = await start('a');
 	const setting = signed('shadow', 5);

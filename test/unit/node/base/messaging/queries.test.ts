@@ -111,7 +111,8 @@ test('a batch that is full does not compute the remaining answers', async (t) =>
 test('a large response is encoded again only when a part of it changes', async (t) => {
 	const check = t.mock.fn(() => true);
 	const response = z.object({ word: z.string(), list: z.array(z.int()) });
-	const [query, list] = [{ ...GREET, name: 'bulky', response }, [1, 2]];
+	const query = { ...GREET, name: 'bulky', response };
+	const list = [1, 2];
 	b.handle(
 		{ ...query, response: response.refine(check) },
 		(word) => ({ word, list }),

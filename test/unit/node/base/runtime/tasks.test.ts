@@ -8,7 +8,9 @@ import { ManualClock } from '../../../../support/manual-clock.ts';
 import { memoryLog } from '../../../../support/memory-log.ts';
 
 function setUp() {
-	const [clock, log, { alarms, changes }] = [new ManualClock(), memoryLog(), recordedAlarms()];
+	const clock = new ManualClock();
+	const log = memoryLog();
+	const { alarms, changes } = recordedAlarms();
 	const pass = async (seconds) => {
 		await settle();
 		for (let second = 0; second < seconds; second++) {
@@ -65,7 +67,8 @@ test('shutdown aborts the tasks, leaves no timer and raises no alarm', async () 
 
 test('a task that follows changes runs at once after a change, once for a burst, and after a long calm', async () => {
 	const { tasks, clock, pass } = setUp();
-	const [startMs, runsAt] = [clock.now(), []];
+	const startMs = clock.now();
+	const runsAt = [];
 	tasks.onChange('follows', 1000, () => void runsAt.push(clock.now() - startMs));
 	await pass(3);
 	for (let i = 0; i < 5; i++) {
@@ -107,7 +110,8 @@ test('a task ends with its own signal', async () => {
 
 test('changes that may wait are collected, the last is not lost, and an urgent one overtakes them', async () => {
 	const { tasks, clock, pass } = setUp();
-	const [startMs, runsAt] = [clock.now(), []];
+	const startMs = clock.now();
+	const runsAt = [];
 	tasks.onChange('follows', 1000, () => void runsAt.push(clock.now() - startMs));
 	for (let second = 1; second <= 8; second++) {
 		await pass(1);

@@ -181,7 +181,8 @@ test('submit is refused on a node without a full node', async () => {
 
 test('a chain node announces a run only for the nodes of its miner, and retracts it for its requester', async () => {
 	const network = new MemoryNetwork();
-	const [here, there] = [network.node(self), network.node(other)];
+	const here = network.node(self);
+	const there = network.node(other);
 	for (const node of [here, there]) {
 		node.mesh.setMembers([here, there].filter((each) => each !== node).map(({ id }) => ({ id, addresses: [] })));
 		await node.mesh.start({ gossip: () => 'accept', connected: () => undefined, disconnected: () => undefined });

@@ -174,15 +174,13 @@ test('a port in use is reported', async (t) => {
 
 test('bans are listed by name, and lifted by name or peer id, each once', async (t) => {
 	const { source, call } = await running(t);
-	const [ban, stranger] = [
-		{ peer: operator.id, reason: 'garbage', leftMs: 41_000, times: 2 },
-		{
-			peer: nodeId('12D3KooWBXvQwoQpTCQoSU6VVCpJBZjoxVqPmwwNMjFi2GuFNqn8'),
-			reason: 'flood-streams',
-			leftMs: 1,
-			times: 1,
-		},
-	];
+	const ban = { peer: operator.id, reason: 'garbage', leftMs: 41_000, times: 2 };
+	const stranger = {
+		peer: nodeId('12D3KooWBXvQwoQpTCQoSU6VVCpJBZjoxVqPmwwNMjFi2GuFNqn8'),
+		reason: 'flood-streams',
+		leftMs: 1,
+		times: 1,
+	};
 	source.banned = [ban, stranger];
 	const { peer, ...rest } = ban;
 	assert.deepEqual(await (await call('/bans')).json(), {

@@ -25,7 +25,8 @@ async function optionsFor(t) {
 }
 
 test('the banner shows the worst verdict, and a miner without sectors casts no doubt', () => {
-	const [safe, atRisk] = [{ state: 'safe' }, { state: 'at-risk' }];
+	const safe = { state: 'safe' };
+	const atRisk = { state: 'at-risk' };
 	const unknown = (cause) => ({ state: 'unknown', cause });
 	const level = (verdicts, incidents = []) => bannerOf(verdicts, incidents).level;
 	assert.equal(level([safe, unknown('no-sectors')]), 'ok');

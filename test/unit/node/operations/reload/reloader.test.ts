@@ -13,7 +13,9 @@ const file = '/home/config.toml';
 const level = (name) => parseConfig(`log_level = "${name}"`, file);
 
 function setUp() {
-	const [settings, clock, reads] = [new LiveConfig(level('info')), new ManualClock(), []];
+	const settings = new LiveConfig(level('info'));
+	const clock = new ManualClock();
+	const reads = [];
 	settings.follow(['log_level']);
 	const { alarms, changes } = recordedAlarms();
 	const load = async () => ({ config: await reads[reads.push(Promise.withResolvers()) - 1].promise, origins: [] });

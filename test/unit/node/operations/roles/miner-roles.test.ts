@@ -19,12 +19,18 @@ const clock = {
 };
 const miner = 2000;
 const sender = 'f1new';
-const [SMALL, LARGE] = [WINDOW_TYPES['window-32GiB'], WINDOW_TYPES['window-64GiB']];
+const SMALL = WINDOW_TYPES['window-32GiB'];
+const LARGE = WINDOW_TYPES['window-64GiB'];
 
 /** Each member is able unless its entry says otherwise. The miner has 64 GiB sectors. */
 async function report(entries) {
 	const members = entries.map(({ name, roles, version = '0.5.0', state = 'up', configured = roles }) => ({
-		...{ id: name, name, roles, state, slots: 1, miners: [] },
+		id: name,
+		name,
+		roles,
+		state,
+		slots: 1,
+		miners: [],
 		profile: { version, roles: configured, submits: [] },
 	}));
 	const roster = () => ({ version: 2, miners: [{ miner, sender }], peers: members });

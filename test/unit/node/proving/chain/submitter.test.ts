@@ -18,7 +18,9 @@ const BASE_FEE = 150n;
 const SENDER = secpAddress(new Uint8Array(65));
 const work = workOf(fakeManifest(1, 2));
 const key = (name: string): TipSetKey => [cidText(name)] as unknown as TipSetKey;
-const [PARENT, HEAD, INCLUDED] = [key('parent'), key('head'), key('included')];
+const PARENT = key('parent');
+const HEAD = key('head');
+const INCLUDED = key('included');
 
 /** A chain in which the partition is in PostSubmissions of these tipsets only. */
 async function look(

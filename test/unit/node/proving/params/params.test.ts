@@ -36,7 +36,8 @@ const options = (folder: string, wanted: readonly ParameterFile[] = files) => ({
 });
 
 test('only missing files are fetched, and no temporary files remain', async () => {
-	const [folder, source] = [await newFolder(0), await newFolder(0, 1)];
+	const folder = await newFolder(0);
+	const source = await newFolder(0, 1);
 	const fetched = await fetchParameters(systemClock, [folderSource(source)], options(folder));
 	assert.deepEqual(
 		fetched.map((file) => file.source),
@@ -56,7 +57,8 @@ test('a complete folder may be read-only', async (t) => {
 });
 
 test('an invalid existing file is never overwritten', async () => {
-	const [folder, source] = [await newFolder(), await newFolder(0, 1)];
+	const folder = await newFolder();
+	const source = await newFolder(0, 1);
 	await writeFile(join(folder, files[1]?.name ?? ''), 'something else');
 	await assert.rejects(fetchParameters(systemClock, [folderSource(source)], options(folder)), (error) =>
 		isPosterError(error, 'params-truncated'),
@@ -79,7 +81,8 @@ test('a folder that cannot be created is reported at once', { skip: process.plat
 });
 
 test('the folder and its parents are created world-readable', async () => {
-	const [folder, source] = [join(root, 'above', 'new'), await newFolder(0, 1)];
+	const folder = join(root, 'above', 'new');
+	const source = await newFolder(0, 1);
 	await fetchParameters(systemClock, [folderSource(source)], options(folder));
 	const mode = (await stat(folder)).mode & 0o777;
 	assert.equal(mode, 0o755 & ~process.umask());

@@ -74,7 +74,8 @@ test('each slot is warmed up and benchmarked for its proof types, with phases in
 });
 
 test('a GPU is also benchmarked with two jobs in flight when the own engine runs', async () => {
-	const [slot, spare] = [new FakeProverSlot('a'), new FakeProverSlot('a-ahead', 'a')];
+	const slot = new FakeProverSlot('a');
+	const spare = new FakeProverSlot('a-ahead', 'a');
 	const workers = { slots: [slot, spare], sample, verifier: new FakeVerifier() };
 	const steps: BenchStep[] = [];
 	const measured = () => benchProve(systemClock, options({ workers, proofTypes: [10] }, steps));

@@ -45,7 +45,10 @@ async function world(options = {}) {
 	};
 	const alarms = [];
 	const engines = await Engines.load({
-		...{ clock, log, store, setting: options.setting ?? 'auto' },
+		clock,
+		log,
+		store,
+		setting: options.setting ?? 'auto',
 		proofTimes: { latest: () => timed },
 		builtIn: new Map([[raw, worker]]),
 		enqueue: (event) => alarms.push(event),

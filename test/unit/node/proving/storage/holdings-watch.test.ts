@@ -16,7 +16,8 @@ function held(sectors: number[], problems: Holdings['problems'] = []) {
 }
 
 function watching(t: TestContext, holdings: () => Promise<Holdings>, miners = [1001]) {
-	const [clock, log] = [new ManualClock(), memoryLog()];
+	const clock = new ManualClock();
+	const log = memoryLog();
 	const events: { miner: number }[] = [];
 	const blocks: unknown[] = [];
 	const { alarms, changes } = recordedAlarms();

@@ -156,7 +156,8 @@ test('a request that ends during the check records that its sector had been read
 	const { requests, checker, holder } = await setUp();
 	holder('holds', [sector]);
 	checker.hold();
-	const [steps, cancel] = [{}, new AbortController()];
+	const steps = {};
+	const cancel = new AbortController();
 	const refused = assert.rejects(requests.prove(challenge, cancel.signal, undefined, undefined, steps));
 	await until('the check runs', () => checker.checking > 0);
 	cancel.abort();
@@ -172,7 +173,8 @@ test('a request succeeds despite faulty storage nodes and faulty, cold or missin
 	mesh.holder('lacks', []);
 	mesh.holder('holds', [sector]);
 	mesh.provers.push(nodeId('gone'));
-	const [cold, warm] = [await proverOf(), await proverOf()];
+	const cold = await proverOf();
+	const warm = await proverOf();
 	mesh.serve('cold', { prover: cold.prover });
 	mesh.serve('warm', { prover: warm.prover });
 	mesh.provers.push(nodeId('cold'), nodeId('warm'));
@@ -515,7 +517,11 @@ test('repeated crashes switch to the stock engine, and a trial between blocks sw
 	const failures = [];
 	const manage = async (slot) => {
 		const engines = await Engines.load({
-			...{ clock, log: memoryLog(), store: new MemoryStore(), verifier: new FakeVerifier(), setting: 'auto' },
+			clock,
+			log: memoryLog(),
+			store: new MemoryStore(),
+			verifier: new FakeVerifier(),
+			setting: 'auto',
 			proofTimes: { latest: () => undefined },
 			builtIn: new Map([[slot, Object.assign(slot, { engine: 'own', identity: { version: '0.5.0', device: 'cpu' } })]]),
 			enqueue: ({ failure }) => failures.push(failure),

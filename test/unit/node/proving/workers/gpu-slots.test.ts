@@ -128,7 +128,8 @@ test('the next job is prepared while one is on the device, and goes there when t
 
 test('a job that is cancelled while it waits for the device costs the other one nothing', async (t) => {
 	const [first, spare] = device(t);
-	const [stopFirst, stopNext] = [new AbortController(), new AbortController()];
+	const stopFirst = new AbortController();
+	const stopNext = new AbortController();
 	const [held, next]: [string[], string[]] = [[], []];
 	const stays = outcome(first, jobOf('held'), held, stopFirst.signal);
 	await until('it is on the device', () => held.includes('prove'));
@@ -144,7 +145,8 @@ test('a job that is cancelled while it waits for the device costs the other one 
 test('pausing either slot pauses the GPU', async (t) => {
 	const [first, spare] = device(t);
 	await outcome(first, jobOf('quick'));
-	const [resumeFirst, resumeSpare] = [first.pause?.(), spare.pause?.()];
+	const resumeFirst = first.pause?.();
+	const resumeSpare = spare.pause?.();
 	const phases: string[] = [];
 	const proven = outcome(first, jobOf('quick'), phases);
 	resumeFirst?.();

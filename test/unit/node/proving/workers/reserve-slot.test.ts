@@ -6,7 +6,8 @@ import { startWorkers } from '../../../../../src/node/proving/workers/workers.ts
 import { ManualClock } from '../../../../support/manual-clock.ts';
 import { silentLog as log } from '../../../../support/silent-log.ts';
 
-const [gpu, reserve] = [{ kind: 'gpu' }, { kind: 'cpu', reserve: true }];
+const gpu = { kind: 'gpu' };
+const reserve = { kind: 'cpu', reserve: true };
 
 test('a reserve slot takes no thread from the GPU slots, and leaves them some cores', () => {
 	const threads = (slots, cores) => slots.map((slot) => defaultThreads(slot, slots, cores));

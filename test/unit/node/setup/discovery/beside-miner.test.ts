@@ -63,7 +63,8 @@ async function init(env: object, ...flags: string[]) {
 }
 
 async function draft(flags: object, env = {}, { proc = at('none'), ...options } = {}) {
-	const [file, own] = [at('config.toml'), { PATH: root, XDG_CACHE_HOME: root }];
+	const file = at('config.toml');
+	const own = { PATH: root, XDG_CACHE_HOME: root };
 	const survey = await surveyMachine(
 		{ listen: ['4101'], ...flags },
 		{ ...NOTHING_TO_DISCOVER, ...own, ...env },
@@ -84,10 +85,8 @@ async function splitMiner(t: TestContext, workerStore = { CanSeal: false, CanSto
 	return { methods: miner.methods, env: { MINER_API_INFO: miner.apiInfo } };
 }
 
-const [LOW_PRIORITY, OWNER] = [
-	['low', 19],
-	['resident', 10],
-];
+const LOW_PRIORITY = ['low', 19];
+const OWNER = ['resident', 10];
 for (const [name, repo, flags, slot, profile] of [
 	['beside a miner', 'miner', [], 'cpu', LOW_PRIORITY],
 	['beside a miner, with --gpus', 'miner', ['--gpus', 'all', '--slots', '0'], 'gpu', LOW_PRIORITY],
@@ -130,7 +129,8 @@ test('the running lotus-miner gives the parameter directory of its unit', async 
 
 test('the order of --from changes no setting', async () => {
 	const from = [at('one'), at('two'), at('nfs')];
-	const [first, second] = [await draft({ from }), await draft({ from: from.toReversed() })];
+	const first = await draft({ from });
+	const second = await draft({ from: from.toReversed() });
 	assert.deepEqual(second.layer, first.layer);
 	assert.match(second.notes.join(), /full nodes of \S+two\S+ are not taken/);
 	assert.deepEqual(second.survey.findings.get('miners'), [1002, 1001], '--sender follows the typed order');

@@ -170,10 +170,8 @@ test('each visible GPU becomes a slot', async () => {
 });
 
 test('a GPU gets a reserve slot where memory allows, unless --slots is given', async () => {
-	const [gpu, reserve] = [
-		{ kind: 'gpu', device: 0 },
-		{ kind: 'cpu', reserve: true },
-	];
+	const gpu = { kind: 'gpu', device: 0 };
+	const reserve = { kind: 'cpu', reserve: true };
 	assert.deepEqual((await discover({ gpus: [0] })).config.prover.slots, [gpu, reserve]);
 	assert.deepEqual((await discover({ gpus: [0], slots: 0 })).config.prover.slots, [gpu]);
 	assert.deepEqual((await discover({ gpus: [0], slots: 1 })).config.prover.slots, [gpu, { kind: 'cpu' }]);
@@ -261,7 +259,8 @@ test('--gpus all without a driver stops no node', async () => {
 		const { prover } = (await startConfig({ gpus: 'all' }, home, roster, { PATH: at('disk') })).config;
 		return prover?.slots.map(({ device = 'reserve' }) => device);
 	};
-	const [storage, prover] = ['storage.paths = "disk"\n', 'prover.slots = [{ kind = "gpu", device = 2 }]\n'];
+	const storage = 'storage.paths = "disk"\n';
+	const prover = 'prover.slots = [{ kind = "gpu", device = 2 }]\n';
 	assert.equal(await devices(['storage'], storage), undefined);
 	assert.deepEqual(await devices(['storage', 'prover'], storage + prover), [2]);
 	assert.deepEqual(await devices(['storage', 'prover'], storage), [0, 'reserve']);

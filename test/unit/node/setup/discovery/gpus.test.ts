@@ -14,9 +14,11 @@ import { installSmi } from '../../../../support/fakes/nvidia-smi.ts';
 const root = mkdtempSync(join(tmpdir(), 'poster-gpus-'));
 after(() => rmSync(root, { recursive: true }));
 
-const [A, B] = [{ uuid: 'GPU-aa' }, { uuid: 'GPU-bb' }];
+const A = { uuid: 'GPU-aa' };
+const B = { uuid: 'GPU-bb' };
 const SMALL = { uuid: 'GPU-cc', name: 'NVIDIA GeForce GTX 1650', totalMib: 4096 };
-const [CPU, RESERVE] = [{ kind: 'cpu' }, { kind: 'cpu', reserve: true }];
+const CPU = { kind: 'cpu' };
+const RESERVE = { kind: 'cpu', reserve: true };
 const gpu = (device: number, lockDir?: string) => ({ kind: 'gpu', device, ...(lockDir && { lockDir }) });
 const WORKER = { POSTER_NATIVE_CUDA: process.execPath };
 

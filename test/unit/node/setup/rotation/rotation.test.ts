@@ -27,7 +27,8 @@ const generations = (keys) => keys.map(({ keyGeneration = 0 }) => keyGeneration)
 async function world() {
 	const identity = Ed25519Identity.generate();
 	const home = await createHome(join(root, identity.id), { identity, ...FIRST, operator: { id: identity.id } });
-	const [clock, roster] = [new ManualClock(), { peers: [{}, {}] }];
+	const clock = new ManualClock();
+	const roster = { peers: [{}, {}] };
 	const open = async () => Keyring.open({ home: await openHome(home.paths.root), clock, roster: () => roster });
 	return { home, clock, roster, open, keyring: await open() };
 }
@@ -106,7 +107,12 @@ for (const graceMs of [10_000, HOUR_MS]) {
 		];
 		await startRotation({
 			...host,
-			...{ home, clock, log, roster: () => roster, keeper: { onChange: ignore }, queries: { handle: ignore } },
+			home,
+			clock,
+			log,
+			roster: () => roster,
+			keeper: { onChange: ignore },
+			queries: { handle: ignore },
 			core: { self: 'op', members: () => members },
 			mesh: { peers: () => [] },
 			values: { publish: ignore, list: () => [] },
