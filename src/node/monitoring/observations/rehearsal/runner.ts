@@ -276,7 +276,7 @@ function hasConfirmedResult({ passed, failures }: Progress): boolean {
 /** The step's result for one miner, or null if unknown. A failed step passes if its problems name only other miners. */
 function passedFor({ step, passed, problems }: Progress, miner: ActorId): boolean | null {
 	if (passed && step.isOverdue) return null;
-	if (problems.some(({ untestedMiners }) => untestedMiners?.includes(miner))) return null;
+	if (problems.some(({ doubted }) => doubted?.includes(miner))) return null;
 	return passed === false ? problems.every(({ miners }) => miners?.includes(miner) === false) : passed;
 }
 

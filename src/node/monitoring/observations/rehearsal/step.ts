@@ -10,8 +10,11 @@ export type Problem = Alarm & {
 	readonly facts: Diagnosis;
 	/** The miners that the problem affects. The step passes for its other miners. @default the step's miners */
 	readonly miners?: readonly ActorId[];
-	/** The miners that may have the same problem, but have not been tested since. Their result is unknown. */
-	readonly untestedMiners?: readonly ActorId[];
+	/**
+	 * The miners that may have the same problem, but have not been tested since. Their result is unknown.
+	 * `POST /checks` returns this key, so it cannot be renamed.
+	 */
+	readonly doubted?: readonly ActorId[];
 };
 
 /** An empty list is a pass. `later` is neither a pass nor a failure, as when the step has given way to real work. */

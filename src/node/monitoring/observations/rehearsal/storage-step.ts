@@ -166,7 +166,7 @@ export class StorageStep {
 			if (!wasSuspected) node.untestedMiners = new Set(miners.filter((other) => !failures.has(other)));
 			break;
 		}
-		return [...failures.values()].map((problem) => ({ ...problem, untestedMiners: [...node.untestedMiners] }));
+		return [...failures.values()].map((problem) => ({ ...problem, doubted: [...node.untestedMiners] }));
 	}
 
 	async #fetch(node: StorageNode, miner: ActorId, attempt: Attempt): Promise<StepResult> {
