@@ -92,6 +92,8 @@ interface Assessment {
 	readonly isStopped: boolean;
 	/** The faults that no other member is known to make up for. */
 	readonly uncovered: readonly Incident[];
+	/** All that may cost power: the threats, and the incidents behind the doubts. */
+	readonly dangers: readonly Incident[];
 }
 
 /** These doubts raise no `verdict-unknown`: the operator has chosen that state, or gets another alarm for it. */
@@ -159,7 +161,8 @@ function assess(path: MinerPath, standing: Standing): Assessment {
 	const isSplit = threats.length > 0 && mayBeProvenElsewhere(path);
 	const isStopped = threats.some((one) => stopsAll(path, one));
 	const uncovered = [...threats, ...deadCallerFaults(path), ...doubts.flatMap((doubt) => doubt.incidents ?? [])];
-	return { path, checks, whole, byId, threats, hiding, doubts, isSplit, isStopped, uncovered };
+	const dangers = [...new Set([...threats, ...doubts.flatMap((one) => one.incidents ?? [])])];
+	return { path, checks, whole, byId, threats, hiding, doubts, isSplit, isStopped, uncovered, dangers };
 }
 
 /** A member's fault is critical if nothing covers it, and a warning if the path works without that member. */
@@ -188,8 +191,7 @@ function estimatedEpoch({ path, uncovered }: Assessment, { stalledEpochs }: Stan
 }
 
 /** The incidents with these ids and those that they cause, as far as they may cost power. */
-function withConsequences({ threats, doubts, byId }: Assessment, ids: readonly string[]): readonly Incident[] {
-	const dangers = [...new Set([...threats, ...doubts.flatMap((one) => one.incidents ?? [])])];
+function withConsequences({ dangers, byId }: Assessment, ids: readonly string[]): readonly Incident[] {
 	const selected = dangers.filter((one) => ids.includes(one.id) || ids.includes(rootCauseOf(one, byId).id));
 	// All faulty sectors of a miner are one incident, whatever caused them. It is left out beside an open fault,
 	// because a new disk fault would otherwise show the power of an earlier loss.
