@@ -80,6 +80,21 @@ export interface PartitionState {
 
 export const SECTOR_SETS = ['all', 'live', 'active', 'faulty', 'recovering'] as const;
 
+/** Live - Faulty + Recovering: what the miner actor verifies (builtin-actors `submit_windowed_post`). */
+export function sectorsToProve({ live, faulty, recovering }: PartitionState): Bitfield {
+	return live.subtract(faulty).union(recovering);
+}
+
+/** Whether `sectorsToProve` has any sector. The sizes tell, because recovering sectors are faulty, and faulty ones live. */
+export function hasSectorsToProve({ live, faulty, recovering }: PartitionState): boolean {
+	return live.size - faulty.size + recovering.size > 0;
+}
+
+/** Whether `sectorsToProve` has this live sector. It builds no set, so it suits a loop over millions of sectors. */
+export function needsProof({ faulty, recovering }: PartitionState, sector: number): boolean {
+	return !faulty.has(sector) || recovering.has(sector);
+}
+
 export function isSamePartitions(a: readonly PartitionState[], b: readonly PartitionState[]): boolean {
 	if (a === b) return true;
 	return a.length === b.length && a.every((one, i) => SECTOR_SETS.every((set) => b[i]?.[set].equals(one[set])));

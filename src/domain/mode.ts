@@ -17,6 +17,11 @@ export function sendsNothing(mode: string | undefined): boolean {
 	return mode === 'watch' || mode === 'shadow';
 }
 
+/** True for the modes in which the miner software still proves and declares recoveries. False if the mode is unknown. */
+export function softwareProves(mode: string | undefined): boolean {
+	return sendsNothing(mode) || mode === 'standby';
+}
+
 /** What the mesh has for a deadline that the miner software will miss. */
 export interface RescueState {
 	readonly hasSender: boolean;

@@ -1,8 +1,8 @@
 /** The sector checks of one `compute` run. */
 import { Bitfield } from '../../../domain/bitfield.ts';
+import { sectorsToProve } from '../../../domain/chain.ts';
 import type { Challenge } from '../../../domain/work.ts';
 import type { CheckedSector, CheckReport, DeadlineCheck } from '../../monitoring/observations/sectors/reports.ts';
-import { sectorsToProve } from '../../proving/chain/due-partitions.ts';
 import type { ComputePartition } from '../control/api.ts';
 import type { ComputeRequest } from './wire.ts';
 

@@ -1,11 +1,10 @@
 /** Reads from past chain state what became of a closed deadline's partitions. */
 import { Bitfield } from '../../../domain/bitfield.ts';
-import type { TipSet } from '../../../domain/chain.ts';
+import { sectorsToProve, type TipSet } from '../../../domain/chain.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { epoch } from '../../../domain/ids.ts';
 import type { WorkItem } from '../../../domain/work.ts';
 import type { Chain } from '../../../ports/chain.ts';
-import { sectorsToProve } from './due-partitions.ts';
 
 type PastChain = Pick<Chain, 'tipSetByHeight' | 'deadlines' | 'partitions'>;
 

@@ -1,12 +1,12 @@
 /** Builds the jobs of a dry run. It uses a past challenge, so any deadline can be proven at any time. */
 import { Bitfield } from '../../../domain/bitfield.ts';
-import type { DeadlineInfo, TipSetKey } from '../../../domain/chain.ts';
+import { type DeadlineInfo, sectorsToProve, type TipSetKey } from '../../../domain/chain.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { type ActorId, type DeadlineIndex, type Epoch, epoch, type PartitionIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Challenge, DuePartition } from '../../../domain/work.ts';
 import type { Chain } from '../../../ports/chain.ts';
-import { type DuePartitions, sectorsToProve } from './due-partitions.ts';
+import type { DuePartitions } from './due-partitions.ts';
 
 export interface DryRunRequest {
 	/** Identifies the run. */

@@ -5,7 +5,7 @@
 
 import type { Manifest } from '../../../codec/mesh/manifest.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
-import type { PartitionState, SectorOnChain, TipSetKey } from '../../../domain/chain.ts';
+import { type PartitionState, type SectorOnChain, sectorsToProve, type TipSetKey } from '../../../domain/chain.ts';
 import { type PartitionShape, shapeOf, storedRuns } from '../../../domain/gas.ts';
 import {
 	type ActorId,
@@ -176,11 +176,6 @@ export class DuePartitions {
 			}
 		}
 	}
-}
-
-/** Live - Faulty + Recovering: what the miner actor verifies (builtin-actors `submit_windowed_post`). */
-export function sectorsToProve({ live, faulty, recovering }: PartitionState): Bitfield {
-	return live.subtract(faulty).union(recovering);
 }
 
 /** The sectors whose replica has not been proven before. These include the actor's unproven sectors. */

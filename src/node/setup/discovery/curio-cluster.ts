@@ -1,15 +1,15 @@
 /** Finds a running Curio, and through it the machines and storage paths of its cluster (curio `cmd/curio/rpc/rpc.go`). */
 import { networkInterfaces } from 'node:os';
-import { z } from 'zod';
 import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { probeStorage } from '../../../adapters/native/storage/probe-storage.ts';
 import { listCurioHosts } from '../../../compat/curio/hosts.ts';
+import { CurioInfo } from '../../../compat/curio/info.ts';
 import { curioToken } from '../../../compat/lotus/auth.ts';
 import { RpcClient, type RpcTarget } from '../../../compat/rpc-client.ts';
 import { minerStores } from '../../../compat/storage/store-paths.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
-import { parseList, parseMiner } from '../../../input/values.ts';
+import { parseMiner } from '../../../input/values.ts';
 import { listText } from '../../../text/lists.ts';
 import { fromEnv } from '../../base/config/environment.ts';
 import { apiInfo } from '../../base/config/fields.ts';
@@ -27,9 +27,7 @@ const DEFAULT_LISTEN = '0.0.0.0:12300';
 /** The most that `miner_software.api` takes. */
 const MAX_MACHINES = 256;
 
-/** Go's `sql.NullString`, with a comma-separated list. */
-const NullList = z.object({ String: z.string() }).transform(({ String: text }) => parseList(text));
-const Info = z.object({ HostPort: z.string(), Tasks: NullList, Miners: NullList });
+const Info = CurioInfo.omit({ Unschedulable: true });
 
 interface Machine {
 	readonly target: RpcTarget;

@@ -1,14 +1,13 @@
 /** Finds a recent WindowPoSt of a miner on the chain, and verifies it from the chain's data alone. */
 import { decodeSubmitWindowedPoSt, type SubmitWindowedPoStParams } from '../../../codec/chain/miner-params.ts';
 import { Bitfield, unionOf } from '../../../domain/bitfield.ts';
-import type { TipSet, TipSetKey } from '../../../domain/chain.ts';
+import { sectorsToProve, type TipSet, type TipSetKey } from '../../../domain/chain.ts';
 import { type ActorId, type CidText, type Epoch, epoch } from '../../../domain/ids.ts';
 import type { IncludedMessage } from '../../../domain/message.ts';
 import { PROOF_BYTES } from '../../../domain/proof.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Verification, Verifier } from '../../../ports/verifier.ts';
 import { countOf } from '../../../text/format.ts';
-import { sectorsToProve } from '../../proving/chain/due-partitions.ts';
 import { notRun, type Outcome } from './result.ts';
 
 export interface ProofChain extends Chain {

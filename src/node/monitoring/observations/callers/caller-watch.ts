@@ -11,7 +11,7 @@
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView, ChallengeView } from '../../../../core/api.ts';
-import type { TipSet } from '../../../../domain/chain.ts';
+import { sectorsToProve, type TipSet } from '../../../../domain/chain.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, WorkId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
@@ -232,7 +232,7 @@ export class CallerWatch {
 		const { health } = this.#sources;
 		const { atRisk = 0 } = health.summaries().find(({ minerId }) => minerId === miner)?.deadlines[deadline] ?? {};
 		const partitions = health.state(miner)?.deadlines[deadline]?.partitions ?? [];
-		const due = partitions.map(({ live, faulty, recovering }) => live.subtract(faulty.subtract(recovering)));
+		const due = partitions.map(sectorsToProve);
 		return Math.max(
 			atRisk,
 			due.reduce((sum, sectors) => sum + sectors.intersect(unindexed).size, 0),

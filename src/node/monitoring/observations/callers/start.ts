@@ -6,7 +6,7 @@ import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../core/api.ts';
 import { expected } from '../../../../domain/errors.ts';
 import { limits } from '../../../../domain/limits.ts';
-import { sendsNothing } from '../../../../domain/mode.ts';
+import { sendsNothing, softwareProves } from '../../../../domain/mode.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import { servedMinerIds } from '../../../base/config/served-miners.ts';
 import type { Needs } from '../../../base/node-base.ts';
@@ -36,7 +36,7 @@ export function watchCallers(
 		const miners = servedMinerIds(roster(), core.self);
 		const views = miners
 			.flatMap((miner): ChainView | never[] => core.chainView(miner) ?? [])
-			.filter(({ mode }) => sendsNothing(mode?.mode) || mode?.mode === 'standby')
+			.filter(({ mode }) => softwareProves(mode?.mode))
 			.filter(({ miner }) => core.hasRole('chain', miner));
 		const isActive = (view: ChainView | undefined): boolean =>
 			view !== undefined && (view.mode?.mode ?? 'active') === 'active';

@@ -10,7 +10,7 @@
  */
 
 import { Bitfield } from '../../../../domain/bitfield.ts';
-import type { PartitionState } from '../../../../domain/chain.ts';
+import { needsProof, type PartitionState } from '../../../../domain/chain.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { ownTurn } from '../../../base/runtime/own-turn.ts';
@@ -100,7 +100,7 @@ export async function measureCoverage(
 			arrivals.noteUsable(state, sector);
 			// Proxy storage lists what the miner software has indexed, including sectors that were lost long ago. Those stay
 			// faulty and need no proof, so only due sectors count as depending on the proxy.
-			if (direct === 0 && isDue(partition, sector)) tally.onlyProxied++;
+			if (direct === 0 && needsProof(partition, sector)) tally.onlyProxied++;
 			if (storage !== SEVERAL) tally.oneHolder++;
 			if (node !== SEVERAL) tally.soleCopies[node - 1] = (tally.soleCopies[node - 1] as number) + 1;
 			return;
@@ -110,7 +110,7 @@ export async function measureCoverage(
 		// `role-missing` already reports the problem.
 		if (inventories.length === 0) return;
 		unusable.set(partition, (unusable.get(partition) ?? 0) + 1);
-		if (!isDue(partition, sector)) return;
+		if (!needsProof(partition, sector)) return;
 		tally.due++;
 		const mayBeArriving = last === LAST_COPY.lost && arrivals.isCandidate(sector);
 		if (!mayBeArriving) {
@@ -142,10 +142,6 @@ export async function measureCoverage(
 		risks: [...groups.risks.values()],
 		losses: groups.losses(),
 	};
-}
-
-function isDue({ faulty, recovering }: PartitionState, sector: number): boolean {
-	return !faulty.has(sector) || recovering.has(sector);
 }
 
 /** `unusable` counts each partition's live sectors without a usable copy. */

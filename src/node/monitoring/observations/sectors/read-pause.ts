@@ -6,6 +6,8 @@
  * Example: a deadline of 60 epochs has its challenge at epoch 100, and lotus-miner starts to read at 101. The pause
  * lasts until 131, so at epoch 110 the result is 21. If the proofs land at 125, the result is 0 from then on.
  */
+
+import { hasSectorsToProve } from '../../../../domain/chain.ts';
 import type { DeadlineSectors, MinerState } from './api.ts';
 
 /** A pause takes at most this share of a deadline, so that checks also run for a miner with sectors in every deadline. */
@@ -25,7 +27,5 @@ export function readPauseEpochs({ deadlines, head }: Pick<MinerState, 'deadlines
 }
 
 function lacksProof({ partitions, proven }: DeadlineSectors): boolean {
-	return partitions.some(
-		({ live, faulty, recovering }, index) => live.size + recovering.size > faulty.size && !proven.has(index),
-	);
+	return partitions.some((partition, index) => hasSectorsToProve(partition) && !proven.has(index));
 }

@@ -11,6 +11,7 @@
 
 import type { Alarm, Diagnosis } from '../../../../domain/alarms.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { softwareProves } from '../../../../domain/mode.ts';
 import { coarseDuration, countOf, powerText } from '../../../../text/format.ts';
 import type { DeadlineSummary, MinerState, MinerSummary } from './api.ts';
 import type { Place } from './copies.ts';
@@ -149,9 +150,9 @@ export function faultAlarm(situation: MinerSectors, state: MinerState, faults: F
 	const isFixable = unusable.length > 0 && !areAllDeclared && copies.inventories.length > 0;
 	let fix: Fix | undefined;
 	if (isFixable) fix = copy === undefined ? UNSEEN_FAULT : fixFor(situation, unusable, toFix);
-	const declarationAdvice = ['active', 'unknown'].includes(situation.mode)
-		? 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.'
-		: `The mesh declares no recoveries in ${situation.mode} mode, so make your miner software declare the good ones before the cutoff. If it is late, \`poster-node alerts\` shows how.`;
+	const declarationAdvice = softwareProves(situation.mode)
+		? `The mesh declares no recoveries in ${situation.mode} mode, so make your miner software declare the good ones before the cutoff. If it is late, \`poster-node alerts\` shows how.`
+		: 'The mesh declares the good ones recovered, unless [recovery] is off or the fee limit is too low.';
 	return {
 		code: 'sectors-faulty',
 		subject: miner,
@@ -190,7 +191,7 @@ export function precheckAlarms({
 	if (!precheck?.behind) return [];
 	const { checked, behind, epochs } = precheck;
 	// Outside active mode, pre-checks pause while the miner software reads, so they need a higher rate.
-	const usableMs = provingPeriod * epochMs * (['active', 'unknown'].includes(mode) ? 1 : 1 - PAUSE_SHARE);
+	const usableMs = provingPeriod * epochMs * (softwareProves(mode) ? 1 - PAUSE_SHARE : 1);
 	const rate = Math.ceil((live * MINUTE_MS) / usableMs);
 	const facts = {
 		reason: `Pre-checks reached ${checked} of ${countOf(live, 'live sector')} of ${miner} in the last ${coarseDuration(epochs * epochMs)}. Damage to the others is found later, or only by their proof.`,

@@ -8,6 +8,7 @@ import type { MemberView } from '../../../../core/reader.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { softwareProves } from '../../../../domain/mode.ts';
 import { isLargeMesh } from '../../../../domain/neighbours.ts';
 import { isPublicNetwork } from '../../../../domain/network.ts';
 import { minerIds } from '../../../../domain/roster.ts';
@@ -91,7 +92,7 @@ export function startHealth(
 			isFollowing: () => core.hasRole('chain') && local.fullNode.isHealthy,
 			recheckEpoch: (miner) => local.recheckEpoch(miner),
 			startEpochs: (miner) => {
-				if (['active', 'unknown'].includes(members.mode(miner))) return undefined;
+				if (!softwareProves(members.mode(miner))) return undefined;
 				const { program, setup } = callerOf(directory.list(), setupsIn(node.values), miner);
 				return setup.startEpochs ?? program.startEpochs;
 			},

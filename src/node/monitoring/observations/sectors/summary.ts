@@ -7,7 +7,7 @@
  * deadline has `live` 20, `faulty` 10, `partitions` 2 and `duePartitions` 1.
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import { SECTOR_SETS } from '../../../../domain/chain.ts';
+import { hasSectorsToProve, SECTOR_SETS } from '../../../../domain/chain.ts';
 import type { Coverage, DeadlineSummary, MinerState, MinerSummary } from './api.ts';
 import type { CoverageReport } from './coverage.ts';
 
@@ -20,8 +20,7 @@ export function summarize(
 		({ partitions, proven, ...times }): DeadlineSummary => ({
 			...times,
 			partitions: partitions.length,
-			duePartitions: partitions.filter(({ live, faulty, recovering }) => live.size > faulty.size - recovering.size)
-				.length,
+			duePartitions: partitions.filter(hasSectorsToProve).length,
 			provenPartitions: proven.size,
 			...totals(SECTOR_SETS, partitions, (partition, set) => partition[set].size),
 			...(coverage.deadlines[times.index] as Coverage),

@@ -11,6 +11,7 @@
 
 import { PAGE_SECTORS } from '../../../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
+import { sectorsToProve } from '../../../../domain/chain.ts';
 import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { ownTurn } from '../../../base/runtime/own-turn.ts';
@@ -85,8 +86,8 @@ export async function unindexedRisks(
 				}
 			});
 		}
-		for (const [deadline, { live, faulty, recovering }] of partitions) {
-			for (const sector of live.subtract(faulty).union(recovering).intersect(pageRange(page))) {
+		for (const [deadline, partition] of partitions) {
+			for (const sector of sectorsToProve(partition).intersect(pageRange(page))) {
 				const risk = risks[sector % PAGE_SECTORS];
 				if (risk === undefined) continue;
 				const softwareFindsIt = isOnListedPath[sector % PAGE_SECTORS] === 1 && !sectors.has(sector);

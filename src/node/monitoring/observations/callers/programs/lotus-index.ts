@@ -12,6 +12,7 @@
 import type { RpcClient } from '../../../../../compat/rpc-client.ts';
 import { isOnlyForSealing, RemoteIndex } from '../../../../../compat/storage/remote-index.ts';
 import { Bitfield, unionOf } from '../../../../../domain/bitfield.ts';
+import { sectorsToProve } from '../../../../../domain/chain.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
 import { limits } from '../../../../../domain/limits.ts';
 import type { Clock } from '../../../../../ports/clock.ts';
@@ -137,7 +138,7 @@ export class LotusIndex {
 	#isAnyDue(miner: ActorId, sectors: Bitfield): boolean | undefined {
 		if (sectors.size === 0) return false;
 		const all = this.#ports.health.state(miner)?.deadlines.flatMap(({ partitions }) => partitions);
-		return all?.some((one) => one.live.intersect(sectors).subtract(one.faulty.subtract(one.recovering)).size > 0);
+		return all?.some((one) => sectorsToProve(one).intersect(sectors).size > 0);
 	}
 
 	#paths(miner: ActorId): readonly PathSummary[] {

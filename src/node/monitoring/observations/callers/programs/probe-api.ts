@@ -7,6 +7,7 @@
  * `miners: [1000]`, `minesBlocks: true`, and an `idle` problem that advises EnableWindowPost.
  */
 import { z } from 'zod';
+import { CurioInfo } from '../../../../../compat/curio/info.ts';
 import { RpcClient, type RpcTarget } from '../../../../../compat/rpc-client.ts';
 import { expected, isPosterError } from '../../../../../domain/errors.ts';
 import type { ActorId } from '../../../../../domain/ids.ts';
@@ -55,14 +56,12 @@ export const probeDamocles: ProbeApi = async (target, http, signal) => {
 	return {};
 };
 
-/** A Go `sql.NullString` that holds a list with commas. */
-const NullList = z.object({ String: z.string() }).transform((field) => field.String.split(',').filter(Boolean));
-const CurioInfo = z.object({ Unschedulable: z.boolean(), Tasks: NullList, Miners: NullList });
+const Info = CurioInfo.omit({ HostPort: true });
 const NO_WINDOW_POST = 'No Curio machine runs WindowPoSt';
 
 /** `Info` does nothing but read the machine's row, so it fails only without the database (curio cmd/curio/rpc/rpc.go:392). */
 export const probeCurio: ProbeApi = async (target, http, signal) => {
-	const info = await new RpcClient(target, http).call('Info', [], CurioInfo, signal).catch(expected);
+	const info = await new RpcClient(target, http).call('Info', [], Info, signal).catch(expected);
 	if (isPosterError(info)) {
 		if (info.code !== 'adapter-rpc') throw info;
 		const advice = "Start or repair Curio's database. If it runs, restart Curio.";
