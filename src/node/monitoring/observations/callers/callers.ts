@@ -53,11 +53,31 @@ export function callerOf(members: readonly Member[], setups: Setups, miner: Acto
 	];
 	const kind = programOf(claims, setups, miner);
 	if (kind === undefined) return { kind, program: unknownProgram(miner), setup: UNKNOWN_SETUP, offers: [] };
-	const offers = own
-		.flatMap((member) => (member.profile?.adapters ?? []).map((adapter) => ({ ...adapter, member })))
-		.filter(({ caller, window, miners }) => caller === kind && window && (miners?.includes(miner) ?? true))
+	const offers = offersFor(members, setups, miner)
+		.filter(({ caller, window }) => caller === kind && window)
 		.sort((a, b) => Number(a.miners === null) - Number(b.miners === null));
 	return { kind, program: PROGRAMS[kind], setup: setups(kind, miner), offers };
+}
+
+/**
+ * The adapters that may get the miner's requests. Those of Curio and Damocles take requests for any miner, but a fleet
+ * can run several programs. So such an adapter does not count if a written record gives the miner to another program,
+ * unless that program's WindowPoSt is switched off.
+ */
+export function offersFor(members: readonly Member[], setups: Setups, miner: ActorId): Offer[] {
+	const recorded = members
+		.flatMap(({ profile }) => profile?.software ?? [])
+		.filter(({ program, miners }) => miners.includes(miner) && !setups(program, miner).isOff)
+		.map(({ program }) => program);
+	const isForMiner = ({ caller, miners }: Omit<Offer, 'member'>): boolean => {
+		if (miners !== null) return miners.includes(miner);
+		return recorded.length === 0 || recorded.includes(caller);
+	};
+	return members
+		.filter((member) => isAssigned(member, miner))
+		.flatMap((member) =>
+			(member.profile?.adapters ?? []).filter(isForMiner).map((adapter) => ({ ...adapter, member })),
+		);
 }
 
 /** What the other sections of these members' configs imply. A member before release 0.10 publishes only this. */

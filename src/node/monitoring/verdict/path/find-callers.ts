@@ -11,9 +11,8 @@
 import type { Caller as CallerKind } from '../../../../compat/adapter-list.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Component } from '../../../../domain/path.ts';
-import { isAssigned } from '../../../../domain/roster.ts';
 import type { Incident } from '../../alarms/incident.ts';
-import { type Offer, PROGRAMS } from '../../observations/callers/callers.ts';
+import { type Offer, offersFor, PROGRAMS } from '../../observations/callers/callers.ts';
 import type { Program } from '../../observations/callers/programs/program.ts';
 import { lacksFallback, type ProgramSetup } from '../../observations/callers/programs/setup.ts';
 import type { Member } from '../../observations/members/members.ts';
@@ -55,13 +54,7 @@ type ProofKind = 'window' | 'winning';
 
 export function findCallers(path: Path): readonly Caller[] {
 	const { situation, miner } = path;
-	const offers = situation.members
-		.filter((member) => isAssigned(member, miner))
-		.flatMap((member) =>
-			(member.profile?.adapters ?? [])
-				.filter(({ miners }) => miners?.includes(miner) ?? true)
-				.map((adapter) => ({ member, ...adapter })),
-		);
+	const offers = offersFor(situation.members, situation.setupOf, miner);
 	const kinds: readonly ProofKind[] = isSubmitting(situation, miner) ? ['winning'] : ['window', 'winning'];
 	return kinds.flatMap((kind) => {
 		const offered = offers.filter((offer) => offer[kind]);

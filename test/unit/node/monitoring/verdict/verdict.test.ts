@@ -359,6 +359,31 @@ test("a mirror does not replace the link to the member that has Curio's vanilla 
 	assert.partialDeepStrictEqual(mesh.verdict(), { state: 'at-risk', cause: 'storage-unreachable' });
 });
 
+/** f01000 is recorded as a miner of `program`. The mesh also has a Curio adapter, which takes requests for any miner. */
+function besideCurio(program, mode) {
+	const mesh = meshOf([prover('a', 10), member('gateway', [])]);
+	mesh.state.modeOf = () => mode;
+	mesh.member('chain').profile.software = [{ program, miners: [1000], probes: [] }];
+	attach(mesh, 'gateway', 'curio', 0);
+	return mesh;
+}
+
+test("Curio's vanilla proofs do not cover a broken link for a miner of Damocles", () => {
+	const mesh = besideCurio('damocles', 'watch');
+	attach(mesh, 'chain', 'damocles', 0);
+	const { id } = cutOff(mesh, 'a', 'store');
+	assert.deepEqual([mesh.verdict().state, mesh.severityOf(id)], ['at-risk', 'critical']);
+});
+
+test("a miner of lotus-miner depends on Curio's adapter only once its own WindowPoSt is off", () => {
+	const mesh = besideCurio('lotus', 'shadow');
+	mesh.raise('gateway', 'adapter-disconnected', 'curio');
+	assert.equal(mesh.verdict().state, 'safe');
+	const { setupOf } = mesh.state;
+	mesh.state.setupOf = (program) => ({ ...setupOf(), isOff: program === 'lotus' });
+	assert.equal(mesh.verdict().state, 'at-risk');
+});
+
 test('a lost block puts no power at risk', () => {
 	const mesh = meshOf();
 	const { id } = mesh.raise('chain', 'block-lost', 'f01000');
