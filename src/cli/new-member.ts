@@ -46,7 +46,10 @@ export function ownConfigFile(options: JoinOptions): string | undefined {
 	return options.config ?? (hasOwnConfig(config) ? config : undefined);
 }
 
-/** Runs before the mesh is asked, so that a wrong flag neither uses up an invitation nor shows only after a long wait. */
+/**
+ * Checks the flags and the config before we contact the mesh. Otherwise a wrong flag would use up an invitation, or be
+ * reported only after the wait for admission.
+ */
 export async function checkMachine(
 	options: JoinOptions,
 	survey: Survey,
@@ -76,7 +79,7 @@ export async function createMember(
 	const paths = homePaths(options.home);
 	const { roster } = welcome.roster;
 	const { id, name, roles, site } = ownEntry(roster, identity.id);
-	// The flag's default cannot be told from a typed value.
+	// --site defaults to "main", so that value does not show that the operator passed the flag.
 	if (![undefined, 'main', site].includes(options.site))
 		survey.findings.notes.push(`--site ${options.site} is not taken, because the invitation names the site ${site}.`);
 	const drafted = ownConfigFile(options) === undefined ? roles : [];

@@ -85,7 +85,10 @@ export function sectorsToProve({ live, faulty, recovering }: PartitionState): Bi
 	return live.subtract(faulty).union(recovering);
 }
 
-/** Whether `sectorsToProve` has any sector. The sizes tell, because recovering sectors are faulty, and faulty ones live. */
+/**
+ * Whether `sectorsToProve` has any sector. The sizes are enough, because every recovering sector is also faulty, and
+ * every faulty sector is also live.
+ */
 export function hasSectorsToProve({ live, faulty, recovering }: PartitionState): boolean {
 	return live.size - faulty.size + recovering.size > 0;
 }

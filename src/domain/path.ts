@@ -65,7 +65,10 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	/** The node keeps the token that it has read, until it restarts. */
 	'token-file': {},
 	token: { stops: ['chain', 'submitter'] },
-	/** It is often the one that the miner software uses too, and that outage is the graver one. */
+	/**
+	 * The mesh often shares its full node with the miner software. If both lose it, the outage of the miner software is
+	 * reported as the cause, because it does more harm.
+	 */
 	'full-node': { uses: ['member', 'token', 'caller-full-node'], stops: ['chain', 'submitter'] },
 	/** The chain state that the full node delivers. */
 	head: { uses: ['token', 'full-node', 'caller-full-node', 'clock'], stops: ['chain', 'submitter'] },
@@ -94,7 +97,10 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	sender: { isForSender: true, isOnChain: true },
 	debt: { isOnChain: true },
 	sectors: { uses: ['member', 'reader', 'path', 'connection'], follows: ['roles', 'caller-process'] },
-	/** The machines of the miner software, with Curio's database. An adapter loses them first, so its alarm leads. */
+	/**
+	 * The machines of the miner software, and Curio's database. An adapter notices their failure before a probe does, so
+	 * the adapter's alarm is reported as the cause.
+	 */
 	'caller-process': { uses: ['member', 'adapter', 'winning-adapter'] },
 	/** The full nodes that the miner software uses. Those of the mesh do not replace them. */
 	'caller-full-node': { uses: ['member'] },

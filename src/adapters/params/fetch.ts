@@ -138,7 +138,10 @@ class Transfer {
 		}
 	}
 
-	/** A download of 61 GB can break many times. The source keeps its turn then, because a later one is usually slower. */
+	/**
+	 * A download of 61 GB can break many times. While each attempt makes progress, we resume from the same source,
+	 * because the sources after it are usually slower.
+	 */
 	async #downloadWhileProgressing(): Promise<void> {
 		for (;;) {
 			const before = this.#part.bytes;

@@ -50,7 +50,10 @@ export async function mode(options: ModeOptions, words: readonly string[]): Prom
 	await apply({ ...options, ...(wanted && { miner: wanted }) }, rows, name);
 }
 
-/** This is the rescue of a deadline, so a miner that gets no key does not keep the others from sending. */
+/**
+ * The operator uses --borrow to rescue a deadline. If one miner gets no key, we still change the mode of the others,
+ * and report the failure afterwards.
+ */
 async function borrowAndChange(options: ModeOptions, rows: readonly ModeRow[], name: MinerMode['mode']): Promise<void> {
 	const borrowing = await borrowKeys({ ...options, miner: rows.map(({ miner }) => actorIdOfAddress(miner)) });
 	if (!options.json) for (const line of borrowing.lines) printText(line);

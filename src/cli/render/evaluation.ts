@@ -82,7 +82,10 @@ function together(equal: readonly StepResult[]): StepResult {
 	return { ...(equal[0] as StepResult), miner: minersText(equal.flatMap(({ miner }) => miner ?? [])) || null };
 }
 
-/** A node can watch once it finds sectors. A failed step is no obstacle: a miner that has lost a sector needs it most. */
+/**
+ * True if the evaluation found sectors. We then suggest a watching node even if a step has failed, because a miner
+ * that has lost a sector needs monitoring most.
+ */
 function canWatch(steps: readonly StepResult[]): boolean {
 	return steps.some(({ step, facts }) => step === 'sectors' && Number(facts?.['found']) > 0);
 }

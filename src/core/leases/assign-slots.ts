@@ -71,7 +71,10 @@ function untilLastChanceMs(state: LeasesContext, partition: Partition): number {
 	return timeLeftMs(state, partition) + (limits.marginEpochs - limits.lastEpochs) * shortEpochMs(state.clock);
 }
 
-/** How long each of this node's proofs may take. A reserve slot answers only for the partition that it has taken. */
+/**
+ * How long each of this node's proofs may take, if all waiting partitions are to land. A reserve slot gets all the
+ * time that is left, because it only has to finish the partition that it has taken.
+ */
 function fitMs(state: LeasesContext, partition: Partition, load: Load): number {
 	const leftMs = untilLastChanceMs(state, partition);
 	const isReserve = state.jobs.get(partition.item.id)?.reserve !== null;

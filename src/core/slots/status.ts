@@ -48,7 +48,10 @@ export function isFailing(state: Uses<'slots'>, slot: string): boolean {
 	return state.slots.states.get(mainSlotOf(state, slot))?.state === 'failing';
 }
 
-/** A GPU that has hung once is failing, but its retry usually still ends long before a reserve slot's proof would. */
+/**
+ * True after two failures in a row. A single hang already makes a slot `failing`, but a GPU's retry usually ends long
+ * before a reserve slot's proof would. So the core still counts on the slot until that retry fails.
+ */
 export function hasFailedRetry(state: Uses<'slots'>, slot: string): boolean {
 	return (state.slots.states.get(mainSlotOf(state, slot))?.failures ?? 0) > 1;
 }

@@ -40,7 +40,10 @@ export async function startSetup(node: JoinParts): Promise<void> {
 	await net.serveGuests(admission({ home, keeper, clock, log, settings, hasRun: (id) => hasRun(node, id) }));
 }
 
-/** A node forgets heartbeats when it restarts. It keeps profiles for weeks, but a member may not have published one yet. */
+/**
+ * Whether this node has seen the member run. We check both signs, because a restart forgets the heartbeats, and a new
+ * member may not have published its profile yet.
+ */
 function hasRun({ core, values }: JoinParts, id: NodeId): boolean {
 	const hasHeartbeat = core.members().some((member) => member.id === id && member.record !== null);
 	return hasHeartbeat || values.list(PROFILE).some(({ author }) => author === id);

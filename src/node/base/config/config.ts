@@ -114,7 +114,10 @@ function withTokens<Entry extends EndpointEntry>(
 	);
 }
 
-/** A record can name any program, and needs no admin token. */
+/**
+ * The usual advice for a bad token file asks for an admin token of lotus-miner. An entry of [[miner_software]] may be
+ * for another program, and needs only read permission.
+ */
 function withProbeAdvice(error: unknown): unknown {
 	if (!isPosterError(error, 'chain-token')) return error;
 	const advice =

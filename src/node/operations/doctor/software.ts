@@ -73,7 +73,10 @@ function warningsOf(part: PartState | undefined, outageSubject: string): Finding
 	}));
 }
 
-/** A gap is no warning: another member may have the entry, and a miner that only the mesh proves needs none. */
+/**
+ * Reports a missing entry or option as a skipped check. It is not a warning, because another member may have the
+ * entry, and a miner that only the mesh proves needs none.
+ */
 function gap(message: string, edit: string): Finding {
 	return { status: 'skip', message, fix: `${edit}, and run \`poster-node reload\` (${MANUAL}).` };
 }

@@ -101,7 +101,8 @@ export class EngineRunner implements Runner {
 	#mayFollow({ chooser, job, failed, startedMs }: Run, name: EngineName): boolean {
 		if (name === 'stock' && [...failed.values()].some(lacksMemory)) return false;
 		if (![...failed.values()].some(({ meta }) => meta['code'] === DEVICE_ERROR)) return true;
-		// rust-fil-proofs would run the same kernels. Untried ones must leave time for another slot, as the GPU may be dead.
+		// The GPU has reported an error. rust-fil-proofs would fail too, because it runs the same kernels. The GPU may be
+		// dead, so untested kernels get the job only while there is still time to move it to another slot.
 		const hasTime = this.#clock.now() - startedMs < (job.spareMs ?? Number.POSITIVE_INFINITY);
 		return name !== 'stock' && (hasTime || chooser.choice.isVerified(name));
 	}

@@ -64,7 +64,9 @@ interface Target extends SampleTarget {
 	idleCrashes: number;
 }
 
-/** After these, the node learns its time from a test or from a real proof. */
+/**
+ * After this many failed samples, a slot stops trying for the first timing. A test or a real proof then provides it.
+ */
 const FIRST_TIMING_ATTEMPTS = 2;
 
 type Reason = 'first-timing' | 'test' | 'trial';
@@ -138,7 +140,8 @@ export class SampleScheduler {
 	}
 
 	async #runRound(): Promise<void> {
-		// A cancelled sample goes on waiting, so the slots that have failed go last. Otherwise they could starve the others.
+		// Real work can cancel a sample, which is then due again in the next round. A broken slot could use up all idle
+		// time that way, so the slots that have failed go last.
 		const failures = ({ supervisor, proofType }: Target): number => supervisor.record(proofType).health.failures;
 		for (const target of this.#targets.toSorted((a, b) => failures(a) - failures(b))) {
 			const { idleCrashes = 0 } = target.supervisor.slot;
@@ -160,7 +163,10 @@ export class SampleScheduler {
 		return !supervisor.traits.isReserve && supervisor.hasTrial(proofType) ? 'trial' : undefined;
 	}
 
-	/** A reserve slot's time must not become the node's. */
+	/**
+	 * The first timing becomes the node's estimate for the proof type. A reserve slot is much slower than the others, so
+	 * it never provides that timing.
+	 */
 	#needsFirstTiming({ supervisor, proofType, takesSynthetic }: Target): boolean {
 		const { core, supervisors } = this.#ports;
 		if (core.timedProofTypes().includes(proofType)) this.#timed.add(proofType);
@@ -179,7 +185,10 @@ export class SampleScheduler {
 		return (everyMs > 0 || wantsOffer) && supervisor.needsTest(proofType, wantsOffer);
 	}
 
-	/** On a node that is never idle, a sample runs beside the proofs of other workers in the end. */
+	/**
+	 * A test or a trial waits until the node has no real work. Some nodes are never idle, so after `idleWaitEpochs` it
+	 * needs only its own worker to be free.
+	 */
 	#needsIdleNode({ dueSinceMs = 0 }: Target, reason: Reason): boolean {
 		const { clock, core } = this.#ports;
 		return reason !== 'first-timing' && clock.now() - dueSinceMs < TIMEOUTS.idleWaitEpochs * core.longEpochMs();

@@ -123,7 +123,10 @@ export class SlotSupervisor {
 		return proofMs <= TIMEOUTS.requestEpochs * this.#ports.core.longEpochMs();
 	}
 
-	/** Whether a sample should settle the slot's state now. A slot that is not offered gets no request that could. */
+	/**
+	 * Whether the slot should prove a sample now. With `wantsOffer`, that also holds for a slot whose last proof was too
+	 * slow for a request. It gets no requests, so only a sample can show that it has become faster.
+	 */
 	needsTest(proofType: PoStProofType, wantsOffer: boolean): boolean {
 		const { health, staleMs, unverified, restsUntilMs, passedMs = -Infinity } = this.#record(proofType);
 		const now = this.#ports.clock.now();
@@ -226,7 +229,8 @@ export class SlotSupervisor {
 		processor.overdueAtMs = Math.min(processor.overdueAtMs, run.startedMs + overdueMs);
 		const hungMs = Math.max(TIMEOUTS.sampleHungTimes * usualMs, this.patienceMs, TIMEOUTS.hungLeastMs);
 		const limitMs = Math.min(hungMs, TIMEOUTS.sampleMostMs);
-		// Neither a wait for a sealing job nor a weak CPU beside a GPU is a fault.
+		// A sample on a shared GPU may be waiting for a sealing job, and a reserve slot may always need longer than the
+		// limit. Neither is a fault, so we cancel such a sample without counting it as hung.
 		const isExcused = this.#mayWait(run) || (isReserve && usualMs >= limitMs);
 		const why = `no proof in ${duration(limitMs)}`;
 		const giveUp = (): void => run.late.abort(isExcused ? new PosterError('prover-cancelled', why) : hung(why));
@@ -283,7 +287,7 @@ export class SlotSupervisor {
 		}
 		if (blame === undefined || (blame === 'failed' && startedMs < (record.failedMs ?? -Infinity))) return;
 		record.failedMs = clock.now();
-		// The hang explains why the proof was slow.
+		// The proof looked slow only because it hung. Drop that finding, which would also withdraw the other CPU slots.
 		if (error.code === HUNG && run.exceededMs !== undefined) this.traits.processor.slow = undefined;
 		this.#apply(proofType, { type: blame }, purpose.kind === 'sample' && purpose.isRehearsed ? undefined : error);
 	}
@@ -315,7 +319,7 @@ export class SlotSupervisor {
 		const made: MadeProof = { ...output, ms, wasPaused: pausedMs > 0, verify };
 		record.unverified = { proof: made.proof, sinceMs: record.unverified?.sinceMs ?? clock.now() };
 		tasks.guard('slot-verification', async () => {
-			// A block's requester gets the verifier first.
+			// Wait one turn, so that a block's request can use the verifier before this background check does.
 			await clock.sleep(0, tasks.signal);
 			while ((await verify().catch(expected)) instanceof PosterError && record.unverified?.proof === made.proof)
 				await clock.sleep(TIMEOUTS.verifyRetryMs, tasks.signal);

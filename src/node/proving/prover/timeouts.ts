@@ -15,9 +15,15 @@ export const TIMEOUTS = {
 	slowTimes: 1.5,
 	/** The pause between two predictions of a real proof's end. */
 	paceCheckMs: 60_000,
-	/** A cancelled proof shows its pace if it has run this long, which is twice a short fault. */
+	/**
+	 * The pace of a cancelled proof counts once it has run this long, or for its usual time if that is shorter. A fault
+	 * of two minutes could distort a shorter measurement.
+	 */
 	paceLeastMs: 240_000,
-	/** A caller's later batches are hidden. A requested proof this slow must leave time for `hiddenPartitions` in all. */
+	/**
+	 * The miner software requests only a few partitions at a time, so we cannot count all that wait. Once a requested
+	 * proof takes this long, we assume that `hiddenPartitions` such proofs must fit in its time.
+	 */
 	slowRequestTimes: 4,
 	hiddenPartitions: 3,
 	/** The time of a request: Lotus's 79 epochs, less the safety margin and the wait for a slot. */
@@ -28,12 +34,18 @@ export const TIMEOUTS = {
 	/** A sample is given up much later, because it has low priority, and may be a cold start with a slower engine. */
 	sampleHungTimes: 64,
 	sampleMostMs: limits.measureMs,
-	/** No sample and no cancelled proof is judged by a shorter time, which a restart or a burst of work could explain. */
+	/**
+	 * A sample or a cancelled proof never counts as overdue or hung before this time, because a restart or a burst of
+	 * work could explain a shorter delay.
+	 */
 	patienceEpochs: 3,
 
 	/** A sample waits this long for a node without real work. After that it needs only its own worker. */
 	idleWaitEpochs: 120,
-	/** Each failed sample in a row adds its duration to the pause before the next, up to this many. A slow one gets the most. */
+	/**
+	 * After repeated failures, the pause before the next sample grows by one sample's duration each time, up to this
+	 * many. A sample that is valid but too slow is followed by the longest pause.
+	 */
 	failedPauseSamples: 4,
 	/** The pause after a sample that is too slow for a request. The caller's own prover needs the machine meanwhile. */
 	latePauseSamples: 20,

@@ -6,7 +6,10 @@ import type { Lease } from '../../../codec/mesh/lease.ts';
 import type { CoreReader, MemberView } from '../../../core/reader.ts';
 import type { NodeId, WorkId } from '../../../domain/ids.ts';
 
-/** A gather reports no progress, so the first few of a partition count for as long as they run. More are a loop. */
+/**
+ * A prover reports no progress while it fetches vanilla proofs, so we count that whole phase as progress. This holds
+ * only for a partition's first few leases, because more than that mean that the fetch keeps failing.
+ */
 const COUNTED_GATHERS = 3;
 /** The failed partitions that are remembered. */
 const MAX_FAILED = 256;
@@ -131,7 +134,10 @@ export class MeshProgress {
 		return attempt;
 	}
 
-	/** An engine that makes invalid proofs advances like any other, so the retries of failing provers count for nothing. */
+	/**
+	 * An engine that makes invalid proofs reports progress like a healthy one. So once the provers keep failing, only
+	 * the attempts that began before then count as progress.
+	 */
 	#isTrusted({ startedAt }: Attempt): boolean {
 		return startedAt < this.#failingSince;
 	}
