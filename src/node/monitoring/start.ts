@@ -110,8 +110,9 @@ function startStages(
 		deadMan.judged();
 		notify();
 	};
-	// True if the next pass must run soon even without a change. A quiet member of a large mesh is woken late after a
-	// change. Its verdicts can wait for that, but its notifications cannot, so it polls if it has a receiver.
+	// True if the next pass must run soon even without a change. In a large mesh, a member that only stores sectors or
+	// relays is woken late after a change. Its verdicts can wait for that, but its notifications cannot, so it polls if
+	// it has a receiver.
 	const isWaiting = (): boolean => {
 		const mustPoll = core.hasQuietRoles() ? notifies() : verdicts.isWaiting;
 		return mustPoll || alerts.isWaiting() || state().storeStalledMs > 0;

@@ -38,7 +38,7 @@ export interface OwnStatus {
 	/** The partitions that `overdueFilter` selects, among those that this node's full node shows as due. */
 	readonly items: readonly ItemView[];
 	readonly alarms: readonly Alarm[];
-	/** Why a partition has no proof on chain, if another system sends it. */
+	/** Why a partition has no proof on chain, if the miner software sends it. */
 	readonly explainLate?: (work: WorkId) => Explanation | undefined;
 	/** True if the proof landed in the deadline's last tipset, which `posted` does not show yet. */
 	readonly hasJustLanded?: ((work: WorkId) => boolean) | undefined;

@@ -78,7 +78,7 @@ export class PastAlarms {
 		});
 	}
 
-	/** Without a full node, only the summary shows the proofs that another system has sent. */
+	/** Without a full node, only the summary shows the proofs that the miner software has sent. */
 	#hasLanded(partition: PartitionView): boolean {
 		if (partition.posted || this.#core.outcomeOf(partition).message?.confirmed === true) return true;
 		const { miner, close } = partition.item;

@@ -39,8 +39,7 @@ export function assign(
 
 	/**
 	 * The miss of a partition without a readable sector goes with the miner's faulty sectors. Any other miss goes with
-	 * its
-	 * cause, if the operator was told that this cause stops whole proofs.
+	 * its cause, if the operator was told that this cause stops whole proofs.
 	 */
 	const coverageOfMiss = (miss: Incident, cause: Incident | undefined): Coverage | undefined => {
 		const [miner = ''] = miss.miners ?? [];

@@ -4,8 +4,8 @@
  *
  * Invariant: an incident is as severe as its effect on the miner that it harms most.
  *
- * Example: prover-1 works for f01000 and f01001, and only f01000 has a second prover. Its `member-down` is raised as
- * a warning. It is rated critical, with `endangers: ['f01001']`.
+ * Example: prover-1 works for f01000 and f01001, and only f01000 has a second prover. The spool of prover-1 fills
+ * up. That is a warning for f01000, but stops f01001. So it is rated critical, with `endangers: ['f01001']`.
  */
 import type { Severity } from '../../../domain/alarms.ts';
 import { minersOf } from '../alarms/faults.ts';

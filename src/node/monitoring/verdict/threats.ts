@@ -1,8 +1,8 @@
 /**
  * Finds the threats to a miner, which are the incidents that can cost it power, and ranks them.
  *
- * Invariant: a past loss, fee debt or a silenced fault never leads the verdict while there is a new fault. Large
- * miners always have some faulty sectors, and those must not hide today's problem.
+ * Invariant: a past loss, fee debt or a silenced fault never leads the verdict while there is a new fault with
+ * another cause. Large miners always have some faulty sectors, and those must not hide today's problem.
  *
  * Example: f01000 has critical alarms for 12 faulty sectors from this morning and for 300 unreadable sectors. Now its
  * only prover dies. All three are threats. The prover leads because it stops whole proofs, and the faulty sectors
