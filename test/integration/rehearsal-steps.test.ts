@@ -66,7 +66,7 @@ test('the spool step tells the folder, its size, the check worker and the worker
 	const { statement } = await workers.sample(13, attempt.signal);
 	const { localError } = await gatherer.probe({ peer: 'self', request: statement, signal: attempt.signal });
 	assert.equal(localError?.code, 'spool-io');
-	// A real job does not wait for the operator.
+	// A real job creates the missing folder itself, so the step passes again.
 	await (await checker.begin(statement, join(spool.path, 'job'))).drop();
 	assert.equal(await found(step), '');
 
@@ -113,7 +113,7 @@ test('the params step names the file and its fault, and counts changes', async (
 	}
 	assert.equal(step.changes, 2 * faults.length);
 
-	// A test key is not the published one.
+	// Without test parameters in the config, the step expects the published key, and rejects the test key.
 	const published = new ParamsStep({ ...parts, workers, config: { proofs: { params: parts.root } } }, 10, true);
 	assert.match(
 		await found(published),

@@ -40,7 +40,7 @@ test('a hung or slow path affects only the copies that are stored on it', async 
 	const isWarm = async () => (await node.get('/status')).proofTimes.some(({ slot }) => slot === 'winning');
 	await world.until('the prover is warm', isWarm);
 	hung.outage = 'hung';
-	// Its sector takes 20 s.
+	// Reading the sector on the slow path now takes 20 s.
 	slow.readMs = 2_000;
 
 	await t.test('a WinningPoSt uses the second copy, on the same node or on another', async () => {
@@ -62,7 +62,7 @@ test('a hung or slow path affects only the copies that are stored on it', async 
 
 	await t.test('`sectors repair` reports that it did not search the hung path', async () => {
 		await raised(world, node, 'storage-unavailable', /\/mnt\/hung is not responding/);
-		// An unknown sector needs no worker.
+		// Sector 99 does not exist, so the command only searches the paths and starts no worker.
 		const { unsearched } = await json(node, 'sectors repair 99', 1);
 		assert.deepEqual(unsearched, [{ path: hung.path, reason: '/mnt/hung is not responding' }]);
 	});

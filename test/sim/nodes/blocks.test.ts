@@ -96,8 +96,8 @@ test('restarts neither hide a stop nor repeat its notification', async () => {
 	assert.deepEqual(sent(world), ['firing blocks-missing']);
 });
 
-test('a Curio that stops for miners of different sizes is one notification, also after its repair', async () => {
-	// They reach their limits after about 60, 100, 135 and 195 epochs.
+test('a Curio that stops mining for miners of different sizes causes one notification and one resolve', async () => {
+	// A smaller miner wins less often, so their alarms are due after about 60, 100, 135 and 195 epochs.
 	using world = await start([120, 4, 3, 2]);
 	await world.until(
 		'three miners are missed',
@@ -117,7 +117,7 @@ test('a miner that stops later has its own notification', async () => {
 	assert.deepEqual(sent(world), ['firing blocks-missing', 'firing blocks-missing']);
 });
 
-test('no open incident keeps missing blocks from being reported', async () => {
+test('missing blocks are reported even while another incident is open', async () => {
 	using world = await start([1], { caller: 'lotus' });
 	world.machine('node').kill();
 	await world.epochs(NOTICE_EPOCHS);
@@ -162,7 +162,7 @@ test('forty miners cost three calls per epoch and a win two more, and empty rows
 	assert.equal((await report(world)).miners.length, 40);
 });
 
-test('a block waits for neither source of its sector, and cancels no read of lotus-miner', async (t) => {
+test('a WinningPoSt uses the faster source of its sector, and lets the read of lotus-miner finish', async (t) => {
 	using world = await start([1], { ...WINNING, caller: 'lotus' });
 	const [lotus] = world.callers;
 	const send = t.mock.method(world.web, 'send');
@@ -260,7 +260,7 @@ test('a repeated request is one block, a null round is a loss, and a second orph
 	);
 });
 
-test('a request stays unknown while the full node is down, and is then found by the clock', async () => {
+test('a block that is mined while the full node is down is found later, from the time of its request', async () => {
 	using world = await start([1], WINNING);
 	world.chain.fullNodes[0].kill();
 	await world.epochs(10);
@@ -273,7 +273,7 @@ test('a request stays unknown while the full node is down, and is then found by 
 	assert.deepEqual([outcome, epoch], ['included', height]);
 });
 
-test('a wrong clock hides no win and blames nobody', async () => {
+test('with a wrong clock, a lost block still has the right epoch, and its proof is not called late', async () => {
 	using world = await start([1], WINNING);
 	for (const machine of world.machines) machine.setClock(3_600_000);
 	const height = await ask(world);

@@ -44,7 +44,7 @@ test('maintenance that overruns two deadlines pages once, although its server is
 	assert.match(page.fix, /on server/);
 });
 
-test('a dead lotus-miner pages once for each acknowledged deadline, and again when it returns and skips', async () => {
+test('a dead lotus-miner pages for each deadline despite acks, and again when it returns and skips sectors', async () => {
 	const disks = { '/mnt/d0': { 1000: SECTORS } };
 	const layout = layoutOf('watch', [{ name: 'main', roles: ['chain', 'storage'], disks, receivers: ['ops'] }]);
 	using world = await World.start({ ...layout, caller: 'lotus' });

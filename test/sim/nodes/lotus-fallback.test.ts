@@ -102,7 +102,7 @@ test('after one invalid WinningPoSt, Lotus proves its blocks until a self-test p
 	await world.until('the worker returns', () => isWorker(world, 'winning'), 20);
 });
 
-test('a prover that is too slow for a block stays a worker only where Lotus has no other', async () => {
+test('a prover that is too slow for a block registers only if Lotus has no other prover', async () => {
 	using world = await create({ hasWinning: true, startEpoch: 2800 }, { winning: { max_proof_ms: 1000 } });
 	await attach(world);
 	assert.equal(await world.find(() => isWorker(world, 'winning'), 6), undefined);

@@ -43,7 +43,7 @@ test('idle miners rarely read the mpool, and still notice a foreign message that
 });
 
 for (const mode of ['active', 'standby'] as const) {
-	test(`in ${mode} mode, due miners share the readings of an epoch, and each proof is paid once`, async () => {
+	test(`in ${mode} mode, due miners share the reads of the mpool, and each proof is paid once`, async () => {
 		const miners = minersOf(...IDS).map((miner) => ({ ...miner, mode }));
 		const startEpoch = epochsOf(DUE).close - 22;
 		using world = await World.start(
@@ -52,7 +52,7 @@ for (const mode of ['active', 'standby'] as const) {
 		await world.epochs(1);
 		const reads = await countCalls(world, 'MpoolPending', 14);
 		await assertPaidOnce(world, DUE, IDS.length);
-		// In standby mode, monitoring has a reading of its own.
+		// In standby mode, monitoring also reads the mpool once per epoch.
 		assert.ok(reads <= (mode === 'active' ? 14 : 28), `${reads} reads`);
 	});
 }

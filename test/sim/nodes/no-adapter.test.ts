@@ -122,7 +122,7 @@ test('a watching node that gets a prover makes shadow proofs, and offers them fo
 	assert.match((await expectNext(world, 'critical deadline-at-risk')).text, /mode f01000 active/);
 });
 
-test('a broken prover pages for the active miner alone', async () => {
+test('a broken prover puts an active miner at risk, but not one in shadow mode', async () => {
 	const miners = minersOf(1000, 1001).map((one) => (one.id === 1000 ? { ...one, mode: 'shadow' as const } : one));
 	using world = await startHealthy([complete('one', [1000, 1001])], { miners });
 	await inject(world, 'spool-full one');

@@ -24,7 +24,7 @@ import {
 const NODE = { ...CHAIN, roles: [...CHAIN.roles, 'prover'] } as const;
 const RELAY = { name: 'relay', roles: ['bootstrap'] } as const;
 
-test('a lost rack is one message, with its site, its members and all their power', async () => {
+test('a lost rack causes one notification, with its site, its members and all their power', async () => {
 	const rack = [1000, 1001, 1002].map((id, index) => ({ ...storage(`s${index}`, [id]), site: 'rack-7' }));
 	using world = await startHealthy([NODE, ...rack, { ...PROVER, site: 'rack-7' }], {
 		miners: minersOf(1000, 1001, 1002),
@@ -163,7 +163,7 @@ test('a hung mount that no prover reads is critical', async () => {
 	await expectAmong(world, 'critical storage-unavailable');
 });
 
-test('one wrong clock is one message, also if the others cannot compare theirs', async () => {
+test('a wrong clock causes one notification, even if the other members cannot compare theirs', async () => {
 	using world = await startHealthy([CHAIN, storage('disks'), PROVER], { epochMs: 4000 });
 	await inject(world, 'chain-prover-firewall chain prover');
 	await expectNext(world, 'warning member-unreachable');

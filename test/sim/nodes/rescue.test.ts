@@ -1,4 +1,4 @@
-/** The other system fails, and the operator runs the commands that the notification prints. The chain is the judge. */
+/** The miner software fails, and the operator runs the commands that the notification prints. The proofs must land. */
 import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -244,7 +244,7 @@ test('a borrowed token stays until the earlier one works again', async () => {
 	assert.match(await tokenCheck(world), /^ok: .* grants read/);
 });
 
-test('a sender in the full node that replaces the borrowed key keeps its token', async () => {
+test('the borrowed token stays if the new sender also has its key in the full node', async () => {
 	using world = await attached();
 	await writeLotusRepo(world, world.chain.fullNodes[0].url);
 	world.callers[0].kill();
@@ -392,7 +392,7 @@ test('a sealing message of the borrowed key is never replaced, and the operator 
 	await assertPaidOnce(world, 2);
 });
 
-test('a late rescue lets every message run that the key sends between its calls, although a reply is lost', async () => {
+test('a late rescue displaces no other message of the borrowed key, even if the reply to a push is lost', async () => {
 	using world = await attached();
 	const { chain } = world;
 	await world.machine('first').installToken('sign');
@@ -437,7 +437,7 @@ test('a rescue behind a dropped message pages in time, with the transfer that le
 	await assertPaidOnce(world, 2);
 });
 
-test('with a read token, an owner that pays is safe although the worker seals and the node restarts', async () => {
+test('a node with a read token learns that the owner pays for proofs, and still knows it after a restart', async () => {
 	using world = await attached();
 	const { chain } = world;
 	const node = world.machine('first');

@@ -1,4 +1,4 @@
-/** A restart pages only if time is short, and is no evidence of a repair. */
+/** A restart pages only if time is short. An alarm that vanishes in a restart does not count as repaired. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { CHAIN, DUE, expectNext, expectNone, inject, PROVER, startHealthy, statesOf, storage } from './monitored.ts';
@@ -17,7 +17,7 @@ test('the restart of the only storage node, prover or full node sends nothing wh
 	}
 });
 
-test('a restart gets no grace near a deadline, or beyond member_down_ms', async () => {
+test('the page for a dead prover does not wait if a deadline is near or member_down_ms has passed', async () => {
 	for (const isNear of [true, false]) {
 		const config = isNear ? {} : { alerts: { member_down_ms: '45s' } };
 		using world = await startHealthy([{ ...CHAIN, config }, storage('disks'), PROVER], SLOW);
@@ -44,7 +44,7 @@ test('restarting a prover whose proofs are invalid resolves nothing, although it
 	await expectNext(world, 'resolved params-unusable');
 });
 
-test('graceful restarts are no crash loop, and one ends the alarm of a crash loop', async () => {
+test('graceful restarts do not count as crashes, and a single one ends the alarm for a crash loop', async () => {
 	using world = await startHealthy(MESH);
 	const prover = world.machine('prover');
 	for (let round = 0; round < 4; round++) {
