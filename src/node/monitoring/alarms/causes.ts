@@ -25,7 +25,11 @@ const rankOf = ({ code }: Incident): number => RANKS.get(code) ?? RANKS.size;
 const inOrder = (a: Incident, b: Incident): number =>
 	rankOf(a) - rankOf(b) || a.sinceWallMs - b.sinceWallMs || a.id.localeCompare(b.id);
 
-const dependenciesOf = ({ component }: Incident): Dependencies => (component === null ? {} : COMPONENTS[component]);
+/** The row of the incident's component in domain/path.ts. */
+export function dependenciesOf({ component }: Incident): Dependencies {
+	return component === null ? {} : COMPONENTS[component];
+}
+
 const gapMs = (effect: Incident, cause: Incident): number => effect.sinceWallMs - cause.sinceWallMs;
 const beganTogether: Relation = (effect, cause, { togetherMs }) => gapMs(effect, cause) <= togetherMs;
 const sameMiner = (a: Incident, b: Incident): boolean => overlap(minersOf(a), minersOf(b));

@@ -14,6 +14,7 @@
 
 import type { Severity } from '../../../domain/alarms.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { dependenciesOf } from '../alarms/causes.ts';
 import { brokenBy, outlastsCause } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
@@ -39,7 +40,6 @@ import {
 	risksNoPower,
 	rootCauseOf,
 	stopsAll,
-	traitsOf,
 } from './threats.ts';
 import { canProveAlone, mayBeProvenElsewhere, wholePath } from './whole-path.ts';
 
@@ -117,7 +117,7 @@ export function decide(situation: Situation, miner: ActorId, standing: Standing)
 	const leading = leadingFault(roots, stopping, ({ id }) => stakesOfIds([id]).epochsLeft);
 	const ordered = [...new Set(leading ? [leading, ...threats] : threats)];
 	// During a split, our threats may not exist on the other side. Only a fault that the chain shows holds for both.
-	const mayBeLocal = isSplit && !threats.some((one) => traitsOf(one).isOnChain);
+	const mayBeLocal = isSplit && !threats.some((one) => dependenciesOf(one).isOnChain);
 	const causes = mayBeLocal ? [] : ordered;
 
 	const evidence = evidenceOf(assessment, standing);

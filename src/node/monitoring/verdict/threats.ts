@@ -8,7 +8,8 @@
  * only prover dies. All three are threats. The prover leads because it stops whole proofs, and the faulty sectors
  * come last.
  */
-import { COMPONENTS, type Dependencies } from '../../../domain/path.ts';
+
+import { dependenciesOf } from '../alarms/causes.ts';
 import { brokenBy, outlastsCause, stoppedRoles } from '../alarms/faults.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { isCoveredOutage } from './miner-software.ts';
@@ -64,7 +65,7 @@ export function canHarm(path: MinerPath, incident: Incident): boolean {
 	const { situation, miner, summary } = path;
 	// The mesh's sender and its own proofs matter only while the mesh sends. But a late deadline costs power, whoever
 	// sends its proof.
-	const isForSender = traitsOf(incident).isForSender && incident.code !== 'deadline-at-risk';
+	const isForSender = dependenciesOf(incident).isForSender && incident.code !== 'deadline-at-risk';
 	// A mesh that sends needs no adapter to take WindowPoSt requests.
 	const isForCaller = incident.component === 'capacity' && incident.code === 'adapter-disconnected';
 	if (summary?.live === 0) return false;
@@ -137,9 +138,4 @@ export function isStorageFault(path: MinerPath, { component, node }: Incident): 
 /** A miner with fee debt can still prove, so that incident has no power at risk and no time left. */
 export function risksNoPower(incident: Incident): boolean {
 	return incident.component === 'debt';
-}
-
-/** The row of the incident's component in domain/path.ts. */
-export function traitsOf({ component }: Incident): Dependencies {
-	return component === null ? {} : COMPONENTS[component];
 }
