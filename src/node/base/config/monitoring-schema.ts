@@ -57,7 +57,7 @@ export const alerts = z
 export const metrics = z
 	.strictObject({
 		address: listenAddress.optional().register(optionDocs, {
-			what: 'An additional listen address that serves only /metrics.',
+			what: 'An additional listen address that serves only /metrics and /healthz.',
 			unit: 'host:port',
 			trade: 'It has no authentication, so use a private network.',
 			example: '"0.0.0.0:4151"',
