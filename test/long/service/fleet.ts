@@ -111,7 +111,9 @@ async function play(archive: string, { hasDeadlines = false, flags = [], onResta
 			output += `${line}\n`;
 			appendFileSync(log, `${line}\n`);
 			if (hasDeadlines && line.startsWith('PLAY [Update')) await whilePaused(() => skipTo(-29));
-			if (onRestart && line.startsWith('TASK [Link the program')) await whilePaused(onRestart);
+			// The first play prints this task too, although it skips it for a node that runs.
+			const isRestarting = line.startsWith('TASK [Link the program') && output.includes('PLAY [Update');
+			if (onRestart && isRestarting) await whilePaused(onRestart);
 			const name = /RETRYING: \[(\w+).*Wait until no deadline/.exec(line)?.[1];
 			if (name === undefined || waited.includes(name)) continue;
 			waited.push(name);
