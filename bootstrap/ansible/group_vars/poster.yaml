@@ -25,7 +25,12 @@ fleet_check_retries: 30
 # These follow the latest answers of `alerts` and `doctor`. A check counts once per miner, so that one miner hides no other.
 fleet_critical: >-
   {{ (fleet_alerts.stdout | from_json).incidents | selectattr('severity', '==', 'critical') | map(attribute='id') | list }}
+fleet_checks: "{{ (fleet_doctor.stdout | from_json).checks }}"
+# A node may learn of an old fault only after its restart. A check that fails for one of the old alarms is no new failure.
+fleet_explained_checks: >-
+  {{ fleet_checks | selectattr('incident', 'defined') | selectattr('incident', 'in', fleet_old_alarms | default([])) | list }}
 fleet_failures: >-
-  {{ (fleet_doctor.stdout | from_json).checks | selectattr('status', '==', 'fail') | rejectattr('check', '==', 'alarms') | list }}
+  {{ fleet_checks | selectattr('status', '==', 'fail') | rejectattr('check', '==', 'alarms') |
+  reject('in', fleet_explained_checks) | list }}
 fleet_failed_checks: >-
   {{ fleet_failures | map(attribute='check') | zip(fleet_failures | map(attribute='miner', default='-')) | map('join', ' ') | list }}

@@ -6,6 +6,8 @@
   changed_when: false
 
 - name: Compare with the baseline
+  vars:
+    fleet_old_alarms: "{{ (fleet_baseline.stdout | from_json).alarms }}"
   block:
     # `doctor` also makes the node repeat its own checks, so their alarms are raised before the next task looks.
     - name: Wait until doctor finds no new failure
@@ -22,7 +24,7 @@
     - name: Wait until the mesh has no new critical alarm
       ansible.builtin.command: "{{ fleet_cli | format('alerts') }}"
       register: fleet_alerts
-      failed_when: fleet_alerts.rc != 0 or fleet_critical is not subset((fleet_baseline.stdout | from_json).alarms)
+      failed_when: fleet_alerts.rc != 0 or fleet_critical is not subset(fleet_old_alarms)
       until: fleet_alerts is success
       retries: "{{ fleet_check_retries }}"
       delay: 10
