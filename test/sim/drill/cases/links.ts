@@ -32,6 +32,9 @@ const tunnel = (fault: LinkFault, cause: RegExp, advice: RegExp): Fault => ({
 const real = (fault: LinkFault, cause: RegExp, advice: RegExp): Fault => ({
 	...tunnel(fault, cause, advice),
 	isReal: true,
+	// Real connections do not fail faster with a shorter epoch. A stall takes about 30 s to confirm, and a reset shows only
+	// at the next packet, up to 40 s later. With 4 s epochs, these waits would use up to half of the allowed epochs.
+	layout: { ...REMOTE_STORAGE, epochMs: 10_000 },
 	prepare: async (world) => assert.match(await doctorOn(world, 'prover-1'), /^ok .* exchanges data/m),
 	async inject(world) {
 		const repair = world.breakTunnel(fault);
@@ -50,8 +53,7 @@ const real = (fault: LinkFault, cause: RegExp, advice: RegExp): Fault => ({
 export const LINK_FAULTS: Record<string, Fault> = {
 	'real-mtu': real('mtu', MTU, /lower the MTU/),
 	'real-mtu-one-way': real('mtu-one-way', MTU, /lower the MTU/),
-	// A reset shows only at the next packet, up to 40 s later. The node counts resets that are at most 5 epochs apart.
-	'real-resets': { ...real('resets', RESETS, /firewall or NAT/), layout: { ...REMOTE_STORAGE, epochMs: 10_000 } },
+	'real-resets': real('resets', RESETS, /firewall or NAT/),
 	mtu: tunnel('mtu', MTU, /lower the MTU/),
 	'mtu-one-way': tunnel('mtu-one-way', MTU, /lower the MTU/),
 	resets: tunnel('resets', RESETS, /firewall or NAT/),
