@@ -36,5 +36,5 @@ test('each alarm that the core raises is cleared somewhere, or expires', () => {
 	const expires = (code: string) => ['quiet', 'close', 'event'].includes(ALARMS[code].ends);
 	const lasting = [...raised.difference(cleared)].filter((code) => !expires(code));
 	// The fix for each of these two includes a restart of the node.
-	assert.deepEqual(lasting.sort(), ['entries-set-aside', 'key-cloned']);
+	assert.deepEqual(new Set(lasting), new Set(['entries-set-aside', 'key-cloned']));
 });
