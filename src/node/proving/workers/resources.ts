@@ -187,7 +187,7 @@ export function chooseMemoryMode(workload: Workload, machine: Machine): MemoryMo
 		`the prover slots (${own.length} for ${names}) need ${bytesText(needed)} of memory, but only ${bytesText(available)} are available`,
 		{
 			advice:
-				'Use fewer slots, limit them to smaller sectors with proof_types, or raise [prover] memory_bytes. See docs/proving.md#memory for what a slot needs.',
+				'Use fewer slots, limit them to smaller sectors with proof_types, or raise [prover] memory_bytes. For 32 or 64 GiB sectors, allow 14 GB for each slot. With engine = "stock", a slot needs over 100 GB.',
 			meta: { needed, available },
 		},
 	);

@@ -58,7 +58,7 @@ test('one GPU proves 32 and 64 GiB sectors in 24 GB, and has the stock engine as
 		const gpu = { ...wanted(`slots = [${GPU}]`, [type]), winning: [type - 10] };
 		const modes = [14, 24, 32, 64, 128, 256].map((gb) => checkResources(gpu, withGb(gb)));
 		assert.deepEqual(modes, ['low', 'low', 'low', 'low', 'streaming', 'resident']);
-		assert.throws(() => checkResources(gpu, withGb(12)), { code: 'prover-memory', advice: /a GPU slot 13 GB/ });
+		assert.throws(() => checkResources(gpu, withGb(12)), { code: 'prover-memory', advice: /14 GB for each slot/ });
 	}
 });
 
