@@ -21,6 +21,7 @@ import { until } from './until.ts';
 const SHIFTED_CLOCK = import.meta.resolve('./fakes/shifted-clock.ts');
 const MOVED_SERVER = import.meta.resolve('./fakes/moved-server.ts');
 const RECORDED_RECEIVER = 'http://127.0.0.1:23506';
+export const HELD_PROVER = join(import.meta.dirname, 'fakes/held-prover.ts');
 const RESIDENT_CLI = join(import.meta.dirname, 'fakes/resident-cli.ts');
 /** The values of home.json that a backup does not hold. */
 const NOT_IN_BACKUP = ['work', 'invitation', 'mute', 'ack', 'incidents', 'dashboardToken'];
@@ -131,4 +132,10 @@ function preloadInChildren(t: TestContext, url: string) {
 	t.after(() => {
 		process.env['NODE_OPTIONS'] = process.env['NODE_OPTIONS']?.replace(option, '');
 	});
+}
+
+/** The options that select a deadline with sectors. */
+export function firstDeadline(release: Release): string[] {
+	const [{ id, sectors }] = release.read('genesis').miners;
+	return ['--miner', `f0${id}`, '--deadline', String(sectors[0].deadline)];
 }

@@ -1,4 +1,4 @@
-/** The names that each release offered still exist. test/e2e/release.test.ts covers routes, JSON and stored homes. */
+/** The names that each release offered still exist. test/e2e/release.test.ts covers routes and JSON. */
 import { test } from 'node:test';
 import type { Command } from 'commander';
 import { z } from 'zod';

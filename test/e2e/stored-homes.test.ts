@@ -1,0 +1,250 @@
+/** Starts the homes and backups that each release wrote, and checks that none of their data is lost. */
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { ownCommand } from '../../src/cli/demo/processes.ts';
+import { loadConfig } from '../../src/node/base/config/config.ts';
+import { openHome } from '../../src/node/base/home/home.ts';
+import { CARDS_FILE, CardNumbers } from '../../src/node/proving/workers/card-numbers.ts';
+import { releasesAtJoin } from '../../src/node/setup/join/invitations.ts';
+import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
+import { fakeLotusMiner } from '../support/fakes/lotus-miner.ts';
+import { RELEASE_0_8, RELEASE_0_9, RELEASES } from '../support/release.ts';
+import { silentLog } from '../support/silent-log.ts';
+import { eventually, firstDeadline, HELD_PROVER, unpackHome } from '../support/stored-home.ts';
+
+/** The new devnet has executed none of the stored messages, and its genesis may have a faulty sector. */
+const NEW_CHAIN_ALARMS = ['submission-stuck', 'sectors-faulty'];
+
+const STORED = RELEASES.flatMap((release) =>
+	(['home', 'backup'] as const)
+		.filter((source) => source === 'home' || source in release.read('home'))
+		.map((source) => [release, source] as const),
+);
+
+for (const [release, source] of STORED) {
+	test(`the stored ${source} of ${release.name}`, async (t) => {
+		const { stored, folder, cluster, node, pushed, start, onHome } = await unpackHome(t, release, source);
+		await start();
+		const firstVersion = (cid) => Object.values(pushed).find((versions) => versions.includes(cid))?.[0];
+		/** Skips a check of something that this release did not store. */
+		const keeps = (key: string, what: string, check: () => Promise<void>) =>
+			key in stored ? t.test(`keeps its ${what}`, check) : undefined;
+
+		await keeps('id', 'identity, roster and sectors', async () => {
+			const { id, sectors, epoch } = await onHome('status');
+			assert.deepEqual([id, sectors, epoch], [stored.id, stored.sectors, stored.epoch]);
+			const { invitations = [], operators, rotation, ...roster } = await onHome('roster show');
+			assert.deepEqual(roster, { ...stored.roster, hash: stored.rosterHash });
+			assert.partialDeepStrictEqual(operators, [{ name: 'first', inHome: true }]);
+			assert.equal(rotation?.generation, stored.meshKey?.generation);
+			assert.equal(invitations.length, stored.invitation === undefined ? 0 : 1);
+			assert.partialDeepStrictEqual(invitations[0], stored.invitation);
+		});
+
+		await keeps('operators', 'spare operator key', async () => {
+			assert.deepEqual((await onHome('roster operator list')).operators, stored.operators.operators);
+		});
+
+		await keeps('mute', 'muted alarm', async () => {
+			assert.partialDeepStrictEqual((await onHome('alerts show')).silences, [stored.mute]);
+		});
+
+		await keeps('ack', 'ack, with the harm that it covers', async () => {
+			const { silences } = await onHome('alerts show');
+			assert.partialDeepStrictEqual(silences, [stored.ack]);
+		});
+
+		await keeps('settings', 'settings', async () => {
+			const { settings } = await onHome('config show');
+			for (const setting of stored.settings) assert.partialDeepStrictEqual(settings, [setting]);
+		});
+
+		await keeps('history', 'history', async () => {
+			const { rows } = await onHome('history');
+			assert.equal(rows.length, stored.history.length);
+			assert.partialDeepStrictEqual(rows, stored.history);
+		});
+
+		await keeps('blocks', 'blocks', async () => {
+			assert.deepEqual((await onHome('blocks')).rows, stored.blocks);
+		});
+
+		await keeps('blockCounts', 'blocks that the mesh did not prove', async () => {
+			assert.deepEqual((await onHome('blocks')).blocks, stored.blockCounts.blocks);
+		});
+
+		await keeps('senders', 'sender keys', async () => {
+			const miners = stored.senders.map(({ miner }) => miner).join();
+			assert.partialDeepStrictEqual(
+				(await onHome('roster miner senders', '--miner', miners)).miners,
+				stored.senders.map((sender) => ({ ...sender, created: false })),
+			);
+		});
+
+		await keeps('modes', 'modes', async () => {
+			assert.partialDeepStrictEqual((await onHome('mode')).miners, stored.modes);
+		});
+
+		await keeps('dashboardToken', 'dashboard token', async () => {
+			assert.equal(new URL((await onHome('dashboard')).url).hash, `#${stored.dashboardToken}`);
+		});
+
+		await keeps('work', 'proof', async () => {
+			const claim = async () => (await node.claims()).claims.find(({ work }) => work === stored.work);
+			await eventually('the stored proof is verified', async () => Boolean((await claim())?.result));
+			assert.equal((await claim())?.result?.proveMs, stored.proveMs);
+			const message = stored.messageCid ?? stored.history.find(({ work }) => work === stored.work).message;
+			await eventually(
+				'the stored message is pushed',
+				async () => firstVersion((await claim())?.submission?.cid) === message,
+			);
+		});
+
+		await keeps('messageCid', 'signed messages, and pushes them to a chain that lacks them', async () => {
+			const cids = [stored.recoveryCid, stored.messageCid].filter((cid) => cid !== undefined);
+			const pending = async () =>
+				(await cluster.chain.call('Filecoin.MpoolPending', [null])).map(({ CID }) => CID['/']);
+			await eventually('the messages are pushed', async () => (await pending()).length >= cids.length);
+			assert.deepEqual((await pending()).map(firstVersion), cids);
+		});
+
+		await t.test('raises no alarm about its data, other than for its stored losses', async () => {
+			const { history = [], blocks = [], senders = [] } = stored;
+			// A backup has the misses that the node found in the chain's history, but not those that it saw happen.
+			const misses = source === 'backup' && stored.missedWhileRunning ? [] : history;
+			const losses = [
+				...blocks
+					.filter(({ outcome }) => outcome === 'lost')
+					.map(({ miner, epoch }) => `block-lost ${miner} epoch ${epoch}`),
+				...misses.filter(({ outcome }) => outcome === 'missed').map(({ work }) => `deadline-missed ${work}`),
+			];
+			// The new devnet has not funded the stored sender keys.
+			const unfunded = senders.map(({ miner }) => `sender-refused ${miner}`);
+			const incidents = Object.values<{ code: string }>(release.read('home').incidents ?? {}).map(({ code }) => code);
+			const raised = async () =>
+				(await onHome('status')).alarms
+					.filter(({ code }) => ![...NEW_CHAIN_ALARMS, ...incidents].includes(code))
+					.map(({ code, subject }) => `${code} ${subject}`)
+					.filter((alarm) => !unfunded.includes(alarm));
+			await eventually('the losses are raised', async () => (await raised()).length >= losses.length);
+			assert.deepEqual(new Set(await raised()), new Set(losses));
+		});
+
+		await t.test('proves its sectors again', async () => {
+			assert.equal((await onHome('compute', ...firstDeadline(release))).state, 'done');
+		});
+
+		await t.test('signs a roster change with its last operator key', async () => {
+			const spare = 'operators' in stored ? ['--operator-key', join(folder, 'spare.key')] : [];
+			await onHome('roster set', 'all-in-one', '--slots', '2', ...spare);
+			assert.equal((await node.status()).rosterVersion, stored.roster.version + 1);
+		});
+
+		await keeps('invitation', 'open invitation, which admits a new member', async () => {
+			const { name, roles } = stored.invitation;
+			const command = ownCommand(
+				...['start', '--json', '--home', join(folder, name), '--invite', join(folder, `${name}.invite`)],
+				...['--bootstrap', String(node.addresses[0]), '--listen', '/ip4/127.0.0.1/tcp/0'],
+			);
+			const guest = await cluster.processes.start(name, command, { ...process.env, ...NOTHING_TO_DISCOVER });
+			const { id } = JSON.parse(await guest.firstLine);
+			assert.partialDeepStrictEqual((await onHome('roster show')).peers, [{ id, name, roles }]);
+		});
+
+		// These come last, because the alarm about a missing file waits for some epochs.
+		for (const [fact, incident] of Object.entries(stored.incidents ?? {})) {
+			await t.test(`remembers ${fact}`, () =>
+				eventually(JSON.stringify(incident), async () =>
+					(await node.status()).meshAlarms.some((open) => includes(open, incident)),
+				),
+			);
+		}
+
+		await keeps('afterLoan', 'borrowed token, and returns it with the key', async () => {
+			const { root, config } = node.home.paths;
+			const { miner } = stored.modes.find(({ borrowed }) => borrowed);
+			await onHome('roster miner remove', miner);
+			await eventually('the loan ends', async () => !existsSync(join(root, 'loan.json')));
+			assert.equal(existsSync(join(root, stored.savedToken)), false);
+			assert.match(await readFile(config, 'utf8'), /^token_file = "..\/devnet\/token-write"$/m);
+			assert.deepEqual((await loadConfig(config)).submitter.wallets, [join(root, 'keys')]);
+		});
+
+		await keeps('returnedConfig', 'config from after an earlier loan', async () => {
+			assert.deepEqual((await loadConfig(join(folder, stored.returnedConfig))).submitter.wallets, []);
+		});
+	});
+}
+
+test('the stored prover of release 0.8', async (t) => {
+	const { stored, folder, cluster } = await unpackHome(t, RELEASE_0_8);
+	const { id, cards, device } = stored.proverNode;
+	const prover = cluster.add('prover', await openHome(join(folder, stored.proverNode.folder, 'home')));
+	const { paths } = prover.home;
+
+	await t.test('keeps its slot on its card when the driver renumbers the cards', async () => {
+		const swapped = cards.toReversed().map((uuid, index) => ({ index, uuid }));
+		const reader = { read: async () => ({ state: 'answered', cards: swapped }) };
+		const numbers = new CardNumbers(
+			{ prover: { slots: [{ device }] } },
+			reader,
+			join(paths.root, CARDS_FILE),
+			silentLog,
+		);
+		assert.equal(await numbers.idOf(device), cards[device]);
+	});
+
+	await t.test('keeps the release with which a member joined', async () => {
+		assert.deepEqual([...(await releasesAtJoin(prover.home)).values()], ['0.8.0']);
+	});
+
+	await t.test('keeps its identity and its count of crashes', async () => {
+		await writeFile(paths.config, (await readFile(paths.config, 'utf8')).replace(/^slots = .*/m, 'slots = 1'));
+		await cluster.startNodes([prover.name], []);
+		assert.equal((await prover.status()).id, id);
+		await eventually('the crashes are reported', async () =>
+			(await prover.status()).meshAlarms.some(({ detail }) => /restarted 3 times in a row/.test(detail)),
+		);
+	});
+});
+
+test('the stored prover of release 0.9, whose last proof failed, serves lotus-miner only after a valid one', async (t) => {
+	const { stored, folder, cluster } = await unpackHome(t, RELEASE_0_9);
+	const { id, tokenFile } = stored.attachedNode;
+	const prover = cluster.add('prover', await openHome(join(folder, stored.attachedNode.folder, 'home')));
+	const { root, config } = prover.home.paths;
+	const lotusMiner = await fakeLotusMiner();
+	t.after(() => lotusMiner.close());
+	lotusMiner.methods.ActorAddress = () => 'f01000';
+	lotusMiner.token = (await readFile(join(root, tokenFile), 'utf8')).trim();
+	const held = join(folder, 'held');
+	const worker = JSON.stringify([process.execPath, HELD_PROVER, held, cluster.native]);
+	const edited = (await readFile(config, 'utf8'))
+		.replace('23504', '0')
+		.replace('23505', new URL(lotusMiner.target.href).port)
+		.replace(/^\[native\]$/m, `$&\nworker = ${worker}`);
+	await writeFile(config, edited);
+	await writeFile(held, '');
+
+	await cluster.startNodes([prover.name], []);
+	assert.equal((await prover.status()).id, id);
+	await eventually('the adapter waits for a valid proof', async () =>
+		(await prover.status()).alarms.some(({ facts }) => /no slot's latest WindowPoSt/.test(facts.reason)),
+	);
+	assert.equal(lotusMiner.worker('window'), undefined);
+
+	await rm(held);
+	await eventually('the worker registers', async () => lotusMiner.worker('window') !== undefined);
+});
+
+function includes(actual: unknown, expected: unknown): boolean {
+	try {
+		assert.partialDeepStrictEqual(actual, expected);
+		return true;
+	} catch {
+		return false;
+	}
+}
