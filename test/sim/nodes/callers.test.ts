@@ -248,7 +248,7 @@ test('a partition that Curio has given up is reported in time, and the printed S
 
 for (const [caller, advice] of [
 	['lotus', /lotus-miner proving workers/],
-	['damocles', /damocles-manager/],
+	['damocles', /restart of damocles-manager.*first run `damocles-manager util worker wdpost reset JOB`/],
 	['curio', /\[Cuzk\]/],
 ] as const) {
 	test(`${caller} requesting no proof pages in time, and its next request resolves the alarm`, async () => {

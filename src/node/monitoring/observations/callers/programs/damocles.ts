@@ -52,7 +52,10 @@ export const damocles: KnownProgram = {
 	// `utilSealerProvingRecoverFaultsCmd` in its CLI
 	recoverAdvice: ({ miner, deadline }) =>
 		`Run \`damocles-manager util sealer proving recover-faults --miner f0${miner} --deadline ${deadline}\`. It declares every faulty sector of the deadline.`,
-	requestAgain: () => RESTART,
+	// A job that has used up its tries outlives a restart, and returns its old error to the same request
+	// (impl/prover/worker/job_mgr_kv.go:118).
+	requestAgain: () =>
+		`${RESTART} With --worker-prover, first run \`damocles-manager util worker wdpost reset JOB\` for each failed job in \`wdpost list\`.`,
 	sendAgain: () => RESTART,
 };
 
