@@ -25,7 +25,7 @@ function open() {
 	const folder = join(root, String(machines++));
 	const disk = new Disk('/mnt/a', { [miner]: [4, 5] });
 	const config = { storage: { paths: [disk.path] }, prover: { slots: [{ kind: 'cpu' }] }, proofs: {} };
-	const workers = new Hardware(folder, 10).workers(config, [disk], { clock: hurried(1), log: silentLog });
+	const workers = new Hardware(folder, 10).workers(config, () => [disk], { clock: hurried(1), log: silentLog });
 	return { ...workers, disk, request, path: join(folder, 'spool') };
 }
 

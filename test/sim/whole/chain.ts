@@ -1,4 +1,4 @@
-/** The embedded chain behind several full nodes, each on a host of its own. */
+/** The embedded chain behind several full nodes, each on a different host. */
 
 import { activeSectors } from '../../../src/devnet/actor/state.ts';
 import { postChallenge } from '../../../src/devnet/chain/randomness.ts';
@@ -14,7 +14,7 @@ import { Random } from '../random.ts';
 import { commROf, SEAL_TYPE, WINDOW_TYPE } from './fakes/disk.ts';
 import { ProcessClock, START_WALL_MS, type VirtualTime } from './fakes/time.ts';
 import type { Server, Web } from './fakes/web.ts';
-import type { Layout, MinerLayout } from './layout.ts';
+import { hostOf, type Layout, type MinerLayout } from './layout.ts';
 
 export const NETWORK = 'simulation';
 const PORT = 1234;
@@ -50,7 +50,10 @@ export class SimChain {
 			{ ...options, fullNodes: count, miners: layout.miners.map(genesisMiner) },
 			{ clock, log, verifier: new TagVerifier(), mine },
 		);
-		this.fullNodes = this.parts.servers.map((server, index) => new FullNodeHost(this, server, index, time, web));
+		this.fullNodes = this.parts.servers.map((server, index) => {
+			const host = index === count - 1 ? hostOf(layout, 'full-node') : undefined;
+			return new FullNodeHost(this, server, index, time, web, host);
+		});
 	}
 
 	async start(): Promise<void> {
@@ -170,11 +173,11 @@ export class FullNodeHost {
 	#stalledHead: Answer | undefined;
 	readonly #parts: { readonly chain: SimChain; readonly time: VirtualTime; readonly web: Web };
 
-	constructor(chain: SimChain, server: RpcServer, index: number, time: VirtualTime, web: Web) {
+	constructor(chain: SimChain, server: RpcServer, index: number, time: VirtualTime, web: Web, host?: string) {
 		this.#parts = { chain, time, web };
 		this.server = server;
 		this.index = index;
-		this.host = `lotus-${index + 1}.invalid`;
+		this.host = host ?? `lotus-${index + 1}.invalid`;
 		this.url = `ws://${this.host}:${PORT}/rpc/v1`;
 	}
 

@@ -15,7 +15,7 @@ export async function writeConfig(world: World, machine: Machine): Promise<void>
 	const { roles, slots = 1, fullNodes = [0], hasKeyFiles, receivers = [], hasAdapter, config } = machine.layout;
 	const has = (role: string): boolean => roles.includes(role);
 	const [first, ...fallback] = fullNodes.map((index) => ({
-		url: chain.fullNodes[index].url,
+		url: chain.fullNodes.at(index).url,
 		token_file: machine.tokenFile,
 	}));
 	const signed = layout.miners.filter(
@@ -37,7 +37,7 @@ export async function writeConfig(world: World, machine: Machine): Promise<void>
 		...(has('submitter') && {
 			submitter: { max_fee_fil: '5', miners: signed.map(({ id }) => ({ miner: `f0${id}`, wallet: walletOf(id) })) },
 		}),
-		...(has('storage') && { storage: { paths: machine.disks.map(({ path }) => path) } }),
+		...(has('storage') && { storage: { paths: machine.readableDisks.map(({ path }) => path) } }),
 		...(has('prover') && { prover: { slots } }),
 		...(layout.hasWinning && (has('storage') || has('prover') || hasAdapter) && { winning: {} }),
 		...(hasAdapter && callers[0].adapterConfig(callers)),
@@ -47,5 +47,10 @@ export async function writeConfig(world: World, machine: Machine): Promise<void>
 		name,
 		typeof section === 'object' && !Array.isArray(section) ? { ...sections[name], ...section } : section,
 	]);
-	writeFileSync(machine.home.paths.config, stringify(Object.fromEntries(merged)));
+	const text = stringify(Object.fromEntries(merged));
+	writeFileSync(machine.home.paths.config, machine.layout.runs ? withLoopback(text, machine.host) : text);
+}
+
+function withLoopback(config: string, host: string): string {
+	return config.replaceAll(`//${host}:`, '//127.0.0.1:').replaceAll(`/dns/${host}/`, '/ip4/127.0.0.1/');
 }

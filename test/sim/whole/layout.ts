@@ -7,6 +7,8 @@ export const CALLER_KINDS = ['lotus', 'curio', 'damocles', 'ext-prover'] as cons
 export type CallerKind = (typeof CALLER_KINDS)[number];
 export type Mode = 'active' | 'standby' | 'shadow' | 'watch';
 
+export type Hosted = 'miner-software' | 'full-node';
+
 export interface MinerLayout {
 	readonly id: number;
 	/** A miner has a sender in the roster if the mesh may submit for it. Default: active. */
@@ -33,7 +35,13 @@ export interface MachineLayout {
 	readonly slots?: number;
 	/** Sector numbers by path and miner. */
 	readonly disks?: Readonly<Record<string, Readonly<Record<number, readonly number[]>>>>;
-	/** The full nodes of a chain node by index, in order of preference. Default: the first. */
+	/** The paths of other machines' disks that it mounts over the network. */
+	readonly mounts?: readonly string[];
+	/** What else runs on it: the miner software, and that software's full node. Its own config names them as 127.0.0.1. */
+	readonly runs?: readonly Hosted[];
+	/** The time of one WindowPoSt in its slots. Default: that of the layout. */
+	readonly proveMs?: number;
+	/** The full nodes of a chain node by index, in order of preference. -1 is the miner software's. Default: the first. */
 	readonly fullNodes?: readonly number[];
 	/** A submitter signs with key files instead of its full node's wallet. */
 	readonly hasKeyFiles?: boolean;
@@ -72,6 +80,12 @@ export interface Layout {
 export const submits = ({ mode = 'active' }: MinerLayout): boolean => mode === 'active' || mode === 'standby';
 
 export const serves = ({ miners }: MachineLayout, miner: number): boolean => miners?.includes(miner) ?? true;
+
+/** Undefined if the program runs on no member's machine. */
+export function hostOf({ machines }: Layout, program: Hosted): string | undefined {
+	const machine = machines.find(({ runs }) => runs?.includes(program));
+	return machine && `${machine.name}.invalid`;
+}
 
 export const sectorsOf = ({ deadlines }: MinerLayout): number[] => Object.values(deadlines).flat();
 

@@ -54,7 +54,7 @@ export class Machine {
 	readonly layout: MachineLayout;
 	readonly home: Home;
 	readonly hardware: Hardware;
-	/** The disks that it can mount. A test may add one. */
+	/** Its own disks. A test may add one. */
 	readonly disks: Disk[];
 	readonly tokenFile: string;
 	store = new MemoryStore();
@@ -73,7 +73,7 @@ export class Machine {
 		this.host = `${layout.name}.invalid`;
 		this.layout = layout;
 		this.home = home;
-		this.hardware = new Hardware(join(world.folder, 'machines', layout.name), world.layout.proveMs);
+		this.hardware = new Hardware(join(world.folder, 'machines', layout.name), layout.proveMs ?? world.layout.proveMs);
 		this.disks = Object.entries(layout.disks ?? {}).map(([path, sectors]) => new Disk(path, sectors));
 		this.tokenFile = join(home.paths.root, 'chain-token');
 		this.#shell = { host: this.host, clock: new ProcessClock(world.time) };
@@ -81,6 +81,18 @@ export class Machine {
 
 	get id() {
 		return this.home.identity.id;
+	}
+
+	/** The disks that it mounts over the network, each with the machine that has it. */
+	get mounts(): { readonly server: Machine; readonly disk: Disk }[] {
+		const paths = this.layout.mounts ?? [];
+		return this.#world.machines.flatMap((server) =>
+			server.disks.filter(({ path }) => paths.includes(path)).map((disk) => ({ server, disk })),
+		);
+	}
+
+	get readableDisks(): Disk[] {
+		return [...this.disks, ...this.mounts.map(({ disk }) => disk)];
 	}
 
 	get isRunning(): boolean {
@@ -143,6 +155,24 @@ export class Machine {
 		run.clock.kill();
 		run.member?.kill();
 		this.store = this.store.crash();
+	}
+
+	/** Ends the node and the programs on this machine. Its disks hang for those who mount them. */
+	switchOff(): void {
+		this.kill();
+		for (const program of this.#programs()) program.kill();
+		for (const disk of this.disks) disk.outage = 'hung';
+	}
+
+	async switchOn(): Promise<void> {
+		for (const disk of this.disks) disk.outage = undefined;
+		for (const program of this.#programs()) await program.start();
+		await this.start();
+	}
+
+	#programs() {
+		const { chain, callers } = this.#world;
+		return [...chain.fullNodes, ...callers].filter(({ host }) => host === this.host);
 	}
 
 	/** Like SIGSTOP. The returned function is SIGCONT. */
@@ -224,7 +254,7 @@ export class Machine {
 		const random = randomOf(Random.of(seed, `${this.name}/${this.#runs++}`));
 		const ports = { clock, log, random, http: web.httpOf(run), metrics: new PrometheusMetrics() };
 		const stack = new AsyncDisposableStack();
-		const workers = this.hardware.workers(config, this.disks, ports);
+		const workers = this.hardware.workers(config, () => this.readableDisks, ports);
 		stack.defer(() => workers.close());
 		const { verifier } = workers;
 		const { store } = this;

@@ -4,6 +4,7 @@ import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { proofIn, proveRequest } from '../../../support/curio-client.ts';
 import { fakeVanilla } from '../../../support/fakes/fake-proofs.ts';
 import type { Disk } from '../fakes/disk.ts';
+import { hostOf } from '../layout.ts';
 import { type Answer, Caller, type Partition, type Post } from './caller.ts';
 import { CurioMachine } from './curio-machine.ts';
 import { CurioSender } from './curio-sender.ts';
@@ -42,8 +43,8 @@ export class Curio extends Caller {
 	maxFee = 5n * FIL;
 	maximizesCap = true;
 	hasDatabase = true;
-	/** `kill` and `start` act on the whole cluster. */
-	readonly machines = [this.host, 'curio-2.invalid'].map(
+	/** `kill` and `start` act on the whole cluster. On a member's machine, the cluster has no second one. */
+	readonly machines = [this.host, ...(hostOf(this.world.layout, 'miner-software') ? [] : ['curio-2.invalid'])].map(
 		(host) =>
 			new CurioMachine(
 				this,

@@ -48,12 +48,18 @@ export class LotusMiner extends Caller {
 	/** The proofs that it waits for. */
 	readonly #open = new Set<PostStatement>();
 
+	/** Several can share a machine. */
+	get #port(): number {
+		const neighbours = this.world.callers.filter(({ host }) => host === this.host);
+		return PORT + Math.max(0, neighbours.indexOf(this));
+	}
+
 	get apiInfo(): string {
-		return `${this.token}:/dns/${this.host}/tcp/${PORT}/http`;
+		return `${this.token}:/dns/${this.host}/tcp/${this.#port}/http`;
 	}
 
 	get repo(): string {
-		return join(this.world.folder, 'repos', this.host);
+		return join(this.world.folder, 'repos', `lotus-miner-${this.miners[0].id}.invalid`);
 	}
 
 	/** An adapter's node with disks takes its paths from the repo, as after `init --attach`. */
@@ -70,7 +76,7 @@ export class LotusMiner extends Caller {
 
 	protected recordKeys(): object {
 		this.writeRepo();
-		return { program: 'lotus', api: [`http://${this.host}:${PORT}`], repo: this.repo };
+		return { program: 'lotus', api: [`http://${this.host}:${this.#port}`], repo: this.repo };
 	}
 
 	writeRepo(): void {
@@ -164,7 +170,7 @@ export class LotusMiner extends Caller {
 		this.#cycles.clear();
 		const [{ id }] = this.miners;
 		const call = (url: string, method: string) => this.#call(url, method, [], CHECK_MS / 2);
-		const server = await fakeLotusMiner({ serve: this.serveAt(PORT), call });
+		const server = await fakeLotusMiner({ serve: this.serveAt(this.#port), call });
 		this.server = Object.assign(server, { token: this.token, vanilla: (body) => this.#vanilla(body) });
 		Object.assign(server.methods, {
 			ActorAddress: () => `f0${id}`,

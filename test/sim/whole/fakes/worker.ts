@@ -105,11 +105,11 @@ export class Hardware {
 		});
 	}
 
-	/** The workers that the config asks for. `disks` are those that the machine can mount. */
-	workers(config: Config, disks: readonly Disk[], { clock, log }: { clock: Clock; log: Log }): Workers {
+	/** The workers that the config asks for. `disks` returns those that the machine can mount. */
+	workers(config: Config, disks: () => readonly Disk[], { clock, log }: { clock: Clock; log: Log }): Workers {
 		const { storage, prover, chain, winning, lotusWorker } = config;
 		const diskAt = (path: string): Disk =>
-			disks.find((disk) => disk.path === path) ?? Object.assign(new Disk(path), { outage: 'unmounted' });
+			disks().find((disk) => disk.path === path) ?? Object.assign(new Disk(path), { outage: 'unmounted' });
 		const requireWorker = (): void => {
 			if (this.starved.has('vanilla')) throw this.failureOf('vanilla');
 		};
