@@ -26,7 +26,7 @@ import { filterOf, measuredIn, ownEstimates } from './slots/index.ts';
 import { isDead, pendingMessages } from './submission/index.ts';
 import { liveHoldOf, type Outcome, outcomeOf, storedResults, view } from './views/index.ts';
 
-export { makespanMs } from './slots/index.ts';
+export { type Demand, type Fit, fitProofs, makespanMs, type Slot } from './slots/index.ts';
 export type { MemberGiveUp, Outcome, RequestOutcome };
 
 interface ExtensionStatement {
