@@ -1,9 +1,9 @@
 /** Builds the Rust worker if it is missing (`--cuda` or `--opencl`: the one for GPUs), with progress, and prints its path as the last line. */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { binaryVariable, defaultCacheDir, ensureNative } from '../src/adapters/native/build/build.ts';
 import { progressText } from '../src/cli/demo/progress-text.ts';
 import { openLine } from '../src/cli/progress-line.ts';
+import { binaryVariable, defaultCacheDir, ensureNative } from '../src/io/native/build/build.ts';
 
 const line = openLine(process.stderr);
 const what = 'native worker';

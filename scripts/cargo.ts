@@ -1,7 +1,7 @@
 /** Runs cargo on the workspace in the worker's target folder, so that lint and tests reuse the worker's build. */
 import { type SpawnSyncOptions, spawnSync } from 'node:child_process';
 import { join, resolve } from 'node:path';
-import { defaultCacheDir, ensureNative } from '../src/adapters/native/build/build.ts';
+import { defaultCacheDir, ensureNative } from '../src/io/native/build/build.ts';
 
 const cache = defaultCacheDir(process.env);
 export const WORKSPACE = resolve(import.meta.dirname, '../native');

@@ -1,9 +1,9 @@
 /** The steps that all ways to join a mesh share. */
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
-import type { Ed25519Identity } from '../adapters/identity/ed25519.ts';
 import { type MeshKey, meshKeyOf } from '../codec/mesh/mesh-key.ts';
 import { hasSender, type Role, type Roster } from '../domain/roster.ts';
+import type { Ed25519Identity } from '../io/identity/ed25519.ts';
 import { type Config, loadConfig } from '../node/entry/config.ts';
 import { createHome, type HomePaths, homePaths, MESH_SOURCE, makeFolder, servedMiners } from '../node/entry/home.ts';
 import { ownEntry, saveRoster } from '../node/entry/roster.ts';

@@ -2,15 +2,14 @@
 import { minerAddress } from '../codec/chain/address.ts';
 import type { Facts } from '../domain/alarms.ts';
 import type { ActorId } from '../domain/ids.ts';
+import type { ProgramKind } from '../domain/program-kinds.ts';
 import type { Clock } from '../ports/clock.ts';
 
 /** Precision of the time of an adapter's last request. */
 export const ADAPTER_REQUEST_MS = 60_000;
-export const CALLERS = ['lotus', 'curio', 'damocles'] as const;
-export type Caller = (typeof CALLERS)[number];
 
 export interface Adapter {
-	readonly caller: Caller;
+	readonly caller: ProgramKind;
 	/** The subject of its `adapter-disconnected` alarm. */
 	readonly name: string;
 	/** Null means any miner that the roster assigns to the node. */
@@ -39,7 +38,7 @@ export class AdapterList {
 	}
 
 	/** Returns the adapter of that name, which it adds if it is new. */
-	add(caller: Caller, name: string, kinds: readonly ('window' | 'winning')[]): Adapter {
+	add(caller: ProgramKind, name: string, kinds: readonly ('window' | 'winning')[]): Adapter {
 		const offers = { window: kinds.includes('window'), winning: kinds.includes('winning') };
 		const adapter = this.#adapters.get(name) ?? { caller, name, miners: null, ...offers, lastRequestWallMs: null };
 		this.#adapters.set(name, adapter);

@@ -1,8 +1,8 @@
 /** Calls a go-jsonrpc server: lotus-miner, Curio or a Damocles manager. */
 import type { z } from 'zod';
-import { bearer, METHOD_NOT_FOUND, parseRpcMessage, post, rpcCall } from '../adapters/chain/json-rpc.ts';
 import { PosterError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
+import { bearer, METHOD_NOT_FOUND, parseRpcMessage, post, rpcCall } from '../io/chain/json-rpc.ts';
 import type { Http, Post, Posted } from '../ports/http.ts';
 import { safeText } from '../text/safe-text.ts';
 import { errorText } from './ports.ts';

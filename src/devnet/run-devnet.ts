@@ -1,7 +1,7 @@
 /** Runs the embedded chain with the native verifier. */
 
-import { NativeVerifier } from '../adapters/native/proving/verifier.ts';
-import { NativeChild } from '../adapters/native/worker/native-child.ts';
+import { NativeVerifier } from '../io/native/proving/verifier.ts';
+import { NativeChild } from '../io/native/worker/native-child.ts';
 import type { Clock } from '../ports/clock.ts';
 import type { Log } from '../ports/log.ts';
 import { type Devnet, type DevnetOptions, startDevnet } from './devnet.ts';

@@ -1,6 +1,6 @@
-import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
+import { LotusChain } from '../../src/io/chain/lotus-chain.ts';
 import { TagVerifier } from '../support/fakes/tag-verifier.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';

@@ -1,4 +1,4 @@
-import { createClock } from '../../src/adapters/observe/clock.ts';
+import { createClock } from '../../src/io/observe/clock.ts';
 import { ProcessClock, VirtualTime } from '../sim/whole/fakes/time.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { clockCompliance } from './clock.ts';

@@ -3,8 +3,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { openStore } from '../../src/adapters/level/store.ts';
 import { nodeId } from '../../src/domain/ids.ts';
+import { openStore } from '../../src/io/level/store.ts';
 import { MemoryStore } from '../support/fakes/memory-store.ts';
 import { storeCompliance } from './store.ts';
 

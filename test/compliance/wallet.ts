@@ -1,7 +1,6 @@
 /** Compliance tests for the Wallet port. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { WalletOptions } from '../../src/adapters/chain/post-policy.ts';
 import { parseAddress } from '../../src/codec/chain/address.ts';
 import { signingBytes } from '../../src/codec/chain/message.ts';
 import { decodeMinerCall } from '../../src/codec/chain/miner-params.ts';
@@ -9,6 +8,7 @@ import { Bitfield } from '../../src/domain/bitfield.ts';
 import { isPosterError } from '../../src/domain/errors.ts';
 import { actorId, attoFil, deadlineIndex, epoch, hex32, partitionIndex } from '../../src/domain/ids.ts';
 import type { Gas, PostParams } from '../../src/domain/message.ts';
+import type { WalletOptions } from '../../src/io/chain/post-policy.ts';
 import type { Wallet } from '../../src/ports/wallet.ts';
 import { verifySignature } from '../support/verify-signature.ts';
 

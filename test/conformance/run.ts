@@ -2,9 +2,9 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
-import { NativeVerifier } from '../../src/adapters/native/proving/verifier.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
+import { LotusChain } from '../../src/io/chain/lotus-chain.ts';
+import { NativeVerifier } from '../../src/io/native/proving/verifier.ts';
 import { Random } from '../sim/random.ts';
 import { memoryLog } from '../support/memory-log.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { promisify } from 'node:util';
-import { defaultCacheDir } from '../../src/adapters/native/build/build.ts';
+import { defaultCacheDir } from '../../src/io/native/build/build.ts';
 
 /** A set as Lotus writes it in JSON: run lengths, zeros first. The empty set is `[0]`. */
 export type RunLengths = readonly number[];

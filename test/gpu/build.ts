@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { execSync, spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { defaultCacheDir } from '../../src/adapters/native/build/build.ts';
+import { defaultCacheDir } from '../../src/io/native/build/build.ts';
 import { UNOPTIMIZED } from '../support/unoptimized.ts';
 
 const EMULATION = join(import.meta.dirname, 'emulation');

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { gunzipSync, gzipSync } from 'node:zlib';
-import { openStore } from '../../src/adapters/level/store.ts';
+import { openStore } from '../../src/io/level/store.ts';
 import { homePaths, openHome } from '../../src/node/base/home/home.ts';
 import { requireCaughtUp } from '../../src/node/base/home/restored.ts';
 import { restoreHome } from '../../src/node/operations/backup/restore.ts';

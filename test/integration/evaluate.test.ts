@@ -6,12 +6,12 @@ import { cp, mkdtemp, readdir, readFile, readlink, writeFile } from 'node:fs/pro
 import { getPriority } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
 import { provenSectors } from '../../src/cli/demo/preparation.ts';
 import { proveDirectly } from '../../src/cli/demo/prove-directly.ts';
 import { encodeSubmitWindowedPoSt } from '../../src/codec/chain/miner-params.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { parameterFiles } from '../../src/domain/parameters.ts';
+import { LotusChain } from '../../src/io/chain/lotus-chain.ts';
 import { CLI_MAIN, cliWith, NOTHING_TO_DISCOVER } from '../support/cli.ts';
 import { alive, descendants } from '../support/descendants.ts';
 import { startCurio } from '../support/fakes/curio/cluster.ts';

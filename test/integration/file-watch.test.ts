@@ -4,9 +4,9 @@ import { cp, mkdtemp, readdir, readFile, rename, rm, truncate, utimes, writeFile
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { listReplicas, readPAuxFiles } from '../../src/adapters/native/storage/repair.ts';
-import { NativeVanillaSource } from '../../src/adapters/native/storage/vanilla-source.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
+import { listReplicas, readPAuxFiles } from '../../src/io/native/storage/repair.ts';
+import { NativeVanillaSource } from '../../src/io/native/storage/vanilla-source.ts';
 import { FileWatch } from '../../src/node/operations/repair/file-watch.ts';
 import { OwnSectors, serveStoredSectors } from '../../src/node/operations/repair/own-sectors.ts';
 import { VanishedSectors } from '../../src/node/operations/repair/vanished-sectors.ts';

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
-import { NativeVerifier } from '../../src/adapters/native/proving/verifier.ts';
 import { bitfieldFromJson } from '../../src/codec/chain/rle-plus.ts';
+import { LotusChain } from '../../src/io/chain/lotus-chain.ts';
+import { NativeVerifier } from '../../src/io/native/proving/verifier.ts';
 import { checkLandedProof } from '../../src/node/setup/evaluation/landed-proof.ts';
 import { dispatch, jsonServer } from '../support/fakes/json-server.ts';
 import { recordedResult } from '../support/lotus-replay.ts';

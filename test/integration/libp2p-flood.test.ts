@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
-import { CONNECTIONS_PER_PEER } from '../../src/adapters/libp2p/gossip/mesh.ts';
 import { limits } from '../../src/domain/limits.ts';
+import { CONNECTIONS_PER_PEER } from '../../src/io/libp2p/gossip/mesh.ts';
 import type { HostilePeer } from '../support/fakes/hostile-peer.ts';
 import { immediately, isOpen, many, pour, pourBelow, repeat, yamuxFrame } from '../support/flooding.ts';
 import type { TestNode } from '../support/libp2p-nodes.ts';

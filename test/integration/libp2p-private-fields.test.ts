@@ -1,5 +1,5 @@
 /**
- * The compiler cannot check the casts in src/adapters/libp2p. These tests use each private field on real connections, so
+ * The compiler cannot check the casts in src/io/libp2p. These tests use each private field on real connections, so
  * they fail if a library renames it or changes its meaning.
  */
 import assert from 'node:assert/strict';
@@ -7,9 +7,9 @@ import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import type { Stream } from '@libp2p/interface';
-import { dialFirst } from '../../src/adapters/libp2p/connections/dial-first.ts';
-import { localHostOf } from '../../src/adapters/libp2p/connections/socket.ts';
-import { isUsable, muxerOf, receivedGoAway, YamuxGuard } from '../../src/adapters/libp2p/limits/yamux-guard.ts';
+import { dialFirst } from '../../src/io/libp2p/connections/dial-first.ts';
+import { localHostOf } from '../../src/io/libp2p/connections/socket.ts';
+import { isUsable, muxerOf, receivedGoAway, YamuxGuard } from '../../src/io/libp2p/limits/yamux-guard.ts';
 import { idOf, plainNode } from '../support/libp2p-nodes.ts';
 import { memoryMetrics } from '../support/memory-metrics.ts';
 import { until } from '../support/until.ts';
@@ -45,7 +45,7 @@ async function connectedPair(t: TestContext) {
 }
 
 test('every cast of the adapter is known to this file', () => {
-	const cwd = join(import.meta.dirname, '../../src/adapters/libp2p');
+	const cwd = join(import.meta.dirname, '../../src/io/libp2p');
 	const casts = globSync('**/*.ts', { cwd }).flatMap((file) =>
 		Array.from(readFileSync(join(cwd, file), 'utf8').matchAll(/as unknown as/g), () => file),
 	);

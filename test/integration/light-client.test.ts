@@ -1,13 +1,13 @@
 /** What a fleet costs its full node, and that saving calls changes no answer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CallPriority, MONITORING_CALLS, MONITORING_YIELD_MS } from '../../src/adapters/chain/call-priority.ts';
-import { KEYS_PER_CHECK, LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
-import { shareChain } from '../../src/adapters/chain/share-chain.ts';
 import { faultSectors, setAddresses, setBalance, setFeeDebt } from '../../src/devnet/actor/amend.ts';
 import { startDevnet } from '../../src/devnet/devnet.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
+import { CallPriority, MONITORING_CALLS, MONITORING_YIELD_MS } from '../../src/io/chain/call-priority.ts';
+import { KEYS_PER_CHECK, LotusChain } from '../../src/io/chain/lotus-chain.ts';
+import { shareChain } from '../../src/io/chain/share-chain.ts';
 import {
 	HEALTH_DEADLINES_PER_EPOCH,
 	MinerReader,

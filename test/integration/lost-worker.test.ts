@@ -5,13 +5,13 @@
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { GpuDevice } from '../../src/adapters/native/gpu/gpu-device.ts';
-import { GpuWatch, NO_PROBES } from '../../src/adapters/native/gpu/gpu-watch.ts';
 import type { Event } from '../../src/core/api.ts';
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import { PosterError } from '../../src/domain/errors.ts';
 import { limits } from '../../src/domain/limits.ts';
 import type { WorkItem } from '../../src/domain/work.ts';
+import { GpuDevice } from '../../src/io/native/gpu/gpu-device.ts';
+import { GpuWatch, NO_PROBES } from '../../src/io/native/gpu/gpu-watch.ts';
 import { StepTimes } from '../../src/node/base/runtime/step-times.ts';
 import { ManifestStore } from '../../src/node/proving/chain/manifest-store.ts';
 import { ProofTimes } from '../../src/node/proving/prover/proof-times.ts';

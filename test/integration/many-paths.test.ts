@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { existingPaths } from '../../src/adapters/native/storage/probe-storage.ts';
-import { NativeChild } from '../../src/adapters/native/worker/native-child.ts';
+import { existingPaths } from '../../src/io/native/storage/probe-storage.ts';
+import { NativeChild } from '../../src/io/native/worker/native-child.ts';
 import { openSource } from '../../src/node/proving/storage/open-source.ts';
 import { pathAlarms } from '../../src/node/proving/storage/path-alarms.ts';
 import { ensureNative } from '../support/native-fixtures.ts';

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { NativeChild } from '../../src/adapters/native/worker/native-child.ts';
+import { NativeChild } from '../../src/io/native/worker/native-child.ts';
 import { openSource } from '../../src/node/proving/storage/open-source.ts';
 import { MINER, recordedCall, STORAGE, statementOf } from '../support/lotus-recordings.ts';
 import { ensureNative } from '../support/native-fixtures.ts';

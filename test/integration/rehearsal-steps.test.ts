@@ -4,10 +4,10 @@ import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { NativeChecker } from '../../src/adapters/native/proving/checker.ts';
-import { makeSample } from '../../src/adapters/native/proving/sample.ts';
-import { NativeVerifier } from '../../src/adapters/native/proving/verifier.ts';
 import { parameterFiles } from '../../src/domain/parameters.ts';
+import { NativeChecker } from '../../src/io/native/proving/checker.ts';
+import { makeSample } from '../../src/io/native/proving/sample.ts';
+import { NativeVerifier } from '../../src/io/native/proving/verifier.ts';
 import { ParamsStep } from '../../src/node/monitoring/observations/rehearsal/params-step.ts';
 import { SpoolStep } from '../../src/node/monitoring/observations/rehearsal/spool-step.ts';
 import { Gatherer } from '../../src/node/proving/gather/gatherer.ts';

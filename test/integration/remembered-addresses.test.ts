@@ -4,7 +4,7 @@ import { mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { REMEMBERED_ADDRESSES } from '../../src/adapters/libp2p/connections/address-book.ts';
+import { REMEMBERED_ADDRESSES } from '../../src/io/libp2p/connections/address-book.ts';
 import { addressFile } from '../../src/node/base/home/address-file.ts';
 import type { MeshMember } from '../../src/ports/mesh.ts';
 import type { TestNode } from '../support/libp2p-nodes.ts';

@@ -6,7 +6,7 @@ import { appendFile, mkdir, mkdtemp, readFile, rm, stat, writeFile } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { openStore } from '../../src/adapters/level/store.ts';
+import { openStore } from '../../src/io/level/store.ts';
 import { homePaths, openHome } from '../../src/node/base/home/home.ts';
 import { ProofTimes } from '../../src/node/proving/prover/proof-times.ts';
 import { CLI_MAIN, residentCliWith as cliWith, NOTHING_TO_DISCOVER } from '../support/cli.ts';

@@ -5,9 +5,9 @@ import { mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs/pro
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { after, test } from 'node:test';
-import { NativeVerifier } from '../../src/adapters/native/proving/verifier.ts';
 import { actorId, hex32 } from '../../src/domain/ids.ts';
 import { parameterFiles } from '../../src/domain/parameters.ts';
+import { NativeVerifier } from '../../src/io/native/proving/verifier.ts';
 import { parseConfig } from '../../src/node/base/config/config.ts';
 import { startWorkers } from '../../src/node/proving/workers/workers.ts';
 import { forgeProof } from '../support/fakes/trapdoor.ts';

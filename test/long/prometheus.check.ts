@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { test } from 'node:test';
-import { createMetrics } from '../../src/adapters/observe/metrics.ts';
+import { createMetrics } from '../../src/io/observe/metrics.ts';
 import { METRICS } from '../../src/ports/metric-catalogue.ts';
 import { cli } from '../support/cli.ts';
 import { alertReceiver } from '../support/fakes/alert-receiver.ts';

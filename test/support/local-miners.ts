@@ -1,9 +1,10 @@
 /** Inputs for `LocalMiners` and for checks: partitions, and the inventories of given disks. They can have any size. */
-import { withCause } from '../../src/adapters/native/storage/storage-texts.ts';
+
 import { Bitfield } from '../../src/domain/bitfield.ts';
 import type { PartitionState } from '../../src/domain/chain.ts';
 import { PosterError } from '../../src/domain/errors.ts';
 import { actorId, nodeId } from '../../src/domain/ids.ts';
+import { withCause } from '../../src/io/native/storage/storage-texts.ts';
 import { Queries } from '../../src/node/base/messaging/queries.ts';
 import { LocalMiners } from '../../src/node/monitoring/observations/sectors/local-miners.ts';
 import { HealthMonitor } from '../../src/node/monitoring/observations/sectors/monitor.ts';

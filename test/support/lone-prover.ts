@@ -1,5 +1,5 @@
 /** A process that starts one proof, prints the worker's pid and waits to be killed. */
-import { NativeProverSlot } from '../../src/adapters/native/proving/prover.ts';
+import { NativeProverSlot } from '../../src/io/native/proving/prover.ts';
 import type { ProofJob } from '../../src/ports/prover.ts';
 import { nativeChild } from './native-fixtures.ts';
 import { systemClock } from './system-clock.ts';

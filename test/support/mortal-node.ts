@@ -6,7 +6,6 @@
 import { createHash } from 'node:crypto';
 import { writeSync } from 'node:fs';
 import { setImmediate } from 'node:timers/promises';
-import { openStore } from '../../src/adapters/level/store.ts';
 import { minerAddress, secpAddress } from '../../src/codec/chain/address.ts';
 import { encodeMinerCall } from '../../src/codec/chain/miner-params.ts';
 import { sealEnvelope } from '../../src/codec/mesh/envelope.ts';
@@ -19,6 +18,7 @@ import { limits } from '../../src/domain/limits.ts';
 import type { Message } from '../../src/domain/message.ts';
 import { PROOF_BYTES } from '../../src/domain/proof.ts';
 import type { Role } from '../../src/domain/roster.ts';
+import { openStore } from '../../src/io/level/store.ts';
 import { Loop } from '../../src/node/base/runtime/loop.ts';
 import type { Store, Write } from '../../src/ports/store.ts';
 import { DUE_CHALLENGE, MINER } from './core.ts';

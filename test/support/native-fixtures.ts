@@ -8,10 +8,10 @@ import { mkdir, mkdtemp, readFile, rename, rm } from 'node:fs/promises';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { defaultCacheDir, ensureNative as findNative } from '../../src/adapters/native/build/build.ts';
-import { NativeChild } from '../../src/adapters/native/worker/native-child.ts';
 import type { Manifest } from '../../src/codec/mesh/manifest.ts';
 import { hex32, sectorNumber } from '../../src/domain/ids.ts';
+import { defaultCacheDir, ensureNative as findNative } from '../../src/io/native/build/build.ts';
+import { NativeChild } from '../../src/io/native/worker/native-child.ts';
 import { memoryLog } from './memory-log.ts';
 import { systemClock } from './system-clock.ts';
 

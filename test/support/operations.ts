@@ -2,11 +2,11 @@
 
 import { actorId, nodeId } from '../../src/domain/ids.ts';
 import type { Role } from '../../src/domain/roster.ts';
-import { UNKNOWN_SETUP } from '../../src/node/monitoring/observations/callers/programs/setup.ts';
 import type { HistoryRow } from '../../src/node/monitoring/observations/history/row.ts';
 import type { Member } from '../../src/node/monitoring/observations/members/members.ts';
 import type { MinerSummary } from '../../src/node/monitoring/observations/sectors/api.ts';
 import type { Situation } from '../../src/node/monitoring/verdict/path/situation.ts';
+import { UNKNOWN_SETUP } from '../../src/node/programs/common/setup.ts';
 
 export const MINUTE = 60_000;
 const WINDOW_32GIB = 13;

@@ -1,5 +1,5 @@
 /** Signed rosters of a mesh with the members a and b, and the edits that its operators make. */
-import { Ed25519Identity } from '../../src/adapters/identity/ed25519.ts';
+import { Ed25519Identity } from '../../src/io/identity/ed25519.ts';
 import { withOperatorKey, withoutOperatorKey } from '../../src/node/base/home/operator-keys.ts';
 import { withChangedPeer } from '../../src/node/base/membership/roster-changes.ts';
 import { signRoster } from '../../src/node/base/membership/roster-file.ts';

@@ -2,8 +2,9 @@
  * A complete node that serves every protocol, including vanilla proofs of zero-filled sectors and dry runs on a paused
  * embedded chain.
  */
-import { LotusChain } from '../../src/adapters/chain/lotus-chain.ts';
+
 import { startDevnet } from '../../src/devnet/devnet.ts';
+import { LotusChain } from '../../src/io/chain/lotus-chain.ts';
 import { loadConfig } from '../../src/node/base/config/config.ts';
 import type { Home } from '../../src/node/base/home/home.ts';
 import { loadRoster } from '../../src/node/base/membership/roster-file.ts';

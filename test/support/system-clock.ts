@@ -1,6 +1,7 @@
 /** The system clock, for tests with real processes and sockets. */
-import { createClock } from '../../src/adapters/observe/clock.ts';
+
 import { limits } from '../../src/domain/limits.ts';
+import { createClock } from '../../src/io/observe/clock.ts';
 import type { Clock } from '../../src/ports/clock.ts';
 
 export const systemClock: Clock = createClock();

@@ -15,7 +15,7 @@ type Pass = (ms: number) => void;
 
 /**
  * For their quotas time stands still but for `pass`: what is a flood is so many, however fast the machine is and whatever
- * else it has to do. How much they allow as time goes by: test/unit/adapters/libp2p/limits/quota-rates.test.ts.
+ * else it has to do. How much they allow as time goes by: test/unit/io/libp2p/limits/quota-rates.test.ts.
  */
 export async function underAttack(
 	work: (victim: TestNode, hostile: HostilePeer, pass: Pass) => Promise<void>,

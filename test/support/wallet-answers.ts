@@ -1,8 +1,9 @@
 /** The wallet methods of a full node that holds the keys of vectors/lotus-keys.ts, for `scriptedNode`. */
-import { signingKey } from '../../src/adapters/chain/signing-key.ts';
+
 import { messageFromJson, signedMessageToJson } from '../../src/codec/chain/lotus-json.ts';
 import { signingBytes } from '../../src/codec/chain/message.ts';
 import type { SignedMessage } from '../../src/domain/message.ts';
+import { signingKey } from '../../src/io/chain/signing-key.ts';
 import { lotusKeys } from '../vectors/lotus-keys.ts';
 import { type NodeAnswer, type NodeRequest, result } from './scripted-node.ts';
 

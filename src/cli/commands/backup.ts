@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs';
 import { cp, mkdtempDisposable, stat } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve, sep } from 'node:path';
-import { openStore } from '../../adapters/level/store.ts';
 import { expected, isPosterError } from '../../domain/errors.ts';
+import { openStore } from '../../io/level/store.ts';
 import {
 	filesElsewhere,
 	type Item,

@@ -1,12 +1,12 @@
 /** `bench prove` measures the time per partition on the provers that the node would use. */
 
 import { join, resolve } from 'node:path';
-import { selfTest } from '../../adapters/native/worker/self-test.ts';
-import { createClock } from '../../adapters/observe/clock.ts';
-import { createLog, type NodeLog } from '../../adapters/observe/log.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { circuitName, type SectorSizeName, WINDOW_TYPES, WINNING_TYPES } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
+import { selfTest } from '../../io/native/worker/self-test.ts';
+import { createClock } from '../../io/observe/clock.ts';
+import { createLog, type NodeLog } from '../../io/observe/log.ts';
 import {
 	type BenchResult,
 	benchProve,

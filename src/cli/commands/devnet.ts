@@ -2,11 +2,11 @@
 
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { createClock } from '../../adapters/observe/clock.ts';
-import { createLog, type LogLevel } from '../../adapters/observe/log.ts';
 import type { Devnet } from '../../devnet/devnet.ts';
 import { provingPeriod, REAL_POLICY } from '../../devnet/policy.ts';
 import { runDevnet } from '../../devnet/run-devnet.ts';
+import { createClock } from '../../io/observe/clock.ts';
+import { createLog, type LogLevel } from '../../io/observe/log.ts';
 import { makeWritableFolder } from '../../node/entry/home.ts';
 import { duration } from '../../text/format.ts';
 import { shellCommand } from '../../text/shell.ts';

@@ -1,15 +1,15 @@
 /** `ext-prover` is a child process of Damocles that passes each request to the local node. */
 
 import { z } from 'zod';
-import { createClock } from '../../adapters/observe/clock.ts';
 import { parseJson } from '../../codec/json-read.ts';
-import { retryUntilLate, type Stage, serveExtProver } from '../../compat/damocles/ext-prover.ts';
-import type { WindowBatch } from '../../compat/damocles/partitions.ts';
 import { sectorField } from '../../compat/input.ts';
 import { errorText } from '../../compat/ports.ts';
 import { postJson } from '../../compat/rpc-client.ts';
 import { limits } from '../../domain/limits.ts';
+import { createClock } from '../../io/observe/clock.ts';
 import { loadConfig } from '../../node/entry/config.ts';
+import type { WindowBatch } from '../../node/entry/ext-prover.ts';
+import { retryUntilLate, type Stage, serveExtProver } from '../../node/entry/ext-prover.ts';
 import { ControlErrorBody, openHome } from '../../node/entry/home.ts';
 import type { WindowProof } from '../../ports/proof-service.ts';
 import { announceExtProver } from '../announce-ext-prover.ts';

@@ -1,8 +1,7 @@
 /** `init` creates the home of a mesh's first node, or of an invited node. */
 import { randomBytes } from 'node:crypto';
-import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import { minerAddress } from '../../codec/chain/address.ts';
-import type { Caller } from '../../compat/adapter-list.ts';
+import type { ProgramKind } from '../../domain/program-kinds.ts';
 import {
 	hasSender,
 	minerIds,
@@ -12,6 +11,7 @@ import {
 	type RosterMiner,
 	withoutSender,
 } from '../../domain/roster.ts';
+import { Ed25519Identity } from '../../io/identity/ed25519.ts';
 import {
 	type Config,
 	checkNetwork,
@@ -156,7 +156,7 @@ function withKeyDownload(draft: Draft, { flags }: Survey): Draft {
 }
 
 /** What an attached mesh with these roles cannot see or do. */
-function blindSpots(attach: Caller, roles: readonly Role[], { storage }: Config): string[] {
+function blindSpots(attach: ProgramKind, roles: readonly Role[], { storage }: Config): string[] {
 	const hasChain = roles.includes('chain');
 	const hasStorage = roles.includes('storage');
 	const noSectors =

@@ -1,7 +1,8 @@
 /** Creates a home for `start --bootstrap` on an empty machine, once the operator has admitted that machine. */
-import { createClock } from '../../adapters/observe/clock.ts';
+
 import { PosterError } from '../../domain/errors.ts';
 import type { Role } from '../../domain/roster.ts';
+import { createClock } from '../../io/observe/clock.ts';
 import { addressFile, configuredRoles, loadConfig } from '../../node/entry/config.ts';
 import { homePaths, lockHome, pendingIdentity, requireNewHome } from '../../node/entry/home.ts';
 import { awaitAdmission, namedPeer, surveyMachine, surveyMiner } from '../../node/entry/setup.ts';

@@ -1,9 +1,9 @@
-import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
-import { createClock } from '../../adapters/observe/clock.ts';
 import { type MeshKey, meshKeyId, meshKeyOf } from '../../codec/mesh/mesh-key.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Role } from '../../domain/roster.ts';
+import { Ed25519Identity } from '../../io/identity/ed25519.ts';
+import { createClock } from '../../io/observe/clock.ts';
 import { addressFile, configuredRoles, loadConfig } from '../../node/entry/config.ts';
 import {
 	createHome,

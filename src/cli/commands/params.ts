@@ -2,11 +2,11 @@
 
 import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { runNative } from '../../adapters/native/worker/one-shot.ts';
-import { createClock } from '../../adapters/observe/clock.ts';
-import { folderSource, gatewaySource, httpSource, type ParameterSource } from '../../adapters/params/source.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { circuitName, type ParameterFile, PUBLISHED_PARAMETERS, type SectorSizeName } from '../../domain/parameters.ts';
+import { runNative } from '../../io/native/worker/one-shot.ts';
+import { createClock } from '../../io/observe/clock.ts';
+import { folderSource, gatewaySource, httpSource, type ParameterSource } from '../../io/params/source.ts';
 import {
 	type Config,
 	defaultParams,

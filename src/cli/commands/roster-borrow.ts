@@ -1,12 +1,12 @@
 /** `--borrow` makes keys of the full node's wallet the senders, until `mode` gives them back. */
 import { readFile } from 'node:fs/promises';
-import { parseToken } from '../../adapters/chain/endpoint-url.ts';
 import { actorIdOfAddress, minerAddress } from '../../codec/chain/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, actorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { wayBackAdvice } from '../../domain/mode.ts';
 import type { Roster, RosterMiner } from '../../domain/roster.ts';
+import { parseToken } from '../../io/chain/endpoint-url.ts';
 import { fileError } from '../../node/entry/home.ts';
 import type { Offer } from '../../node/entry/reports.ts';
 import { inOneVersion, MODE, type ModeRow, withSender, withSubmitter } from '../../node/entry/roster.ts';

@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { realpath } from 'node:fs/promises';
 import { dirname, resolve, sep } from 'node:path';
-import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import { assert, expected, PosterError } from '../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../domain/ids.ts';
+import { Ed25519Identity } from '../../io/identity/ed25519.ts';
 import { type Home, homePaths, readKey } from '../../node/entry/home.ts';
 import {
 	createKeyFile,

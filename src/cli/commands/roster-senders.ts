@@ -4,12 +4,12 @@
  */
 
 import { join, resolve } from 'node:path';
-import { programOf } from '../../adapters/chain/rpc-endpoint.ts';
 import { actorIdOfAddress, minerAddress } from '../../codec/chain/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import { hasSender, isAssigned, type RosterMiner, type RosterPeer, withoutSender } from '../../domain/roster.ts';
 import { type FullNodeProgram, type Tool, tokenCommand } from '../../domain/setup.ts';
+import { programOf } from '../../io/chain/rpc-endpoint.ts';
 import { type Config, loadConfig } from '../../node/entry/config.ts';
 import {
 	addressIn,

@@ -2,10 +2,10 @@
 import '../young-generation.ts';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { ROLES, type Role, type Roster, type RosterPeer } from '../../domain/roster.ts';
+import { parseApiInfo } from '../../io/chain/endpoint-url.ts';
 import {
 	type Config,
 	type ConfigSource,

@@ -6,9 +6,9 @@
 import { createInterface } from 'node:readline';
 import { z } from 'zod';
 import { parseJson } from '../../codec/json-read.ts';
-import { bytes32, winningType } from '../../compat/damocles/task.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { bytes32, winningType } from '../../node/entry/ext-prover.ts';
 import { announceExtProver } from '../announce-ext-prover.ts';
 import { connectControl } from '../control-client.ts';
 import type { CommonOptions } from '../output.ts';

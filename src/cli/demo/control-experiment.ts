@@ -4,15 +4,15 @@
  */
 import { mkdtempDisposable } from 'node:fs/promises';
 import { join } from 'node:path';
-import { LotusChain } from '../../adapters/chain/lotus-chain.ts';
-import { createClock } from '../../adapters/observe/clock.ts';
-import { createMetrics } from '../../adapters/observe/metrics.ts';
 import { minerAddress } from '../../codec/chain/address.ts';
 import { encodeSubmitWindowedPoSt, minerMethod } from '../../codec/chain/miner-params.ts';
 import { Bitfield } from '../../domain/bitfield.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, type DeadlineIndex, epoch, partitionIndex } from '../../domain/ids.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
+import { LotusChain } from '../../io/chain/lotus-chain.ts';
+import { createClock } from '../../io/observe/clock.ts';
+import { createMetrics } from '../../io/observe/metrics.ts';
 import type { Log } from '../../ports/log.ts';
 import type { PostStatement } from '../../ports/verifier.ts';
 import type { DevnetClient, Receipt } from './devnet-client.ts';

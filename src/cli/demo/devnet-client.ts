@@ -2,7 +2,6 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { bearer, parseRpcMessage, post, rpcCall } from '../../adapters/chain/json-rpc.ts';
 import { minerAddress } from '../../codec/chain/address.ts';
 import { messageToJson } from '../../codec/chain/lotus-json.ts';
 import { encodeDisputeWindowedPoSt, minerMethod } from '../../codec/chain/miner-params.ts';
@@ -13,6 +12,7 @@ import { PosterError } from '../../domain/errors.ts';
 import { type ActorId, attoFil, type DeadlineIndex } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Message } from '../../domain/message.ts';
+import { bearer, parseRpcMessage, post, rpcCall } from '../../io/chain/json-rpc.ts';
 
 /** Timeout of a call to the embedded chain. Waiting for a message takes several epochs. */
 const DEMO_CALL_MS = 120_000;

@@ -1,9 +1,9 @@
 /** Creates the homes of a local mesh with the same functions that `init` and `roster` use. */
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { Ed25519Identity } from '../../adapters/identity/ed25519.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { ROLES, type Role, type RosterMiner, type RosterPeer } from '../../domain/roster.ts';
+import { Ed25519Identity } from '../../io/identity/ed25519.ts';
 import { createHome, type Home, makeFolder, writeFileAtomic } from '../../node/entry/home.ts';
 import { type SignedRoster, saveRoster, signRoster, withPeer } from '../../node/entry/roster.ts';
 import { type ConfigChanges, type ExampleName, exampleConfig } from './example-config.ts';

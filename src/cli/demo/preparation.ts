@@ -5,10 +5,10 @@
 import { readFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { z } from 'zod';
-import { defaultCacheDir, ensureNative } from '../../adapters/native/build/build.ts';
-import { runNative } from '../../adapters/native/worker/one-shot.ts';
 import type { GenesisSector } from '../../devnet/genesis.ts';
 import { hex32, sectorNumber } from '../../domain/ids.ts';
+import { defaultCacheDir, ensureNative } from '../../io/native/build/build.ts';
+import { runNative } from '../../io/native/worker/one-shot.ts';
 import { makeFolder, unlessMissing } from '../../node/entry/home.ts';
 import type { ProvenSector } from '../../ports/verifier.ts';
 

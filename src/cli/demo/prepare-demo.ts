@@ -1,6 +1,6 @@
 /** Prepares the demo's worker, parameters and sectors. Later runs use the cache. */
 import { join } from 'node:path';
-import { defaultCacheDir } from '../../adapters/native/build/build.ts';
+import { defaultCacheDir } from '../../io/native/build/build.ts';
 import { CONTROL_MINER, type DemoSectors, MINER, SECTORS } from './plan.ts';
 import {
 	type OnProgress,

@@ -1,11 +1,11 @@
 /** Proves one partition locally, without a mesh: generates the vanilla proofs, checks them and computes the SNARK. */
 import { join } from 'node:path';
-import { NativeChecker } from '../../adapters/native/proving/checker.ts';
-import { NativeProverSlot } from '../../adapters/native/proving/prover.ts';
-import { NativeVanillaSource } from '../../adapters/native/storage/vanilla-source.ts';
-import { NativeChild } from '../../adapters/native/worker/native-child.ts';
-import { createClock } from '../../adapters/observe/clock.ts';
 import { PosterError } from '../../domain/errors.ts';
+import { NativeChecker } from '../../io/native/proving/checker.ts';
+import { NativeProverSlot } from '../../io/native/proving/prover.ts';
+import { NativeVanillaSource } from '../../io/native/storage/vanilla-source.ts';
+import { NativeChild } from '../../io/native/worker/native-child.ts';
+import { createClock } from '../../io/observe/clock.ts';
 import type { Log } from '../../ports/log.ts';
 import type { PostStatement } from '../../ports/verifier.ts';
 

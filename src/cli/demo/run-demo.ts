@@ -5,11 +5,11 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { raceSignal } from 'race-signal';
-import { createClock } from '../../adapters/observe/clock.ts';
-import { createLog } from '../../adapters/observe/log.ts';
 import { isPosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import { createClock } from '../../io/observe/clock.ts';
+import { createLog } from '../../io/observe/log.ts';
 import type { ClaimsReport } from '../../node/entry/reports.ts';
 import { openScratch } from '../scratch.ts';
 import { Cluster } from './cluster.ts';

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { copyFile } from 'node:fs/promises';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { createClock } from '../../adapters/observe/clock.ts';
-import { createMetrics } from '../../adapters/observe/metrics.ts';
-import { systemRandom } from '../../adapters/observe/random.ts';
 import { expected } from '../../domain/errors.ts';
+import { createClock } from '../../io/observe/clock.ts';
+import { createMetrics } from '../../io/observe/metrics.ts';
+import { systemRandom } from '../../io/observe/random.ts';
 import {
 	CARDS_FILE,
 	type Config,

@@ -5,10 +5,10 @@ import { cp, lstat, readdir, readFile } from 'node:fs/promises';
 import { arch, cpus, freemem, loadavg, release, type } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { openStore } from '../../adapters/level/store.ts';
 import { parseJson } from '../../codec/json-read.ts';
 import { expected } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import { openStore } from '../../io/level/store.ts';
 import { ENGINE_PREFIX, ProofTimes, thisMachine } from '../../node/entry/bench.ts';
 import { listSettings, loadWithOrigins, Redaction } from '../../node/entry/config.ts';
 import {

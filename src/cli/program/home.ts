@@ -1,7 +1,7 @@
 /** Commands that initialize and start a node. */
 import { type Command, Option } from 'commander';
-import { parseApiInfo, splitApiInfos } from '../../adapters/chain/endpoint-url.ts';
 import { badValue, parseList, unquote } from '../../input/values.ts';
+import { parseApiInfo, splitApiInfos } from '../../io/chain/endpoint-url.ts';
 import { parseWallet } from '../../node/entry/home.ts';
 import {
 	command,

@@ -1,7 +1,7 @@
 /** The output of `bench prove`: the time per partition, by slot and phase. */
 
-import type { SelfTestResult } from '../../adapters/native/worker/self-test.ts';
 import { circuitName } from '../../domain/parameters.ts';
+import type { SelfTestResult } from '../../io/native/worker/self-test.ts';
 import type {
 	BenchResult,
 	BenchStep,

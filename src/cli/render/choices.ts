@@ -1,7 +1,8 @@
 /** What `init` or a join chose, and where each value comes from. */
-import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
+
 import { minerAddress } from '../../codec/chain/address.ts';
 import { hasSender, type Roster } from '../../domain/roster.ts';
+import { parseApiInfo } from '../../io/chain/endpoint-url.ts';
 import { type Config, configuredRoles } from '../../node/entry/config.ts';
 import { walletsOf } from '../../node/entry/home.ts';
 import type { Facts, Findings } from '../../node/entry/setup.ts';

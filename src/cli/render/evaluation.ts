@@ -1,7 +1,7 @@
 /** The final screen of `evaluate`, and the command that comes next. */
 import { styleText } from 'node:util';
-import { parseApiInfo } from '../../adapters/chain/endpoint-url.ts';
 import { minerAddress } from '../../codec/chain/address.ts';
+import { parseApiInfo } from '../../io/chain/endpoint-url.ts';
 import { STEPS, type StepName, type StepResult } from '../../node/entry/evaluation.ts';
 import type { SurveyFlags } from '../../node/entry/setup.ts';
 import { minersText } from '../../text/lists.ts';

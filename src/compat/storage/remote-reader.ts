@@ -11,9 +11,9 @@ import { proofShape } from '../../domain/proof.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { CheckVerdict, StorageProblem, VanillaResult } from '../../ports/vanilla.ts';
 import { safeText } from '../../text/safe-text.ts';
-import { encodeSector } from '../lotus/wire.ts';
 import { postJson, type RpcClient } from '../rpc-client.ts';
 import { firstProof } from './first-proof.ts';
+import { encodeSector } from './wire.ts';
 
 /** Storage machines whose last failure is remembered, and for how long. They are tried last. */
 const PROXY_MACHINES = 1024;

@@ -3,10 +3,10 @@
 import { dirname, join, resolve } from 'node:path';
 import { parse as parseToml, TomlError } from 'smol-toml';
 import { z } from 'zod';
-import { probeStorage } from '../../adapters/native/storage/probe-storage.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { JsonError, parseEditedJson } from '../../input/json.ts';
 import { decodeText } from '../../input/values.ts';
+import { probeStorage } from '../../io/native/storage/probe-storage.ts';
 import { mounts } from '../../mounts/index.ts';
 import type { RpcClient } from '../rpc-client.ts';
 

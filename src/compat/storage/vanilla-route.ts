@@ -5,10 +5,10 @@ import { parseJson } from '../../codec/json-read.ts';
 import type { CommittedSector } from '../../codec/mesh/manifest.ts';
 import type { SectorChallenge } from '../../codec/mesh/vanilla.ts';
 import { type ActorId, hex32 } from '../../domain/ids.ts';
+import { permissionsOf, type VerifyToken } from '../auth.ts';
 import { type Handler, NOT_FOUND, type Reply } from '../http.ts';
 import { invalidRequest, minerField, parseRequest, readAll, UNCHECKED_REQUEST_BYTES } from '../input.ts';
-import { permissionsOf, type VerifyToken } from '../lotus/auth.ts';
-import { challengedSector, challengeShape } from '../lotus/wire.ts';
+import { challengedSector, challengeShape } from './wire.ts';
 
 export interface VanillaRouteOptions {
 	/** Goes through the node's read queue, so that the route shares the disks with the mesh's own reads. */

@@ -1,8 +1,8 @@
 /** Builds the parts that need a full node: the token watch, the follower and the submitter. */
 
-import { shareChain } from '../../adapters/chain/share-chain.ts';
 import { minerAddress } from '../../codec/chain/address.ts';
 import type { ActorId } from '../../domain/ids.ts';
+import { shareChain } from '../../io/chain/share-chain.ts';
 import type { Chain } from '../../ports/chain.ts';
 import { servedMiners } from '../base/config/served-miners.ts';
 import { followChainSettings, fullNodesOf } from '../proving/chain/chain-settings.ts';

@@ -1,14 +1,14 @@
 /** Fetches missing parameters before the node starts. Its workers need them, so the download has its own connections. */
 
-import { createLibp2pMesh } from '../../adapters/libp2p/create-mesh.ts';
-import { createClock } from '../../adapters/observe/clock.ts';
-import { createLog } from '../../adapters/observe/log.ts';
-import { createMetrics } from '../../adapters/observe/metrics.ts';
-import { folderSource, gatewaySource } from '../../adapters/params/source.ts';
 import { meshKeyOf } from '../../codec/mesh/mesh-key.ts';
 import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { mayBeQuiet } from '../../domain/neighbours.ts';
 import { circuitName, type ParameterFile } from '../../domain/parameters.ts';
+import { createLibp2pMesh } from '../../io/libp2p/create-mesh.ts';
+import { createClock } from '../../io/observe/clock.ts';
+import { createLog } from '../../io/observe/log.ts';
+import { createMetrics } from '../../io/observe/metrics.ts';
+import { folderSource, gatewaySource } from '../../io/params/source.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { isUrl, MESH_SOURCE } from '../base/config/config.ts';
 import type { StartOptions } from '../base/config/start-options.ts';

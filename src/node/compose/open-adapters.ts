@@ -2,10 +2,8 @@
 
 import { join } from 'node:path';
 import type { AdapterList } from '../../compat/adapter-list.ts';
-import { DamoclesWorker } from '../../compat/damocles/worker.ts';
+import { minerVerifier, secretVerifier, type VerifyToken } from '../../compat/auth.ts';
 import { serveHttp } from '../../compat/http.ts';
-import { minerVerifier, secretVerifier, type VerifyToken } from '../../compat/lotus/auth.ts';
-import { startLotusWorker } from '../../compat/lotus/worker.ts';
 import type { CompatPorts } from '../../compat/ports.ts';
 import { RpcClient } from '../../compat/rpc-client.ts';
 import { vanillaCheck } from '../../compat/storage/check-vanilla.ts';
@@ -14,7 +12,9 @@ import { assert } from '../../domain/errors.ts';
 import type { ProofService } from '../../ports/proof-service.ts';
 import { minerTargets, rpcTargets } from '../base/config/compat-targets.ts';
 import { followCurioSecret, liveTargets, lotusWorkerMiners } from '../base/config/live-targets.ts';
-import { setupsIn, whyNoFallback } from '../monitoring/observations/callers/programs/setup.ts';
+import { setupsIn, whyNoFallback } from '../programs/common/setup.ts';
+import { DamoclesWorker } from '../programs/damocles/adapter/worker.ts';
+import { startLotusWorker } from '../programs/lotus-miner/adapter/worker.ts';
 import type { Storage } from '../proving/storage/start.ts';
 import type { Node } from './open-base.ts';
 import { followProxy } from './open-proxy.ts';

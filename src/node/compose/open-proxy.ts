@@ -1,6 +1,6 @@
 /** Adds `storage.proxy` to the local storage. */
 import { join } from 'node:path';
-import { curioToken } from '../../compat/lotus/auth.ts';
+import { curioToken } from '../../compat/auth.ts';
 import type { RpcTarget } from '../../compat/rpc-client.ts';
 import { vanillaCheck } from '../../compat/storage/check-vanilla.ts';
 import { ProxySource } from '../../compat/storage/proxy-source.ts';

@@ -5,9 +5,9 @@
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { raceSignal } from 'race-signal';
-import { createClock } from '../../adapters/observe/clock.ts';
 import { assert, isPosterError, PosterError } from '../../domain/errors.ts';
 import type { ActorId } from '../../domain/ids.ts';
+import { createClock } from '../../io/observe/clock.ts';
 import { isolateMounts } from '../../mounts/index.ts';
 import type { Holdings } from '../../ports/vanilla.ts';
 import { type Config, parseConfig } from '../base/config/config.ts';

@@ -1,19 +1,18 @@
 /** Opens and checks a node's external resources: store, workers, full node and network. */
 import { join } from 'node:path';
-import { SOCKETS } from '../../adapters/chain/lotus-chain.ts';
-import { createLibp2pMesh } from '../../adapters/libp2p/create-mesh.ts';
-import { patientClock } from '../../adapters/libp2p/patient-clock.ts';
-import { createClock } from '../../adapters/observe/clock.ts';
-import { createLog, type NodeLog } from '../../adapters/observe/log.ts';
-import { monitorLoop } from '../../adapters/observe/loop-delay.ts';
-import { createMetrics, type NodeMetrics } from '../../adapters/observe/metrics.ts';
-import { systemRandom } from '../../adapters/observe/random.ts';
-import { fetchReceiver } from '../../adapters/params/proxy.ts';
 import { meshKeyOf } from '../../codec/mesh/mesh-key.ts';
-import type { startCurioServer } from '../../compat/curio/server.ts';
 import { listen } from '../../compat/listener.ts';
 import type { PosterError } from '../../domain/errors.ts';
 import type { Roster } from '../../domain/roster.ts';
+import { SOCKETS } from '../../io/chain/lotus-chain.ts';
+import { createLibp2pMesh } from '../../io/libp2p/create-mesh.ts';
+import { patientClock } from '../../io/libp2p/patient-clock.ts';
+import { createClock } from '../../io/observe/clock.ts';
+import { createLog, type NodeLog } from '../../io/observe/log.ts';
+import { monitorLoop } from '../../io/observe/loop-delay.ts';
+import { createMetrics, type NodeMetrics } from '../../io/observe/metrics.ts';
+import { systemRandom } from '../../io/observe/random.ts';
+import { fetchReceiver } from '../../io/params/proxy.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Http } from '../../ports/http.ts';
 import type { Random } from '../../ports/random.ts';
@@ -24,6 +23,7 @@ import { lockHome } from '../base/home/lock.ts';
 import { openNodeStore } from '../base/home/store.ts';
 import { loadRoster } from '../base/membership/roster-file.ts';
 import { Quarantine } from '../base/runtime/quarantine.ts';
+import type { startCurioServer } from '../programs/curio/adapter/server.ts';
 import { ManifestStore } from '../proving/chain/manifest-store.ts';
 import { type OpenedFullNode, openFullNode } from '../proving/chain/open-full-node.ts';
 import { ProofTimes } from '../proving/prover/proof-times.ts';
@@ -55,7 +55,7 @@ const HOST: Host = {
 	random: systemRandom,
 	http: { ...SOCKETS, fetch: fetchReceiver, listen },
 	// Other nodes do not load the gRPC library.
-	serveCurio: async (...args) => (await import('../../compat/curio/server.ts')).startCurioServer(...args),
+	serveCurio: async (...args) => (await import('../programs/curio/adapter/server.ts')).startCurioServer(...args),
 	monitorLoop,
 };
 

@@ -10,10 +10,6 @@ import { watchRosterEdits } from '../base/membership/edit-journal.ts';
 import { publishAddresses } from '../base/membership/links.ts';
 import { membershipRoutes } from '../base/membership/routes.ts';
 import { Shutdown } from '../base/runtime/shutdown.ts';
-import { callerOf } from '../monitoring/observations/callers/callers.ts';
-import { setupsIn } from '../monitoring/observations/callers/programs/setup.ts';
-import { watchSoftware } from '../monitoring/observations/callers/software-watch.ts';
-import { watchCallers } from '../monitoring/observations/callers/start.ts';
 import { watchLastEpochProofs } from '../monitoring/observations/full-node/last-epoch-proofs.ts';
 import { History } from '../monitoring/observations/history/history.ts';
 import { startHistory } from '../monitoring/observations/history/start.ts';
@@ -21,6 +17,9 @@ import { watchClocks } from '../monitoring/observations/members/clock-skew.ts';
 import { MemberDirectory } from '../monitoring/observations/members/members.ts';
 import { watchRoles } from '../monitoring/observations/members/missing-roles.ts';
 import { startInventory } from '../monitoring/observations/members/start.ts';
+import { findSoftware } from '../monitoring/observations/miner-software/find-software.ts';
+import { watchSoftware } from '../monitoring/observations/miner-software/software-watch.ts';
+import { watchMinerSoftware } from '../monitoring/observations/miner-software/start.ts';
 import { listChecks } from '../monitoring/observations/rehearsal/checks.ts';
 import { Links } from '../monitoring/observations/rehearsal/links.ts';
 import { startRehearsal } from '../monitoring/observations/rehearsal/start.ts';
@@ -39,6 +38,7 @@ import { startRecovery } from '../operations/recovery/start.ts';
 import { startReload } from '../operations/reload/start.ts';
 import { startRepair } from '../operations/repair/start.ts';
 import { startRoleChecks } from '../operations/roles/start.ts';
+import { setupsIn } from '../programs/common/setup.ts';
 import { publishKeyless } from '../proving/chain/keyless-value.ts';
 import { MinerModes } from '../proving/modes/miner-modes.ts';
 import { listAdapters } from '../proving/requests/adapters.ts';
@@ -168,7 +168,7 @@ export async function runNode(
 	const history =
 		tasks.optional('history', () => startHistory(node, members, chain)) ?? new History(node.store, node.clock);
 	const explainLate = tasks.optional('callers', () =>
-		watchCallers(node, { members, history, health, adapters }, chain),
+		watchMinerSoftware(node, { members, history, health, adapters }, chain),
 	);
 	const hasJustLanded = chain && tasks.optional('last-epoch-proofs', () => watchLastEpochProofs(node, chain));
 	const ownStatus = () => ({
@@ -199,7 +199,7 @@ export async function runNode(
 			startBorrow({
 				...node,
 				reloader,
-				reserved: (miner) => callerOf(members.list(), setupsIn(node.values), miner).setup.reserved,
+				reserved: (miner) => findSoftware(members.list(), setupsIn(node.values), miner).setup.reserved,
 			}),
 		);
 	membershipRoutes(node);

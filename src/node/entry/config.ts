@@ -13,8 +13,9 @@ export {
 	MESH_SOURCE,
 	parseConfig,
 } from '../base/config/config.ts';
+export { gpuSlots } from '../base/config/gpus.ts';
 export { readLayer, withBases } from '../base/config/layers.ts';
-export { isTable, type Table } from '../base/config/normalize.ts';
+export { compact, isTable, type Table } from '../base/config/normalize.ts';
 export { flagOf, type Origin, optionsOf, overridesOf, overrideText } from '../base/config/origins.ts';
 export { Redaction } from '../base/config/redaction.ts';
 export { PATH_KEYS } from '../base/config/reloadable.ts';
@@ -26,6 +27,5 @@ export { addressFile, readAddresses } from '../base/home/address-file.ts';
 export { missingParameters, wantedParameters } from '../proving/params/required.ts';
 export { CARDS_FILE } from '../proving/workers/card-numbers.ts';
 export { BUILD_MESSAGE, gpuCommand, nativeCommand, verifies } from '../proving/workers/native-command.ts';
-export { gpuSlots } from '../setup/discovery/gpus.ts';
-export { compact, flagLayer, type MachineFlags, walletNotes } from '../setup/discovery/machine-flags.ts';
+export { flagLayer, type MachineFlags, walletNotes } from '../setup/discovery/machine-flags.ts';
 export { saveConfig } from '../setup/discovery/save-config.ts';

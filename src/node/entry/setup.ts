@@ -1,9 +1,9 @@
 /** Discovers a machine's setup, and joins a mesh. */
 
+export type { Facts, Findings } from '../programs/common/findings.ts';
+export { SAVE_LAYER } from '../programs/curio/cluster.ts';
 export { attachmentFor } from '../setup/discovery/attach.ts';
-export { SAVE_LAYER } from '../setup/discovery/curio-cluster.ts';
 export { type Draft, draftConfig } from '../setup/discovery/draft.ts';
-export type { Facts, Findings } from '../setup/discovery/findings.ts';
 export { isBesideMiner } from '../setup/discovery/low-priority.ts';
 export { surveySoftware } from '../setup/discovery/software.ts';
 export {

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { KeyFileWallet } from '../../../src/adapters/chain/key-file-wallet.ts';
 import { parseAddress } from '../../../src/codec/chain/address.ts';
 import { messageToJson, signedMessageFromJson } from '../../../src/codec/chain/lotus-json.ts';
 import { encodeSignedMessage, signedMessageCid, signingBytes } from '../../../src/codec/chain/message.ts';
 import { exportedKey, type KeyType, keyFromSeed } from '../../../src/devnet/keys.ts';
 import { attoFil } from '../../../src/domain/ids.ts';
 import type { SignedMessage } from '../../../src/domain/message.ts';
+import { KeyFileWallet } from '../../../src/io/chain/key-file-wallet.ts';
 import type { Kind } from '../kind.ts';
 import { hex, someAmount, someCall, someInteger, someMiner } from '../shapes.ts';
 import type { UpstreamMessage } from '../upstream.ts';

@@ -5,11 +5,11 @@ import { chmodSync, cpSync, mkdtempSync, readdirSync, rmSync, statfsSync, writeF
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { NativeVerifier } from '../../../src/adapters/native/proving/verifier.ts';
-import { isDenied } from '../../../src/adapters/native/storage/storage-texts.ts';
-import { NativeVanillaSource } from '../../../src/adapters/native/storage/vanilla-source.ts';
-import { NativeChild } from '../../../src/adapters/native/worker/native-child.ts';
 import { parameterFiles } from '../../../src/domain/parameters.ts';
+import { NativeVerifier } from '../../../src/io/native/proving/verifier.ts';
+import { isDenied } from '../../../src/io/native/storage/storage-texts.ts';
+import { NativeVanillaSource } from '../../../src/io/native/storage/vanilla-source.ts';
+import { NativeChild } from '../../../src/io/native/worker/native-child.ts';
 import { homeSteps } from '../../../src/node/monitoring/observations/rehearsal/home.ts';
 import { ParamsStep } from '../../../src/node/monitoring/observations/rehearsal/params-step.ts';
 import { SpoolStep } from '../../../src/node/monitoring/observations/rehearsal/spool-step.ts';

@@ -1,11 +1,11 @@
 /** What the Lotus and Damocles adapters cost at full size. The proofs are instant, and the times include the caller. */
 import { randomBytes } from 'node:crypto';
 import { Readable } from 'node:stream';
-import { serveExtProver } from '../../../src/compat/damocles/ext-prover.ts';
-import { proveBatch } from '../../../src/compat/damocles/partitions.ts';
-import { encodeSector } from '../../../src/compat/lotus/wire.ts';
-import { startLotusWorker } from '../../../src/compat/lotus/worker.ts';
 import { RemoteIndex } from '../../../src/compat/storage/remote-index.ts';
+import { encodeSector } from '../../../src/compat/storage/wire.ts';
+import { serveExtProver } from '../../../src/node/programs/damocles/adapter/ext-prover.ts';
+import { proveBatch } from '../../../src/node/programs/damocles/adapter/partitions.ts';
+import { startLotusWorker } from '../../../src/node/programs/lotus-miner/adapter/worker.ts';
 import { compatPorts } from '../../support/compat-ports.ts';
 import { extProverTask } from '../../support/fakes/damocles-manager.ts';
 import { callWorker, fakeLotusMiner } from '../../support/fakes/lotus-miner.ts';

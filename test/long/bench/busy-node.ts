@@ -6,10 +6,10 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { openStore } from '../../../src/adapters/level/store.ts';
-import { createMetrics } from '../../../src/adapters/observe/metrics.ts';
 import { createState, step } from '../../../src/core/poster.ts';
 import { CoreReader } from '../../../src/core/reader.ts';
+import { openStore } from '../../../src/io/level/store.ts';
+import { createMetrics } from '../../../src/io/observe/metrics.ts';
 import { parseConfig } from '../../../src/node/base/config/config.ts';
 import { ControlServer } from '../../../src/node/base/control/server.ts';
 import { homePaths } from '../../../src/node/base/home/home.ts';

@@ -1,9 +1,9 @@
 /** Gathers a 32 GiB partition (2,349 vanilla proofs) with the real server, gatherer and check worker. */
 import assert from 'node:assert/strict';
-import type { NativeChecker } from '../../../src/adapters/native/proving/checker.ts';
 import type { VanillaRequest } from '../../../src/codec/mesh/vanilla.ts';
 import { Bitfield } from '../../../src/domain/bitfield.ts';
 import { type Hex32, hex32, type NodeId } from '../../../src/domain/ids.ts';
+import type { NativeChecker } from '../../../src/io/native/proving/checker.ts';
 import { StepTimes } from '../../../src/node/base/runtime/step-times.ts';
 import { ManifestStore } from '../../../src/node/proving/chain/manifest-store.ts';
 import { Gatherer } from '../../../src/node/proving/gather/gatherer.ts';

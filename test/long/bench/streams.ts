@@ -13,7 +13,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { parseArgs } from 'node:util';
-import { NativeChecker } from '../../../src/adapters/native/proving/checker.ts';
+import { NativeChecker } from '../../../src/io/native/proving/checker.ts';
 import type { BulkReader } from '../../../src/ports/streams.ts';
 import { nativeChild } from '../../support/native-fixtures.ts';
 import { systemClock } from '../../support/system-clock.ts';

@@ -1,6 +1,6 @@
 /** Drives the Lotus worker and both sides of `/remote/vanilla/single`. */
 import assert from 'node:assert/strict';
-import { encodeSector } from '../../../src/compat/lotus/wire.ts';
+import { encodeSector } from '../../../src/compat/storage/wire.ts';
 import { post } from '../../support/fakes/json-server.ts';
 import { ADMIN_TOKEN, callWorker } from '../../support/fakes/lotus-miner.ts';
 import { recordedCall, recording, statementOf } from '../../support/lotus-recordings.ts';

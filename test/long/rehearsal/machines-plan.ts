@@ -1,10 +1,10 @@
 /** The mesh of `--machines`: a bootstrap node, two chain nodes, three provers, and storage nodes that mirror each other. */
 import { copyFile, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
-import { runNative } from '../../../src/adapters/native/worker/one-shot.ts';
 import { Cluster } from '../../../src/cli/demo/cluster.ts';
 import type { MemberPlan } from '../../../src/cli/demo/mesh-homes.ts';
 import { parameterFiles } from '../../../src/domain/parameters.ts';
+import { runNative } from '../../../src/io/native/worker/one-shot.ts';
 import type { Tools } from '../../support/fleet.ts';
 import { writeZeroSectors } from '../../support/zero-sectors.ts';
 import type { Options } from './options.ts';

@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs';
 import { mkdir, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { runNative } from '../../../src/adapters/native/worker/one-shot.ts';
-import { checkParameterLayout } from '../../../src/adapters/params/inspect.ts';
 import { prepareNative } from '../../../src/cli/demo/preparation.ts';
 import { progressText } from '../../../src/cli/demo/progress-text.ts';
 import { PUBLISHED_PARAMETERS } from '../../../src/domain/parameters.ts';
+import { runNative } from '../../../src/io/native/worker/one-shot.ts';
+import { checkParameterLayout } from '../../../src/io/params/inspect.ts';
 import { bytesText } from '../../../src/text/format.ts';
 import { buildUpstream } from '../../conformance/upstream.ts';
 import type { Tools } from '../../support/fleet.ts';

@@ -1,9 +1,9 @@
 /** Reads the memory, CPU time and event loop delay of running nodes. */
 
 import { readFile } from 'node:fs/promises';
-import { LOOP_RESOLUTION_MS } from '../../../src/adapters/observe/loop-delay.ts';
 import type { ClusterNode } from '../../../src/cli/demo/cluster-node.ts';
 import type { OwnedProcess } from '../../../src/cli/demo/processes.ts';
+import { LOOP_RESOLUTION_MS } from '../../../src/io/observe/loop-delay.ts';
 import { descendants } from '../../support/descendants.ts';
 import { TURN_HEADER } from './turn-meter.ts';
 

@@ -1,8 +1,8 @@
 /** Storage paths that hang, are slow, or are known only to lotus-miner. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { LotusMiner } from '../whole/callers/lotus.ts';
 import { commROf, WINNING_TYPE } from '../whole/fakes/disk.ts';
+import type { LotusMiner } from '../whole/programs/lotus.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf, metricOf, TIMING, untilLanded } from './deadline-steps.ts';
 import { json, raised, run } from './operator-steps.ts';

@@ -1,8 +1,8 @@
 /** A watched miner depends on its miner software, the caller. Each test breaks it, and reads the notifications. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { LotusMiner } from '../whole/callers/lotus.ts';
 import type { Layout, MachineLayout } from '../whole/layout.ts';
+import type { LotusMiner } from '../whole/programs/lotus.ts';
 import { World } from '../whole/world.ts';
 import { incidentsOf, windowRequest } from './deadline-steps.ts';
 import {

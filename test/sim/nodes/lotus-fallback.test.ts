@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { appendFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { LotusMiner } from '../whole/callers/lotus.ts';
 import type { Layout } from '../whole/layout.ts';
 import { CHALLENGE, DUE } from '../whole/plan.ts';
+import type { LotusMiner } from '../whole/programs/lotus.ts';
 import { World } from '../whole/world.ts';
 import { complete, expectAmong, inject, layoutOf, SECTORS } from './monitored.ts';
 

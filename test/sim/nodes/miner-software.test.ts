@@ -1,8 +1,8 @@
 /** A mesh without an adapter knows the miner software from its record, and notices within ten minutes that it has stopped. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { Curio } from '../whole/callers/curio.ts';
 import type { CallerKind, Layout, MachineLayout, Mode } from '../whole/layout.ts';
+import type { Curio } from '../whole/programs/curio.ts';
 import type { Notification } from '../whole/receivers.ts';
 import type { World } from '../whole/world.ts';
 import { complete, DUE, expectNext, expectNone, inject, SECTORS, startHealthy, statesOf } from './monitored.ts';

@@ -1,8 +1,8 @@
 /** A long-standing fault must not hide a new one, and what is harmless must not page. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FIL } from '../whole/callers/daemon.ts';
 import { range } from '../whole/layout.ts';
+import { FIL } from '../whole/programs/daemon.ts';
 import { commit, loseForGood, markFaulty, store } from '../whole/sectors.ts';
 import type { World } from '../whole/world.ts';
 import { inject } from './monitored.ts';

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import type { LotusMiner } from '../whole/callers/lotus.ts';
 import type { Layout, MachineLayout } from '../whole/layout.ts';
+import type { LotusMiner } from '../whole/programs/lotus.ts';
 import type { World } from '../whole/world.ts';
 import { complete, DUE, expectNext, expectNone, inject, SECTORS, startHealthy, statesOf } from './monitored.ts';
 

@@ -4,12 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Curio } from '../whole/callers/curio.ts';
-import { FIL } from '../whole/callers/daemon.ts';
-import type { Damocles } from '../whole/callers/damocles.ts';
-import type { LotusMiner } from '../whole/callers/lotus.ts';
-import { setProving } from '../whole/faults/callers.ts';
+import { setProving } from '../whole/faults/programs.ts';
 import type { CallerKind, MachineLayout } from '../whole/layout.ts';
+import type { Curio } from '../whole/programs/curio.ts';
+import { FIL } from '../whole/programs/daemon.ts';
+import type { Damocles } from '../whole/programs/damocles.ts';
+import type { LotusMiner } from '../whole/programs/lotus.ts';
 import { World } from '../whole/world.ts';
 import { complete, DUE, expectNext, inject, layoutOf, NOTICE_EPOCHS, SECTORS, statesOf } from './monitored.ts';
 

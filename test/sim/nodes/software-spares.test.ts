@@ -1,8 +1,8 @@
 /** A second server of the miner software counts as a spare only if the program would use it for the same job. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Curio } from '../whole/callers/curio.ts';
 import type { CallerKind, MachineLayout } from '../whole/layout.ts';
+import type { Curio } from '../whole/programs/curio.ts';
 import type { World } from '../whole/world.ts';
 import { complete, DUE, expectNext, expectNone, inject, SECTORS, startHealthy, statesOf } from './monitored.ts';
 

@@ -1,8 +1,8 @@
 /** Alarms and reports must agree with the chain, and with each other. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Curio } from '../whole/callers/curio.ts';
 import type { MachineLayout, MinerLayout, Mode } from '../whole/layout.ts';
+import type { Curio } from '../whole/programs/curio.ts';
 import { epochsOf, incidentsOf, pushPost, untilLanded, untilProven } from './deadline-steps.ts';
 import { CHAIN, complete, DUE, expectNone, inject, PROVER, SECTORS, startHealthy, storage } from './monitored.ts';
 

@@ -1,7 +1,6 @@
 /** Plays a plan: it starts the mesh, breaks it, watches the next deadline, and repairs it. */
 import { hash } from 'node:crypto';
 import { Random } from '../random.ts';
-import { Curio } from './callers/curio.ts';
 import { allOf, type Repair } from './faults/fault.ts';
 import { FAULTS } from './faults/index.ts';
 import { unusedNumber } from './layout.ts';
@@ -21,6 +20,7 @@ import {
 	printedEnd,
 } from './oracle.ts';
 import { DUE, OLD_EPOCHS, type Plan, START_EPOCHS } from './plan.ts';
+import { Curio } from './programs/curio.ts';
 import { type Notification, RECEIVER_HOST } from './receivers.ts';
 import { commit, disksWith, store } from './sectors.ts';
 import { World } from './world.ts';

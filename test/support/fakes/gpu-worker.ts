@@ -7,12 +7,7 @@
 
 import { readFileSync } from 'node:fs';
 import { basename } from 'node:path';
-import {
-	FrameDecoder,
-	type FrameHeader,
-	frameHead,
-	type NativeFrame,
-} from '../../../src/adapters/native/worker/frame.ts';
+import { FrameDecoder, type FrameHeader, frameHead, type NativeFrame } from '../../../src/io/native/worker/frame.ts';
 import type { FakeDriver } from './nvidia-smi.ts';
 
 const EXIT_FALLBACK = 3;

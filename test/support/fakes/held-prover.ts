@@ -3,7 +3,7 @@
  * machine. Usage: `node held-prover.ts FILE WORKER MODE ARGUMENTS…`.
  */
 import { spawn } from 'node:child_process';
-import { FrameDecoder, frameHead } from '../../../src/adapters/native/worker/frame.ts';
+import { FrameDecoder, frameHead } from '../../../src/io/native/worker/frame.ts';
 import { holdWhileExists } from './hold.ts';
 
 const [file, worker, mode, ...args] = process.argv.slice(2);

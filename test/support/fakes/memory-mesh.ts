@@ -3,13 +3,13 @@
  * least one event loop turn, and stopped nodes receive nothing.
  */
 import { hash } from 'node:crypto';
-import { REDIAL_LAST_MS } from '../../../src/adapters/libp2p/connections/dialer.ts';
-import { MESH_REPAIR_MS } from '../../../src/adapters/libp2p/gossip/mesh.ts';
 import { type MeshKey, meshKeyId } from '../../../src/codec/mesh/mesh-key.ts';
 import { assert, PosterError } from '../../../src/domain/errors.ts';
 import type { ActorId, NodeId } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { MIN_GOSSIP_PEERS } from '../../../src/domain/neighbours.ts';
+import { REDIAL_LAST_MS } from '../../../src/io/libp2p/connections/dialer.ts';
+import { MESH_REPAIR_MS } from '../../../src/io/libp2p/gossip/mesh.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import type { Directory } from '../../../src/ports/directory.ts';
 import type { Ban, DisconnectCause, Mesh, MeshHandlers, MeshMember } from '../../../src/ports/mesh.ts';

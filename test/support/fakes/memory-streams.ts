@@ -1,10 +1,10 @@
 /** The streams port in memory, with the same bounds and the same backpressure as over a connection. */
 
-import { BULK_QUEUE, BULK_STREAMS } from '../../../src/adapters/libp2p/streams/pull-slots.ts';
-import { StreamSlots } from '../../../src/adapters/libp2p/streams/stream-slots.ts';
 import { assert, PosterError } from '../../../src/domain/errors.ts';
 import type { NodeId } from '../../../src/domain/ids.ts';
 import { limits } from '../../../src/domain/limits.ts';
+import { BULK_QUEUE, BULK_STREAMS } from '../../../src/io/libp2p/streams/pull-slots.ts';
+import { StreamSlots } from '../../../src/io/libp2p/streams/stream-slots.ts';
 import type { Clock } from '../../../src/ports/clock.ts';
 import type { BulkReader, BulkWriter, CallOptions, Streams } from '../../../src/ports/streams.ts';
 import { systemClock } from '../system-clock.ts';

@@ -3,7 +3,7 @@
  * frame with the type `echo`.
  */
 import { spawn } from 'node:child_process';
-import { FrameDecoder, frameHead, type NativeFrame } from '../../../src/adapters/native/worker/frame.ts';
+import { FrameDecoder, frameHead, type NativeFrame } from '../../../src/io/native/worker/frame.ts';
 
 const behaviour = process.argv[2];
 const NO_BODY = new Uint8Array(0);

@@ -1,6 +1,6 @@
 /** Wraps the real worker and rejects `--own-dir`, like an older version: `node older-worker.ts WORKER ARGUMENTS…`. */
 import { spawn } from 'node:child_process';
-import { frameHead } from '../../../src/adapters/native/worker/frame.ts';
+import { frameHead } from '../../../src/io/native/worker/frame.ts';
 
 const [worker, ...args] = process.argv.slice(2);
 if (worker === undefined) throw new Error('no worker named');

@@ -1,14 +1,9 @@
 /** The prover's side of docs/development/worker-protocol.md. It runs any number of jobs at once and handles cancellation. */
 import { readFile } from 'node:fs/promises';
-import {
-	FrameDecoder,
-	type FrameHeader,
-	frameHead,
-	type NativeFrame,
-} from '../../../src/adapters/native/worker/frame.ts';
 import type { CommittedSector } from '../../../src/codec/mesh/manifest.ts';
 import { type ActorId, hex32, sectorNumber } from '../../../src/domain/ids.ts';
 import { proofShape } from '../../../src/domain/proof.ts';
+import { FrameDecoder, type FrameHeader, frameHead, type NativeFrame } from '../../../src/io/native/worker/frame.ts';
 import type { PostStatement } from '../../../src/ports/verifier.ts';
 
 const SECTOR_BYTES = 40;

@@ -3,7 +3,7 @@
  * passes `self-test`. In other modes it reports one GPU and waits.
  */
 import { appendFileSync, readdirSync } from 'node:fs';
-import { frameHead } from '../../../src/adapters/native/worker/frame.ts';
+import { frameHead } from '../../../src/io/native/worker/frame.ts';
 
 const [file = '', ...args] = process.argv.slice(2);
 const { CUDA_VISIBLE_DEVICES: devices, CUDA_DEVICE_ORDER: order, BELLMAN_NO_GPU: noGpu, TMPDIR: tmp } = process.env;

@@ -25,8 +25,8 @@ const INTERNAL: readonly RegExp[] = [
 
 /** Errors that are always wrapped, or that occur only while a command is exiting. */
 const WRAPPED: readonly string[] = [
-	'adapters/identity/ed25519.ts key-bad',
-	'adapters/chain/lotus-chain.ts chain-unreachable',
+	'io/identity/ed25519.ts key-bad',
+	'io/chain/lotus-chain.ts chain-unreachable',
 	'node/proving/gather/spool-folder.ts spool-io',
 	'cli/demo/cluster-node.ts demo-cluster',
 	'cli/demo/cluster.ts demo-cluster',

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { importsOf, sources } from './sources.ts';
 
-/** Top to bottom. Folders in the same layer do not import each other, and neither do two adapters. */
+/** Top to bottom. Folders in the same layer do not import each other, and neither do two folders of io. */
 const LAYERS = [
 	['cli'],
 	['node', 'devnet'],
 	['compat'],
-	['adapters'],
+	['io'],
 	['mounts'],
 	['ports'],
 	['core'],
@@ -27,7 +27,7 @@ const PURE: Readonly<Record<string, readonly RegExp[]>> = {
 function locate(file: string) {
 	const [folder = '', child] = file.split('/');
 	const layer = LAYERS.findIndex((names) => names.includes(folder));
-	return { layer, folder, name: folder === 'adapters' ? `${folder}/${child}` : folder };
+	return { layer, folder, name: folder === 'io' ? `${folder}/${child}` : folder };
 }
 
 function violation(file: string, imported: string): string | undefined {
@@ -81,7 +81,7 @@ test('the checks detect upward, sideways, impure and cyclic imports', () => {
 	assert.ok(importsOf('core/poster.ts').includes('core/api.ts'), 'type imports are found');
 	assert.equal(violation('core/poster.ts', 'ports/clock.ts'), 'upward');
 	assert.equal(violation('node/loop.ts', 'devnet/main.ts'), 'sideways');
-	assert.equal(violation('adapters/level/store.ts', 'adapters/chain/client.ts'), 'sideways');
+	assert.equal(violation('io/level/store.ts', 'io/chain/client.ts'), 'sideways');
 	assert.equal(violation('core/poster.ts', 'node:fs'), 'impure');
 	assert.deepEqual(
 		findCycles(['a'], (file) => [file === 'b' ? 'c' : 'b']),

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { importsOf, sources } from './sources.ts';
 
 /** Top to bottom. A group imports only the groups after it. */
-const GROUPS = ['entry', 'compose', 'setup', 'operations', 'monitoring', 'proving', 'base'];
+const GROUPS = ['entry', 'compose', 'setup', 'operations', 'monitoring', 'proving', 'programs', 'base'];
 /** The code that restores, steps or records the core's state. */
 const HOLDS_STATE = /^node\/(compose\/open-base\.ts|base\/runtime\/stored-entries\.ts|base\/recorder\/)/;
 /** Exports of the core's modules that do not touch its state. */
@@ -38,7 +38,7 @@ test('features read the core only through its reader', () => {
 });
 
 test('monitoring and operations cannot end the node, and their timers and listeners go through the task runner', () => {
-	for (const [file, code] of filesIn(/^node\/(monitoring|operations)\/(?!dashboard\/page\/)/)) {
+	for (const [file, code] of filesIn(/^node\/(monitoring|operations|programs)\/(?!dashboard\/page\/|.*\/adapter\/)/)) {
 		assert.doesNotMatch(code, /\bfatal\b|setInterval|setTimeout|clock\.after\([^)]*\(\) =>/, file);
 		assert.doesNotMatch(code, /\.subscribe\((?!\s*(node\.)?tasks\.guard\()/, file);
 	}

@@ -3,9 +3,9 @@ import { globSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { STATIC_UNIT } from '../../../scripts/static-unit.ts';
-import { LOTUS_LATE_MS } from '../../../src/compat/lotus/registration.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { configuredRoles, parseConfig } from '../../../src/node/base/config/config.ts';
+import { LOTUS_LATE_MS } from '../../../src/node/programs/lotus-miner/adapter/registration.ts';
 import { RELEASES } from '../../support/release.ts';
 
 const folder = join(import.meta.dirname, '../../../bootstrap');

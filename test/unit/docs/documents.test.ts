@@ -82,7 +82,7 @@ test('the README links to every page for operators, and CONTRIBUTING.md to every
 });
 
 test('the module map lists exactly the directories of the source', () => {
-	for (const parent of ['src', 'src/core', 'src/node', 'src/adapters']) {
+	for (const parent of ['src', 'src/core', 'src/node', 'src/io']) {
 		const section = read('docs/development/architecture.md').split(`### ${parent}\n`)[1]?.split('\n#')[0] ?? '';
 		const listed = [...section.matchAll(/^ {4}([\w-]+)\//gm)].map(([, name]) => name);
 		const entries = readdirSync(join(repository, parent), { withFileTypes: true });

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { RULE_FILES } from '../../../scripts/alert-rules.ts';
 import { metricsPage } from '../../../scripts/docs-metrics.ts';
-import { createMetrics } from '../../../src/adapters/observe/metrics.ts';
+import { createMetrics } from '../../../src/io/observe/metrics.ts';
 import { METRICS, type MetricName } from '../../../src/ports/metric-catalogue.ts';
 import { alarmCodes, unionOf } from './source.ts';
 

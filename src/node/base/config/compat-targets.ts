@@ -1,12 +1,12 @@
 /** Resolves the addresses and secrets that the adapters' config refers to. */
 
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { existingPaths } from '../../../adapters/native/storage/probe-storage.ts';
 import { RpcClient, type RpcTarget } from '../../../compat/rpc-client.ts';
 import { minerPaths } from '../../../compat/storage/store-paths.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { decodeText } from '../../../input/values.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { existingPaths } from '../../../io/native/storage/probe-storage.ts';
 import { mounts } from '../../../mounts/index.ts';
 import { registerSecret } from '../../../text/safe-text.ts';
 import { readSecretFile } from '../home/files.ts';

@@ -2,11 +2,11 @@
 
 import { dirname, resolve } from 'node:path';
 import type { z } from 'zod';
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { damoclesPaths, lotusPaths } from '../../../compat/storage/store-paths.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { isPublicNetwork } from '../../../domain/network.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { EndpointEntry } from './compat-schema.ts';
 import { endpointsFromEnv, fromEnv } from './environment.ts';

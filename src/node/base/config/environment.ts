@@ -1,7 +1,8 @@
 /** Environment variables take the same forms as flags and config values. */
-import { parseApiInfo, splitApiInfos } from '../../../adapters/chain/endpoint-url.ts';
+
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { unquote } from '../../../input/values.ts';
+import { parseApiInfo, splitApiInfos } from '../../../io/chain/endpoint-url.ts';
 
 /** An empty variable counts as unset. Throws `config-invalid`. */
 export function fromEnv<T>(env: NodeJS.ProcessEnv, name: string, parse: (text: string) => T): T | undefined {

@@ -1,10 +1,10 @@
 /** Field types and documentation registries that the sections of the config schema share. */
 import { isAbsolute } from 'node:path';
 import { z } from 'zod';
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { badValue, findChoice, parseDuration, parseFil, parseMiner, parseSize } from '../../../input/values.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { parsePath } from './paths.ts';
 import { parseListenAddress, parsePeerAddress } from './peer-address.ts';
 

@@ -3,10 +3,10 @@
 import { dirname, resolve } from 'node:path';
 import { parse, TomlError } from 'smol-toml';
 import { z } from 'zod';
-import { splitApiInfos } from '../../../adapters/chain/endpoint-url.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { decodeText } from '../../../input/values.ts';
+import { splitApiInfos } from '../../../io/chain/endpoint-url.ts';
 import { mounts } from '../../../mounts/index.ts';
 import { readSmallFile } from '../home/files.ts';
 import { path } from './fields.ts';

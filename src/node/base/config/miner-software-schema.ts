@@ -1,6 +1,6 @@
 /** The [[miner_software]] list: which program proves each miner, and where the node can observe it. */
 import { z } from 'zod';
-import { CALLERS, type Caller } from '../../../compat/adapter-list.ts';
+import { PROGRAM_KINDS, type ProgramKind } from '../../../domain/program-kinds.ts';
 import { endpoint } from './compat-schema.ts';
 import { curioSettings } from './curio-schema.ts';
 import { apiInfo, miner, optionDocs, path, sectionDocs } from './fields.ts';
@@ -15,7 +15,7 @@ const servers = z
 const SERVERS = 'URLs, { url = URL, token_file = path }, API info strings, or "$NAME" for an environment variable';
 
 /** The options that apply to only one program. */
-const PROGRAM_OF_OPTION: Readonly<Record<string, Caller>> = {
+const PROGRAM_OF_OPTION: Readonly<Record<string, ProgramKind>> = {
 	repo: 'lotus',
 	config_file: 'damocles',
 	max_fee_fil: 'curio',
@@ -25,7 +25,7 @@ const PROGRAM_OF_OPTION: Readonly<Record<string, Caller>> = {
 
 const entry = z
 	.strictObject({
-		program: z.enum(CALLERS).register(optionDocs, {
+		program: z.enum(PROGRAM_KINDS).register(optionDocs, {
 			what: 'The program: lotus-miner, Curio or Damocles.',
 			unit: 'lotus, curio or damocles',
 			trade: 'It decides how the node checks the program and its funds, and whose commands the alarms show.',

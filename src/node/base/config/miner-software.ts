@@ -1,6 +1,7 @@
 /** Turns a config into the records of the miner software, so that no other code has to ask which adapter is on. */
-import type { Caller } from '../../../compat/adapter-list.ts';
+
 import type { ActorId } from '../../../domain/ids.ts';
+import type { ProgramKind } from '../../../domain/program-kinds.ts';
 import type { Config } from './config.ts';
 
 type Entry = NonNullable<Config['minerSoftware']>[number];
@@ -18,7 +19,7 @@ export function minerSoftwareOf(config: Config): MinerSoftware[] {
 }
 
 /** The program of a miner, for a command that has only the config. Undefined if the config does not tell. */
-export function programIn(config: Config, miner?: ActorId): Caller | undefined {
+export function programIn(config: Config, miner?: ActorId): ProgramKind | undefined {
 	const records = minerSoftwareOf(config);
 	const named = records.find(({ miners }) => miner !== undefined && miners?.includes(miner));
 	if (named !== undefined) return named.program;
@@ -29,7 +30,7 @@ export function programIn(config: Config, miner?: ActorId): Caller | undefined {
 
 function impliedRecords(config: Config): MinerSoftware[] {
 	const { lotusWorker, curio, damoclesWorker, storage } = config;
-	const implied = (program: Caller, api: Entry['api']): MinerSoftware => ({
+	const implied = (program: ProgramKind, api: Entry['api']): MinerSoftware => ({
 		...settingsOf(config, program),
 		program,
 		miners: null,
@@ -45,7 +46,7 @@ function impliedRecords(config: Config): MinerSoftware[] {
 }
 
 /** The settings that other sections give. A key of the entry itself replaces them. */
-function settingsOf({ curio, storage }: Config, program: Caller): Partial<Entry> {
+function settingsOf({ curio, storage }: Config, program: ProgramKind): Partial<Entry> {
 	if (program === 'damocles') return { configFile: storage?.damoclesConfig };
 	if (program === 'lotus') return {};
 	return { maxFeeFil: curio?.maxFeeFil, maximizeFeeCap: curio?.maximizeFeeCap, addresses: curio?.addresses };

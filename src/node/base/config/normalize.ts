@@ -55,3 +55,11 @@ function absolute(text: string, folder: string): string {
 		throw error;
 	}
 }
+
+/** Drops undefined values and empty tables. An empty section would enable its role. */
+export function compact(table: Table): Table {
+	const entries = Object.entries(table).map(([key, value]) => [key, isTable(value) ? compact(value) : value] as const);
+	return Object.fromEntries(
+		entries.filter(([, value]) => (isTable(value) ? Object.keys(value).length > 0 : value !== undefined)),
+	);
+}

@@ -3,8 +3,8 @@
 import { createRequire } from 'node:module';
 import { isIP } from 'node:net';
 import type * as multiaddrs from '@multiformats/multiaddr';
-import { publicKeyOf } from '../../../adapters/identity/ed25519.ts';
 import { badValue, unquote } from '../../../input/values.ts';
+import { publicKeyOf } from '../../../io/identity/ed25519.ts';
 
 const require = createRequire(import.meta.url);
 

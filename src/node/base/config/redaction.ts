@@ -1,5 +1,5 @@
 /** Removes secrets from settings and reports that leave the machine. It hides more than `safeLines` does in the log. */
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { HIDDEN, safeLines } from '../../../text/safe-text.ts';
 import { ENV_REFERENCE } from './compat-schema.ts';
 import { redact } from './issues.ts';

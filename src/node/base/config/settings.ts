@@ -1,8 +1,9 @@
 /** Lists the effective settings with their sources, without secrets. */
-import { binaryVariable } from '../../../adapters/native/build/build.ts';
+
 import { filText } from '../../../domain/fees.ts';
 import { attoFil } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { binaryVariable } from '../../../io/native/build/build.ts';
 import type { Config, LoadedConfig } from './config.ts';
 import { fromEnv } from './environment.ts';
 import { isTable } from './normalize.ts';

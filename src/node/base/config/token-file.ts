@@ -1,8 +1,8 @@
 /** Files that contain an API token. */
 
-import { parseToken } from '../../../adapters/chain/endpoint-url.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { decodeText } from '../../../input/values.ts';
+import { parseToken } from '../../../io/chain/endpoint-url.ts';
 import { mounts } from '../../../mounts/index.ts';
 import { readSecretFile } from '../home/files.ts';
 

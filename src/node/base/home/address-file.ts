@@ -1,6 +1,7 @@
 /** Files in the home with one multiaddr per line. */
-import type { AddressFile } from '../../../adapters/libp2p/connections/address-book.ts';
+
 import { decodeText, parseList } from '../../../input/values.ts';
+import type { AddressFile } from '../../../io/libp2p/connections/address-book.ts';
 import { readSmallFile, writeFileAtomic } from './files.ts';
 
 /** Size of the address file: 4,096 members with four addresses of about 100 characters. */

@@ -2,12 +2,12 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
-import { Ed25519Identity, publicKeyOf } from '../../../adapters/identity/ed25519.ts';
 import { type MeshKey, meshKeyOf } from '../../../codec/mesh/mesh-key.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { decodeText } from '../../../input/values.ts';
+import { Ed25519Identity, publicKeyOf } from '../../../io/identity/ed25519.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import { readSecretFile, readSmallFile, writeFileAtomic } from './files.ts';
 import { decodeMeshKey, saveMeshKey } from './mesh-key.ts';

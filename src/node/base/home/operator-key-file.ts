@@ -1,8 +1,8 @@
 /** Reads and creates the files that hold operator keys. */
 import { rm, writeFile } from 'node:fs/promises';
-import type { Ed25519Identity } from '../../../adapters/identity/ed25519.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { Roster } from '../../../domain/roster.ts';
+import type { Ed25519Identity } from '../../../io/identity/ed25519.ts';
 import { fileError, writeFileAtomic } from './files.ts';
 import { type Home, keyText, readKey } from './home.ts';
 import { isOperatorKey, operatorKeys, removedKeys } from './operator-keys.ts';

@@ -2,7 +2,7 @@
  * The operator keys of a mesh. operator.pub names the first key for good, also after its removal. Each roster carries every later
  * addition and removal, so any node can derive the current keys from that file and the roster alone.
  */
-import { publicKeyOf } from '../../../adapters/identity/ed25519.ts';
+
 import { toHex } from '../../../codec/hex.ts';
 import { keyChangeSigningBytes } from '../../../codec/mesh/roster.ts';
 import { hexBytes } from '../../../codec/mesh/wire.ts';
@@ -10,6 +10,7 @@ import { PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { KeyChange, Roster } from '../../../domain/roster.ts';
+import { publicKeyOf } from '../../../io/identity/ed25519.ts';
 import type { Identity } from '../../../ports/identity.ts';
 
 export type OperatorKey = Pick<KeyChange, 'id' | 'name'>;

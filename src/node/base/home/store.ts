@@ -1,9 +1,9 @@
 /** Opens the home's store and replaces it if it is corrupt. */
 import { appendFile, rename, rm, stat } from 'node:fs/promises';
-import { storeError } from '../../../adapters/level/errors.ts';
-import { openStore } from '../../../adapters/level/store.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
+import { storeError } from '../../../io/level/errors.ts';
+import { openStore } from '../../../io/level/store.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Store } from '../../../ports/store.ts';
 

@@ -2,13 +2,14 @@
  * Validates statements from peers before they reach the core: encoding, network, membership, quota and signature. Cheap
  * checks run first. Failures are counted by reason.
  */
-import { type Rate, TokenBucket } from '../../../adapters/libp2p/limits/token-bucket.ts';
+
 import { type DecodedEnvelope, decodeEnvelope, type Envelope } from '../../../codec/mesh/envelope.ts';
 import { sha256Hex } from '../../../codec/mesh/work-id.ts';
 import type { EventOf } from '../../../core/api.ts';
 import { isPosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import type { Roster } from '../../../domain/roster.ts';
+import { type Rate, TokenBucket } from '../../../io/libp2p/limits/token-bucket.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Identity } from '../../../ports/identity.ts';
 import type { GossipVerdict } from '../../../ports/mesh.ts';

@@ -1,11 +1,11 @@
 /** A manual invitation tells a new machine how to reach the mesh. It is secret, because it contains the mesh key. */
 import { z } from 'zod';
-import { Ed25519Identity } from '../../../adapters/identity/ed25519.ts';
 import type { MeshKey } from '../../../codec/mesh/mesh-key.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { decodeText } from '../../../input/values.ts';
+import { Ed25519Identity } from '../../../io/identity/ed25519.ts';
 import { readSecretFile, readSmallFile, writeFileAtomic } from '../home/files.ts';
 import type { Home } from '../home/home.ts';
 import { decodeMeshKey, encodeMeshKey, readCurrentKey } from '../home/mesh-key.ts';

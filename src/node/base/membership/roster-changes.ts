@@ -1,10 +1,11 @@
 /** Validated roster edits. Each returns the next version of the roster. */
-import { publicKeyOf } from '../../../adapters/identity/ed25519.ts';
+
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { ROLES, type Roster, type RosterMiner, type RosterPeer } from '../../../domain/roster.ts';
+import { publicKeyOf } from '../../../io/identity/ed25519.ts';
 
 /** The id cannot change, because it is the member's public key. */
 export interface PeerChange extends Partial<Omit<RosterPeer, 'id'>> {

@@ -19,7 +19,7 @@ import { brokenBy, outlastsCause } from '../alarms/faults.ts';
 import { groupHeadline } from '../alarms/group.ts';
 import type { Incident } from '../alarms/incident.ts';
 import { FALLBACK_TEXTS, type Verdict } from './api.ts';
-import { deadCallerFaults } from './caller-checks.ts';
+import { deadSoftwareFaults } from './attached-checks.ts';
 import { fallbackOf, handBackDoubt } from './fallback.ts';
 import { hiddenSectorsDoubt, mayOnlyHideSectors } from './hidden-sectors.ts';
 import { isCoveredOutage } from './miner-software.ts';
@@ -160,7 +160,7 @@ function assess(path: MinerPath, standing: Standing): Assessment {
 	const threats = standing.inRoster ? certain : [];
 	const isSplit = threats.length > 0 && mayBeProvenElsewhere(path);
 	const isStopped = threats.some((one) => stopsAll(path, one));
-	const uncovered = [...threats, ...deadCallerFaults(path), ...doubts.flatMap((doubt) => doubt.incidents ?? [])];
+	const uncovered = [...threats, ...deadSoftwareFaults(path), ...doubts.flatMap((doubt) => doubt.incidents ?? [])];
 	const dangers = [...new Set([...threats, ...doubts.flatMap((one) => one.incidents ?? [])])];
 	return { path, checks, whole, byId, threats, hiding, doubts, isSplit, isStopped, uncovered, dangers };
 }

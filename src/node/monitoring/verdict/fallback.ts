@@ -15,7 +15,7 @@ import type { MinerPath } from './path/miner-path.ts';
 
 /** `stopping` are the incidents that stop whole proofs. Lotus's prover helps only if one is the fault of a member. */
 export function fallbackOf(path: MinerPath, stopping: readonly Incident[]): Verdict['fallback'] {
-	const caller = path.callers().find(({ needsWindow, provesItself }) => needsWindow && provesItself);
+	const caller = path.attached().find(({ needsWindow, provesItself }) => needsWindow && provesItself);
 	if (caller === undefined) return undefined;
 	if (caller.hasLeft) return 'in-use';
 	return stopping.some((one) => stoppedRoles(one) !== undefined) ? 'available' : undefined;
@@ -33,7 +33,7 @@ export function handBackDoubt(path: MinerPath): Unknown | undefined {
  * not depend on the mesh's proof times.
  */
 export function usesKnownFallback(path: MinerPath): boolean {
-	return path.callers().some(({ needsWindow, provesItself, hasLeft, setup: { window } }) => {
+	return path.attached().some(({ needsWindow, provesItself, hasLeft, setup: { window } }) => {
 		const isKnown = window.hasBuiltin === true || window.otherWorkers > 0;
 		return needsWindow && provesItself && hasLeft && isKnown;
 	});

@@ -24,7 +24,7 @@ export function mayOnlyHideSectors(path: MinerPath, incident: Incident, whole: C
 	const { component, node } = root;
 	if (isChainNodeLinkFault(path, root, whole) || mayHaveHiddenCopy(path, root)) return true;
 	// Miner software that reads the disks itself needs neither the storage node's worker nor its storage role.
-	const softwareReadsDisks = path.isReadByCaller() || path.isIndependent();
+	const softwareReadsDisks = path.isReadBySoftware() || path.isIndependent();
 	if (!softwareReadsDisks || node === undefined) return false;
 	const hasStorageRole = path.members('storage').some(({ name }) => hostsOf(root).includes(name));
 	if (component === 'reader') return true;
@@ -37,7 +37,8 @@ export function mayOnlyHideSectors(path: MinerPath, incident: Incident, whole: C
  */
 function isChainNodeLinkFault(path: MinerPath, fault: Incident, whole: Check): boolean {
 	if (fault.component !== 'link') return fault.component === 'connection';
-	const isOnlyReader = !path.isReadByCaller() && path.members('prover').every(({ name }) => fault.nodes.includes(name));
+	const isOnlyReader =
+		!path.isReadBySoftware() && path.members('prover').every(({ name }) => fault.nodes.includes(name));
 	const isNeeded = isOnlyReader || (whole.state === 'failed' && whole.incidents.includes(fault));
 	return (
 		!isNeeded && path.incidents.some(({ component, causedBy }) => component === 'connection' && causedBy === fault.id)

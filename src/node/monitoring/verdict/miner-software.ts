@@ -10,9 +10,9 @@
 import { type Component, SOFTWARE } from '../../../domain/path.ts';
 import { countOf } from '../../../text/format.ts';
 import type { Incident } from '../alarms/incident.ts';
-import { callerOf, type MinerCaller } from '../observations/callers/callers.ts';
-import type { Part } from '../observations/callers/software-faults.ts';
 import type { Member } from '../observations/members/members.ts';
+import { findSoftware, type ProvingSoftware } from '../observations/miner-software/find-software.ts';
+import type { Part } from '../observations/miner-software/software-faults.ts';
 import type { Check } from './path/checks.ts';
 import { unknown } from './path/evidence.ts';
 import type { MinerPath } from './path/miner-path.ts';
@@ -21,8 +21,8 @@ import { isSubmitting } from './path/situation.ts';
 /** An adapter notices the death of its program first, so its alarm can stand for the outage. */
 const OUTAGE: readonly (Component | null)[] = [...SOFTWARE, 'adapter'];
 
-export function softwareOf({ situation, miner }: MinerPath): MinerCaller {
-	return callerOf(situation.members, situation.setupOf, miner);
+export function softwareOf({ situation, miner }: MinerPath): ProvingSoftware {
+	return findSoftware(situation.members, situation.setupOf, miner);
 }
 
 /** The members whose config lets them probe this part of the miner software, whether they run or not. */

@@ -144,7 +144,7 @@ function lacksOnlySectors({ problems }: PlannedDeadline): boolean {
 /** lotus-miner prefers a connected worker to its own prover. If the mesh is too slow, detaching it may help. */
 function detachAdvice(situation: Situation, miner: string, misfits: readonly PlannedDeadline[]): readonly string[] {
 	if (!misfits.some(({ problems }) => problems.includes('too-slow'))) return [];
-	const callers = new MinerPath(situation, parseMiner(miner)).callers();
+	const callers = new MinerPath(situation, parseMiner(miner)).attached();
 	return callers.flatMap(({ needsWindow, provesItself, program, adapters }) => {
 		const nodes = adapters.map(({ member }) => member.name).join(', ');
 		return needsWindow && provesItself

@@ -27,7 +27,7 @@ export function rescueOf(
 	const { situation, miner, address } = path;
 	const isAdapterNodeFault = ({ component, node }: Incident): boolean =>
 		component === 'member' &&
-		path.callers().some(({ adapters }) => adapters.some(({ member }) => member.name === node));
+		path.attached().some(({ adapters }) => adapters.some(({ member }) => member.name === node));
 	const stopsMinerSoftware = (one: Incident): boolean => {
 		if (risksNoPower(one) || outlastsCause(one)) return false;
 		// An alarm has `graceEpochs` if it looks like a restart of the miner software.

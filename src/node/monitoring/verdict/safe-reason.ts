@@ -6,11 +6,12 @@
  * Example: an active miner gets "The mesh can prove every sector and send the proofs." One whose Curio uses the mesh
  * gets "The mesh can prove every sector. Curio must request and send the proofs, which only a deadline can test."
  */
+
+import { hasConfig, unreadText } from '../../programs/common/setup.ts';
 import { isFaulty } from '../alarms/faults.ts';
-import { hasConfig, unreadText } from '../observations/callers/programs/setup.ts';
 import type { Verdict } from './api.ts';
 import { probersOf, softwareOf } from './miner-software.ts';
-import type { Caller } from './path/find-callers.ts';
+import type { AttachedSoftware } from './path/attached-software.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed } from './path/situation.ts';
 
@@ -23,13 +24,13 @@ export function safeReason(
 	canProve: boolean,
 	isOnReserve: boolean,
 ): Pick<Verdict, 'reason' | 'awaitsRequest'> {
-	const callers = path.callers().filter(({ needsWindow }) => needsWindow);
+	const callers = path.attached().filter(({ needsWindow }) => needsWindow);
 	const caller = callers.find(({ isUntested }) => isUntested) ?? callers[0];
 	const faultySectors = path.incidents.filter(isFaulty).map(({ detail }) => ` ${detail}`);
 	// Each part after the first is empty or begins with a space.
 	const reason = [
 		abilityText(path, canProve),
-		callerText(path, caller),
+		attachedText(path, caller),
 		isOnReserve ? ON_RESERVE : '',
 		...faultySectors,
 	].join('');
@@ -37,7 +38,7 @@ export function safeReason(
 }
 
 /** Says what the mesh cannot check about the miner software before a deadline. */
-function callerText(path: MinerPath, caller: Caller | undefined): string {
+function attachedText(path: MinerPath, caller: AttachedSoftware | undefined): string {
 	if (caller === undefined) return path.situation.modeOf(path.miner) === 'active' ? '' : softwareText(path);
 	const { name } = caller.program;
 	if (caller.isUntested) return ` ${name} has sent no request since the adapter started, so its setup is untested.`;

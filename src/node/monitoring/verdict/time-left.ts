@@ -110,7 +110,7 @@ export class TimeLeft {
 	#lastToProve(cause: Incident, deadline: DeadlineSummary): number {
 		const { situation, miner } = this.#path;
 		const { challenge, close, duePartitions } = deadline;
-		if (this.#makesCallerGiveUp(cause)) return challenge + this.#startEpochs;
+		if (this.#makesSoftwareGiveUp(cause)) return challenge + this.#startEpochs;
 		// Storage that is too slow needs the whole window.
 		if (cause.component === 'plan' && cause.path !== undefined) return challenge;
 		const hasProofs = challenge <= this.epoch && situation.proofsMade(miner, close) >= duePartitions;
@@ -121,10 +121,10 @@ export class TimeLeft {
 	}
 
 	/** Curio and Damocles abandon a deadline when certain steps fail. Such a fault must be repaired before they start. */
-	#makesCallerGiveUp(cause: Incident): boolean {
+	#makesSoftwareGiveUp(cause: Incident): boolean {
 		const { component } = cause;
 		if (component === 'caller-sender') return softwareOf(this.#path).program.givesUpOn.includes('send');
-		return this.#path.callers().some(({ program: { givesUpOn }, needsWindow, adapters, verifierFaults }) => {
+		return this.#path.attached().some(({ program: { givesUpOn }, needsWindow, adapters, verifierFaults }) => {
 			if (!needsWindow) return false;
 			if (verifierFaults.includes(cause)) return givesUpOn.includes('proof');
 			const isOnAdapter = adapters.some(({ member }) => hostsOf(cause).includes(member.name));

@@ -12,7 +12,7 @@ import type { Role } from '../../../domain/roster.ts';
 import { headline, type Incident } from '../alarms/incident.ts';
 import type { Member } from '../observations/members/members.ts';
 import { areHoldersWithheld } from '../observations/sectors/holders.ts';
-import { adapterChecks, mountDoubt, paymentDoubt, provesOnRequest } from './caller-checks.ts';
+import { adapterChecks, mountDoubt, paymentDoubt, provesOnRequest } from './attached-checks.ts';
 import { probeDoubt, proxyDoubt } from './miner-software.ts';
 import { allOf, anyOf, type Check, type Checks, failedBy } from './path/checks.ts';
 import { fromSummary, unknown } from './path/evidence.ts';
@@ -27,7 +27,7 @@ export function wholePath(path: MinerPath, countsReserves: boolean): Checks {
 	const isIndependent = path.isIndependent();
 	const needed: Checks = isIndependent
 		? [storageCheck(path)]
-		: [anyProver(path, { countsReserves, countsCaller: true }) ?? missingRole(path, 'prover'), winningCheck(path)];
+		: [anyProver(path, { countsReserves, countsSoftware: true }) ?? missingRole(path, 'prover'), winningCheck(path)];
 	const proving: Checks = [
 		...needed,
 		...adapterChecks(path),
@@ -80,7 +80,7 @@ function withMissingKeys(path: MinerPath, submitters: Check): Check {
 
 /** True if the mesh could prove every sector that is still readable, without the miner software. */
 export function canProveAlone(path: MinerPath, countsReserves: boolean): boolean {
-	const provers = anyProver(path, { countsReserves, countsCaller: false });
+	const provers = anyProver(path, { countsReserves, countsSoftware: false });
 	const chain = anyOf(path.members('chain').map((member) => allOf(...path.parts(member, 'chain'))));
 	const sectors = fromSummary(path, path.situation.epoch);
 	return path.members('storage').length > 0 && [sectors, provers, chain].every((one) => one?.state === 'passed');
@@ -99,7 +99,7 @@ export function mayBeProvenElsewhere(path: MinerPath): boolean {
 	const needsOnlyProver = provesOnRequest(path) || !path.needsChain();
 	const roles: Role[] = needsOnlyProver ? ['prover'] : ['prover', 'chain', 'storage'];
 	if (isSubmitting(path.situation, path.miner)) roles.push('submitter');
-	const isCalled = path.callers().every(({ adapters }) => adapters.some(({ member }) => isDown(member)));
+	const isCalled = path.attached().every(({ adapters }) => adapters.some(({ member }) => isDown(member)));
 	return isCalled && roles.every((role) => path.members(role).some(isDown));
 }
 
@@ -133,11 +133,11 @@ function sectorsCheck(path: MinerPath): Check {
 interface ProverOptions {
 	readonly countsReserves: boolean;
 	/** Whether vanilla proofs from the miner software can replace a broken link to a storage node. */
-	readonly countsCaller: boolean;
+	readonly countsSoftware: boolean;
 }
 
 /** Passes if one prover works and reaches every sector. Undefined if the miner has no prover. */
-function anyProver(path: MinerPath, { countsReserves, countsCaller }: ProverOptions): Check | undefined {
+function anyProver(path: MinerPath, { countsReserves, countsSoftware }: ProverOptions): Check | undefined {
 	const provers = path.members('prover').map((member) => ({ member, own: proverCheck(path, member, countsReserves) }));
 	const ageOf = (check: Check): number => (check.state === 'passed' ? check.ageMs : Number.MAX_VALUE);
 	const checks: Check[] = [];
@@ -145,7 +145,7 @@ function anyProver(path: MinerPath, { countsReserves, countsCaller }: ProverOpti
 	// the first prover that passes.
 	for (const { member, own } of provers.sort((a, b) => ageOf(a.own) - ageOf(b.own))) {
 		const check =
-			member.state === 'up' ? allOf(own, doubtIfMaybeCopied(path, linksCheck(path, member, countsCaller))) : own;
+			member.state === 'up' ? allOf(own, doubtIfMaybeCopied(path, linksCheck(path, member, countsSoftware))) : own;
 		if (check.state === 'passed') return check;
 		checks.push(check);
 	}
@@ -170,12 +170,12 @@ function proverCheck(path: MinerPath, member: Member, countsReserves: boolean): 
  * Passes if the prover can fetch every sector from some storage node. Undefined if no storage node serves a sector;
  * `sectorsCheck` decides whether that is a problem.
  */
-function linksCheck(path: MinerPath, prover: Member, countsCaller: boolean): Check | undefined {
+function linksCheck(path: MinerPath, prover: Member, countsSoftware: boolean): Check | undefined {
 	if (path.summary !== undefined && areHoldersWithheld(path.summary)) {
 		const reason = `The chain node does not tell this member who holds the sectors of ${path.address}.`;
 		return unknown('earlier-release', reason, 'Ask a member that works for the miner, or upgrade the chain nodes.');
 	}
-	const links = path.links(prover, countsCaller).map(({ holder, check }) => {
+	const links = path.links(prover, countsSoftware).map(({ holder, check }) => {
 		const [serving] = path.parts(holder, 'storage');
 		return { holder, check: serving.state === 'passed' ? check : serving };
 	});
@@ -196,8 +196,8 @@ function linksCheck(path: MinerPath, prover: Member, countsCaller: boolean): Che
  */
 function winningCheck(path: MinerPath): Check | undefined {
 	const members = path.situation.members.filter((member) => path.rehearsedSlots(member).includes(WINNING));
-	const dependentCallers = path.callers().filter(({ needsWindow, provesItself }) => !needsWindow && !provesItself);
+	const dependentSoftware = path.attached().filter(({ needsWindow, provesItself }) => !needsWindow && !provesItself);
 	const check = (member: Member): Check =>
-		failedBy(dependentCallers.flatMap((caller) => path.cutFrom(caller, member))) ?? path.slot(member, WINNING);
+		failedBy(dependentSoftware.flatMap((caller) => path.cutFrom(caller, member))) ?? path.slot(member, WINNING);
 	return anyOf(members.map((member) => (member.state === 'up' ? check(member) : path.presence(member))));
 }

@@ -2,10 +2,10 @@
 
 import { readdir, rename, rm, stat } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
-import { openStore } from '../../../adapters/level/store.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { openStore } from '../../../io/level/store.ts';
 import type { Write } from '../../../ports/store.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import { fileError, makeFolder, unlessMissing, writeFileAtomic } from '../../base/home/files.ts';

@@ -1,5 +1,5 @@
 /** The gauges of each miner's sender and margin, computed on each scrape. Every member reports the whole mesh. */
-import type { NodeMetrics } from '../../../adapters/observe/metrics.ts';
+import type { NodeMetrics } from '../../../io/observe/metrics.ts';
 import type { SharedValues } from '../../base/messaging/shared-values.ts';
 import type { HistoryRow } from '../../monitoring/observations/history/row.ts';
 import { FUNDS, type Funds } from '../recovery/funds-watch.ts';

@@ -2,7 +2,7 @@
  * Lets Prometheus page when a receiver in `[alerts]` would. The node runs its usual notifier for a receiver that only
  * remembers what is firing, and exports that. Each node keeps its own receipts, because any node may be scraped alone.
  */
-import type { NodeMetrics } from '../../../adapters/observe/metrics.ts';
+import type { NodeMetrics } from '../../../io/observe/metrics.ts';
 import type { LabelsOf } from '../../../ports/metric-catalogue.ts';
 import type { Needs } from '../../base/node-base.ts';
 import { alikeIn } from '../../monitoring/alarms/group.ts';

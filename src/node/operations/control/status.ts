@@ -1,10 +1,10 @@
 /** Serves `status`, the metrics and the other reports about this node itself. */
 
-import type { monitorLoop } from '../../../adapters/observe/loop-delay.ts';
-import type { NodeMetrics } from '../../../adapters/observe/metrics.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { limits } from '../../../domain/limits.ts';
 import { minerIds } from '../../../domain/roster.ts';
+import type { monitorLoop } from '../../../io/observe/loop-delay.ts';
+import type { NodeMetrics } from '../../../io/observe/metrics.ts';
 import { ownRoles } from '../../base/config/roles.ts';
 import { unnamedMiners } from '../../base/config/served-miners.ts';
 import { serve } from '../../base/control/routes.ts';
@@ -12,10 +12,10 @@ import type { Needs } from '../../base/node-base.ts';
 import { nodeView } from '../../base/runtime/alarms.ts';
 import { keepListening } from '../../base/runtime/keep-listening.ts';
 import type { Loop } from '../../base/runtime/loop.ts';
-import { callerOf, provingOff } from '../../monitoring/observations/callers/callers.ts';
-import { setupsIn } from '../../monitoring/observations/callers/programs/setup.ts';
 import { TOOLS } from '../../monitoring/observations/members/setup.ts';
+import { findSoftware, provingOff } from '../../monitoring/observations/miner-software/find-software.ts';
 import type { Monitors } from '../../monitoring/start.ts';
+import { setupsIn } from '../../programs/common/setup.ts';
 import type { ChainFollower } from '../../proving/chain/follower.ts';
 import type { ModeRow } from '../../proving/modes/miner-modes.ts';
 import type { ProofTimes } from '../../proving/prover/proof-times.ts';
@@ -129,7 +129,7 @@ export async function startStatus(
 			const all = members.list();
 			const setups = setupsIn(node.values);
 			const miners = roster().miners.map((entry): ModeRow => {
-				const caller = callerOf(all, setups, entry.miner);
+				const caller = findSoftware(all, setups, entry.miner);
 				const off = provingOff(caller);
 				return {
 					...modes.row(entry, roster()),

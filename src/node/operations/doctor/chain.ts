@@ -1,6 +1,5 @@
 /** Checks the full nodes, their tokens, the miners and their senders. */
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { LotusChain, SOCKETS } from '../../../adapters/chain/lotus-chain.ts';
+
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Alarm } from '../../../domain/alarms.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -14,6 +13,8 @@ import { sectorSizeOf } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
 import { hasSender } from '../../../domain/roster.ts';
 import { adviceOf, type Setup } from '../../../domain/setup.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { LotusChain, SOCKETS } from '../../../io/chain/lotus-chain.ts';
 import type { Http } from '../../../ports/http.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import { duration } from '../../../text/format.ts';

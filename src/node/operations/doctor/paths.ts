@@ -1,8 +1,8 @@
 /** Checks this node's storage paths. */
 import { join } from 'node:path';
-import { probeStorage } from '../../../adapters/native/storage/probe-storage.ts';
-import type { Listing } from '../../../adapters/native/storage/storage-probes.ts';
 import { limits } from '../../../domain/limits.ts';
+import { probeStorage } from '../../../io/native/storage/probe-storage.ts';
+import type { Listing } from '../../../io/native/storage/storage-probes.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, ok } from './finding.ts';
 
 const MOUNT_FIX = 'Mount the disk, or correct the path. A path contains sealed/ and cache/.';

@@ -6,9 +6,13 @@ import { minersText } from '../../../text/lists.ts';
 import type { Config } from '../../base/config/config.ts';
 import { programIn } from '../../base/config/miner-software.ts';
 import { servedMiners } from '../../base/config/served-miners.ts';
-import { PROGRAMS } from '../../monitoring/observations/callers/callers.ts';
-import { probeProgram } from '../../monitoring/observations/callers/probe.ts';
-import { fullNodeState, type PartState, processState } from '../../monitoring/observations/callers/software-faults.ts';
+import { PROGRAMS } from '../../monitoring/observations/miner-software/find-software.ts';
+import { probeProgram } from '../../monitoring/observations/miner-software/probe.ts';
+import {
+	fullNodeState,
+	type PartState,
+	processState,
+} from '../../monitoring/observations/miner-software/software-faults.ts';
 import { type ExaminedNode, type Finding, type Findings, ok, warn } from './finding.ts';
 
 const MANUAL = 'docs/setup.md#the-miner-software';

@@ -1,5 +1,5 @@
 /** Serves the checks of `doctor` that depend on the settings. Only the node knows its flags, variables and mounts. */
-import { PrometheusMetrics } from '../../../adapters/observe/metrics.ts';
+import { PrometheusMetrics } from '../../../io/observe/metrics.ts';
 import type { Log } from '../../../ports/log.ts';
 import { serve } from '../../base/control/routes.ts';
 import type { Needs } from '../../base/node-base.ts';

@@ -1,5 +1,5 @@
 /** Serves `reload` and `config show`, answers SIGHUP, and applies the log level. */
-import type { NodeLog } from '../../../adapters/observe/log.ts';
+import type { NodeLog } from '../../../io/observe/log.ts';
 import { loadWithOrigins } from '../../base/config/config.ts';
 import type { ConfigSource } from '../../base/config/start-options.ts';
 import { serve } from '../../base/control/routes.ts';

@@ -2,12 +2,13 @@
  * Without a chain node, nothing lists the sectors that a miner must prove. A storage node then watches the files that it
  * has held: it samples them for damage, and notices when they vanish.
  */
-import { isDenied } from '../../../adapters/native/storage/storage-texts.ts';
+
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { expected } from '../../../domain/errors.ts';
 import { type ActorId, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { isDenied } from '../../../io/native/storage/storage-texts.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import { LAST_RESORT } from '../../../text/fix.ts';
 import { countOf } from '../../../text/format.ts';

@@ -1,12 +1,12 @@
 /** Runs the worker on one planned sector, and words the outcome for the operator. The command calls it, never the node. */
 import { dirname, join } from 'node:path';
+import { expected, PosterError } from '../../../domain/errors.ts';
 import {
 	type RepairedCopy,
 	type RepairFault,
 	type RepairJob,
 	repairSector,
-} from '../../../adapters/native/storage/repair.ts';
-import { expected, PosterError } from '../../../domain/errors.ts';
+} from '../../../io/native/storage/repair.ts';
 import type { PlannedSector, RepairPlan } from './plan.ts';
 
 /** A repair gives up on a file operation after this time. The largest one reads 8 MiB at the idle I/O priority. */

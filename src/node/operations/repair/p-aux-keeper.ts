@@ -1,8 +1,9 @@
 /** Copies each sector's `p_aux` when the sector first appears, and corrects the copy from its vanilla proofs. */
-import type { PAuxFiles } from '../../../adapters/native/storage/repair.ts';
+
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, sectorNumber } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { PAuxFiles } from '../../../io/native/storage/repair.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Holdings, VanillaSource } from '../../../ports/vanilla.ts';
 import { P_AUX_BYTES, type PAuxStore } from './p-aux-store.ts';

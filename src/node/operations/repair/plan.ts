@@ -1,8 +1,9 @@
 /** Tells `sectors repair` which sectors are bad and what it needs to rebuild them. The node itself never writes to storage. */
-import { listReplicas } from '../../../adapters/native/storage/repair.ts';
+
 import { Bitfield } from '../../../domain/bitfield.ts';
 import { type ActorId, deadlineIndex } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { listReplicas } from '../../../io/native/storage/repair.ts';
 import type { Holdings } from '../../../ports/vanilla.ts';
 import type { ResponseOf } from '../../base/messaging/fields.ts';
 import { checkBatch, randomChallenge } from '../../monitoring/observations/sectors/checker.ts';

@@ -1,7 +1,6 @@
 /** A member checks whether it can do its roles for one miner, which the roster may have gained a moment ago. */
 
 import { z } from 'zod';
-import { stepOf } from '../../../adapters/chain/errors.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { Diagnosis } from '../../../domain/alarms.ts';
 import { Bitfield } from '../../../domain/bitfield.ts';
@@ -12,6 +11,7 @@ import { sectorSizeOf } from '../../../domain/parameters.ts';
 import { isWindowProofType, type PoStProofType } from '../../../domain/proof.ts';
 import { hasSender, ROLES } from '../../../domain/roster.ts';
 import { adviceOf } from '../../../domain/setup.ts';
+import { stepOf } from '../../../io/chain/errors.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Verifier } from '../../../ports/verifier.ts';

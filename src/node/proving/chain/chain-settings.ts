@@ -1,12 +1,12 @@
 /** Applies [chain] and [submitter] at a reload, after testing the full nodes, tokens and keys that have changed. */
 import { isDeepStrictEqual } from 'node:util';
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { isUnreachable } from '../../../adapters/chain/errors.ts';
-import { LotusChain, type LotusChainComponents } from '../../../adapters/chain/lotus-chain.ts';
-import type { EndpointOptions } from '../../../adapters/chain/rpc-endpoint.ts';
 import type { TipSet } from '../../../domain/chain.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { isUnreachable } from '../../../io/chain/errors.ts';
+import { LotusChain, type LotusChainComponents } from '../../../io/chain/lotus-chain.ts';
+import type { EndpointOptions } from '../../../io/chain/rpc-endpoint.ts';
 import type { Config } from '../../base/config/config.ts';
 import type { Commit } from '../../base/config/live-config.ts';
 import type { Needs } from '../../base/node-base.ts';

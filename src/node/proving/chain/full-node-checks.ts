@@ -1,9 +1,10 @@
 /** Reports a weak token, a full node that could not take over, and one on a fork, before the next proof needs them. */
-import { stepOf } from '../../../adapters/chain/errors.ts';
-import type { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
+
 import type { Alarm } from '../../../domain/alarms.ts';
 import { expected } from '../../../domain/errors.ts';
 import { tokenAdvice } from '../../../domain/setup.ts';
+import { stepOf } from '../../../io/chain/errors.ts';
+import type { LotusChain } from '../../../io/chain/lotus-chain.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import type { NodeAlarms } from '../../base/runtime/alarms.ts';
 import type { Tasks } from '../../base/runtime/tasks.ts';

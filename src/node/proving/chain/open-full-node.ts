@@ -1,11 +1,11 @@
 /** Connects to the configured full nodes and opens the submitter's wallets. */
 
 import { raceSignal } from 'race-signal';
-import { missingPermission } from '../../../adapters/chain/errors.ts';
-import { LotusChain, type LotusChainComponents } from '../../../adapters/chain/lotus-chain.ts';
-import type { EndpointOptions } from '../../../adapters/chain/rpc-endpoint.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { hasSender, type Roster } from '../../../domain/roster.ts';
+import { missingPermission } from '../../../io/chain/errors.ts';
+import { LotusChain, type LotusChainComponents } from '../../../io/chain/lotus-chain.ts';
+import type { EndpointOptions } from '../../../io/chain/rpc-endpoint.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Verifier } from '../../../ports/verifier.ts';
 import type { Config } from '../../base/config/config.ts';

@@ -3,7 +3,6 @@
  * would first show as a failed gas estimate during an open deadline.
  */
 
-import { isUnreachable, stepOf } from '../../../adapters/chain/errors.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import type { SenderFault } from '../../../core/api.ts';
 import { setBounded } from '../../../domain/bounded-map.ts';
@@ -13,6 +12,7 @@ import { findShortfall } from '../../../domain/fees.ts';
 import { type ActorId, type AttoFil, attoFil, type Epoch } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { hasSender } from '../../../domain/roster.ts';
+import { isUnreachable, stepOf } from '../../../io/chain/errors.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Wallet } from '../../../ports/wallet.ts';
 import { estimateTrialMessage, signTrialMessage } from './trial-message.ts';

@@ -1,6 +1,5 @@
 /** Runs the core's message effects: prepare, sign, push and search. */
 
-import { isUnreachable, stepOf } from '../../../adapters/chain/errors.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { encodeMinerCall } from '../../../codec/chain/miner-params.ts';
 import { submissionOf } from '../../../codec/mesh/submission.ts';
@@ -15,6 +14,7 @@ import { limits } from '../../../domain/limits.ts';
 import type { Gas, Message, MinerCall, PostParams } from '../../../domain/message.ts';
 import type { RecoveryItem } from '../../../domain/recovery.ts';
 import type { WorkItem } from '../../../domain/work.ts';
+import { isUnreachable, stepOf } from '../../../io/chain/errors.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { SendingWallet } from '../../../ports/wallet.ts';

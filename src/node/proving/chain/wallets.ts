@@ -1,11 +1,12 @@
 /** A submitter's wallets: key files and the full node's wallet. They sign as the sender in the current roster. */
-import { KeyFileWallet } from '../../../adapters/chain/key-file-wallet.ts';
-import { RemoteWallet } from '../../../adapters/chain/remote-wallet.ts';
+
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type ActorId, type AttoFil, attoFil } from '../../../domain/ids.ts';
 import type { Gas, MinerCall, SignedMessage } from '../../../domain/message.ts';
 import { hasSender, minerIds, type Roster } from '../../../domain/roster.ts';
+import { KeyFileWallet } from '../../../io/chain/key-file-wallet.ts';
+import { RemoteWallet } from '../../../io/chain/remote-wallet.ts';
 import type { Chain } from '../../../ports/chain.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Verifier } from '../../../ports/verifier.ts';

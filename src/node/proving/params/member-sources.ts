@@ -1,10 +1,11 @@
 /** Finds the members that have parameter files and offers them as download sources. */
-import type { ParameterSource } from '../../../adapters/params/source.ts';
+
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ParameterFile } from '../../../domain/parameters.ts';
 import type { RosterPeer } from '../../../domain/roster.ts';
+import type { ParameterSource } from '../../../io/params/source.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Mesh } from '../../../ports/mesh.ts';
 import type { Streams } from '../../../ports/streams.ts';

@@ -2,13 +2,13 @@
 
 import { stat, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type FetchStep, fetchParameterFile } from '../../../adapters/params/fetch.ts';
-import { inspectParameterFile, ioError } from '../../../adapters/params/inspect.ts';
-import { partPath } from '../../../adapters/params/part-file.ts';
-import type { ParameterSource } from '../../../adapters/params/source.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ParameterFile } from '../../../domain/parameters.ts';
+import { type FetchStep, fetchParameterFile } from '../../../io/params/fetch.ts';
+import { inspectParameterFile, ioError } from '../../../io/params/inspect.ts';
+import { partPath } from '../../../io/params/part-file.ts';
+import type { ParameterSource } from '../../../io/params/source.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { bytesText } from '../../../text/format.ts';
 import { makeFolder } from '../../base/home/files.ts';

@@ -1,13 +1,13 @@
 /** Determines from the parameter folder which proof types this node can verify and prove. */
 
 import { join } from 'node:path';
-import { checkParameterLayout } from '../../../adapters/params/inspect.ts';
 import { sha256Hex } from '../../../codec/mesh/work-id.ts';
 import type { SlotFilter } from '../../../core/api.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { Hex32 } from '../../../domain/ids.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import { isWindowProofType, type PoStProofType } from '../../../domain/proof.ts';
+import { checkParameterLayout } from '../../../io/params/inspect.ts';
 import { mounts } from '../../../mounts/index.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Verifier, VerifyingKey } from '../../../ports/verifier.ts';

@@ -3,13 +3,13 @@
  * verified.
  */
 import { rm } from 'node:fs/promises';
-import { openStore } from '../../../adapters/level/store.ts';
 import type { SlotFilter } from '../../../core/api.ts';
 import { keys, readNumbers, writeNumbers } from '../../../core/runtime/index.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import { type PoStProofType, proofShape } from '../../../domain/proof.ts';
+import { openStore } from '../../../io/level/store.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { GpuKernels, ProofEngine, ProverSlot } from '../../../ports/prover.ts';

@@ -2,9 +2,9 @@
  * Plans `bench prove --self-test`: each proof type once on the CPU and once per GPU, where a built-in slot proves it.
  */
 import { join } from 'node:path';
-import type { SelfTest } from '../../../adapters/native/worker/self-test.ts';
 import type { SlotFilter } from '../../../core/api.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
+import type { SelfTest } from '../../../io/native/worker/self-test.ts';
 import type { MemoryMode } from '../../../ports/prover.ts';
 import type { Config, ProverSlotConfig } from '../../base/config/config.ts';
 import { cpuArguments, deviceEnv, keyArguments, slotName } from '../workers/builtin-provers.ts';

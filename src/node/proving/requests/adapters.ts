@@ -1,11 +1,11 @@
 /** Keeps the list of this node's adapters, and adds the ext-provers that use its control API. */
 import { z } from 'zod';
 import { AdapterList } from '../../../compat/adapter-list.ts';
-import { ExtProverWatch } from '../../../compat/damocles/ext-prover-watch.ts';
 import { limits } from '../../../domain/limits.ts';
 import { serve, withBody } from '../../base/control/routes.ts';
 import type { ControlServer } from '../../base/control/server.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { ExtProverWatch } from '../../programs/damocles/adapter/ext-prover-watch.ts';
 
 const Announcement = z.object({ kind: z.enum(['window', 'winning']) });
 

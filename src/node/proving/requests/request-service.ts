@@ -119,7 +119,7 @@ export class RequestService implements ProofService {
 		request: ProofRequest,
 		signal: AbortSignal,
 		prove: (parsed: ParsedRequest) => Promise<T>,
-		callerReads = false,
+		softwareReads = false,
 	): Promise<T> {
 		const { clock, log, metrics } = this.#parts;
 		const { source } = request;
@@ -128,7 +128,7 @@ export class RequestService implements ProofService {
 		let outcome = 'cancelled';
 		this.#callers[kind]++;
 		try {
-			const result = await prove(this.#admit(kind, request, callerReads));
+			const result = await prove(this.#admit(kind, request, softwareReads));
 			const { skipped = [] } = result;
 			outcome = skipped.length === 0 ? 'good' : 'skipped';
 			if (outcome === 'good') log.info({ ...facts, ms: clock.now() - startedMs }, 'a requested proof was delivered');
@@ -150,7 +150,7 @@ export class RequestService implements ProofService {
 		}
 	}
 
-	#admit(kind: Kind, request: ProofRequest, callerReads: boolean): ParsedRequest {
+	#admit(kind: Kind, request: ProofRequest, softwareReads: boolean): ParsedRequest {
 		const { winning, verifiable, hasStorage } = this.#parts;
 		if (this.#isDraining && kind === 'window' && request.source !== 'curio') throw nodeStopped();
 		if (this.#callers[kind] > limits.requestCallers) throw tooMany(limits.requestCallers);
@@ -168,7 +168,7 @@ export class RequestService implements ProofService {
 				'Run `poster-node params fetch` for that sector size, and restart the node.',
 			);
 		}
-		if (vanilla === undefined && !callerReads && !hasStorage(miner)) {
+		if (vanilla === undefined && !softwareReads && !hasStorage(miner)) {
 			throw new PosterError('request-no-storage', `the mesh has no storage node for ${minerAddress(miner)}`, {
 				advice: 'Add a [storage] section on a member, and grant it the storage role.',
 			});

@@ -1,9 +1,9 @@
 /** Opens the vanilla worker on the configured storage paths, and lets a reload change them. */
 
-import { pathsWithReplicas } from '../../../adapters/native/storage/probe-storage.ts';
-import { NativeVanillaSource } from '../../../adapters/native/storage/vanilla-source.ts';
-import type { NativeComponents } from '../../../adapters/native/worker/native-child.ts';
 import { PosterError } from '../../../domain/errors.ts';
+import { pathsWithReplicas } from '../../../io/native/storage/probe-storage.ts';
+import { NativeVanillaSource } from '../../../io/native/storage/vanilla-source.ts';
+import type { NativeComponents } from '../../../io/native/worker/native-child.ts';
 import { localMinerPaths } from '../../base/config/compat-targets.ts';
 import { type Config, checkReadable, storagePaths } from '../../base/config/config.ts';
 import type { LiveConfig } from '../../base/config/live-config.ts';

@@ -1,12 +1,12 @@
 /** The worker processes and slots for `[prover] slots`. */
 import { availableParallelism } from 'node:os';
-import { CardReader, nvidiaSmi } from '../../../adapters/native/gpu/cards.ts';
-import { GpuDevice } from '../../../adapters/native/gpu/gpu-device.ts';
-import { workerProbes } from '../../../adapters/native/gpu/gpu-probes.ts';
-import { GpuWatch, NO_PROBES } from '../../../adapters/native/gpu/gpu-watch.ts';
-import { NativeProverSlot } from '../../../adapters/native/proving/prover.ts';
-import type { NativeComponents } from '../../../adapters/native/worker/native-child.ts';
 import { assert, PosterError } from '../../../domain/errors.ts';
+import { CardReader, nvidiaSmi } from '../../../io/native/gpu/cards.ts';
+import { GpuDevice } from '../../../io/native/gpu/gpu-device.ts';
+import { workerProbes } from '../../../io/native/gpu/gpu-probes.ts';
+import { GpuWatch, NO_PROBES } from '../../../io/native/gpu/gpu-watch.ts';
+import { NativeProverSlot } from '../../../io/native/proving/prover.ts';
+import type { NativeComponents } from '../../../io/native/worker/native-child.ts';
 import type { ProverSlot } from '../../../ports/prover.ts';
 import type { Config, ProverSlotConfig } from '../../base/config/config.ts';
 import { coresOf } from '../../base/config/cpu-list.ts';

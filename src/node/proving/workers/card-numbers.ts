@@ -3,8 +3,8 @@
  * card of another slot or of a sealer. So the node records the UUID of every number, and gives that to the worker.
  */
 import { z } from 'zod';
-import type { Card, CardReader } from '../../../adapters/native/gpu/cards.ts';
-import type { CardStatus } from '../../../adapters/native/gpu/gpu-watch.ts';
+import type { Card, CardReader } from '../../../io/native/gpu/cards.ts';
+import type { CardStatus } from '../../../io/native/gpu/gpu-watch.ts';
 import type { Log } from '../../../ports/log.ts';
 import type { Config } from '../../base/config/config.ts';
 import { readSmallFile, writeFileAtomic } from '../../base/home/files.ts';

@@ -1,10 +1,10 @@
 /** The processes and slots of external provers (docs/development/worker-protocol.md). */
 import { basename } from 'node:path';
-import { DAMOCLES_LINES } from '../../../adapters/native/damocles/damocles-lines.ts';
-import { damoclesDialect } from '../../../adapters/native/damocles/damocles-prover.ts';
-import { FOREIGN_DIALECT, NativeProverSlot } from '../../../adapters/native/proving/prover.ts';
-import type { NativeChild } from '../../../adapters/native/worker/native-child.ts';
-import type { WorkerOptions } from '../../../adapters/native/worker/worker-process.ts';
+import { DAMOCLES_LINES } from '../../../io/native/damocles/damocles-lines.ts';
+import { damoclesDialect } from '../../../io/native/damocles/damocles-prover.ts';
+import { FOREIGN_DIALECT, NativeProverSlot } from '../../../io/native/proving/prover.ts';
+import type { NativeChild } from '../../../io/native/worker/native-child.ts';
+import type { WorkerOptions } from '../../../io/native/worker/worker-process.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { ExternalProverConfig } from '../../base/config/config.ts';
 

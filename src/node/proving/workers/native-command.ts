@@ -1,11 +1,6 @@
 /** Finds the native worker: from the config, from the environment, or by building it. */
 import { resolve } from 'node:path';
-import {
-	binaryVariable,
-	defaultCacheDir,
-	ensureNative,
-	type GpuBackend,
-} from '../../../adapters/native/build/build.ts';
+import { binaryVariable, defaultCacheDir, ensureNative, type GpuBackend } from '../../../io/native/build/build.ts';
 import type { Log } from '../../../ports/log.ts';
 import { type Config, configuredRoles } from '../../base/config/config.ts';
 import { fromEnv } from '../../base/config/environment.ts';

@@ -1,6 +1,7 @@
 /** Waits for a node's provers to start, so that a broken one is reported before its first job. */
-import type { NativeProverSlot } from '../../../adapters/native/proving/prover.ts';
+
 import { isPosterError } from '../../../domain/errors.ts';
+import type { NativeProverSlot } from '../../../io/native/proving/prover.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { GpuNeed } from '../../../ports/prover.ts';
 import type { OwnProver } from './builtin-provers.ts';

@@ -4,13 +4,13 @@
 
 import { readFile } from 'node:fs/promises';
 import { freemem, totalmem } from 'node:os';
-import { tooSmall } from '../../../adapters/native/gpu/gpu-texts.ts';
 import type { SlotFilter } from '../../../core/api.ts';
 import { constraints, GPU_DRIVER_BYTES, gpuBytesNeeded, vectorBytes } from '../../../domain/circuit-size.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { circuitName } from '../../../domain/parameters.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
+import { tooSmall } from '../../../io/native/gpu/gpu-texts.ts';
 import type { GpuNeed, MemoryMode, ProverSlot } from '../../../ports/prover.ts';
 import { bytesText } from '../../../text/format.ts';
 import type { Config, ProverSlotConfig } from '../../base/config/config.ts';

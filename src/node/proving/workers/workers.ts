@@ -1,12 +1,12 @@
 /** Creates the worker processes that a node's roles need. */
 import { join } from 'node:path';
-import { NativeChecker } from '../../../adapters/native/proving/checker.ts';
-import { NativeProverSlot } from '../../../adapters/native/proving/prover.ts';
-import { makeSample } from '../../../adapters/native/proving/sample.ts';
-import { NativeVerifier } from '../../../adapters/native/proving/verifier.ts';
-import { listReplicas, readPAuxFiles } from '../../../adapters/native/storage/repair.ts';
-import { NativeChild, type NativeComponents } from '../../../adapters/native/worker/native-child.ts';
 import type { PoStProofType } from '../../../domain/proof.ts';
+import { NativeChecker } from '../../../io/native/proving/checker.ts';
+import { NativeProverSlot } from '../../../io/native/proving/prover.ts';
+import { makeSample } from '../../../io/native/proving/sample.ts';
+import { NativeVerifier } from '../../../io/native/proving/verifier.ts';
+import { listReplicas, readPAuxFiles } from '../../../io/native/storage/repair.ts';
+import { NativeChild, type NativeComponents } from '../../../io/native/worker/native-child.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { BuiltInWorker, GpuNeed, MemoryMode, ProofJob, ProverSlot } from '../../../ports/prover.ts';
 import type { VanillaChecker, VanillaSource } from '../../../ports/vanilla.ts';

@@ -1,14 +1,14 @@
 /** Makes a running chain node sign with its full node's wallet. */
 import { networkInterfaces } from 'node:os';
 import { dirname, relative } from 'node:path';
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { isUnreachable } from '../../../adapters/chain/errors.ts';
-import { LotusChain } from '../../../adapters/chain/lotus-chain.ts';
-import type { EndpointOptions } from '../../../adapters/chain/rpc-endpoint.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { tokenCommand } from '../../../domain/setup.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { isUnreachable } from '../../../io/chain/errors.ts';
+import { LotusChain } from '../../../io/chain/lotus-chain.ts';
+import type { EndpointOptions } from '../../../io/chain/rpc-endpoint.ts';
 import { mapAtOnce } from '../../../ports/semaphore.ts';
 import { signingPower } from '../../base/config/powers.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';

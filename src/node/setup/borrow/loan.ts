@@ -3,15 +3,15 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { z } from 'zod';
-import { LotusChain, type LotusChainComponents } from '../../../adapters/chain/lotus-chain.ts';
 import { expected, isPosterError, PosterError } from '../../../domain/errors.ts';
+import { LotusChain, type LotusChainComponents } from '../../../io/chain/lotus-chain.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';
 import type { Config } from '../../base/config/config.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { readText } from '../../programs/common/foreign-file.ts';
 import { endpointOptions } from '../../proving/chain/open-full-node.ts';
 import { requiredPermission, type Wallets } from '../../proving/chain/wallets.ts';
-import { readText } from '../discovery/foreign-file.ts';
 import { editConfig, withoutFullNodeWallet, withoutTokenFile } from '../senders/submitter-config.ts';
 
 const TASK = 'return-token';

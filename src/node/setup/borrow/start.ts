@@ -1,10 +1,10 @@
 /** Serves `roster miner senders --borrow`. The operator's node asks the chain nodes in turn for keys of their full nodes. */
 import { z } from 'zod';
-import { parseToken } from '../../../adapters/chain/endpoint-url.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import { actorId, type NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import { parseToken } from '../../../io/chain/endpoint-url.ts';
 import { serve, withBody } from '../../base/control/routes.ts';
 import { list, shownText, text, u53 } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';

@@ -2,16 +2,16 @@
 import { existsSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import type { Caller } from '../../../compat/adapter-list.ts';
 import { isLoopback } from '../../../compat/listen.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { parameterFiles, WINNING_TYPES } from '../../../domain/parameters.ts';
+import type { ProgramKind } from '../../../domain/program-kinds.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { readToken } from '../../base/config/token-file.ts';
-import type { Endpoint, Findings } from './findings.ts';
+import type { Endpoint, Findings } from '../../programs/common/findings.ts';
 import { refusesAdminToken } from './probes.ts';
 import type { Survey } from './survey.ts';
 
@@ -24,7 +24,11 @@ export interface Attachment {
 const CURIO_ADDRESS = '127.0.0.1:9820';
 
 /** `home` is the node's home. Rejects `usage` without the API and an admin token of lotus-miner, or like `readToken`. */
-export async function attachmentFor(caller: Caller, { findings, flags }: Survey, home: string): Promise<Attachment> {
+export async function attachmentFor(
+	caller: ProgramKind,
+	{ findings, flags }: Survey,
+	home: string,
+): Promise<Attachment> {
 	const { sections, steps } = await { lotus, curio, damocles }[caller](findings, home);
 	const folder = flags.testParameters;
 	const keys = parameterFiles(Object.values(WINNING_TYPES), false);

@@ -1,21 +1,22 @@
 /** Turns a survey into the config of a new home. */
-import { pathsWithReplicas } from '../../../adapters/native/storage/probe-storage.ts';
+
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import { WINDOW_TYPES, WINNING_TYPES } from '../../../domain/parameters.ts';
 import { hasSender, type Role, type RosterMiner } from '../../../domain/roster.ts';
+import { pathsWithReplicas } from '../../../io/native/storage/probe-storage.ts';
 import { minersText } from '../../../text/lists.ts';
 import { type Config, resolveConfig } from '../../base/config/config.ts';
+import { RESERVE_SLOT } from '../../base/config/gpus.ts';
 import { overlay } from '../../base/config/layers.ts';
-import { isTable, type Table } from '../../base/config/normalize.ts';
+import { compact, isTable, type Table } from '../../base/config/normalize.ts';
+import { procFolder } from '../../programs/common/processes.ts';
 import { hasRoomForReserve } from '../../proving/workers/reserve-memory.ts';
 import { type Machine, thisMachine } from '../../proving/workers/resources.ts';
 import { freeListenAddress } from './free-port.ts';
 import { fitGpus } from './gpu-fit.ts';
-import { RESERVE_SLOT } from './gpus.ts';
 import { lowPriorityLayer, lowPriorityNote } from './low-priority.ts';
-import { chainSection, compact, flagLayer, walletNotes } from './machine-flags.ts';
-import { procFolder } from './programs.ts';
+import { chainSection, flagLayer, walletNotes } from './machine-flags.ts';
 import { STORAGE_ADVICE } from './sources.ts';
 import type { Survey } from './survey.ts';
 

@@ -4,10 +4,10 @@ import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { PosterError } from '../../../domain/errors.ts';
 import { parseFil } from '../../../input/values.ts';
-import { readCurioLayers } from './curio.ts';
-import type { Facts, Findings, Source } from './findings.ts';
-import type { ForeignFile } from './foreign-file.ts';
-import { compact } from './machine-flags.ts';
+import { compact } from '../../base/config/normalize.ts';
+import type { Facts, Findings, Source } from '../../programs/common/findings.ts';
+import type { ForeignFile } from '../../programs/common/foreign-file.ts';
+import { readCurioLayers } from '../../programs/curio/layers.ts';
 import { askMiner, listSectorMiners } from './probes.ts';
 import { readPath, STDIN } from './read-path.ts';
 

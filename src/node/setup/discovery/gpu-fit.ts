@@ -1,13 +1,14 @@
 /** Fits the GPU slots of a new config to this machine, so that the node starts and proves. */
-import { binaryVariable, type GpuBackend, gpuWorkerState } from '../../../adapters/native/build/build.ts';
-import type { Card } from '../../../adapters/native/gpu/cards.ts';
-import { mib } from '../../../adapters/native/gpu/gpu-texts.ts';
+
 import { gpuBytesNeeded } from '../../../domain/circuit-size.ts';
 import { WINDOW_TYPES } from '../../../domain/parameters.ts';
+import { binaryVariable, type GpuBackend, gpuWorkerState } from '../../../io/native/build/build.ts';
+import type { Card } from '../../../io/native/gpu/cards.ts';
+import { mib } from '../../../io/native/gpu/gpu-texts.ts';
 import type { Config } from '../../base/config/config.ts';
+import { RESERVE_SLOT, readCards } from '../../base/config/gpus.ts';
 import { isTable, type Table } from '../../base/config/normalize.ts';
 import { shareLocks } from './gpu-sharing.ts';
-import { RESERVE_SLOT, readCards } from './gpus.ts';
 import { NVIDIA_SMI, type Survey } from './survey.ts';
 
 const MANUAL = 'docs/gpus.md#building-the-worker';

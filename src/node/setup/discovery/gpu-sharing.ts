@@ -4,11 +4,11 @@ import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { isAbsolute, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import type { Card } from '../../../adapters/native/gpu/cards.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Card } from '../../../io/native/gpu/cards.ts';
+import { isVisible } from '../../base/config/gpus.ts';
 import type { Table } from '../../base/config/normalize.ts';
-import { isVisible } from './gpus.ts';
-import { minerProcesses } from './programs.ts';
+import { minerProcesses } from '../../programs/common/processes.ts';
 
 /** Only a SupraSeal build contains this log line (bellperson `groth16/prover/supraseal.rs`). */
 const SUPRASEAL = 'with SupraSeal is being used';

@@ -1,15 +1,16 @@
 /** Reads and checks miners for a mesh that exists. An import changes no config, so it names what the operator may add. */
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+
 import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { canonicalNetwork } from '../../../domain/network.ts';
 import type { Roster } from '../../../domain/roster.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { rpcTargets } from '../../base/config/compat-targets.ts';
 import type { Config } from '../../base/config/config.ts';
 import { endpointsFromEnv } from '../../base/config/environment.ts';
+import { Findings } from '../../programs/common/findings.ts';
 import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
-import { Findings } from './findings.ts';
 import { addFleet } from './fleet.ts';
 import { askFullNode } from './probes.ts';
 

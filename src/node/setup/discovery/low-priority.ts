@@ -1,7 +1,7 @@
 /** The low-priority profile leaves the memory, CPU time and cards of a machine to the miner's own programs. */
 
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { isLoopback } from '../../../compat/listen.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { toml } from '../../base/config/template.ts';
 import { hasMinerRepo } from './repos.ts';

@@ -2,9 +2,9 @@
 import { join, resolve } from 'node:path';
 import type { SectorSizeName } from '../../../domain/parameters.ts';
 import { hasSender, type RosterMiner } from '../../../domain/roster.ts';
-import { isTable, type Table } from '../../base/config/normalize.ts';
-import type { Endpoint } from './findings.ts';
-import { gpuSlots, RESERVE_SLOT } from './gpus.ts';
+import { gpuSlots, RESERVE_SLOT } from '../../base/config/gpus.ts';
+import { compact, type Table } from '../../base/config/normalize.ts';
+import type { Endpoint } from '../../programs/common/findings.ts';
 
 export interface MachineFlags {
 	readonly confDir?: string;
@@ -58,14 +58,6 @@ export function walletNotes({ wallet }: MachineFlags, miners: readonly RosterMin
 export function chainSection(endpoints: readonly Endpoint[] = []): Table | undefined {
 	const [first, ...fallback] = endpoints.map(({ url, tokenFile }) => compact({ url, token_file: tokenFile }));
 	return fallback.length === 0 ? first : { ...first, fallback };
-}
-
-/** Drops undefined values and empty tables. An empty section would enable its role. */
-export function compact(table: Table): Table {
-	const entries = Object.entries(table).map(([key, value]) => [key, isTable(value) ? compact(value) : value] as const);
-	return Object.fromEntries(
-		entries.filter(([, value]) => (isTable(value) ? Object.keys(value).length > 0 : value !== undefined)),
-	);
 }
 
 async function slotsOf({ gpus, slots }: MachineFlags, env: NodeJS.ProcessEnv): Promise<number | Table[] | undefined> {

@@ -1,13 +1,5 @@
 /** Asks a running full node or lotus-miner, and looks at sector files. Nothing here writes. */
-import { BulkDecoder } from '../../../adapters/chain/bulk-decoder.ts';
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { isUnreachable } from '../../../adapters/chain/errors.ts';
-import { SOCKETS } from '../../../adapters/chain/lotus-chain.ts';
-import { permissionsOf } from '../../../adapters/chain/permissions.ts';
-import { programOf, RpcEndpoint } from '../../../adapters/chain/rpc-endpoint.ts';
-import { existingPaths, probeStorage } from '../../../adapters/native/storage/probe-storage.ts';
-import { createClock } from '../../../adapters/observe/clock.ts';
-import { createMetrics } from '../../../adapters/observe/metrics.ts';
+
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { minerInfoFromJson } from '../../../codec/chain/lotus-json-state.ts';
 import { readString } from '../../../codec/json-read.ts';
@@ -17,9 +9,18 @@ import { limits } from '../../../domain/limits.ts';
 import { canonicalNetwork } from '../../../domain/network.ts';
 import { SECTOR_SIZES, type SectorSizeName } from '../../../domain/parameters.ts';
 import { parseMiner, parseSectorSize, parseSize } from '../../../input/values.ts';
+import { BulkDecoder } from '../../../io/chain/bulk-decoder.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { isUnreachable } from '../../../io/chain/errors.ts';
+import { SOCKETS } from '../../../io/chain/lotus-chain.ts';
+import { permissionsOf } from '../../../io/chain/permissions.ts';
+import { programOf, RpcEndpoint } from '../../../io/chain/rpc-endpoint.ts';
+import { existingPaths, probeStorage } from '../../../io/native/storage/probe-storage.ts';
+import { createClock } from '../../../io/observe/clock.ts';
+import { createMetrics } from '../../../io/observe/metrics.ts';
 import type { TokenFacts } from '../../base/config/powers.ts';
 import { readToken } from '../../base/config/token-file.ts';
-import type { Endpoint, Findings, Source } from './findings.ts';
+import type { Endpoint, Findings, Source } from '../../programs/common/findings.ts';
 
 /** Sealed files per storage path that `init` lists to find sector sizes and further miners. */
 const DISCOVERY_SECTORS = 10_000;

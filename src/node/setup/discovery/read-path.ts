@@ -6,12 +6,12 @@ import { limits } from '../../../domain/limits.ts';
 import { badValue, decodeText } from '../../../input/values.ts';
 import { parseToml } from '../../base/config/layers.ts';
 import { fileError } from '../../base/home/files.ts';
-import { isCurioLayer } from './curio.ts';
-import { readDamoclesManager } from './damocles.ts';
-import { isWorkerConfig, readDamoclesWorker } from './damocles-worker.ts';
-import type { Findings, Source } from './findings.ts';
-import { type ForeignFile, readForeignToml } from './foreign-file.ts';
-import { readLotusRepo, readStorageFile } from './lotus.ts';
+import type { Findings, Source } from '../../programs/common/findings.ts';
+import { type ForeignFile, readForeignToml } from '../../programs/common/foreign-file.ts';
+import { isCurioLayer } from '../../programs/curio/layers.ts';
+import { readDamoclesManager } from '../../programs/damocles/manager-config.ts';
+import { isWorkerConfig, readDamoclesWorker } from '../../programs/damocles/worker-config.ts';
+import { readLotusRepo, readStorageFile } from '../../programs/lotus-miner/repo.ts';
 import { parseMinerList } from './miner-list.ts';
 
 export const STDIN = '-';

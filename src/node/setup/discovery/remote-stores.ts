@@ -1,15 +1,15 @@
 /** Finds the programs that store sectors where this machine cannot read them, as on a lotus-worker or another Curio machine. */
 import { z } from 'zod';
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
-import { existingPaths, probeStorage } from '../../../adapters/native/storage/probe-storage.ts';
 import { RpcClient, type RpcTarget } from '../../../compat/rpc-client.ts';
 import { isOnlyForSealing, RemoteIndex } from '../../../compat/storage/remote-index.ts';
 import { minerStores } from '../../../compat/storage/store-paths.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { parseMiner } from '../../../input/values.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { existingPaths, probeStorage } from '../../../io/native/storage/probe-storage.ts';
 import { readToken } from '../../base/config/token-file.ts';
-import type { Findings } from './findings.ts';
+import type { Findings } from '../../programs/common/findings.ts';
 
 const SEARCH = 'the search for sectors on other machines';
 

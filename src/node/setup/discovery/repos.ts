@@ -3,7 +3,13 @@ import { existsSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
 import { fromEnv } from '../../base/config/environment.ts';
 import { expandPath } from '../../base/config/paths.ts';
-import { type MinerProcess, type ProcessName, type SettingNames, serversOf, settingOf } from './programs.ts';
+import {
+	type MinerProcess,
+	type ProcessName,
+	type SettingNames,
+	serversOf,
+	settingOf,
+} from '../../programs/common/processes.ts';
 
 export interface Repo extends SettingNames {
 	/** The program whose flags and variables name the repo. */

@@ -1,6 +1,6 @@
 /** Writes the config of a new home. */
 import { dirname, join } from 'node:path';
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { isTable, type Table } from '../../base/config/normalize.ts';
 import { configText } from '../../base/config/template.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';

@@ -1,17 +1,17 @@
 /** Decides which program proves each miner, and drafts the [[miner_software]] entries. */
 import { dirname } from 'node:path';
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { expected, isPosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { minersText } from '../../../text/lists.ts';
 import { endpointsFromEnv } from '../../base/config/environment.ts';
 import { apiInfo } from '../../base/config/fields.ts';
 import type { Table } from '../../base/config/normalize.ts';
-import type { Endpoint, Findings, Software } from './findings.ts';
-import { compact } from './machine-flags.ts';
+import { compact } from '../../base/config/normalize.ts';
+import type { Endpoint, Findings, Software } from '../../programs/common/findings.ts';
+import { serversOf, settingOf } from '../../programs/common/processes.ts';
 import { askMinerId, connectFullNode } from './probes.ts';
-import { serversOf, settingOf } from './programs.ts';
 import { DAMOCLES_REPO, LOTUS_MINER_REPO, repoOf, serverWith } from './repos.ts';
 import { daemonsOf, localFullNodes } from './sources.ts';
 import type { Survey } from './survey.ts';

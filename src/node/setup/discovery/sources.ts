@@ -1,14 +1,14 @@
 /** Collects what the given files, the environment and the repos say about this machine. */
 import { minerAddress } from '../../../codec/chain/address.ts';
-import { CALLERS, type Caller } from '../../../compat/adapter-list.ts';
+import { PROGRAM_KINDS, type ProgramKind } from '../../../domain/program-kinds.ts';
 import type { Role } from '../../../domain/roster.ts';
 import { minersText } from '../../../text/lists.ts';
 import { endpointsFromEnv, fromEnv } from '../../base/config/environment.ts';
 import { expandPath } from '../../base/config/paths.ts';
-import { type Endpoint, Findings, type Source } from './findings.ts';
+import { type Endpoint, Findings, type Source } from '../../programs/common/findings.ts';
+import { type MinerProcess, serversOf } from '../../programs/common/processes.ts';
 import { addFleet } from './fleet.ts';
 import { SECTOR_FILES } from './probes.ts';
-import { type MinerProcess, serversOf } from './programs.ts';
 import { readPath } from './read-path.ts';
 import { DAEMON_REPO, LOTUS_MINER_REPO, MINER_REPOS, repoOf, repoPath, reposInUse, serverWith } from './repos.ts';
 
@@ -17,7 +17,7 @@ export const STORAGE_ADVICE =
 
 export interface SourceFlags {
 	readonly from?: readonly string[];
-	readonly attach?: Caller;
+	readonly attach?: ProgramKind;
 	readonly roles?: readonly Role[];
 	readonly join?: string;
 }
@@ -94,11 +94,11 @@ export async function addSources(
 }
 
 /** A repo can be left over from a change of programs, so those that run come first. */
-function usualSystems(processes: readonly MinerProcess[]): Caller[] {
-	const running = CALLERS.filter((name) =>
+function usualSystems(processes: readonly MinerProcess[]): ProgramKind[] {
+	const running = PROGRAM_KINDS.filter((name) =>
 		MINER_REPOS[name].some(({ namedBy }) => serversOf(processes, namedBy).length > 0),
 	);
-	return [...new Set<Caller>([...running, 'lotus', 'damocles'])];
+	return [...new Set<ProgramKind>([...running, 'lotus', 'damocles'])];
 }
 
 /** A lotus-miner whose daemon is on another machine names it only in its own environment. */

@@ -5,15 +5,21 @@ import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { minersText } from '../../../text/lists.ts';
 import { endpointsFromEnv } from '../../base/config/environment.ts';
+import { gpuSlots, listGpus } from '../../base/config/gpus.ts';
 import { withBases } from '../../base/config/layers.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { configSchema } from '../../base/config/schema.ts';
-import { addCurioPaths, curioAddresses, findCurioCluster } from './curio-cluster.ts';
-import { Findings, type Source } from './findings.ts';
-import { gpuSlots, listGpus } from './gpus.ts';
+import { Findings, type Source } from '../../programs/common/findings.ts';
+import {
+	type MinerProcess,
+	minerProcesses,
+	parameterSources,
+	procFolder,
+	serversOf,
+} from '../../programs/common/processes.ts';
+import { addCurioPaths, curioAddresses, findCurioCluster } from '../../programs/curio/cluster.ts';
 import { flagLayer, type MachineFlags } from './machine-flags.ts';
 import { askFullNode, askMiner, listSectorMiners, readSectorFiles, SECTOR_FILES } from './probes.ts';
-import { type MinerProcess, minerProcesses, parameterSources, procFolder, serversOf } from './programs.ts';
 import { findRemoteStores } from './remote-stores.ts';
 import { addSources, type SourceFlags } from './sources.ts';
 

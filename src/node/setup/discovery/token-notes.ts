@@ -1,11 +1,12 @@
 /** Tells the operator which powers the tokens of a new config carry. */
-import { parseApiInfo } from '../../../adapters/chain/endpoint-url.ts';
+
 import { expected, isPosterError } from '../../../domain/errors.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import type { Config } from '../../base/config/config.ts';
 import { minerPower, signingPower } from '../../base/config/powers.ts';
+import type { Endpoint } from '../../programs/common/findings.ts';
 import { fullNodesOf } from '../../proving/chain/chain-settings.ts';
 import { requiredPermission } from '../../proving/chain/wallets.ts';
-import type { Endpoint } from './findings.ts';
 import { askToken } from './probes.ts';
 
 const UNKNOWN = 'A full node did not say what its token permits. `poster-node doctor` shows whether it can sign.';

@@ -2,9 +2,9 @@
 import { existsSync } from 'node:fs';
 import { mkdir, symlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { folderSource, gatewaySource } from '../../../adapters/params/source.ts';
 import { expected, PosterError } from '../../../domain/errors.ts';
 import type { ParameterFile } from '../../../domain/parameters.ts';
+import { folderSource, gatewaySource } from '../../../io/params/source.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { duration } from '../../../text/format.ts';
 import { type Config, isUrl, MESH_SOURCE } from '../../base/config/config.ts';

@@ -4,13 +4,13 @@
  */
 
 import type { z } from 'zod';
-import type { GuestHandler } from '../../../adapters/libp2p/connections/guests.ts';
 import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { rosterFormat } from '../../../domain/roster.ts';
+import type { GuestHandler } from '../../../io/libp2p/connections/guests.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import type { Log } from '../../../ports/log.ts';
 import { Semaphore } from '../../../ports/semaphore.ts';

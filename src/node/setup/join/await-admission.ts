@@ -1,10 +1,11 @@
 /** The new machine's side of a join without an invitation: it asks members until one's roster lists it. */
-import type { Ed25519Identity } from '../../../adapters/identity/ed25519.ts';
+
 import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
 import { type MeshKey, meshKeyOf } from '../../../codec/mesh/mesh-key.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
 import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
+import type { Ed25519Identity } from '../../../io/identity/ed25519.ts';
 import type { Clock } from '../../../ports/clock.ts';
 import { verifyRoster } from '../../base/membership/roster-file.ts';
 import { KeylessResponse } from './messages.ts';
@@ -56,7 +57,7 @@ export async function awaitAdmission(options: AwaitOptions): Promise<Welcome & M
 
 async function ask(host: NodeId, { identity, bootstrap, signal }: AwaitOptions): Promise<Answer> {
 	// No other step of a setup needs libp2p, which loads slowly.
-	const { callAsGuest } = await import('../../../adapters/libp2p/connections/guests.ts');
+	const { callAsGuest } = await import('../../../io/libp2p/connections/guests.ts');
 	const addresses = bootstrap.filter((address) => namedPeer(address) === host);
 	const node = `The node at ${addresses[0]?.replace(`/p2p/${host}`, '')}`;
 	let bytes: Uint8Array;

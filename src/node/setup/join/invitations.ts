@@ -5,11 +5,11 @@
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { z } from 'zod';
-import { Ed25519Identity } from '../../../adapters/identity/ed25519.ts';
 import { parseJson } from '../../../codec/json-read.ts';
 import { actorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { ROLES, type Roster } from '../../../domain/roster.ts';
+import { Ed25519Identity } from '../../../io/identity/ed25519.ts';
 import { readSmallFile, unlessMissing, writeFileAtomic } from '../../base/home/files.ts';
 import type { Home } from '../../base/home/home.ts';
 import { readCurrentKey } from '../../base/home/mesh-key.ts';

@@ -42,7 +42,7 @@ async function callHost(
 	{ identity, slots, bootstrap, clock, signal }: RedeemOptions,
 ): Promise<Uint8Array> {
 	// No other step of a setup needs libp2p, which loads slowly.
-	const { callAsGuest } = await import('../../../adapters/libp2p/connections/guests.ts');
+	const { callAsGuest } = await import('../../../io/libp2p/connections/guests.ts');
 	const digest = ticketDigest(ticket);
 	const signature = identity.sign(joinStatement(digest));
 	const request = encodeCbor({ id: identity.id, digest, slots, signature, rosterFormat: 2, release: programVersion() });

@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs';
 import { link, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { readKeyFile } from '../../../adapters/chain/key-file-wallet.ts';
-import { newSecpKey } from '../../../adapters/chain/signing-key.ts';
 import { minerAddress } from '../../../codec/chain/address.ts';
 import { hasCode } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
+import { readKeyFile } from '../../../io/chain/key-file-wallet.ts';
+import { newSecpKey } from '../../../io/chain/signing-key.ts';
 import { fileError, syncFolder, writeTempFile } from '../../base/home/files.ts';
 
 export function keyFileOf(folder: string, miner: ActorId): string {

@@ -6,9 +6,9 @@ import { type Config, resolveConfig } from '../../base/config/config.ts';
 import { parseLayer } from '../../base/config/layers.ts';
 import { walletsOf } from '../../base/config/served-miners.ts';
 import { writeFileAtomic } from '../../base/home/files.ts';
+import { readText } from '../../programs/common/foreign-file.ts';
 import { IN_FULL_NODE } from '../../proving/chain/wallets.ts';
 import { MAX_FEE } from '../discovery/draft.ts';
-import { readText } from '../discovery/foreign-file.ts';
 
 /** Comments out the token file that a borrowed one replaces. */
 const REPLACED = '# before --borrow: ';

@@ -1,7 +1,7 @@
 /** How lotus-miner b835fab70 gets its proofs, with the default config. Its own disks and prover work, unless `needsMesh` is set. */
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { encodeSector } from '../../../../src/compat/lotus/wire.ts';
+import { encodeSector } from '../../../../src/compat/storage/wire.ts';
 import { fakeLotusMiner } from '../../../support/fakes/lotus-miner.ts';
 import { sectorsOf } from '../../../support/lotus-recordings.ts';
 import { eventually } from '../mesh.ts';

@@ -1,8 +1,9 @@
 /** Faults of meshes that prove on request for Lotus, Curio or Damocles, in watch mode or without a chain node. */
-import type { LotusMiner } from '../../whole/callers/lotus.ts';
+
 import { minerOf } from '../../whole/faults/fault.ts';
 import { FAULTS } from '../../whole/faults/index.ts';
 import type { CallerKind, Layout } from '../../whole/layout.ts';
+import type { LotusMiner } from '../../whole/programs/lotus.ts';
 import { type Fault, simulated } from '../case.ts';
 import { ADAPTER, DISK, DUE_SOON, MINER, watching, withoutChain } from '../layouts.ts';
 import { badToken } from './chain.ts';

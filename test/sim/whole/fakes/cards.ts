@@ -1,8 +1,9 @@
 /** The GPUs of one machine, and a worker that uses one of them as the CUDA worker does. The slot's health is the real one. */
-import { CardReader } from '../../../../src/adapters/native/gpu/cards.ts';
-import { noGpu } from '../../../../src/adapters/native/gpu/gpu-texts.ts';
-import type { GpuProbes } from '../../../../src/adapters/native/gpu/gpu-watch.ts';
+
 import { PosterError } from '../../../../src/domain/errors.ts';
+import { CardReader } from '../../../../src/io/native/gpu/cards.ts';
+import { noGpu } from '../../../../src/io/native/gpu/gpu-texts.ts';
+import type { GpuProbes } from '../../../../src/io/native/gpu/gpu-watch.ts';
 import type { CardNumbers } from '../../../../src/node/proving/workers/card-numbers.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
 import { answerSmi, type FakeCard, type FakeDriver, freeMibOf, totalMibOf } from '../../../support/fakes/nvidia-smi.ts';

@@ -1,12 +1,12 @@
 /** Disks with sectors, and the vanilla worker that reads them. Its texts and times are those of docs/development/worker-protocol.md. */
 import { hash } from 'node:crypto';
-import { withCause } from '../../../../src/adapters/native/storage/storage-texts.ts';
 import { PAGE_SECTORS } from '../../../../src/codec/mesh/holdings-page.ts';
 import { SECTOR_FAILURES, type VanillaRequest } from '../../../../src/codec/mesh/vanilla.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { assert, PosterError } from '../../../../src/domain/errors.ts';
 import { hex32 } from '../../../../src/domain/ids.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
+import { withCause } from '../../../../src/io/native/storage/storage-texts.ts';
 import type { Clock } from '../../../../src/ports/clock.ts';
 import type {
 	Holdings,

@@ -2,12 +2,12 @@
 import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { GpuDevice } from '../../../../src/adapters/native/gpu/gpu-device.ts';
-import { GpuWatch } from '../../../../src/adapters/native/gpu/gpu-watch.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import { PosterError } from '../../../../src/domain/errors.ts';
 import { parameterFiles } from '../../../../src/domain/parameters.ts';
 import { proofShape } from '../../../../src/domain/proof.ts';
+import { GpuDevice } from '../../../../src/io/native/gpu/gpu-device.ts';
+import { GpuWatch } from '../../../../src/io/native/gpu/gpu-watch.ts';
 import type { Config } from '../../../../src/node/base/config/config.ts';
 import { LocalSource } from '../../../../src/node/proving/storage/local-source.ts';
 import { listerOf } from '../../../../src/node/proving/storage/open-source.ts';

@@ -1,12 +1,12 @@
 /** Every kind of fault. The seeds draw from them, and the drill picks some. */
 import type { Layout } from '../layout.ts';
-import { CALLER_FAULTS } from './callers.ts';
 import { CHAIN_FAULTS } from './chain.ts';
 import { DISK_FAULTS } from './disks.ts';
 import { ENGINE_FAULTS } from './engines.ts';
 import type { FaultKinds } from './fault.ts';
 import { MACHINE_FAULTS } from './machines.ts';
 import { NETWORK_FAULTS } from './network.ts';
+import { CALLER_FAULTS } from './programs.ts';
 import { ROSTER_FAULTS } from './roster.ts';
 import { WORKER_FAULTS } from './workers.ts';
 

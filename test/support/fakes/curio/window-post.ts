@@ -1,15 +1,15 @@
 /**
  * Curio's WindowPoSt tasks with real proofs, after tasks/window at commit e0294b0f. Retries and fee replacement take
- * time, so they are modelled in the simulator instead (test/sim/whole/callers/curio.ts).
+ * time, so they are modelled in the simulator instead (test/sim/whole/programs/curio.ts).
  */
 import { join } from 'node:path';
-import { NativeChecker } from '../../../../src/adapters/native/proving/checker.ts';
-import { NativeProverSlot } from '../../../../src/adapters/native/proving/prover.ts';
 import type { DevnetClient } from '../../../../src/cli/demo/devnet-client.ts';
 import { commROfSealedCid } from '../../../../src/codec/chain/cid.ts';
 import { encodeSubmitWindowedPoSt, minerMethod } from '../../../../src/codec/chain/miner-params.ts';
 import { bitfieldFromJson } from '../../../../src/codec/chain/rle-plus.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
+import { NativeChecker } from '../../../../src/io/native/proving/checker.ts';
+import { NativeProverSlot } from '../../../../src/io/native/proving/prover.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { nativeChild } from '../../native-fixtures.ts';
 import { systemClock } from '../../system-clock.ts';

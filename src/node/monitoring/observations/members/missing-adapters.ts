@@ -15,7 +15,7 @@ import { hasSender, isAssigned, isGranted, type Roster } from '../../../../domai
 import { LAST_RESORT } from '../../../../text/fix.ts';
 import { notGranted } from '../../../base/config/roles.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
-import { PROGRAMS } from '../callers/callers.ts';
+import { PROGRAMS } from '../miner-software/find-software.ts';
 import type { Member } from './members.ts';
 
 /** A miner without a sender has no adapter for this long before that raises an alarm. */

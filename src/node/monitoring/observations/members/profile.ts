@@ -1,7 +1,7 @@
 /** What a node publishes about its machine and config. Heartbeats carry the values that change often. */
 import { z } from 'zod';
-import { CALLERS } from '../../../../compat/adapter-list.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { PROGRAM_KINDS } from '../../../../domain/program-kinds.ts';
 import type { ValueType } from '../../../base/messaging/shared-values.ts';
 
 const text = z.string().max(limits.errorChars);
@@ -38,7 +38,7 @@ const Reserve = Slot.omit({ device: true }).extend({
 
 /** An adapter, through which miner software requests proofs from this node. */
 const Adapter = z.object({
-	caller: z.enum(CALLERS),
+	caller: z.enum(PROGRAM_KINDS),
 	/** The subject of its `adapter-disconnected` alarm. */
 	name: text,
 	/** Null means any miner that the roster assigns to the node. A Lotus worker has null until its miner has answered. */
@@ -53,7 +53,7 @@ const Adapter = z.object({
 
 /** An entry of [[miner_software]], without its addresses and tokens. */
 const Software = z.object({
-	program: z.enum(CALLERS),
+	program: z.enum(PROGRAM_KINDS),
 	miners: numbers,
 	/** The parts of the program that the entry lets this node probe. */
 	probes: z.array(text),

@@ -7,15 +7,16 @@
  * Example: Curio runs f01000, and lotus-miner runs f01001. An alarm about f01000 gets the tool `sptool`. An alarm about
  * both gets none.
  */
-import type { Caller } from '../../../../compat/adapter-list.ts';
+
 import { type ActorId, actorId } from '../../../../domain/ids.ts';
+import type { ProgramKind } from '../../../../domain/program-kinds.ts';
 import { FULL_NODE_PROGRAMS, PATH_LISTS, type PathList, type Setup, type Tool } from '../../../../domain/setup.ts';
 import type { Config } from '../../../base/config/config.ts';
 import { programIn } from '../../../base/config/miner-software.ts';
 import type { Needs } from '../../../base/node-base.ts';
-import { impliedClaims, programOf } from '../callers/callers.ts';
-import { type Setups, setupsIn } from '../callers/programs/setup.ts';
-import type { Part } from '../callers/software-faults.ts';
+import { type Setups, setupsIn } from '../../../programs/common/setup.ts';
+import { impliedClaims, programOf } from '../miner-software/find-software.ts';
+import type { Part } from '../miner-software/software-faults.ts';
 import { PROFILE, type Profile } from './profile.ts';
 
 /**
@@ -23,7 +24,7 @@ import { PROFILE, type Profile } from './profile.ts';
  */
 export type SetupOf = (names: readonly string[], miner?: string) => Setup;
 
-export const TOOLS: Record<Caller, Tool> = { lotus: 'lotus-miner', curio: 'sptool', damocles: 'damocles-manager' };
+export const TOOLS: Record<ProgramKind, Tool> = { lotus: 'lotus-miner', curio: 'sptool', damocles: 'damocles-manager' };
 
 /** Reads the profiles once, at the first call. */
 export function setups({ core, values }: Needs<'core' | 'values'>): SetupOf {
@@ -46,7 +47,7 @@ export function setups({ core, values }: Needs<'core' | 'values'>): SetupOf {
 }
 
 /** `miners` is an alarm's list of addresses. Undefined unless one known program runs them all. */
-function programFor(profiles: readonly Profile[], setups: Setups, miners: string | undefined): Caller | undefined {
+function programFor(profiles: readonly Profile[], setups: Setups, miners: string | undefined): ProgramKind | undefined {
 	const claims = [...profiles.flatMap(({ software }) => software ?? []), ...impliedClaims(profiles)];
 	// After a take-over, an adapter for WinningPoSt may be all that names the program.
 	const forBlocks = profiles.flatMap(({ adapters = [] }) => adapters.map((one) => ({ ...one, program: one.caller })));

@@ -1,9 +1,9 @@
 /** Publishes this node's profile, and serves `nodes`. */
 import { availableParallelism, cpus } from 'node:os';
 import { z } from 'zod';
-import { parseApiInfo } from '../../../../adapters/chain/endpoint-url.ts';
 import type { AdapterList } from '../../../../compat/adapter-list.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { parseApiInfo } from '../../../../io/chain/endpoint-url.ts';
 import type { ProverSlot } from '../../../../ports/prover.ts';
 import { queryFlag, serve, withQuery } from '../../../base/control/routes.ts';
 import type { Needs } from '../../../base/node-base.ts';

@@ -8,9 +8,10 @@
  * fails too, and the step returns the cause. When a proof verifies, `passedMs` advances and the runner clears the
  * alarm.
  */
-import { findReplicas } from '../../../../adapters/native/storage/replica-files.ts';
+
 import { expected, PosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
+import { findReplicas } from '../../../../io/native/storage/replica-files.ts';
 import type { ProofJob } from '../../../../ports/prover.ts';
 import type { Rehearsal, SampleTarget } from '../../../proving/prover/sample-scheduler.ts';
 import type { ParamsStep } from './params-step.ts';

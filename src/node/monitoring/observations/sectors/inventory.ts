@@ -10,13 +10,13 @@
  */
 
 import { isDeepStrictEqual } from 'node:util';
-import { isDenied } from '../../../../adapters/native/storage/storage-texts.ts';
 import { PAGE_SECTORS } from '../../../../codec/mesh/holdings-page.ts';
 import { Bitfield } from '../../../../domain/bitfield.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { isDenied } from '../../../../io/native/storage/storage-texts.ts';
 import type { PathSpeed } from '../../../../ports/vanilla.ts';
 import type { ResponseOf } from '../../../base/messaging/fields.ts';
 import type { Queries } from '../../../base/messaging/queries.ts';

@@ -3,7 +3,6 @@
  * miners (`LocalMiners`) and pre-checks their sectors, and a storage node answers for its own copies (`SectorHealth`).
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
-import { CALLERS } from '../../../../compat/adapter-list.ts';
 import type { MemberView } from '../../../../core/reader.ts';
 import { expected } from '../../../../domain/errors.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
@@ -11,21 +10,22 @@ import { limits } from '../../../../domain/limits.ts';
 import { softwareProves } from '../../../../domain/mode.ts';
 import { isLargeMesh } from '../../../../domain/neighbours.ts';
 import { isPublicNetwork } from '../../../../domain/network.ts';
+import { PROGRAM_KINDS } from '../../../../domain/program-kinds.ts';
 import { minerIds } from '../../../../domain/roster.ts';
 import type { Chain } from '../../../../ports/chain.ts';
 import type { Holdings } from '../../../../ports/vanilla.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import { overloadPauseMs } from '../../../base/runtime/pace.ts';
+import { setupsIn } from '../../../programs/common/setup.ts';
+import { lotusPathsOf } from '../../../programs/lotus-miner/setup.ts';
 import type { ChainFollower } from '../../../proving/chain/follower.ts';
 import { DamageStore } from '../../../proving/storage/damage-store.ts';
 import { SectorHealth } from '../../../proving/storage/local-sectors.ts';
 import type { Storage } from '../../../proving/storage/start.ts';
-import { callerOf } from '../callers/callers.ts';
-import { lotusPathsOf } from '../callers/programs/lotus-setup.ts';
-import { setupsIn } from '../callers/programs/setup.ts';
 import { FullNodeWatch } from '../full-node/full-node-watch.ts';
 import type { MemberDirectory } from '../members/members.ts';
 import { PROFILE, type Profile } from '../members/profile.ts';
+import { findSoftware } from '../miner-software/find-software.ts';
 import { LocalMiners } from './local-miners.ts';
 import type { MinerMembers, Unindexed } from './members.ts';
 import type { WatchPorts } from './miner-watch.ts';
@@ -93,7 +93,7 @@ export function startHealth(
 			recheckEpoch: (miner) => local.recheckEpoch(miner),
 			startEpochs: (miner) => {
 				if (!softwareProves(members.mode(miner))) return undefined;
-				const { program, setup } = callerOf(directory.list(), setupsIn(node.values), miner);
+				const { program, setup } = findSoftware(directory.list(), setupsIn(node.values), miner);
 				return setup.startEpochs ?? program.startEpochs;
 			},
 			inTurn: (key, ids) => directory.inTurn(key, ids),
@@ -151,8 +151,8 @@ function minerMembers(
 	const setups = setupsIn(values);
 	const indexFaults = (miner: ActorId): Omit<Unindexed, 'paths'> => {
 		// Listing the members is costly, so it is skipped in the usual case that no program has unindexed sectors.
-		const members = CALLERS.some((kind) => setups(kind, miner).unindexed.size > 0) ? directory.list() : [];
-		const { program, setup } = callerOf(members, setups, miner);
+		const members = PROGRAM_KINDS.some((kind) => setups(kind, miner).unindexed.size > 0) ? directory.list() : [];
+		const { program, setup } = findSoftware(members, setups, miner);
 		return { sectors: setup.unindexed, undeclared: { stores: setup.undeclared ?? [], advice: program.redeclaring } };
 	};
 	const profileOf = (id: NodeId): Profile | undefined =>

@@ -13,16 +13,16 @@ import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import type { Component } from '../../../../domain/path.ts';
 import { isAssigned, type Role } from '../../../../domain/roster.ts';
+import type { Program } from '../../../programs/common/program.ts';
 import { brokenBy, hostsOf, minersOf, stoppedRoles } from '../../alarms/faults.ts';
 import type { Incident } from '../../alarms/incident.ts';
-import type { Program } from '../../observations/callers/programs/program.ts';
 import { type Member, serves } from '../../observations/members/members.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
 import { holdersOf, sectorsLostWith } from '../../observations/sectors/holders.ts';
+import { type AttachedSoftware, findAttached } from './attached-software.ts';
 import { anyOf, type Check, failedBy } from './checks.ts';
 import { fromHeartbeat, fromRehearsal, type RequiredStep, unknown, unrehearsed } from './evidence.ts';
-import { type Caller, findCallers } from './find-callers.ts';
 import { isSubmitting, isUnfollowed, type Situation } from './situation.ts';
 
 /** The slot that makes WinningPoSt. */
@@ -51,7 +51,7 @@ export class MinerPath {
 	readonly #members = new Map<Role, readonly Member[]>();
 	/** The members that serve the miner's sectors. */
 	#holders: readonly Member[] | undefined;
-	#callers: readonly Caller[] | undefined;
+	#attached: readonly AttachedSoftware[] | undefined;
 	#isIndependent: boolean | undefined;
 
 	constructor(situation: Situation, miner: ActorId) {
@@ -105,7 +105,7 @@ export class MinerPath {
 		const stopping = this.#roleFaults.filter(
 			(one) => stoppedRoles(one)?.includes(role) && hostsOf(one).includes(member.name),
 		);
-		const broken = failedBy([...stopping, ...(role === 'prover' ? this.#cutFromCallers(member) : [])]);
+		const broken = failedBy([...stopping, ...(role === 'prover' ? this.#cutFromSoftware(member) : [])]);
 		if (broken !== undefined) return [broken];
 		const isRehearsedRole = role === 'prover' || role === 'submitter';
 		if (!isRehearsedRole) return [presence];
@@ -148,9 +148,9 @@ export class MinerPath {
 
 	/**
 	 * Checks the prover's link to each storage node that has sectors of the miner. Without a summary, that means every
-	 * storage node. With `countsCaller`, miner software that supplies the vanilla proofs replaces a broken link.
+	 * storage node. With `countsSoftware`, miner software that supplies the vanilla proofs replaces a broken link.
 	 */
-	links(prover: Member, countsCaller = true): readonly { readonly holder: Member; readonly check: Check }[] {
+	links(prover: Member, countsSoftware = true): readonly { readonly holder: Member; readonly check: Check }[] {
 		const outcomes = new Map(this.#outcomes(prover, 'storage').map((outcome) => [outcome.target, outcome]));
 		this.#holders ??= this.#findHolders();
 		return this.#holders.map((holder) => {
@@ -166,7 +166,7 @@ export class MinerPath {
 				validMs,
 			};
 			const cut = failedBy(this.#fetchFaults(prover, holder));
-			const supply = cut && countsCaller ? this.#supplyCheck(prover) : undefined;
+			const supply = cut && countsSoftware ? this.#supplyCheck(prover) : undefined;
 			return { holder, check: supply ?? cut ?? this.#stepCheck(prover, outcome) };
 		});
 	}
@@ -179,9 +179,9 @@ export class MinerPath {
 	}
 
 	/** Only the callers on which the miner depends. A mesh that submits needs none for its deadlines. */
-	callers(): readonly Caller[] {
-		this.#callers ??= findCallers(this);
-		return this.#callers;
+	attached(): readonly AttachedSoftware[] {
+		this.#attached ??= findAttached(this);
+		return this.#attached;
 	}
 
 	/** True if the miner software proves and sends without the mesh, which only watches or makes shadow proofs. */
@@ -193,7 +193,7 @@ export class MinerPath {
 	#provesWithoutMesh(): boolean {
 		const { situation, miner } = this;
 		if (isSubmitting(situation, miner) || isUnfollowed(situation, miner)) return false;
-		if (this.callers().length > 0) return false;
+		if (this.attached().length > 0) return false;
 		if (this.members('prover').length === 0) return true;
 		// A member before release 0.6 does not list its adapters, so the miner may depend on one that we cannot see.
 		const mayHaveAdapter = (member: Member): boolean => isAssigned(member, miner) && !member.profile?.adapters;
@@ -208,16 +208,16 @@ export class MinerPath {
 	/** False if the proofs go on without a chain node, because the miner software requests them or makes them itself. */
 	needsChain(): boolean {
 		if (this.isOnlyWatched()) return false;
-		return this.situation.modeOf(this.miner) !== 'watch' && !this.callers().some(({ needsWindow }) => needsWindow);
+		return this.situation.modeOf(this.miner) !== 'watch' && !this.attached().some(({ needsWindow }) => needsWindow);
 	}
 
 	/** True if the caller supplies the vanilla proofs that the storage nodes cannot. */
-	isReadByCaller(): boolean {
+	isReadBySoftware(): boolean {
 		return this.#suppliers('always', 'on-demand').length > 0;
 	}
 
 	/** The faults that separate every adapter of the caller from the member. */
-	cutFrom({ adapters }: Caller, member: Member): readonly Incident[] {
+	cutFrom({ adapters }: AttachedSoftware, member: Member): readonly Incident[] {
 		const faults = adapters.map((adapter) => this.#faultsBetween(adapter.member, member));
 		return faults.every((some) => some.length > 0) ? faults.flat() : [];
 	}
@@ -243,10 +243,10 @@ export class MinerPath {
 	 * proofs must travel from the adapter to the prover. lotus-miner is offered only the provers that its adapter
 	 * reaches. And an adapter that reaches no prover withdraws from its program.
 	 */
-	#cutFromCallers(prover: Member): readonly Incident[] {
+	#cutFromSoftware(prover: Member): readonly Incident[] {
 		if (this.#linkFaults.length === 0) return [];
 		const hasWithdrawn = this.faults('capacity').length > 0;
-		const direct = this.callers().filter(
+		const direct = this.attached().filter(
 			({ program, needsWindow }) => needsWindow && (program.choosesWorker || hasWithdrawn),
 		);
 		return [
@@ -264,7 +264,7 @@ export class MinerPath {
 
 	/** The running members whose adapter gets vanilla proofs from the miner software in one of these ways. */
 	#suppliers(...when: readonly Program['suppliesVanilla'][]): readonly Member[] {
-		const callers = this.callers().filter(
+		const callers = this.attached().filter(
 			(caller) => when.includes(caller.program.suppliesVanilla) && caller.needsWindow,
 		);
 		return callers.flatMap(({ adapters }) => adapters.flatMap(({ member }) => (member.state === 'up' ? member : [])));

@@ -4,10 +4,10 @@
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import type { MinerMode } from '../../../../domain/mode.ts';
 import { isGranted } from '../../../../domain/roster.ts';
+import type { Setups } from '../../../programs/common/setup.ts';
 import type { Incident } from '../../alarms/incident.ts';
-import type { HasPassed } from '../../observations/callers/probe-results.ts';
-import type { Setups } from '../../observations/callers/programs/setup.ts';
 import type { Member } from '../../observations/members/members.ts';
+import type { HasPassed } from '../../observations/miner-software/probe-results.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
 

@@ -57,7 +57,7 @@ export class PlannedPath extends MinerPath {
 
 	/** True if a caller that cannot prove by itself has nowhere to send a deadline. */
 	lacksAdapter(): boolean {
-		return this.callers().some(({ provesItself, needsWindow, adapters }) => {
+		return this.attached().some(({ provesItself, needsWindow, adapters }) => {
 			if (!needsWindow || provesItself) return false;
 			return !adapters.some(({ member, check }) => member !== this.#lost && !isBroken(check));
 		});

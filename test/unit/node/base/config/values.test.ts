@@ -4,8 +4,8 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { homedir, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { parseApiInfo, parseToken } from '../../../../../src/adapters/chain/endpoint-url.ts';
 import * as flags from '../../../../../src/cli/options.ts';
+import { parseApiInfo, parseToken } from '../../../../../src/io/chain/endpoint-url.ts';
 import { configuredRoles, loadConfig, parseConfig } from '../../../../../src/node/base/config/config.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-values-'));

@@ -3,8 +3,8 @@ import { chmod, mkdtemp, readFile, rm, stat, unlink, writeFile } from 'node:fs/p
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
+import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
 import { createHome, type Home, homePaths, openHome } from '../../../../../src/node/base/home/home.ts';
 import { decodeMeshKey, encodeMeshKey } from '../../../../../src/node/base/home/mesh-key.ts';
 import { readSigningKey } from '../../../../../src/node/base/home/operator-key-file.ts';

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
 import { decodeEnvelope, type Envelope, sealEnvelope } from '../../../../../src/codec/mesh/envelope.ts';
 import {
 	type Digest,
@@ -22,6 +21,7 @@ import {
 	workIdOf,
 } from '../../../../../src/domain/ids.ts';
 import type { Challenge } from '../../../../../src/domain/work.ts';
+import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
 import { Prober } from '../../../../../src/node/base/membership/prober.ts';
 import {
 	PULL_PROTOCOL,

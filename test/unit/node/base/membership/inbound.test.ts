@@ -1,7 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
-import { RELAYED_MESSAGES } from '../../../../../src/adapters/libp2p/gossip/gossip.ts';
 import { type Envelope, sealEnvelope } from '../../../../../src/codec/mesh/envelope.ts';
 import { sha256Hex } from '../../../../../src/codec/mesh/work-id.ts';
 import type { EventOf } from '../../../../../src/core/api.ts';
@@ -9,6 +7,8 @@ import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { actorId, epoch, monoMs, workIdOf } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import type { Roster } from '../../../../../src/domain/roster.ts';
+import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
+import { RELAYED_MESSAGES } from '../../../../../src/io/libp2p/gossip/gossip.ts';
 import {
 	AUTHOR_STATEMENTS,
 	Inbound,

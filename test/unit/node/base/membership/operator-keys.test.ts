@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
 import { keyChangeSigningBytes, sealRoster } from '../../../../../src/codec/mesh/roster.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
+import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
 import { operatorKeys, withOperatorKey, withoutOperatorKey } from '../../../../../src/node/base/home/operator-keys.ts';
 import { supersedes, verifyRoster } from '../../../../../src/node/base/membership/roster-file.ts';
 import { addKey, edited, FOUNDED, KEYS, removeKey, rotate, set } from '../../../../support/roster-edits.ts';

@@ -4,12 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import fc from 'fast-check';
-import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
 import { secpAddress } from '../../../../../src/codec/chain/address.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { actorId, nodeId } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import type { Roster, RosterPeer } from '../../../../../src/domain/roster.ts';
+import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
 import { createHome } from '../../../../../src/node/base/home/home.ts';
 import { readInvite, writeInvite } from '../../../../../src/node/base/membership/invite.ts';
 import {

@@ -6,7 +6,7 @@ import { incidentsOf } from '../../../../../src/node/monitoring/alarms/describe.
 import { reminderOf } from '../../../../../src/node/monitoring/notifications/loss-reminder.ts';
 import { notificationText } from '../../../../../src/node/monitoring/notifications/notification.ts';
 import { formatOf } from '../../../../../src/node/monitoring/notifications/webhook-formats.ts';
-import { curio } from '../../../../../src/node/monitoring/observations/callers/programs/curio.ts';
+import { curio } from '../../../../../src/node/programs/curio/program.ts';
 
 const FACTS = { miner: 'f01000', deadline: 7, reason: 'It broke.', advice: 'Repair it.', severity: 'critical' };
 

@@ -1,11 +1,11 @@
 /** Probes over real sockets, against the model of a Curio cluster. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { post } from '../../../../../src/adapters/chain/json-rpc.ts';
+import { post } from '../../../../../src/io/chain/json-rpc.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { minerSoftwareOf, programIn } from '../../../../../src/node/base/config/miner-software.ts';
-import { probeProgram } from '../../../../../src/node/monitoring/observations/callers/probe.ts';
-import { processState } from '../../../../../src/node/monitoring/observations/callers/software-faults.ts';
+import { probeProgram } from '../../../../../src/node/monitoring/observations/miner-software/probe.ts';
+import { processState } from '../../../../../src/node/monitoring/observations/miner-software/software-faults.ts';
 import { startCurio } from '../../../../support/fakes/curio/cluster.ts';
 import { ADMIN_TOKEN } from '../../../../support/fakes/lotus-miner.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createMetrics } from '../../../../../src/adapters/observe/metrics.ts';
 import type { View } from '../../../../../src/core/api.ts';
 import { actorId } from '../../../../../src/domain/ids.ts';
+import { createMetrics } from '../../../../../src/io/observe/metrics.ts';
 import { openPosts, ViewMetrics } from '../../../../../src/node/operations/control/view-metrics.ts';
 import { holder, item, result, submission, view, viewOf } from '../../../../support/views.ts';
 

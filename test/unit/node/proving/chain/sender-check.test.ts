@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LotusChain } from '../../../../../src/adapters/chain/lotus-chain.ts';
 import { startDevnet } from '../../../../../src/devnet/devnet.ts';
 import { PosterError } from '../../../../../src/domain/errors.ts';
 import { type AttoFil, attoFil, epoch } from '../../../../../src/domain/ids.ts';
 import { limits } from '../../../../../src/domain/limits.ts';
 import { adviceOf } from '../../../../../src/domain/setup.ts';
+import { LotusChain } from '../../../../../src/io/chain/lotus-chain.ts';
 import { SenderCheck } from '../../../../../src/node/proving/chain/sender-check.ts';
 import type { Chain } from '../../../../../src/ports/chain.ts';
 import type { Wallet } from '../../../../../src/ports/wallet.ts';

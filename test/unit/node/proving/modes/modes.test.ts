@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bulkReaders } from '../../../../../src/adapters/chain/responses.ts';
 import { signedMessageToJson } from '../../../../../src/codec/chain/lotus-json.ts';
 import { decodeSubmitWindowedPoSt, encodeSubmitWindowedPoSt } from '../../../../../src/codec/chain/miner-params.ts';
 import { Bitfield } from '../../../../../src/domain/bitfield.ts';
 import { withoutSender } from '../../../../../src/domain/roster.ts';
+import { bulkReaders } from '../../../../../src/io/chain/responses.ts';
 import { parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { missingRoles } from '../../../../../src/node/base/config/roles.ts';
 import { MinerModes } from '../../../../../src/node/proving/modes/miner-modes.ts';

@@ -4,11 +4,11 @@ import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { fetchParameterFile } from '../../../../../src/adapters/params/fetch.ts';
-import { httpSource } from '../../../../../src/adapters/params/source.ts';
 import { encodeCbor } from '../../../../../src/codec/cbor.ts';
 import { type NodeId, nodeId } from '../../../../../src/domain/ids.ts';
 import { PUBLISHED_PARAMETERS } from '../../../../../src/domain/parameters.ts';
+import { fetchParameterFile } from '../../../../../src/io/params/fetch.ts';
+import { httpSource } from '../../../../../src/io/params/source.ts';
 import {
 	PARAMS_PROTOCOL,
 	PARAMS_SEGMENT_BYTES,

@@ -3,9 +3,9 @@ import { chmod, mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { folderSource } from '../../../../../src/adapters/params/source.ts';
 import { isPosterError } from '../../../../../src/domain/errors.ts';
 import { type ParameterFile, PUBLISHED_PARAMETERS, parameterFiles } from '../../../../../src/domain/parameters.ts';
+import { folderSource } from '../../../../../src/io/params/source.ts';
 import { lockHome } from '../../../../../src/node/base/home/lock.ts';
 import { fetchParameters, verifyParameters } from '../../../../../src/node/proving/params/params.ts';
 import { madeKey, madeParameters } from '../../../../support/parameter-file.ts';

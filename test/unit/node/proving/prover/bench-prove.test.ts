@@ -4,10 +4,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { Ed25519Identity } from '../../../../../src/adapters/identity/ed25519.ts';
-import { openStore } from '../../../../../src/adapters/level/store.ts';
 import { keys, readNumbers } from '../../../../../src/core/runtime/index.ts';
 import { actorId, hex32, type MonoMs } from '../../../../../src/domain/ids.ts';
+import { Ed25519Identity } from '../../../../../src/io/identity/ed25519.ts';
+import { openStore } from '../../../../../src/io/level/store.ts';
 import { createHome } from '../../../../../src/node/base/home/home.ts';
 import { lockHome } from '../../../../../src/node/base/home/lock.ts';
 import {

@@ -4,8 +4,8 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
-import { createClock } from '../../../../../src/adapters/observe/clock.ts';
 import { ProxySource } from '../../../../../src/compat/storage/proxy-source.ts';
+import { createClock } from '../../../../../src/io/observe/clock.ts';
 import { minerTargets } from '../../../../../src/node/base/config/compat-targets.ts';
 import { loadConfig, loadWithOrigins } from '../../../../../src/node/base/config/config.ts';
 import { LiveConfig } from '../../../../../src/node/base/config/live-config.ts';

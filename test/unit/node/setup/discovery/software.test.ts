@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { parse } from 'smol-toml';
-import { SOCKETS } from '../../../../../src/adapters/chain/lotus-chain.ts';
+import { SOCKETS } from '../../../../../src/io/chain/lotus-chain.ts';
 import { loadConfig, parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { openHome } from '../../../../../src/node/base/home/home.ts';
 import { loadRoster } from '../../../../../src/node/base/membership/roster-file.ts';

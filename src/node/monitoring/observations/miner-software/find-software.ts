@@ -1,0 +1,128 @@
+/**
+ * Finds the program that proves a miner. In this folder, that program is also named the caller, because it may call
+ * the mesh's adapters. A record is a member's description of it: either written in [[miner_software]], or implied by
+ * another section of the config, such as an adapter's.
+ *
+ * Invariant: the answer depends only on what the members publish, so a member without a record applies the same
+ * program's rules as one that has it.
+ *
+ * Example: node-1 has a Curio adapter for any miner, and node-2 has a written record of a lotus-miner for f01000.
+ * That miner gets lotus-miner, and the others get Curio. Once Lotus has DisableWindowPoSt set, f01000 gets Curio too.
+ */
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import type { Diagnosis } from '../../../../domain/alarms.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import type { ProgramKind } from '../../../../domain/program-kinds.ts';
+import { isAssigned } from '../../../../domain/roster.ts';
+import { UNKNOWN_SOFTWARE } from '../../../../domain/setup.ts';
+import { anyPayer, lowBalance } from '../../../programs/common/payment.ts';
+import type { KnownProgram, Program } from '../../../programs/common/program.ts';
+import { type ProgramSetup, type Setups, UNKNOWN_SETUP } from '../../../programs/common/setup.ts';
+import { curio } from '../../../programs/curio/program.ts';
+import { damocles } from '../../../programs/damocles/program.ts';
+import { lotus } from '../../../programs/lotus-miner/program.ts';
+import type { Member } from '../members/members.ts';
+import type { Profile } from '../members/profile.ts';
+
+export const PROGRAMS: Readonly<Record<ProgramKind, KnownProgram>> = { lotus, curio, damocles };
+
+/** An adapter, and the member that runs it. */
+export type Offer = NonNullable<Profile['adapters']>[number] & { readonly member: Member };
+
+export interface ProvingSoftware {
+	/** Undefined if no member knows the program. */
+	readonly kind: ProgramKind | undefined;
+	readonly program: Program;
+	readonly setup: ProgramSetup;
+	/** The program's adapters that take the miner's WindowPoSt. Without one, it proves by itself. */
+	readonly offers: readonly Offer[];
+}
+
+/** A member's statement that a program proves these miners. Null means any miner. */
+interface Claim {
+	readonly program: ProgramKind;
+	readonly miners: readonly number[] | null;
+}
+
+export function findSoftware(members: readonly Member[], setups: Setups, miner: ActorId): ProvingSoftware {
+	const own = members.filter((member) => isAssigned(member, miner));
+	// A written record names its miners, so it also counts on a member that does not work for them.
+	const claims = [
+		...members.flatMap(({ profile }) => profile?.software ?? []),
+		...impliedClaims(own.flatMap(({ profile }) => profile ?? [])),
+	];
+	const kind = programOf(claims, setups, miner);
+	if (kind === undefined) return { kind, program: unknownProgram(miner), setup: UNKNOWN_SETUP, offers: [] };
+	const offers = offersFor(members, setups, miner)
+		.filter(({ caller, window }) => caller === kind && window)
+		.sort((a, b) => Number(a.miners === null) - Number(b.miners === null));
+	return { kind, program: PROGRAMS[kind], setup: setups(kind, miner), offers };
+}
+
+/**
+ * The adapters that may get the miner's requests. Those of Curio and Damocles take requests for any miner, but a fleet
+ * can run several programs. So such an adapter does not count if a written record gives the miner to another program,
+ * unless that program's WindowPoSt is switched off.
+ */
+export function offersFor(members: readonly Member[], setups: Setups, miner: ActorId): Offer[] {
+	const recorded = members
+		.flatMap(({ profile }) => profile?.software ?? [])
+		.filter(({ program, miners }) => miners.includes(miner) && !setups(program, miner).isOff)
+		.map(({ program }) => program);
+	const isForMiner = ({ caller, miners }: Omit<Offer, 'member'>): boolean => {
+		if (miners !== null) return miners.includes(miner);
+		return recorded.length === 0 || recorded.includes(caller);
+	};
+	return members
+		.filter((member) => isAssigned(member, miner))
+		.flatMap((member) =>
+			(member.profile?.adapters ?? []).filter(isForMiner).map((adapter) => ({ ...adapter, member })),
+		);
+}
+
+/** What the other sections of these members' configs imply. A member before release 0.10 publishes only this. */
+export function impliedClaims(profiles: readonly Profile[]): Claim[] {
+	const adapters = profiles.flatMap((profile) => profile.adapters ?? []).filter(({ window }) => window);
+	const claims = adapters.map(({ caller, miners }): Claim => ({ program: caller, miners }));
+	if (profiles.some(({ pathLists }) => pathLists?.includes('damocles_config')))
+		claims.push({ program: 'damocles', miners: null });
+	return claims;
+}
+
+/**
+ * A claim that names the miner beats one for any miner. A program whose WindowPoSt is switched off comes last,
+ * because the miner has probably moved to another. Among equal claims, the first wins.
+ */
+export function programOf(claims: readonly Claim[], setups: Setups, miner: ActorId): ProgramKind | undefined {
+	const rank = ({ program, miners }: Claim): number => {
+		if (setups(program, miner).isOff) return 2;
+		return miners === null ? 1 : 0;
+	};
+	const fitting = claims.filter(({ miners }) => miners?.includes(miner) ?? true);
+	return fitting.sort((a, b) => rank(a) - rank(b))[0]?.program;
+}
+
+/** Undefined unless the program's WindowPoSt is known to be switched off. */
+export function provingOff({ program: { name, off }, setup }: ProvingSoftware): Diagnosis | undefined {
+	return off && setup.isOff ? { ...off, reason: `${name} will send no WindowPoSt. ${off.reason}` } : undefined;
+}
+
+/** A program that no record names. Its limits and its senders are unknown. */
+function unknownProgram(miner: ActorId): Program {
+	const advice = `Check that it runs, that its full node is in sync, and that its message is not stuck in the mpool. ${UNKNOWN_SOFTWARE}`;
+	const name = `The system that proves ${minerAddress(miner)}`;
+	return {
+		name,
+		servesMany: true,
+		startEpochs: 1,
+		askEpochs: Infinity,
+		givesUpOn: [],
+		callsOneAddress: false,
+		choosesWorker: true,
+		suppliesVanilla: 'never',
+		paymentFault: (payment) => lowBalance(name, payment, anyPayer(payment)),
+		feeSetting: 'its fee limit',
+		noRequestAdvice: () => advice,
+		noMessageAdvice: advice,
+	};
+}

@@ -1,0 +1,75 @@
+/**
+ * Raises `sender-refused` if the miner software could not pay for a proof now, so that the operator can act before
+ * the next deadline. Each program's rules for paying are in programs/.
+ *
+ * Invariant: a failed read of the chain neither raises nor clears the alarm.
+ *
+ * Example: Curio reserves 5 FIL for each proof, and the address that it picks has 2. The check at epoch 1000 raises
+ * the alarm. The operator adds funds at 1001, and the next check, at 1004, clears it.
+ */
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import type { ChainView } from '../../../../core/api.ts';
+import type { Facts } from '../../../../domain/alarms.ts';
+import type { TipSetKey } from '../../../../domain/chain.ts';
+import { expected, isPosterError } from '../../../../domain/errors.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { setupsIn } from '../../../programs/common/setup.ts';
+import { AccountReader } from './accounts.ts';
+import type { SoftwareSources } from './deadline-watch.ts';
+import { findSoftware } from './find-software.ts';
+
+/** The epochs between two checks of a miner. */
+const CHECK_EPOCHS = 4;
+
+export class SoftwareFunds {
+	readonly #sources: SoftwareSources;
+	readonly #accounts: AccountReader;
+	/** Each miner's last completed check, until it is no longer watched. `facts` is null if the software can pay. */
+	readonly #checked = new Map<ActorId, { readonly epoch: number; readonly facts: Facts<'sender-refused'> | null }>();
+
+	constructor(sources: SoftwareSources) {
+		this.#sources = sources;
+		this.#accounts = new AccountReader(sources.chain, sources.values);
+	}
+
+	/** Call this at every head. A failed read keeps the last result. */
+	async update(views: readonly ChainView[], at: TipSetKey): Promise<void> {
+		for (const miner of this.#checked.keys())
+			if (!views.some((view) => view.miner === miner)) this.#checked.delete(miner);
+		// All miners are checked in the same epochs, so that one rise of the base fee raises their alarms together.
+		const turnOf = (epoch: number): number => Math.floor(epoch / CHECK_EPOCHS);
+		const due = views.filter(({ miner, epoch }) => turnOf(epoch) !== turnOf(this.#checked.get(miner)?.epoch ?? -1));
+		for (const view of due) {
+			const facts = await this.#check(view, at).catch(expected);
+			if (facts !== undefined && !isPosterError(facts)) this.#checked.set(view.miner, { epoch: view.epoch, facts });
+		}
+		const faults = this.#checked.values().flatMap(({ facts }) => (facts ? [facts] : []));
+		// A low limit and low funds need different repairs, so one that follows the other is a new incident.
+		const subjectOf = ({ miner, code }: Facts<'sender-refused'>): string =>
+			code === 'wallet-fee-cap' ? `${miner} (fee limit)` : miner;
+		this.#sources.alarms.replace('sender-refused', new Map(faults.map((facts) => [subjectOf(facts), facts])));
+	}
+
+	/** Null if the software can pay. Undefined until the miner's state is known. */
+	async #check(view: ChainView, at: TipSetKey): Promise<Facts<'sender-refused'> | null | undefined> {
+		const { health, members, values } = this.#sources;
+		const state = health.state(view.miner);
+		if (state === undefined) return undefined;
+		const { program, setup } = findSoftware(members.list(), setupsIn(values), view.miner);
+		const [accounts, reserved, senders] = await Promise.all([
+			this.#accounts.read(view, state.info, at),
+			this.#accounts.ids(setup.reserved, at),
+			setup.senders && this.#accounts.ids(setup.senders, at),
+		]);
+		const livePartitions = state.deadlines.map(
+			({ partitions }) => partitions.filter(({ live }) => live.size > 0).length,
+		);
+		const fault = program.paymentFault({
+			...accounts,
+			setup: { ...setup, reserved, ...(senders && { senders }) },
+			prices: view,
+			partitions: Math.max(1, ...livePartitions),
+		});
+		return fault && { ...fault, component: 'caller-sender', miner: minerAddress(view.miner) };
+	}
+}

@@ -1,0 +1,60 @@
+/**
+ * Starts to watch the miner software: its settings and, for each miner that is not active, its progress in the open
+ * deadline, its funds and its recoveries. software-watch.ts starts the probes separately.
+ */
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import type { ChainView } from '../../../../core/api.ts';
+import { expected } from '../../../../domain/errors.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { sendsNothing, softwareProves } from '../../../../domain/mode.ts';
+import type { Chain } from '../../../../ports/chain.ts';
+import { servedMinerIds } from '../../../base/config/served-miners.ts';
+import type { Needs } from '../../../base/node-base.ts';
+import type { SetupPorts } from '../../../programs/common/setup.ts';
+import type { ChainFollower } from '../../../proving/chain/follower.ts';
+import { DeadlineWatch, type SoftwareSources } from './deadline-watch.ts';
+import { PROGRAMS } from './find-software.ts';
+import { RecoveryWatch } from './recovery-watch.ts';
+import { SoftwareFunds } from './software-funds.ts';
+
+/** `chain` is undefined without a full node. Returns `DeadlineWatch.explain`. */
+export function watchMinerSoftware(
+	node: Needs<'settings' | 'clock' | 'log' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'>,
+	observers: Pick<SoftwareSources, 'members' | 'history' | 'health'> & Pick<SetupPorts, 'health' | 'adapters'>,
+	chain: { readonly client: Chain; readonly follower: ChainFollower } | undefined,
+): DeadlineWatch['explain'] {
+	const { core, roster, tasks } = node;
+	for (const program of Object.values(PROGRAMS)) program.shareSetups?.({ ...node, ...observers });
+	if (chain === undefined) return () => undefined;
+	const sources = { ...node, ...observers, chain: chain.client };
+	const watch = new DeadlineWatch(sources);
+	const funds = new SoftwareFunds(sources);
+	const recoveries = new RecoveryWatch(sources);
+	let lastHead: unknown;
+	// The pause is short, because the core forgets a failed request at once.
+	tasks.onChange('callers', limits.requestCheckMs, () => {
+		const miners = servedMinerIds(roster(), core.self);
+		const views = miners
+			.flatMap((miner): ChainView | never[] => core.chainView(miner) ?? [])
+			.filter(({ mode }) => softwareProves(mode?.mode))
+			.filter(({ miner }) => core.hasRole('chain', miner));
+		const isActive = (view: ChainView | undefined): boolean =>
+			view !== undefined && (view.mode?.mode ?? 'active') === 'active';
+		const notActive = miners.filter((miner) => !isActive(core.chainView(miner)));
+		watch.update(views, notActive);
+		const { head } = chain.follower;
+		if (head === undefined || head === lastHead) return;
+		lastHead = head;
+		const paidBySoftware = views.filter(({ mode }) => sendsNothing(mode?.mode));
+		void tasks.run('callers/mpool', () => watch.readMpool(views, head));
+		void tasks.run('callers/funds', () => funds.update(paidBySoftware, head.key));
+		recoveries.updateAlarms(notActive);
+		for (const { miner } of views) {
+			void tasks.run(`callers/recoveries/${minerAddress(miner)}`, async (signal) => {
+				// A failed read keeps the last finding. The full node has its own alarms.
+				await recoveries.check(miner, signal).catch(expected);
+			});
+		}
+	});
+	return (work) => watch.explain(work);
+}

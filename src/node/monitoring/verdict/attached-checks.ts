@@ -1,0 +1,111 @@
+/**
+ * Checks the miner software's part of a miner's path: it must reach an adapter, see its sectors and be able to pay.
+ *
+ * Invariant: if the mesh cannot tell whether a fault will cost a proof, the check is unknown, and not failed.
+ *
+ * Example: the only adapter of f01000 is down. With Curio the check fails, because Curio requests every proof there.
+ * With a lotus-miner whose own prover is on, it is unknown, because the mesh cannot test that prover.
+ */
+import { headline, type Incident } from '../alarms/incident.ts';
+import type { Member } from '../observations/members/members.ts';
+import type { AttachedSoftware } from './path/attached-software.ts';
+import { anyOf, type Check, failedBy } from './path/checks.ts';
+import { unknown } from './path/evidence.ts';
+import type { MinerPath } from './path/miner-path.ts';
+import { isSubmitting, isUnfollowed } from './path/situation.ts';
+
+export function adapterChecks(path: MinerPath): readonly Check[] {
+	const { situation } = path;
+	const callers = path.attached();
+	const checks = callers.flatMap((caller) => attachedCheck(caller) ?? []);
+	// A member of release 0.6 raises only a warning if lotus-miner requests nothing. That miner must not be called
+	// safe.
+	const silent = path.incidents.find((incident) => incident.component === 'caller');
+	if (silent !== undefined && !isSubmitting(situation, path.miner))
+		checks.push(unknown('no-adapter', silent.detail, silent.fix));
+	// Members before release 0.6 do not list their adapters.
+	const unlisted = situation.members.filter(({ profile }) => profile?.adapters === undefined);
+	const faults = unlisted.flatMap((member) => path.faults('adapter', member));
+	if (faults.length > 0) checks.push(failedBy(faults) as Check);
+	const lacksAdapter = provesOnRequest(path) && !callers.some(({ needsWindow }) => needsWindow);
+	if (lacksAdapter) checks.push(noAdapterDoubt(path, unlisted[0]));
+	return checks;
+}
+
+/** Undefined if the caller's problem does not count against the miner's power. */
+function attachedCheck(caller: AttachedSoftware): Check | undefined {
+	const { program, setup, provesItself, isSilent, needsWindow, adapters, verifierFaults } = caller;
+	if (verifierFaults.length > 0) return failedBy(verifierFaults);
+	const check = anyOf(adapters.map((adapter) => adapter.check)) as Check;
+	// A dead program that only asks for WinningPoSt costs no deadline. `deadSoftwareFaults` keeps its alarm critical.
+	if (check.state === 'failed' && isSilent && !needsWindow) return undefined;
+	if (check.state === 'passed' || !provesItself) return check;
+	if (!needsWindow) return undefined;
+	const { hasBuiltin, otherWorkers } = setup.window;
+	const reason =
+		hasBuiltin || otherWorkers > 0
+			? `${program.name} cannot use the mesh, and falls back to a prover that the mesh cannot test.`
+			: `${program.name} cannot use the mesh. If its built-in prover is disabled, it proves nothing. No member can read its config.`;
+	return unknown('no-adapter', reason, 'Run `poster-node alerts` for the cause.');
+}
+
+/** `older` is a member that does not list its adapters, and so may have one. */
+function noAdapterDoubt(path: MinerPath, older: Member | undefined): Check {
+	if (older !== undefined) {
+		return unknown(
+			'earlier-release',
+			`${older.name} has not listed its adapters.`,
+			`If this lasts, upgrade ${older.name}.`,
+		);
+	}
+	const { address } = path;
+	const canShadow = path.isIndependent() && path.members('storage').length > 0;
+	const shadow = canShadow
+		? ` If your miner software proves by itself, run \`poster-node mode ${address} shadow\`.`
+		: '';
+	const reason = `No member takes WindowPoSt requests for ${address}, so the mesh proves no deadline for it.`;
+	return unknown(
+		'no-adapter',
+		reason,
+		`Connect lotus-miner, Curio or Damocles as docs/guides/attach.md describes.${shadow}`,
+	);
+}
+
+/**
+ * Damocles leaves the reading to the mesh, but still skips the sectors that its own machine cannot see. The adapter
+ * usually runs on that machine. If it cannot reach a storage node, the mounts of Damocles may be broken too.
+ */
+export function mountDoubt(path: MinerPath): Check | undefined {
+	const managers = path.attached().filter(({ program }) => program.suppliesVanilla === 'never');
+	const faultsOf = (holder: Member): Incident[] => managers.flatMap((manager) => path.cutFrom(manager, holder));
+	const cut = path.members('storage').filter((holder) => faultsOf(holder).length > 0);
+	const incidents = cut.flatMap(faultsOf);
+	const [first] = incidents;
+	if (first === undefined || path.sectorsLostWith(cut) === 0) return undefined;
+	const reason = `${headline(first)}. If this also breaks the mounts of ${managers[0]?.program.name}, it cannot prove their sectors.`;
+	return { ...unknown('state-unread', reason, first.fix), incidents };
+}
+
+/** A payment fault is a warning if it depends on timing or on unknown settings. It may still cost a proof. */
+export function paymentDoubt(path: MinerPath): Check | undefined {
+	const incidents = path.faults('caller-sender').filter(({ severity }) => severity === 'warning');
+	const [first] = incidents;
+	return first && { ...unknown('state-unread', first.detail, first.fix), incidents };
+}
+
+/** The alarms of miner software that does not answer. They stay critical in active mode, because blocks are lost. */
+export function deadSoftwareFaults(path: MinerPath): readonly Incident[] {
+	return path.attached().flatMap(({ isSilent, adapters }) => {
+		const check = anyOf(adapters.map((adapter) => adapter.check));
+		return isSilent && check?.state === 'failed' ? check.incidents : [];
+	});
+}
+
+/** True if the mesh makes a proof only when the miner software asks for it. */
+export function provesOnRequest(path: MinerPath): boolean {
+	const { situation, miner } = path;
+	if (isSubmitting(situation, miner) || path.isOnlyWatched()) return false;
+	if (situation.modeOf(miner) !== 'shadow') return true;
+	// Shadow proofs need a chain node and a storage node.
+	return isUnfollowed(situation, miner) || path.members('storage').length === 0;
+}

@@ -1,0 +1,132 @@
+/** What one source, such as a Lotus repo or an environment variable, says about this machine. */
+
+import { isPosterError, PosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import type { SectorSizeName } from '../../../domain/parameters.ts';
+import type { ProgramKind } from '../../../domain/program-kinds.ts';
+import { parseFil } from '../../../input/values.ts';
+import { parsed } from '../../base/config/fields.ts';
+import type { Table } from '../../base/config/normalize.ts';
+
+/** Checks an amount, and keeps its spelling for the new config. */
+export const feeLimit = parsed((text) => {
+	parseFil(text);
+	return text;
+});
+
+export interface Endpoint {
+	/** A URL or API info, which can contain the token. */
+	readonly url: string;
+	readonly tokenFile?: string | undefined;
+}
+
+/** What is known so far of one lotus-miner, Curio cluster or damocles-manager. */
+export interface Software {
+	readonly program: ProgramKind;
+	readonly miners?: readonly ActorId[] | undefined;
+	readonly api?: readonly Endpoint[] | undefined;
+	/** The full nodes that the program itself uses. */
+	readonly fullNodes?: readonly Endpoint[] | undefined;
+	readonly repo?: string;
+	readonly configFile?: string;
+	readonly isRunning?: boolean;
+}
+
+export interface Facts {
+	readonly network: string;
+	readonly miners: readonly ActorId[];
+	readonly sectorSizes: readonly SectorSizeName[];
+	readonly fullNodes: readonly Endpoint[];
+	readonly minerApis: readonly Endpoint[];
+	/** The [storage] section, and the directories that it names today. */
+	readonly storage: { readonly section: Table; readonly paths: readonly string[] };
+	/** The API info of each lotus-miner or Curio that has sectors outside these directories. */
+	readonly proxies: readonly string[];
+	readonly prover: { readonly slots: readonly Table[]; readonly external: readonly Table[] };
+	readonly params: string;
+	readonly maxFee: string;
+	/** The repos of lotus-miner. */
+	readonly repos: readonly string[];
+	/** The fees and addresses that the config copies from Curio's layers. */
+	readonly curio: Table;
+	/** Curio's StorageRPCSecret. It only signs tokens, and is never saved. */
+	readonly curioSecret: Uint8Array;
+	readonly software: Software;
+	/** The [[miner_software]] entries. */
+	readonly records: readonly Table[];
+	/** The [winning] section. */
+	readonly winning: Table;
+	/** The ext-prover.cfg of a Damocles manager that has ext-provers. */
+	readonly extProverFile: string;
+}
+
+export type Source = { readonly [K in keyof Facts]?: Facts[K] | undefined } & {
+	/** Shown to the operator. */
+	readonly origin: string;
+	readonly kind?: 'lotus-miner' | 'curio' | undefined;
+};
+
+/** Sources in order of precedence. */
+export class Findings {
+	readonly #sources: Source[] = [];
+	readonly notes: string[] = [];
+	/** Why files that may list storage paths could not be read. */
+	readonly #unreadable: PosterError[] = [];
+
+	add(...sources: readonly Source[]): void {
+		this.#sources.push(...sources);
+	}
+
+	override(source: Source): void {
+		this.#sources.unshift(source);
+	}
+
+	/** Forgets what the sources so far say about one fact. */
+	drop(key: keyof Facts): void {
+		for (const source of this.#sources) Object.assign(source, { [key]: undefined });
+	}
+
+	get<K extends keyof Facts>(key: K): Facts[K] | undefined {
+		return this.#first(key)?.[key] as Facts[K] | undefined;
+	}
+
+	/** What each source says about one fact. */
+	all<K extends keyof Facts>(key: K): Facts[K][] {
+		return this.#sources.map((source) => source[key]).filter((value) => value !== undefined) as Facts[K][];
+	}
+
+	origin(key: keyof Facts): string {
+		return this.#first(key)?.origin ?? 'default';
+	}
+
+	/** Runs a step that setup can do without. Its error becomes a note. */
+	async optional<T>(what: string, step: () => Promise<T>): Promise<T | undefined> {
+		try {
+			return await step();
+		} catch (error) {
+			if (!isPosterError(error)) throw error;
+			this.notes.push(`Skipped ${what}: ${error.message}`);
+			return undefined;
+		}
+	}
+
+	/** Like `optional`, for a file that may list storage paths. */
+	storageFile<T>(what: string, step: () => Promise<T>): Promise<T | undefined> {
+		return this.optional(what, () =>
+			step().catch((error: unknown) => {
+				if (isPosterError(error) && error.meta['isEmpty'] !== true) this.#unreadable.push(error);
+				throw error;
+			}),
+		);
+	}
+
+	/** Throws if a file that may list storage paths could not be read. */
+	requireReadable(advice: string): void {
+		const [error] = this.#unreadable;
+		if (error !== undefined) throw new PosterError(error.code, error.message, { advice });
+	}
+
+	#first(key: keyof Facts): Source | undefined {
+		return this.#sources.find((source) => [source[key] ?? []].flat().length > 0);
+	}
+}

@@ -1,0 +1,28 @@
+import type { RpcTarget } from '../../../compat/rpc-client.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import type { Http } from '../../../ports/http.ts';
+
+/** Why one server cannot work. `title` says what follows if no other server replaces it. */
+export interface Problem {
+	readonly title: string;
+	readonly reason: string;
+	readonly advice: string;
+	/** The machine can still mine blocks. */
+	readonly sparesBlocks?: boolean;
+}
+
+export interface ApiAnswer {
+	/** The miners that the machine works for. Absent if it does not tell. */
+	readonly miners?: readonly ActorId[];
+	/** Why it can do nothing at all. */
+	readonly problem?: Problem;
+	/** Why it makes no WindowPoSt, although it runs. */
+	readonly idle?: Problem;
+	/** False for a machine of a cluster that has only other tasks. */
+	readonly minesBlocks?: boolean;
+	/** Whether it reaches its full node. Absent if it does not tell. */
+	readonly hasFullNode?: boolean;
+}
+
+/** Rejects like `RpcClient.call` if the machine does not answer. */
+export type ProbeApi = (target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal) => Promise<ApiAnswer>;

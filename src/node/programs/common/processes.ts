@@ -1,0 +1,86 @@
+/** Finds the running processes of lotus-miner, lotus-worker, Curio and Damocles, and how they were started. */
+import { readdir, readFile, readlink } from 'node:fs/promises';
+import { isAbsolute, join } from 'node:path';
+import { existingPaths } from '../../../io/native/storage/probe-storage.ts';
+import type { Source } from './findings.ts';
+
+/** Linux keeps 15 characters of a program's name. */
+const PROGRAMS = /^(lotus-miner|lotus-worker|curio|damocles-worker|damocles-manage)/;
+
+export type ProcessName = 'lotus-miner' | 'lotus-worker' | 'curio' | 'damocles-manage';
+
+/** Its arguments and variables can hold secrets, such as the password of Curio's database. Never print them. */
+export interface MinerProcess {
+	readonly pid: number;
+	readonly program: string;
+	readonly args: readonly string[];
+	/** Undefined if this user cannot read it. */
+	readonly env: NodeJS.ProcessEnv | undefined;
+	/** The working directory. Undefined if this user cannot read it. */
+	readonly cwd: string | undefined;
+}
+
+/** The names under which a program takes one setting. A flag wins over a variable. */
+export interface SettingNames {
+	readonly flags: readonly string[];
+	readonly variables: readonly string[];
+}
+
+/** Where the proc filesystem is mounted. */
+export function procFolder(env: NodeJS.ProcessEnv): string {
+	return env['POSTER_PROC'] || '/proc';
+}
+
+/** `proc` is the proc filesystem, which may hide the processes of other users. `known` adds program names by pid. */
+export async function minerProcesses(
+	proc: string,
+	known: ReadonlyMap<number, string> = new Map(),
+): Promise<MinerProcess[]> {
+	const pids = (await readdir(proc).catch(() => [])).map(Number).filter(Number.isInteger);
+	const found: MinerProcess[] = [];
+	for (const pid of new Set([...known.keys(), ...pids])) {
+		const folder = join(proc, String(pid));
+		const read = (name: string): Promise<string | undefined> =>
+			readFile(join(folder, name), 'utf8').catch(() => undefined);
+		const program = [known.get(pid), (await read('comm'))?.trim()].find((name) => PROGRAMS.test(name ?? ''));
+		if (program === undefined) continue;
+		const args = (await read('cmdline'))?.split('\0').slice(1) ?? [];
+		const environ = await read('environ');
+		const cwd = await readlink(join(folder, 'cwd')).catch(() => undefined);
+		found.push({ pid, program, args, env: environ === undefined ? undefined : parseEnviron(environ), cwd });
+	}
+	return found;
+}
+
+function parseEnviron(text: string): NodeJS.ProcessEnv {
+	return Object.fromEntries(text.matchAll(/([^\0=]+)=([^\0]*)/g).map(([, name, value]) => [name, value]));
+}
+
+/** Each of these programs serves with its `run` command. Other processes of the same name are clients or helpers. */
+export function serversOf(processes: readonly MinerProcess[], name: ProcessName): MinerProcess[] {
+	return processes.filter(({ program, args }) => program.startsWith(name) && args.includes('run'));
+}
+
+/** Go takes a flag with one dash or two, and its value after `=` or as the next argument. */
+export function settingOf({ args, env }: MinerProcess, { flags, variables }: SettingNames): string | undefined {
+	for (const [index, arg] of args.entries()) {
+		const [, name = '', value = args[index + 1]] = /^--?([\w-]+)(?:=(.*))?$/s.exec(arg) ?? [];
+		if (flags.includes(name)) return value;
+	}
+	return variables.map((name) => env?.[name]).find(Boolean);
+}
+
+/** The parameter directories that the programs' units set. A worker may have only the parameters for sealing. */
+export async function parameterSources(processes: readonly MinerProcess[]): Promise<Source[]> {
+	const provers = processes.filter(({ program }) => !program.includes('worker'));
+	const sources = (provers.length > 0 ? provers : processes)
+		.map(({ program, env }) => ({
+			origin: `the running ${program}`,
+			params: env?.['FIL_PROOFS_PARAMETER_CACHE'] ?? '',
+		}))
+		.filter(({ params }) => isAbsolute(params));
+	if (sources.length === 0) return [];
+	// A program in a container names a path of that container.
+	const present = await existingPaths(sources.map(({ params }) => params));
+	return sources.filter(({ params }) => present.includes(params));
+}

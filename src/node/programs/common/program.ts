@@ -1,0 +1,116 @@
+/**
+ * The interface behind which lotus.ts, curio.ts and damocles.ts describe their program, so that the rest of
+ * monitoring need not know which one it watches. In the comments below, "it" is that program.
+ */
+import type { Diagnosis } from '../../../domain/alarms.ts';
+import type { Prices } from '../../../domain/fees.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import type { Challenge } from '../../../domain/work.ts';
+import type { ProbeApi } from './probe-api.ts';
+import type { ProgramSetup, SetupPorts } from './setup.ts';
+
+export interface Program {
+	readonly name: string;
+
+	// When it works.
+	/** One process proves several miners, so they stop together. */
+	readonly servesMany: boolean;
+	/** By default it reads the sectors this many epochs after the challenge, and skips those that fail. */
+	readonly startEpochs: number;
+	/**
+	 * Its first request is overdue this many epochs after the opening. By then it has had 20 or more to read its sectors.
+	 */
+	readonly askEpochs: number;
+	/** The steps that it abandons within seconds if they fail: the call of the adapter, the proof, and the message. */
+	readonly givesUpOn: readonly ('call' | 'proof' | 'send')[];
+
+	// How it uses the mesh.
+	/** It calls one configured address and keeps no session, so only a request shows which adapter it uses. */
+	readonly callsOneAddress: boolean;
+	/** It chooses among registered workers and its own prover. The adapter registers only the provers that it reaches. */
+	readonly choosesWorker: boolean;
+	/** When it gives the mesh the vanilla proofs that it reads from its own disks. */
+	readonly suppliesVanilla: 'always' | 'on-demand' | 'never';
+
+	// How it pays.
+	/** Why its next proof would not land if it were sent now, or null if it would. */
+	paymentFault(payment: Payment): PaymentFault | null;
+	/** The setting that limits the fee of a proof. */
+	readonly feeSetting: string;
+
+	// What repairs it.
+	/** What switches its proving off, and how to undo that. Absent if the mesh cannot read it. */
+	readonly off?: Pick<Diagnosis, 'reason' | 'advice'>;
+	/** The edit of [[miner_software]] that lets the mesh read its settings. */
+	readonly settingsAdvice?: string;
+	/** What to do if it requests no proof. */
+	noRequestAdvice(miner: string): string;
+	/** What to do if it has a proof and does not send it. */
+	readonly noMessageAdvice: string;
+	/** How to raise the fee of a waiting message, if the full node cannot. */
+	readonly replaceAdvice?: string;
+	/** What makes it find the sectors that were moved between its stores. Absent if the mesh cannot read its index. */
+	readonly redeclaring?: string;
+	/** What makes it request these partitions again. */
+	requestAgain?(challenge: Challenge, partitions: readonly number[]): string;
+	/** What makes it send their finished proofs again. Absent if it keeps trying. */
+	sendAgain?(challenge: Challenge, partitions: readonly number[]): string;
+	/** What makes it declare these sectors recovered, after its own attempt and before the cutoff. */
+	recoverAdvice?(recovery: Recovery): string;
+}
+
+/** The faulty sectors of a coming deadline that can be proven again. */
+export interface Recovery {
+	readonly miner: ActorId;
+	/** The start of the proving period in which the deadline opens next. */
+	readonly periodStart: number;
+	readonly deadline: number;
+	/** Null if they are too many to list. */
+	readonly sectors: readonly number[] | null;
+}
+
+/** A program that a record can name. */
+export interface KnownProgram extends Program {
+	readonly probe: ProbeApi;
+	/** It uses the first of its full nodes that answers, even if that one has stalled. */
+	readonly usesFirstFullNode?: boolean;
+	/** Starts to publish its `ProgramSetup` for each miner of this node's records. */
+	shareSetups(node: SetupPorts): void;
+}
+
+export interface Account {
+	/** The ID address. */
+	readonly address: string;
+	/** The key address, which `mpool replace` and sophon-messager need. The ID address if it has none. */
+	readonly key: string;
+	readonly balance: bigint;
+	readonly nonce: number;
+	/** Whether the program can sign for it, as far as the mesh can tell. */
+	readonly hasKey: boolean;
+}
+
+/** The accounts that the miner actor accepts proofs from. */
+export interface Accounts {
+	readonly owner: Account;
+	readonly worker: Account;
+	/** Without the owner and the worker. */
+	readonly controls: readonly Account[];
+}
+
+export interface Payment extends Accounts {
+	/** The addresses in it have been resolved to ID addresses. */
+	readonly setup: ProgramSetup;
+	readonly prices: Prices;
+	/** The number of partitions in the miner's largest deadline. */
+	readonly partitions: number;
+}
+
+export interface PaymentFault extends Diagnosis {
+	readonly sender: string;
+	/** Set for a shortfall that any program would meet. */
+	readonly code?: 'wallet-fee-cap' | 'not-enough-funds';
+	/** Set if the fault depends on timing, or on a setting that the mesh cannot read. */
+	readonly severity?: 'warning';
+	/** The nonce of a message that must be replaced. */
+	readonly nonce?: number;
+}

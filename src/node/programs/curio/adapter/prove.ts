@@ -1,0 +1,88 @@
+/** Answers the `Prove` calls of Curio, which sends ready vanilla proofs (lib/ffi/cuzk_funcs.go). */
+import { toHex } from '../../../../codec/hex.ts';
+import { assert, isPosterError, PosterError } from '../../../../domain/errors.ts';
+import { actorId, hex32 } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { proofShape } from '../../../../domain/proof.ts';
+import type { Clock } from '../../../../ports/clock.ts';
+import type { Log } from '../../../../ports/log.ts';
+import type { ProofService } from '../../../../ports/proof-service.ts';
+import { Semaphore } from '../../../../ports/semaphore.ts';
+import { decodeProveRequest, PROOF_KINDS, type ProveRequest, type ProveResult, STATUS } from './messages.ts';
+
+export interface CurioPorts {
+	readonly service: ProofService;
+	readonly clock: Clock;
+	readonly log: Log;
+	readonly onRequest?: () => void;
+}
+
+const RANDOMNESS_BYTES = 32;
+
+/** The signal aborts when the caller leaves. Only a bug makes a call reject. */
+export function curioProver(ports: CurioPorts): (message: Buffer, signal: AbortSignal) => Promise<ProveResult> {
+	const room = new Semaphore(limits.curioPartitions);
+	return (message, signal) => {
+		ports.onRequest?.();
+		return answer(ports, room, message, signal);
+	};
+}
+
+/** Every refusal is FAILED, the only status whose message Curio logs (lib/cuzk/client.go). */
+async function answer(
+	{ service, clock }: CurioPorts,
+	room: Semaphore,
+	message: Buffer,
+	signal: AbortSignal,
+): Promise<ProveResult> {
+	const startedMs = clock.now();
+	let jobId = '';
+	try {
+		const request = decodeProveRequest(message);
+		jobId = request.requestId;
+		const proof = await prove(service, room, request, signal);
+		return { jobId, status: STATUS.completed, proof, totalMs: clock.now() - startedMs };
+	} catch (error) {
+		if (!isPosterError(error)) throw error;
+		const errorMessage = `poster-node: ${error.message} (${error.code}). ${error.advice ?? ''}`.trim();
+		return { jobId, status: STATUS.failed, errorMessage, totalMs: clock.now() - startedMs };
+	}
+}
+
+async function prove(
+	service: ProofService,
+	room: Semaphore,
+	request: ProveRequest,
+	signal: AbortSignal,
+): Promise<Uint8Array> {
+	const { proofKind, registeredProof: proofType, sectorSize, minerId, randomness, vanillaProofs: vanilla } = request;
+	const kind = PROOF_KINDS[proofKind] ?? proofKind;
+	if (kind !== 'WINDOW_POST_PARTITION' && kind !== 'WINNING_POST') {
+		throw new PosterError(
+			'request-unsupported',
+			`proof kind ${kind} is not supported, only WindowPoSt and WinningPoSt`,
+			{
+				advice: 'Set Cuzk.Address only on Curio machines that run no PoRep, Snap or proof market tasks.',
+			},
+		);
+	}
+	if (sectorSize !== 0 && sectorSize !== proofShape(proofType).sectorSize) {
+		throw new PosterError('request-invalid', `sector_size ${sectorSize} does not match registered_proof ${proofType}`, {
+			advice: 'registered_proof must be a RegisteredPoStProof as go-state-types numbers it.',
+		});
+	}
+	// One extra byte is enough for the service to refuse a longer value.
+	const seed = hex32(toHex(randomness.subarray(0, RANDOMNESS_BYTES + 1)));
+	const wanted = { source: 'curio', proofType, miner: actorId(minerId), randomness: seed, vanilla };
+	if (kind === 'WINNING_POST') return service.proveWinning(wanted, signal);
+	// Curio gives up a partition after five errors, so a call waits unless it would take the streams that a block needs.
+	if (limits.curioPartitions + room.queued >= limits.curioWindowCalls) {
+		throw new PosterError('request-too-many', `${limits.curioWindowCalls} WindowPoSt calls are already open`, {
+			advice: 'Divide the Curio machines among several nodes with [curio].',
+		});
+	}
+	const release = await room.acquire(signal);
+	const { proof } = await service.proveWindow(wanted, signal).finally(release);
+	assert(proof !== null, 'ready vanilla proofs are never skipped');
+	return proof;
+}

@@ -1,0 +1,31 @@
+import { RpcClient } from '../../../compat/rpc-client.ts';
+import { expected, isPosterError } from '../../../domain/errors.ts';
+import { parseMiner } from '../../../input/values.ts';
+import type { ProbeApi } from '../common/probe-api.ts';
+import { CurioInfo } from './info.ts';
+
+const Info = CurioInfo.omit({ HostPort: true });
+const NO_WINDOW_POST = 'No Curio machine runs WindowPoSt';
+
+/** `Info` does nothing but read the machine's row, so it fails only without the database (curio cmd/curio/rpc/rpc.go:392). */
+export const probeCurio: ProbeApi = async (target, http, signal) => {
+	const info = await new RpcClient(target, http).call('Info', [], Info, signal).catch(expected);
+	if (isPosterError(info)) {
+		if (info.code !== 'adapter-rpc') throw info;
+		const advice = "Start or repair Curio's database. If it runs, restart Curio.";
+		return { problem: { title: 'Curio cannot use its database', reason: `${info.message}.`, advice } };
+	}
+	const { host } = new URL(target.label);
+	const work = { miners: info.Miners.map(parseMiner), minesBlocks: info.Tasks.includes('WinPost') };
+	if (!info.Tasks.includes('WdPost')) {
+		const reason = `Curio on ${host} lacks the task WdPost.`;
+		const advice = `Give Curio on ${host} a layer with EnableWindowPost, and restart it.`;
+		return { ...work, idle: { title: NO_WINDOW_POST, reason, advice, sparesBlocks: true } };
+	}
+	// A cordoned machine starts no task, not even a WindowPoSt (harmony/harmonytask/harmonytask.go:455).
+	if (info.Unschedulable) {
+		const reason = `Curio on ${host} is cordoned.`;
+		return { ...work, idle: { title: NO_WINDOW_POST, reason, advice: `Run \`curio uncordon\` on ${host}.` } };
+	}
+	return work;
+};

@@ -1,0 +1,54 @@
+/** What a node knows of Damocles ext-provers. No config names them, so each one announces itself while it runs. */
+
+import type { Adapter } from '../../../../compat/adapter-list.ts';
+import type { CompatPorts } from '../../../../compat/ports.ts';
+import { limits } from '../../../../domain/limits.ts';
+
+/**
+ * An ext-prover that never announces itself stays listed for this long after a request, which exceeds a proving period.
+ */
+export const EXT_PROVER_FORGET_MS = 90_000_000;
+
+type Kind = 'window' | 'winning';
+
+export class ExtProverWatch {
+	readonly #ports: Pick<CompatPorts, 'clock' | 'adapters'>;
+	readonly #announcedMs = new Map<Adapter, number>();
+	readonly #requestedMs = new Map<Adapter, number>();
+
+	constructor(ports: Pick<CompatPorts, 'clock' | 'adapters'>) {
+		this.#ports = ports;
+	}
+
+	announced(kind: Kind): void {
+		this.#announcedMs.set(this.#adapter(kind), this.#ports.clock.now());
+	}
+
+	/** An ext-prover before release 0.6 is known only by its requests. */
+	requested(kind: Kind): void {
+		const adapter = this.#adapter(kind);
+		this.#requestedMs.set(adapter, this.#ports.clock.now());
+		this.#ports.adapters.requested(adapter);
+	}
+
+	check(): void {
+		const { adapters, clock } = this.#ports;
+		for (const [adapter, requestedMs] of this.#requestedMs) {
+			if (this.#announcedMs.has(adapter) || clock.now() - requestedMs < EXT_PROVER_FORGET_MS) continue;
+			this.#requestedMs.delete(adapter);
+			adapters.remove(adapter);
+		}
+		for (const [adapter, announcedMs] of this.#announcedMs) {
+			const problem = {
+				reason: `The ${adapter.window ? 'WindowPoSt' : 'WinningPoSt'} ext-prover of Damocles has stopped.`,
+				advice:
+					'Restart `damocles-manager`, which never restarts an ext-prover by itself. If you removed the ext-prover on purpose, restart poster-node there.',
+			};
+			adapters.report(adapter, clock.now() - announcedMs >= limits.extProverSilenceMs ? problem : undefined);
+		}
+	}
+
+	#adapter(kind: Kind): Adapter {
+		return this.#ports.adapters.add('damocles', `damocles-${kind}/ext-prover`, [kind]);
+	}
+}

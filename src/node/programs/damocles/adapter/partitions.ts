@@ -1,0 +1,57 @@
+/** Proves a Damocles request, which lists the sectors of several partitions without their boundaries. */
+import type { ManifestSector } from '../../../../codec/mesh/manifest.ts';
+import type { SectorChallenge } from '../../../../codec/mesh/vanilla.ts';
+import { invalidRequest } from '../../../../compat/input.ts';
+import { proofShape } from '../../../../domain/proof.ts';
+import type { ProofService, WindowProof } from '../../../../ports/proof-service.ts';
+
+/**
+ * Partitions in one Damocles request. The chain allows three per message, and allowed ten before network version 21.
+ */
+const DAMOCLES_PARTITIONS = 16;
+
+export interface WindowBatch extends SectorChallenge {
+	readonly sectors: readonly ManifestSector[];
+}
+
+/** Groups sectors as the verifier does: without the substitutes for faulty sectors, ascending, in full partitions. */
+export function splitPartitions({ proofType, sectors }: WindowBatch): ManifestSector[][] {
+	const unique = [...new Map(sectors.map((sector) => [sector.number, sector])).values()];
+	unique.sort((a, b) => a.number - b.number);
+	const size = proofShape(proofType).partitionSectors;
+	const most = size * DAMOCLES_PARTITIONS;
+	if (unique.length === 0 || unique.length > most) throw invalidRequest(`expected 1 to ${most} sectors`);
+	return [...Map.groupBy(unique, (_, index) => Math.floor(index / size)).values()];
+}
+
+/**
+ * Proves the partitions in parallel and concatenates their proofs, because a message holds exactly one `PoStProof`.
+ * It reports the skipped sectors of all partitions together, so that one more request suffices. Damocles then regroups
+ * the sectors, so after the first skip the other partitions run only until they are gathered.
+ */
+export async function proveBatch(service: ProofService, batch: WindowBatch, signal: AbortSignal): Promise<WindowProof> {
+	const skip = Promise.withResolvers<void>();
+	const done = new AbortController();
+	const prove = async (sectors: readonly ManifestSector[]): Promise<WindowProof> => {
+		const gathered = Promise.withResolvers<void>();
+		const ended = new AbortController();
+		const result = await Promise.race([
+			service.proveWindow(
+				{ ...batch, source: 'damocles', sectors },
+				AbortSignal.any([signal, done.signal, ended.signal]),
+				(progress) => progress === 'gathered' && gathered.resolve(),
+			),
+			Promise.all([skip.promise, gathered.promise]).then(() => ({ proof: null, skipped: [] })),
+		]);
+		ended.abort();
+		if (result.skipped.length > 0) skip.resolve();
+		return result;
+	};
+	try {
+		const results = await Promise.all(splitPartitions(batch).map(prove));
+		const skipped = results.flatMap((result) => result.skipped);
+		return { proof: skipped.length > 0 ? null : Buffer.concat(results.flatMap(({ proof }) => proof ?? [])), skipped };
+	} finally {
+		done.abort();
+	}
+}

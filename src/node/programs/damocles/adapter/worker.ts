@@ -1,0 +1,154 @@
+/** Takes WindowPoSt jobs from a damocles-manager that runs with `--worker-prover` (modules/impl/prover/worker). */
+import { z } from 'zod';
+import type { Adapter } from '../../../../compat/adapter-list.ts';
+import { minerField, parseRequest, sectorField } from '../../../../compat/input.ts';
+import { OpenCalls } from '../../../../compat/open-calls.ts';
+import { type CompatPorts, errorText, poll } from '../../../../compat/ports.ts';
+import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
+import { setBounded } from '../../../../domain/bounded-map.ts';
+import { isPosterError, PosterError } from '../../../../domain/errors.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { proveBatch, splitPartitions } from './partitions.ts';
+import { bytes32, WINDOW_NAMES, windowType } from './task.ts';
+
+/** Interval between heartbeats of a Damocles job. The manager gives up after 15 s by default. */
+const DAMOCLES_HEARTBEAT_MS = 3_000;
+/** Failed Damocles jobs that a node remembers, so that their further tries count. */
+const DAMOCLES_FAILED_JOBS = 1024;
+const JOBS = z.array(z.object({ Id: z.string().max(256), Input: z.unknown().optional() })).nullish();
+const SECTOR = z
+	.object({ SectorId: sectorField, CommR: bytes32, Upgrade: z.boolean().default(false) })
+	.transform(({ SectorId, CommR, Upgrade }) => ({ number: SectorId, commR: CommR, updated: Upgrade }));
+const INPUT = z
+	.object({ Sectors: z.array(SECTOR), MinerId: minerField, ProofType: windowType, Seed: bytes32 })
+	.transform((input) => ({
+		sectors: input.Sectors,
+		miner: input.MinerId,
+		proofType: input.ProofType,
+		randomness: input.Seed,
+	}));
+
+type Outcome = readonly [output: object | null, errorReason: string];
+
+export class DamoclesWorker {
+	readonly #ports: CompatPorts;
+	readonly #rpc: RpcClient;
+	readonly #name: string;
+	readonly #adapter: Adapter;
+	/** The number of partitions of each running job. */
+	readonly #jobs = new Map<string, number>();
+	readonly #failed = new Map<string, true>();
+	readonly #runs = new OpenCalls();
+	readonly #closing = new AbortController();
+	readonly #closed = new AbortController();
+
+	constructor(ports: CompatPorts, manager: RpcTarget, name: string) {
+		this.#ports = ports;
+		this.#rpc = new RpcClient(manager, ports.http, 'Venus');
+		this.#name = `poster-node-${name}`;
+		this.#adapter = ports.adapters.add('damocles', `damocles/${new URL(manager.label).host}`, ['window']);
+		poll(ports, this.#adapter, () => this.#allocate(), this.#closing.signal);
+	}
+
+	/** The manager reassigns the unfinished jobs when their heartbeats stop. */
+	async close(): Promise<void> {
+		this.#closing.abort();
+		await this.#runs.finish(this.#ports.clock);
+		this.#closed.abort();
+	}
+
+	/** Takes one job at a time, because a job's number of partitions is unknown until it arrives. */
+	async #allocate(): Promise<void> {
+		const { service } = this.#ports;
+		const miners = service.miners().filter((miner) => service.slots('window', miner) > 0);
+		// The manager reads an empty list as all miners.
+		if (miners.length === 0) {
+			throw new PosterError('request-no-prover', 'no WindowPoSt prover is in service, so this node takes no jobs', {
+				advice: 'Start a prover or a damocles-worker. The manager does not prove its jobs itself.',
+			});
+		}
+		const params = [{ AllowedMiners: miners, AllowedProofTypes: WINDOW_NAMES }, 1, this.#name];
+		while (this.#jobs.values().reduce((sum, count) => sum + count, 0) < service.slots('window')) {
+			const [job] = (await this.#rpc.call('WdPoStAllocateJobs', params, JOBS, this.#closing.signal)) ?? [];
+			if (job === undefined) return;
+			this.#ports.adapters.requested(this.#adapter);
+			if (!this.#failed.has(job.Id)) await this.#returnTry(job.Id);
+			// Missed heartbeats and `wdpost reset` offer a running job again.
+			if (this.#jobs.has(job.Id)) return;
+			this.#runs.add(this.#run(job.Id, job.Input));
+		}
+	}
+
+	/**
+	 * The manager counts each allocation against `JobMaxTry`, which is 2 by default, so two restarts would lose the
+	 * deadline. A reset clears the count, and a heartbeat takes the job back (job_mgr_kv.go).
+	 */
+	async #returnTry(job: string): Promise<void> {
+		const { signal } = this.#closed;
+		try {
+			await this.#rpc.call('WdPoStResetJob', [job], z.unknown(), signal);
+			await this.#report('WdPoStHeartbeatJobs', [[job], this.#name], signal);
+		} catch (error) {
+			this.#ports.log.warn({ job, reason: errorText(error) }, 'cannot reset the tries of a Damocles job');
+		}
+	}
+
+	/** Never rejects. */
+	async #run(job: string, input: unknown): Promise<void> {
+		const { clock, log } = this.#ports;
+		const ending = new AbortController();
+		const signal = AbortSignal.any([ending.signal, this.#closed.signal]);
+		const cancel = clock.after(limits.damoclesJobMs, () => ending.abort(new Error('the job outlasted its deadline')));
+		this.#jobs.set(job, 1);
+		this.#heartbeat(job, signal).catch((error: unknown) => ending.abort(error));
+		try {
+			const outcome = await this.#prove(job, input, signal);
+			while (!(await this.#report('WdPoStFinishJob', [job, ...outcome], signal))) {
+				await clock.sleep(limits.compatRetryMs, signal);
+			}
+			if (outcome[0] === null) log.warn({ job, reason: outcome[1] }, 'a Damocles job failed');
+			else log.info({ job }, 'finished a Damocles job');
+		} catch (error) {
+			if (!this.#closed.signal.aborted) log.warn({ job, reason: errorText(error) }, 'dropped a Damocles job');
+		} finally {
+			cancel();
+			ending.abort();
+			this.#jobs.delete(job);
+		}
+	}
+
+	async #prove(job: string, input: unknown, signal: AbortSignal): Promise<Outcome> {
+		try {
+			const batch = parseRequest(INPUT, input);
+			const partitions = splitPartitions(batch).length;
+			this.#jobs.set(job, partitions);
+			this.#ports.log.info({ job, miner: batch.miner, partitions }, 'took a Damocles job');
+			const { proof, skipped } = await proveBatch(this.#ports.service, batch, signal);
+			return [{ proofs: proof === null ? [] : [Buffer.from(proof).toString('base64')], faults: skipped }, ''];
+		} catch (error) {
+			signal.throwIfAborted();
+			setBounded(this.#failed, job, true, DAMOCLES_FAILED_JOBS);
+			return [null, errorText(error)];
+		}
+	}
+
+	/** Each job has its own call, because the manager rejects a whole list if one job in it is gone. */
+	async #heartbeat(job: string, signal: AbortSignal): Promise<never> {
+		for (;;) {
+			await this.#ports.clock.sleep(DAMOCLES_HEARTBEAT_MS, signal);
+			await this.#report('WdPoStHeartbeatJobs', [[job], this.#name], signal);
+		}
+	}
+
+	/** Returns false if the call is worth repeating. Rejects if the job was removed or finished by another worker. */
+	async #report(method: string, params: readonly unknown[], signal: AbortSignal): Promise<boolean> {
+		try {
+			await this.#rpc.call(method, params, z.unknown(), signal);
+			return true;
+		} catch (error) {
+			if (!isPosterError(error) || error.message.includes('key not found')) throw error;
+			this.#ports.log.warn({ method, reason: error.message }, 'a call to the Damocles manager failed');
+			return false;
+		}
+	}
+}

@@ -1,0 +1,87 @@
+/** Reads a Damocles manager's sector-manager.cfg and ext-prover.cfg (damocles `modules/config.go`, `pkg/extproc/config.go`). */
+import { existsSync, statSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { z } from 'zod';
+import { minerAddress } from '../../../codec/chain/address.ts';
+import { damoclesPaths } from '../../../compat/storage/store-paths.ts';
+import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
+import { minersText } from '../../../text/lists.ts';
+import { apiInfo, miner } from '../../base/config/fields.ts';
+import type { Endpoint, Findings, Source } from '../common/findings.ts';
+import { decodeAsGo, type ForeignFile, keysOf, notTaken } from '../common/foreign-file.ts';
+import { keysLostInSlot, paramsOf, proverOf } from './processors.ts';
+
+const ExtProver = z
+	.object({
+		bin: z.string().optional(),
+		args: z.array(z.string()).default([]),
+		envs: z.record(z.string(), z.string()).default({}),
+		concurrent: z.int().default(1),
+		weight: z.int().default(1),
+		readytimeoutsecs: z.int().default(5),
+	})
+	.transform((entry) => ({ ...entry, readyTimeout: `${Math.max(1, entry.readytimeoutsecs)}s`, options: {} }));
+
+const Api = z.object({
+	chain: apiInfo.optional(),
+	gateway: z.array(apiInfo).default([]),
+	token: z.string().default(''),
+});
+
+/** The top-level keys of the two files differ, so one schema covers both. */
+const ManagerConfig = z
+	.object({
+		common: z.object({ api: Api.optional() }),
+		miners: z.array(z.object({ actor: miner, post: z.object({ enabled: z.boolean().optional() }) }).partial()),
+		wdpost: z.array(ExtProver),
+		winpost: z.array(ExtProver),
+	})
+	.partial();
+
+const NOT_TAKEN = /^(common\.(proving\.|persiststores\.plugin)|miners\.(post|proof)\.)/i;
+
+/** Returns undefined if the file is neither of the two. */
+export async function readDamoclesManager(foreign: ForeignFile, findings: Findings): Promise<Source | undefined> {
+	const { file, table } = foreign;
+	const config = decodeAsGo(foreign, ManagerConfig);
+	// Damocles generates its files with every line commented out.
+	if (Object.keys(config).length === 0) return file.endsWith('.cfg') && existsSync(file) ? { origin: file } : undefined;
+	const { common, miners = [], wdpost = [], winpost = [] } = config;
+	const keys = keysOf(table);
+	const lost = wdpost.some(({ bin }) => bin === undefined)
+		? keysLostInSlot(keys.filter((k) => /^wdpost/i.test(k)))
+		: [];
+	findings.notes.push(...notTaken(file, [...keys.filter((key) => NOT_TAKEN.test(key)), ...lost]));
+	const unproven = miners.flatMap(({ actor, post }) => (actor && post?.enabled === false ? minerAddress(actor) : []));
+	if (unproven.length > 0) {
+		findings.notes.push(
+			`${file} turns PoSt off for ${minersText(unproven)}. The mesh still expects their proofs on chain.`,
+		);
+	}
+	if (winpost.length > 0) {
+		findings.notes.push(
+			`WinPost in ${file} enables [winning] with the built-in CPU worker, not with its Bin or GPU. See docs/proving.md#winningpost.`,
+		);
+	}
+	const stores = common && (await findings.storageFile('the storage paths', () => damoclesPaths(file)));
+	// An entry whose Actor is commented out has the id 0.
+	const own = { miners: miners.flatMap(({ actor }) => actor || []), fullNodes: common?.api && fullNodes(common.api) };
+	// A config from standard input or a pipe cannot be read again.
+	const isFile = statSync(file, { throwIfNoEntry: false })?.isFile();
+	return {
+		origin: file,
+		...own,
+		software: own.miners.length > 0 ? { program: 'damocles', ...own, ...(isFile && { configFile: file }) } : undefined,
+		storage: stores && { section: { damocles_config: file }, paths: stores },
+		prover: proverOf(wdpost, dirname(file)),
+		winning: winpost.length > 0 ? {} : undefined,
+		extProverFile: wdpost.length + winpost.length > 0 ? file : undefined,
+		params: paramsOf([...wdpost, ...winpost]),
+	};
+}
+
+/** The precedence is that of `BuildChainClient`. */
+function fullNodes({ gateway, chain = gateway[0], token }: z.infer<typeof Api>): Endpoint[] {
+	if (chain === undefined) return [];
+	return [{ url: token === '' || parseApiInfo(chain).token !== undefined ? chain : `${token}:${chain}` }];
+}

@@ -1,0 +1,10 @@
+/** Asks a damocles-manager whether it runs. */
+import { z } from 'zod';
+import { RpcClient } from '../../../compat/rpc-client.ts';
+import type { ProbeApi } from '../common/probe-api.ts';
+
+/** `Version` is part of `SealerCliAPI` (damocles-manager/core/api.go). */
+export const probeDamocles: ProbeApi = async (target, http, signal) => {
+	await new RpcClient(target, http, 'Venus').call('Version', [], z.string(), signal);
+	return {};
+};

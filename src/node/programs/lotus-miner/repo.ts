@@ -1,0 +1,73 @@
+/** Reads the repo of a Lotus daemon, miner or worker (lotus `node/repo/fsrepo.go`). */
+
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { z } from 'zod';
+import { lotusPaths } from '../../../compat/storage/store-paths.ts';
+import { apiInfo } from '../../base/config/fields.ts';
+import { type Findings, feeLimit, type Source } from '../common/findings.ts';
+import { decodeAsGo, type ForeignFile, keysOf, notTaken, readText } from '../common/foreign-file.ts';
+
+const LotusConfig = z.object({
+	api: z.object({ listenaddress: apiInfo.optional() }).optional(),
+	fees: z.object({ maxwindowpostgasfee: feeLimit.optional() }).optional(),
+	chainstore: z.unknown().optional(),
+	sealing: z.unknown().optional(),
+	subsystems: z.object({ disablewindowpost: z.unknown().optional() }).optional(),
+	proving: z.object({ disablebuiltinwindowpost: z.unknown().optional() }).optional(),
+});
+
+/** The running node reads `DisableBuiltin…` from the repo. */
+const NOT_TAKEN = /^(proving\.(?!disablebuiltin)|fees\.maximizewindowpostfeecap|addresses\.disable)/i;
+
+/** Returns undefined if the directory is not a repo. */
+export async function readLotusRepo(
+	repo: string,
+	findings: Findings,
+	foreign: ForeignFile,
+): Promise<Source | undefined> {
+	const config = decodeAsGo(foreign, LotusConfig);
+	const tokenFile = join(repo, 'token');
+	const storageFile = join(repo, 'storage.json');
+	// Lotus removes `api` when it stops.
+	const url = apiInfo.safeParse(await readText(join(repo, 'api'))).data?.trim() ?? config.api?.listenaddress;
+	const endpoint = url === undefined ? undefined : { url, ...(existsSync(tokenFile) && { tokenFile }) };
+	const hasStorage = existsSync(storageFile);
+	// The repo of a lotus-worker or of Curio has a storage.json too, but an empty config.
+	const isMiner = (config.sealing ?? config.proving ?? (hasStorage ? config.api : undefined)) !== undefined;
+	if (config.proving?.disablebuiltinwindowpost === true)
+		findings.notes.push(
+			`${foreign.file} sets DisableBuiltinWindowPoSt, so lotus-miner proves nothing without a worker.`,
+		);
+	if (config.subsystems?.disablewindowpost === true)
+		findings.notes.push(
+			`${foreign.file} sets DisableWindowPoSt, so lotus-miner sends no WindowPoSt. Watch mode needs it unset.`,
+		);
+	if (hasStorage || isMiner) {
+		findings.notes.push(
+			...notTaken(
+				foreign.file,
+				keysOf(foreign.table).filter((key) => NOT_TAKEN.test(key)),
+			),
+		);
+		return {
+			...(hasStorage && (await readStorageFile(storageFile, findings))),
+			origin: repo,
+			kind: isMiner ? 'lotus-miner' : undefined,
+			repos: isMiner ? [repo] : undefined,
+			software: isMiner ? { program: 'lotus', repo, api: endpoint && [endpoint] } : undefined,
+			minerApis: endpoint && [endpoint],
+			maxFee: config.fees?.maxwindowpostgasfee,
+		};
+	}
+	if (endpoint !== undefined) return { origin: repo, fullNodes: [endpoint] };
+	if (config.api === undefined && config.chainstore === undefined) return undefined;
+	findings.notes.push(`The Lotus daemon of ${repo} is not running. Start it, or pass --full-node.`);
+	return { origin: repo };
+}
+
+/** Lotus and Curio have the same storage.json. */
+export async function readStorageFile(file: string, findings: Findings): Promise<Source> {
+	const paths = await findings.storageFile('the storage paths', () => lotusPaths(file));
+	return { origin: file, storage: paths && { section: { lotus_storage: [file] }, paths } };
+}

@@ -1,0 +1,276 @@
+/**
+ * Reads the settings, workers and sector index of each recorded lotus-miner from its API and its repo, and shares
+ * them with the mesh.
+ *
+ * Invariant: a part that cannot be read keeps its last value, and does not hold back the others. Only the config is
+ * forgotten when lotus-miner restarts.
+ *
+ * Example: a record names the repo, and has a token with read permission. Lotus refuses the call for its paths, so we
+ * stop making admin calls. The setup still has the fees from config.toml, and `otherWorkers: -1` for unknown.
+ */
+import { homedir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { parse as parseToml } from 'smol-toml';
+import { z } from 'zod';
+import { RpcClient, type RpcTarget } from '../../../compat/rpc-client.ts';
+import { lowerKeys, minerStores } from '../../../compat/storage/store-paths.ts';
+import { expected, isPosterError } from '../../../domain/errors.ts';
+import type { ActorId } from '../../../domain/ids.ts';
+import { limits } from '../../../domain/limits.ts';
+import { decodeText, parseFil, parseMiner } from '../../../input/values.ts';
+import { mounts } from '../../../mounts/index.ts';
+import { rpcTargets } from '../../base/config/compat-targets.ts';
+import { minerSoftwareOf } from '../../base/config/miner-software.ts';
+import { fitStatement } from '../../base/messaging/bounds.ts';
+import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
+import {
+	type ProgramSetup,
+	publishSetup,
+	recordsByMiner,
+	reportConfigError,
+	type SetupPorts,
+	setupsIn,
+} from '../common/setup.ts';
+import { TASK_TYPES, WORKER_PREFIX } from './adapter/worker-info.ts';
+import { LotusIndex } from './sector-index.ts';
+
+/**
+ * `StorageList` is large, and `WorkerStats` calls every sealing worker. So the pause between two readings doubles up to
+ * this time, and starts again when lotus-miner restarts or its paths change.
+ */
+const MAX_PAUSE_MS = 600_000;
+
+/**
+ * The storage paths of a lotus-miner, so that an alarm can name one that the mesh does not read. The subject is the
+ * miner's actor id.
+ */
+const LOTUS_PATHS: ValueType<string[]> = {
+	name: 'lotus-paths',
+	schema: z.array(z.string()),
+	epochs: limits.retentionEpochs,
+	renew: true,
+};
+
+const Addresses = z.array(z.string()).nullable();
+const AddressConfig = z.object({
+	PreCommitControl: Addresses,
+	CommitControl: Addresses,
+	TerminateControl: Addresses,
+	DealPublishControl: Addresses,
+	DisableWorkerFallback: z.boolean(),
+	DisableOwnerFallback: z.boolean().default(false),
+});
+const WorkerStats = z.record(
+	z.string(),
+	z.object({ Info: z.object({ Hostname: z.string() }), Tasks: z.array(z.string()).nullable(), Enabled: z.boolean() }),
+);
+const ConfigFile = z.object({
+	subsystems: z.object({ disablewindowpost: z.boolean().default(false) }).prefault({}),
+	proving: z
+		.object({ disablebuiltinwindowpost: z.boolean(), disablebuiltinwinningpost: z.boolean() })
+		.partial()
+		.prefault({}),
+	fees: z
+		.object({
+			maxwindowpostgasfee: z.string().transform(parseFil).optional(),
+			maximizewindowpostfeecap: z.boolean().default(true),
+		})
+		.prefault({}),
+});
+
+/** A lotus-miner that does not answer is skipped without an alarm, because software-watch.ts reports that. */
+export function shareLotusSetups(node: SetupPorts): void {
+	node.settings.follow(['lotus_worker.repos']);
+	let readers = new Map<string, SetupReader>();
+	node.tasks.every('lotus-setup', limits.healthPollMaxMs, () => {
+		const records = minerSoftwareOf(node.settings.current).filter(({ program }) => program === 'lotus');
+		const targets = rpcTargets(
+			'miner_software.api',
+			records.flatMap(({ api }) => api),
+		);
+		const before = readers;
+		readers = new Map();
+		// A record and [lotus_worker] can name one lotus-miner by two addresses. We read each miner once, and start from
+		// the end of the list, because [lotus_worker] comes last and has the admin token.
+		const taken = new Set<ActorId>();
+		for (const target of targets.toReversed()) {
+			const key = `${target.token}:${target.href}`;
+			const reader = before.get(key) ?? new SetupReader(node, target);
+			readers.set(key, reader);
+			if (reader.miner !== undefined) {
+				if (taken.has(reader.miner)) continue;
+				taken.add(reader.miner);
+			}
+			const share = async (signal: AbortSignal): Promise<void> => void (await reader.share(signal).catch(expected));
+			void node.tasks.run(`lotus-setup/${target.label}`, share);
+		}
+	});
+}
+
+export function lotusPathsOf(values: Pick<SharedValues, 'list'>, miner: ActorId): readonly string[] {
+	return values.list(LOTUS_PATHS).flatMap(({ subject, value }) => (subject === String(miner) ? value : []));
+}
+
+/** Reads one lotus-miner. */
+class SetupReader {
+	readonly #ports: SetupPorts;
+	readonly #target: RpcTarget;
+	readonly #rpc: RpcClient;
+	readonly #index: LotusIndex;
+	/**
+	 * The running process. It is replaced when the session id changes, which shows a restart. `startedOff` records
+	 * DisableWindowPoSt as we first saw it: Lotus reads its config only at its start, so an edit does not switch proving
+	 * on.
+	 */
+	#process: { readonly session: string; readonly miner: ActorId; startedOff?: boolean } | undefined;
+	/**
+	 * Whether to make the calls that need an admin token: those for the paths, the index and the workers. Lotus logs each
+	 * refused call, so one refusal clears this until lotus-miner restarts.
+	 */
+	#isAdmin = false;
+	/** The repo that last matched this lotus-miner. It is tried first. */
+	#repo: string | undefined;
+	/** The last config.toml that could be read while this process ran. */
+	#config: z.infer<typeof ConfigFile> | undefined;
+	/** Why the last attempt to read it failed. A successful read clears it. */
+	#configError: string | undefined;
+	/** Which addresses may send proofs, from the last answer to `ActorAddressConfig`. */
+	#addresses: Partial<ProgramSetup> = {};
+	/** The tasks of each enabled worker outside the mesh. Undefined until `WorkerStats` has answered. */
+	#workers: readonly (readonly string[])[] | undefined;
+	/** The local storage paths. Each round with an admin token replaces them. */
+	#paths: readonly string[] = [];
+	/** The costly calls wait until `untilMs`, unless `state` changes. That lists the session, paths and lost stores. */
+	#schedule: { readonly state: string; readonly pauseMs: number; readonly untilMs: number } | undefined;
+
+	constructor(ports: SetupPorts, target: RpcTarget) {
+		this.#ports = ports;
+		this.#target = target;
+		this.#rpc = new RpcClient(target, ports.http);
+		this.#index = new LotusIndex(ports, this.#rpc);
+	}
+
+	get miner(): ActorId | undefined {
+		return this.#process?.miner;
+	}
+
+	async share(signal: AbortSignal): Promise<void> {
+		const session = await this.#rpc.call('Session', [], z.string(), signal);
+		if (this.#process?.session !== session) {
+			this.#process = { session, miner: parseMiner(await this.#rpc.call('ActorAddress', [], z.string(), signal)) };
+			this.#config = undefined;
+			this.#isAdmin = this.#target.token !== undefined;
+		}
+		const { miner } = this.#process;
+		// If this node has restarted after an edit of the config, only the shared setup still knows how the process began.
+		if (setupsIn(this.#ports.values)('lotus', miner).offSession === session) this.#process.startedOff = true;
+		this.#config = (await this.#readConfig(miner)) ?? this.#config;
+		if (this.#config !== undefined) this.#process.startedOff ??= this.#config.subsystems.disablewindowpost;
+		if (this.#isAdmin) {
+			const error = await this.#sharePaths(miner, signal).catch(expected);
+			this.#isAdmin = !isPosterError(error, 'adapter-token');
+		}
+		const isDue = this.#takeTurn([session, ...this.#paths, ...this.#index.lostStores(miner)].join());
+		const parts = this.#isAdmin ? [this.#index.update(miner, isDue, signal)] : [];
+		if (isDue) parts.push(this.#readAddresses(signal));
+		if (isDue && this.#isAdmin) parts.push(this.#readWorkers(signal));
+		await Promise.all(parts.map((part) => part.catch(expected)));
+		publishSetup(this.#ports.values, 'lotus', miner, this.#setup());
+	}
+
+	/** True if the costly calls are due now. It then schedules their next turn. */
+	#takeTurn(state: string): boolean {
+		const now = this.#ports.clock.now();
+		const last = this.#schedule?.state === state ? this.#schedule : undefined;
+		if (last !== undefined && now < last.untilMs) return false;
+		const pauseMs = Math.min(2 * (last?.pauseMs ?? limits.healthPollMaxMs / 2), MAX_PAUSE_MS);
+		this.#schedule = { state, pauseMs, untilMs: now + pauseMs };
+		return true;
+	}
+
+	#setup(): Partial<ProgramSetup> {
+		const config = this.#config;
+		const { hasRemoteSectors } = this.#index;
+		const hasBuiltin = (kind: 'window' | 'winning'): boolean | null => {
+			if (hasRemoteSectors) return false;
+			if (config === undefined) return null;
+			return !config.proving[`disablebuiltin${kind}post`];
+		};
+		const fallback = (kind: 'window' | 'winning'): ProgramSetup['window'] => ({
+			hasBuiltin: hasBuiltin(kind),
+			otherWorkers: this.#workers?.filter((tasks) => tasks.includes(TASK_TYPES[kind])).length ?? -1,
+		});
+		return {
+			window: fallback('window'),
+			winning: fallback('winning'),
+			...(hasRemoteSectors && { hasRemoteSectors }),
+			...(this.#configError !== undefined && { configError: this.#configError }),
+			...(config && { isOff: this.#process?.startedOff || config.subsystems.disablewindowpost }),
+			...(this.#process?.startedOff && { offSession: this.#process.session }),
+			maxFee: config?.fees.maxwindowpostgasfee?.toString() ?? null,
+			maximizesCap: config?.fees.maximizewindowpostfeecap ?? null,
+			...this.#addresses,
+			...this.#index.found,
+		};
+	}
+
+	/** The list may be cut to fit one statement. Alarms name only paths that the mesh lacks, so our own go last. */
+	async #sharePaths(miner: ActorId, signal: AbortSignal): Promise<void> {
+		const { settings, values } = this.#ports;
+		const stores = await minerStores(this.#rpc, signal);
+		this.#paths = Object.values(stores);
+		this.#index.localStores = Object.keys(stores);
+		const own = new Set(settings.current.storage?.paths);
+		const shared = fitStatement(this.#paths.toSorted((a, b) => Number(own.has(a)) - Number(own.has(b))));
+		values.publish(LOTUS_PATHS, String(miner), shared);
+	}
+
+	async #readAddresses(signal: AbortSignal): Promise<void> {
+		const config = await this.#rpc.call('ActorAddressConfig', [], AddressConfig, signal);
+		const { DisableWorkerFallback, DisableOwnerFallback, ...lists } = config;
+		const reserved = Object.values(lists).flatMap((list) => list ?? []);
+		this.#addresses = { reserved, usesWorker: !DisableWorkerFallback, usesOwner: !DisableOwnerFallback };
+	}
+
+	async #readWorkers(signal: AbortSignal): Promise<void> {
+		this.#workers = Object.values(await this.#rpc.call('WorkerStats', [], WorkerStats, signal))
+			.filter(({ Info, Enabled }) => Enabled && !Info.Hostname.startsWith(WORKER_PREFIX))
+			.map(({ Tasks }) => Tasks ?? []);
+	}
+
+	/**
+	 * No method of the API returns the config, so we read it from the repo. Unless the record names that, we try the
+	 * likely places and take the one whose `token` file matches our token.
+	 */
+	async #readConfig(miner: ActorId): Promise<z.infer<typeof ConfigFile> | undefined> {
+		const { storage, lotusWorker } = this.#ports.settings.current;
+		const files = storage?.lotusStorage ?? [];
+		const usual = process.env['LOTUS_MINER_PATH'] ?? join(homedir(), '.lotusminer');
+		const recorded = recordsByMiner(this.#ports, 'lotus').get(miner)?.repo;
+		const repos = recorded ? [recorded] : [...(lotusWorker?.repos ?? []), ...files, ...files.map(dirname), usual];
+		let failure: { readonly file: string; readonly error: unknown } | undefined;
+		for (const repo of new Set([...repos.filter((one) => one === this.#repo), ...repos])) {
+			const read = async (name: string): Promise<string> => decodeText(await mounts.readFile(join(repo, name)));
+			if (repo !== recorded) {
+				if (this.#target.token === undefined) continue;
+				const token = await read('token').catch((error: unknown) => {
+					// Only a repo that the operator has named is worth an error. The other places are guesses.
+					if (lotusWorker?.repos?.includes(repo)) failure ??= { file: join(repo, 'token'), error };
+				});
+				if (token === undefined || token.trim() !== this.#target.token) continue;
+			}
+			this.#repo = repo;
+			try {
+				const config = ConfigFile.parse(
+					lowerKeys(parseToml(await read('config.toml'), { integersAsBigInt: 'asNeeded' })),
+				);
+				this.#configError = undefined;
+				return config;
+			} catch (error) {
+				failure = { file: join(repo, 'config.toml'), error };
+			}
+		}
+		this.#configError = failure && reportConfigError(this.#ports, failure.file, failure.error, this.#configError);
+		return undefined;
+	}
+}

@@ -1,0 +1,180 @@
+/**
+ * damocles-manager in its two modes, with `Parallel = true`. With an adapter, neither falls back to a prover of its own.
+ * Files are those of damocles-manager/modules at commit 4235a895.
+ */
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { stringify } from 'smol-toml';
+import { PosterError } from '../../../../src/domain/errors.ts';
+import { limits } from '../../../../src/domain/limits.ts';
+import { proofShape } from '../../../../src/domain/proof.ts';
+import { retryUntilLate } from '../../../../src/node/programs/damocles/adapter/ext-prover.ts';
+import type { PostStatement } from '../../../../src/ports/verifier.ts';
+import { fakeDamoclesManager, isFinal, SWEEP_MS } from '../../../support/fakes/damocles-manager.ts';
+import type { Disk } from '../fakes/disk.ts';
+import { submits } from '../layout.ts';
+import { MESSAGER_MAX_FEE, Messager } from './messager.ts';
+import { type Answer, Caller, type Partition, type Post } from './program.ts';
+
+const PORT = 1789;
+/** poster/poster.go:24-25 */
+const SUBMIT_CONFIDENCE = 4;
+const CHALLENGE_CONFIDENCE = 10;
+/** poster/runner.go:474 */
+const RETRY_MS = 5_000;
+/** `runNotifyJobDone` in modules/impl/prover/worker. */
+const POLL_MS = 3_000;
+
+export abstract class Damocles extends Caller {
+	/** `GasFeeCap` and `MaxFeeCap`, in attoFIL per gas. The second counts only if the first is zero (config.go:325-345). */
+	gasFeeCap = 5n * 10n ** 9n;
+	maxFeeCap = 0n;
+	/** This limit is sophon-messager's. */
+	maxFee = MESSAGER_MAX_FEE;
+	/** `[Miners.PoSt] Senders`, by miner. */
+	readonly senders = new Map<number, readonly string[]>(
+		this.miners.map((one) => [
+			one.id,
+			[submits(one) ? this.world.chain.workerOf(one.id) : this.world.chain.senderOf(one.id)],
+		]),
+	);
+	/** The miners with `Enabled = false`, which a take-over sets. */
+	readonly disabled = new Set(this.miners.map(({ id }) => id)).difference(new Set(this.attached));
+	readonly #messager = new Messager(this.daemon, this.warn);
+	/** The unsent proofs of each started runner, by miner and opening. They are only in memory. */
+	readonly #runners = new Map<string, Post[]>();
+
+	/** An adapter's node with disks reads sector-manager.cfg, as after `init --attach`. */
+	adapterConfig(): object {
+		return this.adapter.disks.length === 0 ? {} : { storage: { damocles_config: this.writeConfig() } };
+	}
+
+	protected recordKeys(): object {
+		return { program: 'damocles', api: [`http://${this.host}:${PORT}`], config_file: this.writeConfig() };
+	}
+
+	/** Returns the path of sector-manager.cfg. */
+	writeConfig(): string {
+		const [GasFeeCap, MaxFeeCap] = [this.gasFeeCap, this.maxFeeCap].map((cap) => `${Number(cap) / 1e9} nanoFIL`);
+		const common = { Parallel: true, MaxPartitionsPerPoStMessage: 1, GasFeeCap, MaxFeeCap };
+		const Miners = this.miners.map(({ id }) => ({
+			Actor: id,
+			PoSt: { Enabled: !this.disabled.has(id), Senders: this.senders.get(id), ...common },
+		}));
+		const PersistStores = (this.adapter?.disks ?? []).map(({ path }) => ({ Path: path }));
+		const file = join(this.world.folder, 'sector-manager.cfg');
+		writeFileSync(file, stringify({ Common: { PersistStores }, Miners }));
+		return file;
+	}
+
+	override kill(): void {
+		super.kill();
+		this.#runners.clear();
+	}
+
+	/** Its index names one store (impl/sectors/tracker.go:120-128). Here the copies of a layout count as one replicated store. */
+	protected looksIn({ path }: Disk, miner: number, sector: number): boolean {
+		return this.index.sectors(miner, path).includes(sector);
+	}
+
+	/** A miner needs `Enabled` and a valid sender (poster/poster.go:216-220). The times are those of poster/scheduler.go:28-57. */
+	protected onHead(height: number): void {
+		const enabled = this.miners.filter(({ id }) => !this.disabled.has(id) && this.#senderOf(id) !== undefined);
+		for (const window of enabled.flatMap(({ id }) => this.windowsOf(id))) {
+			const { challenge, open } = window.info;
+			const key = `${window.miner}/${open}`;
+			// A runner starts once (poster/runner.go:115), and hands each proof over once (:129-130).
+			if (height >= challenge + CHALLENGE_CONFIDENCE && !this.#runners.has(key)) {
+				const posts: Post[] = [];
+				this.#runners.set(key, posts);
+				for (const partition of this.partitionsOf(window)) this.#generate(partition, posts).catch(this.warn);
+			}
+			if (height >= open + SUBMIT_CONFIDENCE)
+				for (const post of this.#runners.get(key).splice(0)) this.#publish(post).catch(this.warn);
+		}
+		this.#messager.select(this.maxFee);
+	}
+
+	/** poster/runner.go:281-474. It repeats an invalid proof and one with skipped sectors, but gives up after an error (:429). */
+	async #generate(partition: Partition, posts: Post[]): Promise<void> {
+		let wanted = this.dueSectors(partition);
+		for (; this.world.chain.height < partition.info.close; await this.clock.sleep(RETRY_MS)) {
+			const good = wanted.filter((sector) => this.canRead(partition.miner, sector));
+			if (good.length === 0) return;
+			const { post, skipped } = await this.attempt(partition, good);
+			if (post !== undefined) return void posts.push(post);
+			wanted = wanted.filter((sector) => !skipped.includes(sector));
+		}
+	}
+
+	/** poster/runner.go:859-888 */
+	async #publish(post: Post): Promise<void> {
+		const From = this.#senderOf(post.miner);
+		const GasFeeCap = `${this.gasFeeCap || this.maxFeeCap}`;
+		this.#messager.add({ ...(await this.messageOf(post)), From, GasFeeCap });
+		this.#messager.select(this.maxFee);
+	}
+
+	/** The richest configured sender that the miner accepts, even if it is empty (address/sender_selector.go:123-168). */
+	#senderOf(miner: number): string | undefined {
+		const { daemon } = this;
+		const { owner, worker, control } = daemon.addressesOf(miner);
+		const valid = this.senders.get(miner).filter((key) => [owner, worker, ...control].includes(key));
+		return valid.sort((a, b) => Number(daemon.account(b).balance - daemon.account(a).balance))[0];
+	}
+}
+
+/** The mesh takes jobs from the manager's queue. */
+export class WorkerProver extends Damocles {
+	override readonly sendsBlocks = false;
+	server: Awaited<ReturnType<typeof fakeDamoclesManager>>;
+
+	override adapterConfig(): object {
+		return { ...super.adapterConfig(), damocles_worker: { managers: [`/dns/${this.host}/tcp/${PORT}`] } };
+	}
+
+	protected async open(): Promise<void> {
+		this.server = await fakeDamoclesManager({ serve: this.serveAt(PORT), now: () => this.clock.now() });
+		this.clock.every(SWEEP_MS, this.server.sweep);
+	}
+
+	protected async prove(wanted: PostStatement): Promise<Answer> {
+		if (this.adapter === undefined) return this.proveAlone(wanted);
+		const { clock } = this;
+		const job = this.server.add(wanted);
+		while (!isFinal(job)) await clock.sleep(POLL_MS);
+		if (job.error !== '') throw new Error(job.error);
+		return { proof: Buffer.from(job.output.proofs[0] ?? '', 'base64'), skipped: job.output.faults };
+	}
+}
+
+/** The manager runs `poster-node ext-prover` on the adapter's machine, and that program uses the control API. */
+export class ExtProver extends Damocles {
+	protected async open(): Promise<void> {
+		await fakeDamoclesManager({ serve: this.serveAt(PORT), now: () => this.clock.now() });
+		if (this.adapter === undefined) return;
+		for (const kind of this.world.layout.hasWinning ? ['window', 'winning'] : ['window'])
+			this.clock.every(limits.extProverAnnounceMs, () => this.#post('/ext-prover', { kind }).catch(() => undefined));
+	}
+
+	protected async prove({ sectors, ...challenge }: PostStatement): Promise<Answer> {
+		if (this.adapter === undefined) return this.proveAlone({ sectors, ...challenge });
+		const { kind } = proofShape(challenge.proofType);
+		const task = kind === 'window' ? { sectors } : { sector: sectors[0].number, commR: sectors[0].commR };
+		const ask = () => this.#post(`/${kind}-post`, { ...challenge, ...task });
+		const ports = { clock: this.clock, warn: () => undefined };
+		const { proof, skipped = [] } = await retryUntilLate(`${kind}_post`, ask, ports, new AbortController().signal);
+		return { proof: proof && Buffer.from(proof, 'base64'), skipped };
+	}
+
+	async #post(path: string, json: object) {
+		const { body } = await this.adapter
+			.send('POST', path, Buffer.from(JSON.stringify(json)), undefined, this)
+			.catch((cause: unknown) => {
+				throw new PosterError('node-not-running', 'no running node', { cause });
+			});
+		const answer = JSON.parse(Buffer.from(body as Uint8Array).toString());
+		if (answer.error) throw new PosterError(answer.error.code, answer.error.message);
+		return answer;
+	}
+}

@@ -1,7 +1,0 @@
-/** Opens the store given as the argument, prints a line, and holds the lock until killed. */
-import { openStore } from '../../../../src/adapters/level/store.ts';
-import { nodeId } from '../../../../src/domain/ids.ts';
-
-await openStore(process.argv[2] as string, nodeId('owner'));
-console.log('open');
-process.stdin.resume();

@@ -1,0 +1,165 @@
+/** Where Venus and Forest differ from Lotus. Each error text is taken from the source file named beside it. */
+import assert from 'node:assert/strict';
+import { type TestContext, test } from 'node:test';
+import { signedMessageFromJson } from '../../../../src/codec/chain/lotus-json.ts';
+import { signedMessageCid } from '../../../../src/codec/chain/message.ts';
+import { cidText } from '../../../../src/domain/ids.ts';
+import { LotusChain } from '../../../../src/io/chain/lotus-chain.ts';
+import { recordedResult } from '../../../support/lotus-replay.ts';
+import { memoryLog } from '../../../support/memory-log.ts';
+import { memoryMetrics } from '../../../support/memory-metrics.ts';
+import { failure, type NodeScript, result, scriptedNode } from '../../../support/scripted-node.ts';
+import { systemClock } from '../../../support/system-clock.ts';
+
+const ORIGINAL = cidText('bafy2bzacebvc3rdem6dl6mjudhte777iuq44qv5rzk7h6iq2ffjnciuacnpic');
+const REPLACEMENT = cidText('bafy2bzacedqaqvf7yyk3tpzn6mjmpvqpd7qc7tgdpkrwghxfnjcyr5pjvlhj4');
+const at = [ORIGINAL];
+
+async function open(t: TestContext, ...scripts: NodeScript[]): Promise<LotusChain> {
+	const nodes = await Promise.all(scripts.map((script) => scriptedNode(script)));
+	const chain = new LotusChain(
+		{ clock: systemClock, log: memoryLog(), metrics: memoryMetrics() },
+		{ endpoints: nodes.map(({ url }) => ({ url, token: 'token' })) },
+	);
+	t.after(() => Promise.all([chain.close(), ...nodes.map((node) => node.close())]));
+	return chain;
+}
+
+const failing = (message: string, code = 1): NodeScript => ({ call: (request) => failure(request, message, code) });
+const missing = (request) => failure(request, `method 'Filecoin.${request.method}' not found`, -32601);
+/** A full node that has every method, as the checks see it. */
+const daemon = (request) => {
+	if (request.method === 'ChainHead') return result(request, recordedResult('000'));
+	return request.params.length === 0
+		? failure(request, 'wrong param count', -32602)
+		: result(request, `${'A'.repeat(43)}=`);
+};
+/** venus `venus-shared/api/permission/permission.go` */
+const venusRefusal = (method: string, needed: string) => `missing permission to invoke '${method}'  (need '${needed}')`;
+
+test('calls and subscriptions carry the header that makes a Sophon gateway forward them', async (t) => {
+	const seen = Promise.withResolvers();
+	const chain = await open(t, {
+		call: (request) =>
+			request.headers['x-venus-api-namespace'] === 'v1.FullNode'
+				? result(request, { Version: 'venus', APIVersion: 1, BlockDelay: 30 })
+				: missing(request),
+		socket: (_socket, { headers }) => seen.resolve(headers['x-venus-api-namespace']),
+	});
+	assert.equal((await chain.version()).version, 'venus');
+	void chain.heads(t.signal)[Symbol.asyncIterator]().next();
+	assert.equal(await seen.promise, 'v1.FullNode');
+});
+
+test('a server that lacks a method gets advice', async (t) => {
+	await assert.rejects((await open(t, { call: missing })).networkName(), { code: 'chain-rpc', advice: /full node/ });
+});
+
+test('a missing permission is recognized in the words of Venus and of Forest', async (t) => {
+	for (const script of [
+		failing(venusRefusal('WalletHas', 'write')),
+		// forest `src/rpc/auth_layer.rs`
+		failing("missing permission to invoke 'Filecoin.WalletHas' (need 'write')", -32003),
+	]) {
+		await assert.rejects((await open(t, script)).walletHas('f1'), { code: 'chain-permission', advice: /--perm write/ });
+	}
+});
+
+test('a weak Venus token is found before a proof needs it, although Venus has no AuthVerify', async (t) => {
+	for (const granted of [['read'], ['read', 'write'], ['read', 'write', 'sign']]) {
+		const chain = await open(t, {
+			call(request) {
+				const needed = { WalletHas: 'write', WalletSign: 'sign' }[request.method];
+				if (request.method === 'AuthVerify') return missing(request);
+				if (needed === undefined || request.params.length === 0) return daemon(request);
+				if (!granted.includes(needed)) return failure(request, venusRefusal(request.method, needed));
+				return needed === 'write' ? result(request, false) : failure(request, 'ResolveTokeyAddress failed');
+			},
+		});
+		assert.deepEqual(await chain.permissions(), granted);
+		for (const needed of ['write', 'sign']) {
+			const [check] = chain.checks(needed).values();
+			await (granted.includes(needed) ? check() : assert.rejects(check(), { code: 'chain-permission' }));
+		}
+	}
+});
+
+test('a missing method grants no permission', async (t) => {
+	await assert.rejects((await open(t, { call: missing })).permissions(), /WalletHas' not found/);
+});
+
+test('a method that one full node lacks does not hide why another failed', async (t) => {
+	const down = { call: () => ({ status: 502, body: '' }) };
+	await assert.rejects((await open(t, down, { call: missing })).networkName(), { code: 'chain-unreachable' });
+	await assert.rejects((await open(t, { call: missing }, failing('state is pruned'))).networkName(), /pruned/);
+});
+
+test('a full node fails its check if a method is there but does not work', async (t) => {
+	for (const [method, text, code] of [
+		['StateGetRandomnessFromBeacon', 'loading tipset: ipld: could not find node', 1],
+		['StateMinerSectors', 'not in your plan', -32000],
+	] as const) {
+		const call = (request) => (request.method === method ? failure(request, text, code) : daemon(request));
+		const [check] = (await open(t, { call })).checks('read').values();
+		await assert.rejects(check(), { code: 'chain-rpc', message: new RegExp(`fails ${method}: ${text}`) });
+	}
+});
+
+test('a check that has passed costs two calls the next time', async (t) => {
+	const methods = [];
+	const [check] = (await open(t, { call: (request) => methods.push(request.method) && daemon(request) }))
+		.checks('read')
+		.values();
+	await check();
+	methods.length = 0;
+	await check();
+	assert.deepEqual(methods, ['ChainHead', 'StateGetRandomnessFromBeacon']);
+});
+
+test('a message that Venus has never seen is not on chain, but a failed read of it is an error', async (t) => {
+	// venus `pkg/chain/message_store.go`
+	const search = async (cause: string) =>
+		(await open(t, failing(`failed to get secp message ${ORIGINAL}: ${cause}`))).searchMessage(ORIGINAL, at, 10);
+	assert.equal(await search(`ipld: could not find ${ORIGINAL}`), undefined);
+	await assert.rejects(search('input/output error'), { code: 'chain-rpc' });
+});
+
+test('a search returns the CID of the replacement that landed, although Forest repeats the requested CID', async (t) => {
+	// forest `src/rpc/methods/state.rs` and `src/state_manager/message_search.rs`
+	const forest: NodeScript = {
+		call(request) {
+			const [, Message, , allowReplaced] = request.params;
+			if (!allowReplaced && Message['/'] !== REPLACEMENT) {
+				const found = `wanted ${Message['/']}, found: ${REPLACEMENT}, nonce: 7, from: f01000`;
+				return failure(request, `found message with equal nonce and call params but different CID. ${found}`, -32603);
+			}
+			const Receipt = { ExitCode: 0, Return: null, GasUsed: 19 };
+			return result(request, { Message, Receipt, TipSet: [{ '/': ORIGINAL }], Height: 5 });
+		},
+	};
+	const landed = { message: REPLACEMENT, exitCode: 0, gasUsed: 19, tipSet: at, height: 5 };
+	for (const scripts of [[forest], [failing('state is pruned'), forest]]) {
+		const chain = await open(t, ...scripts);
+		for (const cid of [ORIGINAL, REPLACEMENT]) assert.deepEqual(await chain.searchMessage(cid, at, 10), landed);
+	}
+});
+
+test('duplicates, low premiums and used nonces are told apart for Venus and Forest', async (t) => {
+	const signed = signedMessageFromJson(recordedResult('162')[0]);
+	const pooled = 'failed to add locked: message from f1 with nonce 7 already in mpool';
+	for (const [outcome, text] of [
+		// venus `pkg/messagepool/messagepool.go`
+		[signedMessageCid(signed), `${pooled}: message with nonce already exists`],
+		[
+			'chain-outbid',
+			`${pooled}, increase GasPremium to 2 from 1 to trigger replace by fee: replace by fee has too low GasPremium`,
+		],
+		['chain-rpc', 'minimum expected nonce is 8: message nonce too low'],
+		// forest `src/message_pool/errors.rs`
+		[signedMessageCid(signed), 'Message with sequence already in mempool'],
+		['chain-outbid', 'gas price is lower than min gas price'],
+		['chain-rpc', 'Message sequence too low'],
+	]) {
+		assert.equal(await (await open(t, failing(text))).push(signed).catch(({ code }) => code), outcome, text);
+	}
+});
