@@ -20,12 +20,12 @@ import {
 	unquote,
 } from '../input/values.ts';
 import {
-	defaultHome,
 	parseListenAddress,
 	parseMinerList,
 	parseParameterSource,
 	parsePath,
 	parsePeerAddress,
+	personalHome,
 } from '../node/entry/home.ts';
 
 /** Upper bound for deadline indexes, partition indexes and ports. */
@@ -57,8 +57,11 @@ export function signingCommand(...declaration: Parameters<typeof command>): Comm
 	return command(...declaration).option('--operator-key <file>', help, pathText);
 }
 
+/** `chooseHome` replaces the default before the command runs. */
 export function homeOption(): Option {
-	return new Option('--home <dir>', 'node home directory').argParser(pathText).default(defaultHome(), '~/.poster-node');
+	return new Option('--home <dir>', 'node home directory')
+		.argParser(pathText)
+		.default(personalHome(), "~/.poster-node, or the service's");
 }
 
 export function jsonOption(): Option {

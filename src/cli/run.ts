@@ -1,12 +1,13 @@
 /** Runs the command and turns its errors into a message and an exit code. */
 import { CommanderError } from 'commander';
 import type { PosterError } from '../domain/errors.ts';
+import { chooseHome } from './choose-home.ts';
 import { EXIT, errorJson, errorText, exitCodeOf, usageError } from './exit.ts';
 import { exitOnClosedStdout, printJson, printRemark } from './output.ts';
 import { HELP_ADVICE, program, wantsJson } from './program.ts';
 
 export async function run(): Promise<void> {
-	const root = program();
+	const root = program().hook('preAction', (_root, command) => chooseHome(command));
 	exitOnClosedStdout();
 	try {
 		await root.parseAsync();

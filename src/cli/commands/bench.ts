@@ -26,7 +26,7 @@ import {
 	thisMachine,
 } from '../../node/entry/bench.ts';
 import { type Config, gpuCommand, loadConfig, parseConfig } from '../../node/entry/config.ts';
-import { defaultHome, homePaths, isHome, openHome, takeLock } from '../../node/entry/home.ts';
+import { defaultHome, homePaths, isHome, openHome, personalHome, takeLock } from '../../node/entry/home.ts';
 import type { Clock } from '../../ports/clock.ts';
 import { onEnd } from '../end-signals.ts';
 import { EXIT, usageError } from '../exit.ts';
@@ -72,7 +72,7 @@ export async function benchProveCommand(options: BenchProveOptions): Promise<voi
 	const clock = createClock();
 	const log = createLog({ level: 'error', base: {}, destination: STDERR });
 	const home = (await isHome(options.home)) ? await openHome(options.home) : undefined;
-	if (home === undefined && options.home !== defaultHome() && isPlain(options)) {
+	if (home === undefined && ![defaultHome(), personalHome()].includes(options.home) && isPlain(options)) {
 		throw usageError(
 			`${options.home} is not initialized`,
 			'Pass another --home, or use --config, --params or --test-parameters.',

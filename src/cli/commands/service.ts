@@ -6,12 +6,12 @@ import { dirname, join, resolve } from 'node:path';
 import { parseEnv, promisify } from 'node:util';
 import { PosterError } from '../../domain/errors.ts';
 import { type Config, loadConfig, verifies } from '../../node/entry/config.ts';
-import { isHome, lockHolder, makeFolder, openHome, unlessMissing, writeFileAtomic } from '../../node/entry/home.ts';
+import { lockHolder, makeFolder, openHome, unlessMissing, writeFileAtomic } from '../../node/entry/home.ts';
 import { shellCommand } from '../../text/shell.ts';
 import { usageError } from '../exit.ts';
 import { type CommonOptions, printRemark, printResult } from '../output.ts';
 import { findUnit, type InstalledUnit, installCommand, PROGRAM, UNIT_FOLDER } from '../service/installed.ts';
-import { type Account, findAccount, needsOf, ownerOf, requiredVariables } from '../service/plan.ts';
+import { type Account, needsOf, ownerOf, requiredVariables } from '../service/plan.ts';
 import { DEFAULT_UNIT, environmentFile, ownFolders, type UnitPlan, unitText } from '../service/unit.ts';
 import { carriedVariables, withVariables } from '../service/variables.ts';
 
@@ -24,8 +24,8 @@ export interface ServiceOptions extends CommonOptions {
 const HEADER = '# Written by `poster-node service`. Put your own settings into a drop-in: `systemctl edit`.\n';
 const run = promisify(execFile);
 
-export async function service(options: ServiceOptions, isDefaultHome: boolean): Promise<void> {
-	const { paths } = await openHome(isDefaultHome ? await callersHome(options.home) : options.home);
+export async function service(options: ServiceOptions): Promise<void> {
+	const { paths } = await openHome(options.home);
 	const home = paths.root;
 	const owner = await ownerOf(paths.root);
 	const installed = await findUnit(paths.root);
@@ -81,13 +81,6 @@ export async function service(options: ServiceOptions, isDefaultHome: boolean): 
 			`\`sudo journalctl -fu ${name}\` shows the log.`,
 		].join('\n'),
 	);
-}
-
-/** Under sudo, and if root has no node, the default home is that of the user who called it. */
-async function callersHome(own: string): Promise<string> {
-	const { SUDO_USER } = process.env;
-	const caller = SUDO_USER && process.getuid?.() === 0 && !(await isHome(own)) && (await findAccount(SUDO_USER));
-	return caller ? join(caller.folder, '.poster-node') : own;
 }
 
 function requireInstallable(name: string, installedName: string | undefined, command: string): void {

@@ -13,9 +13,7 @@ export function addServiceCommand(root: Command): void {
 		)
 		.option('--config <file>', 'config file (default: config.toml in the home)', pathText)
 		.addHelpText('after', '\nExample:\n  sudo poster-node service --install --home ~/.poster-node')
-		.action(async (options, self: Command) =>
-			(await import('../commands/service.ts')).service(options, self.getOptionValueSource('home') === 'default'),
-		);
+		.action(async (options) => (await import('../commands/service.ts')).service(options));
 }
 
 function unitName(text: string): string {

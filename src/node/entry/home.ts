@@ -16,11 +16,9 @@ export {
 } from '../base/home/files.ts';
 export {
 	createHome,
-	defaultHome,
 	emptyHomeAdvice,
 	type Home,
 	type HomePaths,
-	homeFlag,
 	homePaths,
 	isHome,
 	openHome,
@@ -28,7 +26,18 @@ export {
 	readKey,
 	requireNewHome,
 } from '../base/home/home.ts';
+export {
+	callersFolder,
+	commandFor,
+	defaultHome,
+	homeFlag,
+	isWithin,
+	personalHome,
+	SERVICE_HOME,
+	SERVICE_USER,
+} from '../base/home/location.ts';
 export { lockHolder, lockHome, takeLock } from '../base/home/lock.ts';
 export { isCurrentKey, readKeyring, saveMeshKey } from '../base/home/mesh-key.ts';
+export { actForOwner, giveDataToOwner, writesForService } from '../base/home/ownership.ts';
 export { programVersion } from '../base/runtime/version.ts';
 export { parseMinerList } from '../setup/discovery/miner-list.ts';

@@ -6,6 +6,8 @@ import { dirname, resolve } from 'node:path';
 import { hasCode, PosterError } from '../../../domain/errors.ts';
 import { CALLS, type Calls, type FileInfo } from '../../../mounts/calls.ts';
 import { shellCommand } from '../../../text/shell.ts';
+import { isWithin, SERVICE_HOME, SERVICE_USER } from './location.ts';
+import { giveToOwner } from './ownership.ts';
 
 const OTHERS = 0o077;
 
@@ -73,6 +75,7 @@ export async function writeTempFile(path: string, content: Content, mode: number
 		await makeFolder(dirname(path));
 		const file = await open(temporary, 'wx', mode);
 		try {
+			await giveToOwner(temporary);
 			await writeFile(file, content);
 			await file.sync();
 		} catch (error) {
@@ -122,6 +125,7 @@ async function makeWithParents(path: string, mode: number): Promise<void> {
 async function makeOne(path: string, mode: number): Promise<void> {
 	try {
 		await mkdir(path, mode);
+		await giveToOwner(path);
 	} catch (error) {
 		if (!hasCode(error, 'EEXIST') || !(await stat(path)).isDirectory()) throw error;
 	}
@@ -131,15 +135,23 @@ export function fileError(path: string, error: unknown): unknown {
 	if (error instanceof PosterError || !(error instanceof Error) || !('code' in error)) return error;
 	return new PosterError('file-io', `${path}: ${error.message}`, {
 		cause: error,
-		advice:
-			FILE_ADVICE[String(error.code)] ??
-			'Check that the directory exists, that you own it, and that the disk is healthy.',
+		advice: fileAdvice(path, String(error.code)),
 		meta: { path, code: String(error.code) },
 	});
 }
 
+function fileAdvice(path: string, code: string): string {
+	if (code === 'EACCES' && process.env['USER'] === SERVICE_USER) {
+		return `The service runs as ${SERVICE_USER}. Run \`sudo poster-node doctor\`, which says how to give it access.`;
+	}
+	if (code === 'EACCES' && isWithin(path, SERVICE_HOME)) {
+		return "This is the service's home. Repeat the command with sudo.";
+	}
+	return FILE_ADVICE[code] ?? 'Check that the directory exists, that you own it, and that the disk is healthy.';
+}
+
 const FILE_ADVICE: Readonly<Record<string, string>> = {
-	EACCES: "Run the command as the file's owner, or use another path.",
+	EACCES: "Run the command as the file's owner or with sudo, or use another path.",
 	EPERM: "Run the command as the file's owner, or use another path.",
 	ENOENT: 'This location cannot be created. Use a directory on a writable disk.',
 	ENOTDIR: 'A component of the path is a file. Use another path.',

@@ -1,6 +1,5 @@
 /** A node's home directory holds its keys, roster, config and store. Copying a home clones the node's identity. */
 import { existsSync } from 'node:fs';
-import { homedir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { type MeshKey, meshKeyOf } from '../../../codec/mesh/mesh-key.ts';
 import { isPosterError, PosterError } from '../../../domain/errors.ts';
@@ -8,8 +7,8 @@ import { type NodeId, nodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import { decodeText } from '../../../input/values.ts';
 import { Ed25519Identity, publicKeyOf } from '../../../io/identity/ed25519.ts';
-import { shellCommand } from '../../../text/shell.ts';
 import { readSecretFile, readSmallFile, writeFileAtomic } from './files.ts';
+import { commandFor, homeFlag, SERVICE_HOME } from './location.ts';
 import { decodeMeshKey, saveMeshKey } from './mesh-key.ts';
 import { identityAdvice, sharedFileAdvice } from './repair-advice.ts';
 
@@ -71,21 +70,14 @@ export interface HomeKeys extends MeshKey {
 const SECRET = 0o600;
 const PUBLIC = 0o644;
 
-export function defaultHome(): string {
-	return join(homedir(), '.poster-node');
-}
-
-/** The --home flag of a printed command, or nothing for the default home. */
-export function homeFlag(root: string): string {
-	return root === defaultHome() ? '' : ` --home ${shellCommand([root])}`;
-}
-
 /** The ways to a first running node. */
 export function emptyHomeAdvice(root: string): string {
 	const flag = homeFlag(root);
+	const command = commandFor(root);
+	const start = `${command} start${root === SERVICE_HOME ? ' --service' : ''}${flag}`;
 	return [
-		`To create a mesh for your miner, run \`poster-node init${flag}\`, then \`poster-node start${flag}\`.`,
-		`To join a mesh, run \`poster-node start${flag} --bootstrap ADDRESS\` with the address that its first node prints.`,
+		`To create a mesh for your miner, run \`${command} init${flag}\`, then \`${start}\`.`,
+		`To join a mesh, run \`${start} --bootstrap ADDRESS\` with the address that its first node prints.`,
 		'To try it without a miner, run `poster-node demo --keep` for a whole mesh, or `poster-node devnet` for a chain.',
 		'If your node has another home, pass it with --home.',
 	].join('\n  ');

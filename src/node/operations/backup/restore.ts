@@ -10,6 +10,7 @@ import type { Write } from '../../../ports/store.ts';
 import { shellCommand } from '../../../text/shell.ts';
 import { fileError, makeFolder, unlessMissing, writeFileAtomic } from '../../base/home/files.ts';
 import { homePaths, openHome } from '../../base/home/home.ts';
+import { writesForService } from '../../base/home/ownership.ts';
 import { restoredFile } from '../../base/home/restored.ts';
 import { type Archive, type Header, openArchive } from './archive.ts';
 
@@ -56,10 +57,10 @@ async function requireEmpty(root: string, backup: string): Promise<readonly stri
 	});
 }
 
-/** The node's user could not read the files that root restores. */
+/** The node's user could not read the files that root restores. Only those in the service's home are given to it. */
 async function requireOwner(root: string): Promise<void> {
 	const owner = (await unlessMissing(stat(root), root))?.uid ?? 0;
-	if (process.getuid?.() !== 0 || owner === 0) return;
+	if (process.getuid?.() !== 0 || owner === 0 || writesForService(root)) return;
 	throw new PosterError('home-owner', `${root} belongs to user ${owner}, who could not read files that root restores`, {
 		advice: `Nothing was changed. Give that user a copy with \`install -o ${owner} -m 600 FILE ${shellCommand([root])}\`, and restore the copy with \`sudo -u '#${owner}'\`.`,
 		meta: { home: root },
