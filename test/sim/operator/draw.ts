@@ -1,0 +1,180 @@
+/** What a seed stands for: a provider, and one task of its operator. */
+import { MODES } from '../../../src/domain/mode.ts';
+import { ROLES } from '../../../src/domain/roster.ts';
+import { Random } from '../random.ts';
+import { type CallerKind, type Layout, type MachineLayout, type MinerLayout, range, sectorsOf } from '../whole/layout.ts';
+
+export const EPOCH_MS = 30_000;
+/** The challenge of the first miner's first deadline. */
+const FIRST_CHALLENGE = 5_800;
+const DEADLINE_EPOCHS = 60;
+/** The nodes start in deadline 47 or 0, too late to prove it. All others can have sectors. */
+const DEADLINES = range(46, 1);
+const PARTITION_SECTORS = 2;
+/** The mesh knows the usual time of the miner software after this many deadlines. */
+const KNOWN_AFTER_DEADLINES = 3;
+
+/** `attached` is watch mode, with miner software that has the mesh make its proofs. */
+const SETUPS = ['active', 'watch', 'standby', 'attached', 'shadow'] as const;
+type Setup = (typeof SETUPS)[number];
+
+/** The seeds take these in turn. */
+const TASKS = ['reboot', 'repair', 'restart', 'rescue', 'edit', 'reboot', 'repair', 'plan', 'guides'] as const;
+export type Task = (typeof TASKS)[number];
+
+const SETUPS_OF: Partial<Record<Task, readonly Setup[]>> = {
+	rescue: ['watch', 'shadow'],
+	plan: ['active', 'attached'],
+	// The operator begins in watch mode, but the miners already have their senders.
+	guides: ['standby'],
+};
+
+export interface Case {
+	readonly seed: number;
+	readonly task: Task;
+	readonly setup: Setup;
+	readonly layout: Layout;
+	/** The epoch in which the task begins. */
+	readonly begin: number;
+	/** By then, the mesh has seen how long the proofs take on which the power depends. */
+	readonly areTimesKnown: boolean;
+	/** What the operator takes down, or what fails: a member's name, `software`, `full-node` or `disk`. */
+	readonly part: string | undefined;
+	/** The command lines of the task `edit`. */
+	readonly edits: readonly string[];
+}
+
+export function drawCase(seed: number): Case {
+	const random = Random.of(seed, 'operator');
+	const task = TASKS[(seed - 1) % TASKS.length];
+	const setups = SETUPS_OF[task] ?? SETUPS;
+	const setup = setups[(seed - 1) % setups.length];
+	const caller = random.pick<CallerKind>(['lotus', 'lotus', 'curio', 'curio', 'damocles']);
+	const proofEpochs = random.between(10, 30);
+	const miners = drawMiners(random, setup, task);
+	const machines = drawMachines(random, { task, setup, caller, miners, proofEpochs });
+	// Attached software has given its card to the mesh, so its own prover is too slow.
+	const ownEpochs = setup === 'attached' ? 90 : random.between(10, 30);
+	const provesAlone = setup !== 'active' && setup !== 'attached';
+	const hasHistory = provesAlone && task !== 'edit' && task !== 'guides' && random.chance(600);
+	const pastEpochs = hasHistory ? KNOWN_AFTER_DEADLINES * DEADLINE_EPOCHS + miners.at(-1).periodOffset : 0;
+	// A prover first times a sample proof.
+	const startEpoch = FIRST_CHALLENGE - proofEpochs - 10;
+	return {
+		seed,
+		task,
+		setup,
+		layout: { machines, miners, caller, startEpoch, epochMs: EPOCH_MS, proveMs: ownEpochs * EPOCH_MS },
+		begin: FIRST_CHALLENGE + pastEpochs + (task === 'plan' || task === 'guides' ? -2 : random.between(-2, 57)),
+		areTimesKnown: hasHistory || !provesAlone,
+		part: random.pick(partsFor(task, setup, machines)),
+		edits: task === 'edit' ? random.some(editsFor(setup, machines), 3) : [],
+	};
+}
+
+function drawMiners(random: Random, setup: Setup, task: Task): MinerLayout[] {
+	const count = random.pick(task === 'guides' ? [1] : [1, 1, 2, 2, 3]);
+	const stagger = random.between(5, 29);
+	return range(count).map((index) => {
+		const size = PARTITION_SECTORS * random.between(1, task === 'plan' ? 5 : 2);
+		return {
+			id: 1000 + index,
+			mode: setup === 'attached' ? 'watch' : setup,
+			periodOffset: index * stagger,
+			partitionSectors: PARTITION_SECTORS,
+			deadlines: Object.fromEntries(DEADLINES.map((deadline, at) => [deadline, range(size, at * size)])),
+		};
+	});
+}
+
+const partitionsOf = ({ deadlines }: MinerLayout): number => deadlines[1].length / PARTITION_SECTORS;
+
+interface Provider extends Pick<Case, 'task' | 'setup'> {
+	readonly caller: CallerKind;
+	readonly miners: readonly MinerLayout[];
+	readonly proofEpochs: number;
+}
+
+/** `main` follows the chain, and `store` has half of each partition. Some providers also have the prover `gpu`. */
+function drawMachines(random: Random, { task, setup, caller, miners, proofEpochs }: Provider): MachineLayout[] {
+	const half = (parity: number) =>
+		Object.fromEntries(miners.map((miner) => [miner.id, sectorsOf(miner).filter((sector) => sector % 2 === parity)]));
+	const provers = task === 'guides' ? ['gpu'] : random.pick([['main'], ['store'], ['main', 'store'], ['gpu']]);
+	// The slots are busy for at most 36 of a deadline's 60 epochs. For `plan`, the work may or may not fit.
+	const rounds = Math.floor((task === 'plan' ? random.between(50, 75) : 36) / proofEpochs);
+	const proofs = miners.reduce((sum, miner) => sum + partitionsOf(miner), 0);
+	const slots = Math.ceil(proofs / rounds / provers.length);
+	const followers = random.pick([['main'], ['main', 'store']]);
+	const sends = setup === 'active' || setup === 'standby';
+	const host = random.pick(['main', 'main', 'store', undefined]);
+	const fullNodes = random.pick([[-1], [-1], [-1, 0]]);
+	const view = random.pick([{}, { mounts: ['/mnt/store'] }, caller === 'lotus' ? { hasProxy: true } : {}]);
+	const machine = (name: string, rest: Partial<MachineLayout> = {}): MachineLayout => {
+		const has = {
+			chain: followers.includes(name),
+			submitter: followers.includes(name) && sends,
+			storage: rest.disks !== undefined,
+			prover: provers.includes(name),
+		};
+		return {
+			name,
+			roles: ROLES.filter((role) => has[role]),
+			slots,
+			proveMs: proofEpochs * EPOCH_MS,
+			fullNodes,
+			hasKeyFiles: true,
+			receivers: ['ops'],
+			...(name === host && { runs: ['miner-software', 'full-node'] }),
+			...rest,
+		};
+	};
+	return [
+		machine('main', { disks: { '/mnt/main': half(0) }, hasRecord: true, hasAdapter: setup === 'attached', ...view }),
+		machine('store', { disks: { '/mnt/store': half(1) } }),
+		...(provers.includes('gpu') ? [machine('gpu')] : []),
+	];
+}
+
+function partsFor(task: Task, setup: Setup, machines: readonly MachineLayout[]): readonly (string | undefined)[] {
+	const names = machines.map(({ name }) => name);
+	switch (task) {
+		case 'reboot':
+			return names;
+		case 'restart':
+			return ['software', 'full-node'];
+		case 'repair':
+			return [...names.slice(1), 'disk', 'full-node', ...(setup === 'active' ? [] : ['software'])];
+		case 'rescue':
+			return ['software'];
+		case 'edit':
+			// Standby covers dead miner software, until an edit takes that away.
+			return [setup === 'standby' ? 'software' : undefined];
+		default:
+			return [undefined];
+	}
+}
+
+function editsFor(setup: Setup, machines: readonly MachineLayout[]): string[] {
+	const modes = setup === 'active' || setup === 'standby' ? MODES : ['watch', 'shadow'];
+	const provers = machines.filter(({ roles, slots }) => roles.includes('prover') && slots > 1);
+	const spareRoles = ({ roles }: MachineLayout) => (roles.length > 1 ? roles.filter((role) => role !== 'chain') : []);
+	return [
+		...provers.map(({ name }) => `roster set ${name} --slots 1`),
+		...machines.flatMap((one) => spareRoles(one).map((role) => `roster set ${one.name} --remove-roles ${role}`)),
+		`roster remove ${machines.at(-1).name}`,
+		...modes.filter((mode) => mode !== setup).map((mode) => `mode all ${mode}`),
+	];
+}
+
+export function describeProvider({ layout: { machines, miners, proveMs } }: Case): string {
+	const describeMachine = ({ name, roles, slots, runs = [], mounts, hasProxy }: MachineLayout): string => {
+		const jobs = roles.map((role) => (role === 'prover' ? `${slots} slots` : role));
+		return `${name} (${[...jobs, ...runs, mounts && 'mount', hasProxy && 'proxy'].filter(Boolean).join(', ')})`;
+	};
+	return [
+		machines.map(describeMachine).join(', '),
+		`full nodes: ${machines[0].fullNodes.length}`,
+		`partitions: ${miners.map((miner) => `${partitionsOf(miner)} at +${miner.periodOffset}`).join(', ')}`,
+		`epochs per proof: ${machines[0].proveMs / EPOCH_MS} in the mesh, ${proveMs / EPOCH_MS} in the miner software`,
+	].join('; ');
+}

@@ -1,0 +1,38 @@
+/** The operator keeps each edit that raises no warning, and trusts a plan that fits. */
+import type { Result, Trial } from './trial.ts';
+
+/** Too little capacity may only cost the second deadline of a miner. */
+const TWO_DEADLINES_EPOCHS = 120;
+/** The mesh has noticed a dead program by then. */
+const NOTICE_EPOCHS = 20;
+
+/** An edit that warns is left out, and the others are made again in a fresh world. */
+export async function keepSilentEdits(trial: Trial, edits = trial.case.edits): Promise<Result> {
+	if (edits.length === 0) return { outcome: 'untested', detail: 'every edit warns' };
+	const { part } = trial.case;
+	const { warned, isLost } = await trial.run(edits.join('; '), async (provider) => {
+		if (part !== undefined) {
+			provider.switchOff(part);
+			await provider.runTo(provider.epoch + NOTICE_EPOCHS);
+		}
+		for (const line of edits) {
+			if (/^Warning/m.test(await provider.type(line))) return { warned: line };
+			await provider.runTo(provider.epoch + 1);
+		}
+		await provider.settle(TWO_DEADLINES_EPOCHS);
+		return { isLost: provider.faultySectors > 0 };
+	});
+	if (warned !== undefined) return keepSilentEdits(trial, edits.toSpliced(edits.indexOf(warned), 1));
+	return { outcome: isLost ? 'lost' : 'held', detail: `no warning for ${edits.join('; ')}` };
+}
+
+export function trustPlan(trial: Trial): Promise<Result> {
+	return trial.run('as advised', async (provider) => {
+		const { stdout } = await provider.world.machine('main').cli('plan', '--json');
+		const { fits, tightest } = JSON.parse(stdout);
+		provider.note(`the tightest deadline: ${JSON.stringify(tightest)}`);
+		if (fits === false) return { outcome: 'untested', detail: 'the plan does not fit' };
+		await provider.settle(TWO_DEADLINES_EPOCHS);
+		return { outcome: provider.faultySectors > 0 ? 'lost' : 'held', detail: 'the plan fits' };
+	});
+}

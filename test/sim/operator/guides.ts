@@ -1,0 +1,67 @@
+/** The operator of a healthy provider follows docs/guides, from watching to a take-over and back. Nothing may page. */
+import assert from 'node:assert/strict';
+import { awaitWindow, takeDown, WANTED_EPOCHS } from './maintenance.ts';
+import { type Provider, setWindowPost } from './provider.ts';
+import type { Result, Trial } from './trial.ts';
+
+/** A new prover is in the roster for this long before it runs, because it downloads its parameters. */
+const DOWNLOAD_EPOCHS = 30;
+
+const STEPS: Readonly<Record<string, (provider: Provider) => Promise<void>>> = {
+	'add a prover': async (provider) => {
+		await provider.type('mode all shadow');
+		await provider.runTo(provider.epoch + DOWNLOAD_EPOCHS);
+		await provider.world.machine('gpu').start();
+		await provider.settle();
+	},
+	'stand by': (provider) => setMode(provider, 'standby'),
+	'take over': async (provider) => {
+		await setMode(provider, 'active');
+		await restartSoftware(provider, false);
+	},
+	'reboot a server': async (provider) => {
+		assert.ok(await awaitWindow(provider, 'store'), 'the server gets no window');
+		await provider.type('alerts mute --node store --for 2h', 'store');
+		await takeDown(provider, 'store', provider.epoch + WANTED_EPOCHS);
+		await untilSafe(provider);
+		await provider.type('alerts unmute store', 'store');
+	},
+	'go back': async (provider) => {
+		await restartSoftware(provider, true);
+		await setMode(provider, 'standby');
+		await provider.settle();
+		await setMode(provider, 'shadow');
+		await provider.settle(60);
+	},
+};
+
+export function followGuides(trial: Trial): Promise<Result> {
+	return trial.run('as advised', async (provider) => {
+		for (const [name, step] of Object.entries(STEPS)) {
+			await step(provider);
+			if (provider.faultySectors > 0) return { outcome: 'lost', detail: `in the step "${name}"` };
+			const page = provider.world.notifications.find(({ severity }) => severity === 'critical');
+			if (page !== undefined) return { outcome: 'paged', detail: `${page.code} in the step "${name}"` };
+		}
+		return { outcome: 'held', detail: 'no critical page' };
+	});
+}
+
+async function setMode(provider: Provider, mode: string): Promise<void> {
+	await provider.type(`mode all ${mode}`);
+	await untilSafe(provider);
+}
+
+async function restartSoftware(provider: Provider, provesAfterwards: boolean): Promise<void> {
+	assert.ok(await awaitWindow(provider, 'software'), 'the miner software gets no window');
+	await takeDown(provider, 'software', provider.epoch + WANTED_EPOCHS, () => {
+		for (const program of provider.world.callers) setWindowPost(program, provesAfterwards);
+	});
+	await untilSafe(provider);
+}
+
+/** The guides go on once `status` calls the miner safe. */
+async function untilSafe({ world }: Provider): Promise<void> {
+	await world.epochs(2);
+	await world.until('the miner is safe', async () => (await world.verdicts()).every(({ state }) => state === 'safe'));
+}

@@ -1,0 +1,96 @@
+/** The operator takes a machine, the miner software or its full node down for as long as `maintenance` allows. */
+import { json } from '../nodes/operator-steps.ts';
+import { EPOCH_MS } from './draw.ts';
+import type { Provider } from './provider.ts';
+import { type Result, SLACK_EPOCHS, type Trial } from './trial.ts';
+
+/** The operator asks for five minutes. */
+export const WANTED_EPOCHS = 10;
+/** The deadlines repeat every 60 epochs, so a window that exists begins within this time. */
+const PATIENCE_EPOCHS = 90;
+/** The outage for a window without an end. It covers a deadline of each miner, from the challenge to the close. */
+const ENDLESS_EPOCHS = 140;
+
+const isProgram = (part: string): boolean => part === 'software' || part === 'full-node';
+
+/** Asks again at the start that each answer names. Returns the window's last epoch once it has begun, or undefined. */
+export async function awaitWindow(provider: Provider, part: string): Promise<number | undefined> {
+	const line = `maintenance ${isProgram(part) ? `--${part}` : part} --minutes ${(WANTED_EPOCHS * EPOCH_MS) / 60_000}`;
+	const last = provider.epoch + PATIENCE_EPOCHS;
+	while (provider.faultySectors === 0) {
+		await provider.type(line);
+		const { interval } = await json(provider.world.machine('main'), line);
+		if (interval === null) break;
+		if (interval.startInMs === 0) return provider.epochAt(interval.endWallMs ?? Infinity);
+		const start = provider.epoch + Math.ceil(interval.startInMs / EPOCH_MS);
+		if (start > last) break;
+		await provider.runTo(start);
+	}
+	return undefined;
+}
+
+/** A member's node is drained first, as the answer says. `whileOff` is the work for which the part was stopped. */
+export async function takeDown(provider: Provider, part: string, until: number, whileOff?: () => void): Promise<void> {
+	if (!isProgram(part)) {
+		const machine = provider.world.machine(part);
+		await provider.type('stop --drain', part);
+		await provider.world.time.run((until - provider.epoch) * EPOCH_MS, () => !machine.isRunning);
+	}
+	const switchOn = provider.switchOff(part);
+	whileOff?.();
+	await provider.runTo(until);
+	await switchOn();
+}
+
+export async function useWindow(trial: Trial): Promise<Result> {
+	const { part, begin, areTimesKnown } = trial.case;
+	const used = await trial.run('as advised', async (provider) => {
+		const end = await awaitWindow(provider, part);
+		if (end === undefined) return undefined;
+		const { epoch: from, lastLanding } = provider;
+		const until = Math.min(end, from + ENDLESS_EPOCHS);
+		await takeDown(provider, part, until);
+		await provider.settle();
+		return { from, until, lastLanding, isEndless: until < end, isLost: provider.faultySectors > 0 };
+	});
+	if (used === undefined) return checkRefusal(trial);
+	const { from, until, lastLanding, isEndless, isLost } = used;
+	const detail = `it may be down from ${from} ${isEndless ? 'on' : `to ${until}`}`;
+	if (isLost) return { outcome: 'lost', detail };
+	if (isEndless || !areTimesKnown) return { outcome: 'held', detail };
+	const end = await trial.exceed((epochs) => loses(trial, from, until + epochs));
+	// Until a proof has landed, it can fail and need the part again. So only the wait after a landing is needless.
+	const waited = from - Math.max(begin, lastLanding);
+	const start = await trial.exceed((epochs) => loses(trial, from - epochs, until), waited);
+	const gaps = { windowEnd: end.gap, windowStart: from > begin ? start.gap : undefined };
+	if (!end.isTimid && !start.isTimid) return { outcome: 'held', detail, gaps };
+	return { outcome: 'timid', detail: `${detail}, but could ${end.isTimid ? 'return later' : 'stop sooner'}`, gaps };
+}
+
+/** A refusal is timid if the wanted time and the slack fit in after some miner's proofs have landed. */
+async function checkRefusal(trial: Trial): Promise<Result> {
+	const { part, layout, areTimesKnown } = trial.case;
+	if (!areTimesKnown) return { outcome: 'untested', detail: 'it names no window' };
+	for (let landings = 1; landings <= layout.miners.length; landings++) {
+		const isHarmless = await trial.run(`after landing ${landings}`, async (provider) => {
+			for (let seen = 0; seen < landings; seen++) {
+				const { epoch } = provider;
+				await provider.runTo(epoch + PATIENCE_EPOCHS, () => provider.lastLanding > epoch);
+			}
+			await takeDown(provider, part, provider.epoch + WANTED_EPOCHS + SLACK_EPOCHS + 1);
+			await provider.settle();
+			return provider.faultySectors === 0;
+		});
+		if (isHarmless) return { outcome: 'timid', detail: 'it names no window, but one exists' };
+	}
+	return { outcome: 'held', detail: 'it names no window, and none was found' };
+}
+
+function loses(trial: Trial, from: number, until: number): Promise<boolean> {
+	return trial.run(`down from ${from} to ${until}`, async (provider) => {
+		await provider.runTo(from);
+		await takeDown(provider, trial.case.part, until);
+		await provider.settle();
+		return provider.faultySectors > 0;
+	});
+}

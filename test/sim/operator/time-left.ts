@@ -1,0 +1,74 @@
+/** A part fails. The operator reads only the pages, and repairs or rescues one epoch before their time left ends. */
+import type { Notification } from '../whole/receivers.ts';
+import type { Provider } from './provider.ts';
+import type { Result, Trial } from './trial.ts';
+
+/** Without a page, the fault lasts for a deadline of each miner, from the challenge to the close. */
+const UNPAGED_EPOCHS = 140;
+/** A fault must page within ten minutes. No advice can prevent a loss that comes sooner. */
+const PAGE_EPOCHS = 20;
+
+/** The latest message of each open incident that gives a time. */
+function timedPages({ world }: Provider): Notification[] {
+	const latest = new Map(world.notifications.map((one) => [one.id, one]));
+	return [...latest.values()].filter(({ status, epochsLeft }) => status === 'firing' && Number.isFinite(epochsLeft));
+}
+
+const endOf = (pages: readonly Notification[]): number =>
+	Math.min(...pages.map(({ epoch, epochsLeft }) => epoch + epochsLeft));
+
+function rescuesIn(pages: readonly Notification[]): string[] {
+	return pages.flatMap(({ text }) => /`poster-node (mode \S+ active[^`]*)`/.exec(text)?.[1] ?? []);
+}
+
+export async function useTimeLeft(trial: Trial): Promise<Result> {
+	const { task, part, begin, areTimesKnown } = trial.case;
+	const { pages, actedAt, used, isLost } = await trial.run('as advised', async (provider) => {
+		const repair = provider.switchOff(part);
+		await provider.runTo(begin + UNPAGED_EPOCHS, () => provider.epoch >= endOf(timedPages(provider)) - 1);
+		const pages = timedPages(provider);
+		const actedAt = provider.epoch;
+		const rescues = rescuesIn(pages);
+		// If the pages leave a miner out, the operator must repair the software anyway.
+		const coversAll = trial.case.layout.miners.every(({ id }) => rescues.join().includes(`f0${id}`));
+		const used = task === 'rescue' && coversAll ? rescues : [];
+		return { pages, actedAt, used, isLost: await act(provider, used, repair) };
+	});
+	if (pages.length === 0) {
+		if (!isLost) return { outcome: 'held', detail: 'no page gave a time, and none was needed' };
+		if (actedAt - begin <= PAGE_EPOCHS) return { outcome: 'untested', detail: 'the loss came before a page was due' };
+		return { outcome: 'lost', detail: 'no page gave a time' };
+	}
+	const end = endOf(pages);
+	const pagedAt = Math.min(...pages.map(({ epoch }) => epoch));
+	const remedy = used.length > 0 ? 'rescued' : 'repaired';
+	const detail = `failed at ${begin}, paged at ${pagedAt} with time until ${end}, ${remedy} at ${actedAt}`;
+	if (isLost) {
+		const wasTooLate = pagedAt - begin <= PAGE_EPOCHS && (end === pagedAt || (await loses(trial, pagedAt, [])));
+		return wasTooLate ? { outcome: 'untested', detail: `${detail}; too late for any repair` } : { outcome: 'lost', detail };
+	}
+	if (!areTimesKnown || actedAt < end - 1) return { outcome: 'held', detail };
+	// A page gives one time, which must hold for the slower of its remedies.
+	const rescues = rescuesIn(pages);
+	const { isTimid, gap } = await trial.exceed(
+		async (epochs) =>
+			(await loses(trial, end + epochs, [])) || (rescues.length > 0 && (await loses(trial, end + epochs, rescues))),
+	);
+	return { outcome: isTimid ? 'timid' : 'held', detail, gaps: { timeLeft: gap } };
+}
+
+/** Types the rescues, or repairs if there are none. Returns whether sectors are lost. */
+async function act(provider: Provider, rescues: readonly string[], repair: () => Promise<void>): Promise<boolean> {
+	for (const line of rescues) await provider.type(line);
+	if (rescues.length === 0) await repair();
+	await provider.settle();
+	return provider.faultySectors > 0;
+}
+
+function loses(trial: Trial, epoch: number, rescues: readonly string[]): Promise<boolean> {
+	return trial.run(`${rescues.length > 0 ? 'rescue' : 'repair'} at ${epoch}`, async (provider) => {
+		const repair = provider.switchOff(trial.case.part);
+		await provider.runTo(epoch);
+		return act(provider, rescues, repair);
+	});
+}

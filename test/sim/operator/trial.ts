@@ -1,0 +1,64 @@
+/** What the tasks share: runs of one case, and the search for the limit that the advice should have named. */
+import assert from 'node:assert/strict';
+import type { Case } from './draw.ts';
+import { Provider } from './provider.ts';
+
+/** Advice may give away five minutes. */
+export const SLACK_EPOCHS = 10;
+/** A search ends here, so a gap of this size means "at least". */
+const LONGEST_GAP_EPOCHS = 26;
+
+export const FAILURES = ['lost', 'timid', 'paged', 'error'] as const;
+
+export interface Result {
+	/** `untested` means that the case gave the operator no promise to act on. */
+	readonly outcome: 'held' | 'untested' | (typeof FAILURES)[number];
+	readonly detail: string;
+	/** The epochs between the advice and the limit that loses nothing. Only a measurement has them. */
+	readonly gaps?: { readonly timeLeft?: number; readonly windowStart?: number; readonly windowEnd?: number };
+}
+
+export interface Options {
+	/** Finds each gap to the epoch, which takes about four more runs. */
+	readonly measure?: boolean;
+	readonly logs?: boolean;
+}
+
+export class Trial {
+	readonly case: Case;
+	readonly options: Options;
+	readonly story: string[] = [];
+
+	constructor(one: Case, options: Options) {
+		this.case = one;
+		this.options = options;
+	}
+
+	/** Lets the operator act in a fresh world. All runs of a case are the same until its task begins. */
+	async run<T>(title: string, act: (provider: Provider) => Promise<T>): Promise<T> {
+		using provider = await Provider.start(this.case);
+		try {
+			assert.equal(provider.faultySectors, 0, 'sectors were lost before the task began');
+			return await act(provider);
+		} finally {
+			this.story.push(`--- ${title}`, ...provider.story(this.options.logs));
+		}
+	}
+
+	/** Goes beyond the advice by some epochs. It is timid if more than the slack still loses nothing. */
+	async exceed(
+		loses: (epochs: number) => Promise<boolean>,
+		most = LONGEST_GAP_EPOCHS,
+	): Promise<{ readonly isTimid: boolean; readonly gap?: number }> {
+		const isTimid = most > SLACK_EPOCHS && !(await loses(SLACK_EPOCHS + 1));
+		if (!this.options.measure) return { isTimid };
+		let safe = isTimid ? SLACK_EPOCHS + 1 : 0;
+		let losing = 1 + (isTimid ? most : Math.min(most, SLACK_EPOCHS));
+		while (losing - safe > 1) {
+			const middle = Math.ceil((safe + losing) / 2);
+			if (await loses(middle)) losing = middle;
+			else safe = middle;
+		}
+		return { isTimid, gap: safe };
+	}
+}
