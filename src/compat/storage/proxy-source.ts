@@ -4,6 +4,7 @@ import type { VanillaRequest } from '../../codec/mesh/vanilla.ts';
 import type { ActorId, SectorNumber } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { Clock } from '../../ports/clock.ts';
+import type { Http } from '../../ports/http.ts';
 import type { Holdings, StorageProblem, VanillaResult, VanillaSource } from '../../ports/vanilla.ts';
 import { errorText } from '../ports.ts';
 import { RpcClient, type RpcTarget } from '../rpc-client.ts';
@@ -28,9 +29,9 @@ export class ProxySource implements VanillaSource {
 	#freshUntilMs = 0;
 	#problems: StorageProblem[] = [];
 
-	constructor(target: RpcTarget, check: CheckVanilla, clock: Clock, inner?: VanillaSource) {
+	constructor(target: RpcTarget, check: CheckVanilla, clock: Clock, inner?: VanillaSource, http?: Http) {
 		this.targets = [...(inner instanceof ProxySource ? inner.targets : []), target];
-		this.#rpc = new RpcClient(target);
+		this.#rpc = new RpcClient(target, http);
 		this.#reader = new RemoteReader(this.#rpc, check, clock);
 		this.#inner = inner;
 		this.#clock = clock;

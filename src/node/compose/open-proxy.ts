@@ -5,6 +5,7 @@ import type { RpcTarget } from '../../compat/rpc-client.ts';
 import { vanillaCheck } from '../../compat/storage/check-vanilla.ts';
 import { ProxySource } from '../../compat/storage/proxy-source.ts';
 import type { Clock } from '../../ports/clock.ts';
+import type { Http } from '../../ports/http.ts';
 import type { VanillaSource } from '../../ports/vanilla.ts';
 import { minerTargets, readCurioSecret } from '../base/config/compat-targets.ts';
 import type { Config } from '../base/config/config.ts';
@@ -18,12 +19,13 @@ export async function openProxy(
 	{ source, checker }: Workers,
 	clock: Clock,
 	stack: AsyncDisposableStack,
+	http?: Http,
 ): Promise<VanillaSource | undefined> {
 	if (storage?.proxy === undefined || checker === undefined) return source;
 	const targets = await proxyTargets({ storage });
 	const check = await vanillaCheck(checker, join(home.paths.root, 'workers', 'proxy'));
 	const proxy = targets.reduce<VanillaSource | undefined>(
-		(inner, target) => new ProxySource(target, check, clock, inner),
+		(inner, target) => new ProxySource(target, check, clock, inner, http),
 		source,
 	);
 	stack.defer(() => proxy?.close());

@@ -2,7 +2,14 @@
 import { MODES } from '../../../src/domain/mode.ts';
 import { ROLES } from '../../../src/domain/roster.ts';
 import { Random } from '../random.ts';
-import { type CallerKind, type Layout, type MachineLayout, type MinerLayout, range, sectorsOf } from '../whole/layout.ts';
+import {
+	type CallerKind,
+	type Layout,
+	type MachineLayout,
+	type MinerLayout,
+	range,
+	sectorsOf,
+} from '../whole/layout.ts';
 
 export const EPOCH_MS = 30_000;
 /** The challenge of the first miner's first deadline. */

@@ -45,7 +45,9 @@ export async function useTimeLeft(trial: Trial): Promise<Result> {
 	const detail = `failed at ${begin}, paged at ${pagedAt} with time until ${end}, ${remedy} at ${actedAt}`;
 	if (isLost) {
 		const wasTooLate = pagedAt - begin <= PAGE_EPOCHS && (end === pagedAt || (await loses(trial, pagedAt, [])));
-		return wasTooLate ? { outcome: 'untested', detail: `${detail}; too late for any repair` } : { outcome: 'lost', detail };
+		return wasTooLate
+			? { outcome: 'untested', detail: `${detail}; too late for any repair` }
+			: { outcome: 'lost', detail };
 	}
 	if (!areTimesKnown || actedAt < end - 1) return { outcome: 'held', detail };
 	// A page gives one time, which must hold for the slower of its remedies.

@@ -27,6 +27,7 @@ export async function writeConfig(world: World, machine: Machine): Promise<void>
 		return keyFileOf(machine, miner);
 	};
 	if (has('chain')) await machine.installToken();
+	const proxy = machine.layout.hasProxy && { proxy: callers.map(({ apiInfo }) => apiInfo) };
 	const sections = {
 		epoch_ms: layout.epochMs,
 		proofs: { test_parameters: machine.hardware.params },
@@ -37,7 +38,7 @@ export async function writeConfig(world: World, machine: Machine): Promise<void>
 		...(has('submitter') && {
 			submitter: { max_fee_fil: '5', miners: signed.map(({ id }) => ({ miner: `f0${id}`, wallet: walletOf(id) })) },
 		}),
-		...(has('storage') && { storage: { paths: machine.readableDisks.map(({ path }) => path) } }),
+		...(has('storage') && { storage: { paths: machine.readableDisks.map(({ path }) => path), ...proxy } }),
 		...(has('prover') && { prover: { slots } }),
 		...(layout.hasWinning && (has('storage') || has('prover') || hasAdapter) && { winning: {} }),
 		...(hasAdapter && callers[0].adapterConfig(callers)),

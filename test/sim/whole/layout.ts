@@ -37,6 +37,8 @@ export interface MachineLayout {
 	readonly disks?: Readonly<Record<string, Readonly<Record<number, readonly number[]>>>>;
 	/** The paths of other machines' disks that it mounts over the network. */
 	readonly mounts?: readonly string[];
+	/** It also reads every sector through lotus-miner, with `storage.proxy`. */
+	readonly hasProxy?: boolean;
 	/** What else runs on it: the miner software, and that software's full node. Its own config names them as 127.0.0.1. */
 	readonly runs?: readonly Hosted[];
 	/** The time of one WindowPoSt in its slots. Default: that of the layout. */

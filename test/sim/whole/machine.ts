@@ -3,6 +3,7 @@ import { hash } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'smol-toml';
+import type { SectorChallenge } from '../../../src/codec/mesh/vanilla.ts';
 import { decodeBulk } from '../../../src/io/chain/responses.ts';
 import { PrometheusMetrics } from '../../../src/io/observe/metrics.ts';
 import { loadWithOrigins } from '../../../src/node/base/config/config.ts';
@@ -11,6 +12,7 @@ import { type Home, openHome } from '../../../src/node/base/home/home.ts';
 import { loadRoster } from '../../../src/node/base/membership/roster-file.ts';
 import { Quarantine } from '../../../src/node/base/runtime/quarantine.ts';
 import { programVersion } from '../../../src/node/base/runtime/version.ts';
+import { openProxy } from '../../../src/node/compose/open-proxy.ts';
 import type { Services } from '../../../src/node/compose/services.ts';
 import { runNode } from '../../../src/node/compose/start-node.ts';
 import { encodeProveResponse } from '../../../src/node/programs/curio/adapter/messages.ts';
@@ -21,6 +23,7 @@ import { NO_KEYS, readProofKeys, readWinningTypes } from '../../../src/node/prov
 import { ProofTimes } from '../../../src/node/proving/prover/proof-times.ts';
 import { verifies } from '../../../src/node/proving/workers/native-command.ts';
 import { gpuNeeds } from '../../../src/node/proving/workers/resources.ts';
+import type { VanillaSource } from '../../../src/ports/vanilla.ts';
 import type { CliResult } from '../../support/cli.ts';
 import type { MemoryNode } from '../../support/fakes/memory-mesh.ts';
 import { MemoryStore } from '../../support/fakes/memory-store.ts';
@@ -56,6 +59,8 @@ export class Machine {
 	readonly hardware: Hardware;
 	/** Its own disks. A test may add one. */
 	readonly disks: Disk[];
+	/** The challenges that its proxy has read, the newest last. A model program needs them to make a fake vanilla proof. */
+	readonly proxyReads: SectorChallenge[] = [];
 	readonly tokenFile: string;
 	store = new MemoryStore();
 	/** The error with which the last run ended, if it did. */
@@ -256,6 +261,8 @@ export class Machine {
 		const stack = new AsyncDisposableStack();
 		const workers = this.hardware.workers(config, () => this.readableDisks, ports);
 		stack.defer(() => workers.close());
+		const source = await openProxy(options, workers, clock, stack, ports.http);
+		if (source !== workers.source) recordReads(source, this.proxyReads);
 		const { verifier } = workers;
 		const { store } = this;
 		const member = network.node(this.id, clock);
@@ -263,7 +270,7 @@ export class Machine {
 		stack.defer(() => member.stop());
 		const services: Services = {
 			...ports,
-			workers,
+			workers: { ...workers, source },
 			...(verifies(config) ? await readProofKeys(config, verifier, log) : NO_KEYS),
 			keys: verifies(config) ? await verifier.keys() : [],
 			winningTypes: config.winning && (await readWinningTypes(config, verifier, log)),
@@ -292,6 +299,14 @@ export class Machine {
 		await workers.startProvers(gpuNeeds({ ...services, config, members: 1 }));
 		return runNode(options, services, stack);
 	}
+}
+
+function recordReads(source: VanillaSource, reads: SectorChallenge[]): void {
+	const generate = source.generate.bind(source);
+	source.generate = (request, signal) => {
+		reads.push(request);
+		return generate(request, signal);
+	};
 }
 
 /** Every member verifies the same statements. Here only the first one does the arithmetic. */

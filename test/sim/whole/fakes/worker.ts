@@ -134,7 +134,9 @@ export class Hardware {
 			winning: prover && winning && new TimedSlot('winning', this, clock),
 			builtIn: new Map(),
 			sample: async (proofType) => sampleAt(join(this.#folder, `sample-${samples++}`), proofType),
-			checker: [prover, chain, winning, lotusWorker].some(Boolean) ? new SpoolChecker(this, clock) : undefined,
+			checker: [prover, chain, winning, lotusWorker, storage?.proxy].some(Boolean)
+				? new SpoolChecker(this, clock)
+				: undefined,
 			source,
 			local: source,
 			files: {

@@ -143,6 +143,8 @@ export class LotusMiner extends Caller {
 			);
 			if (good.length === 0) break;
 			const { post, skipped } = await this.attempt(partition, good);
+			// It draws the challenge again from its full node, before it accepts the proof.
+			if (this.daemon.host.clock.ended.aborted) throw new Error('getting current head: RPCConnectionError');
 			if (post !== undefined) return [post];
 			if (skipped.length === 0) await this.clock.sleep(VERIFY_AGAIN_MS);
 			for (const sector of skipped) refused.add(sector);
@@ -223,7 +225,8 @@ export class LotusMiner extends Caller {
 
 	/** `generateSingleVanillaProof` in storage/paths/http_handler.go. A fake proof needs the randomness behind the leaves. */
 	#vanilla({ Miner: miner, Sector: { SectorNumber: number, Challenge: leaves } }) {
-		const wanted = this.#open.values().find((one) => leafChallenges(one, number)[0] === leaves[0]);
+		const reads = [...this.world.machines.flatMap(({ proxyReads }) => proxyReads), ...this.#open];
+		const wanted = reads.findLast((one) => one.miner === miner && leafChallenges(one, number)[0] === leaves[0]);
 		if (wanted === undefined || !this.canRead(miner, number)) return { status: 500, text: 'fsstat: path not found' };
 		const proof = fakeVanilla(wanted, { number, commR: commROf(miner, number) });
 		return { status: 200, base64: Buffer.from(proof).toString('base64') };
