@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { limits } from '../../../domain/limits.ts';
 import { probeStorage } from '../../../io/native/storage/probe-storage.ts';
 import type { Listing } from '../../../io/native/storage/storage-probes.ts';
+import { permissionAdvice } from '../../proving/storage/path-alarms.ts';
 import { type ExaminedNode, type Finding, type Findings, fail, ok } from './finding.ts';
 
 const MOUNT_FIX = 'Mount the disk, or correct the path. A path contains sealed/ and cache/.';
@@ -26,6 +27,6 @@ function pathFinding(path: string, listing: Listing | null): Finding {
 	if (failure === null) {
 		return entries.length > 0 ? ok(`${path} is readable`) : fail(`${path} has no sector directories`, MOUNT_FIX);
 	}
-	const grant = "Give the node's user read access, for example through Lotus's group.";
+	const grant = permissionAdvice('this machine', path);
 	return fail(`cannot read ${path}: ${failure.message}`, failure.code === 'EACCES' ? grant : MOUNT_FIX);
 }

@@ -7,6 +7,7 @@ import type { ActorId } from '../../../domain/ids.ts';
 import type { Holdings, StorageProblem } from '../../../ports/vanilla.ts';
 import { LAST_RESORT } from '../../../text/fix.ts';
 import { shellCommand } from '../../../text/shell.ts';
+import { SERVICE_USER } from '../../base/home/location.ts';
 import { forEachRun, sectorsByPath } from './pages.ts';
 
 /** A WinningPoSt needs at least this many reads in a row. */
@@ -108,6 +109,10 @@ function adviceFor(
 	return { advice, step: 'paths' };
 }
 
+/** A storage path can be a Lotus repo, and Lotus refuses keys that others can read. So only the sectors are opened. */
 export function permissionAdvice(node: string, path: string): string {
-	return `On ${node}, give the node's user read permission for ${path} and the files below it, for example with \`${shellCommand(['chmod', '-R', 'ug+rX', path])}\` and membership of their group.`;
+	const folder = shellCommand([path]);
+	const entry = `u:${SERVICE_USER}:rX`;
+	const grant = `sudo setfacl -m ${entry} ${folder} && sudo setfacl -R -m ${entry},d:${entry} ${folder}/{sealed,cache,update,update-cache}`;
+	return `On ${node}, let the node's user read the sectors. For the user ${SERVICE_USER}, run \`${grant}\`. \`sudo poster-node doctor\` also checks the directories above.`;
 }
