@@ -1,18 +1,24 @@
 /**
- * Builds a release archive that includes Node and the native worker, and prints its path.
+ * Builds a release archive that includes Node and the native worker, and prints its path. A Debian package of the same
+ * files and their checksums are saved beside it. `--fast` hardly compresses them, for tests.
  *
- *     npm run release -- [--out DIR] [--gpu cuda] [--gpu opencl]
+ *     npm run release -- [--out DIR] [--gpu cuda] [--gpu opencl] [--fast]
  */
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { programVersion } from '../src/node/base/runtime/version.ts';
+import { buildPackage, canBuildPackage } from './debian-package.ts';
 
 const repository = resolve(import.meta.dirname, '..');
 const { values } = parseArgs({
-	options: { out: { type: 'string', default: 'release' }, gpu: { type: 'string', multiple: true, default: [] } },
+	options: {
+		out: { type: 'string', default: 'release' },
+		gpu: { type: 'string', multiple: true, default: [] },
+		fast: { type: 'boolean', default: false },
+	},
 });
 
 /** Returns the last line of the command's output. */
@@ -21,6 +27,8 @@ function run(command: string, ...args: readonly string[]): string {
 	return output.trim().split('\n').at(-1) ?? '';
 }
 
+// Every user must be able to read the installed files.
+process.umask(0o022);
 const platform = `${process.platform}-${process.arch}`;
 const name = `poster-node-${programVersion()}-${platform}`;
 const out = resolve(values.out);
@@ -39,7 +47,12 @@ try {
 	cpSync(build(), join(root, 'bin/poster-native'));
 	for (const backend of values.gpu) cpSync(build(`--${backend}`), join(root, `bin/poster-native-${backend}`));
 	const archive = join(out, `${name}.tar.gz`);
-	run('tar', '--owner=0', '--group=0', '-czf', archive, '-C', staging, name);
+	run('tar', '--owner=0', '--group=0', '-I', values.fast ? 'gzip -1' : 'gzip', '-cf', archive, '-C', staging, name);
+	const files = [tarball, basename(archive)];
+	if (canBuildPackage()) files.push(buildPackage(root, out, values.fast));
+	else process.stderr.write('No Debian package was built, because this machine lacks dpkg-dev.\n');
+	writeFileSync(join(out, 'SHA256SUMS'), execFileSync('sha256sum', files, { cwd: out }));
+	process.stderr.write(`Saved ${files.join(', ')} and SHA256SUMS in ${out}.\n`);
 	process.stdout.write(`${archive}\n`);
 } finally {
 	rmSync(staging, { recursive: true, force: true });

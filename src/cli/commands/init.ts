@@ -20,7 +20,7 @@ import {
 	missingParameters,
 	verifies,
 } from '../../node/entry/config.ts';
-import { createHome, homePaths, requireNewHome } from '../../node/entry/home.ts';
+import { commandFor, createHome, homePaths, requireNewHome, SERVICE_HOME } from '../../node/entry/home.ts';
 import { saveRoster, signRoster, startInWatchMode } from '../../node/entry/roster.ts';
 import {
 	attachmentFor,
@@ -137,7 +137,7 @@ async function createMesh(options: InitOptions): Promise<void> {
 	printText(`Initialized ${root} for ${name} (${identity.id}), the first node of a mesh on ${network}.`);
 	printText(renderChoices(chosen, notes));
 	printText(`Back up ${operatorKey} and keep it secret. It controls who belongs to the mesh.`);
-	printText('A spare key can replace it: poster-node roster operator add spare --out FILE');
+	printText(`A spare key can replace it: ${commandFor(root)} roster operator add spare --out FILE`);
 	printText(`Next: ${nextStep(options, config)}${startText(root)}`);
 	if (attachment !== undefined) printText(renderSteps(attachment.steps));
 }
@@ -181,14 +181,17 @@ function grantedRoles({ roles }: InitOptions, config: Config | undefined): reado
 }
 
 function startText(home: string): string {
-	return `poster-node start${homeFlag(home)}\nOr, as a service: sudo poster-node service --install${homeFlag(home)}`;
+	const asService = `sudo poster-node start --service${homeFlag(home)}`;
+	return home === SERVICE_HOME ? asService : `poster-node start${homeFlag(home)}\nOr, as a service: ${asService}`;
 }
 
 function nextStep({ home, roles }: InitOptions, config: Config | undefined): string {
 	const { root, config: file } = homePaths(home);
 	if (config === undefined || roles?.join() === 'bootstrap') return '';
 	if (configuredRoles(config).length === 0) return `configure this machine's roles in ${file}, then run: `;
-	return mustFetch(config) && !config.proofs.fetchOnStart ? `poster-node params fetch${homeFlag(root)} && ` : '';
+	return mustFetch(config) && !config.proofs.fetchOnStart
+		? `${commandFor(root)} params fetch${homeFlag(root)} && `
+		: '';
 }
 
 function mustFetch(config: Config): boolean {

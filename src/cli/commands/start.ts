@@ -35,6 +35,7 @@ import {
 	openHome,
 	parsePeerAddress,
 	programVersion,
+	SERVICE_HOME,
 	servedMiners,
 } from '../../node/entry/home.ts';
 import { loadRoster, ownEntry } from '../../node/entry/roster.ts';
@@ -85,16 +86,26 @@ async function run(options: StartCommandOptions, signal: AbortSignal): Promise<v
 }
 
 function announce({ json }: StartCommandOptions, home: Home, { addresses, controlUrl }: RunningNode): void {
-	const { id } = home.identity;
-	const lines = [`Node ${id} is running.`, ...addresses.map((address) => `  ${address}`)];
-	// The first address is the one that another machine is most likely to reach.
-	if (addresses.length > 0 && existsSync(home.paths.operatorKey)) {
-		lines.push('To add a machine, run this on it:', `  poster-node start --bootstrap ${addresses[0]}`);
-	}
-	printResult(json, { event: 'started', id, addresses, control: controlUrl }, () => lines.join('\n'));
+	const event = { event: 'started', id: home.identity.id, addresses, control: controlUrl };
+	printResult(json, event, () => runningText(home, addresses));
 }
 
-async function ensureHome(options: StartCommandOptions, signal: AbortSignal): Promise<void> {
+/** The command for a further machine starts it in the same way as this one. */
+export function runningText(
+	{ identity, paths }: Home,
+	addresses: readonly string[],
+	isService = paths.root === SERVICE_HOME,
+): string {
+	const lines = [`Node ${identity.id} is running.`, ...addresses.map((address) => `  ${address}`)];
+	// The first address is the one that another machine is most likely to reach.
+	if (addresses.length > 0 && existsSync(paths.operatorKey)) {
+		const command = isService ? 'sudo poster-node start --service' : 'poster-node start';
+		lines.push('To add a machine, run this on it:', `  ${command} --bootstrap ${addresses[0]}`);
+	}
+	return lines.join('\n');
+}
+
+export async function ensureHome(options: StartCommandOptions, signal: AbortSignal): Promise<void> {
 	const { invite, bootstrap = [] } = options;
 	const paths = homePaths(options.home);
 	const exists = await isHome(paths.root);

@@ -1,12 +1,22 @@
 /** Compares the installed unit with the config file. A running node would show the difference only at its next start. */
 import { existsSync, realpathSync } from 'node:fs';
+import { readlink } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { expected } from '../../domain/errors.ts';
 import { loadConfig, missingParameters } from '../../node/entry/config.ts';
-import type { Home } from '../../node/entry/home.ts';
+import { type Home, isWithin, lockHolder } from '../../node/entry/home.ts';
 import { type ExaminedNode, type Finding, fail, ok, warn } from '../../node/entry/reports.ts';
-import { findUnit, installCommand, isWithin, PROGRAM, reinstallAdvice } from '../service/installed.ts';
-import { needsOf, ownerOf, requiredVariables } from '../service/plan.ts';
+import { accessProblems, planView } from '../service/access.ts';
+import { ownerOf } from '../service/account.ts';
+import {
+	findUnit,
+	INSTALLATION,
+	installCommand,
+	PACKAGED_VERSIONS,
+	PROGRAM,
+	reinstallAdvice,
+} from '../service/installed.ts';
+import { needsOf, requiredVariables } from '../service/plan.ts';
 import { LOAD_GPU_MODULE } from '../service/unit.ts';
 
 /** The unit may set FULLNODE_API_INFO, which this process lacks. The check of the config reports any other error. */
@@ -45,6 +55,17 @@ export async function* checkService(
 		const isIdle = use === 'parameters' && missingParameters(config).length === 0;
 		add(isIdle ? warn : fail, `does not let the node write its ${use} to ${path}`);
 	}
+	const node = { config, configFile: resolve(file), home: root, owner };
+	if (user !== 'root') {
+		const view = await planView(node, writable);
+		for (const path of view.mounted)
+			if (!unit.mounted().includes(path)) add(fail, `does not let the node read ${path}`);
+		for (const { path, fix } of await accessProblems(node, view)) add(fail, `cannot read ${path}`, fix);
+	}
+	if (await runsReplacedPackage(home)) {
+		const restart = `Run \`sudo systemctl restart ${unit.name}\` at a safe time: see docs/guides/operations.md#upgrade.`;
+		add(warn, 'has not been restarted since the package was upgraded', restart);
+	}
 	if (gpu && unit.words('PrivateDevices').at(-1) === 'true') add(fail, 'hides the GPUs from the node');
 	else if (gpu && !unit.words('ExecStartPre').includes(LOAD_GPU_MODULE)) {
 		add(warn, 'does not load nvidia-uvm, which CUDA needs after a reboot');
@@ -57,4 +78,11 @@ export async function* checkService(
 	}
 	if (!unit.isEnabled) add(warn, 'does not start at boot', `Run \`sudo systemctl enable ${unit.name}\`.`);
 	yield* findings.length > 0 ? findings : [ok(`${unit.name}.service fits the config`)];
+}
+
+async function runsReplacedPackage({ paths }: Home): Promise<boolean> {
+	const holder = await lockHolder(paths.lock);
+	if (holder === undefined || !isWithin(INSTALLATION, PACKAGED_VERSIONS)) return false;
+	const program = await readlink(`/proc/${holder.pid}/exe`).catch(() => undefined);
+	return program !== undefined && !isWithin(program, INSTALLATION);
 }

@@ -43,6 +43,7 @@ later edits. Other machine flags override the config for this run. \`poster-node
 
 Examples:
   poster-node start
+  sudo poster-node start --service
   poster-node start --bootstrap /ip4/192.0.2.1/tcp/4101/p2p/12D3KooW…
   poster-node start --bootstrap /ip4/192.0.2.1/tcp/4101 --invite gpu-1.invite --gpus all`;
 
@@ -79,8 +80,12 @@ export function addHomeCommands(root: Command): void {
 		.option('--invite <file or string>', 'invitation from `roster invite`')
 		.option('--name <name>', 'name to join with (default: the host name)', nameText)
 		.option('--roles <list>', 'roles to join with (default: those of the machine flags, or prover)', roleList)
+		.option('--service', 'run it as a systemd service, now and at every boot (needs root)')
 		.addHelpText('after', START_HELP)
-		.action(async (options) => (await import('../commands/start.ts')).start(options));
+		.action(async (options) => {
+			if (options.service) await (await import('../commands/start-service.ts')).startService(options);
+			else await (await import('../commands/start.ts')).start(options);
+		});
 	[addDiscoveryFlags(init), addMachineFlags(start)].forEach(addMemberFlags);
 	const config = root.command('config').description("show this node's settings");
 	showCommand(config, 'print the effective settings and where each one comes from, without secrets')

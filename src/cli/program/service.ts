@@ -6,6 +6,7 @@ import { command, flag, pathText } from '../options.ts';
 export function addServiceCommand(root: Command): void {
 	command(root, 'service', 'print or install the systemd unit that fits this home')
 		.option('--install', 'install or update the unit (needs root)')
+		.option('--own-user', 'create the user poster-node, and give it the home and the service')
 		.option(
 			'--name <name>',
 			'name of the unit, for a second node on this machine (default: poster-node)',

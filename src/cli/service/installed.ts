@@ -1,13 +1,23 @@
 /** Reads the units that are installed on this machine. */
 import { existsSync } from 'node:fs';
 import { readdir, readFile } from 'node:fs/promises';
-import { join, relative, resolve } from 'node:path';
+import { basename, join, resolve } from 'node:path';
+import { isWithin } from '../../node/entry/home.ts';
 import { shellCommand } from '../../text/shell.ts';
-import { wordsOf } from './unit.ts';
+import { DEFAULT_UNIT, wordsOf } from './unit.ts';
 
 export const UNIT_FOLDER = '/etc/systemd/system';
+/** The package's unit. One of the same name in `UNIT_FOLDER` replaces it. */
+const PACKAGED_UNIT = `/lib/systemd/system/${DEFAULT_UNIT}.service`;
+
 /** Node resolves links, so this is the real path. */
-export const PROGRAM = resolve(import.meta.dirname, '../../../bin/poster-node');
+export const INSTALLATION = resolve(import.meta.dirname, '../../..');
+/** The package keeps a copy of each version here for as long as a process runs it. See bootstrap/debian/postinst. */
+export const PACKAGED_VERSIONS = '/usr/lib/poster-node/versions';
+export const PACKAGED_PROGRAM = '/usr/bin/poster-node';
+export const PROGRAM = isWithin(INSTALLATION, PACKAGED_VERSIONS)
+	? PACKAGED_PROGRAM
+	: join(INSTALLATION, 'bin/poster-node');
 
 /** A unit file together with its drop-ins. */
 export class InstalledUnit {
@@ -40,6 +50,10 @@ export class InstalledUnit {
 		return Object.fromEntries(this.words('Environment').map((word) => word.split(/=(.*)/, 2)));
 	}
 
+	mounted(): readonly string[] {
+		return [...this.words('BindPaths'), ...this.words('BindReadOnlyPaths')].map((path) => path.replace(/^-/, ''));
+	}
+
 	writable(): readonly string[] {
 		if (this.words('ProtectSystem').at(-1) !== 'strict') return ['/'];
 		const listed = this.words('ReadWritePaths').map((path) => path.replace(/^[-+]+/, ''));
@@ -54,18 +68,16 @@ export async function findUnit(home: string, folder = UNIT_FOLDER): Promise<Inst
 			(names) => names.filter((name) => name.endsWith(suffix)).sort(),
 			() => [],
 		);
-	for (const file of await list(folder, '.service')) {
+	const own = await list(folder, '.service');
+	for (const path of own.includes(basename(PACKAGED_UNIT)) ? own : [...own, PACKAGED_UNIT]) {
+		const file = basename(path);
 		const dropIns = (await list(join(folder, `${file}.d`), '.conf')).map((name) => join(`${file}.d`, name));
-		const texts = [file, ...dropIns].map((name) => readFile(join(folder, name), 'utf8').catch(() => ''));
+		const texts = [path, ...dropIns].map((name) => readFile(resolve(folder, name), 'utf8').catch(() => ''));
 		const isEnabled = existsSync(join(folder, 'multi-user.target.wants', file));
 		const unit = new InstalledUnit(file.replace(/\.service$/, ''), (await Promise.all(texts)).join('\n'), isEnabled);
 		if (unit.path('--home') === home) return unit;
 	}
 	return undefined;
-}
-
-export function isWithin(path: string, folder: string): boolean {
-	return !/^\.\.(\/|$)/.test(relative(folder, path));
 }
 
 /** sudo has a PATH of its own, and drops the variables that it is not told to keep. */

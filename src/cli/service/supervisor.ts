@@ -1,8 +1,9 @@
 /** Reports the progress and the failure of a start to systemd, and feeds its watchdog. Does nothing outside a service. */
 import { execFile } from 'node:child_process';
 import { hasCode, isPosterError, PosterError } from '../../domain/errors.ts';
+import { homeFlag, isWithin } from '../../node/entry/home.ts';
 import { printRemark } from '../output.ts';
-import { findUnit, type InstalledUnit, isWithin, reinstallAdvice } from './installed.ts';
+import { findUnit, type InstalledUnit, reinstallAdvice } from './installed.ts';
 
 const { NOTIFY_SOCKET, INVOCATION_ID, PATH, POSTER_WATCHDOG_SEC } = process.env;
 // A worker must not speak for the node.
@@ -48,11 +49,18 @@ export async function reportFailure(cause: unknown, home: string): Promise<never
 }
 
 /**
+ * Explains an error that the unit may have caused.
+ *
  * A restart cannot make a directory writable that the unit does not list, so that error ends the restarts. A listed
  * directory may still be waiting for its mount.
  */
 export function blockedByUnit(cause: unknown, home: string, unit: InstalledUnit): PosterError | undefined {
 	if (!(cause instanceof Error)) return undefined;
+	if (isPosterError(cause, 'config-path')) {
+		const doctor = `sudo poster-node doctor${homeFlag(home)}`;
+		const advice = `${cause.advice} If the path is right, \`${doctor}\` says how to let the service read it.`;
+		return new PosterError(cause.code, cause.message, { advice, meta: cause.meta });
+	}
 	const { path } = cause as NodeJS.ErrnoException;
 	if (!hasCode(cause, 'EROFS') || path === undefined) return blockedByUnit(cause.cause, home, unit);
 	if (unit.writable().some((folder) => isWithin(path, folder) || isWithin(folder, path))) return undefined;

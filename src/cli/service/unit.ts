@@ -1,4 +1,6 @@
 /** Writes the systemd unit. docs/service.md explains its choices. */
+import { dirname } from 'node:path';
+import { isWithin } from '../../node/entry/home.ts';
 
 export interface UnitPlan {
 	readonly name: string;
@@ -9,10 +11,18 @@ export interface UnitPlan {
 	readonly config?: string | undefined;
 	/** The directories outside the home that the node writes to. */
 	readonly writable: readonly WritableFolder[];
+	readonly view?: FileView;
 	/** The node may use a GPU. */
 	readonly gpu: boolean;
 	/** Before systemd 246, the message of `systemd-notify` can be lost, and the start would never end (systemd#2739). */
 	readonly type?: 'notify' | 'simple';
+}
+
+/** How the service's view of other users' files differs from the machine's. access.ts explains it. */
+export interface FileView {
+	/** Subdirectories of home directories that the service's user cannot enter. */
+	readonly mounted: readonly string[];
+	readonly hidden: readonly string[];
 }
 
 export interface WritableFolder {
@@ -84,6 +94,7 @@ LimitMEMLOCK=infinity
 ProtectSystem=strict
 ReadWritePaths=${word(home)}
 ${lines(writable.map(({ path }) => `ReadWritePaths=${word(`-${path}`)}`))}\
+${lines(viewLines(plan))}\
 NoNewPrivileges=true
 CapabilityBoundingSet=${user === 'root' ? 'CAP_DAC_OVERRIDE' : ''}
 ${gpu ? '' : 'PrivateDevices=true\nPrivateIPC=true\nProtectClock=true\n'}\
@@ -105,6 +116,20 @@ SystemCallErrorNumber=EPERM
 [Install]
 WantedBy=multi-user.target
 `;
+}
+
+function viewLines({ view, home, writable }: UnitPlan): string[] {
+	const { mounted = [], hidden = [] } = view ?? {};
+	const covered = [...new Set(mounted.map((path) => dirname(path)))];
+	const written = [home, ...writable.map(({ path }) => path)];
+	return [
+		...covered.map((path) => `TemporaryFileSystem=${word(`${path}:ro`)}`),
+		...mounted.map((path) => {
+			const key = written.some((folder) => isWithin(folder, path)) ? 'BindPaths' : 'BindReadOnlyPaths';
+			return `${key}=${word(`-${path}`)}`;
+		}),
+		...hidden.map((path) => `InaccessiblePaths=${word(`-${path}`)}`),
+	];
 }
 
 function nvidiaLines(home: string): string {

@@ -1,8 +1,9 @@
 /** The service's environment file. It keeps secrets out of the unit, which every user can read. */
-import { dirname } from 'node:path';
+import { join } from 'node:path';
 import { parseEnv } from 'node:util';
 import { PosterError } from '../../domain/errors.ts';
-import { isWithin, PROGRAM } from './installed.ts';
+import { isWithin } from '../../node/entry/home.ts';
+import { INSTALLATION } from './installed.ts';
 
 /** The node reads these if they are set. */
 const OPTIONAL = [
@@ -15,7 +16,7 @@ export function carriedVariables(required: readonly string[], env: NodeJS.Proces
 	const entries = [...required, ...OPTIONAL].flatMap((name) => {
 		const value = env[name];
 		// The launcher names the workers of its own archive. A saved path would outlive an upgrade.
-		const isBundled = name.startsWith('POSTER_NATIVE') && isWithin(value ?? '/', dirname(PROGRAM));
+		const isBundled = name.startsWith('POSTER_NATIVE') && isWithin(value ?? '/', join(INSTALLATION, 'bin'));
 		return value && !isBundled ? [[name, value] as const] : [];
 	});
 	return Object.fromEntries(entries);

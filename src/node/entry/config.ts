@@ -1,6 +1,5 @@
 /** Reads a config, and finds the worker and the parameter files that it needs. */
 
-export { ENV_REFERENCE } from '../base/config/compat-schema.ts';
 export {
 	type Config,
 	checkNetwork,
@@ -16,7 +15,14 @@ export {
 export { gpuSlots } from '../base/config/gpus.ts';
 export { readLayer, withBases } from '../base/config/layers.ts';
 export { compact, isTable, type Table } from '../base/config/normalize.ts';
-export { flagOf, type Origin, optionsOf, overridesOf, overrideText } from '../base/config/origins.ts';
+export {
+	flagOf,
+	type Origin,
+	optionsOf,
+	overridesOf,
+	overrideText,
+	variableReferences,
+} from '../base/config/origins.ts';
 export { Redaction } from '../base/config/redaction.ts';
 export { PATH_KEYS } from '../base/config/reloadable.ts';
 export { grantedPeers, notGranted, ownRoles, requiredRoles, takesRequests } from '../base/config/roles.ts';
@@ -24,6 +30,7 @@ export { listSettings, type Setting, type SettingsReport } from '../base/config/
 export type { ConfigSource, RunningNode, StartOptions } from '../base/config/start-options.ts';
 export { optionLine } from '../base/config/template.ts';
 export { addressFile, readAddresses } from '../base/home/address-file.ts';
+export { secretFiles } from '../programs/common/secret-files.ts';
 export { missingParameters, wantedParameters } from '../proving/params/required.ts';
 export { CARDS_FILE } from '../proving/workers/card-numbers.ts';
 export { BUILD_MESSAGE, gpuCommand, nativeCommand, verifies } from '../proving/workers/native-command.ts';

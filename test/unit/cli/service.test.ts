@@ -82,6 +82,8 @@ test('the config names the variables that it needs', async (t) => {
 		['[chain]\nurl = "http://127.0.0.1:1234"', []],
 		['[chain]\n[lotus_worker]', ['FULLNODE_API_INFO', 'MINER_API_INFO']],
 		['[lotus_worker]\napi_info = ["$A", "$B"]\n[storage]\nproxy = "$A"', ['A', 'B']],
+		['[[miner_software]]\napi = ["$A"]\nfull_nodes = "$B"', ['A', 'B']],
+		['[prover]\nexternal = [{ bin = "/opt/prover", args = ["$A"] }]', []],
 		['[remote_vanilla]\n[storage]\ncurio_secret_file = "secret"', []],
 	]) {
 		await writeFile(file, toml);

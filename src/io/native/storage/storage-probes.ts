@@ -2,7 +2,7 @@
  * The program that `probeStorage` runs: it reads one request from stdin, looks at storage paths and prints the answer.
  * Each path has its own timeout. It imports none of the project's code, so that it starts quickly.
  */
-import { open, opendir, readdir, readFile, stat } from 'node:fs/promises';
+import { open, opendir, readdir, readFile, realpath, stat } from 'node:fs/promises';
 import { join, matchesGlob, resolve, sep } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -44,6 +44,9 @@ const GRACE_MS = 2_000;
 const PROBES = {
 	/** Whether each path exists. */
 	exist: (paths: readonly string[]) => each(paths, exists),
+
+	/** Each path with its links resolved. Null also if it is missing. */
+	realPaths: (paths: readonly string[]) => each(paths, (path) => realpath(path).catch(() => null)),
 
 	/** The id in each path's sectorstore.json. Null also if there is none. */
 	storeIds: (paths: readonly string[]) =>

@@ -6,6 +6,8 @@ import { apiInfo, optionDocs, path, sectionDocs } from './fields.ts';
 
 /** `$NAME` keeps a token out of the config file. Only `start` needs the variable. */
 export const ENV_REFERENCE = /^\$\{?(\w+)\}?$/;
+/** The options whose values are API info strings or `$NAME`, by their names in a `Config`. */
+export const ENDPOINT_OPTIONS = ['url', 'proxy', 'apiInfo', 'managers', 'api', 'fullNodes'];
 
 export const endpoint = z
 	.string()

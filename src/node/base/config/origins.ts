@@ -1,5 +1,5 @@
 /** Where each setting comes from. A flag wins over the files, and the files win over a variable or a default. */
-import { ENV_REFERENCE } from './compat-schema.ts';
+import { ENDPOINT_OPTIONS, ENV_REFERENCE } from './compat-schema.ts';
 import { endpointsFromEnv, fromEnv } from './environment.ts';
 import { PUBLIC_GATEWAYS, RETIRED_GATEWAY } from './fields.ts';
 import type { Layer } from './layers.ts';
@@ -97,11 +97,18 @@ function* variablesOf(
 	const sources: unknown[] = [given.get('proofs.sources') ?? PUBLIC_GATEWAYS].flat();
 	if ([...PUBLIC_GATEWAYS, RETIRED_GATEWAY].some((gateway) => sources.includes(gateway)) && isSet('IPFS_GATEWAY'))
 		yield ['proofs.sources', 'IPFS_GATEWAY'];
-	for (const [key, entries] of optionsOf(config)) {
-		if (!/\.(proxy|apiInfo|managers)$/.test(key) || !Array.isArray(entries)) continue;
-		const names = entries.flatMap((entry) => ENV_REFERENCE.exec(entry)?.[1] ?? []);
-		if (names.length > 0) yield [tomlKey(key), names.join(', ')];
-	}
+	for (const [key, references] of Map.groupBy(variableReferences(config), (one) => one.key))
+		yield [key, references.map(({ name }) => name).join(', ')];
+}
+
+/** Each `$NAME` in a `Config` or in a file's table, with the dotted TOML key of its option. */
+export function variableReferences(value: unknown, keys: readonly string[] = []): { key: string; name: string }[] {
+	if (Array.isArray(value)) return value.flatMap((item) => variableReferences(item, keys));
+	if (isTable(value))
+		return Object.entries(value).flatMap(([key, item]) => variableReferences(item, [...keys, tomlKey(key)]));
+	const name = typeof value === 'string' ? ENV_REFERENCE.exec(value.trim())?.[1] : undefined;
+	if (name === undefined || !ENDPOINT_OPTIONS.some((option) => tomlKey(option) === keys.at(-1))) return [];
+	return [{ key: keys.join('.'), name }];
 }
 
 /** The settings that the config files do not decide. */

@@ -1,14 +1,12 @@
 /** Removes secrets from settings and reports that leave the machine. It hides more than `safeLines` does in the log. */
 import { parseApiInfo } from '../../../io/chain/endpoint-url.ts';
 import { HIDDEN, safeLines } from '../../../text/safe-text.ts';
-import { ENV_REFERENCE } from './compat-schema.ts';
+import { ENDPOINT_OPTIONS, ENV_REFERENCE } from './compat-schema.ts';
 import { redact } from './issues.ts';
 import { isTable } from './normalize.ts';
 
 const URLS = /\b[a-z][a-z\d+.-]{0,15}:\/\/[^\s"'`<>]*[^\s"'`<>.,:;)]/gi;
 const STANDARD_PATH = /^(\/rpc\/v\d|\/ipfs)?\/?$/;
-/** The options whose values are API info strings. */
-const ENDPOINTS = ['url', 'proxy', 'apiInfo', 'managers', 'api', 'fullNodes'];
 const URL_OPTIONS = ['webhook', 'alertmanager', 'heartbeat', 'sources'];
 /** A part of a URL or an argument that could be a secret. Hiding "services" or "--flag" would garble other text. */
 const KEY_LIKE = /^(?=.*\d).{8,}$|^.{16,}$/;
@@ -43,7 +41,7 @@ export class Redaction {
 		if (/^(gpuW|w)orker$/.test(name) && Array.isArray(value))
 			return value.map((word, index) => (index === 0 ? word : this.#opaque(word)));
 		if (Array.isArray(value)) return value.map((item) => this.option(name, item));
-		if (isTable(value) && ENDPOINTS.includes(name))
+		if (isTable(value) && ENDPOINT_OPTIONS.includes(name))
 			return { url: this.option(name, value['url']), tokenFile: this.option('tokenFile', value['tokenFile']) };
 		if (isTable(value))
 			return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, this.option(key, item)]));
@@ -51,7 +49,7 @@ export class Redaction {
 		if (name === 'args') return this.#opaque(value);
 		// The secret itself is sometimes pasted in place of its file.
 		if (/(token|Secret)File$/.test(name)) return redact(value);
-		if (ENDPOINTS.includes(name) && !ENV_REFERENCE.test(value)) return this.#endpoint(name, value);
+		if (ENDPOINT_OPTIONS.includes(name) && !ENV_REFERENCE.test(value)) return this.#endpoint(name, value);
 		if (!URL_OPTIONS.includes(name) || !value.includes('://')) return safeLines(value);
 		this.addUrl(value);
 		return urlText(value);

@@ -1,0 +1,64 @@
+/** `start --service` joins a mesh if needed, installs the unit that fits the home, and starts it now and at boot. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+import { PosterError } from '../../domain/errors.ts';
+import { giveDataToOwner, homeFlag, isHome, openHome } from '../../node/entry/home.ts';
+import { connectControl } from '../control-client.ts';
+import { untilShutdown } from '../end-signals.ts';
+import { printRemark, printResult } from '../output.ts';
+import { requireRootAndSystemd } from '../service/install.ts';
+import { setUpService, unitType } from './service.ts';
+import { ensureHome, runningText, type StartCommandOptions } from './start.ts';
+
+/** The unit passes no other flag to the node. */
+const UNIT_FLAGS = ['home', 'config', 'service', 'json'];
+const run = promisify(execFile);
+
+export async function startService(options: StartCommandOptions): Promise<void> {
+	requireRootAndSystemd('Repeat the command with sudo.');
+	if (!(await isHome(options.home))) {
+		await untilShutdown((signal) => ensureHome(options, signal));
+		// From here on, Ctrl-C ends this command at once.
+		process.removeAllListeners('SIGINT').removeAllListeners('SIGTERM');
+	} else if (Object.keys(options).some((flag) => !UNIT_FLAGS.includes(flag))) {
+		printRemark('This machine already has a home, so the service uses its config and ignores the other flags.');
+	}
+	const home = await openHome(options.home);
+	const { root } = home.paths;
+	const { report, state, isChanged } = await setUpService({ home: root, config: options.config, install: true });
+	const { name, user, notes } = report;
+	for (const note of notes) printRemark(note);
+	if (state === 'terminal') {
+		throw new PosterError('home-in-use', `a node already runs ${root}, outside ${name}.service`, {
+			advice: `Run \`sudo poster-node stop --drain${homeFlag(root)}\`, and repeat the command.`,
+		});
+	}
+	if (state === 'stopped') {
+		printRemark(`Starting ${name}.service as the user ${user}. Its log: sudo journalctl -fu ${name}`);
+		printRemark('A new prover first downloads its parameters. Ctrl-C ends only this wait.');
+	} else if (isChanged) {
+		printRemark(`The unit has changed, and the node was not restarted. To apply it: sudo systemctl restart ${name}`);
+	}
+	giveDataToOwner();
+	await enable(name);
+	const { id } = home.identity;
+	// Before systemd 246, the start does not wait until the node answers.
+	const isReady = (await unitType()) === 'notify';
+	const addresses = isReady ? (await (await connectControl(root)).get('/status')).addresses : [];
+	printResult(options.json, { event: 'started', id, addresses, service: name }, () =>
+		runningText(home, addresses, true),
+	);
+}
+
+/** A node that fails leaves its error and the fix in the unit's status. */
+async function enable(name: string): Promise<void> {
+	try {
+		await run('systemctl', ['enable', '--now', name]);
+	} catch (cause) {
+		const { stdout } = await run('systemctl', ['show', '--value', '-p', 'StatusText', name]);
+		throw new PosterError('service-start', `${name}.service did not start. ${stdout}`.trim(), {
+			cause,
+			advice: `\`sudo journalctl -eu ${name}\` shows its log. Fix the cause, and repeat the command.`,
+		});
+	}
+}

@@ -1,0 +1,140 @@
+/**
+ * Lets a service read the files of a miner that belong to another user, without changing their permissions.
+ *
+ * Lotus and Curio make their sectors and settings readable by everyone, and keep their keys private. But a repo is often
+ * stored in a home directory that others cannot enter, such as /root. For the service alone, the unit covers that
+ * directory with an empty one, and mounts the needed subdirectories into it. Inside those, the usual permissions apply.
+ */
+import { dirname, extname, join, relative } from 'node:path';
+import { probeStorage } from '../../io/native/storage/probe-storage.ts';
+import { type Config, secretFiles } from '../../node/entry/config.ts';
+import { isWithin, SERVICE_USER, walletsOf } from '../../node/entry/home.ts';
+import { shellCommand } from '../../text/shell.ts';
+import { type Account, succeedsAs } from './account.ts';
+import type { FileView, WritableFolder } from './unit.ts';
+
+export interface ServedNode {
+	readonly config: Config;
+	readonly configFile: string;
+	readonly home: string;
+	readonly owner: Account;
+}
+
+export interface AccessProblem {
+	readonly path: string;
+	readonly fix: string;
+}
+
+/** Matches /home/lotus/.lotusminer in /home/lotus/.lotusminer/storage.json. */
+const IN_HOME_DIRECTORY = /^(\/root|\/home\/[^/]+)\/[^/]+/;
+
+export async function planView(node: ServedNode, writable: readonly WritableFolder[]): Promise<FileView> {
+	const { config, home, owner } = node;
+	const needed = [
+		home,
+		...writable.map(({ path }) => path),
+		...dataFolders(config),
+		...settingFiles(node).map(dirname),
+	];
+	// A link such as /srv/sectors can lead into a home directory.
+	const targets = await probeStorage('realPaths', [needed]);
+	const candidates = new Set([...needed, ...targets].flatMap((path) => IN_HOME_DIRECTORY.exec(path ?? '')?.[0] ?? []));
+	const mounted: string[] = [];
+	for (const path of candidates) {
+		if (await isDenied(owner, '-x', dirname(path))) mounted.push(path);
+	}
+	return { mounted, hidden: owner.name === SERVICE_USER ? secretFiles(reposOf(config)) : [] };
+}
+
+/** What the service cannot read even with these mounts. The node itself tests the files below a storage path. */
+export async function accessProblems(node: ServedNode, { mounted }: FileView): Promise<AccessProblem[]> {
+	const { config, home, owner } = node;
+	const answers = new Map<string, boolean>();
+	const denies = async (test: '-r' | '-x', path: string): Promise<boolean> => {
+		const mount = mounted.find((folder) => isWithin(path, folder));
+		const answer = answers.get(test + path) ?? (await isDenied(owner, test, path, mount));
+		answers.set(test + path, answer);
+		return answer;
+	};
+	const files = [...settingFiles(node), ...credentialFiles(config)];
+	const paths = [...new Set([...files, ...dataFolders(config)])];
+	const targets = await probeStorage('realPaths', [paths]);
+	const problems = new Map<string, AccessProblem>();
+	for (const [index, named] of paths.entries()) {
+		const path = targets[index];
+		// The node reports a path that is missing or hangs.
+		if (!path) continue;
+		const mount = mounted.find((folder) => isWithin(path, folder)) ?? '/';
+		const steps = foldersAbove(path).filter((folder) => isWithin(folder, mount));
+		let closed: string | undefined;
+		for (const folder of steps) closed ??= (await denies('-x', folder)) ? folder : undefined;
+		if (closed === undefined && !(files.includes(named) && (await denies('-r', path)))) continue;
+
+		let fix = `Run ${sudo('setfacl', '-m', `u:${owner.name}:${closed ? 'x' : 'r'}`, closed ?? path)}.`;
+		if (isWithin(path, home)) fix = `Run ${sudo('chown', `${owner.name}:`, closed ?? path)}.`;
+		else if (credentialFiles(config).includes(named)) fix = credentialFix(node);
+		problems.set(closed ?? path, { path: named, fix });
+	}
+	return [...problems.values()];
+}
+
+/** A node refuses a key or token that two users can read, and a repo's token is stronger than it needs. */
+function credentialFix({ home, owner, configFile }: ServedNode): string {
+	const copy = sudo('install', '-o', owner.name, '-m', '600', 'FILE', home);
+	return `Give the node a file of its own with ${copy}, and name that in ${configFile}. docs/setup.md#tokens says which token suffices.`;
+}
+
+/** True only if the path exists and the user lacks the permission. */
+async function isDenied(user: Account, test: '-r' | '-x', path: string, mount = '/'): Promise<boolean> {
+	const script = `test -x . && { test ${test} "$0" || ! test -e "$0"; }`;
+	return (await succeedsAs(user, ['sh', '-c', script, `./${relative(mount, path)}`], mount)) === false;
+}
+
+/** From the top down, without `/`. */
+function foldersAbove(path: string): string[] {
+	const parent = dirname(path);
+	return parent === '/' ? [] : [...foldersAbove(parent), parent];
+}
+
+function dataFolders({ storage, proofs }: Config): string[] {
+	return [...(storage?.paths ?? []), proofs.testParameters ?? proofs.params];
+}
+
+export function reposOf({ storage, lotusWorker, minerSoftware = [] }: Config): string[] {
+	const ofStorage = storage?.lotusStorage?.map((path) => dirname(fileIn(path, 'storage.json'))) ?? [];
+	return [
+		...new Set([...ofStorage, ...(lotusWorker?.repos ?? []), ...minerSoftware.flatMap(({ repo }) => repo ?? [])]),
+	];
+}
+
+function settingFiles({ config, configFile }: ServedNode): string[] {
+	const { storage, minerSoftware = [] } = config;
+	return [
+		configFile,
+		config.extends,
+		...(storage?.lotusStorage ?? []).map((path) => fileIn(path, 'storage.json')),
+		storage?.damoclesConfig && fileIn(storage.damoclesConfig, 'sector-manager.cfg'),
+		...minerSoftware.map((record) => (record.repo ? join(record.repo, 'config.toml') : record.configFile)),
+	].filter((path) => path !== undefined);
+}
+
+/** These options name either the file or its directory. */
+function fileIn(path: string, name: string): string {
+	return extname(path) === extname(name) ? path : join(path, name);
+}
+
+function credentialFiles({ chain, storage, lotusWorker, submitter, minerSoftware = [] }: Config): string[] {
+	const servers = [
+		[chain, chain?.fallback, storage?.lotusMiner, storage?.proxy, lotusWorker?.apiInfo].flat(),
+		minerSoftware.flatMap(({ api, fullNodes }) => [...api, ...fullNodes]),
+	].flat();
+	return [
+		...servers.map((server) => (typeof server === 'object' ? server.tokenFile : undefined)),
+		...walletsOf(submitter).filter((wallet) => wallet !== 'node'),
+		storage?.curioSecretFile,
+	].filter((path) => path !== undefined);
+}
+
+function sudo(...words: readonly string[]): string {
+	return `\`${shellCommand(['sudo', ...words])}\``;
+}
