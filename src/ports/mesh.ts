@@ -60,6 +60,8 @@ export interface Mesh {
 	publish(bytes: Uint8Array, topic?: Topic): Promise<void>;
 	/** Connected members. */
 	peers(): readonly NodeId[];
+	/** True if members keep refusing this node and none accepts it. That is all that a removed member learns. */
+	isRefused(): boolean;
 	/**
 	 * Replaces the member list. Other peers are disconnected and refused. Neighbours are dialled, and so are other members
 	 * while the node lacks several neighbours.

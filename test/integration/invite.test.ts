@@ -50,7 +50,7 @@ const keeper = new RosterKeeper({ home, log, enqueue: ignore, moved: ignore }, s
 keeper.onChange(({ peers }) => host.mesh.setMembers(peers.map(({ id }) => ({ id, addresses: [] }))));
 const clock = { wallMs: () => Date.now() };
 const settings = async () => ({ sectorSizes: ['64GiB'], testParameters: false, winning: true, epochMs: 4000 });
-await host.serveGuests(admission({ home, keeper, clock, log, settings, hasRun: () => true }));
+await host.serveGuests(admission({ home, keeper, clock, log, settings }));
 await host.start();
 after(async () => {
 	await host.stop();

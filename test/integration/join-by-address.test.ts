@@ -19,7 +19,7 @@ import { callAsGuest, JOIN_PROTOCOL } from '../../src/io/libp2p/connections/gues
 import { keylessEncrypter } from '../../src/io/libp2p/connections/keyless.ts';
 import { REFUSED_PER_HOST } from '../../src/io/libp2p/limits/handshake-limiter.ts';
 import { FrameReader, writeFrame } from '../../src/io/libp2p/streams/frames.ts';
-import { createHome } from '../../src/node/base/home/home.ts';
+import { createHome, openHome } from '../../src/node/base/home/home.ts';
 import { withoutPeer, withPeer } from '../../src/node/base/membership/roster-changes.ts';
 import { signRoster } from '../../src/node/base/membership/roster-file.ts';
 import { RosterKeeper } from '../../src/node/base/membership/roster-keeper.ts';
@@ -61,15 +61,14 @@ async function startHost(t: TestContext, clock = systemClock) {
 		winning: false,
 		epochMs: null,
 	}));
-	const haveRun = new Set();
-	await node.serveGuests(admission({ home, keeper, clock, log, settings, hasRun: (id) => haveRun.has(id) }));
+	await node.serveGuests(admission({ home, keeper, clock, log, settings }));
 	await node.start();
 	const addresses = node.mesh.addresses();
 	const edit = (change) => keeper.accept(signRoster(change(keeper.current.roster), operator, keeper.current).bytes);
 	const admit = (machine) => edit((roster) => withPeer(roster, entryOf(machine)));
 	const call = (machine) =>
 		callAsGuest({ guestKey: machine.toProtobuf(), host: node.id, addresses }, encodeCbor({}), t.signal);
-	return { root, home, node, keeper, addresses, settings, haveRun, edit, admit, call };
+	return { root, home, node, keeper, addresses, settings, edit, admit, call };
 }
 
 /** `betweenAttempts` runs in place of each pause. */
@@ -94,14 +93,12 @@ test('a machine waits until the roster lists it, and then gets the current mesh 
 	assert.match(reasons.join(), /Waiting to be admitted/);
 });
 
-test('a stranger, a removed member and a member that has run get no response, and leave no file', async (t) => {
+test('a stranger and a removed member get no response, and leave no file', async (t) => {
 	const host = await startHost(t);
-	const machines = Array.from({ length: 3 }, () => Ed25519Identity.generate());
-	const [, removed, running] = machines;
+	const machines = Array.from({ length: 2 }, () => Ed25519Identity.generate());
+	const [, removed] = machines;
 	await host.admit(removed);
 	await host.edit((roster) => withoutPeer(roster, removed.id));
-	await host.admit(running);
-	host.haveRun.add(running.id);
 	const files = await readdir(host.root, { recursive: true });
 	for (const machine of machines) await assert.rejects(host.call(machine), { code: 'mesh-unreachable' });
 	assert.equal(host.settings.mock.callCount(), 0, 'no request was handled');
@@ -206,4 +203,5 @@ test('an interrupted wait keeps only its identity, and the flags decide the prin
 		rosterAdd: `poster-node roster add --id ${id} --name disks --roles storage --slots 0`,
 	});
 	assert.deepEqual(await readdir(home), ['pending.key']);
+	await assert.rejects(openHome(home), { code: 'home-missing', advice: /where you created the mesh/ });
 });

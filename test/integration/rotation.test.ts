@@ -128,6 +128,20 @@ test('a mesh of two processes rotates its key', async (t) => {
 		await uses(2, 'op', 'one-step');
 	});
 
+	await t.test('a member that has run, and then missed a whole rotation, fetches the key by itself', async () => {
+		await nodes[1].stop();
+		await run('rotate-key', '--grace', '0');
+		await uses(3, 'op');
+		nodes.push(await start('b'));
+		await uses(3, 'op', 'b');
+	});
+
+	await t.test('a removed member says that it is refused', async () => {
+		await run('remove', 'b');
+		const own = await connectControl(at('b'));
+		await soon('b notices', async () => /refuse this node/.test((await own.get('/alerts')).verdicts[0].reason));
+	});
+
 	await t.test('the key is in no output, and in no file but the two key files', async () => {
 		await Promise.all(nodes.map(({ stop }) => stop()));
 		const { meshKey } = await openHome(at('op'));

@@ -78,7 +78,7 @@ export async function rosterSet(options: SigningOptions & PeerChange, idOrName: 
 
 export async function rosterRemove(options: SigningOptions, idOrName: string): Promise<void> {
 	await changeRoster(options, (roster) => withoutPeer(roster, idOrName), `removed ${idOrName}`);
-	if (!options.json) printText('It still has the mesh key. To replace that key, run `poster-node roster rotate-key`.');
+	if (!options.json) printText('Each member refuses it once it has this roster. Stop its node, if that still runs.');
 }
 
 export async function rosterNetwork(options: SigningOptions, network: string): Promise<void> {

@@ -1,6 +1,6 @@
 /** Builds the mesh, streams and directory ports on one libp2p node. */
 import type { PosterError } from '../../domain/errors.ts';
-import { nodeId } from '../../domain/ids.ts';
+import { type NodeId, nodeId } from '../../domain/ids.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Directory } from '../../ports/directory.ts';
 import type { Log } from '../../ports/log.ts';
@@ -11,7 +11,7 @@ import { AddressBook, type AddressFile } from './connections/address-book.ts';
 import { parseAddress } from './connections/addresses.ts';
 import { CloneWatch } from './connections/clone-watch.ts';
 import { Dialer } from './connections/dialer.ts';
-import { type GuestHandler, Guests } from './connections/guests.ts';
+import { callAsGuest, type GuestHandler, Guests } from './connections/guests.ts';
 import { HandshakeKeys } from './connections/handshake-keys.ts';
 import { Membership } from './connections/membership.ts';
 import { PeerExchange } from './connections/peer-exchange.ts';
@@ -48,7 +48,10 @@ export interface Libp2pMeshParts {
 	readonly mesh: Mesh;
 	readonly streams: Streams;
 	readonly directory: Directory;
-	readonly keys: Pick<HandshakeKeys, 'use' | 'isRefusedBy'>;
+	readonly keys: Pick<HandshakeKeys, 'use' | 'isRefusedBy'> & {
+		/** Sends a join request to a member with which this node has no key in common. Rejects like `callAsGuest`. */
+		askWithoutKey(host: NodeId, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+	};
 	/** Without a handler, only members can connect. */
 	serveGuests(handler: GuestHandler): Promise<void>;
 	/** Same as `mesh.stop()`. */
@@ -138,9 +141,14 @@ export async function createLibp2pMesh(
 		mesh,
 		streams,
 		directory,
-		keys,
+		keys: {
+			use: (accepted) => keys.use(accepted),
+			isRefusedBy: (peer) => keys.isRefusedBy(peer),
+			askWithoutKey: async (host, request, signal) =>
+				callAsGuest({ guestKey: options.privateKey, host, addresses: await dialer.addressesOf(host) }, request, signal),
+		},
 		serveGuests: (handler) => {
-			keys.acceptKeyless((id) => handler.isAwaited(id));
+			keys.acceptKeyless((id) => membership.has(id));
 			return guests.serve(node, handler);
 		},
 		stop: () => mesh.stop(),

@@ -11,6 +11,7 @@
 import { minerAddress } from '../../codec/chain/address.ts';
 import { PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import type { Needs } from '../base/node-base.ts';
 import { overloadPauseMs } from '../base/runtime/pace.ts';
 import { type Incident, isNotifiable } from './alarms/incident.ts';
 import { MeshAlarms } from './alarms/mesh-alarms.ts';
@@ -27,6 +28,8 @@ import { startPlanning } from './verdict/planning/start.ts';
 import { isRetested } from './verdict/retested.ts';
 import { type Observers, type Situations, situations } from './verdict/situations.ts';
 
+type MonitoringNeeds = NotificationNeeds & Needs<'mesh'>;
+
 export interface Monitors extends Observers {
 	readonly alerts: Pick<Alerts, 'report'>;
 	/** What a receiver is told about. Undefined while this node must not notify. */
@@ -38,7 +41,7 @@ interface Stages extends Pick<Monitors, 'alerts' | 'notifiable'> {
 	readonly current: () => Status | undefined;
 }
 
-export function startMonitoring(node: NotificationNeeds, observers: Observers, state: () => OwnState): Monitors {
+export function startMonitoring(node: MonitoringNeeds, observers: Observers, state: () => OwnState): Monitors {
 	const deadMan = new DeadMan(node);
 	const situation = situations(node, observers);
 	const stages = node.tasks.optional('verdict', () => startStages(node, observers, state, { deadMan, situation }));
@@ -58,14 +61,15 @@ export function startMonitoring(node: NotificationNeeds, observers: Observers, s
 }
 
 function startStages(
-	node: NotificationNeeds,
+	node: MonitoringNeeds,
 	observers: Observers,
 	state: () => OwnState,
 	{ deadMan, situation }: { readonly deadMan: DeadMan; readonly situation: Situations },
 ): Stages {
 	const { clock, core, tasks, values, roster } = node;
 	const { self } = core;
-	const isInRoster = (): boolean => roster().peers.some(({ id }) => id === self);
+	// A removed member is disconnected before it gets the new roster, so its own copy still lists it.
+	const isInRoster = (): boolean => roster().peers.some(({ id }) => id === self) && !node.mesh.isRefused();
 	const observe = observations(node, observers, state);
 	const meshAlarms = new MeshAlarms({ self, clock, values });
 	const relay = new StallRelay(node, () => alerts.notified());
@@ -95,6 +99,8 @@ function startStages(
 		let snapshot: Situation | undefined;
 		const mesh = meshAlarms.update({
 			...observe(),
+			// A node that the members refuse cannot tell which of them are down.
+			...(!isInRoster() && { peers: [] }),
 			relayed: relay.list(),
 			notifies: notifies(),
 			clockOffsetsMs: observers.members.clockOffsetsMs,

@@ -1,13 +1,11 @@
 /** Lets new machines join through this node, follows rotations of the mesh key, and shares the node's parameters. */
 
 import { isPosterError } from '../../domain/errors.ts';
-import type { NodeId } from '../../domain/ids.ts';
 import { sectorSizeOf } from '../../domain/parameters.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
 import type { Chain } from '../../ports/chain.ts';
 import type { RosterKeeper } from '../base/membership/roster-keeper.ts';
 import type { Needs } from '../base/node-base.ts';
-import { PROFILE } from '../monitoring/observations/members/profile.ts';
 import { pullParams, serveParams } from '../proving/params/exchange.ts';
 import { listParameters, PARAMETER_LIST } from '../proving/params/listing.ts';
 import { paramsRoute } from '../proving/params/route.ts';
@@ -37,16 +35,7 @@ export async function startSetup(node: JoinParts): Promise<void> {
 	serveParams(streams, proofs.testParameters ?? proofs.params);
 	paramsRoute(node.control, { roster, pull: (...request) => pullParams(streams, ...request) });
 	await startRotation(node);
-	await net.serveGuests(admission({ home, keeper, clock, log, settings, hasRun: (id) => hasRun(node, id) }));
-}
-
-/**
- * Whether this node has seen the member run. We check both signs, because a restart forgets the heartbeats, and a new
- * member may not have published its profile yet.
- */
-function hasRun({ core, values }: JoinParts, id: NodeId): boolean {
-	const hasHeartbeat = core.members().some((member) => member.id === id && member.record !== null);
-	return hasHeartbeat || values.list(PROFILE).some(({ author }) => author === id);
+	await net.serveGuests(admission({ home, keeper, clock, log, settings }));
 }
 
 /** The miners' proof types. Without a full node, the types that this node can prove. */

@@ -133,3 +133,13 @@ test('members that have joined but never run do not make a node isolated', async
 	await world.epochs(60);
 	assert.deepEqual([pages(world), await statesOf(world)], [[], ['safe']]);
 });
+
+test('a removed member that still runs pages nobody, and calls no other member down', async () => {
+	using world = await World.start(layoutOf([complete('one'), complete('two'), complete('removed')]));
+	await world.untilHealthy(20);
+	await world.editRoster((roster) => ({ ...roster, peers: roster.peers.filter(({ name }) => name !== 'removed') }));
+	await world.epochs(20);
+	const { verdicts, incidents } = await world.machine('removed').get('/alerts');
+	assert.match(verdicts[0].reason, /The other members refuse this node/);
+	assert.deepEqual([pages(world), incidents.map(({ code }) => code)], [[], []]);
+});

@@ -174,6 +174,8 @@ export class MemoryNode {
 			const other = this.#network.get(peer);
 			return other?.accepts(this.id) === true && !this.peers.has(peer) && !this.sharesKey(other);
 		},
+		/** This network has no guests, so its members behave like those of an older release. */
+		askWithoutKey: (): Promise<Uint8Array> => Promise.reject(new PosterError('mesh-key-refused', 'no common key')),
 	};
 
 	constructor(network: MemoryNetwork, id: NodeId, clock: Clock) {
@@ -214,6 +216,15 @@ export class MemoryNode {
 
 	accepts(peer: NodeId): boolean {
 		return this.#running && this.#members.has(peer) && peer !== this.id;
+	}
+
+	isRefused(): boolean {
+		const refuses = (peer: NodeId): boolean => {
+			const other = this.#network.get(peer);
+			if (other === undefined || !other.#running || this.#network.isSilent(this.id, peer)) return false;
+			return this.canDial(peer) && this.sharesKey(other) && !other.#members.has(this.id);
+		};
+		return this.peers.size === 0 && this.neighbours.values().some(refuses);
 	}
 
 	setMembers(members: readonly MeshMember[]): void {
@@ -361,6 +372,10 @@ class MemoryMesh implements Mesh {
 
 	peers(): readonly NodeId[] {
 		return [...this.#node.peers];
+	}
+
+	isRefused(): boolean {
+		return this.#node.isRefused();
 	}
 
 	setMembers(members: readonly MeshMember[]): void {

@@ -1,6 +1,10 @@
 /**
  * Makes all outbound connections. Neighbours are retried forever with exponential backoff and jitter. A new address or a
  * lost connection triggers a dial at once. Other members are dialled on demand.
+ *
+ * A member whose roster no longer lists this node completes the handshake, and then hangs up without a word. Each such
+ * refusal costs it CPU time, so requests wait for the backoff too. They do not wait after other failures, because a
+ * member that has just restarted must be usable at once.
  */
 
 import type { Connection, Libp2p } from '@libp2p/interface';
@@ -32,6 +36,9 @@ export const REDIAL_LAST_MS = 15_000;
 const YIELD_MS = 400;
 /** A peer refuses a connection within a round trip of the handshake. One that lasted this long was accepted. */
 const SETTLED_MS = 1_000;
+/** Consecutive refusals that are no coincidence, and for how long they count. That time spans several redials. */
+const REFUSED_AFTER = 3;
+const REFUSED_MS = 4 * REDIAL_LAST_MS;
 /** Consecutive failed dials after which one warning is logged. */
 const WARN_AFTER = 6;
 /** Pause between DHT lookups of neighbours without any address. Peer exchange is cheaper and usually finds them. */
@@ -51,6 +58,8 @@ interface Target {
 	host?: string | undefined;
 	failures: number;
 	connectedAt?: number;
+	/** How many connections in a row the peer has refused, and when it refused the last one. */
+	refusals?: { readonly count: number; readonly at: number } | undefined;
 	/** The dial in progress, which all callers share. */
 	dial?: Promise<Connection> | undefined;
 	dialling: boolean;
@@ -120,8 +129,21 @@ export class Dialer {
 		signal.throwIfAborted();
 		const open = this.#connectionTo(id);
 		if (open !== undefined) return open;
+		if (this.#hasRefused(target, backoffMs(target.failures))) {
+			throw new PosterError('mesh-refused', 'the peer refuses this node');
+		}
 		using late = patientTimeout(limits.handshakeMs);
 		return await raceSignal(this.#share(target, true), AbortSignal.any([signal, late]));
+	}
+
+	/** True if some member keeps refusing this node. */
+	isRefused(): boolean {
+		return this.#targets.values().some((target) => this.#hasRefused(target, REFUSED_MS));
+	}
+
+	#hasRefused({ refusals }: Target, withinMs: number): boolean {
+		if (refusals === undefined) return false;
+		return refusals.count >= REFUSED_AFTER && this.#components.clock.now() - refusals.at < withinMs;
 	}
 
 	/** Makes a new connection, at these addresses only. */
@@ -161,11 +183,14 @@ export class Dialer {
 		}
 	}
 
-	disconnected(id: NodeId): void {
+	/** `wasUnanswered`: this node dialled, and the peer hung up without sending anything. */
+	disconnected(id: NodeId, wasUnanswered: boolean): void {
+		const now = this.#components.clock.now();
 		for (const target of this.#of(id)) {
 			// A refused connection opens and closes at once. It must not reset the backoff.
-			const lasted = this.#components.clock.now() - (target.connectedAt ?? 0) >= SETTLED_MS;
+			const lasted = now - (target.connectedAt ?? 0) >= SETTLED_MS;
 			target.failures = lasted ? 0 : target.failures + 1;
+			target.refusals = wasUnanswered && !lasted ? { count: (target.refusals?.count ?? 0) + 1, at: now } : undefined;
 			this.#schedule(target, lasted ? this.#firstPauseMs(target) : this.#pauseMs(target));
 		}
 	}
@@ -335,7 +360,7 @@ export class Dialer {
 	}
 
 	#pauseMs({ failures }: Target): number {
-		return jitter(Math.min(REDIAL_LAST_MS, REDIAL_FIRST_MS * 2 ** Math.max(0, Math.min(failures - 1, 16))));
+		return jitter(backoffMs(failures));
 	}
 
 	/** Parses a bounded number of addresses. Drops invalid ones and those of another peer. */
@@ -356,6 +381,10 @@ export class Dialer {
 /** True for a bootstrap address without a peer id, where any member may answer. */
 function isAnonymous({ bootstrap }: Target): boolean {
 	return bootstrap.some((address) => peerOf(address) === undefined);
+}
+
+function backoffMs(failures: number): number {
+	return Math.min(REDIAL_LAST_MS, REDIAL_FIRST_MS * 2 ** Math.max(0, Math.min(failures - 1, 16)));
 }
 
 /** Adds +-25 %, so that nodes that disconnected together do not redial together. */

@@ -30,9 +30,7 @@ export const JOIN_PROTOCOL = '/poster/join/1';
 export interface GuestHandler {
 	isInvited(guest: NodeId): Promise<boolean>;
 	answer(guest: NodeId, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
-	/** True for a member that may still need the mesh key. */
-	isAwaited(id: NodeId): boolean;
-	/** The response for such a member. */
+	/** The response for a member that asks for the mesh key. */
 	welcome(id: NodeId): Promise<Uint8Array>;
 }
 
@@ -117,7 +115,7 @@ export class Guests {
 	}
 }
 
-/** Without a mesh key, `guestKey` must be the identity of a new member. */
+/** Without a mesh key, `guestKey` must be the identity of a member. */
 export interface GuestCall extends Partial<MeshKey> {
 	/** An Ed25519 key in libp2p's protobuf encoding. */
 	readonly guestKey: Uint8Array;

@@ -54,10 +54,10 @@ export class HandshakeKeys {
 		this.#components = components;
 	}
 
-	/** Lets the machines for which `isAwaited` is true connect without a key. */
-	acceptKeyless(isAwaited: (id: NodeId) => boolean): void {
+	/** Lets members connect without a key. */
+	acceptKeyless(isMember: (id: NodeId) => boolean): void {
 		const components = this.#components;
-		components?.upgrader.getConnectionEncrypters().set(KEYLESS_PROTOCOL, keylessListener(components, isAwaited));
+		components?.upgrader.getConnectionEncrypters().set(KEYLESS_PROTOCOL, keylessListener(components, isMember));
 	}
 
 	/**
@@ -68,6 +68,8 @@ export class HandshakeKeys {
 		const components = this.#components;
 		if (components === undefined) return;
 		const encrypters = components.upgrader.getConnectionEncrypters();
+		// A refusal of the earlier keys says nothing about a new one.
+		if (keys.some((key) => !encrypters.has(protocolOf(key)))) this.#refusedAt.clear();
 		const next = keys.map((key) => encrypters.get(protocolOf(key)) ?? encrypterOf(key)(components));
 		// A dial takes the first handshake that both sides have, so the keyless one comes last.
 		const keyless = encrypters.get(KEYLESS_PROTOCOL);

@@ -1,6 +1,6 @@
 /**
- * The Noise handshake without a mesh key. A machine that the operator has just added to the roster does not have that
- * key yet. It proves its identity with this handshake, and can then use only the join protocol.
+ * The Noise handshake without a mesh key. A member lacks that key if it is new, or has missed a rotation. It proves its
+ * identity with this handshake, and can then use only the join protocol.
  */
 import type { Connection, ConnectionEncrypter } from '@libp2p/interface';
 import { type NoiseComponents, noise } from '@libp2p/noise';
@@ -15,21 +15,21 @@ export function isKeyless(connection: Connection): boolean {
 	return connection.encryption === KEYLESS_PROTOCOL;
 }
 
-/** The new machine's side. */
+/** The side that lacks the key. */
 export function keylessEncrypter(components: NoiseComponents): ConnectionEncrypter {
 	const encrypter = noise({ prologueBytes: Buffer.from(KEYLESS_PROTOCOL) })(components);
 	return Object.assign(encrypter, { protocol: KEYLESS_PROTOCOL });
 }
 
-/** A member's side. For a stranger the handshake itself fails, so the limits on failed handshakes apply. */
-export function keylessListener(components: NoiseComponents, isAwaited: (id: NodeId) => boolean): ConnectionEncrypter {
+/** The side that has the key. For a stranger the handshake itself fails, so the limits on failed handshakes apply. */
+export function keylessListener(components: NoiseComponents, isMember: (id: NodeId) => boolean): ConnectionEncrypter {
 	const encrypter = keylessEncrypter(components);
 	return {
 		protocol: KEYLESS_PROTOCOL,
 		async secureInbound(connection, options) {
 			const secured = await encrypter.secureInbound(connection, options);
-			if (isAwaited(nodeId(secured.remotePeer.toString()))) return secured;
-			throw new PosterError('mesh-refused', 'the peer is not a new member');
+			if (isMember(nodeId(secured.remotePeer.toString()))) return secured;
+			throw new PosterError('mesh-refused', 'the peer is not a member');
 		},
 		// libp2p offers all encrypters when it dials. Two members without a common mesh key must not settle on this one.
 		secureOutbound: () => Promise.reject(new Error(NO_COMMON_HANDSHAKE)),

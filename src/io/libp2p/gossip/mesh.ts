@@ -152,6 +152,10 @@ export class Libp2pMesh implements Mesh {
 		return [...this.#links.keys()].filter((peer) => this.#components.membership.has(peer));
 	}
 
+	isRefused(): boolean {
+		return this.#components.dialer.isRefused() && !this.#usable().some(({ wasHeard }) => wasHeard);
+	}
+
 	setMembers(members: readonly MeshMember[]): void {
 		const { membership, dialer, addressBook } = this.#components;
 		membership.replace(members.map(({ id }) => id));
@@ -281,7 +285,8 @@ export class Libp2pMesh implements Mesh {
 		const cause: DisconnectCause = orderly ? 'closed' : 'reset';
 		this.#components.metrics.count('poster_mesh_disconnects_total', { cause });
 		this.#components.log[orderly && this.#isOnDemand(link) ? 'debug' : 'info']({ peer, cause }, 'a peer disconnected');
-		this.#components.dialer.disconnected(peer);
+		const wasUnanswered = connection.direction === 'outbound' && !link.wasHeard && !link.isClosing;
+		this.#components.dialer.disconnected(peer, wasUnanswered);
 		this.#handlers?.disconnected(peer, cause);
 	}
 

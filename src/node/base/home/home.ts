@@ -72,6 +72,9 @@ const PUBLIC = 0o644;
 
 /** The ways to a first running node. */
 export function emptyHomeAdvice(root: string): string {
+	if (existsSync(homePaths(root).pendingKey)) {
+		return 'This machine has not finished joining a mesh. If it printed a `roster add` line, run that on the machine where you created the mesh. If the join has stopped here, repeat its command.';
+	}
 	const flag = homeFlag(root);
 	const command = commandFor(root);
 	const start = `${command} start${root === SERVICE_HOME ? ' --service' : ''}${flag}`;

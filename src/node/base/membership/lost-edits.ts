@@ -35,8 +35,6 @@ interface Entry {
 	readonly set?: (fields: Fields) => readonly string[];
 }
 
-const ROTATE_AGAIN = 'Then run `poster-node roster rotate-key`, because that member may have the mesh key.';
-
 export function editsOf(before: SignedRoster, after: SignedRoster): readonly RosterEdit[] {
 	const { hash, roster } = after;
 	return [...differences(before, after)].map(([entry, fields]) => ({ version: roster.version, hash, entry, fields }));
@@ -57,9 +55,7 @@ export function lostEdits(
 		// No edit takes a sender away, so a first sender undoes nothing.
 		const { id, sender } = ours.get(entry)?.fields ?? {};
 		if (fields.length === 0 || (fields.join() === 'sender' && sender === id)) return [];
-		const { what, advice } = describe(ours.get(entry), theirs.get(entry), fields);
-		const mayHaveKey = entry.startsWith('member/') && !ours.has(entry) && changed.has('mesh-key');
-		return { entry, what, advice: mayHaveKey ? `${advice} ${ROTATE_AGAIN}` : advice };
+		return { entry, ...describe(ours.get(entry), theirs.get(entry), fields) };
 	});
 }
 

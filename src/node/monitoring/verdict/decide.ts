@@ -259,8 +259,10 @@ function splitDoubt({ address }: MinerPath, [root]: readonly Incident[]): Unknow
 /** A node cannot judge any miner until it is a member and has caught up with the others. */
 function ownDoubt({ inRoster, synced }: Standing): Unknown | undefined {
 	if (!inRoster) {
-		const reason = 'This node is not in the roster, so the other members ignore it.';
-		return unknown('not-synced', reason, 'Ask a member. `poster-node doctor` prints the command that adds this node.');
+		const reason = 'The other members refuse this node. It is not in their roster, or they have banned it.';
+		const advice =
+			'If you removed it, run `poster-node stop` here. Otherwise check `poster-node roster show` and `poster-node status` on another member.';
+		return unknown('not-synced', reason, advice);
 	}
 	const advice = 'If this lasts, run `poster-node doctor`.';
 	return synced ? undefined : unknown('not-synced', 'This node is still syncing with the other members.', advice);

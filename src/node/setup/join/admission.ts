@@ -1,6 +1,6 @@
 /**
  * The host's side of a join. For an invited machine, it checks the invitation and signs a roster with the new member.
- * To a machine that the operator has added to the roster, it gives the mesh key.
+ * To any machine that the roster lists, it gives the mesh key.
  */
 
 import type { z } from 'zod';
@@ -30,8 +30,6 @@ export interface AdmissionParts {
 	readonly clock: Pick<Clock, 'wallMs'>;
 	readonly log: Log;
 	readonly settings: () => Promise<MeshSettings>;
-	/** True if this node knows that the member has run. */
-	readonly hasRun: (id: NodeId) => boolean;
 }
 
 export function admission(parts: AdmissionParts): GuestHandler {
@@ -39,7 +37,6 @@ export function admission(parts: AdmissionParts): GuestHandler {
 	// One join at a time, so that each builds on the previous roster. `GUEST_CONNECTIONS` bounds the queue.
 	const turn = new Semaphore(1);
 	return {
-		isAwaited: (id) => isAwaited(parts, id),
 		welcome: (id) => welcome(parts, id),
 		// A used or expired invitation can still connect, to learn why it is refused.
 		isInvited: async (guest) => (await readInvitation(home, guest)) !== undefined,
@@ -61,11 +58,6 @@ export function admission(parts: AdmissionParts): GuestHandler {
 	};
 }
 
-/** A member that has run already has the mesh key. Whoever asks for it again may have stolen that member's identity. */
-function isAwaited({ keeper, hasRun }: AdmissionParts, id: NodeId): boolean {
-	return keeper.current.roster.peers.some((peer) => peer.id === id) && !hasRun(id);
-}
-
 async function welcome(parts: AdmissionParts, id: NodeId): Promise<Uint8Array> {
 	const { home, keeper, log } = parts;
 	const settings = await parts.settings();
@@ -75,7 +67,7 @@ async function welcome(parts: AdmissionParts, id: NodeId): Promise<Uint8Array> {
 	if (member === undefined) throw new PosterError('mesh-refused', 'the peer is no longer a member');
 	try {
 		const key = await readCurrentKey(home, roster);
-		log.info({ peer: id, member: member.name }, `this node gave the mesh key to the new member ${member.name}`);
+		log.info({ peer: id, member: member.name }, `this node gave the mesh key to ${member.name}`);
 		return encodeCbor({ operator: home.operatorId, roster: bytes, settings, ...key });
 	} catch (error) {
 		if (!isPosterError(error)) throw error;

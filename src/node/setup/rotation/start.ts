@@ -4,7 +4,8 @@
  */
 import { existsSync } from 'node:fs';
 import { z } from 'zod';
-import type { MeshKey } from '../../../codec/mesh/mesh-key.ts';
+import { decodeCbor, encodeCbor } from '../../../codec/cbor.ts';
+import { type MeshKey, meshKeyOf } from '../../../codec/mesh/mesh-key.ts';
 import { expected } from '../../../domain/errors.ts';
 import type { NodeId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -15,12 +16,15 @@ import { bytes, count, list } from '../../base/messaging/bounds.ts';
 import type { Query } from '../../base/messaging/queries.ts';
 import type { ValueType } from '../../base/messaging/shared-values.ts';
 import type { Needs } from '../../base/node-base.ts';
+import { KeylessResponse } from '../join/messages.ts';
 import { Keyring } from './keyring.ts';
 import { keyAlarms, type MeshKeyReport } from './report.ts';
 
 /** During a rotation: how often a node checks the grace periods and asks for the current key, and for an older key. */
 const KEY_POLL_MS = 1_000;
 const OLDER_KEY_POLL_MS = 30_000;
+/** The pause between two requests to members that refuse this node's keys. Each request costs a handshake. */
+const CATCH_UP_MS = 10_000;
 /** Members that a node asks for a mesh key at once, and the time that each has to answer. */
 const KEY_SOURCES = 3;
 const KEY_ANSWER_MS = 5_000;
@@ -68,8 +72,14 @@ export interface RotationParts
 		| 'alarms'
 		| 'control'
 	> {
-	readonly keeper: { onChange(listener: () => void): void };
-	readonly net: { readonly keys: { use(keys: readonly MeshKey[]): void; isRefusedBy(peer: NodeId): boolean } };
+	readonly keeper: { onChange(listener: () => void): void; offer(roster: Uint8Array): Promise<void> };
+	readonly net: {
+		readonly keys: {
+			use(keys: readonly MeshKey[]): void;
+			isRefusedBy(peer: NodeId): boolean;
+			askWithoutKey(peer: NodeId, request: Uint8Array, signal: AbortSignal): Promise<Uint8Array>;
+		};
+	};
 }
 
 /** Call it before the network starts, so that the first handshake already has every key. */
@@ -83,6 +93,7 @@ export async function startRotation(node: RotationParts) {
 	tasks.onChange('mesh-key/apply', KEY_POLL_MS, () => rotation.apply(), isWaiting);
 	tasks.onChange('mesh-key/fetch', KEY_POLL_MS, (signal) => rotation.fetch(signal), isWaiting);
 	tasks.onChange('mesh-key/settle', KEY_POLL_MS, () => rotation.settle(), isWaiting);
+	tasks.onChange('mesh-key/catch-up', KEY_POLL_MS, (signal) => rotation.catchUp(signal), isWaiting);
 	keeper.onChange(() => {
 		void tasks.run('mesh-key/apply', () => rotation.apply());
 		void tasks.run('mesh-key/fetch', (signal) => rotation.fetch(signal));
@@ -102,6 +113,7 @@ class Rotation {
 	readonly #wasRestored: boolean;
 	#hadPeer = false;
 	#fetchOlderAt = 0;
+	#catchUpAt = 0;
 
 	constructor(node: RotationParts, keyring: Keyring) {
 		this.#node = node;
@@ -168,6 +180,26 @@ class Rotation {
 				.slice(0, KEY_SOURCES)
 				.map(ask),
 		);
+	}
+
+	/**
+	 * A node that has missed a whole grace period cannot connect, so it asks for the roster and the key as a new member
+	 * does. A refusal does not say which side is behind. Both ask, and an older roster or key is ignored.
+	 */
+	async catchUp(signal: AbortSignal): Promise<void> {
+		const { roster, net, keeper, clock, random } = this.#node;
+		if (clock.now() < this.#catchUpAt) return;
+		const refusing = roster().peers.filter(({ id }) => net.keys.isRefusedBy(id));
+		const [member] = shuffled(random, refusing);
+		if (member === undefined) return;
+		this.#catchUpAt = clock.now() + CATCH_UP_MS;
+		const answer = await net.keys.askWithoutKey(member.id, encodeCbor({}), signal).catch(expected);
+		if (answer instanceof Error) return;
+		const response = KeylessResponse.parse(decodeCbor(answer, limits.inviteBytes, 'join response'));
+		if ('code' in response) return;
+		await keeper.offer(response.roster);
+		await this.#keyring.receive([meshKeyOf(response)], signal);
+		this.apply();
 	}
 
 	/**

@@ -97,7 +97,7 @@ test('a loss ends when any machine edits its entry again, or after a day', async
 	await own.edit(add, remove('a'), rotate('1'));
 	const winner = edited(format2, 'spare', rotate('2'));
 	await own.take(winner);
-	assert.match((await own.losses())[1].advice, /remove a`\. Then run `poster-node roster rotate-key`/);
+	assert.match((await own.losses())[1].advice, /remove a`/);
 	await own.take(edited(winner, 'spare', set('b', { slots: 2 }), add));
 	assert.deepEqual(await own.repeats(), ['remove a', 'rotate-key']);
 	await own.edit(remove('a'));
