@@ -12,20 +12,25 @@ import {
 } from '../whole/layout.ts';
 
 export const EPOCH_MS = 30_000;
+export const DEADLINE_EPOCHS = 60;
 /** The challenge of the first miner's first deadline. */
 const FIRST_CHALLENGE = 5_800;
-const DEADLINE_EPOCHS = 60;
 /** The nodes start in deadline 47 or 0, too late to prove it. All others can have sectors. */
 const DEADLINES = range(46, 1);
 const PARTITION_SECTORS = 2;
-/** The mesh knows the usual time of the miner software after this many deadlines. */
-const KNOWN_AFTER_DEADLINES = 3;
+/** The epochs from a challenge until each program starts to prove, and until all of them may send. */
+const START_EPOCHS = { lotus: 1, damocles: 10, curio: 20 };
+const SEND_EPOCHS = 24;
+/** A proof has landed and is confirmed this long after it was sent. */
+const CONFIRM_EPOCHS = 8;
 
 /** `attached` is watch mode, with miner software that has the mesh make its proofs. */
 const SETUPS = ['active', 'watch', 'standby', 'attached', 'shadow'] as const;
 type Setup = (typeof SETUPS)[number];
 
-/** The seeds take these in turn. */
+const PROGRAMS = ['lotus', 'curio', 'damocles', 'lotus', 'curio', 'lotus', 'curio'] as const;
+
+/** The seeds take the tasks, setups and programs in turn. Their counts have no common factor, so all combinations occur. */
 const TASKS = ['reboot', 'repair', 'restart', 'rescue', 'edit', 'reboot', 'repair', 'plan', 'guides'] as const;
 export type Task = (typeof TASKS)[number];
 
@@ -56,15 +61,16 @@ export function drawCase(seed: number): Case {
 	const task = TASKS[(seed - 1) % TASKS.length];
 	const setups = SETUPS_OF[task] ?? SETUPS;
 	const setup = setups[(seed - 1) % setups.length];
-	const caller = random.pick<CallerKind>(['lotus', 'lotus', 'curio', 'curio', 'damocles']);
+	const caller = PROGRAMS[(seed - 1) % PROGRAMS.length];
 	const proofEpochs = random.between(10, 30);
 	const miners = drawMiners(random, setup, task);
 	const machines = drawMachines(random, { task, setup, caller, miners, proofEpochs });
 	// Attached software has given its card to the mesh, so its own prover is too slow.
 	const ownEpochs = setup === 'attached' ? 90 : random.between(10, 30);
 	const provesAlone = setup !== 'active' && setup !== 'attached';
-	const hasHistory = provesAlone && task !== 'edit' && task !== 'guides' && random.chance(600);
-	const pastEpochs = hasHistory ? KNOWN_AFTER_DEADLINES * DEADLINE_EPOCHS + miners.at(-1).periodOffset : 0;
+	const hasHistory = provesAlone && task !== 'edit' && task !== 'guides' && random.chance(750);
+	const landing = Math.max(SEND_EPOCHS, START_EPOCHS[caller] + ownEpochs) + CONFIRM_EPOCHS;
+	const pastEpochs = hasHistory ? landing + miners.at(-1).periodOffset : 0;
 	// A prover first times a sample proof.
 	const startEpoch = FIRST_CHALLENGE - proofEpochs - 10;
 	return {
@@ -72,7 +78,7 @@ export function drawCase(seed: number): Case {
 		task,
 		setup,
 		layout: { machines, miners, caller, startEpoch, epochMs: EPOCH_MS, proveMs: ownEpochs * EPOCH_MS },
-		begin: FIRST_CHALLENGE + pastEpochs + (task === 'plan' || task === 'guides' ? -2 : random.between(-2, 57)),
+		begin: FIRST_CHALLENGE + pastEpochs + (task === 'plan' || task === 'guides' ? -2 : random.between(0, 30)),
 		areTimesKnown: hasHistory || !provesAlone,
 		part: random.pick(partsFor(task, setup, machines)),
 		edits: task === 'edit' ? random.some(editsFor(setup, machines), 3) : [],
@@ -81,7 +87,7 @@ export function drawCase(seed: number): Case {
 
 function drawMiners(random: Random, setup: Setup, task: Task): MinerLayout[] {
 	const count = random.pick(task === 'guides' ? [1] : [1, 1, 2, 2, 3]);
-	const stagger = random.between(5, 29);
+	const stagger = random.between(5, 20);
 	return range(count).map((index) => {
 		const size = PARTITION_SECTORS * random.between(1, task === 'plan' ? 5 : 2);
 		return {
@@ -102,20 +108,29 @@ interface Provider extends Pick<Case, 'task' | 'setup'> {
 	readonly proofEpochs: number;
 }
 
-/** `main` follows the chain, and `store` has half of each partition. Some providers also have the prover `gpu`. */
+/**
+ * `main` follows the chain, `store` has half of each partition, and `gpu` only proves. The cost of a seed grows with its
+ * nodes, so only the tasks that concern a member get `store`.
+ */
 function drawMachines(random: Random, { task, setup, caller, miners, proofEpochs }: Provider): MachineLayout[] {
 	const half = (parity: number) =>
 		Object.fromEntries(miners.map((miner) => [miner.id, sectorsOf(miner).filter((sector) => sector % 2 === parity)]));
-	const provers = task === 'guides' ? ['gpu'] : random.pick([['main'], ['store'], ['main', 'store'], ['gpu']]);
+	const hasStore = task === 'reboot' || task === 'repair' || task === 'edit';
+	const choices = hasStore ? [['main'], ['main'], ['store'], ['main', 'store'], ['gpu']] : [['main']];
+	const provers = task === 'guides' ? ['gpu'] : random.pick(choices);
 	// The slots are busy for at most 36 of a deadline's 60 epochs. For `plan`, the work may or may not fit.
 	const rounds = Math.floor((task === 'plan' ? random.between(50, 75) : 36) / proofEpochs);
 	const proofs = miners.reduce((sum, miner) => sum + partitionsOf(miner), 0);
 	const slots = Math.ceil(proofs / rounds / provers.length);
-	const followers = random.pick([['main'], ['main', 'store']]);
+	const followers = random.pick([['main'], ['main'], ['main', 'store']]);
 	const sends = setup === 'active' || setup === 'standby';
 	const host = random.pick(['main', 'main', 'store', undefined]);
 	const fullNodes = random.pick([[-1], [-1], [-1, 0]]);
-	const view = random.pick([{}, { mounts: ['/mnt/store'] }, caller === 'lotus' ? { hasProxy: true } : {}]);
+	const mount = { mounts: ['/mnt/store'] };
+	// Of the model programs, only lotus-miner serves its sectors.
+	const view = random.pick(caller === 'lotus' ? [{}, mount, { hasProxy: true }, { hasProxy: true }] : [{}, mount]);
+	const [own, other] = [{ '/mnt/main': half(0) }, { '/mnt/store': half(1) }];
+	const storage = hasStore ? { disks: own, ...view } : { disks: { ...own, ...other } };
 	const machine = (name: string, rest: Partial<MachineLayout> = {}): MachineLayout => {
 		const has = {
 			chain: followers.includes(name),
@@ -136,8 +151,8 @@ function drawMachines(random: Random, { task, setup, caller, miners, proofEpochs
 		};
 	};
 	return [
-		machine('main', { disks: { '/mnt/main': half(0) }, hasRecord: true, hasAdapter: setup === 'attached', ...view }),
-		machine('store', { disks: { '/mnt/store': half(1) } }),
+		machine('main', { ...storage, hasRecord: true, hasAdapter: setup === 'attached' }),
+		...(hasStore ? [machine('store', { disks: other })] : []),
 		...(provers.includes('gpu') ? [machine('gpu')] : []),
 	];
 }

@@ -1,8 +1,7 @@
 /** The operator keeps each edit that raises no warning, and trusts a plan that fits. */
+import { DEADLINE_EPOCHS } from './draw.ts';
 import type { Result, Trial } from './trial.ts';
 
-/** Too little capacity may only cost the second deadline of a miner. */
-const TWO_DEADLINES_EPOCHS = 120;
 /** The mesh has noticed a dead program by then. */
 const NOTICE_EPOCHS = 20;
 
@@ -19,7 +18,7 @@ export async function keepSilentEdits(trial: Trial, edits = trial.case.edits): P
 			if (/^Warning/m.test(await provider.type(line))) return { warned: line };
 			await provider.runTo(provider.epoch + 1);
 		}
-		await provider.settle(TWO_DEADLINES_EPOCHS);
+		await provider.settle(DEADLINE_EPOCHS);
 		return { isLost: provider.faultySectors > 0 };
 	});
 	if (warned !== undefined) return keepSilentEdits(trial, edits.toSpliced(edits.indexOf(warned), 1));
@@ -32,7 +31,8 @@ export function trustPlan(trial: Trial): Promise<Result> {
 		const { fits, tightest } = JSON.parse(stdout);
 		provider.note(`the tightest deadline: ${JSON.stringify(tightest)}`);
 		if (fits === false) return { outcome: 'untested', detail: 'the plan does not fit' };
-		await provider.settle(TWO_DEADLINES_EPOCHS);
+		// Too little capacity may only cost the second deadline of a miner.
+		await provider.settle(2 * DEADLINE_EPOCHS);
 		return { outcome: provider.faultySectors > 0 ? 'lost' : 'held', detail: 'the plan fits' };
 	});
 }

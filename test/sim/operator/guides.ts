@@ -1,5 +1,6 @@
 /** The operator of a healthy provider follows docs/guides, from watching to a take-over and back. Nothing may page. */
 import assert from 'node:assert/strict';
+import { DEADLINE_EPOCHS } from './draw.ts';
 import { awaitWindow, takeDown, WANTED_EPOCHS } from './maintenance.ts';
 import { type Provider, setWindowPost } from './provider.ts';
 import type { Result, Trial } from './trial.ts';
@@ -20,18 +21,18 @@ const STEPS: Readonly<Record<string, (provider: Provider) => Promise<void>>> = {
 		await restartSoftware(provider, false);
 	},
 	'reboot a server': async (provider) => {
-		assert.ok(await awaitWindow(provider, 'store'), 'the server gets no window');
-		await provider.type('alerts mute --node store --for 2h', 'store');
-		await takeDown(provider, 'store', provider.epoch + WANTED_EPOCHS);
+		assert.ok(await awaitWindow(provider, 'main'), 'the server gets no window');
+		await provider.type('alerts mute --node main --for 2h');
+		await takeDown(provider, 'main', provider.epoch + WANTED_EPOCHS);
 		await untilSafe(provider);
-		await provider.type('alerts unmute store', 'store');
+		await provider.type('alerts unmute main');
 	},
 	'go back': async (provider) => {
 		await restartSoftware(provider, true);
 		await setMode(provider, 'standby');
 		await provider.settle();
 		await setMode(provider, 'shadow');
-		await provider.settle(60);
+		await provider.settle(DEADLINE_EPOCHS);
 	},
 };
 

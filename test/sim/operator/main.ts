@@ -12,7 +12,7 @@ const COMMAND = 'npm run gate -- operator';
 /** These seeds give each task each of its setups. */
 const SWEEP = '1-45';
 /** A finished world stays in memory until its process ends. */
-const SEEDS_PER_PROCESS = 8;
+const SEEDS_PER_PROCESS = 12;
 
 function seedList(text: string): number[] {
 	return text.split(',').flatMap((item) => {

@@ -1,6 +1,6 @@
 /** The operator takes a machine, the miner software or its full node down for as long as `maintenance` allows. */
 import { json } from '../nodes/operator-steps.ts';
-import { EPOCH_MS } from './draw.ts';
+import { DEADLINE_EPOCHS, EPOCH_MS } from './draw.ts';
 import type { Provider } from './provider.ts';
 import { type Result, SLACK_EPOCHS, type Trial } from './trial.ts';
 
@@ -8,8 +8,6 @@ import { type Result, SLACK_EPOCHS, type Trial } from './trial.ts';
 export const WANTED_EPOCHS = 10;
 /** The deadlines repeat every 60 epochs, so a window that exists begins within this time. */
 const PATIENCE_EPOCHS = 90;
-/** The outage for a window without an end. It covers a deadline of each miner, from the challenge to the close. */
-const ENDLESS_EPOCHS = 140;
 
 const isProgram = (part: string): boolean => part === 'software' || part === 'full-node';
 
@@ -29,14 +27,19 @@ export async function awaitWindow(provider: Provider, part: string): Promise<num
 	return undefined;
 }
 
-/** A member's node is drained first, as the answer says. `whileOff` is the work for which the part was stopped. */
-export async function takeDown(provider: Provider, part: string, until: number, whileOff?: () => void): Promise<void> {
+/** A member's node is drained first, as the answer says. The returned function starts the part again. */
+async function stop(provider: Provider, part: string, until: number): Promise<() => Promise<void>> {
 	if (!isProgram(part)) {
 		const machine = provider.world.machine(part);
 		await provider.type('stop --drain', part);
 		await provider.world.time.run((until - provider.epoch) * EPOCH_MS, () => !machine.isRunning);
 	}
-	const switchOn = provider.switchOff(part);
+	return provider.switchOff(part);
+}
+
+/** `whileOff` is the work for which the part was stopped. */
+export async function takeDown(provider: Provider, part: string, until: number, whileOff?: () => void): Promise<void> {
+	const switchOn = await stop(provider, part, until);
 	whileOff?.();
 	await provider.runTo(until);
 	await switchOn();
@@ -45,16 +48,17 @@ export async function takeDown(provider: Provider, part: string, until: number, 
 export async function useWindow(trial: Trial): Promise<Result> {
 	const { part, begin, areTimesKnown } = trial.case;
 	const used = await trial.run('as advised', async (provider) => {
-		const end = await awaitWindow(provider, part);
-		if (end === undefined) return undefined;
+		const until = await awaitWindow(provider, part);
+		if (until === undefined) return undefined;
 		const { epoch: from, lastLanding } = provider;
-		const until = Math.min(end, from + ENDLESS_EPOCHS);
-		await takeDown(provider, part, until);
-		await provider.settle();
-		return { from, until, lastLanding, isEndless: until < end, isLost: provider.faultySectors > 0 };
+		if (until === Infinity) await stop(provider, part, from + PATIENCE_EPOCHS);
+		else await takeDown(provider, part, until);
+		await provider.settle(until === Infinity ? DEADLINE_EPOCHS : undefined);
+		return { from, until, lastLanding, isLost: provider.faultySectors > 0 };
 	});
 	if (used === undefined) return checkRefusal(trial);
-	const { from, until, lastLanding, isEndless, isLost } = used;
+	const { from, until, lastLanding, isLost } = used;
+	const isEndless = until === Infinity;
 	const detail = `it may be down from ${from} ${isEndless ? 'on' : `to ${until}`}`;
 	if (isLost) return { outcome: 'lost', detail };
 	if (isEndless || !areTimesKnown) return { outcome: 'held', detail };
@@ -72,25 +76,21 @@ async function checkRefusal(trial: Trial): Promise<Result> {
 	const { part, layout, areTimesKnown } = trial.case;
 	if (!areTimesKnown) return { outcome: 'untested', detail: 'it names no window' };
 	for (let landings = 1; landings <= layout.miners.length; landings++) {
-		const isHarmless = await trial.run(`after landing ${landings}`, async (provider) => {
+		const isLost = await trial.loses(`after landing ${landings}`, async (provider) => {
 			for (let seen = 0; seen < landings; seen++) {
 				const { epoch } = provider;
 				await provider.runTo(epoch + PATIENCE_EPOCHS, () => provider.lastLanding > epoch);
 			}
 			await takeDown(provider, part, provider.epoch + WANTED_EPOCHS + SLACK_EPOCHS + 1);
-			await provider.settle();
-			return provider.faultySectors === 0;
 		});
-		if (isHarmless) return { outcome: 'timid', detail: 'it names no window, but one exists' };
+		if (!isLost) return { outcome: 'timid', detail: 'it names no window, but one exists' };
 	}
 	return { outcome: 'held', detail: 'it names no window, and none was found' };
 }
 
 function loses(trial: Trial, from: number, until: number): Promise<boolean> {
-	return trial.run(`down from ${from} to ${until}`, async (provider) => {
+	return trial.loses(`down from ${from} to ${until}`, async (provider) => {
 		await provider.runTo(from);
 		await takeDown(provider, trial.case.part, until);
-		await provider.settle();
-		return provider.faultySectors > 0;
 	});
 }

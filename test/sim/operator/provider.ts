@@ -12,7 +12,7 @@ import { World } from '../whole/world.ts';
 import { type Case, EPOCH_MS } from './draw.ts';
 
 /** Work that an outage has delayed can still crowd out a deadline that is challenged this much later. */
-const BACKLOG_EPOCHS = 30;
+const BACKLOG_EPOCHS = 20;
 
 export class Provider implements Disposable {
 	readonly world: World;

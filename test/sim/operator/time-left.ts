@@ -32,7 +32,9 @@ export async function useTimeLeft(trial: Trial): Promise<Result> {
 		// If the pages leave a miner out, the operator must repair the software anyway.
 		const coversAll = trial.case.layout.miners.every(({ id }) => rescues.join().includes(`f0${id}`));
 		const used = task === 'rescue' && coversAll ? rescues : [];
-		return { pages, actedAt, used, isLost: await act(provider, used, repair) };
+		await act(provider, used, repair);
+		await provider.settle();
+		return { pages, actedAt, used, isLost: provider.faultySectors > 0 };
 	});
 	if (pages.length === 0) {
 		if (!isLost) return { outcome: 'held', detail: 'no page gave a time, and none was needed' };
@@ -59,18 +61,16 @@ export async function useTimeLeft(trial: Trial): Promise<Result> {
 	return { outcome: isTimid ? 'timid' : 'held', detail, gaps: { timeLeft: gap } };
 }
 
-/** Types the rescues, or repairs if there are none. Returns whether sectors are lost. */
-async function act(provider: Provider, rescues: readonly string[], repair: () => Promise<void>): Promise<boolean> {
+/** Types the rescues, or repairs if there are none. */
+async function act(provider: Provider, rescues: readonly string[], repair: () => Promise<void>): Promise<void> {
 	for (const line of rescues) await provider.type(line);
 	if (rescues.length === 0) await repair();
-	await provider.settle();
-	return provider.faultySectors > 0;
 }
 
 function loses(trial: Trial, epoch: number, rescues: readonly string[]): Promise<boolean> {
-	return trial.run(`${rescues.length > 0 ? 'rescue' : 'repair'} at ${epoch}`, async (provider) => {
+	return trial.loses(`${rescues.length > 0 ? 'rescue' : 'repair'} at ${epoch}`, async (provider) => {
 		const repair = provider.switchOff(trial.case.part);
 		await provider.runTo(epoch);
-		return act(provider, rescues, repair);
+		await act(provider, rescues, repair);
 	});
 }

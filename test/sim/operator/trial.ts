@@ -45,6 +45,21 @@ export class Trial {
 		}
 	}
 
+	/**
+	 * Whether sectors are lost after these steps. In standby mode the advice also keeps the mesh ready to cover for the
+	 * miner software. So the steps count as harmless only if they also are with software that has stopped sending.
+	 */
+	async loses(title: string, act: (provider: Provider) => Promise<void>): Promise<boolean> {
+		const losesWith = (isMute: boolean) =>
+			this.run(isMute ? `${title}, with software that sends nothing` : title, async (provider) => {
+				for (const program of provider.world.callers) program.isMute = isMute;
+				await act(provider);
+				await provider.settle();
+				return provider.faultySectors > 0;
+			});
+		return (await losesWith(false)) || (this.case.setup === 'standby' && (await losesWith(true)));
+	}
+
 	/** Goes beyond the advice by some epochs. It is timid if more than the slack still loses nothing. */
 	async exceed(
 		loses: (epochs: number) => Promise<boolean>,
