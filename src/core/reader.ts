@@ -16,7 +16,7 @@ import type { WorkItem } from '../domain/work.ts';
 import type { ChainView, CoreConfig, ItemFilter, SlotFilter, StoredResult, View } from './api.ts';
 import { isClosed, manifestOf, type Partition, recentPartitions } from './deadlines/index.ts';
 import { currentExtension, extensionsWith } from './extensions/index.ts';
-import { type RequestOutcome, requestOutcome, requestProgress } from './leases/index.ts';
+import { type Pace, type RequestOutcome, requestOutcome, requestProgress, requestsEndMs } from './leases/index.ts';
 import * as membership from './membership/index.ts';
 import type { State } from './poster.ts';
 import { awaitedSkips, bestResult, isReopened, replicasOf } from './proofs/index.ts';
@@ -26,7 +26,7 @@ import { filterOf, measuredIn, ownEstimates } from './slots/index.ts';
 import { isDead, pendingMessages } from './submission/index.ts';
 import { liveHoldOf, type Outcome, outcomeOf, storedResults, view } from './views/index.ts';
 
-export { type Demand, type Fit, fitProofs, makespanMs, type Slot } from './slots/index.ts';
+export { type Demand, type Fit, fitProofs, type Slot } from './slots/index.ts';
 export type { MemberGiveUp, Outcome, RequestOutcome };
 
 interface ExtensionStatement {
@@ -219,6 +219,11 @@ export class CoreReader {
 
 	requestProgress(work: WorkId): 'gathered' | 'stalled' | null {
 		return this.#read((state) => requestProgress(state, work));
+	}
+
+	/** The time until the last of these requests is proven, in the best case. */
+	requestsEndMs(works: readonly WorkId[], paces: readonly Pace[]): number {
+		return this.#read((state) => requestsEndMs(state, works, paces));
 	}
 
 	/** The verified proofs that wait for a better one, with the skipped sectors that they wait for. */

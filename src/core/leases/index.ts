@@ -23,6 +23,7 @@ export {
 } from './prove.ts';
 export { reportCrashes } from './quarantine.ts';
 export { type RequestOutcome, requestOutcome, requestProgress } from './request-reports.ts';
+export { type Pace, requestsEndMs } from './request-times.ts';
 export { onShadowMiners } from './requests.ts';
 export { resetClaims } from './reset.ts';
 export { leaseReaders } from './restore.ts';

@@ -3,6 +3,7 @@
  * are grouped by the slots that accept them, so that slots reserved for other miners do not hide a shortage.
  */
 
+import { assert } from '../../domain/errors.ts';
 import type { WorkId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
 import type { PoStProofType } from '../../domain/proof.ts';
@@ -22,8 +23,10 @@ import {
 	type Estimate,
 	eligibleReserves,
 	eligibleSlots,
-	makespanMs,
+	type Fit,
+	fitProofs,
 	proofEstimate,
+	type Slot,
 	slotEstimate,
 	supportsProofType,
 } from '../slots/index.ts';
@@ -31,7 +34,10 @@ import { isReserveOnTime, isSlow, liveLeases } from './expiry.ts';
 import { isQueued } from './jobs.ts';
 import { servesMiner } from './peer-leases.ts';
 import { yieldsToRequests } from './requests.ts';
+import { isBeingVerified, type RunningProof, runningIn, runningOn } from './running-proofs.ts';
 import { claimOf, type LeasesContext, type Uses } from './state.ts';
+
+type Timing = Uses<'peers' | 'slots' | 'durations'>;
 
 /** The load during one run of the rules. It is computed lazily, because most runs do not need it. */
 export interface Load {
@@ -55,6 +61,7 @@ interface Tally {
 interface Supplier {
 	readonly slots: number;
 	readonly own: string | null;
+	readonly running: () => readonly RunningProof[];
 }
 
 /** Partitions that the same slots accept. */
@@ -101,7 +108,7 @@ function tallyOf(state: LeasesContext, load: Load): Tally {
 }
 
 /** The partitions that some prover last released for lack of sectors. More slots would not help them. */
-function incompleteWorks(state: Uses<'peers' | 'released'>): ReadonlySet<WorkId> {
+export function incompleteWorks(state: Uses<'peers' | 'released'>): ReadonlySet<WorkId> {
 	const ended = [state.released, ...state.peers.values().map(({ record }) => record?.envelope.body.ended ?? [])];
 	return new Set(ended.flat().flatMap(({ work, reason }) => (reason === 'incomplete' ? [work] : [])));
 }
@@ -150,13 +157,13 @@ function demandOf(state: LeasesContext, { demands, byKind, suppliers: all }: Tal
 				: 0;
 		if (count === 0) continue;
 		suppliers.add(id);
-		all.set(id, { slots: count, own: null });
+		all.set(id, { slots: count, own: null, running: () => runningOn(state, id) });
 	}
 	const own = ownSlots(state, partition);
 	// Reserve slots set the latest start only where no other slot is left.
 	for (const name of own.length + suppliers.size > 0 ? own : ownSlots(state, partition, eligibleReserves)) {
 		suppliers.add(`own/${name}`);
-		all.set(`own/${name}`, { slots: 1, own: name });
+		all.set(`own/${name}`, { slots: 1, own: name, running: () => runningIn(state, name) });
 	}
 	const key = suppliers.size > 0 ? [tier, ...suppliers].join() : kind;
 	const demand = demands.obtain(key, () => ({ tier, suppliers, byClose: new SortedMap() }));
@@ -209,10 +216,11 @@ export function neededMs(state: LeasesContext, partition: Partition, load: Load)
 		const due = demands.flatMap(({ byClose }) =>
 			[...byClose].map(([by, { partitions }]) => ({ by, count: partitions.length })),
 		);
+		const slots = idleSlots(state, proofType, suppliers, 'p99Ms');
 		for (const last of new Set([close, ...due.map(({ by }) => by).filter((by) => by > close)])) {
 			const waiting = due.reduce((sum, { by, count }) => sum + (by <= last ? count : 0), 0);
 			const laterMs = (last - close) * shortEpochMs(state.clock);
-			ms = Math.max(ms, provingMs(state, proofType, suppliers, Math.max(1, waiting), 'p99Ms') - laterMs);
+			ms = Math.max(ms, provingMs(slots, Math.max(1, waiting)) - laterMs);
 		}
 	}
 	tally.needed.set(demand, new Map(tally.needed.get(demand)).set(key, ms));
@@ -226,33 +234,51 @@ export function neededMs(state: LeasesContext, partition: Partition, load: Load)
 export function ownRounds(state: LeasesContext, partition: Partition, load: Load, leftMs: number): number {
 	const tally = tallyOf(state, load);
 	const { close, proofType } = partition.item;
-	const peerRounds = Math.max(0, Math.floor(leftMs / proofEstimate(state, proofType).p95Ms));
+	const { p95Ms } = proofEstimate(state, proofType);
 	const rounds = poolsOf(tally, demandOf(state, tally, partition)).map(({ suppliers, demands }) => {
-		const due = demands.flatMap(({ byClose }) => [...byClose].filter(([by]) => by <= close));
-		// The proof that has just left the slot is still being verified, and needs no further round.
-		const waiting = due
-			.flatMap(([, { partitions }]) => partitions)
-			.filter(({ item }) => state.jobs.get(item.id)?.phase !== 'verify');
+		const waiting = dueBy(demands, close).filter((other) => !isBeingVerified(state, other));
 		const peerSlots = countSlots(suppliers.filter(({ own }) => own === null));
-		return Math.ceil((waiting.length - peerSlots * peerRounds) / Math.max(1, countSlots(suppliers) - peerSlots));
+		const { lateProofs } = fitWithin([{ count: peerSlots, proofMs: () => p95Ms }], waiting.length, leftMs);
+		return Math.ceil(lateProofs / Math.max(1, countSlots(suppliers) - peerSlots));
 	});
 	return Math.max(1, ...rounds);
 }
 
-/** Assumes that peers' slots are as fast as this node's, so that no single peer's report decides. */
-export function provingMs(
-	state: Uses<'peers' | 'slots' | 'durations'>,
+export function dueBy(demands: readonly Demand[], close: number): readonly Partition[] {
+	return demands.flatMap(({ byClose }) =>
+		[...byClose].flatMap(([by, { partitions }]) => (by <= close ? partitions : [])),
+	);
+}
+
+/** The suppliers' slots as if all were free now. Without a supplier, we assume that one slot will return. */
+export function idleSlots(
+	state: Timing,
 	proofType: PoStProofType,
 	suppliers: readonly Supplier[],
-	proofs: number,
 	percentile: keyof Estimate,
-): number {
-	const all = suppliers.length > 0 ? suppliers : [{ slots: 1, own: null }];
-	const groups = [...Map.groupBy(all, ({ own }) => own)].map(([own, alike]) => ({
-		slots: countSlots(alike),
-		proofMs: (own === null ? proofEstimate(state, proofType) : slotEstimate(state, proofType, own))[percentile],
-	}));
-	return makespanMs(groups, proofs);
+): readonly Slot[] {
+	const slotsOf = (own: string | null, count: number): Slot => {
+		const ms = estimateOf(state, proofType, own)[percentile];
+		return { count, proofMs: () => ms };
+	};
+	if (suppliers.length === 0) return [slotsOf(null, 1)];
+	return [...Map.groupBy(suppliers, ({ own }) => own)].map(([own, alike]) => slotsOf(own, countSlots(alike)));
+}
+
+/** Assumes that peers' slots are as fast as this node's, so that no single peer's report decides. */
+export function estimateOf(state: Timing, proofType: PoStProofType, own: string | null): Estimate {
+	return own === null ? proofEstimate(state, proofType) : slotEstimate(state, proofType, own);
+}
+
+export function provingMs(slots: readonly Slot[], proofs: number): number {
+	return fitWithin(slots, proofs, Infinity).endMs ?? Infinity;
+}
+
+/** The callers have their own margins, so an epoch of 0 ms turns off that of `fitProofs`. */
+function fitWithin(slots: readonly Slot[], proofs: number, closeMs: number): Fit {
+	const [placed] = fitProofs([{ proofs, startMs: 0, closeMs }], slots, 0);
+	assert(placed !== undefined, 'each demand is placed');
+	return placed[1];
 }
 
 export function countSlots(suppliers: readonly Supplier[]): number {

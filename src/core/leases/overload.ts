@@ -5,13 +5,14 @@
 
 import type { ActorId } from '../../domain/ids.ts';
 import { limits } from '../../domain/limits.ts';
+import type { PoStProofType } from '../../domain/proof.ts';
 import { compareCloses, type Partition, postpone, recentPartitions } from '../deadlines/index.ts';
 import { bestResult } from '../proofs/index.ts';
 import { clearAlarm, isWithin, msUntil, raiseAlarm, shortEpochMs } from '../runtime/index.ts';
-import { countSlots, currentLoad, provingMs, type SlotPool, slotPools } from './load.ts';
-import type { LeasesContext, Uses } from './state.ts';
-
-type Timing = Uses<'peers' | 'slots' | 'durations'>;
+import type { Slot } from '../slots/index.ts';
+import { countSlots, currentLoad, dueBy, estimateOf, idleSlots, provingMs, type SlotPool, slotPools } from './load.ts';
+import { isBeingVerified } from './running-proofs.ts';
+import type { LeasesContext } from './state.ts';
 
 /** A close that the pool cannot meet, with the number of proofs that it needs until then. */
 interface Overrun {
@@ -45,7 +46,7 @@ export function checkOverload(state: LeasesContext): boolean {
 }
 
 /** Returns true if the pool has an overrun. */
-function reportOverruns(state: Timing, pool: SlotPool): boolean {
+function reportOverruns(state: LeasesContext, pool: SlotPool): boolean {
 	// Running proofs need less than a full proof time, so leave them out.
 	const overruns = overrunsOf(state, pool, false);
 	for (const { close, items, neededMs } of overruns) {
@@ -55,7 +56,8 @@ function reportOverruns(state: Timing, pool: SlotPool): boolean {
 	return overruns.length > 0;
 }
 
-function overrunsOf(state: Timing, { suppliers, demands }: SlotPool, countsStarted: boolean): readonly Overrun[] {
+function overrunsOf(state: LeasesContext, pool: SlotPool, countsStarted: boolean): readonly Overrun[] {
+	const { suppliers, demands } = pool;
 	const closes = [...new Set(demands.flatMap(({ byClose }) => byClose.keys()))].sort((a, b) => a - b);
 	let items = 0;
 	return closes.flatMap((close) => {
@@ -63,10 +65,36 @@ function overrunsOf(state: Timing, { suppliers, demands }: SlotPool, countsStart
 		for (const { partitions, started } of due) items += partitions.length - (countsStarted ? 0 : started);
 		if (items === 0) return [];
 		const types = new Set(due.flatMap(({ partitions }) => partitions.map(({ item }) => item.proofType)));
-		const neededMs = Math.max(...[...types].map((type) => provingMs(state, type, suppliers, items, 'p95Ms')));
+		const timeFor = (type: PoStProofType): number =>
+			countsStarted
+				? remainingMs(state, pool, type, close)
+				: provingMs(idleSlots(state, type, suppliers, 'p95Ms'), items);
+		const neededMs = Math.max(...[...types].map(timeFor));
 		const isLate = isWithin(state, close - limits.marginEpochs, neededMs - 1, shortEpochMs(state.clock));
 		return isLate === true ? { close, items, neededMs } : [];
 	});
+}
+
+/**
+ * The time that the pool still needs for the partitions that are due by `close`. A running proof counts only with its
+ * remaining time. Counted whole, it would make a load that just fits look like a backlog, and the postponed miner would miss.
+ */
+function remainingMs(state: LeasesContext, pool: SlotPool, proofType: PoStProofType, close: number): number {
+	const waiting = new Set(dueBy(pool.demands, close).filter((partition) => !isBeingVerified(state, partition)));
+	const busy: Slot[] = [];
+	const idle = pool.suppliers.map((supplier) => {
+		const { p95Ms } = estimateOf(state, proofType, supplier.own);
+		const running = supplier
+			.running()
+			.filter(({ partition }) => waiting.has(partition))
+			.slice(0, supplier.slots);
+		for (const { partition, elapsedMs } of running) {
+			waiting.delete(partition);
+			busy.push({ busyMs: Math.max(0, p95Ms - elapsedMs), proofMs: () => p95Ms });
+		}
+		return { ...supplier, slots: supplier.slots - running.length };
+	});
+	return provingMs([...busy, ...idleSlots(state, proofType, idle, 'p95Ms')], waiting.size);
 }
 
 /**
@@ -110,6 +138,6 @@ function hadEnoughTime(state: LeasesContext, pool: SlotPool, { close, items }: O
 	const proven = recentPartitions(state).filter(
 		(other) => (bestResult(state, other)?.storedEpoch ?? -Infinity) >= since,
 	);
-	const neededMs = provingMs(state, first.item.proofType, pool.suppliers, items + proven.length, 'p95Ms');
+	const neededMs = provingMs(idleSlots(state, first.item.proofType, pool.suppliers, 'p95Ms'), items + proven.length);
 	return neededMs <= windowMs;
 }

@@ -25,7 +25,7 @@ import { ownLease } from './conflicts.ts';
 import { mayTakeInReserve } from './eligibility.ts';
 import { isOnPace } from './expiry.ts';
 import { HUNG, releaseJob } from './jobs.ts';
-import { isStalled, type LatePartition, latePartitions, uncoveredPartitions } from './late-partitions.ts';
+import { isStalled, latePartitions, type PartitionEnd, uncoveredPartitions } from './late-partitions.ts';
 import { type Load, needsProof } from './load.ts';
 import type { Job, LeasesContext } from './state.ts';
 
@@ -83,9 +83,9 @@ function takeLatePartition(state: LeasesContext, idle: readonly string[], load: 
 function pastPatience(
 	state: LeasesContext,
 	slot: string,
-	late: readonly LatePartition[],
+	late: readonly PartitionEnd[],
 	sinceMs: number,
-): readonly LatePartition[] {
+): readonly PartitionEnd[] {
 	const leadMs = RESERVE_LEAD_EPOCHS * longEpochMs(state.clock);
 	return late.filter(({ partition }, before) => {
 		const { proofType } = partition.item;
@@ -103,7 +103,7 @@ function pastPatience(
  * Picks a late partition for the reserve slot. The slot must finish it in time, and sooner than the ordinary slots
  * would. An untimed slot counts as fast enough. The earliest close wins, and then the last position in the queue.
  */
-function choose(state: LeasesContext, slot: string, late: readonly LatePartition[], load: Load): Partition | undefined {
+function choose(state: LeasesContext, slot: string, late: readonly PartitionEnd[], load: Load): Partition | undefined {
 	const possible = late.filter(({ partition, endMs }) => {
 		if (!eligibleReserves(state, partition).includes(slot)) return false;
 		// With no other slot at all, an even chance is worth the attempt.

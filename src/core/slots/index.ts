@@ -19,7 +19,6 @@ export {
 } from './estimates.ts';
 export { eligibleReserves, eligibleSlots, filterOf, generality, whyFiltered } from './filters.ts';
 export { type Demand, type Fit, fitProofs, type Slot } from './fit.ts';
-export { makespanMs } from './makespan.ts';
 export { slotReaders } from './restore.ts';
 export { createSlotsState, type Estimate, isReserve, type SlotsState } from './state.ts';
 export {

@@ -6,7 +6,7 @@
  * is only a reason to retry, and the mesh gives up only if it makes no progress, keeps failing, or cannot finish.
  */
 import type { SectorChallenge } from '../../../codec/mesh/vanilla.ts';
-import { type CoreReader, makespanMs } from '../../../core/reader.ts';
+import type { CoreReader } from '../../../core/reader.ts';
 import { PosterError } from '../../../domain/errors.ts';
 import type { WorkId } from '../../../domain/ids.ts';
 import type { Offer } from '../../../ports/proof-service.ts';
@@ -27,8 +27,7 @@ const YIELD_EPOCHS = 40;
 const LEAST_EPOCH_MS = 2_000;
 
 export interface HandBackParts {
-	readonly core: Pick<CoreReader, 'members' | 'hasResult' | 'requestProgress' | 'longEpochMs'>;
-	readonly slots: (challenge: SectorChallenge) => number;
+	readonly core: Pick<CoreReader, 'members' | 'hasResult' | 'requestProgress' | 'requestsEndMs' | 'longEpochMs'>;
 	readonly offer: (challenge: SectorChallenge) => Offer;
 }
 
@@ -57,6 +56,8 @@ export class HandBack {
 	#awaitedStorageAt = -Infinity;
 	/** Since when every forecast has ended after the close. */
 	#lateSince: number | undefined;
+	/** When the pace was measured on which the last forecast rests. */
+	#measuredAt = -Infinity;
 
 	constructor(parts: HandBackParts, challenge: SectorChallenge, now: number) {
 		this.#parts = parts;
@@ -99,29 +100,17 @@ export class HandBack {
 	/** A short pause spoils one measurement of the pace, so later measurements must confirm the forecast. */
 	#staysLate(batch: OpenBatch, now: number): boolean {
 		const { core } = this.#parts;
+		const { running } = this.#progress;
+		const measuredAt = Math.max(...running.map(({ mark }) => mark.at));
+		if (measuredAt <= this.#measuredAt) return false;
+		this.#measuredAt = measuredAt;
+
 		const closeAt = batch.startedAt + epochsToMs(core, DEADLINE_EPOCHS);
-		const neededMs = this.#leastNeededMs(batch.waiting);
-		if (neededMs === undefined || now + neededMs <= closeAt) {
+		if (now + core.requestsEndMs(batch.waiting, running) <= closeAt) {
 			this.#lateSince = undefined;
 			return false;
 		}
 		this.#lateSince ??= now;
-		const measuredAt = Math.max(...this.#progress.running.map(({ mark }) => mark.at));
-		return measuredAt - this.#lateSince >= retryMs(core);
-	}
-
-	/**
-	 * The best case: every slot works for this caller, at the pace of the fastest running proof. A mesh that only might be
-	 * late pages and keeps the deadline. Undefined until each running proof has shown its pace.
-	 */
-	#leastNeededMs(waiting: readonly WorkId[]): number | undefined {
-		const { running } = this.#progress;
-		const paces = running.flatMap(({ paceMs }) => paceMs ?? []);
-		if (paces.length === 0 || paces.length < running.length) return undefined;
-		const proofMs = Math.min(...paces);
-		const slots = Math.max(running.length, this.#parts.slots(this.#challenge));
-		const begun = running.filter(({ work }) => waiting.includes(work));
-		const donePermille = Math.max(0, ...begun.map(({ permille }) => permille));
-		return makespanMs([{ slots, proofMs }], waiting.length) - (proofMs * donePermille) / 1000;
+		return now - this.#lateSince >= retryMs(core);
 	}
 }

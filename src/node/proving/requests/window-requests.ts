@@ -37,6 +37,7 @@ const REQUEST_LEAST_MS = 300_000;
 export const REQUEST_RENEW_MS = 30_000;
 
 export interface WindowRequestsParts extends Needs<'core' | 'clock' | 'enqueue'>, Omit<HandBackParts, 'core'> {
+	readonly slots: (challenge: SectorChallenge) => number;
 	readonly manifestStore: Pick<ManifestStore, 'put'>;
 	readonly onAnswered?: (request: Answered) => void;
 }

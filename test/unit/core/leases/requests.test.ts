@@ -319,3 +319,16 @@ test('a malformed list and a request for an unknown miner add nothing', () => {
 	bench.second();
 	assert.equal(bench.state.partitions.size, 0);
 });
+
+test('requests end by the measured pace of their slot, after the rest of its running proof', () => {
+	const bench = chainless();
+	const requests = ['44', '55', '66'].map((root) => ({ ...REQUEST, sectorRoot: root.repeat(32) }));
+	const works = requests.map((request) => requestItem('corenet', request).id);
+	list(bench, 'a', [REQUEST]);
+	deliver(bench, 'disk');
+	list(bench, 'a', requests);
+	const pace = { holder: bench.id('self'), work, permille: 250, paceMs: 400_000 };
+	assert.ok(reader(bench).requestsEndMs(works, []) <= 30_000);
+	assert.equal(reader(bench).requestsEndMs([work], [pace]), 300_000);
+	assert.equal(reader(bench).requestsEndMs(works, [pace]), 1_100_000);
+});

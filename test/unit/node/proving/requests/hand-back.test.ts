@@ -12,7 +12,7 @@ function run(work: string, from: number, to: number, end: 'proved' | 'failed', m
 /** The epoch in which a deadline with the partitions a, b and c is handed back, or 'proved'. */
 function outcomeOf(
 	runs: readonly ReturnType<typeof run>[],
-	{ slots = 1, storageUntil = 0, offeredFrom = 0 } = {},
+	{ lateUntil = 0, storageUntil = 0, offeredFrom = 0 } = {},
 ): number | 'proved' {
 	let epoch = 0;
 	const isProved = (work: string) => runs.some((one) => one.work === work && one.end === 'proved' && one.to <= epoch);
@@ -32,10 +32,11 @@ function outcomeOf(
 		longEpochMs: () => EPOCH_MS,
 		members: () => [{ id: 'prover', isUp: true, record: record() }],
 		hasResult: isProved,
+		requestsEndMs: () => (epoch < lateUntil ? 80 * EPOCH_MS : 0),
 		requestProgress: (work: string) => (work === 'unreadable' ? 'stalled' : null),
 	};
 	const offer = () => (epoch < offeredFrom ? { state: 'withdrawn' } : { state: 'offered', proofEpochs: 12 });
-	const handBack = new HandBack({ core, slots: () => slots, offer }, {}, 0);
+	const handBack = new HandBack({ core, offer }, {}, 0);
 	for (; epoch < 80; epoch++) {
 		const waiting = ['a', 'b', 'c'].filter((work) => !isProved(work));
 		if (waiting.length === 0) return 'proved';
@@ -71,7 +72,7 @@ test('provers that keep failing lose the deadline, although each attempt advance
 });
 
 test('a failing slot does not take the deadline from a healthy one', () => {
-	assert.equal(outcomeOf([...failures('other', 80, 1), ...allFrom(0)], { slots: 2 }), 'proved');
+	assert.equal(outcomeOf([...failures('other', 80, 1), ...allFrom(0)]), 'proved');
 });
 
 test('a queue, a slow gather and a wait for storage are no stall, but a loop of gathers is', () => {
@@ -86,11 +87,9 @@ test('an engine without progress reports gets its usual time, but may not hang',
 	assert.equal(outcomeOf(allFrom(0, 80, { pace: Infinity })), 26);
 });
 
-test('a slow mesh hands the deadline back early, but only if it cannot finish', () => {
-	assert.equal(outcomeOf(allFrom(0, 25)), 'proved');
-	assert.equal(outcomeOf(allFrom(0, 36)), 10);
-	const parallel = ['a', 'b', 'c'].map((work) => run(work, 0, 36, 'proved', { pace: 36 }));
-	assert.equal(outcomeOf(parallel, { slots: 3 }), 'proved');
+test('a deadline goes back once the core has expected a miss for four minutes', () => {
+	assert.equal(outcomeOf(allFrom(0), { lateUntil: 8 }), 'proved');
+	assert.equal(outcomeOf(allFrom(0), { lateUntil: 9 }), 8);
 });
 
 test('proofs for other miners do not hide that no slot can prove for this one', () => {

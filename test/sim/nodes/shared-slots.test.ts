@@ -1,0 +1,53 @@
+/** Several miners compete for slots whose proofs take minutes. The chain shows whether the mesh judged its load well. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type MinerLayout, range, sectorsOf } from '../whole/layout.ts';
+import { CHALLENGE, DUE } from '../whole/plan.ts';
+import { World } from '../whole/world.ts';
+import { complete, layoutOf } from './monitored.ts';
+
+const EPOCH_MS = 30_000;
+
+function minerOf(id: number, partitions: number, more: Partial<MinerLayout>): MinerLayout {
+	return { id, partitionSectors: 2, deadlines: { [DUE]: range(2 * partitions) }, ...more };
+}
+
+function disksOf(miners: readonly MinerLayout[]) {
+	return { '/a': Object.fromEntries(miners.map((miner) => [miner.id, sectorsOf(miner)])) };
+}
+
+async function assertAllLand(world: World): Promise<void> {
+	for (const { id, periodOffset = 0 } of world.layout.miners) {
+		const epochs = CHALLENGE + 80 + periodOffset - world.chain.height;
+		await world.until(`f0${id} lands`, () => world.chain.hasLanded(id, DUE), epochs);
+		assert.deepEqual(world.chain.faults(id), []);
+	}
+}
+
+test('three staggered miners that just fit into one slot all land', async () => {
+	const miners = [4, 3, 3].map((partitions, i) => minerOf(1000 + i, partitions, { periodOffset: 17 * i }));
+	const machines = [{ ...complete('one'), disks: disksOf(miners) }];
+	const timing = { epochMs: 10_000, proveMs: 100_000, startEpoch: CHALLENGE - 16 };
+	using world = await World.create(layoutOf(machines, { miners, ...timing }));
+	await world.machine('one').start();
+	await assertAllLand(world);
+});
+
+test('when two attached miners no longer fit into the slots, one goes back to Lotus in time', async () => {
+	const miners = [1000, 1001].map((id) => minerOf(id, 3, { mode: 'watch' }));
+	const machines = [
+		{ name: 'one', roles: ['chain', 'storage', 'prover'], disks: disksOf(miners), hasAdapter: true },
+		{ name: 'two', roles: ['prover'] },
+	];
+	const timing = { epochMs: EPOCH_MS, proveMs: 45 * EPOCH_MS, startEpoch: CHALLENGE - 20 };
+	using world = await World.create(layoutOf(machines, { caller: 'lotus', miners, ...timing }));
+	for (const machine of world.machines) {
+		machine.hardware.proveMs = 15 * EPOCH_MS;
+		await machine.start();
+	}
+	await world.runTo(CHALLENGE - 2);
+	world.machine('two').kill();
+	await assertAllLand(world);
+	const failed = world.logs.filter(({ message }) => message === 'a lotus-miner request failed');
+	assert.equal(new Set(failed.map(({ facts }) => facts.miner)).size, 1, 'the miners that went back');
+});
