@@ -1,0 +1,42 @@
+name: Release
+on:
+  push:
+    tags: ['v*']
+permissions:
+  contents: read
+jobs:
+  build:
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    # The binaries need the glibc of this image or a newer one. Ubuntu 20.04 is the oldest in Curio's installation guide.
+    container: nvidia/cuda:12.6.3-devel-ubuntu20.04
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: .ci/install-tools
+      - run: .ci/release "$GITHUB_REF_NAME"
+        env:
+          DEBFULLNAME: ${{ github.actor }}
+          DEBEMAIL: ${{ github.actor_id }}+${{ github.actor }}@users.noreply.github.com
+      - uses: actions/upload-artifact@v4
+        with:
+          name: release
+          path: release/
+          if-no-files-found: error
+  publish:
+    needs: build
+    runs-on: ubuntu-latest
+    timeout-minutes: 30
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/download-artifact@v5
+        with:
+          name: release
+          path: release/
+      - run: .ci/publish "$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}
