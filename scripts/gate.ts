@@ -8,8 +8,12 @@ const PROMETHEUS: Need = {
 };
 const SYSTEMD: Need = {
 	probe: `test -x /lib/systemd/systemd && findmnt -t cgroup2 && unshare --pid --mount --net --cgroup --fork true &&
-		which ansible-playbook ansible-lint ip sshd sudo`,
-	what: 'systemd, cgroup v2, root with the right to create namespaces, and the Debian packages ansible-core, ansible-lint, iproute2, openssh-server and sudo',
+		which ansible-playbook ansible-lint ip sshd sudo setfacl dpkg-shlibdeps lintian`,
+	what: 'systemd, cgroup v2, root with the right to create namespaces, and the Debian packages acl, ansible-core, ansible-lint, dpkg-dev, iproute2, lintian, openssh-server and sudo',
+};
+const ACTIONLINT: Need = {
+	probe: 'command -v actionlint',
+	what: 'actionlint in PATH (`micromamba create -p DIR -c conda-forge actionlint` installs it in DIR/bin)',
 };
 const ARM64: Need = {
 	probe: `command -v qemu-aarch64 && command -v aarch64-linux-gnu-gcc &&
@@ -46,6 +50,7 @@ export const STAGES: Stages = {
 	prometheus: { ...tests('test/long/{alert-rules,prometheus}.check.ts'), needs: PROMETHEUS },
 	conformance: { command: 'node test/conformance/main.ts' },
 	'conformance-control': tests('test/conformance/control.test.ts'),
+	workflows: { command: 'actionlint', needs: ACTIONLINT },
 };
 
 /** When one of these runs alone, it gets `--json`, and its own line of JSON comes last. */

@@ -10,7 +10,7 @@ import { DevnetClient } from '../../src/cli/demo/devnet-client.ts';
 import { prepareNative, prepareParameters } from '../../src/cli/demo/preparation.ts';
 import { shellCommand } from '../../src/text/shell.ts';
 import { NOTHING_TO_DISCOVER } from '../support/cli.ts';
-import { applySnippet, blocksOf, needOf } from '../support/guides.ts';
+import { applySnippet, blocksOf, needOf, withoutSudo } from '../support/guides.ts';
 import { page } from '../support/pages.ts';
 import { until } from '../support/until.ts';
 
@@ -122,7 +122,7 @@ test('a node climbs from evaluate over watching and shadowing to standby, and la
 	const config = join(home, '.poster-node/config.toml');
 	await writeFile(config, applySnippet(await readFile(config, 'utf8'), blocksOf(shadow, 'toml')[0]));
 	await type(
-		blocksOf(shadow, 'sh')[0].replace(/sudo .*/, 'poster-node stop; wait $!; poster-node start &'),
+		withoutSudo(blocksOf(shadow, 'sh')[0]).replace(/sudo .*/, 'poster-node stop; wait $!; poster-node start &'),
 		/is running/,
 	);
 	await shows('poster-node claims', /chain-1 +proven/);

@@ -39,11 +39,21 @@ export function blocksOf(text: string, language: string): string[] {
 	);
 }
 
-/** The lines of the shell blocks without their comments, then the `poster-node` commands in the prose. */
-export function commandsOf(text: string): string[] {
+/** The lines of the shell blocks, without their comments. */
+export function shellLinesOf(text: string): string[] {
 	const lines = blocksOf(text, 'sh').flatMap((block) => block.split('\n'));
+	return lines.map((line) => line.replace(/(^|\s+)#.*/, '')).filter(Boolean);
+}
+
+/** With a personal home, only the commands that install a service need root. */
+export function withoutSudo(lines: string): string {
+	return lines.replaceAll(/^sudo (?=poster-node (?!service|start --service))/gm, '');
+}
+
+/** The shell lines for a personal home, then the `poster-node` commands in the prose. */
+export function commandsOf(text: string): string[] {
 	const inline = [...text.matchAll(/`(poster-node [^`\n]+)`/g)].map(([, command]) => command);
-	return [...lines.map((line) => line.replace(/(^|\s+)#.*/, '')).filter(Boolean), ...inline];
+	return [...shellLinesOf(text).map(withoutSudo), ...inline];
 }
 
 export const guideCommands = (): string[] => {
