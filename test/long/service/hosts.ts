@@ -34,8 +34,8 @@ export class Host {
 		this.#folder = join(folder, name);
 	}
 
-	/** The key logs in as `deploy`, who may use sudo. */
-	async boot(publicKey: string): Promise<void> {
+	/** The user `deploy` may use sudo. With a key, it can also log in over SSH. */
+	async boot(publicKey?: string): Promise<void> {
 		await this.#machine('start');
 		const pid = Number(await readFile(join(this.#folder, 'pid'), 'utf8'));
 		const mac = `02:00:00:00:00:${this.address.split('.')[3]}`;
@@ -43,8 +43,9 @@ export class Host {
 		await this.sh(`ip address add ${this.address}/24 dev eth0; ip link set eth0 up
 			hostname ${this.name}; echo 127.0.0.1 localhost ${this.name} >/etc/hosts
 			useradd -m lotus; useradd -m -p '*' deploy; chmod 700 ~deploy
-			echo 'deploy ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/deploy
-			install -D -m 644 ${publicKey} ~deploy/.ssh/authorized_keys
+			echo 'deploy ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers.d/deploy`);
+		if (publicKey === undefined) return;
+		await this.sh(`install -D -m 644 ${publicKey} ~deploy/.ssh/authorized_keys
 			echo UsePAM no >/etc/ssh/sshd_config.d/test.conf
 			systemctl start ssh`);
 	}

@@ -1,14 +1,15 @@
 /**
- * Runs the static unit and generated units from the release archive, under a real systemd (machine.sh). Needs root.
- * Then fleet.ts runs the Ansible playbook.
+ * Tests the ways to install a node under a real systemd (machine.sh). Needs root. It has three parts: `package` follows
+ * the guides with the Debian package (package.ts), `units` runs the static and generated units from the release archive,
+ * and `playbook` runs the Ansible playbook (fleet.ts). A given archive needs its package beside it.
  *
- *     npm run gate -- service [--json] [--archive FILE] [--keep]
+ *     npm run gate -- service [--json] [--only PART] [--archive FILE] [--keep]
  */
 import assert from 'node:assert/strict';
 import { execFile, execFileSync } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { shellCommand } from '../../../src/text/shell.ts';
 import { blocksOf } from '../../support/guides.ts';
@@ -18,7 +19,12 @@ import { releasedSource } from '../../support/released-source.ts';
 import { until } from '../../support/until.ts';
 
 const { values } = parseArgs({
-	options: { json: { type: 'boolean' }, archive: { type: 'string' }, keep: { type: 'boolean' } },
+	options: {
+		json: { type: 'boolean' },
+		archive: { type: 'string' },
+		keep: { type: 'boolean' },
+		only: { type: 'string', multiple: true },
+	},
 });
 const PATIENCE_MS = 300_000;
 const MAX_EXPOSURE = 3;
@@ -50,6 +56,7 @@ async function step(name: string, action: () => Promise<void>) {
 
 let devnet = { url: '', dir: '', init: '', tokenFile: '' };
 let landed = 0;
+let landedOnHosts = 0;
 let archive = '';
 
 async function chainCall(method: string, ...params: unknown[]) {
@@ -94,12 +101,11 @@ async function enable(node) {
 	assert.ok(exposure <= MAX_EXPOSURE);
 }
 
-async function build(script: string, out: string) {
-	return (await run(process.execPath, script, '--out', out)).split('\n').at(-1);
+async function build(script: string, out: string, ...flags: string[]) {
+	return (await run(process.execPath, script, '--out', out, ...flags)).split('\n').at(-1);
 }
 
 async function setUp() {
-	archive = values.archive ?? (await build(join(import.meta.dirname, '../../../scripts/release.ts'), folder));
 	const parameters = await ensureParams();
 	await machine('start');
 	await sh(`tar -xzf ${quote(resolve(archive))} -C /opt
@@ -171,7 +177,7 @@ async function proveWithStaticUnit() {
 }
 
 async function uninstall() {
-	const [commands] = blocksOf(page('service').split('## Uninstall')[1], 'sh');
+	const [, commands] = blocksOf(page('service').split('## Uninstall')[1], 'sh');
 	await sh(commands.replaceAll('sudo ', ''));
 	assert.equal(await show(STATIC, 'LoadState'), 'not-found');
 	assert.equal(await sh('pgrep -u poster-node || true'), '');
@@ -217,16 +223,51 @@ async function reboot() {
 	assert.equal(await sh('stat -c %U /run/spool'), 'prover');
 }
 
-async function rollOut() {
-	if (!values.keep) await machine('stop');
-	const source = join(folder, '0.9');
-	const old = await build(releasedSource('0.9').extractReleaseScript(source), source);
-	const words = ['--net', process.execPath, join(import.meta.dirname, 'fleet.ts'), old, archive];
-	landed += Number(execFileSync('unshare', words, { stdio: ['ignore', 'pipe', 'inherit'] }));
+/** The home of `lotus` stays in a directory that the new user cannot enter. */
+async function changeToOwnUser() {
+	const change = () => sh('SUDO_USER=lotus poster-node service --install --own-user');
+	await sh('chmod 750 /home/lotus; userdel -r poster-node');
+	await editConfig(CHAIN, `s|^\\[chain\\]$|&\\ntoken_file = "${devnet.tokenFile}"|`);
+	await assert.rejects(change(), { stderr: /cannot read \/srv\/devnet\/token-sign/ });
+	await editConfig(CHAIN, '/^token_file = /d');
+	await assert.rejects(change(), { stderr: /stop --drain/ });
+	assert.equal(await sh(`find ${CHAIN.home} ! -user lotus`), '');
+	await sh('systemctl stop chain');
+	await change();
+	assert.match(await sh('SUDO_USER=lotus poster-node start --service'), /is running/);
+	assert.equal(await sh(`ps -o user:32= -p ${await show(CHAIN, 'MainPID')}`), 'poster-node');
+
+	// Root has no node, as on a new machine.
+	await sh(`rmdir ${STATIC.home}; poster-node service --install --own-user
+		poster-node init --miner f01000 --sector-size 32GiB --roles bootstrap --listen 4105
+		poster-node start --service`);
+	assert.equal(await show(STATIC, 'User'), 'poster-node');
 }
 
-let ok = false;
-try {
+/** Runs a script that builds its own network of hosts, and prints how many proofs have landed. */
+function runWithHosts(script: string, ...args: string[]) {
+	const words = ['--net', process.execPath, join(import.meta.dirname, script), ...args];
+	landedOnHosts += Number(execFileSync('unshare', words, { stdio: ['ignore', 'pipe', 'inherit'] }));
+}
+
+async function testPackage() {
+	const [name] = /\S+\.deb$/m.exec(await readFile(join(dirname(archive), 'SHA256SUMS'), 'utf8'));
+	const deb = join(dirname(archive), name);
+	await step('lintian finds no error', async () => {
+		execFileSync('lintian', ['--allow-root', '--fail-on', 'error', '--display-level', '>=error', deb], {
+			stdio: ['ignore', 2, 2],
+		});
+	});
+	runWithHosts('package.ts', deb);
+}
+
+async function rollOut() {
+	const source = join(folder, '0.9');
+	const old = await build(releasedSource('0.9').extractReleaseScript(source), source);
+	runWithHosts('fleet.ts', old, archive);
+}
+
+async function testUnits() {
 	await step('install the archive in a private machine', setUp);
 	await step('a token reaches the node, but not the unit', startChainNode);
 	await step('storage mounts hang, die, appear late and are added by a reload', startStorageNode);
@@ -236,7 +277,22 @@ try {
 	await step('the generated unit fetches parameters and proves', proveWithGeneratedUnit);
 	await step('the watchdog restarts a node that hangs', hang);
 	await step('the nodes return after a reboot', reboot);
-	await step('build release 0.9 for the playbook', rollOut);
+	await step('an existing node and a new one get their own user', changeToOwnUser);
+	if (!values.keep) await machine('stop');
+}
+
+const PARTS = {
+	package: testPackage,
+	units: testUnits,
+	playbook: () => step('build release 0.9 for the playbook', rollOut),
+};
+
+let ok = false;
+try {
+	const names = values.only ?? Object.keys(PARTS);
+	for (const name of names) assert.ok(name in PARTS, `--only takes one of ${Object.keys(PARTS).join(', ')}`);
+	archive = values.archive ?? (await build(join(import.meta.dirname, '../../../scripts/release.ts'), folder, '--fast'));
+	for (const name of names) await PARTS[name]();
 	ok = true;
 } catch (error) {
 	console.error(error);
@@ -245,5 +301,6 @@ try {
 	if (values.keep) console.error(`The machine keeps running in ${join(folder, 'machine')}.`);
 	else await machine('stop').then(() => rm(folder, { recursive: true }));
 }
+landed += landedOnHosts;
 console.log(values.json ? JSON.stringify({ ok, landed }) : `${ok ? 'Passed' : 'Failed'}. Proofs landed: ${landed}.`);
 process.exitCode = ok ? 0 : 1;

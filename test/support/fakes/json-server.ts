@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { json } from 'node:stream/consumers';
 
 /** `handle` returns a response in the format of the recordings: a status with `json`, `text` or `base64`. */
-export async function jsonServer(handle) {
+export async function jsonServer(handle, wantedPort = 0) {
 	const respond = async (request, response) => {
 		const reply = await handle(await json(request), request);
 		const body =
@@ -12,7 +12,7 @@ export async function jsonServer(handle) {
 		response.writeHead(reply.status).end(body);
 	};
 	const server = createServer((request, response) => void respond(request, response).catch(() => response.destroy()));
-	await once(server.listen(0, '127.0.0.1'), 'listening');
+	await once(server.listen(wantedPort, '127.0.0.1'), 'listening');
 	const { port } = server.address();
 	return { port, url: `http://127.0.0.1:${port}`, close: () => server.close().closeAllConnections() };
 }
