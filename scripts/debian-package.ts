@@ -47,7 +47,10 @@ export function buildPackage(release: string, out: string, isFast: boolean): str
 	const binaries = trim(files);
 	// dpkg-shlibdeps needs this file, but none of its content.
 	save('../control', '');
-	const libraries = run(dirname(release), 'dpkg-shlibdeps', '-O', ...binaries).replace('shlibs:Depends=', '');
+	const libraries = run(dirname(release), 'dpkg-shlibdeps', '-O', '--warnings=0', ...binaries).replace(
+		'shlibs:Depends=',
+		'',
+	);
 	const architecture = run(tree, 'dpkg', '--print-architecture');
 	const fields = [
 		'Package: poster-node',
