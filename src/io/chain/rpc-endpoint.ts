@@ -5,14 +5,14 @@ import { isPosterError, PosterError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import type { FullNodeProgram } from '../../domain/setup.ts';
 import type { Clock } from '../../ports/clock.ts';
-import { type Http, ResponseTooLarge } from '../../ports/http.ts';
+import type { Http } from '../../ports/http.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import { Semaphore } from '../../ports/semaphore.ts';
 import type { BulkDecoder } from './bulk-decoder.ts';
 import { parseApiInfo } from './endpoint-url.ts';
-import { badResponse, badStatus, rateLimited, rpcError, timedOut, unreachable } from './errors.ts';
-import { bearer, parseRpcMessage, rpcCall } from './json-rpc.ts';
+import { timedOut } from './errors.ts';
 import { type BulkResponse, decodeResponse } from './responses.ts';
+import { fullNodeHeaders, postToFullNode } from './rpc-request.ts';
 
 /** Maximum size of a ChainNotify frame. A reorg of 900 tipsets with 5 blocks each takes 9 MB. */
 export const HEAD_FRAME_BYTES = 16 * 1024 * 1024;
@@ -78,14 +78,9 @@ export class RpcEndpoint {
 		return this.#token;
 	}
 
-	/** A Sophon gateway forwards a request to Venus only if it names this namespace (sophon-gateway `proxy/mod.go`). */
-	get headers(): Record<string, string> {
-		return { ...bearer(this.#token), 'x-venus-api-namespace': 'v1.FullNode' };
-	}
-
 	openSocket(): ReturnType<Http['openSocket']> {
 		return this.#components.http.openSocket(this.href.replace(/^http/, 'ws'), {
-			headers: this.headers,
+			headers: fullNodeHeaders(this.#token),
 			maxPayload: HEAD_FRAME_BYTES,
 			handshakeTimeout: limits.chainCallMs,
 			perMessageDeflate: false,
@@ -157,19 +152,8 @@ export class RpcEndpoint {
 
 	async #exchange<T>({ method, params, read }: RpcRequest<T>, signal: AbortSignal): Promise<T> {
 		const maxBytes = typeof read === 'function' ? limits.chainAnswerBytes : limits.chainBulkBytes;
-		const request = { url: this.href, headers: this.headers, json: rpcCall(`Filecoin.${method}`, params), maxBytes };
-		const { status, type, body } = await this.#components.http.post(request, signal).catch((error: Error) => {
-			signal.throwIfAborted();
-			throw error instanceof ResponseTooLarge ? badResponse(method, error.message) : unreachable(this.url, error);
-		});
-		if (status === 401 || status === 403) throw badStatus(this.url, status);
-		if (status === 429) throw rateLimited(method, `HTTP 429 from ${this.url}`);
-		// A proxy's error page can have any status.
-		if (type.startsWith('text/html')) throw unreachable(this.url, new Error('the server returned a web page'));
-		if (status !== 200) {
-			const error = parseRpcMessage(body.toString())?.error;
-			throw error ? rpcError(method, error) : badStatus(this.url, status);
-		}
+		const request = { href: this.href, label: this.url, token: this.#token, method, params, maxBytes };
+		const body = await postToFullNode(this.#components.http, request, signal);
 		if (method === 'Version') this.program = decodeResponse(body, method, programOf);
 		if (typeof read === 'function') return decodeResponse(body, method, read);
 		return raceSignal(this.#components.reader.readBulk(body, { method, ...read }) as Promise<T>, signal);

@@ -88,7 +88,7 @@ export async function startBusyNode(stack: AsyncDisposableStack) {
 		stack,
 		core: new CoreReader(state, () => state.now),
 		roster: () => roster,
-		mesh: { addresses: () => [] },
+		mesh: { addresses: () => [], isRefused: () => false },
 		queries,
 		values: { list: ({ name }) => (name === 'node' ? profiles : []), publish: ignore },
 		workers: {},

@@ -13,15 +13,19 @@ import { readSecretFile } from '../home/files.ts';
 import { ENV_REFERENCE, type EndpointEntry } from './compat-schema.ts';
 import { readToken } from './token-file.ts';
 
-/** Throws `config-invalid`. An address that is listed twice counts once. */
-export function rpcTargets(option: string, entries: readonly EndpointEntry[]): RpcTarget[] {
+/** Throws `config-invalid`. An address that is listed twice counts once. A full node needs `v1`. */
+export function rpcTargets(
+	option: string,
+	entries: readonly EndpointEntry[],
+	version: 'v0' | 'v1' = 'v0',
+): RpcTarget[] {
 	const targets = entries.map((given) => {
 		const entry = typeof given === 'string' ? given : given.url;
 		const name = ENV_REFERENCE.exec(entry)?.[1];
 		const text = name === undefined ? entry : process.env[name];
 		if (text === undefined || text === '') throw invalid(option, `${name} is not set in the node's environment`);
 		try {
-			return parseApiInfo(text, 'v0');
+			return parseApiInfo(text, version);
 		} catch (error) {
 			throw isPosterError(error) ? invalid(option, `${name ?? 'an entry'} is not valid: ${error.message}`) : error;
 		}

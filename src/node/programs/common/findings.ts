@@ -63,6 +63,8 @@ export interface Facts {
 export type Source = { readonly [K in keyof Facts]?: Facts[K] | undefined } & {
 	/** Shown to the operator. */
 	readonly origin: string;
+	/** A saved copy of a program's settings, or a repo that nobody has named. It may be out of date. */
+	readonly isSaved?: boolean;
 	readonly kind?: 'lotus-miner' | 'curio' | undefined;
 };
 
@@ -75,6 +77,12 @@ export class Findings {
 
 	add(...sources: readonly Source[]): void {
 		this.#sources.push(...sources);
+	}
+
+	/** What a running program says comes after the operator's own choices, and before the saved sources. */
+	addRunning(source: Source): void {
+		const saved = this.#sources.findIndex(({ isSaved }) => isSaved);
+		this.#sources.splice(saved < 0 ? this.#sources.length : saved, 0, source);
 	}
 
 	override(source: Source): void {

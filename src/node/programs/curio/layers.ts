@@ -72,6 +72,7 @@ export function readCurioLayers(files: readonly ForeignFile[], findings: Finding
 	return {
 		origin: ordered.map(({ file }) => file).join(', '),
 		kind: 'curio',
+		isSaved: true,
 		miners: [...miners],
 		fullNodes,
 		software: { program: 'curio', miners: [...miners], fullNodes },

@@ -15,6 +15,8 @@ export interface Repo extends SettingNames {
 	/** The program whose flags and variables name the repo. */
 	readonly namedBy: ProcessName;
 	readonly usual: string;
+	/** Flags that name another directory for the settings, which are all that we read from this repo. */
+	readonly configFlags?: readonly string[];
 }
 
 export const DAEMON_REPO: Repo = {
@@ -45,6 +47,7 @@ export const DAMOCLES_REPO: Repo = {
 	namedBy: 'damocles-manage',
 	usual: '~/.damocles-manager',
 	flags: ['home'],
+	configFlags: ['conf-dir'],
 	variables: ['DAMOCLES_PATH', 'VENUS_SECTOR_MANAGER_PATH', 'VSM_PATH'],
 };
 
@@ -72,7 +75,8 @@ export function reposInUse(repo: Repo, processes: readonly MinerProcess[]): stri
 
 /** Undefined if the path depends on something that this user cannot read, as in a process of root. */
 export function repoOf(server: MinerProcess, repo: Repo): string | undefined {
-	const path = settingOf(server, repo) ?? repo.usual;
+	const configFolder = settingOf(server, { flags: repo.configFlags ?? [], variables: [] });
+	const path = configFolder ?? settingOf(server, repo) ?? repo.usual;
 	if (isAbsolute(path)) return resolve(path);
 	const base = path.startsWith('~/') ? server.env?.['HOME'] : server.cwd;
 	return base && resolve(join(base, path.replace(/^~/, '')));

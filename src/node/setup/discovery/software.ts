@@ -9,10 +9,11 @@ import { endpointsFromEnv } from '../../base/config/environment.ts';
 import { apiInfo } from '../../base/config/fields.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { compact } from '../../base/config/normalize.ts';
-import type { Endpoint, Findings, Software } from '../../programs/common/findings.ts';
-import { serversOf, settingOf } from '../../programs/common/processes.ts';
+import { type Endpoint, Findings, type Software } from '../../programs/common/findings.ts';
+import { type MinerProcess, serversOf, settingOf } from '../../programs/common/processes.ts';
 import { askMinerId, connectFullNode } from './probes.ts';
-import { DAMOCLES_REPO, LOTUS_MINER_REPO, repoOf, serverWith } from './repos.ts';
+import { readPath } from './read-path.ts';
+import { DAMOCLES_REPO, LOTUS_MINER_REPO, repoOf, reposInUse, serverWith } from './repos.ts';
 import { daemonsOf, localFullNodes } from './sources.ts';
 import type { Survey } from './survey.ts';
 
@@ -42,7 +43,8 @@ export async function surveySoftware(survey: Survey): Promise<void> {
 /** A provider who has changed programs often keeps the old repo, so a program that runs comes first. */
 async function candidates(survey: Survey): Promise<Software[]> {
 	const { attach } = survey.flags;
-	const found = survey.findings.all('software').filter(({ program }) => program === (attach ?? program));
+	const all = [...(await runningPosters(survey)), ...survey.findings.all('software')];
+	const found = all.filter(({ program }) => program === (attach ?? program));
 	const completed = await Promise.all(
 		found.map(async (software) => {
 			if (software.program === 'lotus') return completeLotus(software, survey);
@@ -86,13 +88,28 @@ async function completeLotus(software: Software, { env, findings, processes = []
 	};
 }
 
+/** Several managers can serve one miner, and only one that runs with --poster proves. */
+function isPoster({ args }: MinerProcess): boolean {
+	return args.some((arg) => /^--?poster(=(true|t|1))?$/i.test(arg));
+}
+
+/** The proving manager often has a home of its own, so its config may not be among the sources. */
+async function runningPosters({ env, processes = [] }: Survey): Promise<Software[]> {
+	const posters: Software[] = [];
+	for (const home of reposInUse(DAMOCLES_REPO, processes.filter(isPoster))) {
+		const read = await readPath(home, new Findings(), env).catch(expected);
+		if (!isPosterError(read)) posters.push(...read.sources.flatMap(({ software }) => software ?? []));
+	}
+	return posters;
+}
+
 /** Only the manager's command line has its address. The config file may be a copy from another machine. */
 function completeDamocles(software: Software, { processes = [] }: Survey): Software {
 	const home = dirname(software.configFile ?? '');
 	const servers = serversOf(processes, 'damocles-manage');
 	// The home of another user's manager may be unknown.
-	const server =
-		serverWith(DAMOCLES_REPO, home, processes) ?? servers.find((one) => repoOf(one, DAMOCLES_REPO) === undefined);
+	const possible = [home, undefined].flatMap((path) => servers.filter((one) => repoOf(one, DAMOCLES_REPO) === path));
+	const server = possible.find(isPoster) ?? possible[0];
 	if (server === undefined) return software;
 	const listen = (settingOf(server, DAMOCLES_LISTEN) ?? ':1789').replace(/^:/, '127.0.0.1:');
 	const api = apiInfo.safeParse(listen).success ? [{ url: parseApiInfo(listen, 'v0').href }] : [];

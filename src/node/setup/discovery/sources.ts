@@ -88,7 +88,8 @@ export async function addSources(
 		const repo = repoPath(names, env, processes);
 		const read = async (): Promise<readonly Source[]> => (await readPath(repo, findings, env)).sources;
 		const sources = await (names === DAEMON_REPO ? findings.optional(repo, read) : findings.storageFile(repo, read));
-		findings.add(...(sources ?? []));
+		const isSaved = !names.variables.some((name) => env[name]);
+		for (const source of sources ?? []) findings.add({ ...source, isSaved });
 	}
 	if (systems.includes('lotus')) await addRunningLotus(findings, processes);
 }
@@ -107,7 +108,7 @@ async function addRunningLotus(findings: Findings, processes: readonly MinerProc
 	const origin = 'the running lotus-miner';
 	const [server] = taken.flatMap((repo) => serverWith(LOTUS_MINER_REPO, repo, processes) ?? []);
 	if (server !== undefined)
-		findings.add({ origin, fullNodes: await findings.optional(origin, () => daemonsOf(server)) });
+		findings.addRunning({ origin, fullNodes: await findings.optional(origin, () => daemonsOf(server)) });
 	const others = reposInUse(LOTUS_MINER_REPO, processes).filter((repo) => !taken.includes(repo));
 	if (others.length > 0)
 		findings.notes.push(

@@ -48,7 +48,8 @@ export interface Survey {
 }
 
 /**
- * Precedence: flags, the shared config, --from, the environment, the repos, the running programs.
+ * Precedence: flags, the shared config, --from, the environment, the repos. A running program overrules its own saved
+ * layers and repos.
  * `file` is the config to be written, and `proc` the proc filesystem.
  */
 export async function surveyMachine(
@@ -120,7 +121,8 @@ export function lacksCurioLayer({ findings, flags, env, processes = [] }: Survey
 }
 
 /** Returns a machine of Curio with an admin token, if one answers and the layers have the secret. */
-async function completeFromCurio({ findings, flags, env, processes = [] }: Survey): Promise<RpcTarget | undefined> {
+async function completeFromCurio(survey: Survey): Promise<RpcTarget | undefined> {
+	const { findings, flags, env, processes = [] } = survey;
 	if (flags.discover === false || (flags.attach ?? 'curio') !== 'curio') return undefined;
 	const layers = findings.all('software').find(({ program }) => program === 'curio');
 	const addresses = curioAddresses(env, processes);
@@ -137,10 +139,34 @@ async function completeFromCurio({ findings, flags, env, processes = [] }: Surve
 	// A Curio without miners, such as one that serves only PDP, proves nothing.
 	if (miners.length > 0)
 		findings.add({ origin: 'Curio', software: { program: 'curio', api, miners, fullNodes, isRunning: true } });
-	if (layers !== undefined) findings.add({ origin: 'Curio', miners, fullNodes });
+	if (layers !== undefined) {
+		findings.addRunning({ origin: 'Curio', fullNodes: named });
+		replaceSavedMiners(survey, 'Curio', layers.miners ?? [], miners);
+	}
 	if (admin !== undefined && findings.get('storage') === undefined)
 		await findings.optional("Curio's storage paths", () => addCurioPaths(admin, findings));
 	return admin;
+}
+
+/** The miners of all paths in --from add up, so the running program replaces only those of its own saved settings. */
+function replaceSavedMiners(
+	{ findings, flags, shared }: Survey,
+	program: string,
+	saved: readonly ActorId[],
+	running: readonly ActorId[],
+): void {
+	const given = flags.miner?.length ? flags.miner : sharedSource(shared, '').miners;
+	if (given !== undefined || running.length === 0) return;
+	const before = findings.get('miners') ?? [];
+	const gone = saved.filter((miner) => !running.includes(miner));
+	const added = running.filter((miner) => !before.includes(miner));
+	if (gone.length + added.length === 0) return;
+	findings.override({ origin: program, miners: [...before.filter((miner) => !gone.includes(miner)), ...added] });
+	if (gone.length > 0) {
+		findings.notes.push(
+			`Skipped ${minersText(gone.map(minerAddress))}, which the saved settings name, but no running machine of ${program} does. To choose the miners yourself, pass --miner.`,
+		);
+	}
 }
 
 async function completeFromMiner(findings: Findings): Promise<void> {

@@ -8,9 +8,12 @@
  * Example: a record names two Curio machines and one full node, and the second machine is off. The probe has the
  * first machine's miners, the problem "Curio does not answer" for the second, and the full node's height.
  */
-import { z } from 'zod';
-import { RpcClient, type RpcTarget } from '../../../../compat/rpc-client.ts';
+import { readInteger, readObject } from '../../../../codec/json-read.ts';
+import type { RpcTarget } from '../../../../compat/rpc-client.ts';
 import { expected, isPosterError, type PosterError } from '../../../../domain/errors.ts';
+import { limits } from '../../../../domain/limits.ts';
+import { decodeResponse } from '../../../../io/chain/responses.ts';
+import { postToFullNode } from '../../../../io/chain/rpc-request.ts';
 import type { Http } from '../../../../ports/http.ts';
 import { rpcTargets } from '../../../base/config/compat-targets.ts';
 import type { MinerSoftware } from '../../../base/config/miner-software.ts';
@@ -32,15 +35,13 @@ export interface Probe {
 }
 
 /** By URL. Forty lotus-miners often use one daemon, so the probes of one round share its answer. */
-export type Heads = Map<string, Promise<z.infer<typeof Head> | PosterError>>;
-
-const Head = z.object({ Height: z.int() });
+export type Heads = Map<string, Promise<number | PosterError>>;
 
 /** Throws `config-invalid` if the record names an environment variable that is not set. */
 export function targetsOf({ api, fullNodes }: MinerSoftware): Record<keyof Probe, RpcTarget[]> {
 	return {
 		machines: rpcTargets('miner_software.api', api),
-		fullNodes: rpcTargets('miner_software.full_nodes', fullNodes),
+		fullNodes: rpcTargets('miner_software.full_nodes', fullNodes, 'v1'),
 	};
 }
 
@@ -61,11 +62,10 @@ export async function probeProgram(
 	};
 	const askFullNode = async (target: RpcTarget): Promise<Server> => {
 		const { host } = new URL(target.label);
-		const call =
-			heads.get(target.href) ?? new RpcClient(target, http).call('ChainHead', [], Head, signal).catch(expected);
+		const call = heads.get(target.href) ?? askHeight(target, http, signal).catch(expected);
 		heads.set(target.href, call);
 		const head = await call;
-		if (!isPosterError(head)) return { host, height: head.Height };
+		if (!isPosterError(head)) return { host, height: head };
 		const advice = `Start or repair the full node on ${host}.`;
 		return failedServer(host, head, { title: `${name} cannot use its full node`, advice });
 	};
@@ -77,8 +77,15 @@ export async function probeProgram(
 	return { machines, fullNodes };
 }
 
+async function askHeight(target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<number> {
+	const method = 'ChainHead';
+	const bounds = { maxBytes: limits.chainAnswerBytes, timeoutMs: limits.compatCallMs };
+	const body = await postToFullNode(http, { ...target, method, params: [], ...bounds }, signal);
+	return decodeResponse(body, method, (head) => readInteger(readObject(head, 'head')['Height'], 'head.Height'));
+}
+
 function failedServer(host: string, error: PosterError, outage: Omit<Problem, 'reason'>): Server {
-	if (error.code !== 'adapter-token')
+	if (!['adapter-token', 'chain-permission'].includes(error.code))
 		return { host, problem: { ...outage, reason: `The probe failed: ${error.message}.` } };
 	const problem = {
 		title: 'The mesh cannot check your miner software',

@@ -9,6 +9,7 @@ import { SOCKETS } from '../../../../../src/io/chain/lotus-chain.ts';
 import { loadConfig, parseConfig } from '../../../../../src/node/base/config/config.ts';
 import { openHome } from '../../../../../src/node/base/home/home.ts';
 import { loadRoster } from '../../../../../src/node/base/membership/roster-file.ts';
+import { probeProgram } from '../../../../../src/node/monitoring/observations/miner-software/probe.ts';
 import { checkSoftware } from '../../../../../src/node/operations/doctor/software.ts';
 import { residentCliWith } from '../../../../support/cli.ts';
 import { startCurio } from '../../../../support/fakes/curio/cluster.ts';
@@ -159,6 +160,75 @@ test("Damocles' entry has the running manager's address, and the token that Venu
 		},
 	]);
 	assert.equal(files['chain-token'], 'venus-token\n');
+});
+
+for (const [how, poster] of [
+	['share a home', '--home ROOT/.damocles-manager daemon run'],
+	['share a config', '--home ROOT/empty daemon run --conf-dir ROOT/.damocles-manager'],
+	['have a home each', '--home ROOT/poster daemon run'],
+]) {
+	test(`of two Damocles managers that ${how}, the one with --poster is probed`, async (t) => {
+		const machine = await openMachine(t);
+		const settings = `[Common.API]\nChain = "${await openFullNode(t)}"\n[[Miners]]\nActor = 1001`;
+		await machine.write({ '.damocles-manager/sector-manager.cfg': settings, 'poster/sector-manager.cfg': settings });
+		await machine.listProcess('damocles-manager daemon run --miner --poster=false', [`HOME=${machine.at('')}`]);
+		await machine.listProcess(
+			`damocles-manager ${poster.replaceAll('ROOT', machine.at(''))} --poster --listen :2789`,
+			[],
+		);
+		const { config } = await machine.init();
+		assert.deepEqual(
+			config.miner_software.map(({ api }) => api),
+			[[{ url: 'http://127.0.0.1:2789/rpc/v0' }]],
+		);
+	});
+}
+
+test('a flag wins over the running Curio, and that wins over a saved layer', async (t) => {
+	const machine = await openMachine(t);
+	const [saved, running, given] = [await openFullNode(t), await openFullNode(t), await openFullNode(t)];
+	const [curio] = (await startCurio(t, { miners: [1001, 1002], machines: [{}] })).machines;
+	await machine.listProcess(`curio run --listen ${curio.hostPort}`, [`FULLNODE_API_INFO=${running}`]);
+	await machine.write({
+		'base.toml': `[Apis]\nChainApiInfo = ["${saved}"]\n[[Addresses]]\nMinerAddresses = ["f01001", "f01003"]`,
+		'others.txt': 'f01004',
+	});
+	const taken = async (...flags: string[]) => {
+		const { home, config, notes } = await machine.init('--from', machine.at('base.toml'), ...flags);
+		const { roster } = await loadRoster(await openHome(home));
+		return [
+			roster.miners.map(({ miner }) => miner).sort((a, b) => a - b),
+			config.chain.url,
+			/Skipped f01003, which/.test(notes),
+		];
+	};
+	assert.deepEqual(await taken(), [[1001, 1002], running, true]);
+	assert.deepEqual(await taken(machine.at('others.txt')), [[1001, 1002, 1004], running, true]);
+	assert.deepEqual(await taken('--miner', 'f01003', '--full-node', given), [[1003], given, false]);
+});
+
+test("the running lotus-miner's daemon wins over a repo at the usual place", async (t) => {
+	const machine = await openMachine(t);
+	const daemon = await openFullNode(t);
+	await openLotusMiner(t, machine, '.lotusminer');
+	await machine.write({ '.lotus/api': await openFullNode(t) });
+	await machine.listProcess('lotus-miner run', [`HOME=${machine.at('')}`, `FULLNODE_API_INFO=${daemon}`]);
+	assert.equal((await machine.init('--roles', 'chain')).config.chain.url, daemon);
+});
+
+test('a full node behind a Sophon gateway passes the probe, and a refused token is no outage', async (t) => {
+	const gateway = await jsonServer((call, { headers, url }) => {
+		if (headers.authorization !== 'Bearer good') return { status: 401, text: '' };
+		const isForwarded = headers['x-venus-api-namespace'] === 'v1.FullNode' && url === '/rpc/v1';
+		return dispatch('Filecoin', isForwarded ? { ChainHead: () => ({ Height: 7 }) } : {}, call);
+	});
+	t.after(gateway.close);
+	const probe = async (token: string) => {
+		const record = { program: 'damocles', miners: [1001], api: [], fullNodes: [`${token}:${gateway.url}`] };
+		return (await probeProgram(record, SOCKETS, t.signal)).fullNodes[0];
+	};
+	assert.equal((await probe('good')).height, 7);
+	assert.equal((await probe('wrong')).isRefusing, true);
 });
 
 test("Curio's entry lists every machine, and the home gets tokens instead of its secret", async (t) => {
