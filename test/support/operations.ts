@@ -1,5 +1,6 @@
 /** Sample members, miners and history rows. */
 
+import { Bitfield } from '../../src/domain/bitfield.ts';
 import { actorId, nodeId } from '../../src/domain/ids.ts';
 import type { Role } from '../../src/domain/roster.ts';
 import type { HistoryRow } from '../../src/node/monitoring/observations/history/row.ts';
@@ -79,6 +80,8 @@ export function situationOf(summaries: readonly MinerSummary[], others: readonly
 		hasSender: () => true,
 		setupOf: () => UNKNOWN_SETUP,
 		hasPassedProbe: () => false,
+		probedMachines: () => [],
+		skippedSectors: () => Bitfield.empty,
 		incidents: [],
 		summaries,
 		gatherMs: 0,

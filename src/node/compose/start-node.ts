@@ -161,7 +161,7 @@ export async function runNode(
 	};
 	const checks = tasks.optional('checks', () => listChecks(parts, { ...parts, links }));
 	if (checks) tasks.optional('rehearsal', () => startRehearsal(node, checks));
-	tasks.optional('miner-software', () => watchSoftware({ ...node, members, modes, adapters }));
+	tasks.optional('miner-software', () => watchSoftware({ ...node, health, members, modes, adapters }));
 	tasks.optional('roles', () => watchRoles(node, members, modes));
 	if (checks) tasks.optional('role-checks', () => startRoleChecks(node, members, checks));
 	tasks.optional('clocks', () => watchClocks(node, members));

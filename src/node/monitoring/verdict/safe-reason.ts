@@ -14,6 +14,7 @@ import { probersOf, softwareOf } from './miner-software.ts';
 import type { AttachedSoftware } from './path/attached-software.ts';
 import type { MinerPath } from './path/miner-path.ts';
 import { isSubmitting, isUnfollowed } from './path/situation.ts';
+import { unwatchedParts } from './software-machines.ts';
 
 const ON_RESERVE = ' The deadlines fit only with a reserve slot.';
 const UNKNOWN_PROGRAM =
@@ -31,6 +32,7 @@ export function safeReason(
 	const reason = [
 		abilityText(path, canProve),
 		attachedText(path, caller),
+		...unwatchedParts(path.situation, path.miner).map((sentence) => ` ${sentence}`),
 		isOnReserve ? ON_RESERVE : '',
 		...faultySectors,
 	].join('');

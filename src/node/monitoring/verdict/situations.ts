@@ -14,6 +14,8 @@ import type { Incident } from '../alarms/incident.ts';
 import type { History } from '../observations/history/history.ts';
 import { gatherMs } from '../observations/history/row.ts';
 import type { MemberDirectory } from '../observations/members/members.ts';
+import { probedMachines } from '../observations/miner-software/machines.ts';
+import { skippedSectorsIn } from '../observations/miner-software/outages.ts';
 import { passedProbesIn } from '../observations/miner-software/probe-results.ts';
 import { EVIDENCE } from '../observations/rehearsal/evidence.ts';
 import type { Health } from '../observations/sectors/api.ts';
@@ -54,17 +56,20 @@ export function situations(
 				new Map(evidenceByAddress.get(minerAddress(miner))?.map(({ author, value }) => [author, value])),
 			]),
 		);
+		const listed = members.list();
 		return {
 			epoch: core.epoch(),
 			epochMs: core.longEpochMs(),
 			wallMs: clock.wallMs(),
-			members: members.list(),
+			members: listed,
 			incidents,
 			miners: minerIds(roster()),
 			modeOf: (miner) => modeOf.get(miner) ?? 'active',
 			hasSender: (miner) => roster().miners.some((entry) => entry.miner === miner && hasSender(entry)),
 			setupOf: setupsIn(values),
 			hasPassedProbe: passedProbesIn(values),
+			probedMachines: (miner) => probedMachines(values, listed, miner),
+			skippedSectors: skippedSectorsIn(values),
 			summaries: health.summaries(),
 			gatherMs: gather.ms,
 			proofsMade: (miner, close, filter) => {

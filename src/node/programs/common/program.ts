@@ -2,11 +2,14 @@
  * The interface behind which lotus.ts, curio.ts and damocles.ts describe their program, so that the rest of
  * monitoring need not know which one it watches. In the comments below, "it" is that program.
  */
+
+import type { RpcTarget } from '../../../compat/rpc-client.ts';
 import type { Diagnosis } from '../../../domain/alarms.ts';
 import type { Prices } from '../../../domain/fees.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import type { Challenge } from '../../../domain/work.ts';
-import type { ProbeApi } from './probe-api.ts';
+import type { Http } from '../../../ports/http.ts';
+import type { ProbeApi, Problem } from './probe-api.ts';
 import type { ProgramSetup, SetupPorts } from './setup.ts';
 
 export interface Program {
@@ -23,6 +26,17 @@ export interface Program {
 	readonly askEpochs: number;
 	/** The steps that it abandons within seconds if they fail: the call of the adapter, the proof, and the message. */
 	readonly givesUpOn: readonly ('call' | 'proof' | 'send')[];
+
+	// Which machines it needs.
+	/**
+	 * Reads the ids of the stores that one of its machines serves to the others, or null if that machine does not tell.
+	 * Absent if it has no such machines.
+	 */
+	readStores?(target: RpcTarget, http: Pick<Http, 'post'>, signal: AbortSignal): Promise<string[] | null>;
+	/** Why it cannot make this kind of proof without the mesh, if that is for lack of a worker. */
+	missingWorker?(setup: ProgramSetup, kind: 'window' | 'winning'): Problem | undefined;
+	/** One sentence for each kind of worker that it needs and that the mesh cannot see. */
+	unwatchedWorkers?(setup: ProgramSetup): string[];
 
 	// How it uses the mesh.
 	/** It calls one configured address and keeps no session, so only a request shows which adapter it uses. */

@@ -32,6 +32,8 @@ const Fallback = z.object({
 	hasBuiltin: z.boolean().nullable(),
 	/** Its enabled workers for this proof, apart from those of the mesh. -1 if unknown. */
 	otherWorkers: z.int(),
+	/** The host names of those workers. If none is left, these are the last that it had. */
+	workerHosts: z.array(z.string()).exactOptional(),
 });
 
 /** A program sets only the fields that it has. Release 0.7 knows the required ones, and only for lotus-miner. */
@@ -150,8 +152,8 @@ function hasAdminParts({ window }: ProgramSetup): boolean {
 /** One member may have lotus-miner's repo, while another has the admin token that shows its workers and its index. */
 function withAdminParts(setup: ProgramSetup, admin: ProgramSetup): ProgramSetup {
 	const fallback = (kind: 'window' | 'winning'): ProgramSetup['window'] => ({
+		...admin[kind],
 		hasBuiltin: admin[kind].hasBuiltin ?? setup[kind].hasBuiltin,
-		otherWorkers: admin[kind].otherWorkers,
 	});
 	return { ...admin, ...setup, window: fallback('window'), winning: fallback('winning'), unindexed: admin.unindexed };
 }

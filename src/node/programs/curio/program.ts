@@ -18,6 +18,7 @@ import { estimatedFee, FULL_NODE_MAX_FEE, pickAddress } from '../common/pick-add
 import type { KnownProgram, Payment, PaymentFault } from '../common/program.ts';
 import { publishSetup, recordsByMiner, type SetupPorts } from '../common/setup.ts';
 import { probeCurio } from './probe.ts';
+import { readStores } from './stores.ts';
 
 /** deps/config/types.go:40. Line 43 turns `MaximizeFeeCap` on. */
 const DEFAULT_MAX_FEE = parseFil('5');
@@ -25,6 +26,7 @@ const DEFAULT_MAX_FEE = parseFil('5');
 export const curio: KnownProgram = {
 	name: 'Curio',
 	probe: probeCurio,
+	readStores,
 	shareSetups,
 	servesMany: true,
 	// It adds tasks only for the open deadline (compute_task.go:496).

@@ -14,6 +14,7 @@ import { addressToFund, estimatedFee, FULL_NODE_MAX_FEE, pickAddress } from '../
 import type { KnownProgram, Payment, PaymentFault } from '../common/program.ts';
 import { probeLotus } from './probe.ts';
 import { shareLotusSetups } from './setup.ts';
+import { missingWorker, unwatchedWorkers } from './workers.ts';
 
 /** node/config/def.go:199. Line 203 turns `MaximizeWindowPoStFeeCap` on. */
 const DEFAULT_MAX_FEE = parseFil('5');
@@ -30,6 +31,8 @@ export const lotus: KnownProgram = {
 	askEpochs: 10,
 	// It repeats a failed proof or message at the next head (wdpost_changehandler.go:238,497).
 	givesUpOn: [],
+	missingWorker,
+	unwatchedWorkers,
 	callsOneAddress: false,
 	// storage/sealer/manager_post.go:82
 	choosesWorker: true,

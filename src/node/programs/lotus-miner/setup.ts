@@ -20,6 +20,7 @@ import { limits } from '../../../domain/limits.ts';
 import { decodeText, parseFil, parseMiner } from '../../../input/values.ts';
 import { mounts } from '../../../mounts/index.ts';
 import { rpcTargets } from '../../base/config/compat-targets.ts';
+import type { Config } from '../../base/config/config.ts';
 import { minerSoftwareOf } from '../../base/config/miner-software.ts';
 import { fitStatement } from '../../base/messaging/bounds.ts';
 import type { SharedValues, ValueType } from '../../base/messaging/shared-values.ts';
@@ -31,14 +32,16 @@ import {
 	type SetupPorts,
 	setupsIn,
 } from '../common/setup.ts';
-import { TASK_TYPES, WORKER_PREFIX } from './adapter/worker-info.ts';
 import { LotusIndex } from './sector-index.ts';
+import { readWorkers, type Workers } from './workers.ts';
 
 /**
  * `StorageList` is large, and `WorkerStats` calls every sealing worker. So the pause between two readings doubles up to
  * this time, and starts again when lotus-miner restarts or its paths change.
  */
 const MAX_PAUSE_MS = 600_000;
+/** If lotus-miner cannot prove without a worker, its workers are read at least this often. */
+const NEEDED_WORKERS_MS = 60_000;
 
 /**
  * The storage paths of a lotus-miner, so that an alarm can name one that the mesh does not read. The subject is the
@@ -60,10 +63,6 @@ const AddressConfig = z.object({
 	DisableWorkerFallback: z.boolean(),
 	DisableOwnerFallback: z.boolean().default(false),
 });
-const WorkerStats = z.record(
-	z.string(),
-	z.object({ Info: z.object({ Hostname: z.string() }), Tasks: z.array(z.string()).nullable(), Enabled: z.boolean() }),
-);
 const ConfigFile = z.object({
 	subsystems: z.object({ disablewindowpost: z.boolean().default(false) }).prefault({}),
 	proving: z
@@ -83,11 +82,7 @@ export function shareLotusSetups(node: SetupPorts): void {
 	node.settings.follow(['lotus_worker.repos']);
 	let readers = new Map<string, SetupReader>();
 	node.tasks.every('lotus-setup', limits.healthPollMaxMs, () => {
-		const records = minerSoftwareOf(node.settings.current).filter(({ program }) => program === 'lotus');
-		const targets = rpcTargets(
-			'miner_software.api',
-			records.flatMap(({ api }) => api),
-		);
+		const targets = targetsIn(node.settings.current);
 		const before = readers;
 		readers = new Map();
 		// A record and [lotus_worker] can name one lotus-miner by two addresses. We read each miner once, and start from
@@ -105,6 +100,15 @@ export function shareLotusSetups(node: SetupPorts): void {
 			void node.tasks.run(`lotus-setup/${target.label}`, share);
 		}
 	});
+}
+
+/** A record needs no token. If `storage.proxy` names the same lotus-miner, its admin token shows more. */
+function targetsIn(config: Config): RpcTarget[] {
+	const apis = minerSoftwareOf(config).flatMap(({ program, api }) => (program === 'lotus' ? api : []));
+	const proxies = rpcTargets('storage.proxy', config.storage?.proxy ?? []);
+	return rpcTargets('miner_software.api', apis).map(
+		(target) => proxies.find(({ href }) => href === target.href) ?? target,
+	);
 }
 
 export function lotusPathsOf(values: Pick<SharedValues, 'list'>, miner: ActorId): readonly string[] {
@@ -136,8 +140,9 @@ class SetupReader {
 	#configError: string | undefined;
 	/** Which addresses may send proofs, from the last answer to `ActorAddressConfig`. */
 	#addresses: Partial<ProgramSetup> = {};
-	/** The tasks of each enabled worker outside the mesh. Undefined until `WorkerStats` has answered. */
-	#workers: readonly (readonly string[])[] | undefined;
+	/** The workers outside the mesh. Undefined until `WorkerStats` has answered. */
+	#workers: Workers | undefined;
+	#workersReadAtMs = -Infinity;
 	/** The local storage paths. Each round with an admin token replaces them. */
 	#paths: readonly string[] = [];
 	/** The costly calls wait until `untilMs`, unless `state` changes. That lists the session, paths and lost stores. */
@@ -173,7 +178,7 @@ class SetupReader {
 		const isDue = this.#takeTurn([session, ...this.#paths, ...this.#index.lostStores(miner)].join());
 		const parts = this.#isAdmin ? [this.#index.update(miner, isDue, signal)] : [];
 		if (isDue) parts.push(this.#readAddresses(signal));
-		if (isDue && this.#isAdmin) parts.push(this.#readWorkers(signal));
+		if (this.#isAdmin) parts.push(this.#readWorkers(miner, isDue, signal));
 		await Promise.all(parts.map((part) => part.catch(expected)));
 		publishSetup(this.#ports.values, 'lotus', miner, this.#setup());
 	}
@@ -198,7 +203,7 @@ class SetupReader {
 		};
 		const fallback = (kind: 'window' | 'winning'): ProgramSetup['window'] => ({
 			hasBuiltin: hasBuiltin(kind),
-			otherWorkers: this.#workers?.filter((tasks) => tasks.includes(TASK_TYPES[kind])).length ?? -1,
+			...(this.#workers?.[kind] ?? { otherWorkers: -1 }),
 		});
 		return {
 			window: fallback('window'),
@@ -232,10 +237,14 @@ class SetupReader {
 		this.#addresses = { reserved, usesWorker: !DisableWorkerFallback, usesOwner: !DisableOwnerFallback };
 	}
 
-	async #readWorkers(signal: AbortSignal): Promise<void> {
-		this.#workers = Object.values(await this.#rpc.call('WorkerStats', [], WorkerStats, signal))
-			.filter(({ Info, Enabled }) => Enabled && !Info.Hostname.startsWith(WORKER_PREFIX))
-			.map(({ Tasks }) => Tasks ?? []);
+	async #readWorkers(miner: ActorId, isDue: boolean, signal: AbortSignal): Promise<void> {
+		const { clock, values } = this.#ports;
+		const known = setupsIn(values)('lotus', miner);
+		const needsWorker = known.window.hasBuiltin === false || known.winning.hasBuiltin === false;
+		const isStale = needsWorker && clock.now() - this.#workersReadAtMs >= NEEDED_WORKERS_MS;
+		if (!isDue && !isStale) return;
+		this.#workersReadAtMs = clock.now();
+		this.#workers = await readWorkers(this.#rpc, known, signal);
 	}
 
 	/**

@@ -23,6 +23,9 @@ export class CurioMachine implements Process {
 	isCordoned = false;
 	/** `[[Addresses]]` in its layers. */
 	miners: readonly number[];
+	/** The paths in its storage.json. Undefined if it has mounted them all. */
+	stores: readonly string[] | undefined;
+	#startedMs = 0;
 	readonly #cluster: Cluster;
 
 	constructor(cluster: Cluster, host: string, miners: readonly number[]) {
@@ -40,12 +43,18 @@ export class CurioMachine implements Process {
 		return this.isRunning && this.enablesWindowPost && !this.isCordoned && this.miners.includes(miner);
 	}
 
+	serves(path: string): boolean {
+		return this.isRunning && (this.stores?.includes(path) ?? true);
+	}
+
 	start(): void {
 		if (this.isRunning) return;
 		const { time, web } = this.#cluster.world;
 		this.clock = new ProcessClock(time);
+		this.#startedMs = this.clock.now();
 		web.bind(this, `0.0.0.0:${PORT}`, {
-			answer: async ({ body }) => {
+			answer: async ({ url, body }) => {
+				if (url === '/debug/metrics') return { status: 200, body: this.#metrics() };
 				const { status, json } = await dispatch('Filecoin', { Info: () => this.#info() }, JSON.parse(body.toString()));
 				return { status, body: JSON.stringify(json) };
 			},
@@ -54,6 +63,15 @@ export class CurioMachine implements Process {
 
 	kill(): void {
 		this.clock.kill();
+	}
+
+	/** A store appears with its first report, 10 s after the start (lib/paths/local.go:677, db_index.go:365). */
+	#metrics(): string {
+		if (this.clock.now() - this.#startedMs < 10_000) return '';
+		return this.#cluster.world.machines
+			.flatMap(({ disks }) => disks.filter(({ path }) => this.serves(path)))
+			.map(({ path }) => `curio_stor_capacity_bytes{can_seal="false",can_store="true",id="${path}"} 1.8e+13\n`)
+			.join('');
 	}
 
 	#info(): object {

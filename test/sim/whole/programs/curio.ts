@@ -104,9 +104,9 @@ export class Curio extends Caller {
 		});
 	}
 
-	/** It asks the stores that its index names (lib/paths/remote_prove.go:108). */
+	/** It asks the machines of the stores that its index names (lib/paths/remote_prove.go:108). */
 	protected looksIn({ path }: Disk, miner: number, sector: number): boolean {
-		return this.index.sectors(miner, path).includes(sector);
+		return this.machines.some((machine) => machine.serves(path)) && this.index.sectors(miner, path).includes(sector);
 	}
 
 	/** `EnableWindowPost` starts both tasks (cmd/curio/tasks/tasks.go:193), for the miners of `[[Addresses]]`. */

@@ -1,15 +1,18 @@
 /**
- * Writes the three forms of `miner-software-down`: an outage, lost blocks, and a failed server that has a spare.
+ * Writes the forms of `miner-software-down`: an outage, skipped sectors, lost blocks, and a failed server with a spare.
  *
- * Invariant: each form has its own component, from which the verdict tells whether power is at risk.
+ * Invariant: the component of each form tells the verdict whether power is at risk.
  *
- * Example: one Curio machine dies. If no other makes WindowPoSt, the component is `caller-process`. If it was only
- * the last one that mines, it is `block`. If others do both jobs, it is `caller-spare`, and the alarm is a warning.
+ * Example: one Curio machine dies. If no other makes WindowPoSt or serves its sectors, the component is
+ * `caller-process`. If it was only the last one that mines, it is `block`. If others do all its jobs, it is
+ * `caller-spare`, and the alarm is a warning.
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
+import type { Bitfield } from '../../../../domain/bitfield.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
+import { countOf } from '../../../../text/format.ts';
 import type { MinerSoftware } from '../../../base/config/miner-software.ts';
 import { PROGRAMS } from './find-software.ts';
 import type { Fault, Part, PartState } from './software-faults.ts';
@@ -24,6 +27,10 @@ export interface Result extends PartState {
 	readonly subject: string;
 	readonly part: Part;
 	readonly miner: ActorId;
+	/** The sectors that the working program cannot read, and the failed machines that served them. */
+	readonly unserved?: { readonly sectors: Bitfield; readonly hosts: readonly string[] };
+	/** A storage node that has those sectors and is absent too. Their whole machine is then off, which is one fault. */
+	readonly absentHolder?: string | undefined;
 }
 
 export function minersIn(results: readonly Result[]): ActorId[] {
@@ -58,6 +65,23 @@ export function outageFacts(
 		reason: `${reasons.join(' ')} Until this is fixed, ${PROGRAMS[record.program].name} ${lost}.`,
 		advice,
 		...(!isStalled && { graceEpochs: limits.restartEpochs }),
+	};
+}
+
+/** The program still sends its proofs, but they skip the sectors that only the failed machines served. */
+export function skipFacts(results: readonly Result[], { reason, advice }: Fault): Facts<'miner-software-down'> {
+	const { name } = PROGRAMS[(results[0] as Result).record.program];
+	const node = results.find(({ absentHolder }) => absentHolder)?.absentHolder;
+	const count = results.reduce((sum, { unserved }) => sum + (unserved?.sectors.size ?? 0), 0);
+	return {
+		component: 'caller-process',
+		miner: addressesIn(results),
+		count,
+		...(node !== undefined && { node }),
+		title: `${name} cannot read the sectors of a machine`,
+		reason: `${reason} No other machine serves its sectors. Until this is fixed, ${name} cannot prove up to ${countOf(count, 'sector')}, for deadlines or for blocks.`,
+		advice,
+		graceEpochs: limits.restartEpochs,
 	};
 }
 

@@ -13,6 +13,7 @@ import type { ActorId } from '../../../../domain/ids.ts';
 import type { SOFTWARE } from '../../../../domain/path.ts';
 import type { Problem } from '../../../programs/common/probe-api.ts';
 import type { KnownProgram } from '../../../programs/common/program.ts';
+import type { ProvingSoftware } from './find-software.ts';
 import type { Probe, Server } from './probe.ts';
 
 export type Part = (typeof SOFTWARE)[number];
@@ -47,17 +48,21 @@ export function processState(
 	needsWindow: boolean,
 ): PartState | undefined {
 	if (machines.length === 0) return undefined;
-	const faults = faultsOf(machines);
 	const running = machines.filter(({ problem }) => problem === undefined);
 	const own = running.filter(({ miners }) => miners?.includes(miner) ?? true);
+	// A machine that takes no work at all is as useless as a dead one. One that only has other tasks is healthy.
+	const isPaused = ({ idle }: Server): boolean => idle !== undefined && !idle.sparesBlocks;
+	const faults = [...faultsOf(machines), ...idleFaults(own.filter(isPaused))];
+	const working = own.filter((machine) => !isPaused(machine));
 	const doesJob = ({ idle, minesBlocks = true }: Server): boolean => {
 		if (needsWindow) return idle === undefined;
 		// If every machine answers and none mines, the operator has left the blocks to another program.
 		return minesBlocks || faults.length === 0;
 	};
-	if (own.some(doesJob)) return { state: 'works', faults, minesBlocks: own.some((one) => one.minesBlocks ?? true) };
+	if (working.some(doesJob))
+		return { state: 'works', faults, minesBlocks: working.some((one) => one.minesBlocks ?? true) };
 	if (machines.some(({ isRefusing }) => isRefusing)) return { state: 'unknown', faults };
-	const idle = own.flatMap(({ host, idle: problem }) => (needsWindow && problem ? { host, ...problem } : []));
+	const idle = needsWindow ? idleFaults(working) : [];
 	if (faults.length + idle.length > 0) return { state: 'down', faults: [...faults, ...idle] };
 	const address = minerAddress(miner);
 	const unlisted = running.map(({ host }) => ({
@@ -96,6 +101,25 @@ export function fullNodeState(
 	const isOurLinkBroken = machines.some(({ hasFullNode }) => hasFullNode) && !faults.some(({ isStalled }) => isStalled);
 	const mayWork = isOurLinkBroken || fullNodes.some(({ isRefusing }) => isRefusing);
 	return { state: mayWork ? 'unknown' : 'down', faults };
+}
+
+/** A running program that proves only through workers fails without one, like a machine that does not answer. */
+export function withWorkers(
+	process: PartState,
+	host: string,
+	{ program, setup }: Pick<ProvingSoftware, 'program' | 'setup'>,
+	needed: readonly ('window' | 'winning')[],
+): PartState {
+	if (process.state !== 'works') return process;
+	const problems = needed.flatMap((kind) => program.missingWorker?.(setup, kind) ?? []);
+	const faults = problems.map((problem) => ({ ...problem, host, isSelfReported: true }));
+	if (faults.length === 0) return process;
+	const lacksWindow = faults.some(({ sparesBlocks }) => sparesBlocks);
+	return lacksWindow ? { state: 'down', faults } : { state: 'works', faults, minesBlocks: false };
+}
+
+function idleFaults(servers: readonly Server[]): Fault[] {
+	return servers.flatMap(({ host, idle }) => (idle === undefined ? [] : { host, ...idle }));
 }
 
 function faultsOf(servers: readonly Server[]): Fault[] {

@@ -10,6 +10,7 @@
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { AdapterList } from '../../../../compat/adapter-list.ts';
 import type { Facts } from '../../../../domain/alarms.ts';
+import { Bitfield } from '../../../../domain/bitfield.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { SOFTWARE } from '../../../../domain/path.ts';
@@ -21,11 +22,15 @@ import type { Needs } from '../../../base/node-base.ts';
 import { setupsIn } from '../../../programs/common/setup.ts';
 import type { MinerModes } from '../../../proving/modes/miner-modes.ts';
 import type { MemberDirectory } from '../members/members.ts';
-import { findSoftware, PROGRAMS } from './find-software.ts';
+import { findSoftware, offersFor, PROGRAMS } from './find-software.ts';
+import { MachineWatch } from './machine-watch.ts';
+import { probedMachines, type SharedMachine, storeKey } from './machines.ts';
+import { publishOutages } from './outages.ts';
 import { type Heads, type Probe, probeProgram, type Server, targetsOf } from './probe.ts';
 import { PASSED_PROBES, passedProbesIn } from './probe-results.ts';
-import { blockFacts, minersIn, outageFacts, type Result, warningFacts } from './software-alarms.ts';
-import { type Fault, fullNodeState, type Part, processState } from './software-faults.ts';
+import { blockFacts, minersIn, outageFacts, type Result, skipFacts, warningFacts } from './software-alarms.ts';
+import { type Fault, fullNodeState, type Part, type PartState, processState, withWorkers } from './software-faults.ts';
+import { type SectorSources, UnservedSectors } from './unserved-sectors.ts';
 
 /** A head must stay for at least this long to count as stalled, because a test chain has short epochs and can pause. */
 const STALL_MIN_MS = 60_000;
@@ -35,6 +40,7 @@ const MINING = 'mining';
 type Ports = Needs<'settings' | 'clock' | 'http' | 'roster' | 'core' | 'tasks' | 'values' | 'alarms'> & {
 	readonly members: Pick<MemberDirectory, 'list'>;
 	readonly adapters: Pick<AdapterList, 'setDaemonFaults'>;
+	readonly health: SectorSources;
 	readonly modes: Pick<MinerModes, 'isKnown' | 'of'>;
 };
 
@@ -61,6 +67,8 @@ export function watchSoftware(ports: Ports): void {
 
 class SoftwareWatch {
 	readonly #ports: Ports;
+	readonly #machines: MachineWatch;
+	readonly #unserved: UnservedSectors;
 	/** By host: a full node's head, and when we first saw it. */
 	readonly #heads = new Map<string, { readonly height: number; readonly sinceMs: number }>();
 	/** By host: the miners that a machine named in its last answer. They tell whom its outage affects. */
@@ -76,11 +84,14 @@ class SoftwareWatch {
 
 	constructor(ports: Ports) {
 		this.#ports = ports;
+		this.#machines = new MachineWatch(ports);
+		this.#unserved = new UnservedSectors(ports.clock, ports.health);
 	}
 
 	async round(signal: AbortSignal): Promise<void> {
 		const results = await this.#probeAll(signal);
 		const { core, values } = this.#ports;
+		publishOutages(this.#ports, this.#skippedByMiner(results));
 		// A node whose record was removed must withdraw its passes, or they would hide an outage from the other members.
 		const hasPublished = (): boolean => values.list(PASSED_PROBES).some(({ author }) => author === core.self);
 		if (results.length === 0 && !hasPublished()) return;
@@ -114,9 +125,42 @@ class SoftwareWatch {
 			const { machines, fullNodes } = await probeProgram(record, http, signal, heads);
 			for (const machine of machines) this.#recordTasks(machine);
 			const judged = fullNodes.map((server) => this.#withStall(PROGRAMS[record.program].name, server, epoch));
-			return this.#resultsOf(record, { machines, fullNodes: judged });
+			const results = this.#resultsOf(record, { machines, fullNodes: judged });
+			if (record.miners === null) return { results };
+			const described = await this.#machines.describe(record, machines, signal);
+			return {
+				results: await Array.fromAsync(results, (result) => this.#withUnserved(result, described, signal)),
+				cluster: { miners: [...record.miners], machines: described },
+			};
 		});
-		return (await Promise.all(probes)).flat();
+		const all = await Promise.all(probes);
+		this.#machines.publish(all.flatMap(({ cluster }) => cluster ?? []));
+		return all.flatMap(({ results }) => results);
+	}
+
+	async #withUnserved(result: Result, own: readonly SharedMachine[], signal: AbortSignal): Promise<Result> {
+		const { part, state, miner, faults } = result;
+		if (part !== 'caller-process' || state !== 'works' || faults.length === 0) return result;
+		const { members, values, health } = this.#ports;
+		const ofOthers = probedMachines(
+			values,
+			members.list().filter(({ self }) => !self),
+			miner,
+		);
+		const { sectors, stores } = await this.#unserved.find(miner, [...own, ...ofOthers], signal);
+		const hosts = own.filter((one) => one.stores?.some((key) => stores.includes(key))).map(({ address }) => address);
+		if (hosts.length === 0) return result;
+		const paths = health.summaries().find(({ minerId }) => minerId === miner)?.paths ?? [];
+		const holders = paths.flatMap(({ id, node }) => (id !== null && stores.includes(storeKey(id)) ? node : []));
+		const absent = members.list().find((member) => member.state !== 'up' && holders.includes(member.name));
+		return { ...result, unserved: { sectors, hosts }, absentHolder: absent?.name };
+	}
+
+	#skippedByMiner(results: readonly Result[]): Map<ActorId, Bitfield> {
+		const skipped = new Map<ActorId, Bitfield>();
+		for (const result of results) if (this.#isOutage(result)) skipped.set(result.miner, Bitfield.empty);
+		for (const { miner, unserved } of results) if (unserved !== undefined) skipped.set(miner, unserved.sectors);
+		return skipped;
 	}
 
 	#recordTasks({ host, problem, idle, minesBlocks }: Server): void {
@@ -160,10 +204,37 @@ class SoftwareWatch {
 			const common = { record, subject, miner: entry.miner };
 			const needsWindow = modes.isKnown && modes.of(entry).mode !== 'active';
 			const process = processState(name, probe, entry.miner, needsWindow);
-			if (process !== undefined) results.push({ ...common, ...process, part: 'caller-process' });
+			if (process !== undefined)
+				results.push({
+					...common,
+					...this.#withWorkers(process, record, probe, entry.miner, needsWindow),
+					part: 'caller-process',
+				});
 			if (fullNode !== undefined) results.push({ ...common, ...fullNode, part: 'caller-full-node' });
 		}
 		return results;
+	}
+
+	/** An adapter is a worker too, and has its own alarm. So only the proofs that no adapter takes need another one. */
+	#withWorkers(
+		process: PartState,
+		record: MinerSoftware,
+		{ machines }: Probe,
+		miner: ActorId,
+		needsWindow: boolean,
+	): PartState {
+		const program = PROGRAMS[record.program];
+		if (program.missingWorker === undefined || record.miners === null) return process;
+		const setups = setupsIn(this.#ports.values);
+		const offers = offersFor(this.#ports.members.list(), setups, miner);
+		const kinds = needsWindow ? (['window', 'winning'] as const) : (['winning'] as const);
+		const needed = kinds.filter((kind) => !offers.some((offer) => offer[kind]));
+		return withWorkers(
+			process,
+			(machines[0] as Server).host,
+			{ program, setup: setups(record.program, miner) },
+			needed,
+		);
 	}
 
 	/** An implied record names no miners. It covers those of its program that no written record of this node probes. */
@@ -182,7 +253,7 @@ class SoftwareWatch {
 
 	#alarmsOf(results: readonly Result[]): Alarms {
 		const alarms: Alarms = new Map();
-		const outages = results.filter((result) => result.state === 'down' && !this.#worksForOthers(result));
+		const outages = results.filter((result) => this.#isOutage(result));
 		const outageSubject = ({ subject, part }: Result): string =>
 			part === 'caller-process' ? subject : `${subject} (full node)`;
 		for (const [subject, group] of Map.groupBy(outages, outageSubject))
@@ -201,7 +272,10 @@ class SoftwareWatch {
 			if (isPartOfOutage && !this.#lastAlarms.has(host)) continue;
 			const fault = group[0]?.fault as Fault;
 			const withoutBlocks = affected.filter((result) => this.#stopsBlocks(fault, result));
-			alarms.set(host, withoutBlocks.length > 0 ? blockFacts(withoutBlocks, fault) : warningFacts(affected, fault));
+			const skipping = affected.filter(({ unserved }) => unserved?.hosts.includes(host));
+			if (skipping.length > 0) alarms.set(host, skipFacts(skipping, fault));
+			else if (withoutBlocks.length > 0) alarms.set(host, blockFacts(withoutBlocks, fault));
+			else alarms.set(host, warningFacts(affected, fault));
 		}
 		return alarms;
 	}
@@ -209,14 +283,16 @@ class SoftwareWatch {
 	/**
 	 * True if the failed machine was the last that mined blocks. Machines that only make WindowPoSt do not replace it.
 	 */
-	#stopsBlocks({ host, isRefusing }: Fault, { miner, minesBlocks }: Result): boolean {
+	#stopsBlocks({ host, isRefusing, isSelfReported }: Fault, { miner, minesBlocks }: Result): boolean {
+		if (isSelfReported) return minesBlocks === false;
 		if (isRefusing || !this.#miningHosts.has(host)) return false;
 		return minesBlocks === false && !this.#passesElsewhere(MINING, miner);
 	}
 
 	/** If another member's probe passes, only our own link is broken, or that member knows a further machine. */
-	#worksForOthers({ part, miner, faults }: Result): boolean {
-		return !faults.some(({ isSelfReported }) => isSelfReported) && this.#passesElsewhere(part, miner);
+	#isOutage({ state, part, miner, faults }: Result): boolean {
+		if (state !== 'down') return false;
+		return faults.some(({ isSelfReported }) => isSelfReported) || !this.#passesElsewhere(part, miner);
 	}
 
 	#passesElsewhere(part: Part | typeof MINING, miner: ActorId): boolean {

@@ -1,12 +1,15 @@
 /**
  * The input of the verdicts and the plans. They read the mesh only through it, so a plan can try out a changed copy.
  */
+
+import type { Bitfield } from '../../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
 import type { MinerMode } from '../../../../domain/mode.ts';
 import { isGranted } from '../../../../domain/roster.ts';
 import type { Setups } from '../../../programs/common/setup.ts';
 import type { Incident } from '../../alarms/incident.ts';
 import type { Member } from '../../observations/members/members.ts';
+import type { SoftwareMachine } from '../../observations/miner-software/machines.ts';
 import type { HasPassed } from '../../observations/miner-software/probe-results.ts';
 import type { Outcome } from '../../observations/rehearsal/evidence.ts';
 import type { MinerSummary } from '../../observations/sectors/api.ts';
@@ -29,6 +32,9 @@ export interface Situation {
 	hasSender(miner: ActorId): boolean;
 	readonly setupOf: Setups;
 	readonly hasPassedProbe: HasPassed;
+	probedMachines(miner: ActorId): readonly SoftwareMachine[];
+	/** The sectors that the miner's running software will skip, because one of its machines is down. */
+	skippedSectors(miner: ActorId): Bitfield;
 	/** The number of proofs that the mesh already has for the deadline with this close. */
 	proofsMade(miner: ActorId, close: number, filter?: { readonly withoutSkips: boolean }): number;
 	/** What the member has rehearsed for the miner. */

@@ -1,0 +1,75 @@
+/**
+ * What the members know about each machine of the miner software: whether it answers, whether it proves, and which
+ * stores it serves to the others. The alarms, the standby rule and the forecast all take it from here.
+ *
+ * Invariant: a store is unserved only if no member reaches a machine that serves it.
+ *
+ * Example: post-1 makes Curio's proofs, and store-1 alone has attached the store A. If store-1 dies, A is unserved.
+ * Curio still sends its proofs, but they skip the sectors that have no copy outside A.
+ */
+import { crc32 } from 'node:zlib';
+import { z } from 'zod';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { limits } from '../../../../domain/limits.ts';
+import type { SharedValues, ValueType } from '../../../base/messaging/shared-values.ts';
+import type { Member } from '../members/members.ts';
+
+const SharedMachine = z.object({
+	/** Its host and port, as the author's record has them. */
+	address: z.string(),
+	isUp: z.boolean(),
+	/** The miners for which it was ready to make WindowPoSt when it last answered. */
+	provesFor: z.array(z.int()),
+	/** The `storeKey` of each store that it serves. Null if it has never told. */
+	stores: z.array(z.string()).nullable(),
+});
+export type SharedMachine = z.infer<typeof SharedMachine>;
+
+const Cluster = z.object({ miners: z.array(z.int()), machines: z.array(SharedMachine) });
+export type Cluster = z.infer<typeof Cluster>;
+
+/** One entry for each of the author's written records. */
+export const MACHINES: ValueType<Cluster[]> = {
+	name: 'software-machines',
+	schema: z.array(Cluster),
+	epochs: limits.incidentEpochs,
+	renew: true,
+};
+
+export interface SoftwareMachine extends Omit<SharedMachine, 'provesFor'> {
+	/** The member whose record has it. A machine appears once for each such member. */
+	readonly namedBy: Member;
+	/** It makes the miner's WindowPoSt. */
+	readonly proves: boolean;
+	/** It only computes proofs for the machine that `proves`, which needs one such worker. Its address is a host name. */
+	readonly isWorker: boolean;
+}
+
+type Values = Pick<SharedValues, 'list'>;
+
+/** A short name for the id in sectorstore.json, so that thousands of stores fit in one statement. */
+export function storeKey(id: string): string {
+	return crc32(id).toString(36);
+}
+
+/** The machines that the running members probe for this miner. */
+export function probedMachines(values: Values, members: readonly Member[], miner: ActorId): SoftwareMachine[] {
+	return values.list(MACHINES).flatMap(({ author, value }) => {
+		const namedBy = members.find(({ id, state }) => id === author && state !== 'down');
+		const cluster = value.find(({ miners }) => miners.includes(miner));
+		if (namedBy === undefined || cluster === undefined) return [];
+		return cluster.machines.map(({ provesFor, ...machine }) => ({
+			...machine,
+			namedBy,
+			proves: provesFor.includes(miner),
+			isWorker: false,
+		}));
+	});
+}
+
+/** The keys of the stores whose machines are all down. */
+export function unservedStores(machines: readonly Pick<SharedMachine, 'isUp' | 'stores'>[]): ReadonlySet<string> {
+	const storesOf = (some: typeof machines): Set<string> => new Set(some.flatMap(({ stores }) => stores ?? []));
+	const atRisk = storesOf(machines.filter(({ isUp }) => !isUp));
+	return atRisk.size === 0 ? atRisk : atRisk.difference(storesOf(machines.filter(({ isUp }) => isUp)));
+}

@@ -1,0 +1,69 @@
+/**
+ * Finds the sectors in the stores that no machine of the miner software serves. The mesh's storage nodes list the
+ * sectors of each store, so this needs no access to the software's index.
+ *
+ * Example: the store A has the sectors 1 and 2, and B has a copy of 2. If only A is unserved, the result is sector 1.
+ */
+import { Bitfield, unionOf } from '../../../../domain/bitfield.ts';
+import { sectorsToProve } from '../../../../domain/chain.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import type { Clock } from '../../../../ports/clock.ts';
+import { ownTurn } from '../../../base/runtime/own-turn.ts';
+import type { Health, Stores } from '../sectors/api.ts';
+import { type SharedMachine, storeKey, unservedStores } from './machines.ts';
+
+export type SectorSources = Pick<Health, 'state' | 'summaries'> & Stores;
+type Machines = readonly Pick<SharedMachine, 'isUp' | 'stores'>[];
+
+export interface Unserved {
+	readonly sectors: Bitfield;
+	/** The keys of the unserved stores that have those sectors, or may have them. */
+	readonly stores: readonly string[];
+}
+
+const ALL_SERVED: Unserved = { sectors: Bitfield.empty, stores: [] };
+
+export class UnservedSectors {
+	readonly #clock: Clock;
+	readonly #health: SectorSources;
+	/** A machine can be off for weeks, and listing a large miner is costly. So a result is kept until `inputs` change. */
+	readonly #results = new Map<ActorId, { readonly inputs: string; readonly result: Unserved }>();
+
+	constructor(clock: Clock, health: SectorSources) {
+		this.#clock = clock;
+		this.#health = health;
+	}
+
+	async find(miner: ActorId, machines: Machines, signal: AbortSignal): Promise<Unserved> {
+		const unserved = unservedStores(machines);
+		if (unserved.size === 0) return ALL_SERVED;
+		const summary = this.#health.summaries().find(({ minerId }) => minerId === miner);
+		const paths = summary?.paths.map(({ id, problem, sectors }) => [id, problem, sectors]);
+		const inputs = JSON.stringify([[...unserved], paths, summary?.currentDeadline, summary?.noHolder]);
+		const known = this.#results.get(miner);
+		if (known?.inputs === inputs) return known.result;
+		await ownTurn(this.#clock);
+		const listed = new Map(
+			[...(await this.#health.stores(miner, signal))].map(([id, sectors]) => [storeKey(id), sectors]),
+		);
+		const result = this.#compare(miner, machines, listed);
+		this.#results.set(miner, { inputs, result });
+		return result;
+	}
+
+	#compare(miner: ActorId, machines: Machines, listed: ReadonlyMap<string, Bitfield>): Unserved {
+		const partitions = this.#health.state(miner)?.deadlines.flatMap((deadline) => deadline.partitions);
+		const live = partitions && unionOf(partitions.map((partition) => partition.live));
+		const servedKeys = new Set(machines.flatMap(({ isUp, stores }) => (isUp && stores) || []));
+		const served = unionOf([...servedKeys].flatMap((key) => listed.get(key) ?? []));
+		// No storage node lists a store whose whole machine is off, or one that the mesh reads through a proxy. Such a
+		// store may have any due sector that is not listed elsewhere.
+		const unlisted = unionOf(partitions?.map(sectorsToProve) ?? []).subtract(unionOf([...listed.values()]));
+		const lost = [...unservedStores(machines)].flatMap((key) => {
+			const stored = listed.get(key) ?? unlisted;
+			const sectors = stored.intersect(live ?? stored).subtract(served);
+			return sectors.size > 0 ? { key, sectors } : [];
+		});
+		return { sectors: unionOf(lost.map(({ sectors }) => sectors)), stores: lost.map(({ key }) => key) };
+	}
+}

@@ -1,0 +1,28 @@
+/**
+ * Asks a Curio machine which stores it has attached. The other machines read the sectors in those stores through it
+ * (lib/paths/remote_prove.go:108).
+ *
+ * Curio shows its index only to an admin token. But each machine reports the size of its own stores every 10 s
+ * (lib/paths/local.go:697, db_index.go:365), and serves that metric without a token (cmd/curio/rpc/rpc.go:100).
+ */
+import { postJson, type RpcTarget } from '../../../compat/rpc-client.ts';
+import type { Http } from '../../../ports/http.ts';
+
+const CAPACITY = /^curio_stor_capacity_bytes\{(.*)\}/gm;
+
+export async function readStores(
+	target: RpcTarget,
+	http: Pick<Http, 'post'>,
+	signal: AbortSignal,
+): Promise<string[] | null> {
+	// The handler of Prometheus answers any method, and `postJson` limits the time and the size of the answer.
+	const url = new URL('/debug/metrics', target.href).href;
+	const { status, body } = await postJson({ url, headers: {}, json: {} }, signal, http);
+	if (status !== 200) return null;
+	return [...body.toString().matchAll(CAPACITY)].flatMap(([, labels = '']) => {
+		// A sector leaves such a store when it is finalized. A read-only store has neither flag.
+		const isOnlyForSealing = labels.includes('can_seal="true"') && labels.includes('can_store="false"');
+		const id = /\bid="([^"]*)"/.exec(labels)?.[1];
+		return id === undefined || isOnlyForSealing ? [] : id;
+	});
+}

@@ -1,0 +1,122 @@
+/** Miner software that runs but cannot do all of its work pages like its death, and the page names the machine. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { Layout, MachineLayout, Mode } from '../whole/layout.ts';
+import type { Curio } from '../whole/programs/curio.ts';
+import type { LotusMiner } from '../whole/programs/lotus.ts';
+import { World } from '../whole/world.ts';
+import { epochsOf } from './deadline-steps.ts';
+import { complete, expectNext, expectNone, layoutOf, SECTORS, statesOf } from './monitored.ts';
+
+const ONE: MachineLayout = { ...complete('one'), hasRecord: true, disks: { '/a': { 1000: [1, 3] } } };
+const TWO: MachineLayout = { name: 'two', roles: ['storage'], disks: { '/b': { 1000: [2, 4] } } };
+const DEADLINE = epochsOf(2);
+
+function start(mode: Mode, more: Partial<Layout>): Promise<World> {
+	const miners = [{ id: 1000, mode, deadlines: { 2: SECTORS } }];
+	return World.start(layoutOf([ONE, TWO], { miners, epochMs: 4_000, startEpoch: DEADLINE.open - 60, ...more }));
+}
+
+const curioOf = (world: World): Curio => world.callers[0] as Curio;
+const statusOf = async (world: World): Promise<string> =>
+	(await world.machine('one').cli('status')).stdout.replaceAll(/\s+/g, ' ');
+
+/** The first machine of Curio proves and has /a. The second only serves /b. */
+async function besideCurio(mode: Mode, more: Partial<Layout> = {}): Promise<World> {
+	const world = await start(mode, { caller: 'curio', ...more });
+	const [prover, store] = curioOf(world).machines;
+	prover.stores = ['/a'];
+	Object.assign(store, { stores: ['/b'], enablesWindowPost: false, enablesWinningPost: false });
+	await world.epochs(9);
+	await world.untilHealthy();
+	return world;
+}
+
+async function faultsAfterDeadline(world: World): Promise<number[]> {
+	await world.until('the proofs', () => world.chain.hasLanded(1000, 2), 90);
+	return world.chain.miner(1000).deadlines[2].partitions.flatMap(({ faults }) => [...faults]);
+}
+
+async function setRecord(world: World, keys: object): Promise<void> {
+	const record = { ...world.callers[0].record(), ...keys };
+	world.machine('one').editConfig((config) => Object.assign(config, { miner_software: [record] }));
+	assert.equal((await world.machine('one').cli('reload')).code, 0);
+}
+
+test('the death of a Curio machine that alone serves sectors pages, and its start saves them', async () => {
+	using world = await besideCurio('shadow');
+	assert.doesNotMatch(await statusOf(world), /not watched/);
+	const [, store] = curioOf(world).machines;
+	store.kill();
+	const { text } = await expectNext(world, 'critical miner-software-down');
+	assert.match(text, /sectors of a machine.*Start Curio on curio-2.*2 sectors/s);
+	store.start();
+	await expectNext(world, 'resolved miner-software-down');
+	assert.deepEqual(await faultsAfterDeadline(world), []);
+});
+
+test('that page outlasts a restart of the node, and Curio loses the sectors that it counted', async () => {
+	using world = await besideCurio('shadow');
+	curioOf(world).machines[1].kill();
+	await expectNext(world, 'critical miner-software-down');
+	await world.machine('one').restart();
+	await expectNone(world, 20);
+	assert.deepEqual(await statesOf(world), ['at-risk']);
+	assert.deepEqual(await faultsAfterDeadline(world), [2, 4]);
+});
+
+test('a dead Curio machine is a spare if another one serves copies of its sectors', async () => {
+	using world = await besideCurio('shadow', { machines: [{ ...ONE, disks: { '/a': { 1000: SECTORS } } }, TWO] });
+	curioOf(world).machines[1].kill();
+	await expectNext(world, 'warning miner-software-down');
+	assert.deepEqual(await faultsAfterDeadline(world), []);
+});
+
+test('a storage server that loses power with its Curio and its node sends one page', async () => {
+	using world = await besideCurio('shadow');
+	curioOf(world).machines[1].kill();
+	await world.machine('two').switchOff();
+	await world.epochs(30);
+	assert.deepEqual(
+		world.notifications.map(({ severity }) => severity),
+		['critical'],
+	);
+});
+
+test('status says that a Curio machine which the record omits is not watched', async () => {
+	using world = await besideCurio('shadow');
+	await setRecord(world, { api: [curioOf(world).machines[0].url] });
+	await world.epochs(3);
+	assert.match(await statusOf(world), /serves \/b on two is not watched/);
+});
+
+test('a forgotten cordon on one of two PoSt machines is a warning', async () => {
+	using world = await start('shadow', { caller: 'curio' });
+	const [, second] = curioOf(world).machines;
+	second.isCordoned = true;
+	assert.match((await expectNext(world, 'warning miner-software-down')).text, /curio-2\S+ is cordoned/);
+	second.isCordoned = false;
+	await expectNext(world, 'resolved miner-software-down');
+});
+
+test('the PoSt worker of a lotus-miner without its own prover is watched only with an admin token', async () => {
+	using world = await start('shadow', { caller: 'lotus', hasNoBuiltin: true });
+	const lotus = world.callers[0] as LotusMiner;
+	let isUp = true;
+	// Lotus asks each worker for its tasks, so it lists none for a dead one (storage/sealer/stats.go:24).
+	lotus.server.methods.WorkerStats = () => ({
+		session: { Info: { Hostname: 'gpu-1' }, Tasks: isUp ? ['post/v0/windowproof'] : null, Enabled: isUp },
+	});
+	await world.untilHealthy();
+	await world.epochs(3);
+	assert.match(await statusOf(world), /PoSt workers of lotus-miner are not watched/);
+	await setRecord(world, { api: [lotus.apiInfo] });
+	await world.epochs(5);
+	assert.doesNotMatch(await statusOf(world), /not watched/);
+	isUp = false;
+	await world.epochs(15);
+	const { text } = await expectNext(world, 'critical miner-software-down');
+	assert.match(text, /has no WindowPoSt worker.*on gpu-1/s);
+	isUp = true;
+	await expectNext(world, 'resolved miner-software-down');
+});
