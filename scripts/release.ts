@@ -43,7 +43,7 @@ try {
 	cpSync(join(repository, 'package-lock.json'), join(root, 'package-lock.json'));
 	run('npm', 'ci', '--prefix', root, '--omit=dev', '--include=optional', '--ignore-scripts', '--prefer-offline');
 	rmSync(join(root, `node_modules/node-${platform}/include`), { recursive: true });
-	// Node loads neither TypeScript nor source maps from a dependency, and they are most of the files.
+	// Node loads neither TypeScript nor source maps from a dependency, and there are thousands.
 	run('find', join(root, 'node_modules'), '-type', 'f', '-regex', '.*[.]\\([cm]?ts\\|map\\)', '-delete');
 	const build = (...flags: readonly string[]): string => run(process.execPath, 'scripts/build-native.ts', ...flags);
 	cpSync(build(), join(root, 'bin/poster-native'));
