@@ -168,7 +168,7 @@ const ROWS = {
 	'reload-failed': row<Diagnosis>({ component: null, ends: 'repair', severity: 'warning', scope: 'node' }),
 	'roster-conflict': row<Digests>({ component: null, ends: 'quiet', severity: 'warning', scope: 'mesh' }),
 	'roster-edit-lost': row<Diagnosis>({ component: null, ends: 'repair', severity: 'warning', scope: 'mesh' }),
-	'standby-sending': row<Reason & OfMiner>({ component: null, ends: 'repair', severity: 'warning', scope: 'mesh' }),
+	'standby-sending': row<Reason & OfMiner>({ component: 'standby', ends: 'repair', severity: 'warning', scope: 'mesh' }),
 	'task-failed': row<Diagnosis>({ component: null, ends: 'repair', severity: 'warning', scope: 'node' }),
 };
 

@@ -25,6 +25,7 @@ export type Component =
 	| 'caller'
 	| 'caller-spare'
 	| 'caller-sender'
+	| 'standby'
 	| 'plan'
 	| 'capacity'
 	| 'proof'
@@ -110,6 +111,8 @@ export const COMPONENTS: Readonly<Record<Component, Dependencies>> = {
 	caller: { follows: [...PROVING, ...SOFTWARE, 'adapter', 'capacity'] },
 	/** The addresses from which that system sends. */
 	'caller-sender': { isOnChain: true },
+	/** The proofs that the mesh sends in that system's place. */
+	standby: { follows: SOFTWARE, isOutcome: true },
 	/** The forecast of the coming deadlines. */
 	plan: { follows: [...PROVING, ...CHAIN, 'adapter', 'signers', 'sender', 'path', 'read', 'sectors'], isOutcome: true },
 	/** The slots in service. Without any, the adapters withdraw. */

@@ -75,7 +75,9 @@ const costsAsMuch: Relation = (effect, cause, delays) => {
 	const isCostly = endangers && cause.severity === 'critical';
 	// An outcome, such as a skipped sector, can show hours after its cause.
 	if (dependenciesOf(effect).isOutcome) return isCostly || effect.severity === 'warning';
-	return isCostly && isTogether;
+	// A proxy's path is the URL of the miner software. Its failure shows only when it is next used.
+	const isProxy = effect.component === 'path' && URL.canParse(effect.subject);
+	return isCostly && (isTogether || isProxy);
 };
 
 /** Rule 3. The cause is the one with the earlier row in the catalogue of alarms, or else the older one. */

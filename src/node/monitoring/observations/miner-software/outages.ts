@@ -24,7 +24,7 @@ const OUTAGES: ValueType<{ skipped: Bitfield }> = {
 
 type Values = Pick<SharedValues, 'list'>;
 
-export function hasOutage(values: Values, miner: ActorId): boolean {
+export function hasFailedProbe(values: Values, miner: ActorId): boolean {
 	return values.list(OUTAGES).some(({ subject }) => subject === String(miner));
 }
 

@@ -6,6 +6,9 @@
  *
  * Example: Curio reserves 5 FIL for each proof, and the address that it picks has 2. The check at epoch 1000 raises
  * the alarm. The operator adds funds at 1001, and the next check, at 1004, clears it.
+ *
+ * A program that gives up on a message does not send it once it has the funds. So if the fault has met an open
+ * deadline, a second alarm follows the repair, and lasts until that deadline's proofs have landed.
  */
 import { minerAddress } from '../../../../codec/chain/address.ts';
 import type { ChainView } from '../../../../core/api.ts';
@@ -13,8 +16,11 @@ import type { Facts } from '../../../../domain/alarms.ts';
 import type { TipSetKey } from '../../../../domain/chain.ts';
 import { expected, isPosterError } from '../../../../domain/errors.ts';
 import type { ActorId } from '../../../../domain/ids.ts';
+import type { Challenge } from '../../../../domain/work.ts';
+import type { Program } from '../../../programs/common/program.ts';
 import { setupsIn } from '../../../programs/common/setup.ts';
 import { AccountReader } from './accounts.ts';
+import { unprovenIn } from './activity.ts';
 import type { SoftwareSources } from './deadline-watch.ts';
 import { findSoftware } from './find-software.ts';
 
@@ -26,6 +32,8 @@ export class SoftwareFunds {
 	readonly #accounts: AccountReader;
 	/** Each miner's last completed check, until it is no longer watched. `facts` is null if the software can pay. */
 	readonly #checked = new Map<ActorId, { readonly epoch: number; readonly facts: Facts<'sender-refused'> | null }>();
+	/** The last epoch in which a check found that the miner's software could not pay. */
+	readonly #unpaidEpochs = new Map<ActorId, number>();
 
 	constructor(sources: SoftwareSources) {
 		this.#sources = sources;
@@ -44,9 +52,11 @@ export class SoftwareFunds {
 			if (facts !== undefined && !isPosterError(facts)) this.#checked.set(view.miner, { epoch: view.epoch, facts });
 		}
 		const faults = this.#checked.values().flatMap(({ facts }) => (facts ? [facts] : []));
-		// A low limit and low funds need different repairs, so one that follows the other is a new incident.
-		const subjectOf = ({ miner, code }: Facts<'sender-refused'>): string =>
-			code === 'wallet-fee-cap' ? `${miner} (fee limit)` : miner;
+		// A low limit, low funds and unsent proofs need different repairs, so one that follows another is a new incident.
+		const subjectOf = ({ miner, code, deadline }: Facts<'sender-refused'>): string => {
+			if (deadline !== undefined) return `${miner} deadline ${deadline}`;
+			return code === 'wallet-fee-cap' ? `${miner} (fee limit)` : miner;
+		};
 		this.#sources.alarms.replace('sender-refused', new Map(faults.map((facts) => [subjectOf(facts), facts])));
 	}
 
@@ -70,6 +80,40 @@ export class SoftwareFunds {
 			prices: view,
 			partitions: Math.max(1, ...livePartitions),
 		});
-		return fault && { ...fault, component: 'caller-sender', miner: minerAddress(view.miner) };
+		if (fault === null) return this.#afterRepair(view, program);
+		// With a low fee limit the message is sent, and waits in the mpool.
+		const failsToSend = fault.severity === undefined && fault.code !== 'wallet-fee-cap';
+		if (failsToSend) this.#unpaidEpochs.set(view.miner, view.epoch);
+		const resend = failsToSend ? unsentIn(view, program)?.advice : undefined;
+		const advice = resend === undefined ? fault.advice : `${fault.advice} ${resend}`;
+		return { ...fault, advice, component: 'caller-sender', miner: minerAddress(view.miner) };
 	}
+
+	#afterRepair(view: ChainView, program: Program): Facts<'sender-refused'> | null {
+		const unsent = unsentIn(view, program);
+		const unpaidEpoch = this.#unpaidEpochs.get(view.miner) ?? -Infinity;
+		const last = this.#checked.get(view.miner);
+		if (unsent === undefined || !last?.facts || unpaidEpoch < unsent.challenge.open) return null;
+		// The operator may have done both steps at once. The proofs then land before the next check.
+		if (last.epoch === unpaidEpoch) return last.facts;
+		const { sender, miner } = last.facts;
+		const { deadline } = unsent.challenge;
+		return {
+			component: 'caller-sender',
+			miner,
+			sender,
+			deadline,
+			title: `${program.name} can pay again, but has not sent its proofs`,
+			reason: `${program.name} could not pay while deadline ${deadline} was open, and does not repeat a message that has failed.`,
+			advice: `Check that ${program.name} has finished the proofs. ${unsent.advice}`,
+		};
+	}
+}
+
+/** The open deadline, if it lacks proofs that the program would not send again by itself. */
+function unsentIn(view: ChainView, { sendAgain }: Program): { challenge: Challenge; advice: string } | undefined {
+	const open = unprovenIn(view);
+	if (open === undefined || sendAgain === undefined) return undefined;
+	const partitions = open.due.flatMap(({ partition }) => (open.posted?.has(partition) ? [] : partition));
+	return { challenge: open.challenge, advice: sendAgain(open.challenge, partitions) };
 }
