@@ -1,0 +1,19 @@
+/** When standby mode sends a proof. `whyModeHolds` in the core decides which turn a partition has. */
+import { limits } from './limits.ts';
+
+/**
+ * - `first`: the miner software would skip sectors that the mesh has proven, and the chain keeps only the first proof.
+ * - `usual`: the miner software has had its time.
+ * - `last`: the mesh's message could make the chain refuse a better one from the miner software.
+ */
+export type StandbyTurn = 'first' | 'usual' | 'last';
+
+/** The first epoch in which the mesh may send. */
+export function standbySendEpoch(
+	{ open, close }: { readonly open: number; readonly close: number },
+	beforeCloseEpochs: number,
+	turn: StandbyTurn,
+): number {
+	if (turn === 'first') return open + 1;
+	return close - (turn === 'usual' ? beforeCloseEpochs : limits.lastEpochs);
+}
