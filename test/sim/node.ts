@@ -343,7 +343,12 @@ export class SimNode implements Actor {
 				for (const { due } of shown.challenges) for (const { sectorRoot } of due) this.holdManifest(sectorRoot);
 				const mode = this.world.modes.get(miner.miner);
 				// The provider's own system never has a message pending.
-				this.give({ type: 'chain-view', view: mode ? { ...shown, mode, pendingPosts: Bitfield.empty } : shown });
+				// These callers send no messages. The whole-node simulator has programs that send batches.
+				const software = { partitionsPerMessage: 1, unreadable: Bitfield.empty };
+				this.give({
+					type: 'chain-view',
+					view: mode ? { ...shown, mode, software, pendingPosts: Bitfield.empty } : shown,
+				});
 			}
 			if (withPool) offerRecoveries(this, fullNode.head);
 		});

@@ -51,6 +51,7 @@ export const UNSENT: Readonly<Record<string, string>> = {
 	watch: 'watch mode',
 	shadow: 'shadow mode',
 	standby: 'standby mode',
+	'batch-incomplete': 'your miner software may still send more than the mesh has proven',
 	'pending-elsewhere': "your miner software's proof is pending",
 	'too-early': 'the deadline has just opened',
 	'not-open': 'the deadline is not open',

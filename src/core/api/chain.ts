@@ -36,6 +36,14 @@ export interface PoolMessage {
 /** Text for the operator. A fault of the fee limit or the balance also has a `code`. */
 export type SenderFault = Diagnosis & { readonly code?: string };
 
+/** What standby mode must know about the miner software. */
+export interface SoftwareView {
+	/** It sends up to this many consecutive partitions in one message. */
+	readonly partitionsPerMessage: number;
+	/** It runs, but cannot read these sectors, so its proofs will skip them. */
+	readonly unreadable: Bitfield;
+}
+
 /** One miner's state at one head. It replaces the miner's previous view. */
 export interface ChainView {
 	readonly miner: ActorId;
@@ -66,4 +74,6 @@ export interface ChainView {
 	readonly mode?: MinerMode | { readonly mode: 'unknown' };
 	/** In standby mode: the open deadline's partitions that have a pending proof from any sender. Absent if unknown. */
 	readonly pendingPosts?: Bitfield;
+	/** In standby mode. Absent if unknown. */
+	readonly software?: SoftwareView;
 }

@@ -27,6 +27,7 @@ export {
 	awaitsOnlyArrivals,
 	backedSkips,
 	type Hold,
+	hasManySkips,
 	hasUnbackedSkip,
 	holdOf,
 	isDoubtful,

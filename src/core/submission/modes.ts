@@ -1,12 +1,17 @@
 /** Holds back the messages of a miner for which another system may still submit. */
 
+import { Bitfield } from '../../domain/bitfield.ts';
 import { limits } from '../../domain/limits.ts';
 import { sendsNothing } from '../../domain/mode.ts';
-import type { ChainView } from '../api.ts';
-import { type Partition, partitionsIn } from '../deadlines/index.ts';
-import { bestResult } from '../proofs/index.ts';
+import { type StandbyTurn, standbySendEpoch } from '../../domain/standby.ts';
+import type { ChainView, SoftwareView } from '../api.ts';
+import { manifestOf, type Partition, partitionsIn } from '../deadlines/index.ts';
+import { awaitedSkips, bestResult, hasManySkips } from '../proofs/index.ts';
 import { isEpochReached } from '../runtime/index.ts';
-import type { Uses } from './state.ts';
+import type { SubmissionContext } from './state.ts';
+
+/** The miner actor accepts up to three partitions in one message (`POSTED_PARTITIONS_MAX`). */
+const UNKNOWN_SOFTWARE: SoftwareView = { partitionsPerMessage: 3, unreadable: Bitfield.empty };
 
 /** False if not even a message that is already signed may be pushed or replaced. */
 export function maySend({ mode }: ChainView): boolean {
@@ -19,22 +24,53 @@ export function isBorrowed({ mode }: ChainView): boolean {
 }
 
 /** Why the miner's mode forbids a message for the partition now, or null. */
-export function whyModeHolds(
-	state: Uses<'partitions' | 'results'>,
-	{ item }: Partition,
-	{ mode, pendingPosts }: ChainView,
-): string | null {
+export function whyModeHolds(state: SubmissionContext, partition: Partition, view: ChainView): string | null {
+	const { mode, pendingPosts } = view;
 	if (mode?.mode === 'unknown') return 'mode-unknown';
 	if (mode?.mode === 'watch') return 'watch';
 	if (mode?.mode === 'shadow') return 'shadow';
 	if (mode?.mode !== 'standby') return null;
-	if (!isEpochReached(state, item.close - mode.beforeCloseEpochs)) return 'standby';
+
+	const { item } = partition;
+	const isReached = (turn: StandbyTurn): boolean =>
+		isEpochReached(state, standbySendEpoch(item, mode.beforeCloseEpochs, turn));
+	const turn = standbyTurn(state, partition, view);
+	if (turn === 'first' && isReached('first')) return null;
+	if (!isReached('usual')) return 'standby';
+	const isPending = pendingPosts?.has(item.partition) === true;
+	if (!isReached(turn)) return isPending ? 'pending-elsewhere' : 'batch-incomplete';
 	// Near the close, the risk of a collision is better than a miss.
-	const isUrgent = isEpochReached(state, item.close - limits.hurryEpochs);
-	if (pendingPosts === undefined) return isUrgent ? null : 'no-pool';
-	if (!pendingPosts.has(item.partition) || isEpochReached(state, item.close - limits.lastEpochs)) return null;
-	// The pending message fails whole once one of its partitions has landed, so the mesh must be able to send them all.
-	const lacksProof = (other: Partition): boolean =>
-		pendingPosts.has(other.item.partition) && !other.posted && bestResult(state, other) === null;
-	return isUrgent && !partitionsIn(state, item.key).some(lacksProof) ? null : 'pending-elsewhere';
+	if (isEpochReached(state, item.close - limits.hurryEpochs)) return null;
+	if (pendingPosts === undefined) return 'no-pool';
+	return isPending ? 'pending-elsewhere' : null;
+}
+
+/**
+ * The chain refuses a whole message if one of its partitions is already proven, and no miner software then splits its
+ * batch. So the mesh's message for one partition also voids the software's proofs of the others in that batch. Unless the
+ * mesh can replace them all, it leaves the software as much time as it can.
+ *
+ * Where a batch begins depends on the software's settings. So every partition that is near enough counts: with three per
+ * message, partition 5 goes last if the mesh lacks a proof for any of 3 to 7.
+ */
+function standbyTurn(state: SubmissionContext, partition: Partition, view: ChainView): StandbyTurn {
+	const { partitionsPerMessage, unreadable } = view.software ?? UNKNOWN_SOFTWARE;
+	const { item } = partition;
+	const batch = partitionsIn(state, item.key)
+		.filter((other) => Math.abs(other.item.partition - item.partition) < partitionsPerMessage)
+		.filter((other) => other.localView === 'agrees' && !other.posted);
+	if (!batch.every((other) => canReplace(state, other, unreadable))) return 'last';
+
+	const softwareSkips = unreadable.intersect(manifestOf(state, partition) ?? Bitfield.empty);
+	const meshSkips = bestResult(state, partition)?.result.skipped;
+	return meshSkips !== undefined && meshSkips.size < softwareSkips.size ? 'first' : 'usual';
+}
+
+/**
+ * True if the mesh's proof is about as complete as the software's can be. A message in the last epochs may fail to land,
+ * and a few sectors are not worth that risk to whole partitions.
+ */
+function canReplace(state: SubmissionContext, partition: Partition, unreadable: Bitfield): boolean {
+	if (bestResult(state, partition) === null) return false;
+	return !hasManySkips(partition, awaitedSkips(state, partition).subtract(unreadable));
 }

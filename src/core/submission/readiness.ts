@@ -90,7 +90,8 @@ export function whyNotSign(
 	const doubtful = best !== null && isDoubtful(state, partition, best.result.skipped);
 	// Allow one epoch for objections, and for a concurrent proof with fewer skips.
 	if (doubtful && !isUrgent && !isEpochReached(state, best.storedEpoch + 1)) return 'doubtful-skips';
-	if (epoch < item.open + limits.submitDelayEpochs) return 'too-early';
+	// Standby has its own epochs, because it may have to be faster than the miner software.
+	if (view.mode?.mode !== 'standby' && epoch < item.open + limits.submitDelayEpochs) return 'too-early';
 	if (isClosedElsewhere(state, partition)) return 'closed';
 	if (epoch < submission.retryEpoch) return 'refused-lately';
 	submission.readyEpoch ??= epoch;

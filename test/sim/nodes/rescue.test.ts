@@ -3,12 +3,7 @@ import assert from 'node:assert/strict';
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { encodeSubmitWindowedPoSt } from '../../../src/codec/chain/miner-params.ts';
-import { drawTag } from '../../../src/devnet/chain/randomness.ts';
-import { Bitfield } from '../../../src/domain/bitfield.ts';
-import { PROOF_BYTES } from '../../../src/domain/proof.ts';
 import { NOTHING_TO_DISCOVER } from '../../support/cli.ts';
-import { WINDOW_TYPE } from '../whole/fakes/disk.ts';
 import type { Layout } from '../whole/layout.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf } from './deadline-steps.ts';
@@ -276,26 +271,8 @@ for (const isBatch of [false, true]) {
 		const { chain } = world;
 		await world.machine('first').installToken('sign');
 		await chain.call('Devnet.SetBaseFee', '1000000000');
-		Object.assign(world.callers[0], { maxFee: 10n ** 16n, isMute: isBatch });
+		Object.assign(world.callers[0], { maxFee: 10n ** 16n, batchSize: isBatch ? 2 : 1 });
 		await world.runTo(open + 5);
-		if (isBatch) {
-			const { Cids } = await chain.call('Filecoin.ChainHead');
-			const ticket = await chain.call(
-				'Filecoin.StateGetRandomnessFromTickets',
-				drawTag.postCommit,
-				challenge,
-				null,
-				Cids,
-			);
-			const params = encodeSubmitWindowedPoSt({
-				deadline: 1,
-				partitions: [0, 1].map((index) => ({ index, skipped: Bitfield.empty })),
-				proofs: [{ type: WINDOW_TYPE, bytes: new Uint8Array(2 * PROOF_BYTES) }],
-				commitEpoch: challenge,
-				commitRandomness: Buffer.from(ticket, 'base64').toString('hex'),
-			});
-			await pushStuck(world, chain.workerOf(MINER), { Method: 5, Params: Buffer.from(params).toString('base64') });
-		}
 		await run(world, ...(await notifiedCommands(world)));
 		await lands(world);
 		await chain.call('Devnet.SetBaseFee', '100');

@@ -128,12 +128,15 @@ export class SimChain {
 	hasLanded(miner: number, index: number): boolean {
 		const { partitions, posted, proofs } = this.miner(miner).deadlines[index];
 		const randomness = postChallenge(this.seed, miner, this.deadline(miner, index).challenge);
-		const isValid = ({ partitions: [partition], proof }): boolean => {
-			const sectors = [...activeSectors(partitions[partition])].map((number) => ({
-				number,
-				commR: commROf(miner, number),
-			}));
-			return Buffer.from(proof).equals(tagProof({ proofType: WINDOW_TYPE, miner, randomness, sectors }));
+		const isValid = ({ partitions: batch, proof }): boolean => {
+			const numbers = [...batch]
+				.flatMap((partition) => [...activeSectors(partitions[partition])])
+				.sort((a, b) => a - b);
+			const expected = chunksOf(numbers, this.miner(miner).partitionSectors).map((chunk) => {
+				const sectors = chunk.map((number) => ({ number, commR: commROf(miner, number) }));
+				return tagProof({ proofType: WINDOW_TYPE, miner, randomness, sectors });
+			});
+			return Buffer.concat(expected).equals(proof);
 		};
 		return posted.size === partitions.length && proofs.every(isValid);
 	}
@@ -250,4 +253,9 @@ export class FullNodeHost {
 		const current = [{ Type, Val: JSON.parse(this.#stalledHead.body).result }];
 		return Type === 'current' ? JSON.stringify({ ...frame, params: [channel, current] }) : undefined;
 	}
+}
+
+/** The sectors of each proof in a message. */
+export function chunksOf(sectors: readonly number[], partitionSectors: number): number[][] {
+	return [...Map.groupBy(sectors, (_, i) => Math.floor(i / partitionSectors)).values()];
 }

@@ -1,5 +1,5 @@
 /**
- * damocles-manager in its two modes, with `Parallel = true`. With an adapter, neither falls back to a prover of its own.
+ * damocles-manager in its two modes. With an adapter, neither falls back to a prover of its own.
  * Files are those of damocles-manager/modules at commit 4235a895.
  */
 import { writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import { fakeDamoclesManager, isFinal, SWEEP_MS } from '../../../support/fakes/d
 import type { Disk } from '../fakes/disk.ts';
 import { submits } from '../layout.ts';
 import { MESSAGER_MAX_FEE, Messager } from './messager.ts';
-import { type Answer, Caller, type Partition, type Post } from './program.ts';
+import { type Answer, Caller, type Partition, type Post, type Window } from './program.ts';
 
 const PORT = 1789;
 /** poster/poster.go:24-25 */
@@ -56,7 +56,7 @@ export abstract class Damocles extends Caller {
 	/** Returns the path of sector-manager.cfg. */
 	writeConfig(): string {
 		const [GasFeeCap, MaxFeeCap] = [this.gasFeeCap, this.maxFeeCap].map((cap) => `${Number(cap) / 1e9} nanoFIL`);
-		const common = { Parallel: true, MaxPartitionsPerPoStMessage: 1, GasFeeCap, MaxFeeCap };
+		const common = { GasFeeCap, MaxFeeCap };
 		const Miners = this.miners.map(({ id }) => ({
 			Actor: id,
 			PoSt: { Enabled: !this.disabled.has(id), Senders: this.senders.get(id), ...common },
@@ -87,7 +87,7 @@ export abstract class Damocles extends Caller {
 			if (height >= challenge + CHALLENGE_CONFIDENCE && !this.#runners.has(key)) {
 				const posts: Post[] = [];
 				this.#runners.set(key, posts);
-				for (const partition of this.partitionsOf(window)) this.#generate(partition, posts).catch(this.warn);
+				void this.#generate(window, posts);
 			}
 			if (height >= open + SUBMIT_CONFIDENCE)
 				for (const post of this.#runners.get(key).splice(0)) this.#publish(post).catch(this.warn);
@@ -95,13 +95,18 @@ export abstract class Damocles extends Caller {
 		this.#messager.select(this.maxFee);
 	}
 
+	/** `generatePoSt` in poster/runner.go. It proves one batch after another, and each can be sent as soon as it is done. */
+	async #generate(window: Window, posts: Post[]): Promise<void> {
+		for (const batch of this.batchesOf(window)) await this.#proveBatch(window, batch, posts).catch(this.warn);
+	}
+
 	/** poster/runner.go:281-474. It repeats an invalid proof and one with skipped sectors, but gives up after an error (:429). */
-	async #generate(partition: Partition, posts: Post[]): Promise<void> {
-		let wanted = this.dueSectors(partition);
-		for (; this.world.chain.height < partition.info.close; await this.clock.sleep(RETRY_MS)) {
-			const good = wanted.filter((sector) => this.canRead(partition.miner, sector));
+	async #proveBatch({ miner, info }: Window, batch: readonly Partition[], posts: Post[]): Promise<void> {
+		let wanted = batch.flatMap((partition) => this.dueSectors(partition));
+		for (; this.world.chain.height < info.close; await this.clock.sleep(RETRY_MS)) {
+			const good = wanted.filter((sector) => this.canRead(miner, sector));
 			if (good.length === 0) return;
-			const { post, skipped } = await this.attempt(partition, good);
+			const { post, skipped } = await this.attempt(batch, good);
 			if (post !== undefined) return void posts.push(post);
 			wanted = wanted.filter((sector) => !skipped.includes(sector));
 		}

@@ -119,14 +119,17 @@ export class LotusMiner extends Caller {
 		for (const window of windows) void this.#submitIfReady(window);
 	}
 
-	/** One failed partition discards all (wdpost_run.go:482), and the next head starts again (wdpost_changehandler.go:261). */
+	/**
+	 * It proves one batch after another, and sends none before the last. One failure discards all (wdpost_run.go:482), and
+	 * the next head starts again (wdpost_changehandler.go:261).
+	 */
 	async #generate(window: Window): Promise<void> {
 		const cycle: Cycle = {};
 		this.#cycles.set(window.info.open, cycle);
-		const proofs = this.partitionsOf(window).map((partition) => this.#provePartition(partition));
-		await Promise.allSettled(proofs);
 		try {
-			cycle.posts = (await Promise.all(proofs)).flat();
+			const posts: Post[] = [];
+			for (const batch of this.batchesOf(window)) posts.push(...(await this.#proveBatch(window, batch)));
+			cycle.posts = posts;
 		} catch (error) {
 			this.warn(error);
 			this.#cycles.delete(window.info.open);
@@ -135,14 +138,14 @@ export class LotusMiner extends Caller {
 	}
 
 	/** wdpost_run.go:329-506. A partition without a readable sector counts as done (:393), so only a restart tries it again. */
-	async #provePartition(partition: Partition): Promise<Post[]> {
+	async #proveBatch({ miner, info }: Window, batch: readonly Partition[]): Promise<Post[]> {
 		const refused = new Set<number>();
-		while (this.world.chain.height < partition.info.close) {
-			const good = this.dueSectors(partition).filter(
-				(sector) => this.canRead(partition.miner, sector) && !refused.has(sector),
-			);
+		while (this.world.chain.height < info.close) {
+			const good = batch
+				.flatMap((partition) => this.dueSectors(partition))
+				.filter((sector) => this.canRead(miner, sector) && !refused.has(sector));
 			if (good.length === 0) break;
-			const { post, skipped } = await this.attempt(partition, good);
+			const { post, skipped } = await this.attempt(batch, good);
 			// It draws the challenge again from its full node, before it accepts the proof.
 			if (this.daemon.host.clock.ended.aborted) throw new Error('getting current head: RPCConnectionError');
 			if (post !== undefined) return [post];

@@ -1,16 +1,17 @@
 /**
  * The plumbing of a model caller: its process, its faults, the disks and the chain's formats. Every decision belongs to a
- * subclass, which follows its own upstream source. All models send one partition per message and declare no recoveries.
+ * subclass, which follows its own upstream source. No model declares recoveries.
  */
 import { raceSignal } from 'race-signal';
 import { encodeCbor } from '../../../../src/codec/cbor.ts';
 import { addressBytes, parseAddress } from '../../../../src/codec/chain/address.ts';
-import { encodeMinerCall } from '../../../../src/codec/chain/miner-params.ts';
+import { encodeSubmitWindowedPoSt, minerMethod } from '../../../../src/codec/chain/miner-params.ts';
 import { beaconEntry, digestOf, draw, drawTag } from '../../../../src/devnet/chain/randomness.ts';
 import { Bitfield } from '../../../../src/domain/bitfield.ts';
 import type { DeadlineInfo } from '../../../../src/domain/chain.ts';
 import type { PostStatement } from '../../../../src/ports/verifier.ts';
 import { tagProof } from '../../../support/fakes/tag-verifier.ts';
+import { chunksOf } from '../chain.ts';
 import { commROf, type Disk, WINDOW_TYPE, WINNING_TYPE } from '../fakes/disk.ts';
 import { ProcessClock } from '../fakes/time.ts';
 import type { Process } from '../fakes/web.ts';
@@ -36,9 +37,10 @@ export interface Partition extends Window {
 	readonly index: number;
 }
 
-export interface Post extends Partition {
+/** The content of one message. */
+export interface Post extends Window {
+	readonly partitions: readonly { readonly index: number; readonly skipped: Bitfield }[];
 	readonly proof: Uint8Array;
-	readonly skipped: Bitfield;
 }
 
 export const OWN_BLOCK_MS = 2_000;
@@ -59,6 +61,8 @@ export abstract class Caller implements Process {
 	lostPartition: number | undefined;
 	/** Its own check fails for these sectors, although their files are whole. */
 	skipped: readonly number[] = [];
+	/** `MaxPartitionsPerPoStMessage` of lotus-miner and Damocles. The default is the miner actor's limit. */
+	batchSize = 3;
 	/** Its limit for the fee of a message, in attoFIL. */
 	abstract maxFee: bigint;
 	/** The storage paths that it does not know. */
@@ -190,6 +194,11 @@ export abstract class Caller implements Process {
 		return partitions.flatMap((_, index) => (index === this.lostPartition ? [] : { miner, info, index }));
 	}
 
+	/** `BatchPartitions` in Lotus's wdpost_run.go, and `batchPartitions` in Damocles's poster/runner.go. */
+	protected batchesOf(window: Window): Partition[][] {
+		return [...Map.groupBy(this.partitionsOf(window), ({ index }) => Math.floor(index / this.batchSize)).values()];
+	}
+
 	/** The sectors for which the miner actor expects a proof. */
 	protected dueSectors({ miner, info, index }: Partition): number[] {
 		const { sectors, terminated, faults, recoveries } =
@@ -197,24 +206,39 @@ export abstract class Caller implements Process {
 		return [...sectors.subtract(terminated).subtract(faults.subtract(recoveries))];
 	}
 
-	/** Asks once. There is no post if the proof is invalid or the prover has skipped sectors. A killed process gets no result. */
+	/**
+	 * Asks once for these sectors of a partition or a batch. As the chain expects, they are split into full proofs, whatever
+	 * their partitions. There is no post if a proof is invalid or the prover has skipped sectors. A killed process gets no result.
+	 */
 	protected async attempt(
-		partition: Partition,
+		batch: Partition | readonly Partition[],
 		sectors: readonly number[],
 	): Promise<{ post?: Post; skipped: readonly number[] }> {
 		const { clock } = this;
-		const wanted = this.#statement(WINDOW_TYPE, partition.miner, partition.info.challenge, sectors);
-		const rest = Bitfield.of(this.dueSectors(partition)).subtract(Bitfield.of(sectors));
+		const all = [batch].flat();
+		const [{ miner, info }] = all;
+		const good = Bitfield.of(sectors);
+		const partitions = all.flatMap((partition) => {
+			const due = Bitfield.of(this.dueSectors(partition));
+			return due.intersect(good).size === 0 ? [] : { index: partition.index, skipped: due.subtract(good) };
+		});
+		const wanted = chunksOf([...good], this.world.chain.miner(miner).partitionSectors).map((chunk) =>
+			this.#statement(WINDOW_TYPE, miner, info.challenge, chunk),
+		);
 		try {
-			const { proof, skipped } = await this.prove(wanted);
-			return { post: isValid(wanted, proof) ? { ...partition, proof, skipped: rest } : undefined, skipped };
+			const calls = wanted.map((statement) => this.prove(statement));
+			await Promise.allSettled(calls);
+			const answers = await Promise.all(calls);
+			const skipped = answers.flatMap((answer) => answer.skipped);
+			if (!answers.every(({ proof }, i) => isValid(wanted[i], proof))) return { skipped };
+			return { post: { miner, info, partitions, proof: Buffer.concat(answers.map(({ proof }) => proof)) }, skipped };
 		} finally {
 			await clock.nextTurn();
 		}
 	}
 
 	/** SubmitWindowedPoSt without a sender, a nonce or gas. */
-	protected async messageOf({ miner, info, index, proof, skipped }: Post): Promise<Message> {
+	protected async messageOf({ miner, info, partitions, proof }: Post): Promise<Message> {
 		const { chain, layout } = this.world;
 		const { index: deadline, challenge } = info;
 		while (this.isMute) await this.clock.sleep(layout.epochMs / 2);
@@ -227,11 +251,9 @@ export abstract class Caller implements Process {
 			Cids,
 		);
 		const commit = { commitEpoch: challenge, commitRandomness: Buffer.from(ticket, 'base64').toString('hex') };
-		const call = {
-			kind: 'submit-post',
-			params: { deadline, proofType: WINDOW_TYPE, partition: index, proof, skipped, ...commit },
-		};
-		const { method: Method, params } = encodeMinerCall(call);
+		const proofs = [{ type: WINDOW_TYPE, bytes: proof }];
+		const params = encodeSubmitWindowedPoSt({ deadline, partitions, proofs, ...commit });
+		const Method = minerMethod.submitWindowedPoSt;
 		return { ...NO_GAS, To: `f0${miner}`, Method, Params: Buffer.from(params).toString('base64') };
 	}
 

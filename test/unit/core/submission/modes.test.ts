@@ -123,3 +123,22 @@ test('standby mode spares a stuck message with a partition that it cannot send, 
 	assert.deepEqual(prepared(close - limits.lastEpochs - 1, standby([0, 1])), []);
 	assert.deepEqual(prepared(close - limits.lastEpochs, standby([0, 1])), [0]);
 });
+
+const software = (partitionsPerMessage: number, unreadable = Bitfield.empty) => ({
+	...standby([]),
+	software: { partitionsPerMessage, unreadable },
+});
+
+test('a missing proof delays its neighbour only beside software that sends batches', () => {
+	assert.deepEqual(submitter([0])(close - 15, software(1)), [0]);
+	const prepared = submitter([0]);
+	assert.deepEqual(prepared(close - limits.lastEpochs - 1, software(3)), []);
+	assert.deepEqual(prepared(close - limits.lastEpochs, software(3)), [0]);
+});
+
+test('standby mode sends first only if that saves sectors and voids no proof that it lacks', () => {
+	const all = Bitfield.ofBounds([0, 10_000]);
+	assert.deepEqual(submitter()(NOW, software(3, all)), [0]);
+	assert.deepEqual(submitter()(NOW, software(3, Bitfield.of([10_000]))), []);
+	assert.deepEqual(submitter([0])(NOW, software(3, all)), []);
+});

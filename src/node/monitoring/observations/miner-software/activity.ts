@@ -7,6 +7,7 @@
  * that the software works. From 1040 on, only a request shows that.
  */
 import type { ChainView, ChallengeView } from '../../../../core/api.ts';
+import { standbySendEpoch } from '../../../../domain/standby.ts';
 import type { ProvingSoftware } from './find-software.ts';
 import type { RequestLog } from './request-log.ts';
 
@@ -16,10 +17,11 @@ export interface Watched extends ProvingSoftware {
 }
 
 /** The close of the latest deadline in the view that the software has requested or landed, or -Infinity. */
-export function lastActiveClose(requests: RequestLog, { challenges, mode, epoch }: ChainView): number {
+export function lastActiveClose(requests: RequestLog, { challenges, mode, epoch, software }: ChainView): number {
+	const turn = (software?.unreadable.size ?? 0) > 0 ? 'first' : 'usual';
 	const standbyEpochs = mode?.mode === 'standby' ? mode.beforeCloseEpochs : 0;
 	const showsActivity = ({ challenge, posted }: ChallengeView): boolean => {
-		const hasLandedItself = (posted?.size ?? 0) > 0 && epoch < challenge.close - standbyEpochs;
+		const hasLandedItself = (posted?.size ?? 0) > 0 && epoch < standbySendEpoch(challenge, standbyEpochs, turn);
 		return hasLandedItself || requests.of(challenge).length > 0;
 	};
 	return challenges.findLast(showsActivity)?.challenge.close ?? -Infinity;

@@ -80,13 +80,15 @@ export class StandbyWatch {
 		const outage = this.#outages.list().get(miner);
 		const isDecided = outage?.close === close || this.#provenOpens.get(miner) === challenge.open;
 		if (isDecided) return;
-		// The mesh sends only in the last `beforeCloseEpochs`. If it borrows the software's key, an earlier message can
-		// look like ours, but it is the software's.
-		const sent = view.epoch < close - beforeCloseEpochs ? [] : this.#partitionsWithMessage(challenge);
+		// The mesh sends early only for sectors that the software cannot read, which have their own alarm. If it borrows
+		// the software's key, any other early message can look like ours, but it is the software's.
+		const isLate = view.epoch >= close - beforeCloseEpochs;
+		const maySendFirst = (view.software?.unreadable.size ?? 0) > 0;
+		const sent = isLate || maySendFirst ? this.#partitionsWithMessage(challenge) : [];
 		if (sent.length === 0 && due.every(({ partition }) => posted?.has(partition))) {
 			this.#provenOpens.set(miner, challenge.open);
 			this.#outages.set(miner, null);
-		} else if (outage === undefined && sent.some((partition) => !posted?.has(partition))) {
+		} else if (isLate && outage === undefined && sent.some((partition) => !posted?.has(partition))) {
 			const firstClose = this.#sharedOutage(miner, program)?.firstClose ?? close;
 			this.#outages.set(miner, { program: program.name, deadline, close, firstClose });
 		}

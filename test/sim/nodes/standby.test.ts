@@ -1,0 +1,66 @@
+/** Standby beside miner software with its default settings. The chain's faults show what was lost. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Layout, range } from '../whole/layout.ts';
+import { World } from '../whole/world.ts';
+import { decisions, epochsOf, TIMING } from './deadline-steps.ts';
+import { complete } from './monitored.ts';
+
+const MINER = 1000;
+const { challenge, close } = epochsOf(1);
+
+/** Partition n has the sectors 2n and 2n + 1. Only the miner software can read `unread`, whose node never starts. */
+async function standBy(
+	caller: Layout['caller'],
+	partitions: number,
+	unread: number[],
+	softwareEpochs: number,
+): Promise<World> {
+	const sectors = range(2 * partitions);
+	const read = sectors.filter((sector) => !unread.includes(sector));
+	const world = await World.create({
+		...TIMING,
+		caller,
+		proveMs: softwareEpochs * TIMING.epochMs,
+		miners: [{ id: MINER, mode: 'standby', partitionSectors: 2, deadlines: { 1: sectors } }],
+		machines: [
+			{ ...complete('one'), disks: { '/a': { [MINER]: read } }, hasRecord: true },
+			{ name: 'two', roles: ['storage'], disks: { '/b': { [MINER]: unread } } },
+		],
+	});
+	world.machine('one').hardware.proveMs = TIMING.epochMs;
+	await world.machine('one').start();
+	return world;
+}
+
+const postedOf = ({ chain }: World): number[] => [...chain.miner(MINER).deadlines[1].posted];
+
+// Each program sends its three partitions in one message, 6 epochs before the close.
+for (const [caller, epochs, what, unread] of [
+	['lotus', 73, 'one partition', [4, 5]],
+	['lotus', 73, 'half of a partition', [5]],
+	['damocles', 63, 'one partition', [0, 1]],
+] as const) {
+	test(`a slow ${caller} lands its whole batch although the mesh cannot read ${what}`, async () => {
+		using world = await standBy(caller, 3, [...unread], epochs);
+		await world.runTo(close + 1);
+		assert.deepEqual(world.chain.faults(MINER), []);
+		assert.deepEqual(decisions(world, 'sign'), []);
+	});
+}
+
+test('the mesh overtakes a slow batch if it can prove all of it, and leaves the next batch intact', async () => {
+	using world = await standBy('lotus', 6, [10, 11], 36);
+	await world.runTo(close - 14);
+	assert.deepEqual(postedOf(world), [0, 1, 2]);
+	await world.runTo(close + 1);
+	assert.deepEqual(world.chain.faults(MINER), []);
+});
+
+test('beside a dead program, the mesh lands all that it can prove', async () => {
+	using world = await standBy('lotus', 6, [4, 5, 7], 10);
+	await world.runTo(challenge);
+	world.callers[0].kill();
+	await world.runTo(close + 1);
+	assert.deepEqual(world.chain.faults(MINER), [4, 5, 7]);
+});
