@@ -1,6 +1,6 @@
 /** The file system calls for an operator's paths. Their arguments and results can pass between processes. */
 import type { Stats } from 'node:fs';
-import { access, lstat, mkdir, open, readdir, readFile, rm, stat, statfs } from 'node:fs/promises';
+import { access, lstat, mkdir, open, readdir, readFile, realpath, rm, stat, statfs } from 'node:fs/promises';
 
 export interface FileInfo extends Pick<Stats, 'size' | 'mode' | 'ino' | 'ctimeMs' | 'mtimeMs'> {
 	readonly kind: 'file' | 'directory' | 'other';
@@ -12,6 +12,7 @@ export const CALLS = {
 	lstat: async (path: string) => infoOf(await lstat(path)),
 	access: (path: string, mode?: number) => access(path, mode),
 	readdir: (path: string) => readdir(path),
+	realpath: (path: string): Promise<string> => realpath(path),
 	readFile: (path: string): Promise<Buffer> => readFile(path),
 	/** Creates the parents too. Only the node's user may enter a new folder. */
 	mkdir: async (path: string) => void (await mkdir(path, { recursive: true, mode: 0o700 })),

@@ -6,6 +6,7 @@ import { PosterError } from '../../src/domain/errors.ts';
 import { actorId, nodeId } from '../../src/domain/ids.ts';
 import { withCause } from '../../src/io/native/storage/storage-texts.ts';
 import { Queries } from '../../src/node/base/messaging/queries.ts';
+import { Machines } from '../../src/node/monitoring/observations/members/machines.ts';
 import { LocalMiners } from '../../src/node/monitoring/observations/sectors/local-miners.ts';
 import { HealthMonitor } from '../../src/node/monitoring/observations/sectors/monitor.ts';
 import { DamageStore } from '../../src/node/proving/storage/damage-store.ts';
@@ -128,10 +129,12 @@ export function localMiners(deadlines: Record<number, readonly PartitionState[]>
 		qualityAdjustedPower: async () => 0n,
 		partitions: async (_miner: number, index: number) => ++inputs.partitionCalls && (deadlines[index] ?? []),
 	};
+	const machines = new Machines(holders);
 	const members = {
 		self: 'chain',
 		// `Inventory` compares each member with that of the last poll.
 		storage: () => holders.map((one) => ({ ...one })),
+		machines: () => machines,
 		lotusPaths: () => inputs.lotusPaths,
 		unindexed: () => ({ sectors: Bitfield.empty, paths: [] }),
 		mode: () => inputs.mode,

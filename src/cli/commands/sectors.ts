@@ -75,8 +75,9 @@ function filterOf({ holder, oneHolder, lose }: SectorsOptions): SectorFilter | u
 	return holder ? undefined : 'no-holder';
 }
 
-function coverage({ miner, live, noHolder, oneHolder, atRisk, lostWith, paths, precheck }: MinerSummary): object {
-	return { miner, live, noHolder, oneHolder, atRisk, lostWith, paths, precheck: precheck ?? null };
+function coverage(summary: MinerSummary): object {
+	const { miner, live, noHolder, oneHolder, atRisk, lostWith, alsoLostWithMachine, paths, precheck = null } = summary;
+	return { miner, live, noHolder, oneHolder, atRisk, lostWith, alsoLostWithMachine, paths, precheck };
 }
 
 async function locate(

@@ -11,7 +11,7 @@ import {
 	type SectorFilter,
 	type SectorLocation,
 	type SelectedSectors,
-	soleSectors,
+	sectorsLostWithMachine,
 } from '../../node/entry/reports.ts';
 import { coarseDuration, countOf, powerText } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
@@ -31,7 +31,7 @@ const statusCell = (problem: string | null): Cell | string =>
 	problem === null ? 'ok' : { text: problem, style: 'red' };
 
 export function renderCoverage(summary: MinerSummary, epochMs: number): string {
-	const { live, noHolder, lostWith, sectorSize, paths } = summary;
+	const { live, noHolder, lostWith, alsoLostWithMachine, sectorSize, paths } = summary;
 	const columns: readonly Column<PathSummary>[] = [
 		textColumn('Node', (row) => row.node),
 		textColumn('Path', (row) => row.path ?? '-'),
@@ -45,9 +45,10 @@ export function renderCoverage(summary: MinerSummary, epochMs: number): string {
 	return [
 		minerText(summary),
 		copiesText([summary]),
-		...Object.entries(lostWith).map(
-			([node, count]) => `Lost if ${node} dies: ${countOf(count, 'sector')} (${powerText(count * sectorSize)}).`,
-		),
+		...Object.keys({ ...lostWith, ...alsoLostWithMachine }).map((node) => {
+			const count = sectorsLostWithMachine(summary, node);
+			return `Lost if ${node} dies: ${countOf(count, 'sector')} (${powerText(count * sectorSize)}).`;
+		}),
 		precheckText(summary, epochMs),
 		'',
 		paths.length === 0 ? noPaths : renderTable(columns, paths),
@@ -70,7 +71,7 @@ export function renderFleetCoverage(miners: readonly MinerSummary[]): string {
 		numberColumn('Paths in use', (rows) => rows.length),
 		numberColumn('Unavailable', (rows) => rows.filter(({ problem }) => problem !== null).length),
 		numberColumn('Sectors', (rows) => total(rows, ({ sectors }) => sectors)),
-		numberColumn('Lost if it dies', ([{ node }]) => total(miners, (miner) => soleSectors(miner, node))),
+		numberColumn('Lost if it dies', ([{ node }]) => total(miners, (miner) => sectorsLostWithMachine(miner, node))),
 		numberColumn('Slowest read ms', (rows) =>
 			rounded(Math.max(...rows.map(({ speed }) => speed?.readMs ?? 0)) || undefined),
 		),

@@ -6,6 +6,7 @@ import type { Roster } from '../../domain/roster.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Http } from '../../ports/http.ts';
 import type { Log } from '../../ports/log.ts';
+import type { Machine } from '../../ports/machine.ts';
 import type { Mesh } from '../../ports/mesh.ts';
 import type { Metrics } from '../../ports/metrics.ts';
 import type { Random } from '../../ports/random.ts';
@@ -29,6 +30,7 @@ export interface NodeBase extends Pick<StartOptions, 'home' | 'config' | 'versio
 	readonly clock: Clock;
 	readonly random: Random;
 	readonly http: Http;
+	readonly machine: Machine;
 	readonly log: Log;
 	readonly metrics: Metrics;
 	readonly store: Store;

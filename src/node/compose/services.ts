@@ -7,6 +7,7 @@ import type { Roster } from '../../domain/roster.ts';
 import { SOCKETS } from '../../io/chain/lotus-chain.ts';
 import { createLibp2pMesh } from '../../io/libp2p/create-mesh.ts';
 import { patientClock } from '../../io/libp2p/patient-clock.ts';
+import { systemMachine } from '../../io/machine/system-machine.ts';
 import { createClock } from '../../io/observe/clock.ts';
 import { createLog, type NodeLog } from '../../io/observe/log.ts';
 import { monitorLoop } from '../../io/observe/loop-delay.ts';
@@ -15,6 +16,7 @@ import { systemRandom } from '../../io/observe/random.ts';
 import { fetchReceiver } from '../../io/params/proxy.ts';
 import type { Clock } from '../../ports/clock.ts';
 import type { Http } from '../../ports/http.ts';
+import type { Machine } from '../../ports/machine.ts';
 import type { Random } from '../../ports/random.ts';
 import type { Store } from '../../ports/store.ts';
 import type { StartOptions } from '../base/config/start-options.ts';
@@ -47,12 +49,14 @@ interface OpenedNetwork {
 interface Host {
 	readonly random: Random;
 	readonly http: Http;
+	readonly machine: Machine;
 	readonly serveCurio: typeof startCurioServer;
 	readonly monitorLoop: typeof monitorLoop;
 }
 
 const HOST: Host = {
 	random: systemRandom,
+	machine: systemMachine,
 	http: { ...SOCKETS, fetch: fetchReceiver, listen },
 	// Other nodes do not load the gRPC library.
 	serveCurio: async (...args) => (await import('../programs/curio/adapter/server.ts')).startCurioServer(...args),

@@ -20,7 +20,7 @@ export { gatherMs, type HistoryReport, type HistoryRow } from '../monitoring/obs
 export type { NodeEngine, NodeProofTime, NodeRow, NodesReport } from '../monitoring/observations/members/report.ts';
 export type { DeadlineSummary, MinerSummary, PathSummary } from '../monitoring/observations/sectors/api.ts';
 export { type FleetPath, fleetPaths } from '../monitoring/observations/sectors/fleet-paths.ts';
-export { soleSectors } from '../monitoring/observations/sectors/holders.ts';
+export { sectorsLostWithMachine } from '../monitoring/observations/sectors/holders.ts';
 export type {
 	CheckedSector,
 	CheckProgress,

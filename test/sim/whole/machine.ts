@@ -243,6 +243,18 @@ export class Machine {
 		return runCommand(this, this.#world, words);
 	}
 
+	/** The `Machine` port. The node must resolve a host name to learn that it is a member's machine. */
+	#system(): Services['machine'] {
+		const { machines } = this.#world;
+		const addressOf = (machine: Machine): string => `2001:db8::${machines.indexOf(machine) + 1}`;
+		return {
+			addresses: () => [this.name, addressOf(this)],
+			lookup: async (name) => machines.filter(({ host }) => host === name).map(addressOf),
+			networkMounts: async () =>
+				new Map(this.mounts.map(({ server, disk }) => [disk.path, { server: addressOf(server) }])),
+		};
+	}
+
 	async #open(run: Run): Promise<RunningNode> {
 		const { web, network, seed } = this.#world;
 		const { clock } = run;
@@ -281,6 +293,7 @@ export class Machine {
 				serveGuests: async () => undefined,
 				stop: () => member.stop(),
 			},
+			machine: this.#system(),
 			cloned: new Promise(() => undefined),
 			store,
 			manifestStore: new ManifestStore(store),

@@ -9,6 +9,7 @@ import { PosterError } from '../../../domain/errors.ts';
 import type { ActorId } from '../../../domain/ids.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Clock } from '../../../ports/clock.ts';
+import type { Machine } from '../../../ports/machine.ts';
 import type { Random } from '../../../ports/random.ts';
 import type { Holdings, ReadFailure, VanillaSource } from '../../../ports/vanilla.ts';
 import { safeText } from '../../../text/safe-text.ts';
@@ -17,13 +18,15 @@ import type { Notices } from '../../base/messaging/notices.ts';
 import type { Queries } from '../../base/messaging/queries.ts';
 import type { DamageStore } from './damage-store.ts';
 import { forEachRun, pageOf, runsOf, sectorsByPath } from './pages.ts';
-import { hasSamePaths, listPaths, type PathList } from './path-list.ts';
+import { hasSamePaths, listPaths, type PathList, type PathMounts } from './path-list.ts';
 import { challengeGroup, sectorKey } from './prefetch-plan.ts';
 import { CHECK, type FailedCheck, INVENTORY } from './sector-queries.ts';
 import type { VanillaServer } from './vanilla-server.ts';
 
 /** After this long, a storage node reports the unfinished reads of a check, and is asked for them again. */
 export const CHECK_ANSWER_MS = 15_000;
+/** How often the mounts of the known paths are looked up again. */
+const MOUNTS_MS = 60_000;
 
 export interface LocalPorts {
 	readonly random: Random;
@@ -59,6 +62,10 @@ export class SectorHealth {
 	#changes = 0;
 	/** By a scan's problems, which the miners share. Emptied when paths or sectors change. */
 	#lists = new WeakMap<object, PathList>();
+	/** The paths of the latest scan. They are the same for all miners. */
+	#scannedPaths: Holdings['paths'];
+	#mounts: PathMounts = new Map();
+	#mountsDueMs = 0;
 
 	constructor(ports: LocalPorts, queries: Queries) {
 		this.#ports = ports;
@@ -82,7 +89,22 @@ export class SectorHealth {
 		if (holdings.paths !== stored.holdings.paths) this.#lists = new WeakMap();
 		if (revision !== this.#revision || !hasSamePaths(holdings, stored.holdings)) this.#announce();
 		stored.holdings = holdings;
+		this.#scannedPaths = holdings.paths;
 		this.#miners.set(miner, stored);
+	}
+
+	/** Finds out which paths are network mounts, if a path is new or the last result is old. */
+	async findMounts(machine: Machine): Promise<void> {
+		const now = this.#ports.clock.now();
+		const paths = this.#scannedPaths?.map(({ path }) => path) ?? [];
+		if (now < this.#mountsDueMs && paths.every((path) => this.#mounts.has(path))) return;
+		this.#mountsDueMs = now + MOUNTS_MS;
+		const found = await machine.networkMounts(paths);
+		const mounts = new Map(paths.map((path) => [path, found.get(path) ?? null]));
+		if (isDeepStrictEqual(mounts, this.#mounts)) return;
+		this.#mounts = mounts;
+		this.#lists = new WeakMap();
+		this.#announce();
 	}
 
 	#announce(): void {
@@ -172,7 +194,7 @@ export class SectorHealth {
 		withSpeeds: boolean,
 	): Pick<ResponseOf<typeof INVENTORY>, 'paths' | 'digest' | 'speeds' | 'listing'> {
 		const scans = this.#miners.values().map((stored) => stored.holdings);
-		const list = this.#lists.get(holdings.problems) ?? listPaths(holdings, scans);
+		const list = this.#lists.get(holdings.problems) ?? listPaths(holdings, scans, this.#mounts);
 		this.#lists.set(holdings.problems, list);
 		if (known === undefined) return { paths: list.paths.map((row, at) => ({ ...holdings.paths?.[at], ...row })) };
 		const speeds = [...(withSpeeds ? sectorsByPath(holdings).keys() : [])].flatMap((position) => {

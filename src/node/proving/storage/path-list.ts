@@ -1,6 +1,7 @@
 /** A storage node's paths as `inventory` lists them. The list is the same for all miners, and seldom changes. */
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import type { NetworkMount } from '../../../ports/machine.ts';
 import type { Holdings } from '../../../ports/vanilla.ts';
 import type { ResponseOf } from '../../base/messaging/fields.ts';
 import { sectorsByPath } from './pages.ts';
@@ -13,8 +14,11 @@ export interface PathList {
 	readonly listing: boolean;
 }
 
+/** By path. Null for a local disk. */
+export type PathMounts = ReadonlyMap<string | null, NetworkMount | null>;
+
 /** `scans` are the latest of all miners. */
-export function listPaths({ paths = [], problems }: Holdings, scans: Iterable<Holdings>): PathList {
+export function listPaths({ paths = [], problems }: Holdings, scans: Iterable<Holdings>, mounts: PathMounts): PathList {
 	const outages = problems.filter(({ kind }) => kind !== 'slow');
 	const reasons = new Map<string | null, string>(outages.toReversed().map(({ path, reason }) => [path, reason]));
 	const used = new Set<string | null | undefined>();
@@ -24,6 +28,7 @@ export function listPaths({ paths = [], problems }: Holdings, scans: Iterable<Ho
 		id,
 		problem: reasons.get(path) ?? null,
 		inUse: used.has(path),
+		...(mounts.has(path) && { mount: mounts.get(path) ?? null }),
 	}));
 	return {
 		paths: rows,

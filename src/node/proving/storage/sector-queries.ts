@@ -14,6 +14,8 @@ const failure = z.object({
 	arriving: z.boolean().exactOptional(),
 });
 export const speed = z.object({ readMs: z.number().min(0), sectorsPerSecond: z.number().min(0) }).exactOptional();
+/** The `NetworkMount` that a path is on, or null for a local disk. Absent if unknown, as before release 0.11. */
+const mount = z.object({ server: optional }).nullable().exactOptional();
 
 /** A storage node's index, as the changes after revision `since` of the process `run`. */
 export const INVENTORY = query(
@@ -26,7 +28,7 @@ export const INVENTORY = query(
 		more: z.boolean(),
 		/** Empty if the request has their `digest`. A path is `inUse` if it has sectors of any miner. */
 		paths: list(
-			z.object({ path: optional, id: optional, problem: optional, speed, inUse: z.boolean().exactOptional() }),
+			z.object({ path: optional, id: optional, problem: optional, speed, mount, inUse: z.boolean().exactOptional() }),
 			limits.queryItems,
 		),
 		digest: text.exactOptional(),

@@ -7,6 +7,8 @@
  * Example: the roster grants b the roles prover and storage, and its config enables storage and chain. Its only
  * effective role is storage.
  */
+
+import { isDeepStrictEqual } from 'node:util';
 import type { NodeRecord } from '../../../../codec/mesh/record.ts';
 import { rendezvousOrder } from '../../../../core/reader.ts';
 import { setBounded } from '../../../../domain/bounded-map.ts';
@@ -18,6 +20,7 @@ import { isWindowProofType } from '../../../../domain/proof.ts';
 import { isAssigned, ROLES, type Role, type RosterPeer } from '../../../../domain/roster.ts';
 import { compareNames } from '../../../../text/format.ts';
 import type { Needs } from '../../../base/node-base.ts';
+import { Machines } from './machines.ts';
 import { PROFILE, type Profile } from './profile.ts';
 import type { NodeRow, NodesReport } from './report.ts';
 import { WALL_CLOCK } from './wall-clock.ts';
@@ -43,6 +46,8 @@ export class MemberDirectory {
 	 * step. So the cache is valid for as long as the views are the same object.
 	 */
 	#listed: { readonly views: object; readonly members: readonly Member[] } | undefined;
+	/** The cached result of `machines`, with the members that it was last compared with and what it was built from. */
+	#machines = { members: [] as readonly Member[], inputs: [] as readonly unknown[], result: new Machines([]) };
 
 	constructor(ports: Needs<'clock' | 'core' | 'values' | 'queries'>) {
 		this.#ports = ports;
@@ -65,6 +70,17 @@ export class MemberDirectory {
 		});
 		this.#listed = { views, members };
 		return members;
+	}
+
+	/** Returns the same object until a member's name or machine changes. */
+	machines(): Machines {
+		const members = this.list();
+		const known = this.#machines;
+		if (members === known.members) return known.result;
+		const inputs = members.flatMap(({ name, profile }) => [name, profile?.machine]);
+		const result = isDeepStrictEqual(inputs, known.inputs) ? known.result : new Machines(members);
+		this.#machines = { members, inputs, result };
+		return result;
 	}
 
 	/**

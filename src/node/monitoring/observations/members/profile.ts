@@ -59,6 +59,21 @@ const Software = z.object({
 	probes: z.array(text),
 });
 
+/** The node's machine, and the servers that its config names as `HOST:PORT`. */
+const MachineProfile = z.object({
+	/** Its host name and IP addresses. */
+	addresses: z.array(text),
+	/** One for each record of the miner software. `miners` is null if an adapter's section implies the record. */
+	software: z.array(
+		z.object({ program: text, miners: numbers.nullable(), machines: z.array(text), fullNodes: z.array(text) }),
+	),
+	/** The servers of `storage.proxy`. */
+	proxies: z.array(text),
+	/** By host name, the IP addresses of those servers and of the node's full nodes. */
+	resolved: z.record(text, z.array(text)),
+});
+export type MachineProfile = z.infer<typeof MachineProfile>;
+
 const Profile = z.object({
 	version: text,
 	startedWallMs: z.int(),
@@ -90,6 +105,8 @@ const Profile = z.object({
 	pathLists: z.array(text).optional(),
 	/** The storage paths that Lotus, Curio or Damocles has stopped listing, and that the node still reads. */
 	droppedPaths: z.array(text).optional(),
+	/** Absent before release 0.11. */
+	machine: MachineProfile.optional(),
 	draining: z.boolean(),
 	/** What `[rehearsal]` turns on. Absent before release 0.4. */
 	rehearsal: z.object({ enabled: z.boolean(), proves: z.boolean() }).optional(),

@@ -11,6 +11,7 @@ import { fullNodesOf } from '../../../proving/chain/chain-settings.ts';
 import { slotName } from '../../../proving/workers/builtin-provers.ts';
 import { thisMachine } from '../../../proving/workers/resources.ts';
 import type { MemberDirectory } from './members.ts';
+import { watchOwnMachine } from './own-machine.ts';
 import { PROFILE, type Profile } from './profile.ts';
 import type { NodeEngine } from './report.ts';
 import { pathListsOf, softwareIn } from './setup.ts';
@@ -27,7 +28,9 @@ type SetupParts = {
 const NodesQuery = z.object({ clocks: queryFlag });
 
 export async function startInventory(
-	node: Needs<'config' | 'settings' | 'version' | 'clock' | 'core' | 'tasks' | 'values' | 'queries' | 'control'> &
+	node: Needs<
+		'config' | 'settings' | 'version' | 'clock' | 'core' | 'tasks' | 'values' | 'queries' | 'control' | 'machine'
+	> &
 		Signing &
 		SetupParts,
 	members: MemberDirectory,
@@ -38,6 +41,7 @@ export async function startInventory(
 ) {
 	const profile = await ownProfile(node, slots);
 	const crashes = crashCounter(node);
+	const machine = watchOwnMachine(node);
 	const publish = (): void =>
 		node.values.publish(PROFILE, '', {
 			...profile(),
@@ -47,6 +51,7 @@ export async function startInventory(
 			adapters: adapters.list(),
 			...softwareIn(node.settings.current),
 			...(node.chain?.program && { fullNodeProgram: node.chain.program }),
+			...(machine() && { machine: machine() }),
 			pathLists: pathListsOf(node.settings.current, node.workers.local?.listed),
 			droppedPaths: node.workers.local?.dropped.slice(0, limits.riskAlarms) ?? [],
 		});

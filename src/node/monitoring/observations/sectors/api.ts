@@ -68,7 +68,7 @@ export type SectorCounts = Readonly<z.infer<typeof SectorCounts>>;
 const Coverage = z.object({
 	/** No usable copy. */
 	noHolder: count,
-	/** Exactly one usable copy. Paths with the same sectorstore.json id count as one. */
+	/** Exactly one usable copy. Paths with the same sectorstore.json id count as one, and proxy storage adds none. */
 	oneHolder: count,
 	/** No usable copy, and due to be proven: not faulty, or recovering. Excludes `arriving`. */
 	atRisk: count,
@@ -78,6 +78,11 @@ const Coverage = z.object({
 	onlyProxied: count.exactOptional(),
 	/** By node name: the sectors that only this node can serve. */
 	lostWith: z.record(text, count).refine(isSmall),
+	/**
+	 * By node name: the further sectors that other nodes read from its machine, through a mount or the miner software.
+	 * Absent if there are none, and before release 0.11.
+	 */
+	alsoLostWithMachine: z.record(text, count).refine(isSmall).exactOptional(),
 });
 export type Coverage = Readonly<z.infer<typeof Coverage>>;
 

@@ -13,7 +13,9 @@ import { PAGE_SECTORS } from '../../../../codec/mesh/holdings-page.ts';
 import type { NodeId } from '../../../../domain/ids.ts';
 import type { Queries } from '../../../base/messaging/queries.ts';
 import { forEachRun, pageOf, pageRange } from '../../../proving/storage/pages.ts';
+import { Machines } from '../members/machines.ts';
 import type { PathSummary, SectorProblem } from './api.ts';
+import { CopyMachines, type MachineSet } from './copy-machines.ts';
 import { type Failure, Inventory, type PollRequest } from './inventory.ts';
 import type { StorageMember } from './members.ts';
 
@@ -37,6 +39,17 @@ export interface PageCopies {
 	readonly last: Uint8Array;
 	/** 1 if a usable copy is read without proxy storage. */
 	readonly direct: Uint8Array;
+	/** The `MachineSet` that all usable copies need. It has no meaning for a sector without one. */
+	readonly needed: Uint32Array;
+}
+
+/** What the copies on one path of one node have in common. The numbers are those of `PageCopies` and `LastSeen`. */
+interface PathCopy {
+	readonly place: number;
+	readonly node: number;
+	readonly storage: number;
+	readonly needed: MachineSet;
+	readonly isDirect: boolean;
 }
 
 /** What a storage node last reported about a copy. The node itself may have gone down since. */
@@ -60,6 +73,8 @@ interface LastSeen {
 export class Copies {
 	/** One for each storage node of the miner, whether it is up or not. Each `poll` replaces the list. */
 	inventories: readonly Inventory[] = [];
+	/** Where the members' servers run. `MinerWatch` sets it. */
+	machines = new Machines([]);
 	/** By sector, why a check could not read a sector that no node lists. `MinerWatch.checkUnlisted` sets it. */
 	unlisted: ReadonlyMap<number, SectorProblem> = new Map();
 	/** The failed checks that each node has reported, by node name. Each `poll` replaces the map. */
@@ -86,29 +101,37 @@ export class Copies {
 		return changes.includes(true) || known.size !== members.length || members.some(({ id }) => !known.has(id));
 	}
 
+	/** For one walk through the pages. */
+	copyMachines(): CopyMachines {
+		return new CopyMachines(this.machines, this.inventories);
+	}
+
 	/** Computes the usable copies of a page's sectors, and updates where each sector was last seen. */
-	page(page: number): PageCopies {
-		const node = new Uint16Array(PAGE_SECTORS);
-		const storage = new Uint16Array(PAGE_SECTORS);
+	page(page: number, machines: CopyMachines): PageCopies {
+		const copies = emptyPage();
+		const { node, last: states } = copies;
 		const { places, wasUsable } = this.#lastSeenIn(page);
 		const isListed = new Uint8Array(PAGE_SECTORS);
-		const states = new Uint8Array(PAGE_SECTORS);
-		const direct = new Uint8Array(PAGE_SECTORS);
 		const storages = new Map<string, number>();
 		this.inventories.forEach((inventory, position) => {
 			const hasFailed = failedOffsets(inventory, page);
-			const paths = new Map<number, { place: number; storage: number }>();
+			const paths = new Map<number, PathCopy>();
 			forEachRun(inventory.runs(page), (first, last, index) => {
 				const copy = paths.has(index) ? undefined : copyAt(inventory, index);
 				if (copy !== undefined) {
 					const key = storageKey(copy);
 					if (!storages.has(key)) storages.set(key, storages.size + 1);
 					const storage = copy.problem === null ? (storages.get(key) as number) : NONE;
-					paths.set(index, { place: this.#placeNumber(copy), storage });
+					paths.set(index, {
+						place: this.#placeNumber(copy),
+						node: position + 1,
+						storage,
+						needed: machines.neededBy(inventory, index),
+						isDirect: !isProxied(inventory, copy.path),
+					});
 				}
 				const path = paths.get(index);
 				const state = inventory.paths[index]?.problem === null ? LAST_COPY.intact : LAST_COPY.unavailable;
-				const isDirect = !isProxied(inventory, inventory.paths[index]?.path);
 				for (let offset = first; path !== undefined && offset <= last; offset++) {
 					const isUsable = path.storage !== NONE && !hasFailed.has(offset);
 					// After a start, we may never have seen a usable copy and must guess which one was lost last. Take the first
@@ -121,13 +144,11 @@ export class Copies {
 					isListed[offset] = 1;
 					if (!isUsable) continue;
 					wasUsable[offset] = Number(inventory.hasAnswered);
-					recordCopy(node, offset, position + 1);
-					recordCopy(storage, offset, path.storage);
-					if (isDirect) direct[offset] = 1;
+					addCopy(copies, offset, path, machines);
 				}
 			});
 		});
-		return { node, storage, last: states, direct };
+		return copies;
 	}
 
 	/** Sets the place of a sector's last usable copy from a record that was made before this node started. */
@@ -174,6 +195,15 @@ export class Copies {
 				return copy === undefined ? [] : { ...copy, problem: copy.problem ?? failureOf(inventory, sector) };
 			}),
 		);
+	}
+
+	/** The number of storages with a usable copy of the sector. Proxy storage counts only if there is no other. */
+	count(sector: number): number {
+		const usable = this.listed(sector).filter(({ problem }) => problem === null);
+		const direct = usable.filter(
+			({ node, path }) => !this.inventories.some((one) => one.member.name === node && isProxied(one, path)),
+		);
+		return new Set((direct.length > 0 ? direct : usable).map(storageKey)).size;
 	}
 
 	withSpeeds(paths: readonly PathSummary[]): readonly PathSummary[] {
@@ -231,6 +261,39 @@ function failedOffsets({ failed }: Inventory, page: number): ReadonlySet<number>
 	return new Set(
 		failed.flatMap(({ sectors }) => [...sectors.intersect(pageRange(page))].map((sector) => sector % PAGE_SECTORS)),
 	);
+}
+
+function emptyPage(): PageCopies {
+	return {
+		node: new Uint16Array(PAGE_SECTORS),
+		storage: new Uint16Array(PAGE_SECTORS),
+		last: new Uint8Array(PAGE_SECTORS),
+		direct: new Uint8Array(PAGE_SECTORS),
+		needed: new Uint32Array(PAGE_SECTORS),
+	};
+}
+
+/**
+ * Records a usable copy. The miner software reads the same disks as the storage nodes. So beside a direct copy, proxy
+ * storage is a further node that can serve the sector, but neither a further storage nor a spare for a machine.
+ */
+function addCopy(
+	{ node, storage, direct, needed }: PageCopies,
+	offset: number,
+	copy: PathCopy,
+	machines: CopyMachines,
+): void {
+	const hadDirect = direct[offset] === 1;
+	const isFirst = copy.isDirect ? !hadDirect : node[offset] === NONE;
+	recordCopy(node, offset, copy.node);
+	if (isFirst) {
+		storage[offset] = copy.storage;
+		needed[offset] = copy.needed;
+		direct[offset] = Number(copy.isDirect);
+	} else if (copy.isDirect || !hadDirect) {
+		recordCopy(storage, offset, copy.storage);
+		needed[offset] = machines.common(needed[offset] as MachineSet, copy.needed);
+	}
 }
 
 /** Records that `value` has a copy at the offset. A second, different value turns the entry into `SEVERAL`. */

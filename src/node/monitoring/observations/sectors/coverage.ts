@@ -18,7 +18,8 @@ import { forEachRun } from '../../../proving/storage/pages.ts';
 import type { Coverage, DeadlineSummary, MinerState, PathSummary } from './api.ts';
 import { type Arrivals, AWAITED_SECTORS, type DueSector } from './arrivals.ts';
 import { type Copies, type Copy, copyAt, LAST_COPY, NONE, type Place, SEVERAL } from './copies.ts';
-import { forEachLive } from './live-sectors.ts';
+import type { CopyMachines, MachineSet } from './copy-machines.ts';
+import { forEachLive, type Visit } from './live-sectors.ts';
 import { LOSS_SECTORS, type Loss } from './loss-records.ts';
 
 /** Sectors that are due to be proven, have no usable copy, and were last seen in one place. */
@@ -89,20 +90,26 @@ export async function measureCoverage(
 		onlyProxied: 0,
 		/** For each inventory, the number of sectors that no other node can serve. */
 		soleCopies: inventories.map(() => 0),
+		/** By `MachineSet`, the number of sectors that need those machines. */
+		needing: [] as number[],
 	}));
 	const groups = new RiskGroups(copies);
 	/** The sectors whose files may be on their way. New sectors have high numbers, so the last ones are kept. */
 	const candidates: DueSector[] = [];
 	const unusable = new Map<PartitionState, number>();
-	const pages = await forEachLive(clock, state, copies, (sector, deadline, node, storage, partition, last, direct) => {
+	const machines = copies.copyMachines();
+	const visit: Visit = (sector, deadline, partition, page, offset) => {
+		const node = page.node[offset] as number;
 		const tally = tallies[deadline] as (typeof tallies)[number];
 		if (node !== NONE) {
 			arrivals.noteUsable(state, sector);
 			// Proxy storage lists what the miner software has indexed, including sectors that were lost long ago. Those stay
 			// faulty and need no proof, so only due sectors count as depending on the proxy.
-			if (direct === 0 && needsProof(partition, sector)) tally.onlyProxied++;
-			if (storage !== SEVERAL) tally.oneHolder++;
+			if (page.direct[offset] === 0 && needsProof(partition, sector)) tally.onlyProxied++;
+			if (page.storage[offset] !== SEVERAL) tally.oneHolder++;
 			if (node !== SEVERAL) tally.soleCopies[node - 1] = (tally.soleCopies[node - 1] as number) + 1;
+			const needed = page.needed[offset] as MachineSet;
+			tally.needing[needed] = (tally.needing[needed] ?? 0) + 1;
 			return;
 		}
 		tally.noHolder++;
@@ -112,6 +119,7 @@ export async function measureCoverage(
 		unusable.set(partition, (unusable.get(partition) ?? 0) + 1);
 		if (!needsProof(partition, sector)) return;
 		tally.due++;
+		const last = page.last[offset] as number;
 		const mayBeArriving = last === LAST_COPY.lost && arrivals.isCandidate(sector);
 		if (!mayBeArriving) {
 			groups.add({ sector, deadline }, last);
@@ -119,28 +127,49 @@ export async function measureCoverage(
 		}
 		candidates.push({ sector, deadline });
 		if (candidates.length > AWAITED_SECTORS) groups.add(candidates.shift() as DueSector, LAST_COPY.lost);
-	});
+	};
+	const pages = await forEachLive(clock, state, (page) => copies.page(page, machines), visit);
 	const awaited = await arrivals.awaited(state, candidates);
 	const arriving: number[] = [];
 	for (const one of candidates) {
 		if (awaited.has(one.sector)) arriving[one.deadline] = (arriving[one.deadline] ?? 0) + 1;
 		else groups.add(one, LAST_COPY.lost);
 	}
-	const deadlines = tallies.map(({ soleCopies, due, onlyProxied, ...counts }, index) => ({
+	const deadlines = tallies.map(({ soleCopies, needing, due, onlyProxied, ...counts }, index) => ({
 		...counts,
 		...(onlyProxied > 0 && { onlyProxied }),
 		atRisk: due - (arriving[index] ?? 0),
 		...(arriving[index] !== undefined && { arriving: arriving[index] }),
 		...unreadableIn(state.deadlines[index]?.partitions ?? [], unusable),
-		lostWith: Object.fromEntries(
-			inventories.flatMap(({ member }, i) => (soleCopies[i] ? [[member.name, soleCopies[i]] as const] : [])),
-		),
+		...lossesByMember(inventories, soleCopies, machines, needing),
 	}));
 	return {
 		deadlines,
 		paths: await countPaths(clock, copies, pages),
 		risks: [...groups.risks.values()],
 		losses: groups.losses(),
+	};
+}
+
+function lossesByMember(
+	inventories: Copies['inventories'],
+	soleCopies: readonly number[],
+	machines: CopyMachines,
+	needing: readonly number[],
+): Pick<Coverage, 'lostWith' | 'alsoLostWithMachine'> {
+	const withNode = new Map(
+		inventories.flatMap(({ member }, i) => (soleCopies[i] ? [[member.name, soleCopies[i]]] : [])),
+	);
+	const withMachine = new Map<string, number>();
+	needing.forEach((count, set) => {
+		for (const name of machines.namesIn(set)) withMachine.set(name, (withMachine.get(name) ?? 0) + count);
+	});
+	const further = [...withMachine]
+		.map(([name, count]) => [name, count - (withNode.get(name) ?? 0)] as const)
+		.filter(([, count]) => count > 0);
+	return {
+		lostWith: Object.fromEntries(withNode),
+		...(further.length > 0 && { alsoLostWithMachine: Object.fromEntries(further) }),
 	};
 }
 

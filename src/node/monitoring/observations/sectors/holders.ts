@@ -48,6 +48,14 @@ export function soleSectors({ lostWith }: Pick<Coverage, 'lostWith'>, name: stri
 	return Object.hasOwn(lostWith, name) ? (lostWith[name] ?? 0) : 0;
 }
 
+/** The number of sectors that have no copy while the member's whole machine is off. */
+export function sectorsLostWithMachine(
+	counts: Pick<Coverage, 'lostWith' | 'alsoLostWithMachine'>,
+	name: string,
+): number {
+	return soleSectors(counts, name) + soleSectors({ lostWith: counts.alsoLostWithMachine ?? {} }, name);
+}
+
 /** The most sectors that could be left without a copy if these nodes went down together. */
 export function sectorsLostWith(counts: Counts, holders: readonly string[]): number {
 	const shared = holders.length > 1 ? sharedSectors(counts) : 0;

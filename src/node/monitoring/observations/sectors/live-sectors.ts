@@ -13,24 +13,22 @@ import type { Clock } from '../../../../ports/clock.ts';
 import { ownTurn } from '../../../base/runtime/own-turn.ts';
 import { pageOf, pageRange } from '../../../proving/storage/pages.ts';
 import type { MinerState } from './api.ts';
-import type { Copies } from './copies.ts';
+import type { PageCopies } from './copies.ts';
 
-/** `node`, `storage`, `last` and `direct` are the sector's entries in `PageCopies`. */
+/** The sector's entries in `page` are at `offset`. */
 export type Visit = (
 	sector: number,
 	deadline: number,
-	node: number,
-	storage: number,
 	partition: PartitionState,
-	last: number,
-	direct: number,
+	page: PageCopies,
+	offset: number,
 ) => void;
 
 /** Visits the live sectors, until `isDone` returns true before a page. Returns all pages that have live sectors. */
 export async function forEachLive(
 	clock: Clock,
 	state: MinerState,
-	copies: Copies,
+	copiesIn: (page: number) => PageCopies,
 	visit: Visit,
 	isDone?: () => boolean,
 ): Promise<readonly number[]> {
@@ -38,22 +36,13 @@ export async function forEachLive(
 	for (const [page, partitions] of byPage) {
 		if (isDone?.()) break;
 		await ownTurn(clock);
-		const { node, storage, last, direct } = copies.page(page);
+		const copies = copiesIn(page);
 		const range = pageRange(page);
 		for (const [deadline, partition] of partitions) {
 			const { bounds } = partition.live.intersect(range);
 			for (let i = 0; i < bounds.length; i += 2) {
 				for (let sector = bounds[i] as number; sector < (bounds[i + 1] as number); sector++) {
-					const offset = sector - page * PAGE_SECTORS;
-					visit(
-						sector,
-						deadline,
-						node[offset] as number,
-						storage[offset] as number,
-						partition,
-						last[offset] as number,
-						direct[offset] as number,
-					);
+					visit(sector, deadline, partition, copies, sector - page * PAGE_SECTORS);
 				}
 			}
 		}

@@ -1,6 +1,7 @@
 /** What the sector watch needs to know about the mesh and the miner software. start.ts implements it. */
 import type { Bitfield } from '../../../../domain/bitfield.ts';
 import type { ActorId, NodeId } from '../../../../domain/ids.ts';
+import type { Machines } from '../members/machines.ts';
 
 /** Where the miner software's view of the storage differs from ours. See unindexed.ts. */
 export interface Unindexed {
@@ -31,6 +32,8 @@ export interface MinerMembers {
 	/** All miners in the roster. */
 	miners(): readonly ActorId[];
 	storage(miner: ActorId): readonly StorageMember[];
+	/** The same object until a member's name or machine changes. */
+	machines(): Machines;
 	/** The other reachable chain nodes, highest epoch first. */
 	chain(miner: ActorId): readonly NodeId[];
 	/** The announced version of the chain nodes' reports. Undefined if this node must fetch the report at every poll. */

@@ -125,7 +125,9 @@ export class MinerWatch {
 			const sectorsChanged = state.deadlines.some(
 				({ partitions }, i) => partitions !== this.report?.state.deadlines[i]?.partitions,
 			);
-			const hasChanged = copiesChanged || sectorsChanged;
+			const machines = members.machines();
+			const hasChanged = copiesChanged || sectorsChanged || machines !== this.copies.machines;
+			this.copies.machines = machines;
 			if (this.#coverage === undefined || hasChanged || head.height >= this.#arrivals.nextUpdateEpoch)
 				this.#coverage = await this.#measure(state);
 			const faults = await this.#faults.read(state, sectorsChanged);

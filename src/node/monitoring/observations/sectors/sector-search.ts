@@ -3,14 +3,15 @@
  *
  * Invariant: the answers come from the state and inventories that the chain node already has. No disk is read.
  *
- * Example: nodes a and b both mount the one store that has sector 7. `locateSector` gives two holders but one copy.
- * The filter `one-holder` selects the sector. The filter `{ lose: 'a' }` does not, because b could still serve it.
+ * Example: sector 7 is on a disk of node a, which node b mounts. `locateSector` gives two holders but one copy. The
+ * filters `one-holder` and `{ lose: 'a' }` select the sector. `{ lose: 'b' }` does not, because a could still serve it.
  */
 import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import type { RequestOf, ResponseOf } from '../../../base/messaging/fields.ts';
 import type { Coverage, MinerState, MinerSummary } from './api.ts';
-import { type Copies, NONE, SEVERAL, storageKey } from './copies.ts';
+import { type Copies, NONE, type PageCopies, SEVERAL } from './copies.ts';
+import { sectorsLostWithMachine } from './holders.ts';
 import { forEachLive, type Visit } from './live-sectors.ts';
 import type { LOCATE, SELECT } from './wire.ts';
 
@@ -24,25 +25,33 @@ export async function selectSectors(
 	copies: Copies,
 	{ filter, deadline: only, countsOnly }: Omit<RequestOf<typeof SELECT>, 'miner'>,
 ): Promise<ResponseOf<typeof SELECT>> {
-	const countMatches = ({ noHolder, oneHolder, lostWith }: Coverage): number => {
-		if (typeof filter === 'object') return lostWith[filter.lose] ?? 0;
-		return filter === 'no-holder' ? noHolder : oneHolder;
+	const countMatches = (counts: Coverage): number => {
+		if (typeof filter === 'object') return sectorsLostWithMachine(counts, filter.lose);
+		return filter === 'no-holder' ? counts.noHolder : counts.oneHolder;
 	};
 	const rows = summary.deadlines.map((deadline) => {
 		const isWanted = only === undefined || only === deadline.index;
 		return { deadline: deadline.index, count: isWanted ? countMatches(deadline) : 0, sectors: [] as number[] };
 	});
-	const matches = (node: number, storage: number): boolean => {
-		if (filter === 'no-holder') return node === NONE;
-		if (node === NONE) return false;
-		return filter === 'one-holder' ? storage !== SEVERAL : copies.inventories[node - 1]?.member.name === filter.lose;
+	const machines = copies.copyMachines();
+	const matches = ({ node, storage, needed }: PageCopies, offset: number): boolean => {
+		if (filter === 'no-holder') return node[offset] === NONE;
+		if (node[offset] === NONE) return false;
+		if (filter === 'one-holder') return storage[offset] !== SEVERAL;
+		return machines.namesIn(needed[offset] as number).includes(filter.lose);
 	};
 	let room = countsOnly ? 0 : limits.sectorsListed;
 	const deadlines = state.deadlines.filter(({ index }) => rows[index]?.count !== 0);
-	const visit: Visit = (sector, deadline, node, storage) => {
-		if (matches(node, storage) && room-- > 0) rows[deadline]?.sectors.push(sector);
+	const visit: Visit = (sector, deadline, _partition, page, offset) => {
+		if (matches(page, offset) && room-- > 0) rows[deadline]?.sectors.push(sector);
 	};
-	await forEachLive(clock, { ...state, deadlines }, copies, visit, () => room <= 0);
+	await forEachLive(
+		clock,
+		{ ...state, deadlines },
+		(page) => copies.page(page, machines),
+		visit,
+		() => room <= 0,
+	);
 	for (const { sectors } of rows) sectors.sort((a, b) => a - b);
 	return rows.filter(({ count }) => count > 0);
 }
@@ -50,8 +59,7 @@ export async function selectSectors(
 type Location = ResponseOf<typeof LOCATE>[number];
 
 export function locateSector({ deadlines }: MinerState, copies: Copies, sector: number): Location {
-	const holders = copies.of(sector);
-	const stored = { copies: new Set(holders.filter(({ problem }) => problem === null).map(storageKey)).size, holders };
+	const stored = { copies: copies.count(sector), holders: copies.of(sector) };
 	for (const { index, partitions } of deadlines) {
 		const partition = partitions.findIndex(({ all }) => all.has(sector));
 		const sets = partitions[partition];

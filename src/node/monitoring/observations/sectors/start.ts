@@ -52,6 +52,7 @@ export function startHealth(
 		| 'settings'
 		| 'clock'
 		| 'random'
+		| 'machine'
 		| 'log'
 		| 'metrics'
 		| 'store'
@@ -115,6 +116,7 @@ export function startHealth(
 		poll('precheck', () => precheck?.run());
 		poll('unlisted', () => local?.checkUnlisted(health));
 		poll('recheck', () => sectors?.recheck());
+		poll('mounts', () => sectors?.findMounts(node.machine));
 		poll('damage', () => sectors?.save());
 		if (core.hasQuietRoles()) poll('miners', () => health.pollWithBackoff(signal));
 		else for (const miner of members.miners()) poll(minerAddress(miner), () => health.poll(miner, signal));
@@ -172,6 +174,7 @@ function minerMembers(
 				version: notices.versionOf(id, 'inventory', REFRESH_EPOCHS),
 				listed: core.holdingsOf(id, miner),
 			})),
+		machines: () => directory.machines(),
 		chain: (miner) =>
 			chainNodes(miner)
 				.sort((a, b) => b.epoch - a.epoch)

@@ -26,7 +26,7 @@ export function summarize(
 			...(coverage.deadlines[times.index] as Coverage),
 		}),
 	);
-	const nodes = new Set(deadlines.flatMap(({ lostWith }) => Object.keys(lostWith)));
+	const alsoLost = deadlines.map((one) => one.alsoLostWithMachine).filter((one) => one !== undefined);
 	const arriving = deadlines.reduce((sum, deadline) => sum + (deadline.arriving ?? 0), 0);
 	const onlyProxied = deadlines.reduce((sum, deadline) => sum + (deadline.onlyProxied ?? 0), 0);
 	return {
@@ -42,11 +42,17 @@ export function summarize(
 		...totals([...SECTOR_SETS, 'noHolder', 'oneHolder', 'atRisk'], deadlines, (deadline, key) => deadline[key]),
 		...(arriving > 0 && { arriving }),
 		...(onlyProxied > 0 && { onlyProxied }),
-		lostWith: totals([...nodes], deadlines, ({ lostWith }, node) => lostWith[node] ?? 0),
+		lostWith: totalsByNode(deadlines.map(({ lostWith }) => lostWith)),
+		...(alsoLost.length > 0 && { alsoLostWithMachine: totalsByNode(alsoLost) }),
 		deadlines,
 		paths: coverage.paths,
 		...extras,
 	};
+}
+
+function totalsByNode(rows: readonly Coverage['lostWith'][]): Coverage['lostWith'] {
+	const nodes = new Set(rows.flatMap((row) => Object.keys(row)));
+	return totals([...nodes], rows, (row, node) => row[node] ?? 0);
 }
 
 function totals<Key extends string, Row>(

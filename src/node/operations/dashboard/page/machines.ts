@@ -87,8 +87,10 @@ export function pathTable(
 		Path: ({ path }) => path,
 		Sectors: ({ sectors }) => number(sectors),
 		'Read time': (path) => (path.speed && !faultOf(path, nodes) ? `${number(path.speed.readMs)} ms` : null),
-		'Lost if the node fails': ({ node }) =>
-			number(sum(miners, ({ lostWith }) => (Object.hasOwn(lostWith, node) ? (lostWith[node] ?? 0) : 0))),
+		'Lost if the node fails': ({ node }) => {
+			const counts = miners.flatMap(({ lostWith, alsoLostWithMachine = {} }) => [lostWith, alsoLostWithMachine]);
+			return number(sum(counts, (byNode) => (Object.hasOwn(byNode, node) ? (byNode[node] ?? 0) : 0)));
+		},
 	});
 }
 

@@ -1,0 +1,82 @@
+/**
+ * Says which members' machines a copy needs. A local copy needs only the machine of its storage node. A network mount
+ * also needs the machine that has the disk, and proxy storage the one that runs the miner software.
+ *
+ * Invariant: a sector is lost with a machine if each of its usable copies needs that machine.
+ *
+ * Example: store-1 has a disk that main mounts. The copy of store-1 needs {store-1}, and that of main needs
+ * {main, store-1}. They have store-1 in common, so the sectors are lost with store-1 but not with main.
+ */
+import type { Machines } from '../members/machines.ts';
+import type { Inventory } from './inventory.ts';
+
+/** A set of machines has a number, so that a typed array can hold one for each sector. */
+export type MachineSet = number;
+
+/** Describes one state of the inventories. */
+export class CopyMachines {
+	readonly #machines: Machines;
+	readonly #inventories: readonly Inventory[];
+	/** The member names in each set. */
+	readonly #sets: (readonly string[])[] = [];
+	readonly #numbers = new Map<string, MachineSet>();
+
+	// The caches. Each is filled on first use.
+	readonly #ofPaths = new Map<Inventory, MachineSet[]>();
+	readonly #common: MachineSet[][] = [];
+	/** By the id in sectorstore.json: the members that report the store, and whether it is on their own disk. */
+	#stores: Map<string | null, { readonly name: string; readonly isLocal: boolean | undefined }[]> | undefined;
+
+	constructor(machines: Machines, inventories: readonly Inventory[]) {
+		this.#machines = machines;
+		this.#inventories = inventories;
+	}
+
+	/** `index` is a position in the inventory's paths. */
+	neededBy(inventory: Inventory, index: number): MachineSet {
+		const known = this.#ofPaths.get(inventory) ?? [];
+		this.#ofPaths.set(inventory, known);
+		known[index] ??= this.#setOf([inventory.member.name, ...this.#serversOf(inventory, index)]);
+		return known[index];
+	}
+
+	common(a: MachineSet, b: MachineSet): MachineSet {
+		if (a === b) return a;
+		this.#common[a] ??= [];
+		this.#common[a][b] ??= this.#setOf(this.namesIn(a).filter((name) => this.namesIn(b).includes(name)));
+		return this.#common[a][b];
+	}
+
+	namesIn(set: MachineSet): readonly string[] {
+		return this.#sets[set] ?? [];
+	}
+
+	#serversOf({ member, paths }: Inventory, index: number): readonly string[] {
+		const { path = null, id = null, mount } = paths[index] ?? {};
+		if (path === null) return this.#machines.proxyHostsOf(member.name);
+		if (mount === null) return [];
+		const named = mount?.server ? this.#machines.membersAt(mount.server, member.name) : [];
+		if (named.length > 0 || id === null) return named;
+		// Without a member at the server's address, the store's id shows who has the disk. A member before release 0.11
+		// does not say which paths are mounts. It is taken to have what another mounts, and to mount what another has.
+		const holders = this.#holdersOf(id).filter(({ isLocal }) => isLocal ?? mount !== undefined);
+		return holders.map(({ name }) => name);
+	}
+
+	#holdersOf(id: string): readonly { readonly name: string; readonly isLocal: boolean | undefined }[] {
+		this.#stores ??= Map.groupBy(
+			this.#inventories.flatMap(({ member: { name }, paths }) =>
+				paths.map(({ id, mount }) => ({ id, name, isLocal: mount === undefined ? undefined : mount === null })),
+			),
+			(store) => store.id,
+		);
+		return this.#stores.get(id) ?? [];
+	}
+
+	#setOf(names: readonly string[]): MachineSet {
+		const set = [...new Set(names)].sort();
+		const number = this.#numbers.get(set.join()) ?? this.#sets.push(set) - 1;
+		this.#numbers.set(set.join(), number);
+		return number;
+	}
+}

@@ -1,0 +1,144 @@
+/**
+ * Says which full nodes and which machines of the miner software are lost with a member's machine, or with one server.
+ * `sectorsLostWithMachine` does the same for the sectors.
+ *
+ * Invariant: a server counts as lost only if a profile shows where it runs. What no profile shows is in `unknown`.
+ *
+ * Example: main runs lotus-miner and the only full node, which spare uses too. Without main's machine, lotus-miner
+ * has neither a machine nor a full node, and spare has no full node.
+ */
+import { minerAddress } from '../../../../codec/chain/address.ts';
+import type { ActorId } from '../../../../domain/ids.ts';
+import { isAssigned } from '../../../../domain/roster.ts';
+import { countOf } from '../../../../text/format.ts';
+import { listText, minersText } from '../../../../text/lists.ts';
+import { Machines, splitAddress } from '../../observations/members/machines.ts';
+import { effectiveRoles, type Member } from '../../observations/members/members.ts';
+import { findSoftware } from '../../observations/miner-software/find-software.ts';
+import type { Situation } from './situation.ts';
+
+export interface Loss {
+	/** True if the server that `namedBy` reaches at this URL or `HOST:PORT` is lost. */
+	includes(address: string, namedBy: Member): boolean;
+	/** The members that lose all their full nodes. */
+	readonly withoutFullNode: readonly Member[];
+	software(miner: ActorId): SoftwareLoss;
+	/** One sentence for each fact that the mesh lacks. */
+	readonly unknown: readonly string[];
+}
+
+export interface SoftwareLoss {
+	/** The addresses of its lost machines. */
+	readonly machines: readonly string[];
+	readonly losesAllMachines: boolean;
+	/** It loses all its full nodes. */
+	readonly losesFullNode: boolean;
+}
+
+interface Server {
+	readonly address: string;
+	readonly namedBy: Member;
+}
+
+interface SoftwareServers {
+	readonly machines: readonly Server[];
+	readonly fullNodes: readonly Server[];
+	/** The machines come from adapters' sections. Each is then a program of its own, and any may be the miner's. */
+	readonly isImplied: boolean;
+}
+
+export function lostWithMachine(situation: Situation, member: Member): Loss {
+	const machines = new Machines(situation.members);
+	const includes: Loss['includes'] = (address, { name }) => machines.membersAt(address, name).includes(member.name);
+	const unknown = [olderMembersText(situation, member), softwareText(situation), proxyText(situation, member)];
+	return { ...lossOf(situation, includes), unknown: unknown.flat() };
+}
+
+/** `server` is `HOST[:PORT]` as this node would reach it. Without a port, all servers on that host are lost. */
+export function lostWithServer(situation: Situation, server: string): Loss {
+	const { members } = situation;
+	const machines = new Machines(members);
+	// Two addresses are of the same machine if they lead to the same member, or else if they share an alias.
+	const identify = (address: string, namedBy: string): readonly string[] => {
+		const names = machines.membersAt(address, namedBy);
+		return names.length > 0 ? names : machines.aliasesOf(address, namedBy);
+	};
+	const { host, port } = splitAddress(server);
+	// The operator may have taken the host name from another member's config.
+	const self = members.find((member) => member.self);
+	const resolver = [self, ...members].find((member) => member?.profile?.machine?.resolved[host]) ?? self;
+	const lost = identify(server, resolver?.name ?? '');
+	const includes: Loss['includes'] = (address, { name }) =>
+		(port === '' || splitAddress(address).port === port) && identify(address, name).some((one) => lost.includes(one));
+	return { ...lossOf(situation, includes), unknown: [...olderMembersText(situation), ...softwareText(situation)] };
+}
+
+function lossOf(situation: Situation, includes: Loss['includes']): Omit<Loss, 'unknown'> {
+	const isLost = ({ address, namedBy }: Server): boolean => includes(address, namedBy);
+	const areAllLost = (servers: readonly Server[]): boolean => servers.length > 0 && servers.every(isLost);
+	return {
+		includes,
+		withoutFullNode: situation.members.filter((member) => areAllLost(serversOf(member, member.profile?.fullNodes))),
+		software: (miner) => {
+			const { machines, fullNodes, isImplied } = softwareServers(situation, miner);
+			return {
+				machines: [...new Set(machines.filter(isLost).map(({ address }) => address))],
+				losesAllMachines: isImplied ? machines.some(isLost) : areAllLost(machines),
+				losesFullNode: areAllLost(fullNodes),
+			};
+		},
+	};
+}
+
+function serversOf(namedBy: Member, addresses: readonly string[] = []): readonly Server[] {
+	return addresses.map((address) => ({ address, namedBy }));
+}
+
+/** An adapter's section names no miners, so its servers count only if no entry of [[miner_software]] names any. */
+function softwareServers({ members, setupOf }: Situation, miner: ActorId): SoftwareServers {
+	const { kind } = findSoftware(members, setupOf, miner);
+	const records = members.flatMap((member) =>
+		(member.profile?.machine?.software ?? [])
+			.filter(({ program, miners }) => program === kind && (miners?.includes(miner) ?? isAssigned(member, miner)))
+			.map((record) => ({ ...record, member })),
+	);
+	const written = records.filter(({ miners, machines }) => miners !== null && machines.length > 0);
+	return {
+		isImplied: written.length === 0,
+		machines: (written.length > 0 ? written : records).flatMap(({ member, machines }) => serversOf(member, machines)),
+		fullNodes: records.flatMap(({ member, fullNodes }) => serversOf(member, fullNodes)),
+	};
+}
+
+/** A member matters if it is the one that is lost, or if it may use the disks or the full node of another. */
+function olderMembersText({ members }: Situation, lost?: Member): string[] {
+	const matters = (member: Member): boolean =>
+		member === lost || effectiveRoles(member).some((role) => role === 'chain' || role === 'storage');
+	const names = members.filter((member) => matters(member) && !member.profile?.machine).map(({ name }) => name);
+	if (names.length === 0) return [];
+	return [
+		`Disks and programs that are shared with ${listText(names, 'members')} may be missing from this answer, because a member reports them only once it has run release 0.11 or later.`,
+	];
+}
+
+/** The deadlines of an active miner do not depend on its miner software. */
+function softwareText(situation: Situation): string[] {
+	const miners = situation.miners.filter((miner) => {
+		if (situation.modeOf(miner) === 'active') return false;
+		const { machines, fullNodes } = softwareServers(situation, miner);
+		return machines.length === 0 || fullNodes.length === 0;
+	});
+	if (miners.length === 0) return [];
+	return [
+		`The mesh does not know where the miner software of ${minersText(miners.map(minerAddress))} or its full node runs, so this answer assumes that they stay up.`,
+	];
+}
+
+/** A storage node would list the sectors on its own disks. */
+function proxyText({ summaries }: Situation, member: Member): string[] {
+	const count = summaries.reduce((sum, { onlyProxied = 0 }) => sum + onlyProxied, 0);
+	if (count === 0 || effectiveRoles(member).includes('storage')) return [];
+	return [
+		`The mesh reads ${countOf(count, 'sector')} only through the miner software, and does not know whether ${member.name} has their disks.`,
+	];
+}

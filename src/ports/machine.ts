@@ -1,0 +1,15 @@
+/** A file system whose disks are in another machine. */
+export interface NetworkMount {
+	/** The server's IP address. Null if the mount does not name a single server. */
+	readonly server: string | null;
+}
+
+/** What the operating system knows about this machine and its network. */
+export interface Machine {
+	/** Its host name and its IP addresses, without those of the loopback interface. */
+	addresses(): readonly string[];
+	/** The IP addresses of a host name. Empty if it cannot be resolved. */
+	lookup(name: string): Promise<readonly string[]>;
+	/** The storage paths whose sectors are on a network mount. It may wait for as long as a mount hangs. */
+	networkMounts(paths: readonly string[]): Promise<ReadonlyMap<string, NetworkMount>>;
+}

@@ -1,0 +1,38 @@
+/** What is lost with a machine whose disks other members read. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { MachineLayout } from '../whole/layout.ts';
+import type { World } from '../whole/world.ts';
+import { complete, DUE, expectNext, expectNone, SECTORS, startHealthy, statesOf } from './monitored.ts';
+
+const SERVER: MachineLayout = { name: 'server', roles: ['storage'], disks: { '/mnt/b': { 1000: [3, 4] } } };
+const VIEWS = { 'a network mount': { mounts: ['/mnt/b'] }, 'proxy storage': { hasProxy: true } };
+
+function start(view: Partial<MachineLayout>): Promise<World> {
+	const main = { ...complete('main'), disks: { '/mnt/a': { 1000: [1, 2] } }, ...view };
+	const miners = [{ id: 1000, deadlines: { [DUE]: SECTORS } }];
+	return startHealthy([main, SERVER], { caller: 'lotus', miners, epochMs: 30_000 });
+}
+
+async function listed(world: World, ...filter: string[]): Promise<number[]> {
+	const { stdout } = await world.machine('main').cli('sectors', ...filter, '--json');
+	return JSON.parse(stdout).miners[0].deadlines.flatMap(({ sectors }) => sectors);
+}
+
+for (const [name, view] of Object.entries(VIEWS)) {
+	test(`${name} is no spare for the machine that has the disk`, async () => {
+		using world = await start(view);
+		await world.epochs(1);
+		assert.deepEqual(await listed(world, '--lose', 'server'), [3, 4]);
+		assert.deepEqual(await listed(world, '--lose', 'main'), [1, 2]);
+		assert.deepEqual(await listed(world, '--one-holder'), SECTORS);
+		assert.match((await world.machine('main').cli('sectors')).stdout, /Lost if server dies: 2 sectors/);
+	});
+
+	test(`${name} is a spare for a node that dies on a running machine`, async () => {
+		using world = await start(view);
+		world.machine('server').kill();
+		await expectNext(world, 'warning member-down');
+		assert.deepEqual(await statesOf(world), ['safe']);
+	});
+}
