@@ -64,7 +64,7 @@ export async function checkMachine(
 	});
 	const absent = options.wallet?.find((wallet) => wallet !== 'node' && !existsSync(wallet));
 	if (absent !== undefined)
-		throw usageError(`--wallet ${absent} does not exist`, 'Give a file from `lotus wallet export`, or "node".');
+		throw usageError(`--wallet ${absent} does not exist`, 'Give a file from `lotus wallet export ADDRESS`, or "node".');
 	const slots = rosterSlots(own === undefined ? trial.config : await loadConfig(own), roles);
 	return { survey, slots, sources: trial.config.proofs.sources };
 }

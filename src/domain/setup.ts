@@ -14,9 +14,11 @@ export const FULL_NODE_COMMANDS = {
 
 /** Each replaces the whole list (lotus `cli/spcli/actor.go`, curio `cmd/sptool`, damocles `internal/util_sealer_actor.go`). */
 export const CONTROL_COMMANDS = {
-	'lotus-miner': (miner: string) => `lotus-miner --actor ${miner} actor control set`,
-	sptool: (miner: string) => `sptool --actor ${miner} actor control set`,
-	'damocles-manager': (miner: string) => `damocles-manager util sealer actor --miner ${miner} control set`,
+	'lotus-miner': (miner: string, addresses: string) =>
+		`lotus-miner --actor ${miner} actor control set --really-do-it ${addresses}`,
+	sptool: (miner: string, addresses: string) => `sptool --actor ${miner} actor control set --really-do-it ${addresses}`,
+	'damocles-manager': (miner: string, addresses: string) =>
+		`damocles-manager util sealer actor --miner ${miner} control set --really-do-it ${addresses}`,
 };
 export type Tool = keyof typeof CONTROL_COMMANDS;
 
@@ -90,7 +92,7 @@ function stepTexts(facts: StepFacts, { fullNode = 'lotus', tool, pathLists = [] 
 		export: `\`${wallet} export ${target}\` prints the private key, on the machine that has it.`,
 		import: `\`${wallet} export ${target}\` prints the private key on the machine that has it, and \`${wallet} import\` adds it. Keep it out of chats and logs.`,
 		control: tool
-			? `\`${CONTROL_COMMANDS[tool](miner)} --really-do-it ${target}\` adds it. It needs the owner's key and replaces the whole list, so it names the present control addresses too.`
+			? `\`${CONTROL_COMMANDS[tool](miner, target ?? '')}\` adds it. It needs the owner's key and replaces the whole list, so it names the present control addresses too.`
 			: `Set the control addresses of ${miner} to ${target}, which keeps the others. ${UNKNOWN_SOFTWARE}`,
 		attach: tool ? ATTACH_STEPS[tool](shellCommand([target ?? ''])) : UNKNOWN_SOFTWARE,
 		paths,

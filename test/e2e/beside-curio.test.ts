@@ -3,7 +3,7 @@
  * all proofs are real. The chain advances only when the test mines, so a busy machine misses no deadline.
  */
 import assert from 'node:assert/strict';
-import { readdir, readFile, rm } from 'node:fs/promises';
+import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { alertReceiver } from '../support/fakes/alert-receiver.ts';
@@ -199,10 +199,8 @@ async function createSender({ chain, curio, first }: Site): Promise<string> {
 	await chain.call('Devnet.Mine', [2, 0]);
 
 	await curio.wallet.importKey(printed(/lotus wallet import (\S+)/)[0]);
-	const [reserved] = printed(/TerminateControl.*?"(\w+)",/s);
+	const [reserved] = printed(/TerminateControl = \["(\w+)"/);
 	curio.wallet.reserved.add(reserved);
-	await first.addToConfig(`[[miner_software.addresses]]\nminers = ["f01000"]\nreserved = ["${reserved}"]\n`);
-	await first.type('poster-node reload');
 
 	const control = printed(/sptool .*control set --really-do-it (\w+)/);
 	await chain.call('Devnet.SetAddresses', ['f01000', chain.started.miners[0].sender, control]);
@@ -223,11 +221,22 @@ async function addStorageNode({ bench, curio, first, second }: Site): Promise<vo
 	await second.restartService();
 }
 
+/** The last step of the guide's section on adding machines. */
+async function removeProxy({ first }: Site): Promise<void> {
+	const file = join(first.home, 'config.toml');
+	const tables = (await readFile(file, 'utf8')).split(/^(?=\[)/m);
+	await writeFile(file, tables.filter((table) => !table.startsWith('[[storage.proxy]]')).join(''));
+	await rm(join(first.home, 'miner-token'));
+	await first.restartService();
+}
+
 async function standBy(site: Site): Promise<void> {
 	await site.first.type(fromGuide('stand-by', 'mode f01000 standby'));
 	// The sectors of the second machine would vanish with Curio, just when the mesh needs them.
 	await waitForVerdict(site, 'unknown', /only through Curio/);
 	await addStorageNode(site);
+	await waitForVerdict(site, 'safe');
+	await removeProxy(site);
 	await waitForVerdict(site, 'safe');
 
 	await meshProves(site, DEADLINE.standby);

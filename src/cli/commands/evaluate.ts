@@ -46,7 +46,7 @@ interface Setup extends Draft {
 /** The temporary node does not use these choices of `init`. */
 const UNUSED = ['senders', 'roles', 'wallet', 'listen'];
 const FULL_NODE_ADVICE =
-	'Run it as the user of your miner software, or name its repo with --from. For Curio, run `curio config get base > base.toml` and add --from base.toml. Or pass --full-node with the output of `lotus auth api-info --perm read`.';
+	'Run it as the user of your miner software, or name its repo with --from. For Curio, run `(set -a; . /etc/curio.env; curio config get base) > base.toml` and add --from base.toml. Or pass --full-node with the output of `lotus auth api-info --perm read`.';
 
 export async function evaluate(options: EvaluateOptions): Promise<void> {
 	const signal = interruption();

@@ -1,10 +1,16 @@
 /** The output of `roster miner senders`. */
 
+import { dirname } from 'node:path';
 import type { Tool } from '../../domain/setup.ts';
+import { commandFor } from '../../node/entry/home.ts';
 import { firstFundsFil, type OwnerSteps } from '../../node/entry/miners.ts';
+import { curioSenderSteps } from '../../node/entry/setup.ts';
 import { countOf } from '../../text/format.ts';
 import { minersText } from '../../text/lists.ts';
-import { shellCommand } from '../../text/shell.ts';
+
+/** `terminate_sectors` accepts the same callers as `submit_windowed_post` (builtin-actors, actors/miner/src/lib.rs). */
+const SENDER_POWER =
+	"Before the owner signs: whoever has a control address's key can terminate the miner's sectors. Guard these keys and their backups (docs/threat-model.md#what-a-senders-key-can-do).";
 
 export interface SenderRow extends Partial<OwnerSteps> {
 	readonly miner: string;
@@ -31,7 +37,7 @@ export function renderSenders({ keys, miners, steps }: SendersReport, changes: r
 	return [
 		...(created > 0 ? [`Created ${countOf(created, 'key file')} in ${keys}. Back them up before they get funds.`] : []),
 		...changes,
-		...ownerLines(miners),
+		...ownerLines(miners, commandFor(dirname(keys))),
 		...(steps.length > 0 ? ['', 'On this node:', ...steps.map((step) => `  ${step}`)] : []),
 		'',
 		waiting.length > 0
@@ -43,44 +49,21 @@ export function renderSenders({ keys, miners, steps }: SendersReport, changes: r
 		.trimStart();
 }
 
-function ownerLines(rows: readonly SenderRow[]): string[] {
+function ownerLines(rows: readonly SenderRow[], posterNode: string): string[] {
 	const funds = rows.flatMap(({ fund, miner }) => (fund ? `${fund}    # ${miner}` : []));
 	const byOwner = [...Map.groupBy(rows, ({ owner }) => owner).values()].flat();
 	const controls = byOwner.flatMap(({ control, owner }) => (control ? `${control}    # owner ${owner}` : []));
 	const notes = [...Map.groupBy(rows, ({ warning }) => warning)].flatMap(([warning, group]) =>
 		warning ? `Note on ${minersText(group.map(({ miner }) => miner))}: ${warning}` : [],
 	);
+	const besideCurio = rows.filter(({ tool, control }) => tool === 'sptool' && control);
 	const totalFil = rows.reduce((sum, { fund, tool }) => sum + (fund ? firstFundsFil(tool) : 0), 0);
 	return [
 		...block(`Send ${totalFil} FIL in all, from any wallet, and wait until it has arrived:`, funds),
-		...curioLines(rows.filter(({ tool, control }) => tool === 'sptool' && control)),
+		...curioSenderSteps(besideCurio, posterNode).flatMap(({ title, lines }) => block(title, lines)),
+		...(controls.length > 0 ? ['', SENDER_POWER] : []),
 		...block('Let each owner add its senders as control addresses. The commands keep the current ones:', controls),
 		...notes,
-	];
-}
-
-/**
- * Curio alerts for every control address that its full node's wallet lacks (`balanceCheck` in alertmanager/alerts.go).
- * With the key, it would send proofs from that address, and choose the same nonces as the mesh. It sends no proof from
- * an address in `TerminateControl`, and none of its tasks uses that list (lib/multictladdr/multiaddresses.go:45,59).
- *
- * `curio config set` parses a layer before it saves it, and `config edit` does not (cmd/curio/config.go). Neither sets the
- * timestamp by which a running Curio notices a change (`changeMonitor` in deps/config/dynamic.go), so it must restart.
- */
-function curioLines(rows: readonly SenderRow[]): string[] {
-	if (rows.length === 0) return [];
-	return [
-		...block(
-			"Keep Curio from sending with these addresses. Run `curio config get base > base.toml`, and add each to TerminateControl in its miner's [[Addresses]]:",
-			rows.map(({ sender, miner }) => `"${sender}",    # ${miner}`),
-		),
-		'Save the layer with `curio config set base.toml`, and delete the file, which holds secrets.',
-		"Restart Curio's machines one at a time, each while it is not proving. Until then, they ignore the change.",
-		"Also add each address to `reserved` in the mesh's config (docs/guides/stand-by.md#beside-curio).",
-		...block(
-			'Then import the keys into every full node that Curio uses, or Curio alerts that they are missing:',
-			rows.flatMap(({ keyFile }) => (keyFile ? shellCommand(['lotus', 'wallet', 'import', keyFile]) : [])),
-		),
 	];
 }
 

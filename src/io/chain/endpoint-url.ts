@@ -3,7 +3,8 @@
 import { badValue, parseList, unquote } from '../../input/values.ts';
 import { containsCredential, registerSecret } from '../../text/safe-text.ts';
 
-const EXPECTED = 'expected a URL such as "ws://127.0.0.1:1234/rpc/v1", or the output of `lotus auth api-info`';
+const EXPECTED =
+	'expected a URL such as "ws://127.0.0.1:1234/rpc/v1", or the output of `lotus auth api-info --perm read`';
 const MULTIADDR = /^\/(?:ip[46]|dns[46]?)\/([^/]+)\/tcp\/(\d+)((?:\/(?:tls|https?|wss?))*)\/?$/i;
 const HOST_PORT = /^([\w.-]+|\[[\da-f:]+\]):\d+(\/|$)/i;
 const SCHEME = /^[a-z]+:\/\//i;
@@ -54,7 +55,8 @@ export function parseToken(text: string): string {
 
 function checkedToken(token: string): string {
 	// An HTTP header cannot carry other characters.
-	if (!/^[\x21-\x7e]+$/.test(token)) throw badValue('expected one token, as `lotus auth create-token` prints it');
+	if (!/^[\x21-\x7e]+$/.test(token))
+		throw badValue('expected one token, as `lotus auth create-token --perm read` prints it');
 	registerSecret(token);
 	return token;
 }

@@ -5,6 +5,7 @@
 
 import { join } from 'node:path';
 import { z } from 'zod';
+import { minerAddress } from '../../codec/chain/address.ts';
 import { signingBytes } from '../../codec/chain/message.ts';
 import { parseJson } from '../../codec/json-read.ts';
 import { expected, PosterError } from '../../domain/errors.ts';
@@ -141,4 +142,9 @@ function malformed(path: string, why: string, cause?: unknown): PosterError {
 		advice: 'Save the output of `wallet export` of Lotus, Venus or Forest in it, with mode 600.',
 		meta: { path },
 	});
+}
+
+/** Where `roster miner senders` puts the key that it creates. */
+export function keyFileOf(folder: string, miner: ActorId): string {
+	return join(folder, `${minerAddress(miner)}.key`);
 }

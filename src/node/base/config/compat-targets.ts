@@ -65,7 +65,7 @@ export async function readCurioSecret(file: string | undefined): Promise<Uint8Ar
 		'config-path',
 		`storage.curio_secret_file ${bytes ? 'contains no base64 secret' : 'does not exist'}`,
 		{
-			advice: 'Save the StorageRPCSecret from `curio config get base` in a file, and set this option to its path.',
+			advice: 'Save the StorageRPCSecret of the base layer in a file, and set this option to its path.',
 		},
 	);
 }

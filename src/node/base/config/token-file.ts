@@ -9,7 +9,7 @@ import { readSecretFile } from '../home/files.ts';
 const TOKEN_BYTES = 4096;
 
 /** Rejects `chain-token`, `key-mode`, `file-io`. */
-export async function readToken(path: string, command = 'lotus auth create-token'): Promise<string> {
+export async function readToken(path: string, command = 'lotus auth create-token --perm PERMISSION'): Promise<string> {
 	const bytes = await readSecretFile(path, TOKEN_BYTES, mounts);
 	try {
 		return parseToken(decodeText(bytes ?? new Uint8Array()));

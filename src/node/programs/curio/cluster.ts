@@ -15,10 +15,9 @@ import type { Endpoint, Findings } from '../common/findings.ts';
 import { type MinerProcess, serversOf, settingOf } from '../common/processes.ts';
 import { listCurioHosts } from './hosts.ts';
 import { CurioInfo } from './info.ts';
+import { GET_BASE_LAYER } from './login.ts';
 
-/** The packaged service keeps its database login in /etc/curio.env. */
-export const SAVE_LAYER =
-	"Save Curio's settings with `curio config get base > base.toml`, and add --from base.toml. That command needs Curio's database login, which is usually in /etc/curio.env.";
+export const SAVE_LAYER = `Save Curio's settings with \`${GET_BASE_LAYER}\`, and add --from base.toml.`;
 const NAME_ADDRESS =
 	'Start Curio, or run `export CURIO_LISTEN=HOST:12300` with the address of one of its machines, and repeat this command.';
 

@@ -3,6 +3,7 @@ import { expected, isPosterError } from '../../../domain/errors.ts';
 import { parseMiner } from '../../../input/values.ts';
 import type { ProbeApi } from '../common/probe-api.ts';
 import { CurioInfo } from './info.ts';
+import { withLogin } from './login.ts';
 
 const Info = CurioInfo.omit({ HostPort: true });
 const NO_WINDOW_POST = 'No Curio machine runs WindowPoSt';
@@ -25,7 +26,8 @@ export const probeCurio: ProbeApi = async (target, http, signal) => {
 	// A cordoned machine starts no task, not even a WindowPoSt (harmony/harmonytask/harmonytask.go:455).
 	if (info.Unschedulable) {
 		const reason = `Curio on ${host} is cordoned.`;
-		return { ...work, idle: { title: NO_WINDOW_POST, reason, advice: `Run \`curio uncordon\` on ${host}.` } };
+		const advice = `On that machine, run \`${withLogin(`curio cli --machine ${host} uncordon`)}\`.`;
+		return { ...work, idle: { title: NO_WINDOW_POST, reason, advice } };
 	}
 	return work;
 };

@@ -9,6 +9,7 @@
  * Example: the fee limit is 5 FIL, a control address has 2 FIL, and the worker has 100. Curio picks the control
  * address, because that covers its estimate. It then needs all 5 FIL there, so `paymentFault` advises funding it.
  */
+
 import { filText } from '../../../domain/fees.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { Challenge } from '../../../domain/work.ts';
@@ -17,6 +18,7 @@ import { funding, lowBalance, lowLimit, warnIfSettingsUnknown } from '../common/
 import { estimatedFee, FULL_NODE_MAX_FEE, pickAddress } from '../common/pick-address.ts';
 import type { KnownProgram, Payment, PaymentFault } from '../common/program.ts';
 import { publishSetup, recordsByMiner, type SetupPorts } from '../common/setup.ts';
+import { createdSenders, shareCreatedSenders } from './mesh-senders.ts';
 import { probeCurio } from './probe.ts';
 import { readStores } from './stores.ts';
 
@@ -96,6 +98,7 @@ function paymentFault(payment: Payment): PaymentFault | null {
 function shareSetups(ports: SetupPorts): void {
 	const { settings, tasks, values } = ports;
 	settings.follow(['curio.max_fee_fil', 'curio.maximize_fee_cap', 'curio.addresses']);
+	shareCreatedSenders(ports);
 	tasks.every('curio-setup', limits.healthPollMaxMs, () => {
 		for (const [miner, { maxFeeFil, maximizeFeeCap, addresses = [] }] of recordsByMiner(ports, 'curio')) {
 			// A later entry replaces an earlier one (lib/multictladdr/address.go:79).
@@ -103,7 +106,7 @@ function shareSetups(ports: SetupPorts): void {
 			publishSetup(values, 'curio', miner, {
 				maxFee: maxFeeFil?.toString() ?? null,
 				maximizesCap: maximizeFeeCap ?? (maxFeeFil === undefined ? null : true),
-				reserved: [...(entry?.reserved ?? [])],
+				reserved: [...(entry?.reserved ?? []), ...createdSenders(values, miner)],
 				usesWorker: !entry?.disableWorkerFallback,
 				usesOwner: !entry?.disableOwnerFallback,
 			});

@@ -1,4 +1,5 @@
 /** What `init --attach` adds to the config, and what the operator then changes in the other system. */
+
 import { existsSync } from 'node:fs';
 import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
@@ -12,6 +13,7 @@ import { shellCommand } from '../../../text/shell.ts';
 import type { Table } from '../../base/config/normalize.ts';
 import { readToken } from '../../base/config/token-file.ts';
 import type { Endpoint, Findings } from '../../programs/common/findings.ts';
+import { withLogin } from '../../programs/curio/login.ts';
 import { refusesAdminToken } from './probes.ts';
 import type { Survey } from './survey.ts';
 
@@ -87,7 +89,7 @@ function curio(findings: Findings): Attachment {
 	return {
 		sections: { curio: { listen: CURIO_ADDRESS, ...findings.get('curio') } },
 		steps: [
-			`With Curio v1.28.1 or later, save this as poster.toml, and run \`curio config set poster.toml\`:\n[Cuzk]\nAddress = "${CURIO_ADDRESS}"\nMaxPending = ${limits.curioWindowCalls}\nProveTimeout = "30m"`,
+			`With Curio v1.28.1 or later, save this as poster.toml, and run \`${withLogin('curio config set poster.toml')}\`:\n[Cuzk]\nAddress = "${CURIO_ADDRESS}"\nMaxPending = ${limits.curioWindowCalls}\nProveTimeout = "30m"`,
 			'Add poster to the layers of Curio on this machine, and restart Curio. Its packaged service takes them from CURIO_LAYERS in /etc/curio.env, and `curio run` from --layers. Keep the layer off machines that seal: the mesh refuses PoRep and SnapDeals, and Curio has no local fallback.',
 			`Curio reserves 1 CPU thread and 1 GiB for each open partition, and needs the same to start a block. If ${fullAt} partitions can be open at once on this machine, or fewer with little free memory, run WinningPoSt on another Curio machine. See docs/adapters.md#room-for-blocks.`,
 		],

@@ -1,4 +1,5 @@
 /** Reads the paths that an operator names for `init` or `roster miner import`. Their miners and storage paths add up. */
+
 import { existsSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -8,6 +9,7 @@ import { compact } from '../../base/config/normalize.ts';
 import type { Facts, Findings, Source } from '../../programs/common/findings.ts';
 import type { ForeignFile } from '../../programs/common/foreign-file.ts';
 import { readCurioLayers } from '../../programs/curio/layers.ts';
+import { GET_BASE_LAYER } from '../../programs/curio/login.ts';
 import { askMiner, listSectorMiners } from './probes.ts';
 import { readPath, STDIN } from './read-path.ts';
 
@@ -137,8 +139,7 @@ function unknownPath(path: string): PosterError {
 	const stats = existsSync(path) ? statSync(path) : undefined;
 	if (stats?.isFile() && stats.size === 0) {
 		return new PosterError('config-missing', `${path} is empty`, {
-			advice:
-				"The command that wrote it may have failed. `curio config get` needs Curio's database login, which is usually in /etc/curio.env.",
+			advice: `The command that wrote it may have failed. Curio needs its database login, as in \`${GET_BASE_LAYER}\`.`,
 		});
 	}
 	const problem = path === STDIN || existsSync(path) ? 'is not a config of Lotus, Curio or Damocles' : 'does not exist';

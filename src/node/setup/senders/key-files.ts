@@ -1,17 +1,13 @@
 /** Creates the key files of senders, in the format of `lotus wallet export`. */
 import { existsSync } from 'node:fs';
 import { link, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
-import { minerAddress } from '../../../codec/chain/address.ts';
+import { dirname } from 'node:path';
 import { hasCode } from '../../../domain/errors.ts';
-import type { ActorId } from '../../../domain/ids.ts';
 import { readKeyFile } from '../../../io/chain/key-file-wallet.ts';
 import { newSecpKey } from '../../../io/chain/signing-key.ts';
 import { fileError, syncFolder, writeTempFile } from '../../base/home/files.ts';
 
-export function keyFileOf(folder: string, miner: ActorId): string {
-	return join(folder, `${minerAddress(miner)}.key`);
-}
+export { keyFileOf } from '../../../io/chain/key-file-wallet.ts';
 
 /** The address of the key, or undefined without the file. Rejects `wallet-key-…` if the file is unusable. */
 export async function addressIn(file: string): Promise<string | undefined> {

@@ -67,7 +67,7 @@ export async function ownerSteps(
 		return { owner, fund, control: command, warning: warning ?? CONTRACT_NOTE };
 	}
 	if (key !== undefined && tool !== undefined)
-		return { owner, fund, control: `${CONTROL_COMMANDS[tool](address)} --really-do-it ${control.join(' ')}`, warning };
+		return { owner, fund, control: CONTROL_COMMANDS[tool](address, control.join(' ')), warning };
 	const bytes = (text: string): Uint8Array => addressBytes(parseAddress(text));
 	const params = toHex(encodeCbor([bytes(worker), control.map(bytes)]));
 	if (key !== undefined) {

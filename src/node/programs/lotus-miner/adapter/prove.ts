@@ -139,7 +139,7 @@ export async function generateWinning(context: ProveContext, params: unknown, si
 		const { proofs, failures } = await readSectors(reader, request, sectors, until);
 		if (proofs[0] !== undefined) return proofs[0];
 		throw new PosterError('winning-no-holder', `cannot read sector ${failures[0]?.sector}: ${failures[0]?.detail}`, {
-			advice: 'Check its files with `lotus-miner storage find`.',
+			advice: `Check its files with \`lotus-miner storage find ${failures[0]?.sector}\`.`,
 		});
 	};
 	const proof = await service.proveWinning({ ...request, sectors }, signal, read);

@@ -271,7 +271,7 @@ test('the repo that a move to Curio left behind does not count as the miner soft
 	await openCurio(t, machine);
 	await machine.write({ '.lotusminer/config.toml': '[Sealing]', '.lotus/api': await openFullNode(t) });
 	for (const command of ['evaluate', 'init'])
-		assert.match((await machine.run(command)).error.advice, /`curio config get base > base.toml`.* --from base.toml/);
+		assert.match((await machine.run(command)).error.advice, /curio config get base\) > base.toml`.* --from base.toml/);
 	const { config } = await machine.init('--miner', 'f01001');
 	assert.deepEqual(
 		config.miner_software.map(({ program }) => program),

@@ -3,6 +3,7 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { parse } from 'smol-toml';
 import { renderSenders } from '../../../../../src/cli/render/senders.ts';
 import { addressBytes, addressText, parseAddress } from '../../../../../src/codec/chain/address.ts';
 import { toHex } from '../../../../../src/codec/hex.ts';
@@ -12,6 +13,7 @@ import { createKeyFile } from '../../../../../src/node/setup/senders/key-files.t
 import { ownerSteps } from '../../../../../src/node/setup/senders/owner-steps.ts';
 import { addWallet } from '../../../../../src/node/setup/senders/submitter-config.ts';
 import { SENDER } from '../../../../support/founder.ts';
+import { faultOf, findCommands } from '../../../../support/program-commands.ts';
 
 const root = await mkdtemp(join(tmpdir(), 'poster-senders-'));
 after(() => rm(root, { recursive: true }));
@@ -82,7 +84,15 @@ test("only Curio's miners get the steps that keep it quiet, and those come befor
 		);
 	};
 	const curio = await textFor('sptool');
-	assert.match(curio, /Send 6 FIL.*TerminateControl.*Restart.*wallet import '\/my keys\/a.key'.*sptool --actor/s);
+	assert.match(
+		curio,
+		/Send 6 FIL.*wallet import '\/my keys\/a.key'.*TerminateControl.*Restart.*can terminate.*sptool --actor/s,
+	);
+	assert.deepEqual(findCommands(curio).map(faultOf), Array(5).fill(undefined));
+	// A running Curio rewrites its layer without comments, and with a table at the end of each block.
+	const layer = '[[Addresses]]\n  MinerAddresses = ["f01000"]\n  [Addresses.BalanceManager]\n';
+	const [, header, line] = /directly below each (\S+) line.*\n(.*)/.exec(curio);
+	assert.deepEqual(parse(layer.replace(header, `${header}\n${line}`)).Addresses[0].TerminateControl, [SENDER]);
 	assert.doesNotMatch(curio, /config edit/, 'that command saves a layer that Curio cannot parse');
 	assert.doesNotMatch(curio, /lotus-miner/);
 	assert.doesNotMatch(await textFor('lotus-miner'), /Curio|sptool|import/);

@@ -1,0 +1,62 @@
+/**
+ * What Curio needs before the owner adds the mesh's sender as a control address.
+ *
+ * Curio alerts for every control address that its full node's wallet lacks (`balanceCheck` in alertmanager/alerts.go).
+ * With the key, it would send proofs from that address, and choose the same nonces as the mesh. It sends no proof from
+ * an address in `TerminateControl`, and none of its tasks uses that list (lib/multictladdr/multiaddresses.go:45,59).
+ * The alert covers that list as soon as the layer is stored (`GetAddressesFromConfig`), so the key comes first.
+ *
+ * `config set` parses a layer before it stores it, and `config edit` does not (cmd/curio/config.go). Neither sets the
+ * timestamp by which a running Curio notices a change (`changeMonitor` in deps/config/dynamic.go). So the machines that
+ * choose a proof's address must restart, which are those with EnableWindowPost (cmd/curio/tasks/tasks.go:193).
+ */
+import { shellCommand } from '../../../text/shell.ts';
+import { isWithin, SERVICE_HOME } from '../../base/home/location.ts';
+import { GET_BASE_LAYER, withLogin } from './login.ts';
+
+export interface SenderStep {
+	readonly title: string;
+	/** Each is typed exactly as it is printed. */
+	readonly lines: readonly string[];
+}
+
+interface NewSender {
+	readonly sender: string;
+	readonly keyFile: string | null;
+}
+
+/** `posterNode` is how the operator calls our own command. */
+export function curioSenderSteps(senders: readonly NewSender[], posterNode: string): SenderStep[] {
+	if (senders.length === 0) return [];
+	// One [[Addresses]] block can have several miners, and another miner's address in the list changes nothing.
+	const addresses = senders.map(({ sender }) => `"${sender}"`).join(', ');
+	return [
+		{
+			title: 'Import the keys into every full node that Curio uses, or Curio alerts that they are missing:',
+			lines: senders.flatMap(({ keyFile }) => (keyFile === null ? [] : importCommand(keyFile))),
+		},
+		{
+			title:
+				'Keep Curio from sending with these keys. Save its layer. If another one lists the miners, replace every "base" below, also in the file name:',
+			lines: [GET_BASE_LAYER],
+		},
+		{
+			title: 'Put this line directly below each [[Addresses]] line. If a block already sets the key, add to its list:',
+			lines: [`TerminateControl = [${addresses}]`],
+		},
+		{
+			title: 'Store the layer, and delete the file, which holds secrets:',
+			lines: [`${withLogin('curio config set base.toml')} && rm base.toml`],
+		},
+		{
+			title: 'Restart each Curio machine that runs WindowPoSt, one at a time, when this command allows it:',
+			lines: [`${posterNode} maintenance --software --minutes 5`],
+		},
+	];
+}
+
+/** Lotus's user cannot read the home of the service. */
+function importCommand(keyFile: string): string {
+	const file = shellCommand([keyFile]);
+	return isWithin(keyFile, SERVICE_HOME) ? `sudo cat ${file} | lotus wallet import` : `lotus wallet import ${file}`;
+}
