@@ -37,7 +37,7 @@ export type Task = (typeof TASKS)[number];
 const SETUPS_OF: Partial<Record<Task, readonly Setup[]>> = {
 	rescue: ['watch', 'shadow'],
 	plan: ['active', 'attached'],
-	// The operator begins in watch mode, but the miners already have their senders.
+	// The operator begins without a prover in shadow mode, but the miner already has its sender.
 	guides: ['standby'],
 };
 
@@ -179,10 +179,13 @@ function partsFor(task: Task, setup: Setup, machines: readonly MachineLayout[]):
 function editsFor(setup: Setup, machines: readonly MachineLayout[]): string[] {
 	const modes = setup === 'active' || setup === 'standby' ? MODES : ['watch', 'shadow'];
 	const provers = machines.filter(({ roles, slots }) => roles.includes('prover') && slots > 1);
-	const spareRoles = ({ roles }: MachineLayout) => (roles.length > 1 ? roles.filter((role) => role !== 'chain') : []);
+	const withoutOneRole = ({ name, roles }: MachineLayout): string[] =>
+		roles
+			.filter((role) => role !== 'chain' && roles.length > 1)
+			.map((role) => `roster set ${name} --roles ${roles.filter((kept) => kept !== role).join()}`);
 	return [
 		...provers.map(({ name }) => `roster set ${name} --slots 1`),
-		...machines.flatMap((one) => spareRoles(one).map((role) => `roster set ${one.name} --remove-roles ${role}`)),
+		...machines.flatMap(withoutOneRole),
 		`roster remove ${machines.at(-1).name}`,
 		...modes.filter((mode) => mode !== setup).map((mode) => `mode all ${mode}`),
 	];

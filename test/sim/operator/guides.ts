@@ -10,7 +10,6 @@ const DOWNLOAD_EPOCHS = 30;
 
 const STEPS: Readonly<Record<string, (provider: Provider) => Promise<void>>> = {
 	'add a prover': async (provider) => {
-		await provider.type('mode all shadow');
 		await provider.runTo(provider.epoch + DOWNLOAD_EPOCHS);
 		await provider.world.machine('gpu').start();
 		await provider.settle();

@@ -36,7 +36,7 @@ export class Provider implements Disposable {
 			if (sendsNothing(layout.miners[0].mode)) await machine.installToken('sign');
 			await machine.start();
 		}
-		if (task === 'guides') await provider.type('mode all watch');
+		if (task === 'guides') await provider.type('mode all shadow');
 		await provider.runTo(begin);
 		return provider;
 	}
@@ -57,6 +57,11 @@ export class Provider implements Disposable {
 
 	get lastLanding(): number {
 		return Math.max(0, ...this.#landings.values());
+	}
+
+	/** Some deadline has been challenged, and has not landed. */
+	get isProving(): boolean {
+		return this.#deadlinesUntil(this.epoch).some(({ name }) => !this.#landings.has(name));
 	}
 
 	epochAt(wallMs: number): number {

@@ -22,19 +22,19 @@ function rescuesIn(pages: readonly Notification[]): string[] {
 }
 
 export async function useTimeLeft(trial: Trial): Promise<Result> {
-	const { task, part, begin, areTimesKnown } = trial.case;
-	const { pages, actedAt, used, isLost } = await trial.run('as advised', async (provider) => {
+	const { task, setup, part, begin, areTimesKnown } = trial.case;
+	const { pages, actedAt, isProving, used, isLost } = await trial.run('as advised', async (provider) => {
 		const repair = provider.switchOff(part);
 		await provider.runTo(begin + UNPAGED_EPOCHS, () => provider.epoch >= endOf(timedPages(provider)) - 1);
 		const pages = timedPages(provider);
-		const actedAt = provider.epoch;
+		const { epoch: actedAt, isProving } = provider;
 		const rescues = rescuesIn(pages);
 		// If the pages leave a miner out, the operator must repair the software anyway.
 		const coversAll = trial.case.layout.miners.every(({ id }) => rescues.join().includes(`f0${id}`));
 		const used = task === 'rescue' && coversAll ? rescues : [];
 		await act(provider, used, repair);
 		await provider.settle();
-		return { pages, actedAt, used, isLost: provider.faultySectors > 0 };
+		return { pages, actedAt, isProving, used, isLost: provider.faultySectors > 0 };
 	});
 	if (pages.length === 0) {
 		if (!isLost) return { outcome: 'held', detail: 'no page gave a time, and none was needed' };
@@ -51,8 +51,12 @@ export async function useTimeLeft(trial: Trial): Promise<Result> {
 			? { outcome: 'untested', detail: `${detail}; too late for any repair` }
 			: { outcome: 'lost', detail };
 	}
-	if (!areTimesKnown || actedAt < end - 1) return { outcome: 'held', detail };
-	// A page gives one time, which must hold for the slower of its remedies.
+	// A page gives one time, which must hold for each of its remedies.
+	if (used.length > 0 && end > pagedAt && (await loses(trial, actedAt, [])))
+		return { outcome: 'lost', detail: `${detail}; a repair instead was too late` };
+	// The mesh cannot see whether the miner software has already read its sectors, so it must say "repair it now".
+	const mayBeReading = setup !== 'active' && (part === 'disk' || part === 'store') && isProving && end === pagedAt;
+	if (!areTimesKnown || mayBeReading || actedAt < end - 1) return { outcome: 'held', detail };
 	const rescues = rescuesIn(pages);
 	const { isTimid, gap } = await trial.exceed(
 		async (epochs) =>
