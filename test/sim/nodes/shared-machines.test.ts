@@ -11,7 +11,7 @@ const VIEWS = { 'a network mount': { mounts: ['/mnt/b'] }, 'proxy storage': { ha
 function start(view: Partial<MachineLayout>): Promise<World> {
 	const main = { ...complete('main'), disks: { '/mnt/a': { 1000: [1, 2] } }, ...view };
 	const miners = [{ id: 1000, deadlines: { [DUE]: SECTORS } }];
-	return startHealthy([main, SERVER], { caller: 'lotus', miners, epochMs: 30_000 });
+	return startHealthy([main, SERVER], { caller: 'lotus', miners, epochMs: 10_000 });
 }
 
 async function listed(world: World, ...filter: string[]): Promise<number[]> {
@@ -27,6 +27,15 @@ for (const [name, view] of Object.entries(VIEWS)) {
 		assert.deepEqual(await listed(world, '--lose', 'main'), [1, 2]);
 		assert.deepEqual(await listed(world, '--one-holder'), SECTORS);
 		assert.match((await world.machine('main').cli('sectors')).stdout, /Lost if server dies: 2 sectors/);
+
+		world.machine('server').switchOff();
+		await world.epochs(3);
+		assert.notDeepEqual(await statesOf(world), ['safe']);
+		assert.deepEqual(await listed(world, '--no-holder'), [3, 4]);
+		await expectNext(world, 'critical member-down');
+		await expectNone(world);
+		await world.machine('server').switchOn();
+		await expectNext(world, 'resolved member-down');
 	});
 
 	test(`${name} is a spare for a node that dies on a running machine`, async () => {

@@ -60,6 +60,9 @@ const dependsOn: Relation = (effect, cause, delays) => {
 	return isSerious || beganTogether(effect, cause, delays);
 };
 
+/** Rule 1, for a path on another machine. */
+const isServedBy: Relation = ({ servedBy }, { code, node }) => code === 'member-down' && node === servedBy;
+
 /** Rule 2. */
 const costsAsMuch: Relation = (effect, cause, delays) => {
 	if (!sameMiner(effect, cause)) return false;
@@ -115,7 +118,11 @@ export function explain(incidents: readonly Incident[], delays: Delays): Inciden
 				.flatMap((component) => byComponent.get(component) ?? [])
 				.find((one) => beganBefore(effect, one, delays) && holds(effect, one, delays) && rootOf(one) !== effect);
 		const { uses, follows } = dependenciesOf(effect);
-		const cause = find(dependsOn, uses) ?? find(costsAsMuch, follows) ?? find(isSameFault, [effect.component]);
+		const cause =
+			find(dependsOn, uses) ??
+			find(isServedBy, effect.servedBy ? ['member'] : []) ??
+			find(costsAsMuch, follows) ??
+			find(isSameFault, [effect.component]);
 		if (cause !== undefined) effect.causedBy = cause.id;
 	}
 	return all.map((incident) => (incident.causedBy ? { ...incident, causedBy: rootOf(incident).id } : incident));

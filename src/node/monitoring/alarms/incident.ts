@@ -48,6 +48,8 @@ export const incidentFields = z.object({
 	site: text.optional(),
 	ownSite: text.optional(),
 	path: text.optional(),
+	/** The member whose machine serves that path over the network. The verdict sets it while a member is down. */
+	servedBy: text.optional(),
 	/** The code of the error behind it. */
 	error: text.optional(),
 	/** The index of the first deadline that it affects. */

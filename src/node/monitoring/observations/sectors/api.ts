@@ -107,6 +107,8 @@ const PathSummary = z.object({
 	id: optional,
 	/** Why the path cannot be read. */
 	problem: optional,
+	/** The other member from whose machine the node reads the path. Absent if there is none, and before release 0.11. */
+	servedBy: text.exactOptional(),
 	/** Includes sectors that are not live. */
 	sectors: count,
 	/** Absent until the node has read from the path, and for releases before 0.4. */

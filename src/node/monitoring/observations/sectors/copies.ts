@@ -14,8 +14,9 @@ import type { NodeId } from '../../../../domain/ids.ts';
 import type { Queries } from '../../../base/messaging/queries.ts';
 import { forEachRun, pageOf, pageRange } from '../../../proving/storage/pages.ts';
 import { Machines } from '../members/machines.ts';
+import { AbsentOwners, type OwnDisk } from './absent-owners.ts';
 import type { PathSummary, SectorProblem } from './api.ts';
-import { CopyMachines, type MachineSet } from './copy-machines.ts';
+import { CopyMachines, isProxied, type MachineSet } from './copy-machines.ts';
 import { type Failure, Inventory, type PollRequest } from './inventory.ts';
 import type { StorageMember } from './members.ts';
 
@@ -24,7 +25,7 @@ export interface Place {
 	readonly path: string | null;
 }
 
-export type Copy = Omit<PathSummary, 'sectors' | 'speed'>;
+export type Copy = Omit<PathSummary, 'sectors' | 'speed' | 'servedBy'>;
 
 export const NONE = 0;
 export const SEVERAL = 0xffff;
@@ -60,6 +61,8 @@ export const LAST_COPY = {
 	unavailable: 1,
 	/** The files are listed on a working path, and have not failed a check. */
 	intact: 2,
+	/** The node is absent, and others list the sector through a view of its disk; see absent-owners.ts. */
+	viewed: 3,
 } as const;
 
 /** Where one page's sectors were last usable. Each array is indexed by the sector's offset in the page. */
@@ -73,8 +76,9 @@ interface LastSeen {
 export class Copies {
 	/** One for each storage node of the miner, whether it is up or not. Each `poll` replaces the list. */
 	inventories: readonly Inventory[] = [];
-	/** Where the members' servers run. `MinerWatch` sets it. */
-	machines = new Machines([]);
+	/** The machines that the copies need. A `poll` that finds a change replaces it. */
+	machines = new CopyMachines(new Machines([]), []);
+	readonly absentOwners = new AbsentOwners();
 	/** By sector, why a check could not read a sector that no node lists. `MinerWatch.checkUnlisted` sets it. */
 	unlisted: ReadonlyMap<number, SectorProblem> = new Map();
 	/** The failed checks that each node has reported, by node name. Each `poll` replaces the map. */
@@ -86,11 +90,12 @@ export class Copies {
 	/** By page number. `page` and `restore` update the entries, and nothing removes them. */
 	readonly #lastSeen = new Map<number, LastSeen>();
 
-	/** Updates the inventories from the storage nodes. Returns true if one of them, or the set of nodes, has changed. */
+	/** Updates the inventories from the storage nodes. Returns true if anything has changed that the copies depend on. */
 	async poll(
 		queries: Queries,
 		request: PollRequest,
 		members: readonly StorageMember[],
+		servers: Machines,
 		signal: AbortSignal,
 	): Promise<boolean> {
 		const known = new Map<NodeId, Inventory>(this.inventories.map((one) => [one.member.id, one]));
@@ -98,20 +103,24 @@ export class Copies {
 		const changes = await Promise.all(polled.map(([one, member]) => one.poll(queries, request, member, signal)));
 		this.inventories = polled.map(([one]) => one);
 		this.#failures = new Map(this.inventories.map(({ member, failed }) => [member.name, failed]));
-		return changes.includes(true) || known.size !== members.length || members.some(({ id }) => !known.has(id));
+		const hasOtherNodes = known.size !== members.length || members.some(({ id }) => !known.has(id));
+		const hasOtherViews = this.absentOwners.update(this.inventories);
+		const hasChanged = changes.includes(true) || hasOtherNodes || hasOtherViews || servers !== this.machines.servers;
+		if (hasChanged) this.machines = new CopyMachines(servers, this.inventories);
+		return hasChanged;
 	}
 
-	/** For one walk through the pages. */
-	copyMachines(): CopyMachines {
-		return new CopyMachines(this.machines, this.inventories);
-	}
-
-	/** Computes the usable copies of a page's sectors, and updates where each sector was last seen. */
+	/**
+	 * Computes the usable copies of a page's sectors, and updates where each sector was last seen. A walk through the
+	 * pages passes the same `machines` for all, because a poll in between would renumber the sets.
+	 */
 	page(page: number, machines: CopyMachines): PageCopies {
 		const copies = emptyPage();
 		const { node, last: states } = copies;
 		const { places, wasUsable } = this.#lastSeenIn(page);
 		const isListed = new Uint8Array(PAGE_SECTORS);
+		const doubtfulDisks = this.absentOwners.disksIn(page, machines);
+		const viewed = new Map<number, OwnDisk>();
 		const storages = new Map<string, number>();
 		this.inventories.forEach((inventory, position) => {
 			const hasFailed = failedOffsets(inventory, page);
@@ -133,6 +142,11 @@ export class Copies {
 				const path = paths.get(index);
 				const state = inventory.paths[index]?.problem === null ? LAST_COPY.intact : LAST_COPY.unavailable;
 				for (let offset = first; path !== undefined && offset <= last; offset++) {
+					const disk = doubtfulDisks[offset];
+					if (disk !== undefined && machines.readsFrom(inventory, index, disk.node)) {
+						viewed.set(offset, disk);
+						continue;
+					}
 					const isUsable = path.storage !== NONE && !hasFailed.has(offset);
 					// After a start, we may never have seen a usable copy and must guess which one was lost last. Take the first
 					// that is listed, but prefer a node that is up: one that is down may have been off for a long time.
@@ -148,6 +162,11 @@ export class Copies {
 				}
 			});
 		});
+		for (const [offset, disk] of viewed) {
+			if (node[offset] !== NONE) continue;
+			places[offset] = this.#placeNumber(disk);
+			states[offset] = LAST_COPY.viewed;
+		}
 		return copies;
 	}
 
@@ -189,10 +208,14 @@ export class Copies {
 
 	/** The copies that the inventories list, whether they are usable or not. */
 	listed(sector: number): Copy[] {
+		const owner = this.absentOwners.diskOf(sector, this.machines)?.node;
 		return this.inventories.flatMap((inventory) =>
 			inventory.pathsOf(sector).flatMap((index) => {
 				const copy = copyAt(inventory, index);
-				return copy === undefined ? [] : { ...copy, problem: copy.problem ?? failureOf(inventory, sector) };
+				if (copy === undefined) return [];
+				const isInDoubt = owner !== undefined && this.machines.readsFrom(inventory, index, owner);
+				const failure = isInDoubt ? `its disk is in ${owner}, which is not connected` : failureOf(inventory, sector);
+				return { ...copy, problem: copy.problem ?? failure };
 			}),
 		);
 	}
@@ -236,11 +259,6 @@ export const FILES_GONE = 'the replica or the cache is no longer there';
 export function copyAt({ member, paths, outage }: Inventory, index: number): Copy | undefined {
 	const one = paths[index];
 	return one && { node: member.name, path: one.path, id: one.id, problem: outage ?? one.problem };
-}
-
-/** Whether the node reads this path through the miner software. It lists such sectors without a path. */
-export function isProxied({ member }: Inventory, path: string | null | undefined): boolean {
-	return path === null && member.hasProxy === true;
 }
 
 /** Equal for paths that are the same storage, such as one NFS export on two nodes. */

@@ -13,9 +13,20 @@ import type { Inventory } from './inventory.ts';
 /** A set of machines has a number, so that a typed array can hold one for each sector. */
 export type MachineSet = number;
 
+/** Whether the node reads this path through the miner software. It lists such sectors without a path. */
+export function isProxied({ member }: Inventory, path: string | null | undefined): boolean {
+	return path === null && member.hasProxy === true;
+}
+
+/** A member that reports a store. `isLocal` is undefined if it does not say whether the path is a mount. */
+interface StoreHolder {
+	readonly name: string;
+	readonly isLocal: boolean | undefined;
+}
+
 /** Describes one state of the inventories. */
 export class CopyMachines {
-	readonly #machines: Machines;
+	readonly servers: Machines;
 	readonly #inventories: readonly Inventory[];
 	/** The member names in each set. */
 	readonly #sets: (readonly string[])[] = [];
@@ -24,11 +35,11 @@ export class CopyMachines {
 	// The caches. Each is filled on first use.
 	readonly #ofPaths = new Map<Inventory, MachineSet[]>();
 	readonly #common: MachineSet[][] = [];
-	/** By the id in sectorstore.json: the members that report the store, and whether it is on their own disk. */
-	#stores: Map<string | null, { readonly name: string; readonly isLocal: boolean | undefined }[]> | undefined;
+	/** By the id in sectorstore.json. */
+	#stores: Map<string | null, StoreHolder[]> | undefined;
 
-	constructor(machines: Machines, inventories: readonly Inventory[]) {
-		this.#machines = machines;
+	constructor(servers: Machines, inventories: readonly Inventory[]) {
+		this.servers = servers;
 		this.#inventories = inventories;
 	}
 
@@ -38,6 +49,21 @@ export class CopyMachines {
 		this.#ofPaths.set(inventory, known);
 		known[index] ??= this.#setOf([inventory.member.name, ...this.#serversOf(inventory, index)]);
 		return known[index];
+	}
+
+	/** The other member from whose machine the node reads this path. */
+	serverOf(inventory: Inventory, index: number): string | undefined {
+		return this.namesIn(this.neededBy(inventory, index)).find((name) => name !== inventory.member.name);
+	}
+
+	/** True for proxy storage, and for a mount of another member's disk. */
+	isView(inventory: Inventory, index: number): boolean {
+		return isProxied(inventory, inventory.paths[index]?.path) || this.serverOf(inventory, index) !== undefined;
+	}
+
+	/** For a sector that is on a disk of `owner`: true if this path is a view of that disk. */
+	readsFrom(inventory: Inventory, index: number, owner: string): boolean {
+		return isProxied(inventory, inventory.paths[index]?.path) || this.serverOf(inventory, index) === owner;
 	}
 
 	common(a: MachineSet, b: MachineSet): MachineSet {
@@ -53,9 +79,9 @@ export class CopyMachines {
 
 	#serversOf({ member, paths }: Inventory, index: number): readonly string[] {
 		const { path = null, id = null, mount } = paths[index] ?? {};
-		if (path === null) return this.#machines.proxyHostsOf(member.name);
+		if (path === null) return this.servers.proxyHostsOf(member.name);
 		if (mount === null) return [];
-		const named = mount?.server ? this.#machines.membersAt(mount.server, member.name) : [];
+		const named = mount?.server ? this.servers.membersAt(mount.server, member.name) : [];
 		if (named.length > 0 || id === null) return named;
 		// Without a member at the server's address, the store's id shows who has the disk. A member before release 0.11
 		// does not say which paths are mounts. It is taken to have what another mounts, and to mount what another has.
@@ -63,7 +89,7 @@ export class CopyMachines {
 		return holders.map(({ name }) => name);
 	}
 
-	#holdersOf(id: string): readonly { readonly name: string; readonly isLocal: boolean | undefined }[] {
+	#holdersOf(id: string): readonly StoreHolder[] {
 		this.#stores ??= Map.groupBy(
 			this.#inventories.flatMap(({ member: { name }, paths }) =>
 				paths.map(({ id, mount }) => ({ id, name, isLocal: mount === undefined ? undefined : mount === null })),

@@ -15,6 +15,7 @@ import { limits } from '../../../../domain/limits.ts';
 import type { Clock } from '../../../../ports/clock.ts';
 import { ownTurn } from '../../../base/runtime/own-turn.ts';
 import { forEachRun } from '../../../proving/storage/pages.ts';
+import { SAMPLE_SECTORS } from './absent-owners.ts';
 import type { Coverage, DeadlineSummary, MinerState, PathSummary } from './api.ts';
 import { type Arrivals, AWAITED_SECTORS, type DueSector } from './arrivals.ts';
 import { type Copies, type Copy, copyAt, LAST_COPY, NONE, type Place, SEVERAL } from './copies.ts';
@@ -43,6 +44,8 @@ export interface CoverageReport {
 /** Groups the sectors at risk by the place of their last usable copy. */
 class RiskGroups {
 	readonly risks = new Map<Place | null, Risk>();
+	/** By the name of an absent node, some sectors that others may still read from its machine. */
+	readonly viewed = new Map<string, number[]>();
 	/** By place, the sectors whose files are gone or damaged, as opposed to out of reach. */
 	readonly #lost = new Map<Place, number[]>();
 	readonly #copies: Copies;
@@ -59,12 +62,17 @@ class RiskGroups {
 		const seen = this.#copies.lastSeen(sector);
 		// A node that is down is one risk, however many paths it has. But if a path had failed or lost files before that,
 		// starting the node will not bring them back, so they stay a risk of their own.
-		const dependsOnNode = seen !== null && (last === LAST_COPY.intact || seen.path === null);
+		const dependsOnNode =
+			seen !== null && (last === LAST_COPY.intact || last === LAST_COPY.viewed || seen.path === null);
 		const place = dependsOnNode ? (this.#downNodes.get(seen.node) ?? seen) : seen;
 		const risk: Risk = this.risks.get(place) ?? { place, count: 0, first: [], deadlines: new Set() };
 		if (risk.count++ < limits.sectorsNamed) risk.first.push(sector);
 		risk.deadlines.add(deadline);
 		this.risks.set(place, risk);
+		if (seen !== null && last === LAST_COPY.viewed) {
+			const sample = this.viewed.get(seen.node) ?? [];
+			if (sample.length < SAMPLE_SECTORS) this.viewed.set(seen.node, [...sample, sector]);
+		}
 		if (seen === null || last !== LAST_COPY.lost) return;
 		const lost = this.#lost.get(seen) ?? [];
 		if (lost.length < LOSS_SECTORS) lost.push(sector);
@@ -82,7 +90,7 @@ export async function measureCoverage(
 	copies: Copies,
 	arrivals: Arrivals,
 ): Promise<CoverageReport> {
-	const { inventories } = copies;
+	const { inventories, machines } = copies;
 	const tallies = state.deadlines.map(() => ({
 		noHolder: 0,
 		oneHolder: 0,
@@ -97,7 +105,6 @@ export async function measureCoverage(
 	/** The sectors whose files may be on their way. New sectors have high numbers, so the last ones are kept. */
 	const candidates: DueSector[] = [];
 	const unusable = new Map<PartitionState, number>();
-	const machines = copies.copyMachines();
 	const visit: Visit = (sector, deadline, partition, page, offset) => {
 		const node = page.node[offset] as number;
 		const tally = tallies[deadline] as (typeof tallies)[number];
@@ -129,6 +136,7 @@ export async function measureCoverage(
 		if (candidates.length > AWAITED_SECTORS) groups.add(candidates.shift() as DueSector, LAST_COPY.lost);
 	};
 	const pages = await forEachLive(clock, state, (page) => copies.page(page, machines), visit);
+	for (const [node, sample] of groups.viewed) copies.absentOwners.setSample(node, sample);
 	const awaited = await arrivals.awaited(state, candidates);
 	const arriving: number[] = [];
 	for (const one of candidates) {
@@ -188,7 +196,7 @@ function unreadableIn(
  */
 async function countPaths(
 	clock: Clock,
-	{ inventories }: Copies,
+	{ inventories, machines }: Copies,
 	pages: readonly number[],
 ): Promise<readonly PathSummary[]> {
 	const all: PathSummary[] = [];
@@ -204,7 +212,9 @@ async function countPaths(
 			const mayHideSectors = problem !== null && !inUse;
 			const standsForNode = path === null && counts.length === 1;
 			const isShown = sectors > 0 || mayHideSectors || standsForNode;
-			if (isShown) all.push({ ...(copyAt(inventory, index) as Copy), sectors });
+			if (!isShown) return;
+			const servedBy = machines.serverOf(inventory, index);
+			all.push({ ...(copyAt(inventory, index) as Copy), sectors, ...(servedBy && { servedBy }) });
 		});
 		await ownTurn(clock);
 	}

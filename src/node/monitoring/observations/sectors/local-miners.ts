@@ -137,6 +137,10 @@ export class LocalMiners {
 		await Promise.all([...this.#watches].map(([miner, watch]) => watch.checkUnlisted(health, miner)));
 	}
 
+	async checkViews(health: Pick<Health, 'check'>): Promise<void> {
+		await Promise.all([...this.#watches].map(([miner, watch]) => watch.checkViews(health, miner)));
+	}
+
 	async commitments({ miner, sectors }: RequestOf<typeof COMMITMENTS>): Promise<ResponseOf<typeof COMMITMENTS>> {
 		const { state, summary } = await this.#latest(miner);
 		const { copies } = this.#watch(miner);

@@ -120,14 +120,13 @@ export class MinerWatch {
 				queries,
 				{ miner: state.miner, speeds, fresh },
 				members.storage(state.miner),
+				members.machines(),
 				signal,
 			);
 			const sectorsChanged = state.deadlines.some(
 				({ partitions }, i) => partitions !== this.report?.state.deadlines[i]?.partitions,
 			);
-			const machines = members.machines();
-			const hasChanged = copiesChanged || sectorsChanged || machines !== this.copies.machines;
-			this.copies.machines = machines;
+			const hasChanged = copiesChanged || sectorsChanged;
 			if (this.#coverage === undefined || hasChanged || head.height >= this.#arrivals.nextUpdateEpoch)
 				this.#coverage = await this.#measure(state);
 			const faults = await this.#faults.read(state, sectorsChanged);
@@ -162,6 +161,13 @@ export class MinerWatch {
 		const { problems } = await health.check(miner, this.#unlisted, { signal });
 		const unreadable = problems.filter(({ cause }) => cause === 'unreadable');
 		this.copies.unlisted = new Map(unreadable.map((problem) => [problem.sector, problem]));
+	}
+
+	/** Finds out whether the machines of absent storage nodes still serve their disks to other members. */
+	async checkViews(health: Pick<Health, 'check'>, miner: ActorId): Promise<void> {
+		const { clock, members, signal } = this.#ports;
+		const read = async (sectors: Bitfield): Promise<Bitfield> => (await health.check(miner, sectors, { signal })).good;
+		await this.copies.absentOwners.check(clock.now(), RISK_DELAY_EPOCHS * members.epochMs(), read);
 	}
 
 	/** Tells `copies` where the files were that went missing before this node started. */

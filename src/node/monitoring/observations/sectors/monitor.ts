@@ -81,7 +81,13 @@ export class HealthMonitor implements Health, Stores {
 		if (followed !== undefined) return sectorsByStore(followed);
 		const copies = this.#copies.get(miner) ?? new Copies();
 		setBounded(this.#copies, miner, copies, limits.rosterMiners);
-		await copies.poll(queries, { miner, speeds: false, fresh: false }, members.storage(miner), signal);
+		await copies.poll(
+			queries,
+			{ miner, speeds: false, fresh: false },
+			members.storage(miner),
+			members.machines(),
+			signal,
+		);
 		return sectorsByStore(copies);
 	}
 

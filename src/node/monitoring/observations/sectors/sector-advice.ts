@@ -11,7 +11,8 @@ import type { Diagnosis } from '../../../../domain/alarms.ts';
 import { limits } from '../../../../domain/limits.ts';
 import { permissionAdvice } from '../../../proving/storage/path-alarms.ts';
 import type { MinerSummary, SectorProblem } from './api.ts';
-import { type Copies, type Copy, copyAt, isProxied, type Place } from './copies.ts';
+import { type Copies, type Copy, copyAt, type Place } from './copies.ts';
+import { isProxied } from './copy-machines.ts';
 import { placeText } from './text.ts';
 
 export type Fix = Omit<Diagnosis, 'reason'>;

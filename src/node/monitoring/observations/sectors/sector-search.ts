@@ -33,7 +33,7 @@ export async function selectSectors(
 		const isWanted = only === undefined || only === deadline.index;
 		return { deadline: deadline.index, count: isWanted ? countMatches(deadline) : 0, sectors: [] as number[] };
 	});
-	const machines = copies.copyMachines();
+	const { machines } = copies;
 	const matches = ({ node, storage, needed }: PageCopies, offset: number): boolean => {
 		if (filter === 'no-holder') return node[offset] === NONE;
 		if (node[offset] === NONE) return false;

@@ -115,6 +115,7 @@ export function startHealth(
 		if (chain) poll('network-version', () => local?.fullNode.readVersion(chain.client));
 		poll('precheck', () => precheck?.run());
 		poll('unlisted', () => local?.checkUnlisted(health));
+		poll('views', () => local?.checkViews(health));
 		poll('recheck', () => sectors?.recheck());
 		poll('mounts', () => sectors?.findMounts(node.machine));
 		poll('damage', () => sectors?.save());
