@@ -3,10 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Layout, MachineLayout, Mode } from '../whole/layout.ts';
 import type { Curio } from '../whole/programs/curio.ts';
+import { FIL } from '../whole/programs/daemon.ts';
 import type { LotusMiner } from '../whole/programs/lotus.ts';
 import { World } from '../whole/world.ts';
 import { epochsOf } from './deadline-steps.ts';
-import { complete, expectNext, expectNone, layoutOf, SECTORS, statesOf } from './monitored.ts';
+import { complete, expectAmong, expectNext, expectNone, layoutOf, SECTORS, statesOf } from './monitored.ts';
 
 const ONE: MachineLayout = { ...complete('one'), hasRecord: true, disks: { '/a': { 1000: [1, 3] } } };
 const TWO: MachineLayout = { name: 'two', roles: ['storage'], disks: { '/b': { 1000: [2, 4] } } };
@@ -119,4 +120,39 @@ test('the PoSt worker of a lotus-miner without its own prover is watched only wi
 	assert.match(text, /has no WindowPoSt worker.*on gpu-1/s);
 	isUp = true;
 	await expectNext(world, 'resolved miner-software-down');
+});
+
+for (const caller of ['curio', 'lotus'] as const) {
+	test(`an outage of ${caller} in standby is one page, until its repair`, async () => {
+		const machines = [{ ...ONE, hasProxy: caller === 'lotus' }, TWO];
+		using world = await start('standby', { caller, machines, startEpoch: DEADLINE.open - 25 });
+		await world.untilHealthy();
+		world.callers[0].kill();
+		assert.deepEqual(await faultsAfterDeadline(world), []);
+		await world.epochs(12);
+		await expectNext(world, 'critical miner-software-down');
+		assert.match((await world.machine('one').cli('alerts')).stdout, /Also: .*standby-sending/);
+		await world.callers[0].start();
+		await expectNext(world, 'resolved miner-software-down');
+		await expectNone(world);
+	});
+}
+
+test('funds that arrive after Curio has given up leave the miner at risk, and the next page lands the proof', async () => {
+	using world = await start('shadow', { caller: 'curio', startEpoch: DEADLINE.open - 20, proveMs: 8_000 });
+	const { chain } = world;
+	const setBalances = async (atto: bigint): Promise<void> => {
+		for (const address of [chain.senderOf(1000), chain.workerOf(1000)])
+			await chain.call('Devnet.SetBalance', address, `${atto}`);
+	};
+	await setBalances(2n * FIL);
+	await expectNext(world, 'critical sender-refused');
+	await world.runTo(DEADLINE.open + 8);
+	await setBalances(100n * FIL);
+	await world.epochs(16);
+	assert.deepEqual([await statesOf(world), chain.hasLanded(1000, 2)], [['at-risk'], false]);
+	const { text } = await expectAmong(world, 'critical sender-refused');
+	curioOf(world).executeAll(text);
+	assert.deepEqual(await faultsAfterDeadline(world), []);
+	await world.untilHealthy();
 });

@@ -3,9 +3,9 @@
  * whatever has stopped the proofs of the miner software may also have stopped its blocks and recoveries.
  *
  * Invariant: while the miner stays in standby mode, the alarm lasts until its software proves a whole deadline again.
- * So one outage sends one notification.
+ * So one outage sends one notification. If a probe has found the outage, the alarm belongs to that page and ends with it.
  *
- * Example: Curio dies, and the mesh sends the proofs of deadlines 7, 8 and 9. The alarm begins in deadline 7, and
+ * Example: Curio hangs, and the mesh sends the proofs of deadlines 7, 8 and 9. The alarm begins in deadline 7, and
  * keeps naming it. It ends when Curio has landed all of deadline 10 without a message from the mesh.
  */
 import { z } from 'zod';
@@ -17,6 +17,7 @@ import type { Challenge } from '../../../../domain/work.ts';
 import type { Needs } from '../../../base/node-base.ts';
 import type { Program } from '../../../programs/common/program.ts';
 import { MinerNotes } from './miner-notes.ts';
+import { hasFailedProbe } from './outages.ts';
 
 /** After a rescue, the messages of active mode can still be on their way for this long. The operator knows about those. */
 const MODE_CHANGE_EPOCHS = 3;
@@ -29,6 +30,8 @@ const Outage = z.object({
 	close: z.int(),
 	/** The close of the first such deadline among all miners of the program. It identifies the outage. */
 	firstClose: z.int(),
+	/** A probe of the miner software has failed too. */
+	isProbed: z.boolean().exactOptional(),
 });
 type Outage = z.infer<typeof Outage>;
 
@@ -38,11 +41,13 @@ interface Watched {
 }
 
 export class StandbyWatch {
-	readonly #node: Needs<'core' | 'alarms'>;
-	/** One entry for each miner with the alarm. It is written at the mesh's first message, and never updated. */
+	readonly #node: Needs<'core' | 'values' | 'alarms'>;
+	/** One entry for each miner with the alarm. It is written at the mesh's first message. */
 	readonly #outages: MinerNotes<Outage>;
 	/** The opening of each miner's last deadline that its software proved alone. */
 	readonly #provenOpens = new Map<ActorId, number>();
+	/** The epoch in which the probes passed again after each miner's last outage. */
+	readonly #repairEpochs = new Map<ActorId, number>();
 	/** The epoch in which this node first saw each miner in standby mode. Leaving that mode deletes the entry. */
 	readonly #standbyEpochs = new Map<ActorId, number>();
 
@@ -70,6 +75,7 @@ export class StandbyWatch {
 	}
 
 	#check({ view, program }: Watched, beforeCloseEpochs: number): void {
+		this.#followProbes(view);
 		const standbyEpoch = this.#standbyEpochs.get(view.miner) ?? view.epoch;
 		this.#standbyEpochs.set(view.miner, standbyEpoch);
 		if (view.epoch - standbyEpoch < MODE_CHANGE_EPOCHS) return;
@@ -79,7 +85,9 @@ export class StandbyWatch {
 		const { miner, deadline, close } = challenge;
 		const outage = this.#outages.list().get(miner);
 		const isDecided = outage?.close === close || this.#provenOpens.get(miner) === challenge.open;
-		if (isDecided) return;
+		// The outage explains a late proof for the deadline during which it was repaired.
+		const wasRepaired = (this.#repairEpochs.get(miner) ?? -Infinity) >= challenge.open;
+		if (isDecided || wasRepaired) return;
 		// The mesh sends early only for sectors that the software cannot read, which have their own alarm. If it borrows
 		// the software's key, any other early message can look like ours, but it is the software's.
 		const isLate = view.epoch >= close - beforeCloseEpochs;
@@ -91,6 +99,17 @@ export class StandbyWatch {
 		} else if (isLate && outage === undefined && sent.some((partition) => !posted?.has(partition))) {
 			const firstClose = this.#sharedOutage(miner, program)?.firstClose ?? close;
 			this.#outages.set(miner, { program: program.name, deadline, close, firstClose });
+		}
+	}
+
+	#followProbes({ miner, epoch }: ChainView): void {
+		const outage = this.#outages.list().get(miner);
+		if (outage === undefined) return;
+		if (hasFailedProbe(this.#node.values, miner)) {
+			this.#outages.set(miner, { ...outage, isProbed: true });
+		} else if (outage.isProbed) {
+			this.#outages.set(miner, null);
+			this.#repairEpochs.set(miner, epoch);
 		}
 	}
 
@@ -116,6 +135,7 @@ export class StandbyWatch {
 	#forget(miner: ActorId): void {
 		this.#outages.set(miner, null);
 		this.#provenOpens.delete(miner);
+		this.#repairEpochs.delete(miner);
 		this.#standbyEpochs.delete(miner);
 	}
 }
